@@ -5,6 +5,9 @@ import (
 	"runtime/debug"
 )
 
+// number is the version of this source tree. Between two releases, it is that of the next one, with "-dev".
+const number = "0.1.0"
+
 // Info describes a build. `ctl version -o json` prints it as JSON.
 type Info struct {
 	Version   string `json:"version"`
@@ -14,12 +17,12 @@ type Info struct {
 
 // Read returns the build information of the running program.
 func Read() Info {
-	v := Info{Version: "unknown"}
+	v := Info{Version: number}
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
 	}
-	v.Version, v.GoVersion = build.Main.Version, build.GoVersion
+	v.GoVersion = build.GoVersion
 	for _, s := range build.Settings {
 		if s.Key == "vcs.revision" {
 			v.Revision = s.Value
