@@ -26,6 +26,7 @@ type Server struct {
 	api.UnimplementedControlServer
 	store  Store
 	reader query.Reader
+	down   downNodes
 }
 
 var _ api.ControlServer = (*Server)(nil)

@@ -1,7 +1,12 @@
 package controlapi
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
@@ -22,7 +27,7 @@ func (s *Server) ListServiceStatuses(
 	resp := &api.ListServiceStatusesResponse{
 		Statuses: make([]*api.ListServiceStatusesResponse_ServiceStatus, len(req.Services)),
 	}
-	counts, err := newCounter(tx)
+	counts, err := newCounter(tx, &s.down)
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +49,9 @@ func (s *Server) ListServiceStatuses(
 // maxNoted is how many missing tasks are looked at to find out why they do not run. If something larger has failed, there may be many.
 const maxNoted = 2000
 
+// manyTasks is the number of a service's tasks in one state, on their way to running, above which one of them stands for all in a note.
+const manyTasks = 100
+
 // counter counts the tasks of many services. It decodes only those of jobs and global services, those on nodes that are down, and those that do
 // not run, since that takes long.
 type counter struct {
@@ -52,17 +60,48 @@ type counter struct {
 	notes int               // how many more tasks may be looked at for notes
 }
 
-func newCounter(tx store.ReadTx) (*counter, error) {
-	c := &counter{tx: tx, lost: map[string]uint64{}}
-	nodes, err := store.Nodes.Find(tx, store.All())
+// downNodes finds the nodes that are down. It decodes only those that have changed since it was asked last.
+type downNodes struct {
+	last atomic.Pointer[nodeStates]
+}
+
+type nodeStates struct {
+	versions map[string]uint64 // of all nodes, by ID
+	down     map[string]bool
+}
+
+func (d *downNodes) in(tx store.ReadTx) (map[string]bool, error) {
+	workers, err := store.Nodes.Versions(tx, store.ByRole(api.NodeRole_WORKER))
 	if err != nil {
 		return nil, err
 	}
-	for n := range nodes {
-		if n.Status.State != api.NodeStatus_DOWN {
-			continue
+	managers, err := store.Nodes.Versions(tx, store.ByRole(api.NodeRole_MANAGER))
+	if err != nil {
+		return nil, err
+	}
+	last, now := cmp.Or(d.last.Load(), &nodeStates{}), &nodeStates{versions: workers, down: map[string]bool{}}
+	maps.Copy(now.versions, managers)
+	for id, version := range now.versions {
+		down := last.down[id]
+		if last.versions[id] != version {
+			down = store.Nodes.Get(tx, id).Status.State == api.NodeStatus_DOWN
 		}
-		tasks, err := store.Tasks.Find(tx, store.ByNodeID(n.ID))
+		if down {
+			now.down[id] = true
+		}
+	}
+	d.last.Store(now)
+	return now.down, nil
+}
+
+func newCounter(tx store.ReadTx, nodes *downNodes) (*counter, error) {
+	c := &counter{tx: tx, lost: map[string]uint64{}}
+	down, err := nodes.in(tx)
+	if err != nil {
+		return nil, err
+	}
+	for id := range down {
+		tasks, err := store.Tasks.Find(tx, store.ByNodeID(id))
 		if err != nil {
 			return nil, err
 		}
@@ -93,29 +132,30 @@ func (c *counter) tasks(s *api.Service, status *api.ListServiceStatusesResponse_
 }
 
 // in returns the number of a service's tasks in a state.
-func (c *counter) in(s *api.Service, state api.TaskState) (n uint64, err error) {
-	all, err := store.Tasks.IDs(c.tx, store.ByServiceState(s.ID, state))
-	if err != nil {
-		return 0, err
-	}
-	for range all {
-		n++
-	}
-	return n, nil
+func (c *counter) in(s *api.Service, state api.TaskState) (uint64, error) {
+	n, err := store.Tasks.CountBy(c.tx, store.ByServiceState(s.ID, state))
+	return uint64(n), err
 }
 
 // note returns the first reason why tasks do not run.
 func (c *counter) note(s *api.Service) (string, error) {
 	var missing []*api.Task
-	for state := range api.TaskState_name {
+	for _, state := range slices.Sorted(maps.Keys(api.TaskState_name)) {
 		if api.TaskState(state) == api.TaskState_RUNNING && c.lost[s.ID] == 0 {
 			continue
+		}
+		n, err := c.in(s, api.TaskState(state))
+		if err != nil {
+			return "", err
 		}
 		tasks, err := store.Tasks.Find(c.tx, store.ByServiceState(s.ID, api.TaskState(state)))
 		if err != nil {
 			return "", err
 		}
 		for t := range tasks {
+			if n > manyTasks && t.Status.State < api.TaskState_RUNNING && progress.IsWanted(t) {
+				return fmt.Sprintf("%d %s, such as: %s", n, kinds.Word(t.Status.State), progress.Reason(t, nil)), nil
+			}
 			if c.notes--; c.notes < 0 {
 				return "", nil
 			}

@@ -162,3 +162,38 @@ func TestServiceStatuses(t *testing.T) {
 		}
 	}
 }
+
+// The status follows a node that goes down and comes back, and has a note for more tasks than are looked at.
+func TestStatusOfALargeService(t *testing.T) {
+	r := newFixture(t)
+	s := r.create(serviceSpec("web"))
+	var node *api.Node
+	r.write(func(tx *store.Tx) (err error) {
+		if node, err = store.Nodes.Create(tx, &api.Node{}); err != nil {
+			return err
+		}
+		for i := 0; i <= 300 && err == nil; i++ {
+			task := &api.Task{ServiceID: s.ID, DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: api.TaskState_PENDING, Err: "no node"}}
+			if i == 0 {
+				task.NodeID, task.Status = node.ID, api.TaskStatus{State: api.TaskState_RUNNING}
+			}
+			_, err = store.Tasks.Create(tx, task)
+		}
+		return err
+	})
+	for _, state := range []api.NodeStatus_State{api.NodeStatus_READY, api.NodeStatus_DOWN, api.NodeStatus_DOWN, api.NodeStatus_READY} {
+		r.write(func(tx *store.Tx) error {
+			n := store.Nodes.Get(tx, node.ID).Copy()
+			n.Status.State = state
+			_, err := store.Nodes.Update(tx, n)
+			return err
+		})
+		resp, err := r.ListServiceStatuses(r.ctx, &api.ListServiceStatusesRequest{Services: []string{s.ID}, Notes: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := resp.Statuses[0]; (got.RunningTasks == 1) != (state == api.NodeStatus_READY) || got.Note != "300 pending, such as: no node" {
+			t.Errorf("the node is %v, and the status is %v", state, got)
+		}
+	}
+}

@@ -134,13 +134,9 @@ func nodes(v *view, emit emit) {
 
 func tasks(v *view, emit emit) {
 	for state, name := range api.TaskState_name {
-		ids, err := store.Tasks.IDs(v.tx, store.ByTaskState(api.TaskState(state)))
+		n, err := store.Tasks.CountBy(v.tx, store.ByTaskState(api.TaskState(state)))
 		if err != nil { // impossible: tasks have an index for that
 			return
-		}
-		n := 0
-		for range ids {
-			n++
 		}
 		emit(float64(n), strings.ToLower(name))
 	}

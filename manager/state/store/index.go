@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -73,6 +74,15 @@ func (x indexes) from(t *AnyTable, prefix string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		x[t.position].Ascend(prefix, func(key string, _ struct{}) bool { return strings.HasPrefix(key, prefix) && yield(key) })
 	}
+}
+
+// below returns the number of a table's keys that are lower than one.
+func (x indexes) below(t *AnyTable, key string) int {
+	keys := x[t.position]
+	return sort.Search(keys.Len(), func(i int) bool {
+		at, _, _ := keys.GetAt(i)
+		return at >= key
+	})
 }
 
 // values returns an object's values in all indexes, as they are at the beginning of keys, in order. The object may be nil.

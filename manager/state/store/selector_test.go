@@ -335,8 +335,8 @@ func selectors[T kinds.Typed[T]](t *testing.T, d dice, table *store.Table[T], fr
 			if found, err := table.Versions(tx, p.by); !errkind.Is(err, errkind.Invalid) && (err != nil || !maps.Equal(found, versions)) {
 				t.Fatalf("%s: %s: versions %v, %v, want %v", where, p.what, found, err, versions)
 			}
-			if found, err := table.IDs(tx, p.by); !errkind.Is(err, errkind.Invalid) && (err != nil || !slices.Equal(slices.Sorted(found), want)) {
-				t.Fatalf("%s: %s: IDs %v, want %v", where, p.what, err, want)
+			if found, err := table.CountBy(tx, p.by); !errkind.Is(err, errkind.Invalid) && (err != nil || found != len(want)) {
+				t.Fatalf("%s: %s: counts %d, %v, want %v", where, p.what, found, err, want)
 			}
 		}
 	}

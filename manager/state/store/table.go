@@ -2,7 +2,6 @@ package store
 
 import (
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 
@@ -152,25 +151,20 @@ func (t *AnyTable) Encoded(tx ReadTx, by By, after string) (all iter.Seq[Encoded
 	}, v.over == nil && (by.op == opValue || by.All())
 }
 
-// IDs yields the IDs of the objects that have a value in an index. It reads only the index, which is much faster than anything else. It
-// fails with errkind.Invalid if the selector is not one exact value in an index.
-func (t *AnyTable) IDs(tx ReadTx, by By) (iter.Seq[string], error) {
+// CountBy returns the number of objects that have a value in an index, in the same short time for any number. It fails with errkind.Invalid if
+// the selector is not one exact value in an index.
+func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 	v := tx.view()
 	if v.over != nil || by.index == indexID { // a transaction may have changed some of them
 		versions, err := t.Versions(tx, by)
-		return maps.Keys(versions), err
+		return len(versions), err
 	}
 	x, err := t.exact(by)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	return func(yield func(string) bool) {
-		for key := range v.root.keys.from(t, indexValue(slices.Index(t.kept, x), by.value)+"\x00") {
-			if !yield(idIn(key)) {
-				return
-			}
-		}
-	}, nil
+	value := indexValue(slices.Index(t.kept, x), by.value)
+	return v.root.keys.below(t, value+"\x01") - v.root.keys.below(t, value+"\x00"), nil
 }
 
 // exact returns the index of a selector that is one exact value in an index.
