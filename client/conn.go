@@ -132,7 +132,7 @@ func streamError(err error) error {
 func isWrite(method string) bool {
 	name := method[strings.LastIndexByte(method, '/')+1:]
 	switch name {
-	case "Unlock": // it changes one manager, and not the cluster
+	case "Unlock", "UpdateMember": // they change one manager, and not the cluster
 		return false
 	case "Status", "Members", "Check", "Watch", "Scan", "Read", "History", "Diff", "Compare", "SubscribeLogs":
 		return false

@@ -22,6 +22,7 @@ type Config struct {
 	Metrics   string       // HOST:PORT to listen on for Prometheus and health checks, without TLS; default: none
 	Join      string       // HOST:PORT of a member of the cluster to join; used if the state folder is empty
 	Token     string       // join token
+	Replace   string       // hostname or node ID of a lost manager whose place this one takes when it joins
 	Hostname  string       // default: the machine's hostname
 	Logger    *slog.Logger // default: slog.Default()
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
@@ -79,24 +80,50 @@ func (m *Manager) callJoin(ctx context.Context, addr, clusterID string) (*api.Jo
 		return nil, err
 	}
 	resp, err := api.NewRaftMembershipClient(conn).Join(ctx, &api.JoinRequest{
-		Addr: m.addr, Hostname: m.cfg.Hostname, ClusterID: clusterID,
+		Addr: m.addr(), Hostname: m.cfg.Hostname, ClusterID: clusterID, Replaces: m.cfg.Replace,
 	})
 	return resp, errors.Join(errkind.FromStatus(err), conn.Close())
 }
 
-// announce reports this manager's address and hostname to the leader until the membership has them: both may have
-// changed since the manager ran last.
+// addr returns where the other managers reach this one.
+func (m *Manager) addr() string { return *m.advertised.Load() }
+
+// advertise changes that address.
+func (m *Manager) advertise(addr string) {
+	m.cfg.Logger.Info("this manager has a new address", "addr", addr, "before", m.addr())
+	m.advertised.Store(&addr)
+	m.transport.Advertise(addr)
+	select {
+	case m.moved <- struct{}{}:
+	default:
+	}
+}
+
+// movePeer sends a peer's messages to its new address, and passes the request on to the peer.
+func (m *Manager) movePeer(ctx context.Context, r *holdfast.UpdateMemberRequest) (*holdfast.UpdateMemberResponse, error) {
+	conn, err := m.dial(r.Addr)
+	if err != nil {
+		return nil, err
+	}
+	m.transport.Moved(r.RaftID, r.Addr)
+	resp, err := holdfast.NewClusterClient(conn).UpdateMember(ctx, r)
+	return resp, errors.Join(errkind.FromStatus(err), conn.Close())
+}
+
+// announce reports this manager's address and hostname to the leader whenever the membership has others, until ctx ends.
 func (m *Manager) announce(ctx context.Context) error {
 	ident := m.node.Identity()
 	for {
 		changed := m.node.Changed()
-		if self, ok := m.store.Applied().Peer(ident.RaftID); ok && self.Addr == m.addr && self.Hostname == m.cfg.Hostname {
-			return nil
+		var again <-chan time.Time
+		if self, ok := m.store.Applied().Peer(ident.RaftID); !ok || self.Addr != m.addr() || self.Hostname != m.cfg.Hostname {
+			m.announceOnce(ctx)
+			again = time.After(announceInterval)
 		}
-		m.announceOnce(ctx)
 		select {
 		case <-changed:
-		case <-time.After(announceInterval):
+		case <-m.moved:
+		case <-again:
 		case <-ctx.Done():
 			return nil
 		}
@@ -122,7 +149,7 @@ func (m *Manager) announceOnce(ctx context.Context) {
 // throughAny makes a call to the leader through this manager, which forwards it. If that fails, it tries the other managers.
 func (m *Manager) throughAny(ctx context.Context, call func(ctx context.Context, addr string) error) error {
 	var errs []error
-	for _, addr := range append(append([]string{m.addr}, m.peers()...), m.cfg.Join) {
+	for _, addr := range append(append([]string{m.addr()}, m.peers()...), m.cfg.Join) {
 		if addr == "" {
 			continue
 		}

@@ -65,3 +65,13 @@ func (m *Manager) tasks() []leader.Task {
 		&stackapi.Outcomes{Stacks: m.stacks, Store: m.store, Clock: m.cfg.clock},
 	)
 }
+
+// stepDown hands leadership over because this manager does not work. Its heartbeats would keep the others from electing another leader.
+func (m *Manager) stepDown(ctx context.Context, reason error) {
+	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
+	defer cancel()
+	m.cfg.Logger.Error("this leader is stuck, and steps down; restart it", "reason", reason)
+	if err := m.node.Transfer(ctx); err != nil {
+		m.cfg.Logger.Warn("could not hand leadership over", "err", err)
+	}
+}

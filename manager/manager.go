@@ -51,11 +51,12 @@ type Manager struct {
 	keys   *ca.Keychain
 	vault  *vault
 
-	control listener
-	remote  listener
-	addr    string // where the other managers reach this one
-	servers []*grpc.Server
-	calls   call.Drain
+	control    listener
+	remote     listener
+	advertised atomic.Pointer[string] // see addr
+	moved      chan struct{}          // has a value if that has changed
+	servers    []*grpc.Server
+	calls      call.Drain
 
 	starting *startupServer // answers from Open until Run serves, and is nil otherwise
 
@@ -84,7 +85,7 @@ func Open(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
-	m := &Manager{cfg: cfg, health: newHealthServer(), metrics: metrics.New()}
+	m := &Manager{cfg: cfg, health: newHealthServer(), metrics: metrics.New(), moved: make(chan struct{}, 1)}
 	if cfg.AuditLog != nil {
 		m.audited.log = slog.New(slog.NewJSONHandler(auditWriter{cfg.AuditLog, cfg.Logger}, nil))
 	}
@@ -165,9 +166,11 @@ func (m *Manager) listen() (err error) {
 	if m.remote.Listener, err = net.Listen("tcp", m.cfg.Remote); err != nil {
 		return errkind.Field("--listen-remote-api", "%v", err)
 	}
-	if m.addr = m.cfg.Advertise; m.addr == "" {
-		m.addr, err = Advertised(m.remote.Addr().String())
+	addr := m.cfg.Advertise
+	if addr == "" {
+		addr, err = Advertised(m.remote.Addr().String())
 	}
+	m.advertised.Store(&addr)
 	return err
 }
 
@@ -226,7 +229,7 @@ func (m *Manager) build(n *raft.Node, ident storage.Identity) (state.Machine, ra
 	}
 	m.writes = &follow.Store{MemoryStore: m.store, ClusterID: ident.ClusterID, Leader: m.swarmLeader}
 	m.transport = transport.New(transport.Config{
-		ClusterID: ident.ClusterID, NodeID: ident.NodeID, RaftID: ident.RaftID, Addr: m.addr,
+		ClusterID: ident.ClusterID, NodeID: ident.NodeID, RaftID: ident.RaftID, Addr: m.addr(),
 		Process: randomUint64(), Dial: m.dial, Refuses: connection.Refuses, Logger: m.cfg.Logger,
 		Position: m.position,
 		Format:   store.Format, CheckFormat: store.CheckFormat, Version: version.Read().Version,
@@ -297,6 +300,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	group.Go(func() error { return m.ready(groupCtx) })
 	group.Go(func() error { return m.announce(groupCtx) })
 	group.Go(func() error { return m.locate(groupCtx) })
+	group.Go(func() error { return m.metrics.Guard(groupCtx, m.stepDown) })
 	group.Go(func() error { return m.monitor(groupCtx) })
 	group.Go(func() error { return m.keepCertificate(groupCtx) })
 	group.Go(func() error { return m.followAuthority(groupCtx) })
@@ -394,7 +398,7 @@ func (m *Manager) ready(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("waiting for a leader: %w", err)
 	}
-	m.cfg.Ready(Ready{NodeID: ident.NodeID, Control: m.cfg.Control, Remote: m.addr})
+	m.cfg.Ready(Ready{NodeID: ident.NodeID, Control: m.cfg.Control, Remote: m.addr()})
 	return nil
 }
 
@@ -413,7 +417,7 @@ func (m *Manager) Counters() Counters {
 func (m *Manager) leaderAddr() string {
 	leader := m.node.Leader()
 	if leader == m.node.Identity().RaftID {
-		return m.addr
+		return m.addr()
 	}
 	return m.transport.Addr(leader)
 }

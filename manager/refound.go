@@ -1,6 +1,8 @@
 package manager
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"holdfast/api"
@@ -16,7 +18,39 @@ type Kept struct {
 	Revision uint64    // the last one
 	At       time.Time // when the backup was made, or the last revision
 	Objects  map[holdfast.Kind]int
+	Services []KeptService   // by name; only Restore sets it
+	Locked   bool            // managers need the unlock key
 	Others   []holdfast.Peer // the managers that can no longer take part
+}
+
+// KeptService is a service, with the containers that engines keep.
+type KeptService struct {
+	Name, Image string
+	Containers  map[string]int // number by the name of the node
+}
+
+// keptServices returns the services of a state.
+func keptServices(tx store.ReadTx) ([]KeptService, error) {
+	services, err := store.Services.FindAll(tx, store.All())
+	if err != nil {
+		return nil, err
+	}
+	var all []KeptService
+	for _, s := range services {
+		tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
+		if err != nil {
+			return nil, err
+		}
+		k := KeptService{Name: s.Spec.Annotations.Name, Image: s.Spec.Task.GetContainer().GetImage(), Containers: map[string]int{}}
+		for t := range tasks {
+			if n := store.Nodes.Get(tx, t.NodeID); n != nil && t.Status.State <= api.TaskState_RUNNING && t.DesiredState <= api.TaskState_COMPLETE {
+				k.Containers[cmp.Or(n.Description.GetHostname(), n.ID)]++
+			}
+		}
+		all = append(all, k)
+	}
+	slices.SortFunc(all, func(a, b KeptService) int { return cmp.Compare(a.Name, b.Name) })
+	return all, nil
 }
 
 // Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed.
@@ -28,6 +62,7 @@ func keeps(s *store.MemoryStore, c *api.Cluster) Kept {
 	k := Kept{
 		Created:  Created{ClusterID: c.ID, Tokens: c.RootCA.JoinTokens},
 		Revision: st.Revision, At: st.At, Objects: map[holdfast.Kind]int{}, Others: s.Applied().Peers,
+		Locked: c.Spec.EncryptionConfig.AutoLockManagers,
 	}
 	for _, t := range store.Tables() {
 		k.Objects[t.Kind()] = t.Count(s.Root(), "")

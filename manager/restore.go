@@ -38,6 +38,9 @@ func Restore(stateDir, addr, hostname, file string, with []age.Identity, agree A
 	}
 	kept = keeps(s, cluster)
 	kept.At = at
+	if kept.Services, err = keptServices(s.Root()); err != nil {
+		return kept, err
+	}
 	if err := agree(kept); err != nil {
 		return kept, err
 	}

@@ -125,7 +125,7 @@ func (m *Manager) register(s grpc.ServiceRegistrar, files *descriptors.Files, wa
 		},
 		Format:    m.formatOf,
 		Version:   m.versionOf,
-		Following: m.following,
+		Following: m.following, Advertise: m.advertise, MovePeer: m.movePeer,
 		StateHash: m.hashes.statusOf, Hello: m.hello, Clock: m.cfg.clock, RandomID: randomUint64,
 	}
 	api.RegisterRaftMembershipServer(s, clusterapi.NewMembership(cluster))

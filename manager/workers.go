@@ -39,7 +39,7 @@ func (m *Manager) newDispatchers() (err error) {
 	})
 	if m.cfg.Gossip != "" {
 		m.gossip, err = gossip.New(gossip.Config{
-			Store: m.store, ClusterID: clusterID, NodeID: m.nodeID, Listen: m.cfg.Gossip, Advertise: m.addr, Logger: m.cfg.Logger,
+			Store: m.store, ClusterID: clusterID, NodeID: m.nodeID, Listen: m.cfg.Gossip, Advertise: m.addr(), Logger: m.cfg.Logger,
 		})
 	}
 	return err

@@ -226,6 +226,38 @@ func (m *MembersResponse) CopyInto(c *MembersResponse) {
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.
+func (m *UpdateMemberRequest) Copy() *UpdateMemberRequest {
+	if m == nil {
+		return nil
+	}
+	c := new(UpdateMemberRequest)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *UpdateMemberRequest) CopyInto(c *UpdateMemberRequest) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *UpdateMemberResponse) Copy() *UpdateMemberResponse {
+	if m == nil {
+		return nil
+	}
+	c := new(UpdateMemberResponse)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *UpdateMemberResponse) CopyInto(c *UpdateMemberResponse) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
 func (m *MoveLeaderRequest) Copy() *MoveLeaderRequest {
 	if m == nil {
 		return nil

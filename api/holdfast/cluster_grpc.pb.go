@@ -24,6 +24,7 @@ const (
 	Cluster_Status_FullMethodName           = "/holdfast.v1.Cluster/Status"
 	Cluster_Members_FullMethodName          = "/holdfast.v1.Cluster/Members"
 	Cluster_RemoveMember_FullMethodName     = "/holdfast.v1.Cluster/RemoveMember"
+	Cluster_UpdateMember_FullMethodName     = "/holdfast.v1.Cluster/UpdateMember"
 	Cluster_MoveLeader_FullMethodName       = "/holdfast.v1.Cluster/MoveLeader"
 	Cluster_Compact_FullMethodName          = "/holdfast.v1.Cluster/Compact"
 	Cluster_IssueCertificate_FullMethodName = "/holdfast.v1.Cluster/IssueCertificate"
@@ -43,6 +44,8 @@ type ClusterClient interface {
 	// RemoveMember removes a manager from the raft group. Its raft ID is never used again. The
 	// call fails if the reachable members that remain would not be a quorum.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
+	// UpdateMember gives a running manager another address, at which it must answer. Any manager takes the call, also without a leader.
+	UpdateMember(ctx context.Context, in *UpdateMemberRequest, opts ...grpc.CallOption) (*UpdateMemberResponse, error)
 	// MoveLeader hands leadership to another manager.
 	MoveLeader(ctx context.Context, in *MoveLeaderRequest, opts ...grpc.CallOption) (*MoveLeaderResponse, error)
 	// Compact removes the history before a revision on every member. The state at that revision
@@ -89,6 +92,16 @@ func (c *clusterClient) RemoveMember(ctx context.Context, in *RemoveMemberReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RemoveMemberResponse)
 	err := c.cc.Invoke(ctx, Cluster_RemoveMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) UpdateMember(ctx context.Context, in *UpdateMemberRequest, opts ...grpc.CallOption) (*UpdateMemberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateMemberResponse)
+	err := c.cc.Invoke(ctx, Cluster_UpdateMember_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -166,6 +179,8 @@ type ClusterServer interface {
 	// RemoveMember removes a manager from the raft group. Its raft ID is never used again. The
 	// call fails if the reachable members that remain would not be a quorum.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
+	// UpdateMember gives a running manager another address, at which it must answer. Any manager takes the call, also without a leader.
+	UpdateMember(context.Context, *UpdateMemberRequest) (*UpdateMemberResponse, error)
 	// MoveLeader hands leadership to another manager.
 	MoveLeader(context.Context, *MoveLeaderRequest) (*MoveLeaderResponse, error)
 	// Compact removes the history before a revision on every member. The state at that revision
@@ -196,6 +211,9 @@ func (UnimplementedClusterServer) Members(context.Context, *MembersRequest) (*Me
 }
 func (UnimplementedClusterServer) RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveMember not implemented")
+}
+func (UnimplementedClusterServer) UpdateMember(context.Context, *UpdateMemberRequest) (*UpdateMemberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpdateMember not implemented")
 }
 func (UnimplementedClusterServer) MoveLeader(context.Context, *MoveLeaderRequest) (*MoveLeaderResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method MoveLeader not implemented")
@@ -283,6 +301,24 @@ func _Cluster_RemoveMember_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServer).RemoveMember(ctx, req.(*RemoveMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_UpdateMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).UpdateMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_UpdateMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).UpdateMember(ctx, req.(*UpdateMemberRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -388,6 +424,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveMember",
 			Handler:    _Cluster_RemoveMember_Handler,
+		},
+		{
+			MethodName: "UpdateMember",
+			Handler:    _Cluster_UpdateMember_Handler,
 		},
 		{
 			MethodName: "MoveLeader",

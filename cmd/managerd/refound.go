@@ -1,8 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,7 +72,8 @@ func (p *program) restoreCommand() *cobra.Command {
 				return err
 			}
 			kept, err := manager.Restore(o.stateDir, addr, hostname, args[0], with, func(k manager.Kept) error {
-				p.printf("%s has %s.\nWhat was changed later is lost, and engines remove the containers that were started later.\n", args[0], describe(k, time.Now()))
+				p.printf("%s has %s.\n", args[0], describe(k, time.Now()))
+				p.printUndone(k)
 				return p.confirm("Restore it?", o.yes)
 			})
 			if err != nil {
@@ -82,6 +86,7 @@ Docker Engines that know none of this manager's addresses have to join again:
 
     docker swarm leave --force && docker swarm join --token %s %s
 `, kept.Tokens.Worker, addr)
+			p.printLock(kept)
 			return nil
 		},
 	}
@@ -128,6 +133,7 @@ func (p *program) forceCommand() *cobra.Command {
 			p.printf("\nThis manager is now the only one of cluster %s. ", kept.ClusterID)
 			p.printNext(o.stateDir, o.advertise, "HOST:PORT", kept.Tokens.Manager)
 			p.printf("\nThe old log is in %s/raft.old. Remove it when all is well.\n", o.stateDir)
+			p.printLock(kept)
 			return nil
 		},
 	}
@@ -146,6 +152,31 @@ func askUnlockKey() ([]byte, error) {
 		return nil, fmt.Errorf("this manager is locked: %w", err)
 	}
 	return ca.ParseUnlockKey(text)
+}
+
+// printUndone says what a restore undoes. A backup cannot name what came after it, so this lists what stays.
+func (p *program) printUndone(k manager.Kept) {
+	p.printf("\nWhat was changed later is lost. Later services are removed, and nodes that joined later must join again.\n")
+	if len(k.Services) == 0 {
+		p.printf("The backup has no services: engines remove the containers of all services.\n\n")
+		return
+	}
+	p.printf("Services go back to these images. Engines keep these containers, if they still run, and remove all others of services:\n\n")
+	for _, s := range k.Services {
+		var places []string
+		for _, node := range slices.Sorted(maps.Keys(s.Containers)) {
+			places = append(places, fmt.Sprintf("%d on %s", s.Containers[node], node))
+		}
+		p.printf("%s\n", cli.Clean(fmt.Sprintf("  %s (%s): %s", s.Name, s.Image, cmp.Or(strings.Join(places, ", "), "none"))))
+	}
+	p.printf("\n")
+}
+
+// printLock reminds of the unlock key, without which the only manager would not start again.
+func (p *program) printLock(k manager.Kept) {
+	if k.Locked {
+		p.printf("\nManagers stay locked with the same key, which the lost ones had, too. Once this one runs, replace it: ctl cluster unlock-key --rotate\n")
+	}
 }
 
 // describe says what is kept.

@@ -30,16 +30,16 @@ const (
 
 // options are the flags of a manager.
 type options struct {
-	stateDir, control             string
-	remote, advertise, gossip     string
-	metrics                       string
-	backupDir                     string
-	backupKeys                    []string
-	backupEvery                   time.Duration
-	backupKeep                    int
-	join, token, hostname         string
-	logLevel, logFormat, auditLog string
-	anonymous                     receive.StrangerLimits
+	stateDir, control              string
+	remote, advertise, gossip      string
+	metrics                        string
+	backupDir                      string
+	backupKeys                     []string
+	backupEvery                    time.Duration
+	backupKeep                     int
+	join, token, hostname, replace string
+	logLevel, logFormat, auditLog  string
+	anonymous                      receive.StrangerLimits
 }
 
 const serveHelp = `Run one manager of a Holdfast cluster.
@@ -86,6 +86,7 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.metrics, "listen-metrics", "", "HOST:PORT to listen on for Prometheus and for health checks, without TLS; without HOST, on this machine only")
 	f.StringVar(&o.join, "join-addr", "", "HOST:PORT of any manager of the cluster to join")
 	f.StringVar(&o.token, "join-token", "", "that cluster's join token for managers")
+	f.StringVar(&o.replace, "replace", "", "`HOSTNAME` or node ID of a manager that is lost for good; it is removed when this one joins")
 	f.StringVar(&o.hostname, "hostname", "", "name to show for this manager (default: the machine's hostname)")
 	f.StringVar(&o.backupDir, "backup-dir", "", "folder for backups that this manager makes by itself")
 	f.StringArrayVar(&o.backupKeys, "backup-key", nil, "public key of somebody who can decrypt them, from age-keygen; can be repeated")
@@ -149,7 +150,7 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 	return manager.Config{
 		AuditLog: audit, Backups: backups,
 		StateDir: o.stateDir, Control: path, Remote: o.remote, Advertise: o.advertise, Gossip: o.gossip, Metrics: o.metrics,
-		Join: o.join, Token: o.token, Hostname: o.hostname, Logger: slog.New(handler),
+		Join: o.join, Token: o.token, Replace: o.replace, Hostname: o.hostname, Logger: slog.New(handler),
 		Anonymous: o.anonymous,
 	}, nil
 }

@@ -6,7 +6,7 @@
 //	api.RegisterRaftMembershipServer(s, clusterapi.NewMembership(cfg))
 //
 // Both run on the leader, to which the other managers forward the calls. Without a leader, every manager answers
-// Members.
+// Members and UpdateMember.
 package clusterapi
 
 import (
@@ -34,6 +34,7 @@ type Node interface {
 	Status(ctx context.Context) (raft.Status, error)
 	ReadIndex(ctx context.Context) error
 	Leader() uint64
+	WaitFor(ctx context.Context, ok func() bool) error
 	Remove(ctx context.Context, raftID uint64) error
 	TransferTo(ctx context.Context, raftID uint64) error
 	Change(ctx context.Context, change state.ChangeType, peer holdfast.Peer) error
@@ -44,6 +45,7 @@ type Store interface {
 	Applied() state.Applied
 	Status() store.Status
 	Root() store.ReadTx
+	Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error)
 	Compact(ctx context.Context, revision uint64) (floor uint64, err error)
 }
 
@@ -64,7 +66,11 @@ type Config struct {
 	StateHash func(raftID uint64) string
 	// Hello asks the manager at an address who it is.
 	Hello func(ctx context.Context, addr string) (*holdfast.HelloResponse, error)
-	Clock func() time.Time
+	// Advertise changes the address that this manager reports as its own.
+	Advertise func(addr string)
+	// MovePeer makes this manager use another address for a peer, and passes the request on to that peer.
+	MovePeer func(ctx context.Context, r *holdfast.UpdateMemberRequest) (*holdfast.UpdateMemberResponse, error)
+	Clock    func() time.Time
 	// Following describes the Docker swarm that the cluster follows, or returns nil.
 	Following func() *holdfast.Following
 	// RandomID returns a random number, for new raft IDs.
@@ -187,7 +193,41 @@ func (s *Server) RemoveMember(ctx context.Context, r *holdfast.RemoveMemberReque
 	if err := s.cfg.Node.Remove(ctx, r.RaftID); err != nil {
 		return nil, fmt.Errorf("remove member: %w", err)
 	}
-	return &holdfast.RemoveMemberResponse{}, nil
+	return &holdfast.RemoveMemberResponse{NewUnlockKey: s.cfg.spec().EncryptionConfig.AutoLockManagers}, nil
+}
+
+// spec returns the cluster's settings.
+func (c *Config) spec() api.ClusterSpec {
+	return store.Clusters.Get(c.Store.Root(), c.ClusterID).GetSpec()
+}
+
+// recordTimeout is how long UpdateMember waits for the membership. There may be no leader until other members are updated, too.
+const recordTimeout = 5 * time.Second
+
+// UpdateMember implements holdfast.ClusterServer. The member itself reports the address to the leader: it names its address in each message,
+// and would undo a change that it did not know of.
+func (s *Server) UpdateMember(ctx context.Context, r *holdfast.UpdateMemberRequest) (*holdfast.UpdateMemberResponse, error) {
+	p, ok := s.cfg.Store.Applied().Peer(r.RaftID)
+	if !ok {
+		return nil, errkind.New(errkind.NotFound, "not found").On("member", fmt.Sprint(r.RaftID))
+	}
+	if err := checkAddr(r.Addr); err != nil {
+		return nil, err
+	}
+	if err := s.cfg.callBack(ctx, p.NodeID, r.Addr); err != nil {
+		return nil, errkind.Naming(err, "member", p.Hostname)
+	}
+	if r.RaftID != s.cfg.RaftID {
+		return s.cfg.MovePeer(ctx, r)
+	}
+	s.cfg.Advertise(r.Addr)
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	err := s.cfg.Node.WaitFor(ctx, func() bool {
+		p, _ := s.cfg.Store.Applied().Peer(r.RaftID)
+		return p.Addr == r.Addr
+	})
+	return &holdfast.UpdateMemberResponse{Recorded: err == nil}, nil
 }
 
 // MoveLeader implements holdfast.ClusterServer.

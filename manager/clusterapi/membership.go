@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/call"
+	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft/membership"
 	"holdfast/manager/state/store"
@@ -38,8 +39,13 @@ func (m *Membership) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinRes
 		return nil, err
 	}
 	nodeID := call.CallerFrom(ctx).Name // its certificate says who it is
-	if err := m.callBack(ctx, nodeID, r.Addr); err != nil {
+	if err := m.cfg.callBack(ctx, nodeID, r.Addr); err != nil {
 		return nil, err
+	}
+	if r.ClusterID == "" {
+		if err := m.makeRoom(ctx, nodeID, r); err != nil {
+			return nil, err
+		}
 	}
 	at := m.cfg.Store.Applied()
 	plan, peer, err := membership.CheckJoin(membership.Join{
@@ -75,7 +81,12 @@ func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest)
 		RaftID: membership.NewRaftID(m.cfg.RandomID, at.Peers, at.Removed),
 		NodeID: nodeID, Addr: r.Addr, Hostname: r.Hostname,
 	}
-	return peer, m.cfg.Node.Change(ctx, state.AddLearner, peer)
+	if err := m.cfg.Node.Change(ctx, state.AddLearner, peer); err != nil {
+		return peer, err
+	}
+	// Otherwise two nodes would have the same name.
+	_, err := m.cfg.Store.Update(ctx, func(tx *store.Tx) error { return rules.RemoveFormerManagers(tx, r.Hostname, r.Replaces) })
+	return peer, err
 }
 
 func (m *Membership) response(raftID uint64) *api.JoinResponse {
@@ -99,19 +110,23 @@ func (m *Membership) checkJoin(r *api.JoinRequest) error {
 	if len(r.Hostname) > maxHostname {
 		return errkind.Field("hostname", "is longer than %d characters", maxHostname)
 	}
-	host, port, err := net.SplitHostPort(r.Addr)
+	return checkAddr(r.Addr)
+}
+
+func checkAddr(addr string) error {
+	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return errkind.Field("addr", "is not HOST:PORT: %v", err)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" {
-		return errkind.Field("addr", "%q is not HOST:PORT with a port from 1 to 65535", r.Addr)
+		return errkind.Field("addr", "%q is not HOST:PORT with a port from 1 to 65535", addr)
 	}
 	return nil
 }
 
 // callBack checks that the node answers at its address, and that it can read the cluster's format.
-func (m *Membership) callBack(ctx context.Context, nodeID, addr string) error {
-	who, err := m.cfg.Hello(ctx, addr)
+func (c *Config) callBack(ctx context.Context, nodeID, addr string) error {
+	who, err := c.Hello(ctx, addr)
 	switch {
 	case err != nil:
 		return &errkind.Error{
@@ -123,7 +138,7 @@ func (m *Membership) callBack(ctx context.Context, nodeID, addr string) error {
 		return errkind.New(errkind.Refused, "node %s answers at %s, instead of %s", who.NodeID, addr, nodeID).
 			WithHint("give each manager its own address: see --advertise-remote-api")
 	}
-	if now := m.cfg.Store.Status().Format; who.Format < now {
+	if now := c.Store.Status().Format; who.Format < now {
 		return errkind.New(errkind.Refused, "the cluster's format is %d, and the manager at %s, version %s, reads formats up to %d only", now, addr, who.Version, who.Format).
 			WithHint("start it with the version of the other managers, or a newer one")
 	}

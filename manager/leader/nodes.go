@@ -100,7 +100,7 @@ func ensureNodes(tx *store.Tx, st raft.Status) error {
 		n = n.Copy()
 		n.ManagerStatus, n.Role, n.Spec.DesiredRole = nil, api.NodeRole_WORKER, api.NodeRole_WORKER
 		n.Certificate = api.Certificate{} // blocked below
-		n.Status.State, n.Status.Message = api.NodeStatus_DOWN, "removed from the managers"
+		n.Status.State, n.Status.Message = api.NodeStatus_DOWN, rules.Dismissed
 		if _, err := store.Nodes.Update(tx, n); err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 	"holdfast/manager/state/raft"
 )
 
-// maxBehind is how long a manager may apply nothing, although there is something to apply.
+// maxBehind is how long a manager may apply nothing, although there is something to apply, and how long one write may hold up all others.
 const maxBehind = 10 * time.Second
 
 // checks finds out whether this manager works: whether its raft node answers, its disk writes, and its store applies what is committed.
@@ -21,6 +21,8 @@ type checks struct {
 	from    *Sources // nil while this manager starts
 	applied uint64
 	since   time.Time // when applied was new, or everything was applied
+	writer  uint64
+	writing time.Time // when writer was new
 }
 
 type check struct {
@@ -73,7 +75,31 @@ func (c *checks) run(ctx context.Context) ([]check, raft.Status) {
 	if behind := now.Sub(c.since); behind > maxBehind {
 		store.err = fmt.Errorf("it has applied nothing for %v, and %d entries wait", behind.Round(time.Second), st.Commit-st.Applied)
 	}
+	if w := c.from.Store.Writer(); w == 0 || w != c.writer {
+		c.writer, c.writing = w, now
+	}
+	if held := now.Sub(c.writing); held > maxBehind {
+		store.err = fmt.Errorf("one write has held up all others for %v", held.Round(time.Second))
+	}
 	return []check{{name: "raft"}, disk, store}, st
+}
+
+// Guard runs the checks each second until ctx ends, and calls stepDown while this manager leads and its store is stuck. Raft itself steps down
+// if the disk is.
+func (m *Metrics) Guard(ctx context.Context, stepDown func(ctx context.Context, reason error)) error {
+	for {
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return nil
+		}
+		results, st := m.checks.run(ctx)
+		for _, c := range results {
+			if c.name == "store" && c.err != nil && st.Leading {
+				stepDown(ctx, c.err)
+			}
+		}
+	}
 }
 
 // answer writes the results. Without ?verbose, it shows only what has failed.

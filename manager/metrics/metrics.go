@@ -29,6 +29,7 @@ type Sources struct {
 	Store interface {
 		Root() store.ReadTx
 		Status() store.Status
+		Writer() uint64
 	}
 	Node interface {
 		Status(ctx context.Context) (raft.Status, error)

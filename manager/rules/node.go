@@ -74,17 +74,17 @@ func replaceNode(tx *store.Tx, old, n *api.Node) (*api.Node, error) {
 	return store.Nodes.Update(tx, n)
 }
 
-// checkRole refuses to change a node's role. That needs new certificates, which are not supported yet.
+// checkRole refuses to change a node's role: managers and workers are different programs.
 func checkRole(old *api.Node, spec *api.NodeSpec) error {
 	if spec.DesiredRole == old.Spec.DesiredRole {
 		return nil
 	}
-	e := errkind.New(errkind.Refused, "changing the role of a node is not supported yet")
+	e := errkind.New(errkind.Refused, "cannot be changed: a manager is a managerd, and a worker is a Docker Engine")
 	e.Field = "spec.desired_role"
 	if old.Spec.DesiredRole == api.NodeRole_MANAGER {
-		return e.WithHint("to remove a manager from the cluster, use ctl member rm %s", nodeName(old))
+		return e.WithHint("to remove this manager: ctl member rm %s", nodeName(old))
 	}
-	return e.WithHint("to add a manager, start one that joins the cluster")
+	return e.WithHint("to add a manager, also beside this engine, run the managerd command that this prints: ctl cluster token manager")
 }
 
 func checkNode(n *api.Node) error {

@@ -41,13 +41,42 @@ func RemoveNode(tx *store.Tx, id string, force bool) (*api.Node, error) {
 	if err == nil {
 		err = orphan(tx, tasks)
 	}
-	if err == nil {
+	if err == nil && n.ManagerStatus != nil { // its member was removed just now
+		err = BlockManager(tx, n)
+	} else if err == nil {
 		err = blockWorker(tx, n)
 	}
 	if err != nil {
 		return nil, errkind.Naming(err, store.Nodes.Noun(), name)
 	}
 	return store.Nodes.Delete(tx, id)
+}
+
+// Dismissed is the status message of a node whose manager was removed from the members.
+const Dismissed = "removed from the managers"
+
+// FormerManagers returns the nodes of managers that are no longer among the members, and have one of the hostnames or IDs.
+func FormerManagers(tx store.ReadTx, members []holdfast.Peer, names ...string) ([]*api.Node, error) {
+	nodes, err := store.Nodes.FindAll(tx, store.All())
+	return slices.DeleteFunc(nodes, func(n *api.Node) bool {
+		named := slices.Contains(names, n.ID) || slices.Contains(names, n.Description.GetHostname())
+		member := slices.ContainsFunc(members, func(p holdfast.Peer) bool { return p.NodeID == n.ID })
+		return !named || member || n.ManagerStatus == nil && n.Status.Message != Dismissed
+	}), err
+}
+
+// RemoveFormerManagers removes these nodes.
+func RemoveFormerManagers(tx *store.Tx, names ...string) error {
+	nodes, err := FormerManagers(tx, tx.Peers(), names...)
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if _, err := RemoveNode(tx, n.ID, false); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // EmptyNode prepares a node with too many tasks for RemoveNode. It drains the node, so that it gets no new tasks, and

@@ -66,3 +66,31 @@ func addressesKnown(c *testcluster.Cluster) func(context.Context) error {
 		return nil
 	}
 }
+
+// Managers that have all moved have no leader, until one of them learns where another is.
+func TestUpdateMemberWithoutLeader(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 2)
+	for _, m := range c.Members {
+		m.Stop()
+	}
+	for _, m := range c.Members {
+		m.Remote = testcluster.ReservePort(t)
+		m.Launch()
+	}
+	update := func(addr string) testcluster.Result {
+		return testcluster.Ctl(t, "--socket", c.Members[0].Endpoint(), "member", "update", "--addr", addr, "m2")
+	}
+	testcluster.Wait(t, "both managers to answer", func(context.Context) error {
+		if got := update(c.Members[1].Remote); got.Code != 0 {
+			return fmt.Errorf("%+v", got)
+		}
+		return nil
+	})
+	for _, wrong := range []string{c.Members[0].Remote, testcluster.ReservePort(t), "nowhere"} {
+		if got := update(wrong); got.Code == 0 {
+			t.Errorf("m2 is moved to %s: %+v", wrong, got)
+		}
+	}
+	testcluster.Wait(t, "the new addresses in the membership", addressesKnown(c))
+}

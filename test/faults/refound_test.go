@@ -113,6 +113,10 @@ func TestForceLockedCluster(t *testing.T) {
 		return nil
 	})
 	left.WaitReady()
+	must(t, c, "node", "rm", "m2") // by now, its certificate is blocked
+	if must(t, c, "cluster", "unlock-key", "-q") != key {
+		t.Error("the only manager has locked itself with a key that nobody knows")
+	}
 	if got := must(t, c, "service", "ls", "-q"); strings.Count(got, "\n") != 1 {
 		t.Errorf("the services are %q", got)
 	}

@@ -23,7 +23,7 @@ type updateOptions struct {
 	certExpiry                   time.Duration
 	labelAdd, labelRm            []string
 	holdFormat, autolock         bool
-	controllers                  bool
+	controllers, autoReplace     bool
 	given                        func(flag string) bool // reports whether a flag was given
 }
 
@@ -41,6 +41,7 @@ const (
 	flagHold      = "hold-format"
 	flagControl   = "controllers"
 	flagExpiry    = "cert-expiry"
+	flagReplace   = "auto-replace"
 	flagAutolock  = "autolock"
 )
 
@@ -75,6 +76,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.BoolVar(&o.holdFormat, flagHold, false, "during an upgrade, keep the old data format so that managers can be downgraded again; "+
 		"--"+flagHold+"=false switches to the new format once all managers can read it")
 	fs.BoolVar(&o.controllers, flagControl, false, "let the managers run the services; --"+flagControl+"=false leaves that to a controller of your own")
+	fs.BoolVar(&o.autoReplace, flagReplace, false, "let a manager that has lost its state, and joins again with the same hostname and address, replace its old member")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	o.given = fs.Changed
@@ -138,6 +140,7 @@ func (o *updateOptions) parse() (edit, error) {
 		{flagExpiry, func(s *api.ClusterSpec) { s.CAConfig.NodeCertExpiry = types.DurationProto(o.certExpiry) }},
 		{flagAutolock, func(s *api.ClusterSpec) { s.EncryptionConfig.AutoLockManagers = o.autolock }},
 		{flagControl, func(s *api.ClusterSpec) { s.Controllers = o.controllers }},
+		{flagReplace, func(s *api.ClusterSpec) { s.AutoReplace = o.autoReplace }},
 		{flagHold, func(s *api.ClusterSpec) { s.HoldFormat = o.holdFormat }},
 	} {
 		if o.given(s.flag) {

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
 )
 
 func newMoveLeader(env *command.Env) *cobra.Command {
@@ -17,26 +18,38 @@ func newMoveLeader(env *command.Env) *cobra.Command {
 		Long: "Let another manager lead, such as before the leader's machine is serviced. Without a name, it is the one that has the newest state.\n" +
 			"A manager that is stopped does this by itself.",
 		Example: "  ctl member move-leader m2",
-		Args:    cobra.MaximumNArgs(1),
+		Args:    command.MaxArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			r := &holdfast.MoveLeaderRequest{}
-			if len(args) == 1 {
-				members, err := list(ctx, c)
-				if err != nil {
-					return err
-				}
-				to, err := resolve(members, args[0])
-				if err != nil {
-					return err
-				}
-				r.RaftID = to.RaftID
+			members, err := list(ctx, c)
+			if err != nil {
+				return err
 			}
-			if _, err := c.Cluster().MoveLeader(ctx, r); err != nil {
+			to, err := successor(members, args)
+			if err != nil {
+				return err
+			}
+			if _, err := c.Cluster().MoveLeader(ctx, &holdfast.MoveLeaderRequest{RaftID: to.RaftID}); err != nil {
 				return err
 			}
 			return printLeader(ctx, env, c)
 		}),
 	}
+}
+
+// successor returns who shall lead. The choice is not left to the leader, or a call that is retried would move the leadership twice.
+func successor(members []*holdfast.Member, args []string) (best *holdfast.Member, _ error) {
+	if len(args) == 1 {
+		return resolve(members, args[0])
+	}
+	for _, m := range members {
+		if !m.Leader && m.Reachable && m.Role == "voter" && m.AppliedRevision >= best.GetAppliedRevision() {
+			best = m
+		}
+	}
+	if best == nil {
+		return nil, errkind.New(errkind.Refused, "no other voter can be reached to take over").WithHint("see the managers with: ctl member ls")
+	}
+	return best, nil
 }
 
 // printLeader prints who leads now.

@@ -35,8 +35,12 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, args []strin
 		if err != nil {
 			return err
 		}
-		if _, err := c.Cluster().RemoveMember(ctx, &holdfast.RemoveMemberRequest{RaftID: m.RaftID}); err != nil {
+		r, err := c.Cluster().RemoveMember(ctx, &holdfast.RemoveMemberRequest{RaftID: m.RaftID})
+		if err != nil {
 			return err
+		}
+		if r.NewUnlockKey {
+			env.Notef("%s had the unlock key, so it is replaced. Get the new one, and keep it: ctl cluster unlock-key", m.Hostname)
 		}
 		if env.Quiet() {
 			return env.Printf("%d", m.RaftID)

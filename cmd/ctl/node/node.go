@@ -16,6 +16,8 @@ func New(env *command.Env) *cobra.Command {
 		command.NewHistory(env, kinds.Node()),
 		command.NewDiff(env, kinds.Node()),
 		newUpdate(env),
+		newPromote(env),
+		newDemote(env),
 		newDrain(env),
 		newActivate(env),
 		newPs(env),

@@ -22,6 +22,7 @@ type updateOptions struct {
 // edit holds the changes that the flags ask for.
 type edit struct {
 	availability *api.NodeSpec_Availability
+	role         *api.NodeRole
 	add          map[string]string
 	remove       []string
 }
@@ -84,6 +85,9 @@ func (o *updateOptions) parse() (edit, error) {
 }
 
 func (e edit) apply(spec *api.NodeSpec) {
+	if e.role != nil {
+		spec.DesiredRole = *e.role
+	}
 	if e.availability != nil {
 		spec.Availability = *e.availability
 	}

@@ -30,3 +30,6 @@ func (s *MemoryStore) Refound(member holdfast.Peer) state.Image {
 	next.log, next.requests = changeLog{floor: next.revision}, requestTable{floor: next.revision}
 	return &image{root: &next, clusterID: s.opts.ClusterID}
 }
+
+// SameIncarnation reports whether two revisions are of one incarnation.
+func SameIncarnation(a, b uint64) bool { return a>>incarnationBits == b>>incarnationBits }

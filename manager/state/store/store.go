@@ -69,8 +69,10 @@ type MemoryStore struct {
 	root  atomic.Pointer[root]
 	queue queue
 
-	mu   sync.Mutex // the write lock
-	head *head      // nil while this member does not lead
+	mu      sync.Mutex    // the write lock
+	head    *head         // nil while this member does not lead
+	writers uint64        // number of those that have had the lock
+	writer  atomic.Uint64 // see Writer
 
 	requests requestIndex // finds the records of the root's request table
 
@@ -86,3 +88,6 @@ func (s *MemoryStore) View(fn func(ReadTx) error) error { return fn(s.Root()) }
 
 // Root returns a read-only view of the last committed revision.
 func (s *MemoryStore) Root() ReadTx { return s.root.Load().read() }
+
+// Writer identifies the write that holds the write lock, or returns 0. If it returns the same for long, that write is stuck.
+func (s *MemoryStore) Writer() uint64 { return s.writer.Load() }

@@ -95,6 +95,9 @@ type run struct {
 func (s *MemoryStore) run(req state.Request, fn func(*Tx) error) (r run, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.writers++
+	s.writer.Store(s.writers)
+	defer s.writer.Store(0)
 	h := s.head
 	if h == nil || !s.queue.leads(h.term) {
 		return run{}, errNotLeading("this manager does not lead")

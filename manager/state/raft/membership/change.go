@@ -70,5 +70,5 @@ func checkFree(peer holdfast.Peer, peers []holdfast.Peer) error {
 
 func errAddrTaken(p holdfast.Peer) error {
 	return errkind.New(errkind.Refused, "address %s belongs to member %d, node %s", p.Addr, p.RaftID, p.NodeID).
-		WithHint("if that member is gone, remove it first: ctl member rm %d", p.RaftID)
+		WithHint("if that member is lost for good, start this manager with --replace %s, or remove it first: ctl member rm %d", p.Hostname, p.RaftID)
 }

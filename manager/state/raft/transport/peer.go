@@ -277,6 +277,6 @@ func (p *peer) send(stream grpc.ClientStreamingClient[holdfast.Batch, holdfast.B
 	return stream.SendMsg(&outgoing{messages: batch, header: &holdfast.Batch{
 		ClusterID: p.transport.cfg.ClusterID, From: p.transport.cfg.RaftID, To: p.id,
 		Revision: at.Revision, Hash: at.Hash, Checkpoint: at.Checkpoint, CheckpointHash: at.CheckpointHash, Process: p.transport.cfg.Process,
-		Format: p.transport.cfg.Format, ClusterFormat: at.Format, Addr: p.transport.cfg.Addr, Version: p.transport.cfg.Version,
+		Format: p.transport.cfg.Format, ClusterFormat: at.Format, Addr: *p.transport.addr.Load(), Version: p.transport.cfg.Version,
 	}})
 }

@@ -17,6 +17,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc"
@@ -83,6 +84,7 @@ type Config struct {
 type Transport struct {
 	cfg  Config
 	node Node
+	addr atomic.Pointer[string] // see Advertise
 
 	ctx    context.Context //nolint:containedctx // of the peers' goroutines, ended by Stop
 	cancel context.CancelFunc
@@ -98,8 +100,12 @@ type Transport struct {
 func New(cfg Config) *Transport {
 	t := &Transport{cfg: cfg, peers: map[uint64]*peer{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.Advertise(cfg.Addr)
 	return t
 }
+
+// Advertise sets the address that this member names in its messages, and at which the others answer.
+func (t *Transport) Advertise(addr string) { t.addr.Store(&addr) }
 
 // Attach sets the node that gets received messages and reports.
 func (t *Transport) Attach(n Node) { t.node = n }

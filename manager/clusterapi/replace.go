@@ -1,0 +1,65 @@
+package clusterapi
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/manager/rules"
+)
+
+// makeRoom removes the member that a new manager replaces, if there is one. It comes first, so that a lost voter never counts for a larger quorum.
+func (m *Membership) makeRoom(ctx context.Context, nodeID string, r *api.JoinRequest) error {
+	peers := m.cfg.Store.Applied().Peers
+	if slices.ContainsFunc(peers, func(p holdfast.Peer) bool { return p.NodeID == nodeID }) {
+		return nil // an earlier attempt has come further
+	}
+	spec := m.cfg.spec()
+	old := slices.DeleteFunc(slices.Clone(peers), func(p holdfast.Peer) bool {
+		if r.Replaces != "" {
+			return p.Hostname != r.Replaces && p.NodeID != r.Replaces
+		}
+		return !spec.AutoReplace || p.Hostname != r.Hostname || p.Addr != r.Addr
+	})
+	switch {
+	case len(old) == 0:
+		return m.checkRemoved(r.Replaces, peers)
+	case len(old) > 1:
+		return errkind.New(errkind.Invalid, "%d managers have this hostname", len(old)).On("member", r.Replaces).
+			WithHint("give --replace the node ID, which this shows: ctl member ls")
+	case spec.EncryptionConfig.AutoLockManagers:
+		// Whoever has missed the new key cannot start the cluster again after a power failure.
+		return errkind.New(errkind.Refused, "has the unlock key, which is replaced when it is removed; a person must keep the new one").On("member", old[0].Hostname).
+			WithHint("run ctl member rm %s and ctl cluster unlock-key, then start this manager again", old[0].Hostname)
+	}
+	if err := m.checkLost(ctx, old[0]); err != nil {
+		return err
+	}
+	return m.cfg.Node.Remove(ctx, old[0].RaftID)
+}
+
+// checkRemoved fails unless the name of a manager to replace is empty, or that of one that was removed. A typing error must not add a voter.
+func (m *Membership) checkRemoved(name string, peers []holdfast.Peer) error {
+	if name == "" {
+		return nil
+	}
+	former, err := rules.FormerManagers(m.cfg.Store.Root(), peers, name)
+	if err == nil && len(former) == 0 {
+		err = errkind.New(errkind.NotFound, "not found").On("member", name).WithHint("--replace takes a hostname or a node ID from: ctl member ls")
+	}
+	return err
+}
+
+// checkLost fails if a member still runs.
+func (m *Membership) checkLost(ctx context.Context, p holdfast.Peer) error {
+	if who, err := m.cfg.Hello(ctx, p.Addr); err == nil && who.NodeID == p.NodeID {
+		return errkind.New(errkind.Refused, "still runs at %s", p.Addr).On("member", p.Hostname).WithHint("stop it first, or join without --replace")
+	}
+	st, err := m.cfg.Node.Status(ctx)
+	if err == nil && st.Reachable(p.RaftID) {
+		err = errkind.New(errkind.NoLeader, "was heard from a moment ago").On("member", p.Hostname).WithHint("stop it, and try again")
+	}
+	return err
+}
