@@ -16,7 +16,11 @@ SWARM2K ?= 2384 95000
 # The tools are rebuilt, in a new folder, when their versions, our own generators or Go change.
 TOOLS_SOURCES := tools/go.mod tools/go.sum $(sort $(wildcard tools/*/*.go))
 TOOLS_HASH := $(shell { $(GO) env GOVERSION; cat $(TOOLS_SOURCES); } | sha256sum | cut -c1-16)
-TOOLS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/tools/$(TOOLS_HASH)
+CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast
+TOOLS := $(CACHE)/tools/$(TOOLS_HASH)
+
+# Programs of other projects that tests run.
+export PATH := $(PATH):$(CACHE)/bin
 
 GENERATORS := $(addprefix $(TOOLS)/,protogen protoc-gen-gogofaster protoc-gen-go-grpc protoc-gen-holdfast)
 PROTOGEN = $(TOOLS)/protogen -root . -plugins $(TOOLS)
@@ -74,8 +78,12 @@ postgres: ## Install PostgreSQL for the tests that need it, if it is missing and
 docker: ## Install a Docker Engine for the tests that need it, if it is missing and CI is set.
 	@./scripts/docker
 
+.PHONY: promtool
+promtool: ## Get promtool for the tests of the alert rules, if it is missing.
+	@./scripts/promtool $(CACHE)/bin
+
 .PHONY: integration
-integration: docker ## Run the tests in test/ in their short form: real processes, engines, the simulator and a few mutants.
+integration: docker promtool ## Run the tests in test/ in their short form: real processes, engines, the simulator and a few mutants.
 	$(GO) test -count=1 -short ./test/... # -count=1, since Go's cache does not notice changes to the binaries they start
 	$(GO) -C test/swarmkit test -count=1 ./...
 
@@ -96,7 +104,7 @@ demo: build ## Start a cluster, serve a web page from a container, and kill the 
 	./scripts/demo
 
 .PHONY: soak
-soak: ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each.
+soak: promtool ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each.
 	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -v $$($(GO) list ./test/... | grep -v /sim$$)
 	SIM_TIME=$(SOAK) ./scripts/sim
 

@@ -3,7 +3,7 @@ groups:
   - name: holdfast
     rules:
       - alert: HoldfastNoLeader
-        expr: max(holdfast_has_leader) == 0
+        expr: max(holdfast_has_leader) == 0 or absent(holdfast_has_leader)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -25,6 +25,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The disk of manager {{ $labels.instance }} hangs at times.
+      - alert: HoldfastDiskAlmostFull
+        expr: holdfast_disk_free_bytes / holdfast_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of manager {{ $labels.instance }} is almost full. The manager stops when it cannot write.
       - alert: HoldfastBackupTooOld
         expr: time() - holdfast_backup_timestamp_seconds > 2 * 86400
         for: 10m

@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -249,7 +250,7 @@ func (m *Member) Start() {
 // Init creates a cluster with this member as its first one.
 func (m *Member) Init() {
 	m.cluster.t.Helper()
-	cmd := exec.Command(program(m.cluster.t, "managerd"), "init", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote, "--no-controllers")
+	cmd := exec.Command(cmp.Or(m.Program, program(m.cluster.t, "managerd")), "init", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote, "--no-controllers")
 	cmd.Env = environment()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		m.cluster.t.Fatalf("managerd init: %v\n%s", err, out)
