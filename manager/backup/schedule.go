@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +50,9 @@ func (s *Schedule) Last() time.Time {
 
 // Run makes a backup whenever the last one is older than s.Every, until ctx ends. It logs what fails, and tries again.
 func (s *Schedule) Run(ctx context.Context) error {
+	var group sync.WaitGroup
+	defer group.Wait()
+	group.Go(func() { s.warn(ctx) })
 	for {
 		wait, err := s.next()
 		if err == nil && wait <= 0 {
@@ -63,6 +67,25 @@ func (s *Schedule) Run(ctx context.Context) error {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return nil
+		}
+	}
+}
+
+// warn logs a warning every hour while there was no good backup for twice s.Every. It runs by itself, since a backup to a disk that
+// hangs does not fail.
+func (s *Schedule) warn(ctx context.Context) {
+	for began := s.Clock(); ; {
+		select {
+		case <-time.After(min(s.Every, time.Hour)):
+		case <-ctx.Done():
+			return
+		}
+		since, text := s.Last(), "the last good backup is too old"
+		if since.IsZero() {
+			since, text = began, "there is still no good backup"
+		}
+		if s.Clock().Sub(since) > 2*s.Every {
+			s.Logger.Warn(text+"; check the folder and its disk", "dir", s.Dir, "since", since, "every", s.Every.String())
 		}
 	}
 }

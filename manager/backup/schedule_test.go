@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -87,5 +88,35 @@ func TestSchedule(t *testing.T) {
 	}
 	if err := f.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// A backup that hangs reports no error, so only its age shows it.
+func TestScheduleWarns(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ good, hours, warnings int }{{1, 47, 0}, {1, 50, 2}, {0, 47, 0}, {0, 50, 2}, {3, 50, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(c.hours)*time.Hour+time.Minute)
+			defer cancel()
+			var log strings.Builder
+			image, left := storetest.New(t).Image(), c.good
+			s := &backup.Schedule{
+				Dir: t.TempDir(), To: []age.Recipient{key.Recipient()}, Every: 24 * time.Hour, Keep: 3, Clock: time.Now,
+				Logger: slog.New(slog.NewTextHandler(&log, nil)),
+				Write: func(w io.Writer) error {
+					if left--; left < 0 {
+						<-ctx.Done()
+						return ctx.Err()
+					}
+					return backup.Write(w, holdfast.BackupHeader{ClusterID: "test"}, image)
+				},
+			}
+			if err := s.Run(ctx); err != nil || strings.Count(log.String(), "level=WARN") != c.warnings {
+				t.Errorf("%+v: %v\n%s", c, err, &log)
+			}
+		})
 	}
 }
