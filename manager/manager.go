@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"sync/atomic"
 	"time"
@@ -76,7 +75,7 @@ type Manager struct {
 	audited    auditLog
 	health     healthServer
 	metrics    *metrics.Metrics
-	http       *http.Server // of the metrics; may be nil
+	stopHTTP   func() error // stops the server of the metrics; may be nil
 }
 
 // Open locks the state folder, listens, joins a cluster if the folder is empty, and loads the state. Until Run is
@@ -134,7 +133,7 @@ func Open(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	}
 	m.node, err = raft.Open(raft.Config{
 		Dir: m.dir.raft(m.vault.keys), Logger: cfg.Logger, Build: m.build, Settings: m.settings,
-		CheckEntry: store.CheckEntry, CheckSnapshot: store.CheckSnapshot,
+		CheckEntry: store.CheckEntry, CheckSnapshot: store.CheckSnapshot, Saving: m.metrics.Saving,
 	})
 	if err != nil {
 		return nil, err
@@ -155,7 +154,7 @@ func (m *Manager) listen() (err error) {
 	}
 	known := methods()
 	strangers := &receive.Strangers{
-		TransportCredentials: m.keys.Server(), Logger: m.cfg.Logger, Limits: m.cfg.Anonymous,
+		TransportCredentials: m.keys.Server(), Logger: m.cfg.Logger, Limits: m.cfg.Anonymous, Limited: m.metrics.Counter(metrics.Anonymous),
 		Refused: func(from net.Addr, method string, err error) {
 			host, _, _ := net.SplitHostPort(from.String())
 			m.audit(call.Event{Caller: call.Caller{Addr: host}, Method: method, Message: err.Error(), Err: err})
@@ -222,7 +221,7 @@ func (m *Manager) build(n *raft.Node, ident storage.Identity) (state.Machine, ra
 	var err error
 	m.store, err = store.New(store.Options{
 		ClusterID: ident.ClusterID, Proposer: n, Clock: m.cfg.clock, NewID: id.NewSequence(m.cfg.clock).New, NewTxnID: transactionID,
-		MaxPending: m.cfg.MaxPending, Committed: m.metrics.Committed,
+		MaxPending: m.cfg.MaxPending, Committed: m.metrics.Committed, Full: m.metrics.Counter(metrics.PendingWrites),
 	})
 	if err != nil {
 		return nil, nil, err
@@ -269,7 +268,6 @@ func (m *Manager) Run(ctx context.Context) error {
 			return wire.FormatRequestID(max(seen, m.store.Root().Revision()), id.New())
 		},
 	})
-	m.metrics.Watch(m.sources())
 	err := m.newDispatchers()
 	if err == nil {
 		err = m.serve()
@@ -344,8 +342,8 @@ func (m *Manager) close() error {
 	for _, s := range m.servers {
 		s.Stop()
 	}
-	if m.http != nil {
-		errs = append(errs, m.http.Close())
+	if m.stopHTTP != nil {
+		errs = append(errs, m.stopHTTP())
 	}
 	if m.proxy != nil {
 		errs = append(errs, m.proxy.Close())

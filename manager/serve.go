@@ -28,6 +28,7 @@ import (
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
+	"holdfast/manager/metrics"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/receive"
 	"holdfast/manager/rules"
@@ -69,17 +70,18 @@ func (m *Manager) serve() error {
 		Methods: methods(), Cluster: m.node.Identity().ClusterID, Leads: m.node.Leading, Forward: m.proxy, Calls: &m.calls, Logger: m.cfg.Logger,
 		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(m.store.Root(), who) },
 		Position: m.store.Position,
-		Audit:    m.audit, ForViewer: forViewer, Handled: m.metrics.Handled,
+		Audit:    m.audit, ForViewer: forViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	reads := call.Reader{Node: m.node, Store: m.store}
 	m.stacks = stackapi.New(stackapi.Config{Store: m.writes, Reader: reads, Files: files, Key: randomBytes(digestKey)})
 	watches := watchapi.New(watchapi.Config{
-		Store: m.store, Reader: reads,
+		Store: m.store, Reader: reads, Full: m.metrics.Counter(metrics.Watchers),
 		HasLeader: func() bool { return m.node.Leader() != 0 },
 	})
+	m.metrics.Watch(m.sources(watches))
 	// Messages between managers have their own limits, so that they never wait for clients.
-	requests, batches := receive.New(receive.Limits{}), receive.New(receive.Limits{Message: maxRaftMessage})
-	lines := receive.New(receive.Limits{}) // logs wait for slow readers, and must not take the memory of other requests
+	requests, batches := m.receiver(receive.Limits{}), m.receiver(receive.Limits{Message: maxRaftMessage})
+	lines := m.receiver(receive.Limits{}) // logs wait for slow readers, and must not take the memory of other requests
 	for _, l := range []listener{m.control, m.remote} {
 		s := grpc.NewServer(serverOptions(
 			grpc.Creds(l.creds), grpc.InTapHandle(l.tap), grpc.ChainUnaryInterceptor(icept.Unary), grpc.ChainStreamInterceptor(icept.Stream),

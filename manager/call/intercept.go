@@ -39,6 +39,7 @@ type Interceptor struct {
 	// ForViewer returns a reply without what viewers may not see.
 	ForViewer func(reply any) (any, error)
 	Handled   func(method string, err error, took time.Duration) // called after each call that is no stream; may be nil
+	Streaming func(method string) (ended func(error))            // called when a stream begins; may be nil
 	Audit     func(Event)                                        // called for each write that this manager has handled, each secret that it has revealed, and each refusal; may be nil
 }
 
@@ -153,6 +154,10 @@ func readsLocal(ctx context.Context) bool {
 // Stream is a grpc.StreamServerInterceptor.
 func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) (err error) {
+	if i.Streaming != nil {
+		ended := i.Streaming(info.FullMethod)
+		defer func() { ended(err) }()
+	}
 	defer func() {
 		if p := recover(); p != nil {
 			err = i.panicked(info.FullMethod, p)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sys/unix"
 
 	"holdfast/api"
 	"holdfast/ca"
@@ -25,8 +26,11 @@ type view struct {
 	store   store.Status
 	node    raft.Status
 	log     storage.Metrics
-	until   time.Time  // when this manager's certificate expires
-	backup  *time.Time // when the last good backup was made; nil if this manager makes none
+	until   time.Time      // when this manager's certificate expires
+	backup  *time.Time     // when the last good backup was made; nil if this manager makes none
+	disk    *unix.Statfs_t // of the state folder; nil if the system does not say
+
+	streams, watchers int64
 }
 
 // emit adds a value. The labels are those of the family, in order.
@@ -57,6 +61,15 @@ func objects(t *store.AnyTable) func(*view, emit) {
 	return one(func(v *view) float64 { return float64(t.Count(v.tx, "")) })
 }
 
+// disk returns a number of blocks in bytes.
+func disk(blocks func(*unix.Statfs_t) uint64) func(*view, emit) {
+	return func(v *view, emit emit) {
+		if v.disk != nil {
+			emit(float64(blocks(v.disk)) * float64(v.disk.Frsize))
+		}
+	}
+}
+
 func truth(is bool) float64 {
 	if is {
 		return 1
@@ -81,6 +94,9 @@ func families() []family {
 		gauge("holdfast_member_lag_entries", "Entries that another manager does not have on its disk. Only the leader knows.", lags, "raft"),
 		gauge("holdfast_member_reachable", "Whether the leader hears from another manager. Only the leader knows.", reachable, "raft"),
 		gauge("holdfast_disk_stalled", "Whether a write to the log takes longer than an election timeout.", one(func(v *view) float64 { return truth(v.node.Stalled) })),
+		gauge("holdfast_disk_free_bytes", "Free space on the disk of the state folder.", disk(func(d *unix.Statfs_t) uint64 { return d.Bavail })),
+		gauge("holdfast_disk_size_bytes", "Size of the disk of the state folder.", disk(func(d *unix.Statfs_t) uint64 { return d.Blocks })),
+		counter("holdfast_log_written_bytes_total", "Bytes that were written to the log.", func(v *view) float64 { return float64(v.log.Written) }),
 		gauge("holdfast_log_bytes", "Size of the log on the disk.", one(func(v *view) float64 { return float64(v.log.Bytes) })),
 		counter("holdfast_log_syncs_total", "Number of times that the log was synced to the disk.", func(v *view) float64 { return float64(v.log.Syncs) }),
 		counter("holdfast_log_sync_seconds_total", "Time that this took.", func(v *view) float64 { return v.log.SyncTime.Seconds() }),
@@ -89,6 +105,8 @@ func families() []family {
 		gauge("holdfast_history_revisions", "Number of revisions that can be read.", one(func(v *view) float64 { return float64(v.store.LogEntries) })),
 		gauge("holdfast_history_bytes", "Size of their changes.", one(func(v *view) float64 { return float64(v.store.LogBytes) })),
 		gauge("holdfast_versions_bytes", "Size of the earlier versions of specs.", one(func(v *view) float64 { return float64(v.store.VersionBytes) })),
+		gauge("holdfast_watch_streams", "Number of streams with watchers.", one(func(v *view) float64 { return float64(v.streams) })),
+		gauge("holdfast_watchers", "Number of watchers of clients.", one(func(v *view) float64 { return float64(v.watchers) })),
 		gauge("holdfast_writes_pending", "Number of writes that wait to be committed.", one(func(v *view) float64 { return float64(v.store.Pending) })),
 
 		gauge("holdfast_backup_timestamp_seconds", "When this manager made its last good backup; 0 if it made none yet.", func(v *view, emit emit) {
@@ -187,6 +205,10 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	v.cluster = store.Clusters.Get(v.tx, c.from.ClusterID)
 	if c.from.LastBackup != nil {
 		v.backup = new(c.from.LastBackup())
+	}
+	v.streams, v.watchers = c.from.Watches()
+	if d := new(unix.Statfs_t); unix.Statfs(c.from.StateDir, d) == nil { // an error would cost all other metrics, just when the disk fails
+		v.disk = d
 	}
 	var err error
 	if v.node, err = c.from.Node.Status(ctx); err != nil {

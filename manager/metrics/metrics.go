@@ -35,6 +35,8 @@ type Sources struct {
 		Status(ctx context.Context) (raft.Status, error)
 		Log() storage.Metrics
 	}
+	Watches     func() (streams, watchers int64)
+	StateDir    string
 	ClusterID   string
 	Certificate func() ca.Period // in which this manager's certificate is valid
 	LastBackup  func() time.Time // when this manager made its last good backup; nil if it makes none
@@ -45,7 +47,13 @@ type Sources struct {
 type Metrics struct {
 	registry    *prometheus.Registry
 	handled     *prometheus.HistogramVec
+	streams     *prometheus.GaugeVec
+	ended       *prometheus.CounterVec
+	bounds      *prometheus.CounterVec
 	writes      prometheus.Histogram
+	waited      prometheus.Histogram
+	locked      prometheus.Histogram
+	snapshots   prometheus.Histogram
 	replication prometheus.Histogram
 	started     prometheus.Histogram
 	checks      checks
@@ -57,26 +65,70 @@ func New() *Metrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
 	}
 	short, long := prometheus.ExponentialBuckets(0.0005, 2, 15), prometheus.ExponentialBuckets(0.1, 2, 14)
+	tiny := prometheus.ExponentialBuckets(0.00001, 3, 14)
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
 		handled: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "holdfast_request_duration_seconds", Help: "How long requests to this manager took, but no streams.", Buckets: prometheus.DefBuckets,
 		}, []string{"method", "code"}),
+		streams: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "holdfast_streams", Help: "Number of streams that are open."}, []string{"method"}),
+		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "holdfast_streams_ended_total", Help: "Number of streams that have ended.",
+		}, []string{"method", "code"}),
+		bounds: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "holdfast_bound_reached_total", Help: "Number of times that a bound has refused or delayed something.",
+		}, []string{"bound"}),
+		waited:      seconds("holdfast_write_wait_seconds", "How long writes waited for their turn.", tiny),
+		locked:      seconds("swarm_store_memory_store_lock_duration_seconds", "How long writes held the write lock.", tiny),
+		snapshots:   seconds("swarm_raft_snapshot_latency_seconds", "How long it took to write snapshots, with the pauses that leave the disk to writes.", prometheus.ExponentialBuckets(0.01, 2, 15)),
 		writes:      seconds("swarm_store_write_tx_latency_seconds", "How long writes took, from the call until they were committed and applied.", short),
 		replication: seconds("swarm_raft_transaction_latency_seconds", "How long it took to replicate writes, which is a part of that.", short),
 		started:     seconds("swarm_dispatcher_scheduling_delay_seconds", "How long it took from the creation of a task until it ran.", long),
 	}
 	m.registry.MustRegister(
-		m.handled, m.writes, m.replication, m.started,
+		m.handled, m.streams, m.ended, m.bounds, m.writes, m.waited, m.locked, m.replication, m.snapshots, m.started,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
 	return m
 }
 
-// Committed records how long a write took, and which part of that its replication was.
-func (m *Metrics) Committed(took, replication time.Duration) {
-	m.writes.Observe(took.Seconds())
-	m.replication.Observe(replication.Seconds())
+// Committed records how long a write took.
+func (m *Metrics) Committed(s store.Stages) {
+	m.writes.Observe((s.Wait + s.Run + s.Replicate).Seconds())
+	m.waited.Observe(s.Wait.Seconds())
+	m.locked.Observe(s.Run.Seconds())
+	m.replication.Observe(s.Replicate.Seconds())
+}
+
+// Saving records how long a snapshot takes: from now until saved is called.
+func (m *Metrics) Saving() (saved func()) {
+	timer := prometheus.NewTimer(m.snapshots)
+	return func() { timer.ObserveDuration() }
+}
+
+// Bound is a limit of a manager.
+type Bound string
+
+// The bounds that are counted.
+const (
+	PendingWrites Bound = "pending_writes"
+	RequestSize   Bound = "request_size"
+	RequestMemory Bound = "request_memory"
+	Watchers      Bound = "watchers"
+	Anonymous     Bound = "anonymous"
+)
+
+// Counter returns the function to call whenever a bound is reached. The count shows as 0 until then, so that Prometheus sees the first increase.
+func (m *Metrics) Counter(b Bound) (reached func()) { return m.bounds.WithLabelValues(string(b)).Inc }
+
+// Streaming records a stream, which is open until ended is called.
+func (m *Metrics) Streaming(method string) (ended func(error)) {
+	open := m.streams.WithLabelValues(method)
+	open.Inc()
+	return func(err error) {
+		open.Dec()
+		m.ended.WithLabelValues(method, status.Code(err).String()).Inc()
+	}
 }
 
 // Handled records a request.

@@ -85,7 +85,7 @@ func (c *call) next(m any) error {
 	}
 	n := int64(binary.BigEndian.Uint32(c.header[1:]))
 	if n > int64(c.message) {
-		return tooLarge(fmt.Sprintf("request of %d bytes", n), c.message)
+		return c.tooLarge(fmt.Sprintf("request of %d bytes", n), c.message)
 	}
 	data, free, err := c.read(int(n))
 	if err != nil {
@@ -154,7 +154,7 @@ func (c *call) decode(data mem.BufferSlice, m any) error {
 	defer buf.Free()
 	size, err := c.size(buf.ReadOnlyData(), m)
 	if errors.Is(err, codec.ErrTooLarge) {
-		return tooLarge(fmt.Sprintf("request of %d bytes with too many elements: decoded, it", data.Len()), c.limits.Decoded)
+		return c.tooLarge(fmt.Sprintf("request of %d bytes with too many elements: decoded, it", data.Len()), c.limits.Decoded)
 	}
 	if text, ok := errors.AsType[*codec.TextError](err); ok {
 		return errkind.Field(text.Field, "is not valid UTF-8")
@@ -203,13 +203,19 @@ func (c *call) wait(b *budget, n int) (free func(), err error) {
 	defer cancel()
 	free, err = b.acquire(ctx, c.peer, n)
 	if err != nil && c.ctx.Err() == nil {
+		if c.limits.NoMemory != nil {
+			c.limits.NoMemory()
+		}
 		return nil, errkind.New(errkind.Limit, "too many large requests at once: no memory became free within %v", c.limits.Time).
 			WithHint("nothing was done: try again later, or send fewer at once")
 	}
 	return free, err
 }
 
-func tooLarge(what string, limit int) error {
+func (c *call) tooLarge(what string, limit int) error {
+	if c.limits.TooLarge != nil {
+		c.limits.TooLarge()
+	}
 	most := fmt.Sprintf("%d KiB", limit>>10)
 	if limit%(1<<20) == 0 {
 		most = fmt.Sprintf("%d MiB", limit>>20)

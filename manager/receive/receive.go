@@ -41,6 +41,9 @@ type Limits struct {
 
 	// The time to wait for memory, and then the time in which a request must arrive; 30 s.
 	Time time.Duration
+
+	// TooLarge is called for each request that is refused for its size, and NoMemory for each that has waited in vain. Both may be nil.
+	TooLarge, NoMemory func()
 }
 
 func (l *Limits) setDefaults() {

@@ -61,6 +61,7 @@ type Strangers struct {
 	credentials.TransportCredentials
 	Allowed func(method string) bool                      // reports whether strangers may call a method
 	Refused func(from net.Addr, method string, err error) // called for each call that is not allowed, and each certificate that is not valid; may be nil
+	Limited func()                                        // called whenever one of the limits refuses something; may be nil
 	Logger  *slog.Logger
 	Limits  StrangerLimits
 
@@ -186,6 +187,9 @@ func (s *Strangers) count(counter *int, from netip.Prefix) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	*counter++
+	if s.Limited != nil {
+		s.Limited()
+	}
 	if now := time.Now(); now.Sub(s.loggedAt) >= logInterval {
 		s.loggedAt = now
 		s.Logger.Warn("peers without a certificate reached a limit; refused since the start:", "handshakes", s.refused.handshakes,

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -148,7 +149,14 @@ func bubbled(t *testing.T, name string, test func(t *testing.T)) {
 func TestStrangersCalls(t *testing.T) { synctest.Test(t, testStrangersCalls) }
 
 func testStrangersCalls(t *testing.T) {
+	var limited atomic.Bool
+	defer func() {
+		if !limited.Load() {
+			t.Error("the refusals were not reported")
+		}
+	}()
 	f := newSecured(t, &receive.Strangers{
+		Limited: func() { limited.Store(true) },
 		Limits:  receive.StrangerLimits{Calls: 10},
 		Allowed: func(method string) bool { return method == api.Control_CreateSecret_FullMethodName },
 	})

@@ -77,6 +77,7 @@ func (w *stream) create(id uint64, one *watcher, err error) error {
 // admit counts a new watcher, or fails with errkind.Limit.
 func (w *stream) admit() error {
 	if most := w.server.cfg.MaxWatchers; len(w.watchers) == most {
+		w.server.cfg.Full()
 		return &errkind.Error{
 			Kind: errkind.Limit, Max: fmt.Sprint(most),
 			Msg:  fmt.Sprintf("the stream has reached its limit of %d watchers", most),

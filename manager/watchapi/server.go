@@ -49,6 +49,8 @@ type Config struct {
 	// HasLeader reports whether this manager knows a leader. If it has known none for LeaderTimeout, its streams end,
 	// so that their clients continue with another manager. Local watches stay.
 	HasLeader func() bool
+	// Full is called for each stream or watcher that is refused because there are too many. It may be nil.
+	Full func()
 
 	Interval         time.Duration // between progress messages, and between checks for a leader; 1s
 	LeaderTimeout    time.Duration // how long streams stay open without a leader; 5s
@@ -60,6 +62,9 @@ type Config struct {
 }
 
 func (c *Config) setDefaults() {
+	if c.Full == nil {
+		c.Full = func() {}
+	}
 	if c.Interval == 0 {
 		c.Interval = time.Second
 	}
@@ -97,9 +102,14 @@ func New(cfg Config) *Server {
 	cfg.setDefaults()
 	return &Server{
 		cfg:      cfg,
-		streams:  budget{max: int64(cfg.MaxStreams), what: "watch streams"},
-		watchers: budget{max: int64(cfg.MaxTotalWatchers), what: "watchers"},
+		streams:  budget{max: int64(cfg.MaxStreams), what: "watch streams", full: cfg.Full},
+		watchers: budget{max: int64(cfg.MaxTotalWatchers), what: "watchers", full: cfg.Full},
 	}
+}
+
+// Open returns the number of streams, and of the watchers in them.
+func (s *Server) Open() (streams, watchers int64) {
+	return s.streams.used.Load(), s.watchers.used.Load()
 }
 
 // budget limits the number of streams or watchers.
@@ -107,6 +117,7 @@ type budget struct {
 	used atomic.Int64
 	max  int64
 	what string
+	full func()
 }
 
 // take adds one. It fails with errkind.Limit.
@@ -115,6 +126,7 @@ func (b *budget) take() error {
 		return nil
 	}
 	b.used.Add(-1)
+	b.full()
 	return &errkind.Error{
 		Kind: errkind.Limit, Max: fmt.Sprint(b.max),
 		Msg:  fmt.Sprintf("this manager has reached its limit of %d %s", b.max, b.what),

@@ -2,6 +2,7 @@ package watchapi_test
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -201,7 +202,13 @@ func TestWatch(t *testing.T) {
 
 func TestInvalidWatchers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := newFixture(t, watchapi.Config{MaxWatchers: 1})
+		var full atomic.Int64
+		defer func() {
+			if n := full.Load(); n != 1 {
+				t.Errorf("%d watchers were counted as too many, want 1", n)
+			}
+		}()
+		f := newFixture(t, watchapi.Config{MaxWatchers: 1, Full: func() { full.Add(1) }})
 		w := f.watch()
 		kinds := func(k ...holdfast.Kind) []holdfast.Kind { return k }
 		many := make([]string, 3000)

@@ -2,20 +2,24 @@ package faults
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"filippo.io/age"
 
+	"holdfast/api"
+	"holdfast/errkind"
 	"holdfast/test/testcluster"
 )
 
-// The metrics that the documentation and the alerts name exist, and the health checks follow what happens.
+// The metrics that the documentation, the alerts and the dashboard name exist, and the health checks follow what happens.
 func TestMetrics(t *testing.T) {
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -48,25 +52,15 @@ func TestMetrics(t *testing.T) {
 		return reply.StatusCode, string(text)
 	}
 	lead := c.Leader()
+	causeMetrics(t, lead)
 	_, all := get(lead, "/metrics")
-	for _, file := range []string{"docs/operations.md", "deploy/alerts.yml"} {
-		text, err := os.ReadFile("../../" + file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		names := regexp.MustCompile(`\b(holdfast|swarm)_[a-z_]+`).FindAllString(string(text), -1)
-		if len(names) == 0 {
-			t.Errorf("%s names no metrics", file)
-		}
-		for _, name := range names {
-			if !strings.Contains(all, "# TYPE "+name+" ") {
-				t.Errorf("%s names the metric %s, which does not exist", file, name)
-			}
-		}
-	}
+	checkMetricNames(t, all)
 	for _, line := range []string{
 		"swarm_manager_leader 1", `swarm_manager_nodes{state="ready"} 3`, "swarm_manager_services_total 1", "holdfast_has_leader 1",
 		`holdfast_request_duration_seconds_count{code="OK",method="/docker.swarmkit.v1.Control/CreateService"} 1`,
+		"holdfast_watchers 1", "holdfast_watch_streams 1", `holdfast_streams{method="/docker.swarmkit.v1.Watch/Watch"} 1`,
+		`holdfast_streams_ended_total{code="ResourceExhausted",method="/docker.swarmkit.v1.Watch/Watch"} 1`,
+		`holdfast_bound_reached_total{bound="request_size"} 1`, `holdfast_bound_reached_total{bound="watchers"} 0`,
 	} {
 		if !strings.Contains(all, "\n"+line+"\n") {
 			t.Errorf("the metrics lack %s\n%s", line, all)
@@ -75,6 +69,13 @@ func TestMetrics(t *testing.T) {
 	if code, text := get(lead, "/readyz?verbose"); code != http.StatusOK || !strings.Contains(text, "[+] leader") {
 		t.Errorf("a leader is not ready: %d %s", code, text)
 	}
+	c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = 1 })
+	testcluster.Wait(t, "the time of a snapshot", func(context.Context) error {
+		if _, text := get(lead, "/metrics"); strings.Contains(text, "\nswarm_raft_snapshot_latency_seconds_count 0\n") {
+			return errors.New("none was measured")
+		}
+		return nil
+	})
 	for _, m := range c.Followers() {
 		m.Kill()
 	}
@@ -86,5 +87,44 @@ func TestMetrics(t *testing.T) {
 	})
 	if code, text := get(lead, "/livez"); code != http.StatusOK {
 		t.Errorf("it works, and is said not to: %d %s", code, text)
+	}
+}
+
+// causeMetrics leaves one watch open, and has another refused for the memory that its request would take.
+func causeMetrics(t *testing.T, m *testcluster.Member) {
+	t.Helper()
+	watch := func(entries ...*api.WatchRequest_WatchEntry) error {
+		stream, err := api.NewWatchClient(m.Client().Conn()).Watch(t.Context(), &api.WatchRequest{Entries: entries})
+		if err == nil {
+			_, err = stream.Recv()
+		}
+		return err
+	}
+	if err := watch(&api.WatchRequest_WatchEntry{Kind: "service", Action: 1}); err != nil {
+		t.Fatal(err)
+	}
+	refused(t, watch(slices.Repeat([]*api.WatchRequest_WatchEntry{{}}, 1<<20)...), errkind.Limit, "too many elements")
+}
+
+// checkMetricNames checks that the metrics have every name that users are given.
+func checkMetricNames(t *testing.T, all string) {
+	t.Helper()
+	for _, file := range []string{"docs/operations.md", "deploy/alerts.yml", "deploy/dashboard.json"} {
+		text, err := os.ReadFile("../../" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.HasSuffix(file, ".json") && !json.Valid(text) {
+			t.Errorf("%s is not JSON", file)
+		}
+		names := regexp.MustCompile(`\b(holdfast|swarm|process|go)_[a-z_]+`).FindAllString(string(text), -1)
+		if len(names) == 0 {
+			t.Errorf("%s names no metrics", file)
+		}
+		for _, name := range names {
+			if !regexp.MustCompile(`(?m)^(# TYPE )?` + name + `[ {]`).MatchString(all) {
+				t.Errorf("%s names the metric %s, which does not exist", file, name)
+			}
+		}
 	}
 }

@@ -71,6 +71,8 @@ type Config struct {
 	// given its first record. Open calls them before it writes to the log. Both may be nil.
 	CheckEntry    func(data []byte) error
 	CheckSnapshot func(record []byte) error
+	// Saving is called before a snapshot is written, and the function that it returns once that has succeeded. It may be nil.
+	Saving func() (saved func())
 
 	Tick          time.Duration
 	ElectionTicks int
@@ -88,6 +90,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.Wait == nil {
 		c.Wait = state.Block
+	}
+	if c.Saving == nil {
+		c.Saving = func() func() { return func() {} }
 	}
 	settings := c.Settings
 	c.Settings = func() Settings {

@@ -60,7 +60,8 @@ func (n *Node) saver(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		for _, image := range n.snapshots.queue.take() {
-			if n.saveSnapshot(image, rest) {
+			if saved := n.cfg.Saving(); n.saveSnapshot(image, rest) {
+				saved()
 				pause.Reset()
 				continue
 			}

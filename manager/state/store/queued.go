@@ -55,7 +55,7 @@ func (s *MemoryStore) Settle(ctx context.Context, queued []*Queued) []error {
 	for i, q := range queued {
 		switch {
 		case q.run.transaction != nil:
-			_, errs[i] = s.await(ctx, q.run.transaction)
+			_, errs[i] = s.commit(ctx, q.run)
 		case q.run.term != 0:
 			again, err := s.confirm(ctx, q.run, read)
 			if again {

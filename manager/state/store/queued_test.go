@@ -2,8 +2,10 @@ package store_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"holdfast/errkind"
 	"holdfast/manager/state/store"
@@ -113,5 +115,36 @@ func TestQueuedUpdatesFillTheQueue(t *testing.T) {
 			}
 		}
 		begin(t.Context(), s, creating("c")).committed(t, "c", 3)
+	})
+}
+
+// Writes are measured whether they wait together or alone, and one that finds the queue full is counted.
+func TestWritesAreMeasured(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stages []store.Stages
+		full := 0
+		s := storetest.NewLeader(t, "m", store.Options{
+			MaxPending: 1, Clock: time.Now, Full: func() { full++ }, Committed: func(s store.Stages) { stages = append(stages, s) },
+		})
+		q, err := later(t.Context(), s, func(tx *store.Tx) error {
+			time.Sleep(time.Second)
+			return creating("a")(tx)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		begin(t.Context(), s, creating("b"))
+		time.Sleep(time.Minute)
+		s.Commit()
+		synctest.Wait()
+		if err := s.Store.Settle(t.Context(), []*store.Queued{q})[0]; err != nil {
+			t.Fatal(err)
+		}
+		s.Commit()
+		synctest.Wait()
+		if len(stages) != 2 || full != 1 ||
+			!slices.Contains(stages, store.Stages{Run: time.Second, Replicate: time.Minute}) || !slices.Contains(stages, store.Stages{Wait: time.Minute}) {
+			t.Errorf("measured %+v; %d found the queue full", stages, full)
+		}
 	})
 }

@@ -16,8 +16,10 @@ type Options struct {
 	NewID     func() string    // IDs of objects: 25 base-36 characters
 	NewTxnID  func() []byte    // IDs of transactions: 16 random bytes
 	Wait      state.Wait       // state.Block if nil
-	// Committed is called with the time that a committed write took, and with the part of it after its function had run. It may be nil.
-	Committed func(took, replication time.Duration)
+	// Committed is called with the times that a committed write took. It may be nil.
+	Committed func(Stages)
+	// Full is called once for each write that arrives while too many are pending. It may be nil.
+	Full func()
 
 	MaxPending      int // uncommitted transactions; default 4096
 	MaxPendingBytes int // default 64 MiB
@@ -49,6 +51,13 @@ func (o *Options) setDefaults() {
 			*d.field = d.value
 		}
 	}
+}
+
+// Stages are the times that a write took, one after another.
+type Stages struct {
+	Wait      time.Duration // for room among the pending writes, and for the write lock
+	Run       time.Duration // with the lock
+	Replicate time.Duration // until it was committed and applied
 }
 
 // Result is the outcome of a transaction.

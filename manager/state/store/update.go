@@ -24,6 +24,9 @@ import (
 // may still be committed, for example because ctx ended. If ctx holds a state.Request that was already carried out,
 // Update returns the first outcome and does not run fn.
 func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, error) {
+	if s.opts.Full != nil && s.queue.full() {
+		s.opts.Full()
+	}
 	for began := s.measured(); ; {
 		res, again, err := s.attempt(ctx, began, fn)
 		if again {
@@ -53,6 +56,7 @@ func (s *MemoryStore) attempt(ctx context.Context, began time.Time, fn func(*Tx)
 		return Result{}, false, nothingDone(ctx)
 	}
 	run, err := s.run(state.RequestFrom(ctx), fn)
+	run.began, run.ran = began, s.measured()
 	switch {
 	case err != nil:
 		return Result{}, false, err
@@ -65,11 +69,7 @@ func (s *MemoryStore) attempt(ctx context.Context, began time.Time, fn func(*Tx)
 		res, err = s.replay(ctx, run)
 		return res, false, err
 	case run.transaction != nil:
-		ran := s.measured()
-		if res, err = s.await(ctx, run.transaction); err == nil && s.opts.Committed != nil {
-			now := s.measured()
-			s.opts.Committed(now.Sub(began), now.Sub(ran))
-		}
+		res, err = s.commit(ctx, run)
 		return res, false, err
 	}
 	if again, err := s.confirm(ctx, run, func() error { return s.opts.Proposer.ReadIndex(ctx) }); again || err != nil {
@@ -90,6 +90,8 @@ type run struct {
 	resets      int      // how often HEAD was reset to ROOT before fn ran
 	dependsOn   *pending // the uncommitted transaction that the result depends on, or nil
 	err         error    // fn's error
+
+	began, locked, ran time.Time // when each of the Stages began
 }
 
 func (s *MemoryStore) run(req state.Request, fn func(*Tx) error) (r run, err error) {
@@ -106,7 +108,7 @@ func (s *MemoryStore) run(req state.Request, fn func(*Tx) error) (r run, err err
 		return run{full: true}, nil
 	}
 	req.Digest = bytes.Clone(req.Digest) // the caller may reuse the slice
-	r = run{term: h.term, revision: h.revision, digest: req.Digest}
+	r = run{term: h.term, revision: h.revision, digest: req.Digest, locked: s.measured()}
 	r.dependsOn, r.resets = s.queue.newest()
 	root := s.root.Load()
 	if !h.ahead.follow(root.position) {
@@ -226,6 +228,15 @@ func (e *logEntry) header() *holdfast.Transaction {
 		ID: e.txnID, Parent: e.parent, Revision: e.revision, Term: e.term, At: e.at,
 		RequestID: e.request.ID, Digest: e.request.Digest, Caller: e.request.Caller, Message: e.request.Message,
 	}
+}
+
+// commit waits for the outcome of a run's transaction, and reports how long it took.
+func (s *MemoryStore) commit(ctx context.Context, r run) (Result, error) {
+	res, err := s.await(ctx, r.transaction)
+	if err == nil && s.opts.Committed != nil {
+		s.opts.Committed(Stages{Wait: r.locked.Sub(r.began), Run: r.ran.Sub(r.locked), Replicate: s.measured().Sub(r.ran)})
+	}
+	return res, err
 }
 
 // await blocks until the outcome of a transaction is known, or ctx ends.
