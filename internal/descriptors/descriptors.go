@@ -56,6 +56,7 @@ func fileNames() []string {
 		"holdfast/api/holdfast/logs.proto",
 		"holdfast/api/holdfast/objects.proto",
 		"holdfast/api/holdfast/placement.proto",
+		"holdfast/api/holdfast/support.proto",
 		"holdfast/api/holdfast/raft.proto",
 		"holdfast/api/holdfast/stacks.proto",
 		"holdfast/api/holdfast/workers.proto",
