@@ -46,6 +46,9 @@ func (m *Manager) audit(e call.Event) {
 			attrs = append(attrs, "dropped", dropped)
 		}
 	}
+	if e.Request != "" {
+		attrs = append(attrs, "request", e.Request)
+	}
 	if e.Revision > 0 {
 		attrs = append(attrs, "revision", e.Revision, "objects", m.changed(e.Revision))
 	}

@@ -20,7 +20,6 @@ import (
 	"holdfast/internal/connection"
 	"holdfast/internal/id"
 	"holdfast/internal/version"
-	"holdfast/internal/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/follow"
@@ -37,6 +36,7 @@ import (
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/raft/transport"
 	"holdfast/manager/state/store"
+	"holdfast/manager/support"
 )
 
 // handoverTimeout limits how long a stopping leader tries to hand leadership over and to finish its calls.
@@ -75,6 +75,8 @@ type Manager struct {
 	audited    auditLog
 	health     healthServer
 	metrics    *metrics.Metrics
+	support    *support.Server
+	log        *support.Log // the handler of cfg.Logger
 	stopHTTP   func() error // stops the server of the metrics; may be nil
 }
 
@@ -84,7 +86,9 @@ func Open(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
-	m := &Manager{cfg: cfg, health: newHealthServer(), metrics: metrics.New(), moved: make(chan struct{}, 1)}
+	log := support.NewLog(cfg.Logger.Handler())
+	cfg.Logger = slog.New(log)
+	m := &Manager{cfg: cfg, log: log, health: newHealthServer(), metrics: metrics.New(), moved: make(chan struct{}, 1)}
 	if cfg.AuditLog != nil {
 		m.audited.log = slog.New(slog.NewJSONHandler(auditWriter{cfg.AuditLog, cfg.Logger}, nil))
 	}
@@ -261,13 +265,7 @@ func (m *Manager) settings() raft.Settings {
 // Run serves until ctx ends. Then it hands leadership over, lets the calls in progress finish, and stops. It returns
 // an error if the manager cannot continue: raft.ErrRemoved, a fault of the disk or the store, or a failed listener.
 func (m *Manager) Run(ctx context.Context) error {
-	m.proxy = proxy.New(proxy.Config{
-		Leader: m.leaderAddr, NoLeader: m.node.NoLeader, WithLeader: m.node.WithLeader,
-		Dial: func(addr string) (proxy.Conn, error) { return m.dial(addr) }, Self: fmt.Sprint(m.node.Identity().RaftID),
-		NewRequestID: func(seen uint64) string {
-			return wire.FormatRequestID(max(seen, m.store.Root().Revision()), id.New())
-		},
-	})
+	m.proxy, m.support = m.newProxy(), m.newSupport()
 	err := m.newDispatchers()
 	if err == nil {
 		err = m.serve()
@@ -300,6 +298,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	group.Go(func() error { return m.locate(groupCtx) })
 	group.Go(func() error { return m.metrics.Guard(groupCtx, m.stepDown) })
 	group.Go(func() error { return m.monitor(groupCtx) })
+	group.Go(func() error { return m.support.Trace(groupCtx) })
 	group.Go(func() error { return m.keepCertificate(groupCtx) })
 	group.Go(func() error { return m.followAuthority(groupCtx) })
 	group.Go(func() error { return m.keepLocked(groupCtx) })

@@ -3,6 +3,7 @@ package manager
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -20,7 +21,9 @@ import (
 	"holdfast/internal/codec"
 	"holdfast/internal/connection"
 	"holdfast/internal/descriptors"
+	"holdfast/internal/id"
 	"holdfast/internal/version"
+	"holdfast/internal/wire"
 	"holdfast/manager/backup"
 	"holdfast/manager/caapi"
 	"holdfast/manager/call"
@@ -30,6 +33,7 @@ import (
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/metrics"
 	"holdfast/manager/objectapi"
+	"holdfast/manager/proxy"
 	"holdfast/manager/receive"
 	"holdfast/manager/rules"
 	"holdfast/manager/stackapi"
@@ -70,7 +74,7 @@ func (m *Manager) serve() error {
 		Methods: methods(), Cluster: m.node.Identity().ClusterID, Leads: m.node.Leading, Forward: m.proxy, Calls: &m.calls, Logger: m.cfg.Logger,
 		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(m.store.Root(), who) },
 		Position: m.store.Position,
-		Audit:    m.audit, ForViewer: forViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
+		Audit:    m.handled, ForViewer: forViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	reads := call.Reader{Node: m.node, Store: m.store}
 	m.stacks = stackapi.New(stackapi.Config{Store: m.writes, Reader: reads, Files: files, Key: randomBytes(digestKey)})
@@ -148,6 +152,7 @@ func (m *Manager) register(s grpc.ServiceRegistrar, files *descriptors.Files, wa
 			return err
 		},
 	}})
+	holdfast.RegisterSupportServer(s, m.support)
 	holdfast.RegisterWatchServer(s, watches)
 	api.RegisterWatchServer(s, watchapi.NewSwarm(watches))
 	healthpb.RegisterHealthServer(s, m.health.Server)
@@ -194,6 +199,16 @@ func (m *Manager) stopServers(ctx context.Context) {
 		s.Stop() // ends the streams from other managers, for which GracefulStop waits
 	}
 	group.Wait()
+}
+
+func (m *Manager) newProxy() *proxy.Proxy {
+	return proxy.New(proxy.Config{
+		Leader: m.leaderAddr, NoLeader: m.node.NoLeader, WithLeader: m.node.WithLeader, Sending: m.traceForwarded(),
+		Dial: func(addr string) (proxy.Conn, error) { return m.dial(addr) }, Self: fmt.Sprint(m.node.Identity().RaftID),
+		NewRequestID: func(seen uint64) string {
+			return wire.FormatRequestID(max(seen, m.store.Root().Revision()), id.New())
+		},
+	})
 }
 
 // dial opens a connection to another manager.

@@ -23,7 +23,7 @@ func layers() [][]string {
 		{"cmd/managerd", "cmd/ctl"},
 		{"manager"},
 		{"manager/follow"},
-		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics"},
+		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
 		{"manager/leader"},
 		{"manager/rules"},
 		{"manager/allocator"},

@@ -78,6 +78,13 @@ func (c Caller) metadata() metadata.MD {
 	)
 }
 
+// OnBehalf returns a context in which a handler can call another manager in the name of its own caller. self names this manager.
+func OnBehalf(ctx context.Context, self string) context.Context {
+	headers := CallerFrom(ctx).metadata()
+	headers.Set(wire.Forwarded, self)
+	return metadata.NewOutgoingContext(ctx, headers)
+}
+
 type callerKey struct{}
 
 // WithCaller returns a context for a handler, with who called.

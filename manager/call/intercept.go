@@ -47,6 +47,7 @@ type Interceptor struct {
 type Event struct {
 	Caller   Caller
 	Method   string
+	Request  string // its ID, if it has a valid one
 	Message  string // the caller's reason
 	Revision uint64 // of the change; 0 if there was none
 	Err      error  // the outcome
@@ -311,6 +312,7 @@ func withRequest(ctx context.Context, e *Event, request any) (context.Context, e
 		if _, err := wire.ParseRequestID(r.ID); err != nil {
 			return nil, err
 		}
+		e.Request = r.ID
 		m, ok := request.(interface{ Marshal() ([]byte, error) })
 		if !ok {
 			return nil, fmt.Errorf("request of type %T cannot be encoded, so a retry of it cannot be recognized", request)

@@ -44,12 +44,16 @@ func (c *checks) live(w http.ResponseWriter, r *http.Request) {
 
 // ready answers whether this manager also has a leader, so that it can serve requests.
 func (c *checks) ready(w http.ResponseWriter, r *http.Request) {
-	results, st := c.run(r.Context())
+	answer(w, r, c.all(r.Context()))
+}
+
+func (c *checks) all(ctx context.Context) []check {
+	results, st := c.run(ctx)
 	leader := check{name: "leader"}
 	if st.Leader == 0 {
 		leader.err = errors.New("there is none")
 	}
-	answer(w, r, append(results, leader))
+	return append(results, leader)
 }
 
 func (c *checks) run(ctx context.Context) ([]check, raft.Status) {
@@ -104,21 +108,26 @@ func (m *Metrics) Guard(ctx context.Context, stepDown func(ctx context.Context, 
 
 // answer writes the results. Without ?verbose, it shows only what has failed.
 func answer(w http.ResponseWriter, r *http.Request, results []check) {
+	text, failed := describe(results, r.URL.Query().Has("verbose"))
+	if failed {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	fmt.Fprint(w, text) //nolint:errcheck // the caller has gone
+}
+
+func describe(results []check, verbose bool) (_ string, failed bool) {
 	var text strings.Builder
-	failed := false
 	for _, c := range results {
 		switch {
 		case c.err != nil:
 			failed = true
 			fmt.Fprintf(&text, "[-] %s: %v\n", c.name, c.err)
-		case r.URL.Query().Has("verbose"):
+		case verbose:
 			fmt.Fprintf(&text, "[+] %s\n", c.name)
 		}
 	}
-	if failed {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	} else {
+	if !failed {
 		text.WriteString("ok\n")
 	}
-	fmt.Fprint(w, text.String()) //nolint:errcheck // the caller has gone
+	return text.String(), failed
 }

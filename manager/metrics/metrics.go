@@ -10,12 +10,14 @@ package metrics
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/prometheus/common/expfmt"
 	"google.golang.org/grpc/status"
 
 	"holdfast/ca"
@@ -152,4 +154,22 @@ func (m *Metrics) Handler() http.Handler {
 	mux.HandleFunc("GET /livez", m.checks.live)
 	mux.HandleFunc("GET /readyz", m.checks.ready)
 	return mux
+}
+
+// WriteMetrics writes what /metrics shows. If some metrics cannot be read, it writes the others and returns the error.
+func (m *Metrics) WriteMetrics(w io.Writer) error {
+	all, missing := m.registry.Gather()
+	for _, f := range all {
+		if _, err := expfmt.MetricFamilyToText(w, f); err != nil {
+			return err
+		}
+	}
+	return missing
+}
+
+// WriteChecks writes what /readyz?verbose shows.
+func (m *Metrics) WriteChecks(ctx context.Context, w io.Writer) error {
+	text, _ := describe(m.checks.all(ctx), true)
+	_, err := io.WriteString(w, text)
+	return err
 }

@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/wire"
 )
 
-// Config configures a Proxy. All fields are required.
+// Config configures a Proxy. All fields but Sending are required.
 type Config struct {
 	// Leader returns the leader's address, or "" if this manager knows no leader.
 	Leader func() string
@@ -33,6 +33,8 @@ type Config struct {
 	Self       string // the name by which the leader knows this manager
 	// NewRequestID returns a request ID for a call that has none. The ID holds a revision, which must be at least seen.
 	NewRequestID func(seen uint64) string
+	// Sending is called before a call is forwarded, with the request ID that the leader gets.
+	Sending func(ctx context.Context, method, id string, request any)
 }
 
 // Conn is a connection to another manager: a *grpc.ClientConn.
@@ -83,7 +85,11 @@ func (p *Proxy) forward(ctx context.Context, caller metadata.MD, method string, 
 	var reply codec.Raw
 	var trailer metadata.MD
 	var to peer.Peer // stays empty if nothing was sent
-	err = conn.Invoke(p.outgoing(leaderCtx, caller, seen), method, request, &reply, grpc.Trailer(&trailer), grpc.Peer(&to))
+	headers := p.headers(ctx, caller, seen)
+	if p.cfg.Sending != nil {
+		p.cfg.Sending(ctx, method, headers.Get(wire.RequestID)[0], request)
+	}
+	err = conn.Invoke(metadata.NewOutgoingContext(leaderCtx, headers), method, request, &reply, grpc.Trailer(&trailer), grpc.Peer(&to))
 	if revision := trailer.Get(wire.Revision); len(revision) > 0 {
 		if trailerErr := grpc.SetTrailer(ctx, metadata.Pairs(wire.Revision, revision[0])); trailerErr != nil {
 			return nil, trailerErr
@@ -125,8 +131,8 @@ func notConnected(addr string, err error) error {
 	}
 }
 
-// outgoing returns a context with the metadata that belongs to the call, and the headers of its caller.
-func (p *Proxy) outgoing(ctx context.Context, caller metadata.MD, seen uint64) context.Context {
+// headers returns the metadata that belongs to the call, and the headers of its caller.
+func (p *Proxy) headers(ctx context.Context, caller metadata.MD, seen uint64) metadata.MD {
 	out := caller.Copy()
 	for _, key := range []string{wire.Read, wire.RequestID, wire.Message} {
 		if value := wire.Incoming(ctx, key); value != "" {
@@ -137,7 +143,7 @@ func (p *Proxy) outgoing(ctx context.Context, caller metadata.MD, seen uint64) c
 		out.Set(wire.RequestID, p.cfg.NewRequestID(seen))
 	}
 	out.Set(wire.Forwarded, p.cfg.Self)
-	return metadata.NewOutgoingContext(ctx, out)
+	return out
 }
 
 // Call makes a call of this manager's own to the leader.
