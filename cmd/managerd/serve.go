@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"os"
 	"strings"
 	"time"
@@ -98,9 +97,9 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.IntVar(&o.anonymous.PerAddress, "max-anonymous-per-address", limits.PerAddress, "maximum number of those from one IP address")
 	f.IntVar(&o.anonymous.Streams, "max-anonymous-streams", limits.Streams, "maximum number of calls at the same time on one of those")
 	f.IntVar(&o.anonymous.Calls, "max-anonymous-calls", limits.Calls, "maximum number of calls without a certificate from one IP address in a minute")
-	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
+	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; ctl member log-level changes it while the manager runs")
 	f.StringVar(&o.auditLog, "audit-log", "", "`FILE` that gets a line for each change and each refused call, or stderr")
-	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
+	f.StringVar(&o.logFormat, "log-format", "auto", "text, json, or auto: text on a terminal and JSON elsewhere")
 }
 
 // config returns the configuration that the flags describe. The caller sets Ready.
@@ -109,18 +108,9 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 	if !ok || path == "" {
 		return manager.Config{}, errkind.Field("--listen-control-api", "%q is not unix://PATH", o.control)
 	}
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(o.logLevel)); err != nil {
-		return manager.Config{}, errkind.Field("--log-level", "%q is none of debug, info, warn, error", o.logLevel)
-	}
-	var handler slog.Handler
-	switch o.logFormat {
-	case "text":
-		handler = slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: level})
-	case "json":
-		handler = slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: level})
-	default:
-		return manager.Config{}, errkind.Field("--log-format", "%q is neither text nor json", o.logFormat)
+	logger, err := o.logger(stderr)
+	if err != nil {
+		return manager.Config{}, err
 	}
 	for _, limit := range []struct {
 		flag  string
@@ -150,7 +140,7 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 	return manager.Config{
 		AuditLog: audit, Backups: backups,
 		StateDir: o.stateDir, Control: path, Remote: o.remote, Advertise: o.advertise, Gossip: o.gossip, Metrics: o.metrics,
-		Join: o.join, Token: o.token, Replace: o.replace, Hostname: o.hostname, Logger: slog.New(handler),
+		Join: o.join, Token: o.token, Replace: o.replace, Hostname: o.hostname, Logger: logger,
 		Anonymous: o.anonymous,
 	}, nil
 }

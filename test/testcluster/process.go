@@ -68,7 +68,7 @@ func StartProgram(t testing.TB, path, name string, args ...string) *Process {
 
 // environment returns this process's environment without the variables that configure managerd and ctl.
 func environment() []string {
-	var env []string
+	env := []string{"MANAGERD_LOG_FORMAT=text"} // tests search the logs, and people read them
 	for _, e := range os.Environ() {
 		if !strings.HasPrefix(e, "MANAGERD_") && !strings.HasPrefix(e, "CTL_") {
 			env = append(env, e)
