@@ -69,6 +69,8 @@ type Options struct {
 	// has no answer after 1.5 seconds. err is the error that the call would return if it ended
 	// now. OnWait runs in another goroutine, and the call does not return before OnWait does.
 	OnWait func(err error)
+	// OnWrite, if set, is called before each attempt of a write, in the caller's goroutine. The managers' logs have the same request ID.
+	OnWrite func(requestID, method, endpoint string)
 	// Dial replaces the function that connects to an endpoint. It is for tests.
 	Dial func(ctx context.Context, endpoint string) (net.Conn, error)
 	// Random replaces the function that returns the random part of a request ID. It is for tests.
@@ -171,6 +173,9 @@ func (c *Client) Placement() holdfast.PlacementClient { return holdfast.NewPlace
 
 // Cluster returns the service that shows and changes the managers themselves.
 func (c *Client) Cluster() holdfast.ClusterClient { return holdfast.NewClusterClient(conn{c}) }
+
+// Support returns the service for the log levels of managers, and for reports about them.
+func (c *Client) Support() holdfast.SupportClient { return holdfast.NewSupportClient(conn{c}) }
 
 // Revision returns the newest revision in any reply so far, or 0.
 func (c *Client) Revision() uint64 { return c.seen.Load() }

@@ -24,6 +24,9 @@ var _ grpc.ClientConnInterface = conn{}
 func (c conn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	call := newCall(c.c, isWrite(method), requestIDFrom(ctx))
 	return call.run(ctx, func(ctx context.Context, e *endpoint) error {
+		if onWrite := c.c.opts.OnWrite; onWrite != nil && call.write {
+			onWrite(call.requestID, method, e.name)
+		}
 		if r, ok := reply.(interface{ Reset() }); ok {
 			r.Reset() // a failed attempt may have left fields set
 		}
@@ -132,7 +135,7 @@ func streamError(err error) error {
 func isWrite(method string) bool {
 	name := method[strings.LastIndexByte(method, '/')+1:]
 	switch name {
-	case "Unlock", "UpdateMember": // they change one manager, and not the cluster
+	case "Unlock", "UpdateMember", "LogLevel": // they change one manager, and not the cluster
 		return false
 	case "Status", "Members", "Check", "Watch", "Scan", "Read", "History", "Diff", "Compare", "SubscribeLogs":
 		return false

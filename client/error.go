@@ -20,7 +20,13 @@ func (l *call) finalError(ctx context.Context, err error, sent bool) error {
 	if l.c.closed.Load() {
 		return &errkind.Error{Kind: errkind.Canceled, Msg: "the client is closed", Err: err}
 	}
-	return errkind.FromStatus(err)
+	err = errkind.FromStatus(err)
+	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.UnknownOutcome && l.write && l.requestID != "" {
+		named := *e // writes that were sent together may share it
+		named.Msg += fmt.Sprintf(" (request ID %s)", l.requestID)
+		return &named
+	}
+	return err
 }
 
 // retryError returns the error of a call whose retries all failed, with a list of the endpoints and their answers.

@@ -286,3 +286,17 @@ func TestOnWait(t *testing.T) {
 		})
 	}
 }
+
+// An unknown outcome names the request ID also if it is not retried.
+func TestUnknownOutcomeNamesRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, abc(), func(*manager, received) (any, error) { return nil, wire.ForgottenID(1, 5, 9) })
+		var seen string
+		c := f.client(t, client.Options{OnWrite: func(id, _, _ string) { seen = id }})
+		id := c.NewRequestID()
+		_, err := c.Control().CreateService(client.WithRequestID(t.Context(), id), &api.CreateServiceRequest{})
+		if !errkind.Is(err, errkind.UnknownOutcome) || !strings.Contains(err.Error(), id) || seen != id {
+			t.Errorf("got %v; OnWrite saw %q, want %q", err, seen, id)
+		}
+	})
+}
