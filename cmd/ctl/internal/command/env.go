@@ -52,6 +52,7 @@ type Env struct {
 	format       cli.Format
 	quiet        bool
 	local        bool
+	debug        bool
 }
 
 // AddFlags adds the global flags.
@@ -66,6 +67,7 @@ func (e *Env) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVarP(&e.message, "message", "m", "", "record `TEXT` in the history, such as the reason for the change")
 	fs.VarP(&e.format, "output", "o", "output format")
 	fs.BoolVarP(&e.quiet, "quiet", "q", false, "only print IDs")
+	fs.BoolVarP(&e.debug, "debug", "D", false, "print the request ID of each write, to find it in the managers' logs")
 }
 
 // WithLocal adds --local to a command that only reads, and returns the command.
@@ -174,7 +176,7 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	c, err := client.New(client.Options{Endpoints: endpoints, Certificate: certificate, OnWait: e.onWait(ctx, cmd)})
+	c, err := client.New(client.Options{Endpoints: endpoints, Certificate: certificate, OnWait: e.onWait(ctx, cmd), OnWrite: e.onWrite})
 	if err != nil {
 		return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
 	}
@@ -214,6 +216,13 @@ func (e *Env) onWait(ctx context.Context, cmd *cobra.Command) func(error) {
 			e.Notef("%v", err)
 			e.Notef("%s", text)
 		})
+	}
+}
+
+// onWrite prints the request ID of a write for --debug, in the form that the managers' logs have.
+func (e *Env) onWrite(requestID, method, endpoint string) {
+	if e.debug {
+		e.Notef("debug: request=%s method=%s manager=%s", requestID, strings.TrimPrefix(method, "/"), endpoint)
 	}
 }
 

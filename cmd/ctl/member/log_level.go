@@ -1,0 +1,95 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+	"holdfast/manager/support"
+)
+
+// logLevel is the level of one manager, as -o json prints it.
+type logLevel struct {
+	RaftID   uint64 `json:"raftId,string"`
+	Hostname string `json:"hostname"`
+	Level    string `json:"level"` // empty if the manager did not answer
+
+	err error
+}
+
+func newLogLevel(env *command.Env) *cobra.Command {
+	var only string
+	cmd := &cobra.Command{
+		Use:   "log-level [flags] [LEVEL]",
+		Short: "Show or change how much the managers log",
+		Long: `Show or change how much the managers log: debug, info, warn or error. A manager keeps the level until it restarts.
+
+No leader is needed. If a manager cannot be reached, the others are changed all the same, and the command fails.`,
+		Example: "  ctl member log-level debug\n  ctl member log-level --member m2 info",
+		Args:    command.MaxArgs(1),
+		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+			if len(args) == 0 {
+				return runLogLevel(ctx, env, c, only, "")
+			}
+			if _, err := support.ParseLevel(args[0]); err != nil {
+				return cli.Usagef("%v", err)
+			}
+			return runLogLevel(ctx, env, c, only, args[0])
+		}),
+	}
+	cmd.Flags().StringVar(&only, "member", "", "only the manager with this `NAME` or ID (default: all)")
+	return cmd
+}
+
+func runLogLevel(ctx context.Context, env *command.Env, c *client.Client, only, level string) error {
+	members, err := list(client.ReadLocal(ctx), c)
+	if err != nil {
+		return err
+	}
+	if only != "" {
+		m, err := resolve(members, only)
+		if err != nil {
+			return err
+		}
+		members = []*holdfast.Member{m}
+	}
+	levels := make([]logLevel, len(members))
+	var group sync.WaitGroup
+	for i, m := range members {
+		group.Go(func() {
+			r, err := c.Support().LogLevel(ctx, &holdfast.LogLevelRequest{RaftID: m.RaftID, Level: level})
+			levels[i] = logLevel{RaftID: m.RaftID, Hostname: m.Hostname, Level: r.GetLevel(), err: support.Explain(err, m.Hostname)}
+		})
+	}
+	group.Wait()
+	if err := cli.PrintList(env.Printer(), levelView(), levels); err != nil {
+		return err
+	}
+	var errs cli.Errors
+	for _, l := range levels {
+		if l.err != nil {
+			errs = append(errs, l.err)
+		}
+	}
+	if len(errs) > 0 {
+		return errs
+	}
+	return nil
+}
+
+func levelView() cli.View[logLevel] {
+	id := func(l logLevel) string { return strconv.FormatUint(l.RaftID, 10) }
+	name := func(l logLevel) string { return l.Hostname }
+	return cli.View[logLevel]{ID: id, Name: name, Columns: []cli.Column[logLevel]{
+		{Title: "RAFT ID", Value: id},
+		{Title: "HOSTNAME", Value: name},
+		{Title: "LEVEL", Value: func(l logLevel) string { return cmp.Or(l.Level, "unknown") }},
+	}}
+}
