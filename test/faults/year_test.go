@@ -103,9 +103,7 @@ func (y *year) replace() {
 	lost := y.Members[2]
 	lost.Kill()
 	y.alerts("ManagerUnreachable")
-	y.ctl("ctl member log-level debug")
 	y.ctl("ctl cluster support support.tar.gz")
-	y.ctl("ctl member log-level info")
 	if got := y.Ctl("node", "promote", y.workers[0].ID); got.Code != 6 || !strings.Contains(got.Err, "ctl cluster token manager") {
 		y.t.Errorf("ctl node promote: %+v", got)
 	}
@@ -129,6 +127,8 @@ func (y *year) heal() {
 }
 
 func (y *year) move() {
+	y.ctl("ctl member log-level debug")
+	defer y.ctl("ctl member log-level info")
 	if before := y.Leader(); y.ctl("ctl member move-leader") == before.Name+"\n" {
 		y.t.Errorf("%s still leads", before.Name)
 	}
