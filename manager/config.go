@@ -26,6 +26,8 @@ type Config struct {
 	Hostname  string       // default: the machine's hostname
 	Logger    *slog.Logger // default: slog.Default()
 
+	Docker Docker
+
 	// Follow is set if the cluster follows a Docker swarm.
 	Follow *Follow
 

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"holdfast/manager/controllers"
-	"holdfast/manager/follow"
 	"holdfast/manager/leader"
 	"holdfast/manager/stackapi"
 )
@@ -50,9 +49,10 @@ func (m *Manager) tasks() []leader.Task {
 	always := []leader.Task{
 		leader.History{Store: m.store, ClusterID: clusterID, Clock: m.cfg.clock},
 		leader.Format{Raft: m.node, Store: m.store, ClusterID: clusterID, Reads: m.formatOf, Logger: m.cfg.Logger},
+		&stackapi.Recorder{Store: m.store, Clock: m.cfg.clock},
 	}
 	if m.cluster().GetFollows() != "" { // the swarm's managers do the rest
-		return append(always, &follow.Releases{Store: m.store, Clock: m.cfg.clock})
+		return always
 	}
 	return append(always,
 		leader.Nodes{Raft: m.node, Store: m.store},

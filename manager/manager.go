@@ -28,7 +28,6 @@ import (
 	"holdfast/manager/logs"
 	"holdfast/manager/metrics"
 	"holdfast/manager/proxy"
-	"holdfast/manager/receive"
 	"holdfast/manager/socket"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state"
@@ -52,6 +51,8 @@ type Manager struct {
 
 	control    listener
 	remote     listener
+	inner      socket.Inner           // for the calls of Docker's API
+	running    atomic.Bool            // Open has returned, and Run serves
 	advertised atomic.Pointer[string] // see addr
 	moved      chan struct{}          // has a value if that has changed
 	servers    []*grpc.Server
@@ -77,6 +78,7 @@ type Manager struct {
 	metrics    *metrics.Metrics
 	support    *support.Server
 	log        *support.Log // the handler of cfg.Logger
+	stopDocker func() error // stops Docker's API; may be nil
 	stopHTTP   func() error // stops the server of the metrics; may be nil
 }
 
@@ -88,7 +90,7 @@ func Open(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	}
 	log := support.NewLog(cfg.Logger.Handler())
 	cfg.Logger = slog.New(log)
-	m := &Manager{cfg: cfg, log: log, health: newHealthServer(), metrics: metrics.New(), moved: make(chan struct{}, 1)}
+	m := &Manager{cfg: cfg, log: log, health: newHealthServer(), metrics: metrics.New(), moved: make(chan struct{}, 1), inner: socket.ListenInner()}
 	if cfg.AuditLog != nil {
 		m.audited.log = slog.New(slog.NewJSONHandler(auditWriter{cfg.AuditLog, cfg.Logger}, nil))
 	}
@@ -127,6 +129,9 @@ func Open(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	if m.starting, err = newStartupServer(m.nodeID, m.clusterID(), m.vault, m.control, m.remote); err != nil {
 		return nil, err
 	}
+	if err := m.serveDocker(); err != nil {
+		return nil, err
+	}
 	if hasLog {
 		err = m.unlock(ctx)
 	} else {
@@ -147,34 +152,6 @@ func Open(ctx context.Context, cfg Config) (_ *Manager, err error) {
 		return m, nil
 	}
 	return m, m.vault.prune()
-}
-
-func (m *Manager) listen() (err error) {
-	if m.control.creds, err = socket.NewCredentials(); err != nil {
-		return err
-	}
-	if m.control.Listener, err = socket.Listen(m.cfg.Control); err != nil {
-		return err
-	}
-	known := methods()
-	strangers := &receive.Strangers{
-		TransportCredentials: m.keys.Server(), Logger: m.cfg.Logger, Limits: m.cfg.Anonymous, Limited: m.metrics.Counter(metrics.Anonymous),
-		Refused: func(from net.Addr, method string, err error) {
-			host, _, _ := net.SplitHostPort(from.String())
-			m.audit(call.Event{Caller: call.Caller{Addr: host}, Method: method, Message: err.Error(), Err: err})
-		},
-		Allowed: func(method string) bool { return known[method].Callers&call.Strangers != 0 },
-	}
-	m.remote.creds, m.remote.tap = strangers, strangers.Tap
-	if m.remote.Listener, err = net.Listen("tcp", m.cfg.Remote); err != nil {
-		return errkind.Field("--listen-remote-api", "%v", err)
-	}
-	addr := m.cfg.Advertise
-	if addr == "" {
-		addr, err = Advertised(m.remote.Addr().String())
-	}
-	m.advertised.Store(&addr)
-	return err
 }
 
 // checkCluster refuses a folder without a log if there is no cluster to join, since a new manager looks the same as
@@ -293,6 +270,8 @@ func (m *Manager) Run(ctx context.Context) error {
 	}
 	group.Go(func() error { return m.serveUntil(groupCtx, m.servers[0], m.control) })
 	group.Go(func() error { return m.serveUntil(groupCtx, m.servers[1], m.remote) })
+	group.Go(func() error { return m.serveUntil(groupCtx, m.servers[0], m.inner) })
+	m.running.Store(true)
 	group.Go(func() error { return m.ready(groupCtx) })
 	group.Go(func() error { return m.announce(groupCtx) })
 	group.Go(func() error { return m.locate(groupCtx) })
@@ -335,6 +314,9 @@ func (m *Manager) stop() {
 // close releases what Open and Run have acquired.
 func (m *Manager) close() error {
 	var errs []error
+	if m.stopDocker != nil {
+		errs = append(errs, m.stopDocker())
+	}
 	if m.starting != nil {
 		errs = append(errs, m.starting.stop())
 	}

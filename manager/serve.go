@@ -36,6 +36,7 @@ import (
 	"holdfast/manager/proxy"
 	"holdfast/manager/receive"
 	"holdfast/manager/rules"
+	"holdfast/manager/socket"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state/raft/transport"
 	"holdfast/manager/state/store"
@@ -61,6 +62,34 @@ type listener struct {
 	net.Listener
 	creds credentials.TransportCredentials
 	tap   tap.ServerInHandle // may be nil
+}
+
+func (m *Manager) listen() (err error) {
+	if m.control.creds, err = socket.NewCredentials(); err != nil {
+		return err
+	}
+	if m.control.Listener, err = socket.Listen(m.cfg.Control); err != nil {
+		return err
+	}
+	known := methods()
+	strangers := &receive.Strangers{
+		TransportCredentials: m.keys.Server(), Logger: m.cfg.Logger, Limits: m.cfg.Anonymous, Limited: m.metrics.Counter(metrics.Anonymous),
+		Refused: func(from net.Addr, method string, err error) {
+			host, _, _ := net.SplitHostPort(from.String())
+			m.audit(call.Event{Caller: call.Caller{Addr: host}, Method: method, Message: err.Error(), Err: err})
+		},
+		Allowed: func(method string) bool { return known[method].Callers&call.Strangers != 0 },
+	}
+	m.remote.creds, m.remote.tap = strangers, strangers.Tap
+	if m.remote.Listener, err = net.Listen("tcp", m.cfg.Remote); err != nil {
+		return errkind.Field("--listen-remote-api", "%v", err)
+	}
+	addr := m.cfg.Advertise
+	if addr == "" {
+		addr, err = Advertised(m.remote.Addr().String())
+	}
+	m.advertised.Store(&addr)
+	return err
 }
 
 // serve makes the two gRPC servers, one for each listener. Both have the same services, but only the remote one has

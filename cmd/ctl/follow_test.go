@@ -42,6 +42,6 @@ func imported(ts *testscript.TestScript, _ bool, args []string) {
 	swarm := ts.Value(swarmKey{}).(*followtest.Swarm)
 	swarm.Wait()
 	for _, stack := range args {
-		ts.Check(stackapi.Record(context.Background(), swarm.Cluster.MemoryStore, stack))
+		ts.Check(stackapi.Record(context.Background(), swarm.Cluster.MemoryStore, stack, 0))
 	}
 }

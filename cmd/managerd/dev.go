@@ -62,6 +62,8 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 		stateDir:  stateDir, control: "unix://" + devdir.Socket(stateDir), remote: remote,
 		hostname: "dev", logLevel: "warn", logFormat: "text",
 	}
+	docker := "unix://" + filepath.Join(stateDir, "docker.sock")
+	o.docker.Listen = []string{docker}
 	cfg, err := o.config(p.stderr)
 	if err != nil {
 		return err
@@ -86,9 +88,10 @@ Holdfast is running with one manager on this machine. In another terminal, try:
     ctl service ps web
     ctl service logs web
     ctl --help
+    docker -H %s service ls
 
 Press Ctrl-C to stop it. Its state is kept in %s; remove that folder to start over.
-`, r, export, stateDir)
+`, r, export, docker, stateDir)
 	}
 	return serve(cmd.Context(), cfg)
 }

@@ -38,6 +38,7 @@ type options struct {
 	backupKeep                     int
 	join, token, hostname, replace string
 	logLevel, logFormat, auditLog  string
+	docker                         manager.Docker
 	anonymous                      receive.StrangerLimits
 }
 
@@ -83,6 +84,9 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.advertise, "advertise-remote-api", "", "HOST:PORT at which others reach this manager (default: the address that this machine uses to reach others)")
 	f.StringVar(&o.gossip, "listen-gossip", defaultGossip, "HOST:PORT to listen on for the gossip of Docker Engines, by TCP and UDP, or none; without HOST, at the advertised address")
 	f.StringVar(&o.metrics, "listen-metrics", "", "HOST:PORT to listen on for Prometheus and for health checks, without TLS; without HOST, on this machine only")
+	f.StringSliceVar(&o.docker.Listen, "listen-docker-api", nil, "serve Docker's API at `unix://PATH`, or with TLS at tcp://HOST:PORT; can be repeated")
+	f.StringVar(&o.docker.Group, "docker-api-group", "", "`GROUP` whose members may use that socket, and so do everything (default: that of this process)")
+	f.StringVar(&o.docker.Engine, "docker-engine", "", "`unix://PATH` of a Docker Engine that answers what is not about the swarm: containers, images, volumes")
 	f.StringVar(&o.join, "join-addr", "", "HOST:PORT of any manager of the cluster to join")
 	f.StringVar(&o.token, "join-token", "", "that cluster's join token for managers")
 	f.StringVar(&o.replace, "replace", "", "`HOSTNAME` or node ID of a manager that is lost for good; it is removed when this one joins")
@@ -141,7 +145,7 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 		AuditLog: audit, Backups: backups,
 		StateDir: o.stateDir, Control: path, Remote: o.remote, Advertise: o.advertise, Gossip: o.gossip, Metrics: o.metrics,
 		Join: o.join, Token: o.token, Replace: o.replace, Hostname: o.hostname, Logger: logger,
-		Anonymous: o.anonymous,
+		Anonymous: o.anonymous, Docker: o.docker,
 	}, nil
 }
 

@@ -43,6 +43,9 @@ const (
 	Cluster = "holdfast-cluster"
 )
 
+// ThroughDocker is the Message of writes that come through Docker's API, whose clients cannot give one. The leader records releases for them.
+const ThroughDocker = "through Docker's API"
+
 // Mode is the way in which a read is fresh.
 type Mode int
 

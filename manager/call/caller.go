@@ -41,6 +41,9 @@ func peerOf(ctx context.Context) (Caller, error) {
 		return Caller{}, errkind.New(errkind.Internal, "a call without a peer")
 	}
 	if local, ok := p.AuthInfo.(socket.Peer); ok {
+		if local.Inner {
+			return forwardedCaller(ctx)
+		}
 		return Caller{Identity: ca.Identity{Name: local.User, Role: LocalUser}}, nil
 	}
 	identity, expires, err := ca.PeerOf(ctx)
@@ -76,6 +79,11 @@ func (c Caller) metadata() metadata.MD {
 		wire.CallerForwarded, "true", wire.CallerName, wire.EscapeText(c.Name), wire.CallerRole, string(c.Role),
 		wire.CallerCluster, c.Cluster, wire.CallerAddr, c.Addr,
 	)
+}
+
+// InNameOf returns a context for calls through a socket.Inner listener, which are handled as if c had made them.
+func InNameOf(ctx context.Context, c Caller) context.Context {
+	return metadata.NewOutgoingContext(ctx, c.metadata())
 }
 
 // OnBehalf returns a context in which a handler can call another manager in the name of its own caller. self names this manager.

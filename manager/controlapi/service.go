@@ -50,6 +50,9 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 			o, err = rules.RollbackService(tx, req.ServiceID, req.ServiceVersion)
 		} else {
 			o, err = rules.UpdateService(tx, req.ServiceID, req.ServiceVersion, req.Spec)
+			if err == nil && req.EvenIfEqual {
+				o, err = rules.RepeatSpec(tx, o)
+			}
 		}
 		return err
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -64,5 +65,5 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	if t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {
 		return true
 	}
-	return t.Spec.Equal(&s.Spec.Task) && (t.Endpoint == nil || t.Endpoint.Spec.Equal(s.Spec.Endpoint))
+	return kinds.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || t.Endpoint.Spec.Equal(s.Spec.Endpoint))
 }

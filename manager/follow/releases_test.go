@@ -15,7 +15,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/descriptors"
-	"holdfast/manager/follow"
 	"holdfast/manager/leader"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state"
@@ -28,7 +27,7 @@ func (c *cluster) record() (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		leader.Run(ctx, c.swarm.Cluster, slog.New(slog.DiscardHandler), &follow.Releases{Store: c.swarm.Cluster.MemoryStore, Clock: time.Now})
+		leader.Run(ctx, c.swarm.Cluster, slog.New(slog.DiscardHandler), &stackapi.Recorder{Store: c.swarm.Cluster.MemoryStore, Clock: time.Now})
 	}()
 	return func() { cancel(); <-done }
 }
@@ -164,7 +163,7 @@ func TestRollbackOrder(t *testing.T) {
 		}
 		record := func() {
 			c.swarm.Wait()
-			if err := stackapi.Record(ctx, c.swarm.Cluster.MemoryStore, "shop"); err != nil {
+			if err := stackapi.Record(ctx, c.swarm.Cluster.MemoryStore, "shop", 0); err != nil {
 				t.Fatal(err)
 			}
 		}

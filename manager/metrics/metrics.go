@@ -118,6 +118,7 @@ const (
 	RequestMemory Bound = "request_memory"
 	Watchers      Bound = "watchers"
 	Anonymous     Bound = "anonymous"
+	DockerStreams Bound = "docker_streams"
 )
 
 // Counter returns the function to call whenever a bound is reached. The count shows as 0 until then, so that Prometheus sees the first increase.

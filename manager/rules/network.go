@@ -15,6 +15,12 @@ import (
 // predefinedLabel marks networks that exist on every node by default.
 const predefinedLabel = "com.docker.swarm.predefined"
 
+// IsPredefined reports whether a network stands for one that every node has by default.
+func IsPredefined(n *api.Network) bool {
+	_, ok := n.Spec.Annotations.Labels[predefinedLabel]
+	return ok
+}
+
 // overlay is the only driver that an ingress network can have.
 const overlay = "overlay"
 
@@ -108,7 +114,7 @@ func RemoveNetwork(tx *store.Tx, id string) (*api.Network, error) {
 		return nil, err
 	}
 	name := n.Spec.Annotations.Name
-	if _, ok := n.Spec.Annotations.Labels[predefinedLabel]; ok {
+	if IsPredefined(n) {
 		return nil, errkind.New(errkind.Refused, "is predefined and cannot be removed").On(store.Networks.Noun(), name)
 	}
 	if err := notUsedByServices(tx, store.ByNetworkID(id)); err != nil {
@@ -150,7 +156,8 @@ func notUsedByTasks(tx store.ReadTx, users store.By) error {
 	}
 	var names query.Names
 	for t := range found {
-		if mayRun(t) {
+		// The controllers are about to stop the tasks of a removed service. docker stack rm does not wait for that.
+		if mayRun(t) && (t.ServiceID == "" || store.Services.Version(tx, t.ServiceID) != 0 || !allocator.Enabled(tx)) {
 			names.Add(kinds.TaskName(t))
 		}
 	}

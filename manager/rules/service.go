@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )
@@ -69,6 +70,34 @@ func UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.Serv
 	return store.Services.Update(tx, &s)
 }
 
+// RepeatSpec makes the spec of a service its previous one, too. It does nothing if this transaction has changed the spec, or if the previous one may
+// still be needed to take an update back.
+func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
+	if old.SpecVersion.GetIndex() == next(tx).Index || old.UpdateStatus != nil && old.UpdateStatus.CompletedAt == nil {
+		return old, nil
+	}
+	if done, err := rolledOut(tx, old); err != nil || !done {
+		return old, err
+	}
+	s := *old
+	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
+	return store.Services.Update(tx, &s)
+}
+
+// rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers have seen it.
+func rolledOut(tx store.ReadTx, s *api.Service) (bool, error) {
+	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
+	if err != nil {
+		return false, err
+	}
+	for t := range tasks {
+		if mayRun(t) && !progress.UpToDate(s, t) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
 // RollbackService swaps the current spec and the previous one. The current spec must not have changed since version.
 func RollbackService(tx *store.Tx, id string, version *api.Version) (*api.Service, error) {
 	old, err := typed[*api.Service](forUpdate(tx, store.Services.AnyTable, id, version))
@@ -76,7 +105,7 @@ func RollbackService(tx *store.Tx, id string, version *api.Version) (*api.Servic
 		return nil, err
 	}
 	if old.PreviousSpec == nil {
-		return nil, errkind.New(errkind.Refused, "there is no previous spec to roll back to").
+		return nil, errkind.New(errkind.Refused, "does not have a previous spec to roll back to").
 			On(store.Services.Noun(), old.Spec.Annotations.Name)
 	}
 	return rollBack(tx, old, *old.PreviousSpec, old.PreviousSpecVersion)

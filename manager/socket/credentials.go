@@ -30,7 +30,8 @@ const tlsRecord = 0x16
 // Peer is the local user at the other end of the control socket.
 type Peer struct {
 	credentials.CommonAuthInfo
-	User string // user name, or "uid N" if the user has none
+	User  string // user name, or "uid N" if the user has none
+	Inner bool   // it is this process, through an Inner listener
 }
 
 // AuthType implements credentials.AuthInfo.
@@ -62,11 +63,14 @@ func NewCredentials() (credentials.TransportCredentials, error) {
 
 // ServerHandshake implements credentials.TransportCredentials. It is bounded by the server's connection timeout.
 func (c serverCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	if _, ok := conn.(innerConn); ok {
+		return conn, Peer{Inner: true}, nil
+	}
 	secured, level, err := c.handshake(conn)
 	if err != nil {
 		return nil, nil, err
 	}
-	name, err := userOf(conn)
+	name, err := UserOf(conn)
 	if err != nil {
 		return nil, nil, fmt.Errorf("user of the control socket: %w", err)
 	}
@@ -96,8 +100,8 @@ type replayed struct {
 // Read implements net.Conn.
 func (r replayed) Read(p []byte) (int, error) { return r.reader.Read(p) }
 
-// userOf returns the name of the user who opened the connection, according to the kernel.
-func userOf(conn net.Conn) (string, error) {
+// UserOf returns the name of the user who opened the connection, according to the kernel.
+func UserOf(conn net.Conn) (string, error) {
 	c, ok := conn.(syscall.Conn)
 	if !ok {
 		return "", fmt.Errorf("a %T is not a socket", conn)

@@ -1,12 +1,15 @@
 package socket
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
 	"os"
+	"os/user"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,44 +19,60 @@ import (
 
 // Listen listens on a unix socket that only this user can open. It replaces a socket that no process serves.
 func Listen(path string) (net.Listener, error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("control socket: %w", err)
+	return listen("--listen-control-api", path, 0o600, -1)
+}
+
+// ListenShared is like Listen, but a group can open the socket, too: the one with a name or an ID, or else that of this process. Errors name the flag.
+func ListenShared(flag, path, group string) (net.Listener, error) {
+	if found, err := user.LookupGroup(group); err == nil {
+		group = found.Gid
+	}
+	gid, err := strconv.Atoi(cmp.Or(group, strconv.Itoa(os.Getegid())))
+	if err != nil {
+		return nil, errkind.Field(flag, "there is no group %q for the socket", group).WithHint("create it with: groupadd %s", group)
+	}
+	return listen(flag, path, 0o660, gid)
+}
+
+func listen(flag, path string, mode fs.FileMode, gid int) (net.Listener, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o711); err != nil { // a group may have to reach another socket there
+		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
 	if info, err := os.Lstat(path); err == nil {
 		// Connecting to a file of another kind fails in the same way as connecting to a socket that no process
 		// serves.
 		if info.Mode().Type() != fs.ModeSocket {
-			return nil, errkind.Field("--listen-control-api", "%s exists and is not a socket", path).
+			return nil, errkind.Field(flag, "%s exists and is not a socket", path).
 				WithHint("choose a path that does not exist yet")
 		}
 		conn, err := net.DialTimeout("unix", path, time.Second)
 		if err == nil {
 			conn.Close() //nolint:errcheck,gosec // nothing was sent
-			return nil, errkind.Field("--listen-control-api", "another process serves unix://%s", path)
+			return nil, errkind.Field(flag, "another process serves unix://%s", path)
 		}
 		if !errors.Is(err, unix.ECONNREFUSED) {
-			return nil, errkind.Field("--listen-control-api", "cannot check whether unix://%s is in use: %v", path, err)
+			return nil, errkind.Field(flag, "cannot check whether unix://%s is in use: %v", path, err)
 		}
 		if err := os.Remove(path); err != nil {
-			return nil, fmt.Errorf("control socket: %w", err)
+			return nil, fmt.Errorf("%s: %w", flag, err)
 		}
 	}
 	// Create the socket in a private folder, and move it once its mode is set, so that nobody else can connect in
 	// between.
 	tmp, err := os.MkdirTemp(filepath.Dir(path), ".s")
 	if err != nil {
-		return nil, fmt.Errorf("control socket: %w", err)
+		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
 	made := filepath.Join(tmp, "s")
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: made, Net: "unix"})
 	if err == nil {
 		l.SetUnlinkOnClose(false)
-		if err = os.Chmod(made, 0o600); err == nil {
+		if err = errors.Join(os.Chown(made, -1, gid), os.Chmod(made, mode)); err == nil {
 			err = os.Rename(made, path)
 		}
 	}
 	if err = errors.Join(err, os.RemoveAll(tmp)); err != nil {
-		return nil, fmt.Errorf("control socket: %w", err)
+		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
 	return listener{UnixListener: l, path: path}, nil
 }

@@ -23,6 +23,8 @@ const (
 
 // plan is a checked DeployRequest. It must not be changed, since a transaction may run twice.
 type plan struct {
+	recorded bool // docker has deployed the stack, and only its release is written
+
 	stack      string
 	services   wanted[api.ServiceSpec]
 	networks   wanted[api.NetworkSpec]

@@ -14,9 +14,9 @@ const stagedFor = time.Hour
 
 // removeUnused removes the secrets and configs that neither a kept release nor a service uses. Staged objects that no
 // release has used yet are removed after an hour. What does not fit into the transaction is removed by the next
-// deployment. Those of a Docker swarm are kept: whoever deploys the stack there may still need them.
+// deployment. Those of a stack that docker deploys are kept: whoever does that may still need them.
 func (d *deployment) removeUnused(p *plan, kept, gone releases) error {
-	if rules.Follows(d.tx) != "" {
+	if p.recorded || rules.Follows(d.tx) != "" {
 		return nil
 	}
 	used, dropped := usedBy(kept), usedBy(gone)

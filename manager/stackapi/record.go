@@ -19,8 +19,8 @@ type Recorded interface {
 	Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error)
 }
 
-// Stacks returns the names of all stacks that have objects or releases.
-func Stacks(tx store.ReadTx) []string {
+// allStacks returns the names of all stacks that have objects or releases.
+func allStacks(tx store.ReadTx) []string {
 	names := map[string]bool{}
 	add := func(name string) { names[name] = true }
 	services().count(tx, add)
@@ -34,10 +34,14 @@ func Stacks(tx store.ReadTx) []string {
 }
 
 // Record writes the present state of a stack as a release, as if Deploy had made it from a request. It writes nothing if that is the deployed release
-// already. If the stack has no objects anymore, its release becomes an uninstalled one. Record changes nothing but releases.
-func Record(ctx context.Context, s Recorded, stack string) error {
+// already, or if that is newer than the revision of the last change, unless this is 0. If the stack has no objects anymore, its release becomes an
+// uninstalled one. It changes nothing but releases.
+func Record(ctx context.Context, s Recorded, stack string, changed uint64) error {
 	tx := s.Root()
 	deployed := readReleases(tx, stack).deployed()
+	if changed != 0 && deployed.GetMeta().CreatedVersion.Index > changed {
+		return nil
+	}
 	rec := &recording{tx: tx, stack: stack, request: &holdfast.DeployRequest{Name: stack}}
 	rec.readAll()
 	if rec.objects == 0 {
@@ -57,9 +61,12 @@ func Record(ctx context.Context, s Recorded, stack string) error {
 	}
 	_, err = s.Update(ctx, func(tx *store.Tx) error {
 		d := newDeployment(tx, stack)
+		if changed != 0 && d.releases.deployed().GetID() != deployed.GetID() { // somebody has deployed the stack meanwhile
+			return nil
+		}
 		d.request, d.changes = state.Request{Caller: rec.newest.SpecActor, Message: rec.newest.SpecMessage}, changes
 		r := release
-		return d.writeRelease(&plan{stack: stack, maxHistory: defaultMaxHistory}, &r)
+		return d.writeRelease(&plan{stack: stack, maxHistory: defaultMaxHistory, recorded: true}, &r)
 	})
 	return err
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -20,7 +21,7 @@ import (
 const defaultTTL = 24 * time.Hour
 
 func newClientCert(env *command.Env) *cobra.Command {
-	var file string
+	var file, dockerDir string
 	var readOnly bool
 	var ttl time.Duration
 	cmd := &cobra.Command{
@@ -34,20 +35,24 @@ The file also has the private key, so pass it on like a password.`,
 		Args:    command.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&file, "file", "", "`FILE` to write, which must not exist (default: NAME.pem)")
+	cmd.Flags().StringVar(&dockerDir, "docker-dir", "", "write ca.pem, cert.pem and key.pem for docker into this `FOLDER` instead")
 	cmd.Flags().DurationVar(&ttl, "ttl", defaultTTL, "how long the certificate is valid")
 	cmd.Flags().BoolVar(&readOnly, "read-only", false, "its owner can change nothing, and sees neither the data of configs nor join tokens")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+		if file != "" && dockerDir != "" {
+			return cli.Usagef("--file and --docker-dir cannot be used together")
+		}
 		if file == "" {
 			file = args[0] + ".pem"
 		}
 		return runClientCert(ctx, env, c, &holdfast.IssueCertificateRequest{
 			Name: args[0], TTL: types.DurationProto(ttl), ReadOnly: readOnly,
-		}, file)
+		}, file, dockerDir)
 	})
 	return cmd
 }
 
-func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.IssueCertificateRequest, file string) error {
+func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.IssueCertificateRequest, file, dockerDir string) error {
 	key, request, err := ca.NewRequest()
 	if err != nil {
 		return err
@@ -57,7 +62,11 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 	if err != nil {
 		return err
 	}
-	if err := writeNew(file, ca.Bundle{Chain: resp.Certificate, Key: key, Roots: resp.Roots}.Encode()); err != nil {
+	b := ca.Bundle{Chain: resp.Certificate, Key: key, Roots: resp.Roots}
+	if dockerDir != "" {
+		return writeForDocker(env, dockerDir, b)
+	}
+	if err := writeNew("--file", file, b.Encode()); err != nil {
 		return err
 	}
 	if env.HumanOutput() {
@@ -66,18 +75,37 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 	return env.Printf("%s", file)
 }
 
+// writeForDocker writes a certificate as the three files that docker reads.
+func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return errkind.Field("--docker-dir", "%v", err)
+	}
+	for _, f := range []struct {
+		name string
+		data []byte
+	}{{"key.pem", b.Key}, {"cert.pem", b.Chain}, {"ca.pem", b.Roots}} {
+		if err := writeNew("--docker-dir", filepath.Join(dir, f.name), f.data); err != nil {
+			return err
+		}
+	}
+	if env.HumanOutput() {
+		return env.Printf("Wrote %[1]s. Use it with: export DOCKER_CERT_PATH=%[1]s DOCKER_TLS_VERIFY=1 DOCKER_HOST=tcp://MANAGER:PORT", dir)
+	}
+	return env.Printf("%s", dir)
+}
+
 // writeNew writes a file that only this user can read. It replaces none.
-func writeNew(path string, data []byte) error {
+func writeNew(flag, path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return cli.Usagef("--file: %v", err)
+		return cli.Usagef("%s: %v", flag, err)
 	}
 	_, err = f.Write(data)
 	if closeErr := f.Close(); err == nil {
 		err = closeErr
 	}
 	if err != nil {
-		return errkind.Field("--file", "%v", err)
+		return errkind.Field(flag, "%v", err)
 	}
 	return nil
 }

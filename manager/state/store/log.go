@@ -78,6 +78,17 @@ func (l Log) Between(after, upTo uint64) iter.Seq[Revision] {
 	}
 }
 
+// WithMessage yields the revisions after one whose request has a message, oldest first. It decodes no others.
+func (l Log) WithMessage(after uint64, message string) iter.Seq[Revision] {
+	return func(yield func(Revision) bool) {
+		for _, e := range l.entries(after, l.revision) {
+			if e.request.Message == message && !yield(e.public()) {
+				return
+			}
+		}
+	}
+}
+
 // Back yields all revisions, newest first.
 func (l Log) Back() iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {

@@ -4,20 +4,14 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 )
-
-// maxListed is the number of candidates that an error about an ambiguous name lists.
-const maxListed = 10
 
 // KindOf returns the kind with a number. If this version does not know the kind, only its noun is set, and its
 // objects are nil.
@@ -87,59 +81,13 @@ func Find(ctx context.Context, c *client.Client, k *kinds.Kind, r *holdfast.List
 	}
 }
 
-// Resolve returns the object with a full ID, else the one with a name, else the only one whose ID begins with arg. A hostname stands for the
-// Docker Engine if a manager on the same machine has it, too: managers have commands of their own.
+// Resolve returns the object that an argument names: see client.Client.Resolve.
 func Resolve(ctx context.Context, c *client.Client, k *kinds.Kind, arg string) (kinds.Object, error) {
-	byID := holdfast.Selector{IDPrefixes: []string{arg}}
-	steps := []holdfast.Selector{{Names: []string{arg}}}
-	switch {
-	case id.Valid(arg):
-		steps = []holdfast.Selector{byID, steps[0]}
-	case id.ValidPrefix(arg):
-		steps = append(steps, byID)
-	case arg == "":
-		return nil, errkind.Field(k.Noun, "is empty")
+	o, err := c.Resolve(ctx, k.Number, arg)
+	if err != nil {
+		return nil, err
 	}
-	for _, s := range steps {
-		var found []kinds.Object
-		for o, err := range Find(ctx, c, k, &holdfast.ListRequest{Selector: s}) {
-			if err != nil {
-				return nil, err
-			}
-			if found = append(found, o); len(found) > maxListed {
-				break
-			}
-		}
-		if engines := slices.DeleteFunc(slices.Clone(found), isManager); len(s.Names) > 0 && len(engines) == 1 {
-			found = engines
-		}
-		switch len(found) {
-		case 0:
-		case 1:
-			return found[0], nil
-		default:
-			return nil, ambiguous(k, arg, found)
-		}
-	}
-	return nil, errkind.New(errkind.NotFound, "not found").On(k.Noun, arg)
-}
-
-func isManager(o kinds.Object) bool {
-	n, ok := o.(*api.Node)
-	return ok && n.ManagerStatus != nil
-}
-
-func ambiguous(k *kinds.Kind, arg string, found []kinds.Object) error {
-	var ids []string
-	for _, o := range found[:min(len(found), maxListed)] {
-		ids = append(ids, o.GetID())
-	}
-	list := strings.Join(ids, ", ")
-	if len(found) > maxListed {
-		list += " and more"
-	}
-	return errkind.New(errkind.Invalid, "is ambiguous: %s", list).On(k.Noun, arg).
-		WithHint("use the full ID, or more of it")
+	return unwrap(k, o)
 }
 
 // ResolveAs is Resolve with the concrete type of the object.

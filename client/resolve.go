@@ -1,0 +1,66 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/id"
+)
+
+// maxListed is the number of candidates that an error about an ambiguous name lists.
+const maxListed = 10
+
+// Resolve returns the object with a full ID, else the one with a name, else the only one whose ID begins with arg. A hostname stands for the
+// Docker Engine if a manager on the same machine has it, too: managers have commands of their own.
+func (c *Client) Resolve(ctx context.Context, kind holdfast.Kind, arg string) (*holdfast.Object, error) {
+	noun := strings.ToLower(strings.TrimPrefix(kind.String(), "KIND_"))
+	byID := holdfast.Selector{IDPrefixes: []string{arg}}
+	steps := []holdfast.Selector{{Names: []string{arg}}}
+	switch {
+	case id.Valid(arg):
+		steps = []holdfast.Selector{byID, steps[0]}
+	case id.ValidPrefix(arg):
+		steps = append(steps, byID)
+	case arg == "":
+		return nil, errkind.Field(noun, "is empty")
+	}
+	for _, s := range steps {
+		var found []*holdfast.Object
+		for o, err := range c.List(ctx, kind, s) {
+			if err != nil {
+				return nil, err
+			}
+			if found = append(found, o); len(found) > maxListed {
+				break
+			}
+		}
+		if engines := slices.DeleteFunc(slices.Clone(found), isManager); len(s.Names) > 0 && len(engines) == 1 {
+			found = engines
+		}
+		switch len(found) {
+		case 0:
+		case 1:
+			return found[0], nil
+		default:
+			return nil, ambiguous(found).On(noun, arg)
+		}
+	}
+	return nil, errkind.New(errkind.NotFound, "not found").On(noun, arg)
+}
+
+func isManager(o *holdfast.Object) bool { return o.GetNode().GetManagerStatus() != nil }
+
+func ambiguous(found []*holdfast.Object) *errkind.Error {
+	var ids []string
+	for _, o := range found[:min(len(found), maxListed)] {
+		ids = append(ids, objectID(o))
+	}
+	list := strings.Join(ids, ", ")
+	if len(found) > maxListed {
+		list += " and more"
+	}
+	return errkind.New(errkind.Invalid, "is ambiguous: %s", list).WithHint("use the full ID, or more of it")
+}

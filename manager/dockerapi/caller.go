@@ -1,0 +1,55 @@
+package dockerapi
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/manager/call"
+	"holdfast/manager/socket"
+)
+
+type userKey struct{}
+
+// withConn returns the context of a connection, which can name the local user at its other end.
+func withConn(ctx context.Context, conn net.Conn) context.Context {
+	return context.WithValue(ctx, userKey{}, sync.OnceValues(func() (string, error) { return socket.UserOf(conn) }))
+}
+
+// admit sets the caller of a request, and fails unless that is a local user, an admin or, if they may, a viewer. It returns when the caller's
+// certificate expires, if there is one.
+func (q *request) admit(viewers bool) (expires time.Time, err error) {
+	if q.TLS == nil {
+		user := q.Context().Value(userKey{}).(func() (string, error)) //nolint:errcheck // withConn has put it there
+		q.caller.Role = call.LocalUser
+		q.caller.Name, err = user()
+		return expires, err
+	}
+	const hint = "make one on a manager: ctl cluster client-cert --docker-dir DIR NAME"
+	if q.caller.Addr, _, err = net.SplitHostPort(q.RemoteAddr); err != nil {
+		return expires, err
+	}
+	if len(q.TLS.VerifiedChains) == 0 {
+		return expires, errkind.New(errkind.NotAllowed, "a certificate is needed").WithHint(hint)
+	}
+	certificate := q.TLS.VerifiedChains[0][0]
+	if q.caller.Identity, err = ca.IdentityOf(certificate); err != nil {
+		return expires, err
+	}
+	switch who := q.caller; {
+	case who.Cluster != q.state.ClusterID || who.Role != ca.Admin && who.Role != ca.Viewer:
+		err = errkind.New(errkind.NotAllowed, "the certificate of %s is not that of a person in this cluster", who.Name).WithHint(hint)
+	case !time.Now().Before(certificate.NotAfter): // since the connection was made
+		err = errkind.New(errkind.NotAllowed, "the certificate of %s has expired", who.Name).WithHint(hint)
+	case who.Role == ca.Viewer && !viewers:
+		err = errViewer(who.Name)
+	}
+	return certificate.NotAfter, err
+}
+
+func errViewer(name string) error {
+	return errkind.New(errkind.NotAllowed, "%s may only read the objects of the swarm", name).WithHint("ask for a certificate that is not --read-only")
+}

@@ -1,0 +1,116 @@
+package dockerapi
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/moby/moby/api/types/events"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/manager/state/store"
+)
+
+// report sends the event for a change, if there is one and the filters select it.
+func (e *eventStream) report(ctx context.Context, change client.Event) error {
+	now, was := change.Object.Value(), change.Previous.Value()
+	if change.Action == holdfast.Action_ACTION_REMOVE {
+		now = was
+	}
+	k, at := store.KindOf(now), store.Time(change.At)
+	m := events.Message{
+		Type: events.Type(k.Noun), Action: events.Action(strings.ToLower(strings.TrimPrefix(change.Action.String(), "ACTION_"))),
+		Actor: events.Actor{ID: now.GetID(), Attributes: map[string]string{"name": k.Name(now)}},
+		Scope: swarmScope, Time: at.Unix(), TimeNano: at.UnixNano(),
+	}
+	updated, before := change.Action == holdfast.Action_ACTION_UPDATE, tracked(was)
+	for name, value := range tracked(now) {
+		if updated && value != before[name] {
+			m.Actor.Attributes[name+".old"], m.Actor.Attributes[name+".new"] = before[name], value
+		}
+	}
+	switch o := now.(type) {
+	case *api.Network:
+		if updated { // only an address was given out
+			return nil
+		}
+	case *api.Task:
+		if updated && maps.Equal(before, tracked(now)) {
+			return nil
+		}
+		if err := e.describeTask(ctx, &m, o); err != nil {
+			return err
+		}
+	}
+	maps.DeleteFunc(m.Actor.Attributes, func(_, value string) bool { return value == "" })
+	if !e.selects(&m, k.Labels(now)) {
+		return nil
+	}
+	return e.send(m)
+}
+
+// tracked returns the values of an object whose changes events name.
+func tracked(o kinds.Object) map[string]string {
+	switch o := o.(type) {
+	case *api.Service:
+		values := map[string]string{"image": o.Spec.Task.GetContainer().GetImage(), "replicas": fmt.Sprint(o.Spec.GetReplicated().GetReplicas())}
+		if o.UpdateStatus != nil {
+			values["updatestate"] = strings.ToLower(o.UpdateStatus.State.String())
+		}
+		return values
+	case *api.Node:
+		values := map[string]string{"availability": kinds.Word(o.Spec.Availability), "role": kinds.Word(o.Role), "state": kinds.Word(o.Status.State)}
+		if m := o.ManagerStatus; m != nil {
+			values["leader"], values["reachability"] = fmt.Sprint(m.Leader), kinds.Word(m.Reachability)
+		}
+		return values
+	case *api.Task:
+		return map[string]string{"state": kinds.Word(o.Status.State), "desired": kinds.Word(o.DesiredState)}
+	}
+	return nil
+}
+
+// describeTask completes the event of a task. If the task has a new state, that is the action.
+func (e *eventStream) describeTask(ctx context.Context, m *events.Message, t *api.Task) error {
+	if _, known := e.hostnames[t.NodeID]; !known && t.NodeID != "" {
+		r, err := e.client.Control().GetNode(client.ReadLocal(ctx), &api.GetNodeRequest{NodeID: t.NodeID})
+		if err != nil && !errkind.Is(err, errkind.NotFound) {
+			return err
+		}
+		e.hostnames[t.NodeID] = r.GetNode().GetDescription().GetHostname()
+	}
+	a := m.Actor.Attributes
+	if m.Action == events.ActionCreate || a["state.new"] != "" {
+		m.Action = events.Action(kinds.Word(t.Status.State))
+	}
+	a["name"], a["image"], a["error"] = strings.TrimSuffix(a["name"], "."+t.ID), t.Spec.GetContainer().GetImage(), t.Status.Err
+	a["service"], a["service.id"], a["node"], a["node.id"] = t.ServiceAnnotations.Name, t.ServiceID, e.hostnames[t.NodeID], t.NodeID
+	if t.Slot != 0 {
+		a["slot"] = fmt.Sprint(t.Slot)
+	}
+	if c := t.Status.GetContainer(); c != nil && t.Status.State > api.TaskState_RUNNING {
+		a["exitCode"] = fmt.Sprint(c.ExitCode)
+	}
+	return nil
+}
+
+// selects reports whether the filters select an event. A filter by service or node also selects the events of its tasks.
+func (e *eventStream) selects(m *events.Message, labels map[string]string) bool {
+	f, a := e.filters, m.Actor.Attributes
+	for _, noun := range []string{"service", "task", "node", "network", "secret", "config", "container", "volume", "plugin", "daemon"} {
+		id, name := a[noun+".id"], a[noun]
+		if noun == string(m.Type) {
+			id, name = m.Actor.ID, a["name"]
+		}
+		if !f.matches(noun, func(v string) bool { return strings.HasPrefix(id, v) || strings.HasPrefix(name, v) }) {
+			return false
+		}
+	}
+	return f.allows("type", string(m.Type)) && f.allows("scope", m.Scope) && f.allows("event", string(m.Action)) && f.allows("image", a["image"]) &&
+		(f.hasLabels(a) || f.hasLabels(labels))
+}

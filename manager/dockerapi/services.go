@@ -1,0 +1,170 @@
+package dockerapi
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/moby/moby/api/types/registry"
+	"github.com/moby/moby/api/types/swarm"
+
+	"holdfast/api"
+	"holdfast/client"
+	"holdfast/internal/id"
+	"holdfast/manager/dockerapi/convert"
+)
+
+// sinceStatus is the first version in which a list of services can count their tasks.
+const sinceStatus convert.Version = 41
+
+func (s *Server) listServices(ctx context.Context, q *request) error {
+	f, err := q.filters("name", "id", "label", "mode", "runtime")
+	if err != nil {
+		return err
+	}
+	withStatus, err := q.strictFlag("status")
+	if err != nil {
+		return err
+	}
+	services, err := client.Collect(only(s.client.Services(ctx, &api.ListServicesRequest_Filters{
+		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label"), Runtimes: runtimes(f),
+	}), func(o *api.Service) bool { return f.allows("mode", modeOf(&o.Spec)) }))
+	if err != nil {
+		return err
+	}
+	all, count := make([]convert.DockerService, len(services)), &api.ListServiceStatusesRequest{}
+	for i, o := range services {
+		all[i], count.Services = convert.Service(o, q.version), append(count.Services, o.ID)
+	}
+	if withStatus && q.version >= sinceStatus {
+		r, err := s.client.Control().ListServiceStatuses(client.ReadLocal(ctx), count) // the list has brought this manager up to date
+		if err != nil {
+			return err
+		}
+		for i, st := range r.Statuses {
+			all[i].ServiceStatus = &swarm.ServiceStatus{RunningTasks: st.RunningTasks, DesiredTasks: st.DesiredTasks, CompletedTasks: st.CompletedTasks}
+		}
+	}
+	return q.reply(http.StatusOK, all)
+}
+
+// runtimes returns the runtimes to list. Clients that name none expect only containers.
+func runtimes(f filters) []string {
+	if len(f["runtime"]) == 0 {
+		return []string{string(swarm.RuntimeContainer)}
+	}
+	return f["runtime"]
+}
+
+func modeOf(spec *api.ServiceSpec) string {
+	switch spec.Mode.(type) {
+	case *api.ServiceSpec_Global:
+		return "global"
+	case *api.ServiceSpec_ReplicatedJob:
+		return "replicated-job"
+	case *api.ServiceSpec_GlobalJob:
+		return "global-job"
+	}
+	return "replicated"
+}
+
+func (s *Server) inspectService(ctx context.Context, q *request) error {
+	defaults, err := q.strictFlag("insertDefaults")
+	if err != nil {
+		return err
+	}
+	to := convert.Service
+	if defaults {
+		to = convert.ServiceWithDefaults
+	}
+	return inspect(s, func(o *api.Service) convert.DockerService { return to(o, q.version) })(ctx, q)
+}
+
+func (s *Server) createService(ctx context.Context, q *request) error {
+	var in convert.DockerServiceSpec
+	if err := q.decode(&in); err != nil {
+		return err
+	}
+	if in.Name == "" {
+		const random = 8 // characters
+		in.Name = "service_" + id.New()[id.Length-random:]
+	}
+	spec, err := q.serviceSpec(&in, nil)
+	if err != nil {
+		return err
+	}
+	r, err := s.client.Control().CreateService(ctx, &api.CreateServiceRequest{Spec: spec})
+	if err != nil {
+		return taken(err, "service", in.Name)
+	}
+	return q.reply(http.StatusCreated, swarm.ServiceCreateResponse{ID: r.Service.ID})
+}
+
+func (s *Server) updateService(ctx context.Context, q *request) error {
+	var in convert.DockerServiceSpec
+	version, err := q.decodeUpdate("service", &in)
+	if err != nil {
+		return err
+	}
+	// Without new credentials, the service keeps those that it has.
+	if from := q.query.Get("registryAuthFrom"); !slices.Contains([]string{"", "spec", "previous-spec"}, from) {
+		return failure(statusEngineFault, "unsupported registryAuthFrom value %q", from)
+	}
+	old, err := resolve[*api.Service](ctx, s, q.name)
+	if err != nil {
+		return err
+	}
+	r := &api.UpdateServiceRequest{ServiceID: old.ID, ServiceVersion: version, EvenIfEqual: true}
+	switch rollback := q.query.Get("rollback"); rollback {
+	case "previous":
+		r.Rollback = api.UpdateServiceRequest_PREVIOUS
+	case "", "none":
+		if in.Name == "" {
+			in.Name = old.Spec.Annotations.Name
+		}
+		if r.Spec, err = q.serviceSpec(&in, &old.Spec); err != nil {
+			return err
+		}
+	default:
+		return failure(statusEngineFault, "unrecognized rollback option %q", rollback)
+	}
+	if _, err := s.client.Control().UpdateService(ctx, r); err != nil {
+		err = reworded(err, "spec.annotations.name", http.StatusNotImplemented, "renaming services is not supported")
+		return reworded(err, "spec.mode", http.StatusNotImplemented, "service mode change is not allowed")
+	}
+	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{})
+}
+
+// serviceSpec converts a spec, and adds the request's credentials for the registry.
+func (q *request) serviceSpec(in *convert.DockerServiceSpec, stored *api.ServiceSpec) (*api.ServiceSpec, error) {
+	spec, err := convert.ServiceSpec(in, stored, q.version)
+	if err != nil {
+		return nil, err
+	}
+	if auth, c := credentials(q.Header.Get(registry.AuthHeader)), spec.Task.GetContainer(); auth != "" && c != nil {
+		c.PullOptions = &api.ContainerSpec_PullOptions{RegistryAuth: auth}
+	}
+	return spec, nil
+}
+
+// credentials returns those in a header, in the one encoding that engines read, or "" if it has none. Clients use every kind of base64, and dockerode
+// sends the whole spec if it has no credentials.
+func credentials(header string) string {
+	var auth registry.AuthConfig
+	data, err := base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(header))
+	if err != nil || json.Unmarshal(data, &auth) != nil || auth.Password+auth.Auth+auth.IdentityToken+auth.RegistryToken == "" {
+		return ""
+	}
+	return base64.URLEncoding.EncodeToString(data)
+}
+
+func (s *Server) removeService(ctx context.Context, q *request) error {
+	o, err := resolve[*api.Service](ctx, s, q.name)
+	if err == nil {
+		_, err = s.client.Control().RemoveService(ctx, &api.RemoveServiceRequest{ServiceID: o.ID})
+	}
+	return q.done(http.StatusOK, err)
+}

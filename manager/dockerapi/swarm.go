@@ -1,0 +1,96 @@
+package dockerapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+
+	"holdfast/api"
+	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/manager/dockerapi/convert"
+)
+
+// cluster returns the cluster object. Local reads after it are as fresh as this one.
+func (s *Server) cluster(ctx context.Context, q *request) (*api.Cluster, error) {
+	r, err := s.client.Control().GetCluster(ctx, &api.GetClusterRequest{ClusterID: q.state.ClusterID})
+	return r.GetCluster(), err
+}
+
+func (s *Server) inspectSwarm(ctx context.Context, q *request) error {
+	c, err := s.cluster(ctx, q)
+	if err != nil {
+		return err
+	}
+	return q.reply(http.StatusOK, convert.Swarm(c))
+}
+
+func (s *Server) updateSwarm(ctx context.Context, q *request) error {
+	version, err := q.decodeUpdate("swarm", &swarm.Spec{})
+	if err != nil {
+		return err
+	}
+	rotation := &api.KeyRotation{}
+	for name, asked := range map[string]*bool{
+		"rotateWorkerToken": &rotation.WorkerJoinToken, "rotateManagerToken": &rotation.ManagerJoinToken, "rotateManagerUnlockKey": &rotation.ManagerUnlockKey,
+	} {
+		if *asked, err = q.strictFlag(name); err != nil {
+			return err
+		}
+	}
+	c, err := s.cluster(ctx, q)
+	if err != nil {
+		return err
+	}
+	spec, err := convert.ClusterSpec(q.body, &c.Spec)
+	if err == nil {
+		_, err = s.client.Control().UpdateCluster(ctx, &api.UpdateClusterRequest{ClusterID: c.ID, ClusterVersion: version, Spec: spec, Rotation: rotation})
+	}
+	return q.done(http.StatusOK, err)
+}
+
+func (s *Server) unlockKey(ctx context.Context, q *request) error {
+	r, err := api.NewCAClient(s.client.Conn()).GetUnlockKey(ctx, &api.GetUnlockKeyRequest{})
+	if err != nil {
+		return err
+	}
+	var reply swarm.UnlockKeyResponse
+	if len(r.UnlockKey) > 0 {
+		reply.UnlockKey = ca.FormatUnlockKey(r.UnlockKey)
+	}
+	return q.reply(http.StatusOK, reply)
+}
+
+// unlock answers once this manager serves, since scripts go on with their next command.
+func (s *Server) unlock(ctx context.Context, q *request) error {
+	var in swarm.UnlockRequest
+	if err := q.decode(&in); err != nil {
+		return err
+	}
+	if !q.state.Locked {
+		return failure(http.StatusConflict, "swarm is not locked")
+	}
+	key, err := ca.ParseUnlockKey(in.UnlockKey)
+	if err == nil {
+		err = s.cfg.Unlock(key)
+	}
+	if errkind.Is(err, errkind.NotAllowed) {
+		return failure(http.StatusUnauthorized, "invalid key: %v", translate(err))
+	}
+	for err == nil && ctx.Err() == nil && !s.cfg.State().Serves {
+		time.Sleep(20 * time.Millisecond)
+	}
+	return q.done(http.StatusOK, err)
+}
+
+func refuseJoin(context.Context, *request) error {
+	return failure(http.StatusServiceUnavailable, "This node is already part of a swarm. It is a Holdfast manager: "+
+		"managerd init creates a cluster, managerd --join-addr adds a manager, and a Docker Engine joins as a worker through its own socket.")
+}
+
+// refuseLeave does not answer with Docker's status 503, which docker-py takes for success.
+func refuseLeave(_ context.Context, q *request) error {
+	return failure(http.StatusBadRequest, "this node is a Holdfast manager; remove it with: ctl member rm %s. A Docker Engine leaves through its own socket.", q.state.NodeID)
+}

@@ -1,0 +1,57 @@
+package dockerapi
+
+import (
+	"context"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
+	"holdfast/manager/dockerapi/convert"
+)
+
+func (s *Server) listTasks(ctx context.Context, q *request) error {
+	f, err := q.filters("name", "id", "label", "service", "node", "desired-state", "runtime", "_up-to-date")
+	if err != nil {
+		return err
+	}
+	asked := &api.ListTasksRequest_Filters{
+		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label"), Runtimes: runtimes(f), UpToDate: len(f["_up-to-date"]) > 0,
+	}
+	if asked.DesiredStates, err = enums[api.TaskState](f, "desired-state", api.TaskState_value); err != nil {
+		return err
+	}
+	if asked.ServiceIDs, err = idsOf[*api.Service](ctx, s, f["service"]); err != nil {
+		return err
+	}
+	if asked.NodeIDs, err = idsOf[*api.Node](ctx, s, f["node"]); err != nil {
+		return err
+	}
+	tasks := s.client.Tasks(ctx, asked)
+	if _, ofStack := asked.Labels[kinds.StackLabel]; ofStack {
+		// docker stack rm --detach=false miscounts tasks that have ended, and may then wait for ever. Without those of removed services, and without those
+		// on lost nodes, it waits exactly until the containers have stopped.
+		services := map[string]bool{}
+		for o, err := range s.client.Find(ctx, &holdfast.ListRequest{Kind: holdfast.Kind_KIND_SERVICE, KeysOnly: true}) {
+			if err != nil {
+				return err
+			}
+			services[o.GetService().ID] = true
+		}
+		tasks = only(tasks, func(t *api.Task) bool {
+			return services[t.ServiceID] || t.Status.State <= api.TaskState_RUNNING && t.Status.Err == ""
+		})
+	}
+	return replyList(q, tasks, convert.Task)
+}
+
+// idsOf returns the IDs of the objects that a filter names.
+func idsOf[T kinds.Object](ctx context.Context, s *Server, names []string) (ids []string, _ error) {
+	for _, name := range names {
+		o, err := resolve[T](ctx, s, name)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, o.GetID())
+	}
+	return ids, nil
+}
