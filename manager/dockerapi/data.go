@@ -27,11 +27,11 @@ func (s *Server) createSecret(ctx context.Context, q *request) error {
 	if err := q.decode(&in); err != nil {
 		return err
 	}
-	r, err := s.client.Control().CreateSecret(ctx, &api.CreateSecretRequest{Spec: convert.SecretSpec(&in)})
-	if err != nil {
-		return taken(err, "secret", in.Name)
+	o := &api.Secret{Spec: *convert.SecretSpec(&in)}
+	if err := s.create(ctx, o); err != nil {
+		return err
 	}
-	return q.reply(http.StatusCreated, swarm.SecretCreateResponse{ID: r.Secret.ID})
+	return q.reply(http.StatusCreated, swarm.SecretCreateResponse{ID: o.ID})
 }
 
 func (s *Server) updateSecret(ctx context.Context, q *request) error {
@@ -69,11 +69,11 @@ func (s *Server) createConfig(ctx context.Context, q *request) error {
 	if err := q.decode(&in); err != nil {
 		return err
 	}
-	r, err := s.client.Control().CreateConfig(ctx, &api.CreateConfigRequest{Spec: convert.ConfigSpec(&in)})
-	if err != nil {
-		return taken(err, "config", in.Name)
+	o := &api.Config{Spec: *convert.ConfigSpec(&in)}
+	if err := s.create(ctx, o); err != nil {
+		return err
 	}
-	return q.reply(http.StatusCreated, swarm.ConfigCreateResponse{ID: r.Config.ID})
+	return q.reply(http.StatusCreated, swarm.ConfigCreateResponse{ID: o.ID})
 }
 
 func (s *Server) updateConfig(ctx context.Context, q *request) error {

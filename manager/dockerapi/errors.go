@@ -63,14 +63,6 @@ func translate(err error) *httpError {
 	return &httpError{status, text}
 }
 
-// taken returns Docker's words if err says that the name of a new object is in use.
-func taken(err error, noun, name string) error {
-	if errkind.Is(err, errkind.Exists) {
-		return failure(http.StatusConflict, "name conflicts with an existing object: %s %s already exists", noun, name)
-	}
-	return err
-}
-
 // reworded returns another status for an invalid field, and puts Docker's words before ours.
 func reworded(err error, field string, status int, words string) error {
 	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.Invalid && e.Field == field {

@@ -159,11 +159,11 @@ func (s *Server) createNetwork(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	r, err := s.client.Control().CreateNetwork(ctx, &api.CreateNetworkRequest{Spec: spec})
-	if err != nil {
+	o := &api.Network{Spec: *spec}
+	if err := s.create(ctx, o); err != nil {
 		return err
 	}
-	return q.reply(http.StatusCreated, network.CreateResponse{ID: r.Network.ID})
+	return q.reply(http.StatusCreated, network.CreateResponse{ID: o.ID})
 }
 
 func (s *Server) removeNetwork(ctx context.Context, q *request) error {

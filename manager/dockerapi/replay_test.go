@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"testing"
 
+	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/internal/testinput"
 	"holdfast/manager"
 )
@@ -18,7 +20,8 @@ func TestReplay(t *testing.T) {
 		"edges raw/008": "lists services that were made before the recording",
 		"edges raw/014": "the same",
 		"edges raw/015": "the same",
-		"edges raw/093": "lists a manager that has labels, and is an engine",
+		"edges raw/065": "expects that the controllers have completed a rollback before the next request",
+		"edges raw/074": "expects that the scheduler has looked at a task by then",
 		"edges raw/115": "lists a network that was made before the recording",
 		"edges raw/122": "asks for the events until the day of the recording",
 	}
@@ -30,6 +33,7 @@ func TestReplay(t *testing.T) {
 			if role == "follower" {
 				f = f.follower()
 			}
+			f.setScene()
 			for _, file := range []string{"filters", "edges"} {
 				out := string(must(exec.Command("python3", script, f.socket, testinput.Path(t, "docker-api", file+".jsonl")).Output()))
 				t.Logf("%s:\n%s", file, out)
@@ -41,4 +45,20 @@ func TestReplay(t *testing.T) {
 			}
 		})
 	}
+}
+
+// setScene makes the cluster like that of the recordings: its settings were changed, and its managers have labels, and an engine on their machine.
+func (f *front) setScene() {
+	f.want(f.update("/swarm"), `{"Orchestration":{"TaskHistoryRetentionLimit":4}}`, 200)
+	for n, err := range f.client.Nodes(f.t.Context(), nil) {
+		f.want(f.update("/nodes/"+must(n, err).ID), `{"Labels":{"a":"b","c":"d","moby":"1"},"Role":"manager","Availability":"active"}`, 200)
+	}
+	engine := &holdfast.Object{}
+	engine.SetValue(&api.Node{Description: &api.NodeDescription{
+		Hostname: "vm", Platform: &api.Platform{Os: "linux", Architecture: "x86_64"}, Resources: &api.Resources{NanoCPUs: 1e9, MemoryBytes: 1 << 30},
+		Engine: &api.EngineDescription{
+			EngineVersion: "28.2.2", Labels: map[string]string{"zone": "z1"}, Plugins: []*api.PluginDescription{{Type: "Log", Name: "local"}},
+		},
+	}})
+	must(f.client.Objects().Txn(f.t.Context(), &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Create{Create: engine}}}}))
 }

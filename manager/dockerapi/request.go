@@ -1,7 +1,6 @@
 package dockerapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,9 +14,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi/convert"
 )
@@ -154,37 +151,4 @@ func replyList[T, D any](q *request, objects iter.Seq2[T, error], to func(T) D) 
 	}
 	_, err = q.w.Write(append(part, "]\n"...))
 	return err
-}
-
-// only returns the objects for which keep is true.
-func only[T any](objects iter.Seq2[T, error], keep func(T) bool) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for o, err := range objects {
-			if (err != nil || keep(o)) && !yield(o, err) {
-				return
-			}
-		}
-	}
-}
-
-// resolve returns the object with an ID, a name, or the beginning of an ID.
-func resolve[T kinds.Object](ctx context.Context, s *Server, name string) (found T, _ error) {
-	o := &holdfast.Object{}
-	o.SetValue(found)
-	o, err := s.client.Resolve(ctx, holdfast.Kind(o.ValueField()), name)
-	if err == nil {
-		found, _ = o.Value().(T)
-	}
-	return found, err
-}
-
-// inspect returns a handler that shows one object.
-func inspect[T kinds.Object, D any](s *Server, to func(T) D) func(context.Context, *request) error {
-	return func(ctx context.Context, q *request) error {
-		o, err := resolve[T](ctx, s, q.name)
-		if err != nil {
-			return err
-		}
-		return q.reply(http.StatusOK, to(o))
-	}
 }

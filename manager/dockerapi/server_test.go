@@ -39,6 +39,7 @@ func TestErrors(t *testing.T) {
 		{"GET /services?" + filter(`{"colour":["red"]}`), "", 400, "invalid filter 'colour'"},
 		{"GET /events?since=yesterday", "", 400, "since"},
 		{"POST /services/create", service("web", "app:1"), 409, "name conflicts with an existing object"},
+		{"POST /services/create", service("db", ""), 400, "service db: spec.task.container.image"},
 		{"POST /services/create", strings.Repeat(" ", 2<<20+1), 413, "2 MiB"},
 		{"POST /services/web/update?version=1", service("web", "app:2"), 500, "update out of sequence"},
 		{web + "&rollback=previous", "", 400, "does not have a previous spec"},
@@ -70,6 +71,16 @@ func TestUpdate(t *testing.T) {
 	f.want(f.update("/v1.40/services/web"), service("web", "app:2", none), 200)
 	f.want(f.update("/services/web")+"&rollback=previous", "", 200)
 	f.want("GET /services/web", "", 200, "app:2", "!app:1")
+}
+
+// What a script does to the node that docker info names reaches the engine on that machine, which runs the tasks.
+func TestUpdateOfSelf(t *testing.T) {
+	t.Parallel()
+	f := start(t, manager.Config{})
+	f.setScene()
+	f.want(f.update("/nodes/vm"), `{"Labels":{"own":"1","a":"mine","c":"d"},"Role":"worker","Availability":"active"}`, 200)
+	f.want(f.update("/nodes/"+f.NodeID), `{"Labels":{"a":"b","proxy":"true"},"Role":"manager","Availability":"pause"}`, 200)
+	f.want("GET /nodes/vm", "", 200, `{"Labels":{"a":"mine","own":"1","proxy":"true"},"Role":"worker","Availability":"pause"}`)
 }
 
 // Proxies go on finding the services while there is no leader.

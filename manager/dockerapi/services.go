@@ -35,6 +35,7 @@ func (s *Server) listServices(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
+	slices.SortFunc(services, func(a, b *api.Service) int { return strings.Compare(a.Spec.Annotations.Name, b.Spec.Annotations.Name) })
 	all, count := make([]convert.DockerService, len(services)), &api.ListServiceStatusesRequest{}
 	for i, o := range services {
 		all[i], count.Services = convert.Service(o, q.version), append(count.Services, o.ID)
@@ -96,11 +97,11 @@ func (s *Server) createService(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	r, err := s.client.Control().CreateService(ctx, &api.CreateServiceRequest{Spec: spec})
-	if err != nil {
-		return taken(err, "service", in.Name)
+	o := &api.Service{Spec: *spec}
+	if err := s.create(ctx, o); err != nil {
+		return err
 	}
-	return q.reply(http.StatusCreated, swarm.ServiceCreateResponse{ID: r.Service.ID})
+	return q.reply(http.StatusCreated, swarm.ServiceCreateResponse{ID: o.ID})
 }
 
 func (s *Server) updateService(ctx context.Context, q *request) error {
