@@ -1,6 +1,8 @@
 package dockerapi_test
 
 import (
+	"context"
+	"errors"
 	"os/exec"
 	"regexp"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/testinput"
 	"holdfast/manager"
+	"holdfast/test/testcluster"
 )
 
 // TestReplay sends the requests that were recorded with a stock engine to new clusters, and compares the answers.
@@ -49,6 +52,13 @@ func TestReplay(t *testing.T) {
 
 // setScene makes the cluster like that of the recordings: its settings were changed, and its managers have labels, and an engine on their machine.
 func (f *front) setScene() {
+	testcluster.Wait(f.t, "the leader to describe this manager", func(ctx context.Context) error {
+		r, err := f.client.Control().GetNode(ctx, &api.GetNodeRequest{NodeID: f.NodeID})
+		if err == nil && r.Node.ManagerStatus == nil {
+			err = errors.New("its node has no status yet")
+		}
+		return err
+	})
 	f.want(f.update("/swarm"), `{"Orchestration":{"TaskHistoryRetentionLimit":4}}`, 200)
 	for n, err := range f.client.Nodes(f.t.Context(), nil) {
 		f.want(f.update("/nodes/"+must(n, err).ID), `{"Labels":{"a":"b","c":"d","moby":"1"},"Role":"manager","Availability":"active"}`, 200)
