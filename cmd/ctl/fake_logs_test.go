@@ -25,6 +25,7 @@ func (s logsServer) SubscribeLogs(r *api.SubscribeLogsRequest, stream api.Logs_S
 		return stream.Send(&api.SubscribeLogsMessage{Messages: []api.LogMessage{{
 			Context:   api.LogContext{ServiceID: t.ServiceID, NodeID: t.NodeID, TaskID: t.ID},
 			Timestamp: &types.Timestamp{Seconds: at, Nanos: 5_000_000}, Stream: to, Data: []byte(text),
+			Attrs: []api.LogAttr{{Key: "b", Value: "x,y"}, {Key: "a", Value: "1"}},
 		}}})
 	}
 	first := fmt.Sprintf("tail %d, since %d, follow %v\n", r.Options.Tail, r.Options.Since.GetSeconds(), r.Options.Follow)

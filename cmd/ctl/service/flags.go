@@ -83,6 +83,25 @@ func (e *edits) uint(name, usage string, set func(*api.ServiceSpec, uint64) erro
 	e.add(name, func(s *api.ServiceSpec) error { return set(s, *v) })
 }
 
+func (e *edits) bool(name, short, usage string, set func(*api.ServiceSpec, bool)) {
+	v := e.fs.BoolP(name, short, false, usage)
+	e.add(name, func(s *api.ServiceSpec) error {
+		set(s, *v)
+		return nil
+	})
+}
+
+func (e *edits) between(name, usage string, least, most int64, set func(*api.ServiceSpec, int64)) {
+	v := e.fs.Int64(name, 0, fmt.Sprintf("%s, from %d to %d", usage, least, most))
+	e.add(name, func(s *api.ServiceSpec) error {
+		if *v < least || *v > most {
+			return fmt.Errorf("%d is not between %d and %d", *v, least, most)
+		}
+		set(s, *v)
+		return nil
+	})
+}
+
 func (e *edits) duration(name, usage string, set func(*api.ServiceSpec, *types.Duration)) {
 	v := e.fs.Duration(name, 0, usage)
 	e.add(name, func(s *api.ServiceSpec) error {

@@ -14,14 +14,20 @@ import (
 // common adds the flags that create and update share.
 func (e *edits) common() {
 	e.container()
+	e.process()
+	e.capabilities()
+	e.logging()
 	e.resources()
+	e.memory()
 	e.health()
 	e.restart()
 	e.rollout("update", func(s *api.ServiceSpec) **api.UpdateConfig { return &s.Update })
 	e.rollout("rollback", func(s *api.ServiceSpec) **api.UpdateConfig { return &s.Rollback })
-	rebalance := e.fs.Bool("rebalance", false, "let tasks move to nodes that have come or have come back, one at a time")
-	e.add("rebalance", func(s *api.ServiceSpec) error {
-		s.Rebalance = *rebalance
+	e.bool("rebalance", "", "let tasks move to nodes that have come or have come back, one at a time",
+		func(s *api.ServiceSpec, v bool) { s.Rebalance = v })
+	e.fs.Bool("no-resolve-image", false, "do not ask a registry for the digest of the image, which ctl never does")
+	e.uint("replicas-max-per-node", "most tasks on one node; 0 for no limit", func(s *api.ServiceSpec, n uint64) error {
+		ensure(&s.Task.Placement).MaxReplicas = n
 		return nil
 	})
 	e.uint("replicas", "number of tasks", setReplicas)
@@ -97,7 +103,10 @@ func (e *edits) health() {
 		return h
 	}
 	e.text("health-cmd", "", "command that checks the health of the container", func(s *api.ServiceSpec, v string) error {
-		config(s).Test = []string{"CMD-SHELL", v}
+		config(s).Test = nil // that of the image
+		if v != "" {
+			config(s).Test = []string{"CMD-SHELL", v}
+		}
 		return nil
 	})
 	for _, d := range []struct {

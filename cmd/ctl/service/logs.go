@@ -17,9 +17,9 @@ import (
 )
 
 type logsOptions struct {
-	follow, timestamps, raw       bool
-	noTrunc, noTaskIDs, noResolve bool
-	tail, since                   string
+	follow, timestamps, raw, details bool
+	noTrunc, noTaskIDs, noResolve    bool
+	tail, since                      string
 }
 
 func newLogs(env *command.Env) *cobra.Command {
@@ -41,6 +41,7 @@ kept of the control characters; --raw prints everything as it is.`,
 	fs.StringVarP(&o.tail, "tail", "n", "all", "show the last `N` lines of each task")
 	fs.StringVar(&o.since, "since", "", "show only what was printed since this `TIME`, such as 10m (ago), 15:04 or 2006-01-02")
 	fs.BoolVarP(&o.timestamps, "timestamps", "t", false, "show when each line was printed")
+	fs.BoolVar(&o.details, "details", false, "show the labels and variables that the log driver adds to each line")
 	fs.BoolVar(&o.raw, "raw", false, "print the lines as they are, without the names of the tasks")
 	fs.BoolVar(&o.noTrunc, "no-trunc", false, "do not shorten the IDs of the tasks")
 	fs.BoolVar(&o.noTaskIDs, "no-task-ids", false, "do not show the IDs of the tasks")

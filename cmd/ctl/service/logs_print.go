@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/gogo/protobuf/types"
@@ -75,6 +77,9 @@ func (p *logPrinter) text(ctx context.Context, s *logStream, m *api.LogMessage) 
 			}
 			b.WriteString(name + "    | ")
 		}
+		if p.o.details {
+			b.WriteString(details(m.Attrs) + " ")
+		}
 	}
 	line, ended := bytes.CutSuffix(m.Data, []byte("\n"))
 	if s.open = m.Context.TaskID; ended {
@@ -89,6 +94,16 @@ func (p *logPrinter) text(ctx context.Context, s *logStream, m *api.LogMessage) 
 		b.WriteByte('\n')
 	}
 	return b.Bytes(), nil
+}
+
+// details returns the attributes of a line, sorted and escaped as in a URL.
+func details(attrs []api.LogAttr) string {
+	var all []string
+	for _, a := range attrs {
+		all = append(all, url.QueryEscape(a.Key)+"="+url.QueryEscape(a.Value))
+	}
+	slices.Sort(all)
+	return strings.Join(all, ",")
 }
 
 // taskNames finds the names of tasks, as docker shows them: SERVICE.SLOT.ID@HOSTNAME.

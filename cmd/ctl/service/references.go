@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"path"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -19,10 +20,17 @@ import (
 type references struct {
 	names                      [3]string // the names of the flags
 	networks, secrets, configs []string
+	credentials                *string // nil unless --credential-spec is given
 }
 
 func (r *references) flags(fs *pflag.FlagSet, network, secret, config string) {
 	r.names = [3]string{network, secret, config}
+	fs.Func("credential-spec", "`SOURCE` of a Windows service account: file://NAME, registry://NAME or config://NAME; \"\" for none",
+		func(v string) error {
+			r.credentials = &v
+			_, err := values.ParseCredentialSpec(v)
+			return err
+		})
 	fs.StringArrayVar(&r.networks, network, nil,
 		"attach to the network `NAME`, or name=NAME,alias=ALIAS,driver-opt=KEY=VALUE")
 	fs.StringArrayVar(&r.secrets, secret, nil,
@@ -31,7 +39,9 @@ func (r *references) flags(fs *pflag.FlagSet, network, secret, config string) {
 		"expose the config `NAME`, or source=NAME,target=PATH,uid=UID,gid=GID,mode=0400")
 }
 
-func (r *references) any() bool { return len(r.networks)+len(r.secrets)+len(r.configs) > 0 }
+func (r *references) any() bool {
+	return len(r.networks)+len(r.secrets)+len(r.configs) > 0 || r.credentials != nil
+}
 
 // check returns an error for a flag with an invalid value. It does not need the cluster.
 func (r *references) check() error {
@@ -42,7 +52,7 @@ func (r *references) check() error {
 	}
 	for i, list := range [][]string{r.secrets, r.configs} {
 		for _, v := range list {
-			if _, err := values.ParseReference(v, ""); err != nil {
+			if _, err := values.ParseReference(v); err != nil {
 				return cli.Usagef("--%s: %v", r.names[i+1], err)
 			}
 		}
@@ -64,6 +74,10 @@ func (r *references) resolve(ctx context.Context, c *client.Client) (edit, error
 	if err != nil {
 		return nil, err
 	}
+	credentials, err := r.resolveCredentials(ctx, c)
+	if err != nil {
+		return nil, err
+	}
 	return func(s *api.ServiceSpec) error {
 		for _, n := range networks {
 			byTarget := (*api.NetworkAttachmentConfig).GetTarget
@@ -75,14 +89,48 @@ func (r *references) resolve(ctx context.Context, c *client.Client) (edit, error
 		}
 		for _, ref := range configs {
 			c := container(s)
-			c.Configs = append(without(c.Configs, []string{ref.GetFile().GetName()}, configTarget), ref.Copy())
+			c.Configs = append(without(c.Configs, []string{configTarget(ref)}, configTarget), ref.Copy())
+		}
+		return credentials(s)
+	}, nil
+}
+
+// resolveCredentials returns the edit of --credential-spec. A node only gets a config that the container refers to.
+func (r *references) resolveCredentials(ctx context.Context, c *client.Client) (edit, error) {
+	if r.credentials == nil {
+		return func(*api.ServiceSpec) error { return nil }, nil
+	}
+	spec, err := values.ParseCredentialSpec(*r.credentials)
+	if err != nil {
+		return nil, err
+	}
+	var refs []*api.ConfigReference
+	if name := spec.GetConfig(); name != "" {
+		found, err := command.ResolveAs[*api.Config](ctx, c, kinds.Config(), name)
+		if err != nil {
+			return nil, unknown(err)
+		}
+		spec.Source = &api.Privileges_CredentialSpec_Config{Config: found.ID}
+		refs = append(refs, &api.ConfigReference{
+			ConfigID: found.ID, ConfigName: found.Spec.Annotations.Name, Target: &api.ConfigReference_Runtime{Runtime: &api.RuntimeTarget{}},
+		})
+	}
+	return func(s *api.ServiceSpec) error {
+		ctr := container(s)
+		ctr.Configs = append(slices.DeleteFunc(ctr.Configs, forCredentials), refs...)
+		if spec != nil || ctr.Privileges != nil {
+			ensure(&ctr.Privileges).CredentialSpec = spec
 		}
 		return nil
 	}, nil
 }
 
+func forCredentials(r *api.ConfigReference) bool { return r.GetRuntime() != nil }
+
 func secretTarget(r *api.SecretReference) string { return r.GetFile().GetName() }
-func configTarget(r *api.ConfigReference) string { return r.GetFile().GetName() }
+
+// configTarget returns the whole path, since "conf" and "/conf" are the same file.
+func configTarget(r *api.ConfigReference) string { return path.Join("/", r.GetFile().GetName()) }
 
 func (r *references) resolveNetworks(ctx context.Context, c *client.Client) ([]*api.NetworkAttachmentConfig, error) {
 	var all []*api.NetworkAttachmentConfig
@@ -104,7 +152,7 @@ func (r *references) resolveNetworks(ctx context.Context, c *client.Client) ([]*
 func (r *references) resolveSecrets(ctx context.Context, c *client.Client) ([]*api.SecretReference, error) {
 	var all []*api.SecretReference
 	for _, v := range r.secrets {
-		ref, err := values.ParseReference(v, "")
+		ref, err := values.ParseReference(v)
 		if err != nil {
 			return nil, err
 		}
@@ -124,10 +172,9 @@ func (r *references) resolveSecrets(ctx context.Context, c *client.Client) ([]*a
 }
 
 func (r *references) resolveConfigs(ctx context.Context, c *client.Client) ([]*api.ConfigReference, error) {
-	const root = "/"
 	var all []*api.ConfigReference
 	for _, v := range r.configs {
-		ref, err := values.ParseReference(v, root)
+		ref, err := values.ParseReference(v)
 		if err != nil {
 			return nil, err
 		}
@@ -136,8 +183,8 @@ func (r *references) resolveConfigs(ctx context.Context, c *client.Client) ([]*a
 			return nil, unknown(err)
 		}
 		name := found.Spec.Annotations.Name
-		if ref.File.Name == path.Join(root, ref.Source) {
-			ref.File.Name = path.Join(root, name)
+		if ref.File.Name == ref.Source {
+			ref.File.Name = name
 		}
 		all = append(all, &api.ConfigReference{
 			ConfigID: found.ID, ConfigName: name, Target: &api.ConfigReference_File{File: &ref.File},

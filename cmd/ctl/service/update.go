@@ -63,9 +63,8 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 		}
 		return nil
 	})
-	// Remove before adding, so that one update can replace an item.
 	o.removals.flags(e)
-	addFlags(e, env)
+	e.change(env)
 	e.common()
 	o.refs.flags(fs, "network-add", "secret-add", "config-add")
 	fs.BoolVar(&o.rollback, "rollback", false, "roll back to the previous spec")

@@ -2,6 +2,7 @@ package values
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"holdfast/api"
@@ -23,7 +24,10 @@ func ParseMount(s string) (*api.Mount, error) {
 	if err := checkMount(m); err != nil {
 		return nil, fmt.Errorf("%q: %w", s, err)
 	}
-	return m, nil
+	if m.Type == api.Mount_BIND && strings.HasPrefix(m.Source, ".") {
+		m.Source, err = filepath.Abs(m.Source)
+	}
+	return m, err
 }
 
 func setMount(m *api.Mount, f Pair) (err error) {

@@ -2,6 +2,7 @@ package values
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,7 +11,7 @@ import (
 
 // ParsePorts parses a published port in the short form, [PUBLISHED:]TARGET[/PROTOCOL], or in the long form,
 // published=P,target=T,protocol=tcp|udp|sctp,mode=ingress|host. In the short form, both ports may be ranges of the same
-// length.
+// length, or only the published one a range.
 func ParsePorts(s string) ([]*api.PortConfig, error) {
 	if isLong(s) {
 		p, err := parseLongPort(s)
@@ -39,10 +40,13 @@ func ParsePorts(s string) ([]*api.PortConfig, error) {
 		return nil, fmt.Errorf("%q: target %w", s, err)
 	}
 	from := make([]uint32, len(to)) // the cluster chooses a port for 0
-	if hasPublished && published != "" {
+	if hasPublished && published != "" && published != "0" {
 		if from, err = parseRange(published); err != nil {
 			return nil, fmt.Errorf("%q: published %w", s, err)
 		}
+	}
+	if len(to) == 1 {
+		to = slices.Repeat(to, len(from))
 	}
 	if len(from) != len(to) {
 		return nil, fmt.Errorf("%q: the two port ranges differ in length", s)
@@ -65,7 +69,9 @@ func parseLongPort(s string) (*api.PortConfig, error) {
 		case "target":
 			p.TargetPort, err = parsePort(f.Value)
 		case "published":
-			p.PublishedPort, err = parsePort(f.Value)
+			if f.Value != "0" {
+				p.PublishedPort, err = parsePort(f.Value)
+			}
 		case "protocol":
 			p.Protocol, err = parseProtocol(f.Value)
 		case "mode":

@@ -2,7 +2,6 @@ package values
 
 import (
 	"fmt"
-	"path"
 
 	"holdfast/api"
 )
@@ -16,15 +15,14 @@ type Reference struct {
 	File   api.FileTarget
 }
 
-// ParseReference parses NAME, or source=NAME,target=FILE,uid=U,gid=G,mode=0444. The default target is the source in the
-// directory root, which is empty for secrets and "/" for configs.
-func ParseReference(s, root string) (Reference, error) {
+// ParseReference parses NAME, or source=NAME,target=FILE,uid=U,gid=G,mode=0444. The default target is the source.
+func ParseReference(s string) (Reference, error) {
 	r := Reference{File: api.FileTarget{UID: "0", GID: "0", Mode: defaultMode}}
 	if !isLong(s) {
 		if s == "" {
 			return r, fmt.Errorf("%q has no source", s)
 		}
-		r.Source, r.File.Name = s, path.Join(root, s)
+		r.Source, r.File.Name = s, s
 		return r, nil
 	}
 	pairs, err := fields(s)
@@ -53,7 +51,7 @@ func ParseReference(s, root string) (Reference, error) {
 		return r, fmt.Errorf("%q has no source", s)
 	}
 	if r.File.Name == "" {
-		r.File.Name = path.Join(root, r.Source)
+		r.File.Name = r.Source
 	}
 	return r, nil
 }

@@ -1,6 +1,7 @@
 package values_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -52,7 +53,7 @@ func TestParsePorts(t *testing.T) {
 		},
 		{in: "target=80", want: []*api.PortConfig{port(0, 80)}},
 		{in: "", err: "not a port"},
-		{in: "0:80", err: "not a port"},
+		{in: "80:0", err: "not a port"},
 		{in: "65536:80", err: "not a port"},
 		{in: "80/icmp", err: "not one of tcp, udp, sctp"},
 		{in: "1-3:1-2", err: "differ in length"},
@@ -143,21 +144,20 @@ func TestParseReference(t *testing.T) {
 		return values.Reference{Source: source, File: api.FileTarget{Name: name, UID: uid, GID: gid, Mode: mode}}
 	}
 	for _, c := range []struct {
-		in, root string
-		want     values.Reference
-		err      string
+		in   string
+		want values.Reference
+		err  string
 	}{
 		{in: "key", want: file("key", "key", "0", "0", 0o444)},
-		{in: "conf", root: "/", want: file("conf", "/conf", "0", "0", 0o444)},
 		{in: "source=key,target=a.txt,uid=1,gid=2,mode=0400", want: file("key", "a.txt", "1", "2", 0o400)},
-		{in: "src=conf", root: "/", want: file("conf", "/conf", "0", "0", 0o444)},
-		{in: "src=conf,target=/etc/c", root: "/", want: file("conf", "/etc/c", "0", "0", 0o444)},
+		{in: "src=conf", want: file("conf", "conf", "0", "0", 0o444)},
+		{in: "src=conf,target=/etc/c", want: file("conf", "/etc/c", "0", "0", 0o444)},
 		{in: "", err: "no source"},
 		{in: "target=x", err: "no source"},
 		{in: "source=x,mode=999", err: "must be a file mode"},
 		{in: "source=x,colour=red", err: "not one of source"},
 	} {
-		got, err := values.ParseReference(c.in, c.root)
+		got, err := values.ParseReference(c.in)
 		check(t, c.in, got, err, c.want, c.err)
 	}
 }
@@ -259,12 +259,17 @@ func FuzzParse(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(_ *testing.T, s string) {
-		values.ParsePorts(s)          //nolint:errcheck // only panics count
-		values.ParseMount(s)          //nolint:errcheck // only panics count
-		values.ParseReference(s, "/") //nolint:errcheck // only panics count
-		values.ParseNetwork(s)        //nolint:errcheck // only panics count
-		values.ParseCPUs(s)           //nolint:errcheck // only panics count
-		values.ParseBytes(s)          //nolint:errcheck // only panics count
-		values.SplitWords(s)          //nolint:errcheck // only panics count
+		values.ParsePorts(s)                 //nolint:errcheck // only panics count
+		values.ParseMount(s)                 //nolint:errcheck // only panics count
+		values.ParseReference(s)             //nolint:errcheck // only panics count
+		values.ParseNetwork(s)               //nolint:errcheck // only panics count
+		values.ParseHost(s)                  //nolint:errcheck // only panics count
+		values.ParseUlimit(s)                //nolint:errcheck // only panics count
+		values.ParseGenericResource(s)       //nolint:errcheck // only panics count
+		values.ParseCredentialSpec(s)        //nolint:errcheck // only panics count
+		values.ParseEnvFile(s, os.LookupEnv) //nolint:errcheck // only panics count
+		values.ParseCPUs(s)                  //nolint:errcheck // only panics count
+		values.ParseBytes(s)                 //nolint:errcheck // only panics count
+		values.SplitWords(s)                 //nolint:errcheck // only panics count
 	})
 }
