@@ -6,12 +6,14 @@ package main
 
 import (
 	"context"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/complete"
 	"holdfast/internal/cli"
 )
 
@@ -23,9 +25,17 @@ func main() {
 func run(args []string, streams cli.Streams, environ []string, clock func() time.Time) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	root := newRoot(&command.Env{Streams: streams, Environ: environ, Clock: clock})
+	env := &command.Env{Streams: streams, Environ: environ, Clock: clock}
+	root := newRoot(env)
 	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
+	var err error
+	if complete.Asked(args) { // other commands start faster without it
+		root.SetErr(io.Discard)
+		err = complete.Register(env, root)
+	}
+	if err == nil {
+		err = root.ExecuteContext(ctx)
+	}
 	cli.Report(streams.Err, err)
 	return cli.ExitCode(err)
 }

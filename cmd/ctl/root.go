@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/context"
 	"holdfast/cmd/ctl/diff"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/complete"
 	"holdfast/cmd/ctl/member"
 	"holdfast/cmd/ctl/network"
 	"holdfast/cmd/ctl/node"
@@ -53,6 +54,7 @@ func newRoot(env *command.Env) *cobra.Command {
 		watch.New(env),
 		diff.New(env),
 		version.New(env),
+		complete.New(env),
 	)
 	for _, k := range kinds.All() {
 		if !slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == k.Noun }) {
@@ -77,6 +79,7 @@ begins with them.`
 	root.SetErr(env.Streams.Err)
 	root.SetIn(env.Streams.In)
 	env.AddFlags(root.PersistentFlags())
+	version.AddFlag(env, root)
 	root.SetUsageFunc(func(cmd *cobra.Command) error { return printUsage(env, cmd) })
 	return root
 }
@@ -99,10 +102,8 @@ func printUsage(env *command.Env, cmd *cobra.Command) error {
 		fmt.Fprintf(&b, "\nExamples:\n%s\n", cmd.Example)
 	}
 	width := env.Streams.Width()
-	if !group {
-		fmt.Fprintf(&b, "\nFlags:\n%s", cmd.LocalFlags().FlagUsagesWrapped(width))
-	}
 	if !group || !cmd.HasParent() {
+		fmt.Fprintf(&b, "\nFlags:\n%s", cmd.LocalNonPersistentFlags().FlagUsagesWrapped(width))
 		fmt.Fprintf(&b, "\nGlobal flags:\n%s", cmd.Root().PersistentFlags().FlagUsagesWrapped(width))
 	}
 	if !cmd.HasParent() {

@@ -2,9 +2,8 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
-	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -21,26 +20,6 @@ const (
 	ID    Format = "id"    // one ID per line, for -q
 )
 
-// Formats returns the values that -o accepts.
-func Formats() []Format { return []Format{Table, JSON, Name} }
-
-// Set implements pflag.Value.
-func (f *Format) Set(s string) error {
-	for _, known := range Formats() {
-		if s == string(known) {
-			*f = known
-			return nil
-		}
-	}
-	return fmt.Errorf("must be one of %v", Formats())
-}
-
-// String implements pflag.Value.
-func (f *Format) String() string { return string(*f) }
-
-// Type implements pflag.Value. The help shows it as the type of the flag.
-func (f *Format) Type() string { return "table|json|name" }
-
 // Printer prints objects in one format.
 type Printer struct {
 	Out    io.Writer
@@ -49,6 +28,10 @@ type Printer struct {
 	Encode func(any) ([]byte, error)
 	// Colours lets Paint use colours.
 	Colours bool
+	// Width is that of the terminal, or 0 if Out is none. Tables are cut to it, unless Whole is set.
+	Width int
+	Whole bool
+	Style
 }
 
 // View describes how objects of one kind are shown.
@@ -56,6 +39,15 @@ type View[T any] struct {
 	ID      func(T) string
 	Name    func(T) string // if it returns "", the ID is shown
 	Columns []Column[T]
+	Wide    []Column[T] // further columns for -o wide
+}
+
+// For returns the view with the columns that a printer shows.
+func (v View[T]) For(p Printer) View[T] {
+	if p.Wide {
+		v.Columns, v.Wide = slices.Concat(v.Columns, v.Wide), nil
+	}
+	return v
 }
 
 // Column is a column of a table.
@@ -105,6 +97,7 @@ func printLines[T any](p Printer, v View[T], items []T) error {
 		_, err := io.WriteString(p.Out, b.String())
 		return err
 	}
+	v = v.For(p)
 	titles := make([]string, len(v.Columns))
 	for i, c := range v.Columns {
 		titles[i] = c.Title
@@ -115,6 +108,9 @@ func printLines[T any](p Printer, v View[T], items []T) error {
 			rows[i] = append(rows[i], c.Value(item))
 		}
 	}
+	if p.Width > 0 && !p.Whole && !p.Wide {
+		return printFitted(p.Out, append([][]string{titles}, rows...), p.Width)
+	}
 	return PrintTable(p.Out, titles, rows)
 }
 
@@ -123,19 +119,13 @@ func PrintTable(out io.Writer, titles []string, rows [][]string) error {
 	return NewRows(out).Print(append([][]string{titles}, rows...)...)
 }
 
-// Line prints a value as JSON on one line.
+// Line prints one of a stream of values: as JSON, on one line.
 func (p Printer) Line(v any) error {
 	data, err := p.Encode(v)
 	if err != nil {
 		return err
 	}
-	var b bytes.Buffer
-	if err := json.Compact(&b, data); err != nil {
-		return err
-	}
-	b.WriteByte('\n')
-	_, err = b.WriteTo(p.Out)
-	return err
+	return p.document(data, true)
 }
 
 // JSON prints a value as indented JSON.
@@ -146,7 +136,7 @@ func (p Printer) one(v any) error {
 	if err != nil {
 		return err
 	}
-	return p.indent(data)
+	return p.document(data, false)
 }
 
 func (p Printer) array(items []any) error {
@@ -163,21 +153,7 @@ func (p Printer) array(items []any) error {
 		b.Write(data)
 	}
 	b.WriteByte(']')
-	return p.indent(b.Bytes())
-}
-
-// indent prints JSON with an indentation of two spaces, whatever its original layout.
-func (p Printer) indent(data []byte) error {
-	var tight, b bytes.Buffer
-	if err := json.Compact(&tight, data); err != nil {
-		return err
-	}
-	if err := json.Indent(&b, tight.Bytes(), "", "  "); err != nil {
-		return err
-	}
-	b.WriteByte('\n')
-	_, err := b.WriteTo(p.Out)
-	return err
+	return p.document(b.Bytes(), false)
 }
 
 func anys[T any](items []T) []any {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -50,13 +51,16 @@ func (s Streams) ReadSecret(prompt string) (string, error) {
 }
 
 // Width returns the width of Out in columns.
-func (s Streams) Width() int {
+func (s Streams) Width() int { return cmp.Or(s.TerminalWidth(), defaultWidth) }
+
+// TerminalWidth returns the width of Out in columns, or 0 if it is not a terminal.
+func (s Streams) TerminalWidth() int {
 	if f, ok := s.Out.(*os.File); ok {
 		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {
 			return width
 		}
 	}
-	return defaultWidth
+	return 0
 }
 
 // ErrSize returns the width and the height of Err, or 0 if it is not a terminal on which lines can be replaced. lookup returns a variable

@@ -1,8 +1,10 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,8 +17,8 @@ import (
 )
 
 type createOptions struct {
-	driver, ipamDriver                   string
-	labels, opts                         []string
+	driver, ipamDriver, scope, from      string
+	labels, opts, ipamOpts, reserved     []string
 	subnets, gateways, ranges            []string
 	attachable, internal, ingress, useV6 bool
 }
@@ -34,11 +36,15 @@ func newCreate(env *command.Env) *cobra.Command {
 	}
 	fs := cmd.Flags()
 	fs.StringVarP(&o.driver, "driver", "d", "overlay", "network driver")
-	fs.StringArrayVar(&o.opts, "opt", nil, "set a driver option, `KEY=VALUE`")
+	env.ShareOutputFlag(fs, &o.opts, "opt", "set a driver option, `KEY[=VALUE]`")
+	fs.StringArrayVar(&o.ipamOpts, "ipam-opt", nil, "set an option of the IPAM driver, `KEY=VALUE`")
+	fs.StringArrayVar(&o.reserved, "aux-address", nil, "keep an address of a subnet from containers, `NAME=IP`")
+	fs.StringVar(&o.from, "config-from", "", "take the configuration from the `NETWORK` of this name on each node")
+	fs.StringVar(&o.scope, "scope", "swarm", "where the network is known; there is no other value")
 	fs.StringArrayVarP(&o.labels, "label", "l", nil, "set a label, `KEY[=VALUE]`")
-	fs.StringArrayVar(&o.subnets, "subnet", nil, "add a subnet in `CIDR` notation, such as 10.1.0.0/16")
-	fs.StringArrayVar(&o.gateways, "gateway", nil, "`IP` address of the gateway, within one of the subnets")
-	fs.StringArrayVar(&o.ranges, "ip-range", nil,
+	fs.StringSliceVar(&o.subnets, "subnet", nil, "add a subnet in `CIDR` notation, such as 10.1.0.0/16")
+	fs.StringSliceVar(&o.gateways, "gateway", nil, "`IP` address of the gateway, within one of the subnets")
+	fs.StringSliceVar(&o.ranges, "ip-range", nil,
 		"allocate container addresses from this part of a subnet, in `CIDR` notation")
 	fs.StringVar(&o.ipamDriver, "ipam-driver", "", "IP address management driver")
 	fs.BoolVar(&o.attachable, "attachable", false, "allow standalone containers to attach to the network")
@@ -61,6 +67,13 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 }
 
 func (o *createOptions) spec(name string) (*api.NetworkSpec, error) {
+	if o.scope != "swarm" {
+		return nil, &cli.UsageError{Msg: "--scope: must be swarm", Hint: "create a network of one engine with docker"}
+	}
+	ipamOpts, err := values.ParseLabels(o.ipamOpts)
+	if err != nil {
+		return nil, cli.Usagef("--ipam-opt: %v", err)
+	}
 	labels, err := values.ParseLabels(o.labels)
 	if err != nil {
 		return nil, cli.Usagef("--label: %v", err)
@@ -78,11 +91,13 @@ func (o *createOptions) spec(name string) (*api.NetworkSpec, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.ipamDriver != "" || len(pools) > 0 {
+	if o.ipamDriver != "" || len(ipamOpts) > 0 {
+		spec.IPAM = &api.IPAMOptions{Configs: pools, Driver: &api.Driver{Name: cmp.Or(o.ipamDriver, "default"), Options: ipamOpts}}
+	} else if len(pools) > 0 {
 		spec.IPAM = &api.IPAMOptions{Configs: pools}
-		if o.ipamDriver != "" {
-			spec.IPAM.Driver = &api.Driver{Name: o.ipamDriver}
-		}
+	}
+	if o.from != "" {
+		spec.ConfigFrom = &api.NetworkSpec_Network{Network: o.from}
 	}
 	return spec, nil
 }
@@ -132,6 +147,15 @@ func (o *createOptions) pools() ([]*api.IPAMConfig, error) {
 			return nil, cli.Usagef("--ip-range: %s is not in a --subnet without a range", s)
 		}
 		pool.Range = s
+	}
+	for _, s := range o.reserved {
+		name, ip, _ := strings.Cut(s, "=")
+		a, err := netip.ParseAddr(ip)
+		pool := within(a)
+		if err != nil || pool == nil {
+			return nil, cli.Usagef("--aux-address: %q is not NAME=IP with an address in a --subnet", s)
+		}
+		pool.Reserved = values.EditLabels(pool.Reserved, nil, map[string]string{name: ip})
 	}
 	return pools, nil
 }

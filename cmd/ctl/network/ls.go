@@ -14,6 +14,9 @@ import (
 
 // list prints a list of networks. A table also shows how many of their addresses are in use.
 func list(ctx context.Context, env *command.Env, c *client.Client, networks []kinds.Object) error {
+	if env.Template() != "" {
+		return command.PrintList(ctx, env, c, kinds.Network(), networks)
+	}
 	p, view := env.Printer(), command.ViewOf(kinds.Network())
 	if p.Format == "" || p.Format == cli.Table {
 		r, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})

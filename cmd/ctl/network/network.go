@@ -17,6 +17,6 @@ func New(env *command.Env) *cobra.Command {
 		command.NewHistory(env, kinds.Network()),
 		command.NewDiff(env, kinds.Network()),
 		command.NewRestore(env, kinds.Network()),
-		command.NewRm(env, kinds.Network()),
+		newRm(env),
 	)
 }

@@ -16,30 +16,27 @@ import (
 )
 
 func newPs(env *command.Env) *cobra.Command {
-	return env.WithLocal(&cobra.Command{
+	return task.Ps(env, &cobra.Command{
 		Use:     "ps [flags] [HOSTNAME|ID…]",
 		Short:   "List the tasks on nodes",
 		Long:    "List the tasks on the given nodes, or on all nodes.",
 		Example: "  ctl node ps worker-1",
 		Args:    command.MinArgs(0),
-		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			return runPs(ctx, env, c, args)
-		}),
-	})
+	}, findTasks)
 }
 
-func runPs(ctx context.Context, env *command.Env, c *client.Client, args []string) error {
+func findTasks(ctx context.Context, c *client.Client, args []string) ([]kinds.Object, error) {
 	var ids []string
 	for _, arg := range args {
-		n, err := command.Resolve(ctx, c, kinds.Node(), arg)
+		n, err := command.ResolveOrSelf(ctx, c, kinds.Node(), arg, api.NodeRole_WORKER)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		ids = append(ids, n.GetID())
 	}
 	tasks, err := client.Collect(command.Find(ctx, c, kinds.Task(), &holdfast.ListRequest{Selector: holdfast.Selector{NodeIDs: ids}}))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	tasks = slices.DeleteFunc(tasks, func(o kinds.Object) bool { return o.(*api.Task).NodeID == "" }) //nolint:errcheck // Find has checked the kind
 	slices.SortStableFunc(tasks, func(x, y kinds.Object) int {
@@ -47,5 +44,5 @@ func runPs(ctx context.Context, env *command.Env, c *client.Client, args []strin
 		return cmp.Or(cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.ServiceAnnotations.Name, b.ServiceAnnotations.Name), cmp.Compare(a.Slot, b.Slot),
 			cmp.Compare(b.Meta.CreatedVersion.Index, a.Meta.CreatedVersion.Index))
 	})
-	return task.Print(ctx, env, c, tasks)
+	return tasks, nil
 }

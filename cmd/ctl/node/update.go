@@ -14,9 +14,9 @@ import (
 )
 
 type updateOptions struct {
-	availability      string
-	hasAvailability   bool
-	labelAdd, labelRm []string
+	availability, role string
+	hasAvailability    bool
+	labelAdd, labelRm  []string
 }
 
 // edit holds the changes that the flags ask for.
@@ -37,6 +37,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.availability, "availability", "", "availability of the node: active|pause|drain")
+	fs.StringVar(&o.role, "role", "", "role of the node, which managers refuse to change: worker|manager")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
@@ -76,6 +77,13 @@ func (o *updateOptions) parse() (edit, error) {
 		}
 		a := api.NodeSpec_Availability(n)
 		e.availability = &a
+	}
+	if o.role != "" {
+		n, err := values.ParseChoice(o.role, "worker", "manager")
+		if err != nil {
+			return e, cli.Usagef("--role: %v", err)
+		}
+		e.role = new(api.NodeRole(n))
 	}
 	var err error
 	if e.add, err = values.ParseLabels(o.labelAdd); err != nil {

@@ -13,13 +13,25 @@ import (
 )
 
 func newCreate(env *command.Env) *cobra.Command {
-	return data.NewCreate(env, "secret", func(ctx context.Context, c *client.Client, d data.Spec) error {
-		r, err := c.Control().CreateSecret(ctx, &api.CreateSecretRequest{Spec: &api.SecretSpec{
-			Annotations: d.Annotations, Data: d.Bytes, Templating: d.Templating,
-		}})
+	var driver string
+	cmd := data.NewCreate(env, "secret", func(ctx context.Context, c *client.Client, d data.Spec) error {
+		spec := &api.SecretSpec{Annotations: d.Annotations, Data: d.Bytes, Templating: d.Templating}
+		if driver != "" {
+			spec.Driver = &api.Driver{Name: driver}
+		}
+		r, err := c.Control().CreateSecret(ctx, &api.CreateSecretRequest{Spec: spec})
 		if err != nil {
 			return err
 		}
 		return command.PrintCreated(env, kinds.Secret(), r.Secret)
 	})
+	cmd.Flags().StringVarP(&driver, "driver", "d", "", "the `PLUGIN` that has the data, in place of FILE")
+	withFile := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if driver != "" {
+			return command.ExactArgs(1)(cmd, args)
+		}
+		return withFile(cmd, args)
+	}
+	return cmd
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
@@ -26,28 +27,46 @@ func newLs(env *command.Env) *cobra.Command {
 // Print prints a list of services. A table also shows the number of running tasks and, if some are missing, why.
 func Print(ctx context.Context, env *command.Env, c *client.Client, services []kinds.Object) error {
 	p, view := env.Printer(), command.ViewOf(kinds.Service())
-	if p.Format == "" || p.Format == cli.Table {
-		replicas, notes, err := replicasOf(ctx, c, services)
-		if err != nil {
-			return err
+	if !env.HumanOutput() && env.Template() == "" {
+		return cli.PrintList(p, view, services)
+	}
+	statuses, err := statusesOf(ctx, c, services)
+	if err != nil {
+		return err
+	}
+	if env.Template() != "" {
+		return docker.Services(statuses).PrintObjects(p, env.Template(), services)
+	}
+	const place = 3 // after ID, NAME and MODE
+	view.Columns = slices.Insert(view.Columns, place, cli.Column[kinds.Object]{
+		Title: "REPLICAS", Value: func(o kinds.Object) string { return replicas(o, statuses[o.GetID()]) },
+	})
+	notes := map[string]string{}
+	for id, status := range statuses {
+		if status.Note != "" {
+			notes[id] = status.Note
 		}
-		const place = 3 // after ID, NAME and MODE
-		view.Columns = slices.Insert(view.Columns, place, cli.Column[kinds.Object]{
-			Title: "REPLICAS", Value: func(o kinds.Object) string { return replicas[o.GetID()] },
+	}
+	if addRuns(notes, services); len(notes) > 0 {
+		view.Columns = append(view.Columns, cli.Column[kinds.Object]{
+			Title: "NOTE", Value: func(o kinds.Object) string { return notes[o.GetID()] },
 		})
-		addRuns(notes, services)
-		if len(notes) > 0 {
-			view.Columns = append(view.Columns, cli.Column[kinds.Object]{
-				Title: "NOTE", Value: func(o kinds.Object) string { return notes[o.GetID()] },
-			})
-		}
 	}
 	return cli.PrintList(p, view, services)
 }
 
-// replicasOf returns the running and desired tasks of each service, such as "2/3", and why some are missing, by service ID.
-func replicasOf(ctx context.Context, c *client.Client, services []kinds.Object) (replicas, notes map[string]string, err error) {
-	replicas, notes = make(map[string]string), make(map[string]string)
+// replicas returns the running and desired tasks of a service, such as "2/3".
+func replicas(o kinds.Object, status *docker.Status) string {
+	text := fmt.Sprintf("%d/%d", status.GetRunningTasks(), status.GetDesiredTasks())
+	if job := o.(*api.Service).Spec.GetReplicatedJob(); job != nil { //nolint:errcheck // it is a list of services
+		text += fmt.Sprintf(" (%d/%d completed)", status.GetCompletedTasks(), job.TotalCompletions)
+	}
+	return text
+}
+
+// statusesOf returns the numbers of each service's tasks, and why some are missing, by service ID.
+func statusesOf(ctx context.Context, c *client.Client, services []kinds.Object) (map[string]*docker.Status, error) {
+	statuses := map[string]*docker.Status{}
 	for page := range slices.Chunk(services, statusPage) {
 		req := &api.ListServiceStatusesRequest{Notes: true}
 		for _, s := range page {
@@ -55,24 +74,16 @@ func replicasOf(ctx context.Context, c *client.Client, services []kinds.Object) 
 		}
 		r, err := c.Control().ListServiceStatuses(ctx, req)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		if len(r.Statuses) != len(page) {
-			return nil, nil, fmt.Errorf("the manager sent the status of %d services instead of %d", len(r.Statuses), len(page))
+			return nil, fmt.Errorf("the manager sent the status of %d services instead of %d", len(r.Statuses), len(page))
 		}
-		for i, status := range r.Statuses {
-			text := fmt.Sprintf("%d/%d", status.RunningTasks, status.DesiredTasks)
-			s := page[i].(*api.Service) //nolint:errcheck // it is a list of services
-			if job := s.Spec.GetReplicatedJob(); job != nil {
-				text += fmt.Sprintf(" (%d/%d completed)", status.CompletedTasks, job.TotalCompletions)
-			}
-			replicas[status.ServiceID] = text
-			if status.Note != "" {
-				notes[status.ServiceID] = status.Note
-			}
+		for _, status := range r.Statuses {
+			statuses[status.ServiceID] = status
 		}
 	}
-	return replicas, notes, nil
+	return statuses, nil
 }
 
 // addRuns adds a note to jobs that have a schedule, or have failed: how the last run has ended, and when the next one is due.

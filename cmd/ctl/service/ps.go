@@ -17,19 +17,12 @@ import (
 )
 
 func newPs(env *command.Env) *cobra.Command {
-	return env.WithLocal(&cobra.Command{
-		Use:     "ps [flags] NAME|ID",
-		Short:   "List the tasks of a service",
+	return task.Ps(env, &cobra.Command{
+		Use:     "ps [flags] NAME|ID…",
+		Short:   "List the tasks of services",
 		Example: "  ctl service ps web",
-		Args:    command.ExactArgs(1),
-		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			_, tasks, err := tasksOf(ctx, c, args[0])
-			if err != nil {
-				return err
-			}
-			return task.Print(ctx, env, c, objects(tasks))
-		}),
-	})
+		Args:    command.MinArgs(1),
+	}, findTasks)
 }
 
 // tasksOf returns a service and its tasks, by slot, the newest first.
@@ -42,11 +35,17 @@ func tasksOf(ctx context.Context, c *client.Client, name string) (*api.Service, 
 	return s, tasks, err
 }
 
-func objects(tasks []*api.Task) (all []kinds.Object) {
-	for _, t := range tasks {
-		all = append(all, t)
+func findTasks(ctx context.Context, c *client.Client, names []string) (all []kinds.Object, err error) {
+	for _, name := range names {
+		_, tasks, err := tasksOf(ctx, c, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range tasks {
+			all = append(all, t)
+		}
 	}
-	return all
+	return all, nil
 }
 
 func newWhy(env *command.Env) *cobra.Command {

@@ -12,15 +12,18 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 )
 
 type deployOptions struct {
 	files
 	releaseFlags
-	atomic bool
-	auth   registry.Flag
-	wait   rollout.Wait
+	atomic  bool
+	resolve string
+	auth    registry.Flag
+	wait    rollout.Wait
 }
 
 func newDeploy(env *command.Env) *cobra.Command {
@@ -50,10 +53,17 @@ func newDeploy(env *command.Env) *cobra.Command {
 	o.auth.AddFlag(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, go back to the last one that succeeded")
+	cmd.Flags().StringVar(&o.resolve, "resolve-image", "never", "ctl uses images as written, and warns if asked for digests: always|changed|never")
 	return cmd
 }
 
 func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deployOptions, name string) error {
+	if _, err := values.ParseChoice(o.resolve, "always", "changed", "never"); err != nil {
+		return cli.Usagef("--resolve-image: %v", err)
+	}
+	if o.resolve != "never" {
+		env.Notef("warning: --resolve-image %s has no effect: images are used as written; give digests to pin them", o.resolve)
+	}
 	r, err := o.load(ctx, env, name)
 	if err != nil {
 		return err

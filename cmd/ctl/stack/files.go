@@ -21,7 +21,7 @@ type files struct {
 }
 
 func (f *files) addFlags(fs *pflag.FlagSet) {
-	fs.StringArrayVarP(&f.names, "compose-file", "c", nil,
+	fs.StringSliceVarP(&f.names, "compose-file", "c", nil,
 		"Compose `FILE`, or - for standard input; may be repeated, and later files override earlier ones")
 	fs.StringArrayVar(&f.envFiles, "env-file", nil,
 		"read variables for the Compose files from `FILE`, as KEY=VALUE lines; "+

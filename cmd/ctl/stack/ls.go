@@ -11,23 +11,29 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
 
 func newLs(env *command.Env) *cobra.Command {
-	return command.Relist{
+	cmd := command.Relist{
 		Use: "ls [flags]", Short: "List stacks", List: runLs,
 		Kinds: []holdfast.Kind{
 			holdfast.Kind_KIND_RELEASE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_NETWORK, holdfast.Kind_KIND_SECRET, holdfast.Kind_KIND_CONFIG,
 		},
 	}.New(env)
+	env.AddFormat(cmd.Flags())
+	return cmd
 }
 
 func runLs(ctx context.Context, env *command.Env, c *client.Client) error {
 	r, err := c.Stacks().List(ctx, &holdfast.ListStacksRequest{})
 	if err != nil {
 		return err
+	}
+	if env.Template() != "" {
+		return docker.Stacks().Print(env.Printer(), env.Template(), r.Stacks)
 	}
 	return cli.PrintList(env.Printer(), view(env.Clock(), r.Stacks), r.Stacks)
 }

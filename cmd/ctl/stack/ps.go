@@ -19,20 +19,17 @@ import (
 const servicesPage = 1000
 
 func newPs(env *command.Env) *cobra.Command {
-	return env.WithLocal(&cobra.Command{
+	return task.Ps(env, &cobra.Command{
 		Use:   "ps [flags] NAME",
 		Short: "List the tasks of a stack",
 		Args:  command.ExactArgs(1),
-		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			return runPs(ctx, env, c, args[0])
-		}),
-	})
+	}, findTasks)
 }
 
-func runPs(ctx context.Context, env *command.Env, c *client.Client, name string) error {
-	services, err := servicesOf(ctx, c, name)
+func findTasks(ctx context.Context, c *client.Client, args []string) ([]kinds.Object, error) {
+	services, err := servicesOf(ctx, c, args[0])
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var tasks []kinds.Object
 	names := map[string]string{}
@@ -44,7 +41,7 @@ func runPs(ctx context.Context, env *command.Env, c *client.Client, name string)
 		}
 		found, err := client.Collect(command.Find(ctx, c, kinds.Task(), &holdfast.ListRequest{Selector: holdfast.Selector{ServiceIDs: ids}}))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		tasks = append(tasks, found...)
 	}
@@ -53,5 +50,5 @@ func runPs(ctx context.Context, env *command.Env, c *client.Client, name string)
 		a, b := x.(*api.Task), y.(*api.Task) //nolint:errcheck // Find has checked the kind
 		return cmp.Or(cmp.Compare(names[a.ServiceID], names[b.ServiceID]), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.ID, b.ID))
 	})
-	return task.Print(ctx, env, c, tasks)
+	return tasks, nil
 }

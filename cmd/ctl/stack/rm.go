@@ -2,17 +2,23 @@ package stack
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
 )
 
 type rmOptions struct {
-	keepHistory bool
+	keepHistory, detach bool
+	services            []string // IDs of those whose tasks are waited for
 }
 
 func newRm(env *command.Env) *cobra.Command {
@@ -24,12 +30,13 @@ func newRm(env *command.Env) *cobra.Command {
 		Long: "Remove stacks with all their objects and releases, each stack in one transaction.\n" +
 			"With --keep-history, ctl stack rollback can bring a stack back later.",
 		Args: command.MinArgs(1),
-		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 			return command.Each(args, func(name string) error { return runRm(ctx, env, c, o, name) })
-		}),
+		}, func(ctx context.Context, c *client.Client, _ []string) error { return o.wait(ctx, env, c) }),
 	}
 	cmd.Flags().BoolVar(&o.keepHistory, "keep-history", false,
 		"keep the releases, and the secrets and configs that they use")
+	cmd.Flags().BoolVarP(&o.detach, "detach", "d", true, "do not wait until the tasks have ended; --detach=false waits, for at most --timeout")
 	return cmd
 }
 
@@ -38,6 +45,11 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions
 	if err != nil {
 		return err
 	}
+	for _, change := range r.Changes {
+		if !o.detach && change.Kind == holdfast.Kind_KIND_SERVICE {
+			o.services = append(o.services, change.ID)
+		}
+	}
 	if p := env.Printer(); p.Format == cli.JSON {
 		return p.JSON(r)
 	}
@@ -45,4 +57,31 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions
 		return err
 	}
 	return env.Printf("revision %d", r.Revision)
+}
+
+// wait returns when no task of the removed services may run any more.
+func (o *rmOptions) wait(ctx context.Context, env *command.Env, c *client.Client) error {
+	const interval = 200 * time.Millisecond
+	if env.Timeout() > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, env.Timeout())
+		defer cancel()
+	}
+	runs := func(t *api.Task) bool { return t.NodeID != "" && t.Status.State <= api.TaskState_RUNNING }
+	for ids := range slices.Chunk(o.services, servicesPage) {
+		for {
+			tasks, err := rollout.TasksOf(ctx, c, holdfast.Selector{ServiceIDs: ids})
+			if err != nil {
+				return fmt.Errorf("the stack was removed, but its tasks may still run: %w", err)
+			}
+			if !slices.ContainsFunc(tasks, runs) {
+				break
+			}
+			select {
+			case <-time.After(interval):
+			case <-ctx.Done(): // the next call reports it
+			}
+		}
+	}
+	return nil
 }

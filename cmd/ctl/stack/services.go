@@ -1,7 +1,9 @@
 package stack
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,20 +16,31 @@ import (
 )
 
 func newServices(env *command.Env) *cobra.Command {
-	return env.WithLocal(&cobra.Command{
+	filter := &command.Filter{}
+	cmd := env.WithLocal(&cobra.Command{
 		Use:   "services [flags] NAME",
 		Short: "List the services of a stack",
 		Args:  command.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			return runServices(ctx, env, c, args[0])
+			return runServices(ctx, env, c, filter, args[0])
 		}),
 	})
+	filter.AddFlag(cmd.Flags(), kinds.Service())
+	env.AddFormat(cmd.Flags())
+	env.AddNoTrunc(cmd.Flags())
+	return cmd
 }
 
-func runServices(ctx context.Context, env *command.Env, c *client.Client, name string) error {
+func runServices(ctx context.Context, env *command.Env, c *client.Client, filter *command.Filter, name string) error {
 	found, err := servicesOf(ctx, c, name)
 	if err != nil {
 		return err
+	}
+	if found, err = filter.Apply(ctx, c, found); err != nil {
+		return err
+	}
+	if env.Template() != "" {
+		slices.SortFunc(found, func(a, b kinds.Object) int { return cmp.Compare(a.Annotated().Name, b.Annotated().Name) })
 	}
 	return service.Print(ctx, env, c, found)
 }

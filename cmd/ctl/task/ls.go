@@ -17,14 +17,16 @@ import (
 
 type lsOptions struct {
 	services []string
+	printer  printer
 }
 
 func newLs(env *command.Env) *cobra.Command {
 	o := &lsOptions{}
-	return command.Ls{Kind: kinds.Task(), Flags: o.flags, Narrow: o.narrow, Print: Print}.New(env)
+	return command.Ls{Kind: kinds.Task(), Flags: o.flags, Narrow: o.narrow, Print: o.printer.print}.New(env)
 }
 
 func (o *lsOptions) flags(fs *pflag.FlagSet) {
+	o.printer.flags(fs)
 	fs.StringArrayVar(&o.services, "service", nil,
 		"only list tasks of the service `NAME|ID`; may be repeated to list the tasks of several services")
 }

@@ -1,39 +1,109 @@
 package task
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
 
-// Print prints a list of tasks. A table has the hostnames of the nodes in place of their IDs.
-func Print(ctx context.Context, env *command.Env, c *client.Client, tasks []kinds.Object) error {
-	p, view := env.Printer(), command.ViewOf(kinds.Task())
-	if p.Format == "" || p.Format == cli.Table {
-		names := map[string]string{}
-		for n, err := range command.Find(ctx, c, kinds.Node(), &holdfast.ListRequest{KeysOnly: true}) {
+// Ps completes a command that lists the tasks which find returns for its arguments.
+func Ps(env *command.Env, cmd *cobra.Command, find func(context.Context, *client.Client, []string) ([]kinds.Object, error)) *cobra.Command {
+	filter, p, fs := &command.Filter{}, &printer{byName: true}, cmd.Flags()
+	filter.AddFlag(fs, kinds.Task())
+	env.AddFormat(fs)
+	env.AddNoTrunc(fs)
+	p.flags(fs)
+	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+		tasks, err := find(ctx, c, args)
+		if err != nil {
+			return err
+		}
+		if tasks, err = filter.Apply(ctx, c, tasks); err != nil {
+			return err
+		}
+		return p.print(ctx, env, c, tasks)
+	})
+	return env.WithLocal(cmd)
+}
+
+// printer prints lists of tasks.
+type printer struct {
+	noResolve bool
+	byName    bool              // with --format, sort as docker does
+	hostnames map[string]string // by the ID of the node
+}
+
+func (p *printer) flags(fs *pflag.FlagSet) {
+	fs.BoolVar(&p.noResolve, "no-resolve", false, "show the IDs of nodes instead of their names, and with --format those of services")
+}
+
+func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client, tasks []kinds.Object) error {
+	if (env.HumanOutput() || env.Template() != "") && !p.noResolve {
+		p.hostnames = map[string]string{}
+		k := kinds.Node()
+		for n, err := range command.Find(ctx, c, k, &holdfast.ListRequest{KeysOnly: true}) {
 			if err != nil {
 				return err
 			}
-			names[n.GetID()] = kinds.Node().Name(n)
-		}
-		for i, column := range view.Columns {
-			if column.Title != "NODE" {
-				continue
-			}
-			view.Columns[i].Value = func(o kinds.Object) string {
-				id := o.(*api.Task).NodeID //nolint:errcheck // it is a list of tasks
-				if name := names[id]; name != "" {
-					return name
-				}
-				return id // the node was removed
-			}
+			p.hostnames[n.GetID()] = k.Name(n)
 		}
 	}
-	return cli.PrintList(p, view, tasks)
+	if env.Template() != "" {
+		return p.format(env, tasks)
+	}
+	view := command.ViewOf(kinds.Task())
+	for i, column := range view.Columns {
+		if column.Title == "NODE" {
+			view.Columns[i].Value = func(o kinds.Object) string { return p.node(asTask(o)) }
+		}
+	}
+	return cli.PrintList(env.Printer(), view, tasks)
 }
+
+// format prints tasks for --format. In a table, the earlier tasks of a slot hang below the newest.
+func (p *printer) format(env *command.Env, tasks []kinds.Object) error {
+	if p.byName {
+		slices.SortStableFunc(tasks, func(x, y kinds.Object) int {
+			a, b := asTask(x), asTask(y)
+			return cmp.Or(cmp.Compare(a.ServiceAnnotations.Name, b.ServiceAnnotations.Name), cmp.Compare(a.Slot, b.Slot),
+				cmp.Compare(p.name(a), p.name(b)), b.Meta.CreatedAt.Compare(a.Meta.CreatedAt), cmp.Compare(b.Meta.CreatedVersion.Index, a.Meta.CreatedVersion.Index))
+		})
+	}
+	indent := map[string]string{}
+	for i, t := range tasks {
+		if i > 0 && p.byName && docker.IsTable(env.Template()) && p.name(asTask(t)) == p.name(asTask(tasks[i-1])) {
+			indent[t.GetID()] = ` \_ `
+		}
+	}
+	name := func(t *api.Task) string { return indent[t.ID] + p.name(t) }
+	return docker.Tasks(env.Clock(), env.NoTrunc() || env.Quiet(), name, p.node).PrintObjects(env.Printer(), env.Template(), tasks)
+}
+
+// name returns SERVICE.SLOT, or SERVICE.NODE for a task without a slot.
+func (p *printer) name(t *api.Task) string {
+	service := t.ServiceAnnotations.Name
+	if p.noResolve || service == "" {
+		service = t.ServiceID
+	}
+	if t.Slot == 0 {
+		return service + "." + t.NodeID
+	}
+	return service + "." + strconv.FormatUint(t.Slot, 10)
+}
+
+// node returns the hostname of a task's node, or its ID if it was removed.
+func (p *printer) node(t *api.Task) string { return cmp.Or(p.hostnames[t.NodeID], t.NodeID) }
+
+func asTask(o kinds.Object) *api.Task { return o.(*api.Task) } //nolint:errcheck // it is a list of tasks

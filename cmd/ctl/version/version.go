@@ -29,3 +29,14 @@ func New(env *command.Env) *cobra.Command {
 		}),
 	}
 }
+
+// AddFlag adds --version to ctl itself.
+func AddFlag(env *command.Env, root *cobra.Command) {
+	asked, otherwise := root.Flags().BoolP("version", "v", false, "print the version of ctl"), root.RunE
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if *asked {
+			return env.Printf("ctl version %s", version.Read().Version)
+		}
+		return otherwise(cmd, args)
+	}
+}

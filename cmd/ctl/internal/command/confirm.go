@@ -38,7 +38,7 @@ func (f *Confirm) Run(
 	}
 	// Messages go to standard error, so that standard output has only the result.
 	preview := *env
-	preview.Streams.Out, preview.format, preview.quiet = env.Streams.Err, "", false
+	preview.Streams.Out, preview.output, preview.quiet = env.Streams.Err, cli.Output{}, false
 	differs, err := show(&preview)
 	if err != nil || !differs {
 		return err

@@ -13,6 +13,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -49,7 +50,10 @@ type Env struct {
 	timeout      time.Duration
 	timeoutGiven func() bool
 	message      string
-	format       cli.Format
+	output       cli.Output
+	template     string // --format
+	noTrunc      bool
+	width        int // of the terminal, if Streams.Out is a buffer for it
 	quiet        bool
 	local        bool
 	debug        bool
@@ -65,7 +69,7 @@ func (e *Env) AddFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&e.timeout, "timeout", defaultTimeout, "give up after this time; 0 for no limit")
 	e.timeoutGiven = func() bool { return fs.Changed("timeout") }
 	fs.StringVarP(&e.message, "message", "m", "", "record `TEXT` in the history, such as the reason for the change")
-	fs.VarP(&e.format, "output", "o", "output format")
+	fs.VarP(&e.output, "output", "o", "print as table, wide, json, yaml, name or go-template=TEMPLATE")
 	fs.BoolVarP(&e.quiet, "quiet", "q", false, "only print IDs")
 	fs.BoolVarP(&e.debug, "debug", "D", false, "print the request ID of each write, to find it in the managers' logs")
 }
@@ -92,7 +96,10 @@ func (e *Env) Quiet() bool { return e.quiet }
 
 // Printer returns the printer that the flags ask for.
 func (e *Env) Printer() cli.Printer {
-	p := cli.Printer{Out: e.Streams.Out, Format: e.format, Encode: encoder(), Colours: e.Streams.Colours(e.Lookup)}
+	p := cli.Printer{
+		Out: e.Streams.Out, Format: e.output.Format, Style: e.output.Style, Encode: encoder(), Colours: e.Streams.Colours(e.Lookup),
+		Width: cmp.Or(e.width, e.Streams.TerminalWidth()), Whole: e.noTrunc,
+	}
 	if e.quiet {
 		p.Format = cli.ID
 	}
@@ -100,7 +107,9 @@ func (e *Env) Printer() cli.Printer {
 }
 
 // HumanOutput reports whether the output is for people, and not JSON or a plain list of names or IDs.
-func (e *Env) HumanOutput() bool { return !e.quiet && e.format != cli.Name && e.format != cli.JSON }
+func (e *Env) HumanOutput() bool {
+	return !e.quiet && e.output.Format != cli.Name && e.output.Format != cli.JSON
+}
 
 // Printf prints a line to standard output.
 func (e *Env) Printf(format string, args ...any) error {
@@ -181,6 +190,7 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 		return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
 	}
 	err = do(ctx, c, args)
+	suggest(ctx, c, err)
 	if then != nil {
 		err = both(err, then(unlimited, c, args))
 	}
@@ -239,7 +249,9 @@ func (e *Env) RunOffline(do func(args []string) error) func(*cobra.Command, []st
 // check validates the global flags.
 func (e *Env) check() error {
 	switch {
-	case e.quiet && e.format != "":
+	case e.template != "" && e.output.Format != "":
+		return cli.Usagef("--format and -o cannot be used together")
+	case e.quiet && e.output.Format != "":
 		return cli.Usagef("-q and -o cannot be used together")
 	case e.sockets != "" && e.addrs != "":
 		return cli.Usagef("--socket and --addr cannot be used together")

@@ -1,33 +1,46 @@
 package command
 
 import (
+	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/docker"
+	"holdfast/cmd/ctl/internal/values"
+	"holdfast/internal/kinds"
 )
 
-// Filter is the flag --filter. Values of the same key are ORed, different keys are ANDed.
+// Filter is the flag --filter. Values of the same key are ORed, different keys are ANDed. Each label counts as a key of its own.
 type Filter struct {
-	names, ids []string // prefixes
-	labels     []label
+	kind  *kinds.Kind
+	keys  map[string]matcher
+	given map[term][]string
 }
 
-// label is a label that an object must have, with any value if any is set.
-type label struct {
-	key, value string
-	any        bool
-}
+// term is a key of a filter, with the name of the label if it is about one.
+type term struct{ key, label string }
+
+// matcher reports whether an object passes the value of a filter.
+type matcher func(o kinds.Object, value string) bool
 
 var _ pflag.Value = (*Filter)(nil)
 
-// AddFlag adds --filter.
-func (f *Filter) AddFlag(fs *pflag.FlagSet) {
-	fs.VarP(f, "filter", "f", "only list objects that match `KEY=VALUE`: name=PREFIX, id=PREFIX, "+
-		"label=KEY or label=KEY=VALUE; values of the same key are ORed, different keys are ANDed")
+// AddFlag adds --filter for objects of a kind.
+func (f *Filter) AddFlag(fs *pflag.FlagSet, k *kinds.Kind) {
+	f.kind, f.keys, f.given = k, filterKeys(k), map[term][]string{}
+	fs.VarP(f, "filter", "f", "only list objects that match `KEY=VALUE`, with the keys "+strings.Join(f.Keys(), ", ")+
+		"; name and id take a prefix, label takes KEY or KEY=VALUE; values of the same key or label are ORed, the rest is ANDed")
 }
+
+// Keys returns the keys that the filter takes.
+func (f *Filter) Keys() []string { return slices.Sorted(maps.Keys(f.keys)) }
 
 // Set adds the value of one --filter.
 func (f *Filter) Set(s string) error {
@@ -35,17 +48,19 @@ func (f *Filter) Set(s string) error {
 	if !ok || value == "" {
 		return fmt.Errorf("%q is not KEY=VALUE", s)
 	}
-	switch key {
-	case "name":
-		f.names = append(f.names, value)
-	case "id":
-		f.ids = append(f.ids, value)
-	case "label":
-		k, v, hasValue := strings.Cut(value, "=")
-		f.labels = append(f.labels, label{key: k, value: v, any: !hasValue})
-	default:
-		return fmt.Errorf("%q is not one of name, id, label", key)
+	t := term{key: strings.ToLower(key)}
+	if _, err := values.ParseChoice(t.key, f.Keys()...); err != nil {
+		return err
 	}
+	if choices := filterChoices(t.key); choices != nil {
+		if _, err := values.ParseChoice(strings.ToLower(value), choices...); err != nil {
+			return err
+		}
+	}
+	if strings.HasSuffix(t.key, "label") {
+		t.label, _, _ = strings.Cut(value, "=")
+	}
+	f.given[t] = append(f.given[t], value)
 	return nil
 }
 
@@ -55,28 +70,127 @@ func (f *Filter) String() string { return "" }
 // Type returns the type that help shows.
 func (f *Filter) Type() string { return "filter" }
 
-// selector returns the part of the filter that managers apply. They AND labels, so if there are several, matches has
-// to OR them here.
-func (f *Filter) selector() holdfast.Selector {
-	s := holdfast.Selector{NamePrefixes: f.names, IDPrefixes: f.ids}
-	if len(f.labels) == 1 {
-		s.Labels = map[string]string{f.labels[0].key: f.labels[0].value}
+// Apply returns the objects that pass the filter.
+func (f *Filter) Apply(ctx context.Context, c *client.Client, objects []kinds.Object) ([]kinds.Object, error) {
+	if err := f.resolve(ctx, c); err != nil {
+		return nil, err
 	}
-	return s
+	return slices.DeleteFunc(objects, func(o kinds.Object) bool { return !f.matches(o) }), nil
+}
+
+// resolve replaces the names of nodes and services by their IDs.
+func (f *Filter) resolve(ctx context.Context, c *client.Client) error {
+	for _, k := range []*kinds.Kind{kinds.Node(), kinds.Service()} {
+		names := f.given[term{key: k.Noun}]
+		for i, name := range names {
+			o, err := ResolveOrSelf(ctx, c, k, name, api.NodeRole_WORKER)
+			if err != nil {
+				return err
+			}
+			names[i] = o.GetID()
+		}
+	}
+	return nil
+}
+
+// selector returns the part of the filter that managers apply, and whether that is all of it.
+func (f *Filter) selector() (s holdfast.Selector, all bool) {
+	all = true
+	for t, list := range f.given {
+		_, value, hasValue := strings.Cut(list[0], "=")
+		switch {
+		case t.key == "name":
+			s.NamePrefixes = list
+		case t.key == "id":
+			s.IDPrefixes = list
+		case t.key == "node":
+			s.NodeIDs = list
+		// Managers take an empty value for any value, and do not look at the labels of engines.
+		case t.key == "label" && len(list) == 1 && hasValue == (value != "") && f.kind.Number != holdfast.Kind_KIND_NODE:
+			s.Labels = values.EditLabels(s.Labels, nil, map[string]string{t.label: value})
+		default:
+			all = false
+		}
+	}
+	return s, all
 }
 
 // clientSide reports whether managers cannot apply the whole filter, so that matches must do the rest.
 func (f *Filter) clientSide() bool {
-	return len(f.labels) > 1 || len(f.labels) == 1 && !f.labels[0].any && f.labels[0].value == ""
+	_, all := f.selector()
+	return !all
 }
 
-// matches reports whether an object that passed the selector has one of the labels. An empty value has to be checked
-// here, since managers take it for any value.
-func (f *Filter) matches(labels map[string]string) bool {
-	for _, want := range f.labels {
-		if v, ok := labels[want.key]; ok && (want.any || v == want.value) {
-			return true
+// passes is matches for an object that has passed the selector.
+func (f *Filter) passes(o kinds.Object) bool { return !f.clientSide() || f.matches(o) }
+
+func (f *Filter) matches(o kinds.Object) bool {
+	for t, list := range f.given {
+		if !slices.ContainsFunc(list, func(v string) bool { return f.keys[t.key](o, v) }) {
+			return false
 		}
 	}
-	return !f.clientSide()
+	return true
+}
+
+// filterKeys returns the keys for a kind, which are docker's.
+func filterKeys(k *kinds.Kind) map[string]matcher {
+	keys := map[string]matcher{"name": begins(k.Name), "id": begins(kinds.Object.GetID), "label": labelled(k.Labels)}
+	fields := func(names ...string) {
+		for _, name := range names {
+			keys[name] = func(o kinds.Object, v string) bool {
+				return slices.Contains(k.Field(name).Values(o), strings.ToLower(v))
+			}
+		}
+	}
+	switch k.Number {
+	case holdfast.Kind_KIND_SERVICE:
+		fields("runtime")
+		keys["mode"] = equals(of(func(s *api.Service) string { return kinds.ServiceMode(&s.Spec) }))
+	case holdfast.Kind_KIND_TASK:
+		fields("runtime", "service", "node", "desired-state")
+	case holdfast.Kind_KIND_NODE:
+		fields("role", "membership")
+		own, engine := keys["label"], labelled(of(func(n *api.Node) map[string]string { return n.Description.GetEngine().GetLabels() }))
+		keys["node.label"] = own
+		keys["label"] = func(o kinds.Object, v string) bool { return engine(o, v) || own(o, v) }
+	case holdfast.Kind_KIND_SECRET:
+		keys["names"] = equals(k.Name)
+	case holdfast.Kind_KIND_NETWORK:
+		keys["driver"] = equals(of(docker.NetworkDriver))
+		keys["scope"] = equals(func(kinds.Object) string { return "swarm" })
+		keys["type"] = func(o kinds.Object, v string) bool {
+			return keys["label"](o, "com.docker.swarm.predefined") == strings.EqualFold(v, "builtin")
+		}
+	}
+	return keys
+}
+
+// filterChoices returns the values that a key takes, or nil for any. A mistyped one would look like an empty list.
+func filterChoices(key string) []string {
+	if key == "desired-state" {
+		return strings.Fields(strings.ToLower(strings.Join(slices.Sorted(maps.Keys(api.TaskState_value)), " ")))
+	}
+	return map[string][]string{
+		"mode": {"replicated", "global", "replicated-job", "global-job"}, "role": {"manager", "worker"},
+		"membership": {"accepted", "pending"}, "scope": {"swarm", "global", "local"}, "type": {"builtin", "custom"},
+	}[key]
+}
+
+func begins(text func(kinds.Object) string) matcher {
+	return func(o kinds.Object, v string) bool {
+		return strings.HasPrefix(strings.ToLower(text(o)), strings.ToLower(v))
+	}
+}
+
+func equals(text func(kinds.Object) string) matcher {
+	return func(o kinds.Object, v string) bool { return strings.EqualFold(text(o), v) }
+}
+
+func labelled(labels func(kinds.Object) map[string]string) matcher {
+	return func(o kinds.Object, v string) bool {
+		key, want, hasValue := strings.Cut(v, "=")
+		got, ok := labels(o)[key]
+		return ok && (!hasValue || got == want)
+	}
 }

@@ -51,6 +51,9 @@ func (l Ls) New(env *Env) *cobra.Command {
 			"  ctl %[1]s ls --sort changed --reverse", l.Kind.Noun),
 		Args: NoArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if env.Template() != "" && !cmd.Flags().Changed("sort") {
+				o.sort = "name" // as docker does
+			}
 			if o.watch {
 				return env.RunLong(do)(cmd, args)
 			}
@@ -58,7 +61,11 @@ func (l Ls) New(env *Env) *cobra.Command {
 		},
 	}
 	fs := cmd.Flags()
-	o.filter.AddFlag(fs)
+	o.filter.AddFlag(fs, l.Kind)
+	env.AddNoTrunc(fs)
+	if dockerHas(l.Kind) {
+		env.AddFormat(fs)
+	}
 	o.selector.AddFlag(fs)
 	o.at.AddFlag(env, fs)
 	fs.StringVar(&o.sort, "sort", "id", "sort by `id|name|created|changed`, in ascending order")
@@ -74,7 +81,7 @@ func (l Ls) New(env *Env) *cobra.Command {
 }
 
 func (l Ls) run(ctx context.Context, env *Env, c *client.Client, o *lsOptions) error {
-	if err := o.check(); err != nil {
+	if err := o.check(env); err != nil {
 		return err
 	}
 	sort, err := values.ParseChoice(o.sort, "id", "name", "created", "changed")
@@ -84,7 +91,11 @@ func (l Ls) run(ctx context.Context, env *Env, c *client.Client, o *lsOptions) e
 	if ctx, err = o.at.Context(ctx, c); err != nil {
 		return err
 	}
-	r := holdfast.ListRequest{Selector: o.filter.selector(), Sort: holdfast.Sort(sort), Descending: o.reverse}
+	if err := o.filter.resolve(ctx, c); err != nil {
+		return err
+	}
+	selected, _ := o.filter.selector()
+	r := holdfast.ListRequest{Selector: selected, Sort: holdfast.Sort(sort), Descending: o.reverse}
 	if r.Selector.Where, err = o.selector.Text(); err != nil {
 		return err
 	}
@@ -122,7 +133,7 @@ func (l Ls) list(ctx context.Context, env *Env, c *client.Client, o *lsOptions, 
 		if err != nil {
 			return err
 		}
-		if o.filter.matches(l.Kind.Labels(one)) {
+		if o.filter.passes(one) {
 			found = append(found, one)
 		}
 	}
@@ -135,11 +146,13 @@ func (l Ls) list(ctx context.Context, env *Env, c *client.Client, o *lsOptions, 
 		}
 		return l.Print(ctx, env, c, found)
 	}
-	return cli.PrintList(env.Printer(), ViewOf(l.Kind), found)
+	return PrintList(ctx, env, c, l.Kind, found)
 }
 
-func (o *lsOptions) check() error {
+func (o *lsOptions) check(env *Env) error {
 	switch {
+	case env.Template() != "" && (o.watch || o.count):
+		return cli.Usagef("--format cannot be used with --watch or --count, but -o go-template=TEMPLATE can")
 	case o.watch && o.at.Given():
 		return cli.Usagef("--watch and --revision cannot be used together: a past revision does not change")
 	case o.watch && (o.sort != "id" || o.reverse || o.count):

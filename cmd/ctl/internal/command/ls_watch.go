@@ -19,7 +19,7 @@ const nameWidth = 20
 // starts over with a new list.
 func (l Ls) watch(ctx context.Context, env *Env, c *client.Client, o *lsOptions, s holdfast.Selector) error {
 	for {
-		f := &follower{env: env, kind: l.Kind, view: ViewOf(l.Kind), filter: &o.filter}
+		f := &follower{env: env, kind: l.Kind, view: ViewOf(l.Kind).For(env.Printer()), filter: &o.filter}
 		err := Watch(ctx, env, c, client.WatchOptions{
 			Kinds: []holdfast.Kind{l.Kind.Number}, Selector: s, Initial: true,
 			Previous: true, // the event of a removal has little more than the ID of the object
@@ -65,7 +65,7 @@ func (f *follower) list() error {
 		switch {
 		case err != nil:
 			return err
-		case !f.filter.matches(f.kind.Labels(o)):
+		case !f.filter.passes(o):
 		case f.table():
 			rows = append(rows, f.row(present, o))
 		default:
@@ -98,13 +98,13 @@ func (f *follower) change(ev client.Event) error {
 		return err
 	}
 	removed := ev.Action == holdfast.Action_ACTION_REMOVE
-	is, was := !removed && f.filter.matches(f.kind.Labels(shown)), removed
+	is, was := !removed && f.filter.passes(shown), removed
 	if ev.Previous != nil {
 		before, err := unwrap(f.kind, ev.Previous)
 		if err != nil {
 			return err
 		}
-		was = f.filter.matches(f.kind.Labels(before))
+		was = f.filter.passes(before)
 		if !is {
 			shown = before
 		}

@@ -43,7 +43,7 @@ func Nouns() []string {
 
 // ViewOf returns the columns that are printed for a kind.
 func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
-	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: k.Name}
+	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: k.Name, Wide: wideColumns(k)}
 	for _, c := range k.Columns {
 		v.Columns = append(v.Columns, cli.Column[kinds.Object]{Title: c.Title, Value: c.Value})
 	}

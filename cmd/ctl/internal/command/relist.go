@@ -71,7 +71,8 @@ type relisting struct {
 func (r *relisting) list(ctx context.Context, c *client.Client) error {
 	var out bytes.Buffer
 	env := *r.env
-	env.Streams.Out = &out
+	env.Streams.Out, env.width = &out, r.env.Streams.TerminalWidth()
+	env.output.YAML, env.output.Template = false, nil // Line applies them
 	if err := r.List(ctx, &env, c); err != nil {
 		return err
 	}
@@ -82,11 +83,8 @@ func (r *relisting) list(ctx context.Context, c *client.Client) error {
 	text := bytes.Clone(out.Bytes())
 	switch p := r.env.Printer(); {
 	case p.Format == cli.JSON:
-		out.Reset()
-		if err := json.Compact(&out, text); err != nil {
-			return err
-		}
-		out.WriteByte('\n')
+		r.last = text
+		return p.Line(json.RawMessage(text))
 	case r.last != nil:
 		out.Reset()
 		out.WriteByte('\n')

@@ -1,9 +1,12 @@
 package command
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holdfast/internal/cli"
 )
@@ -20,7 +23,15 @@ func NeedsCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return usage(cmd, "%q needs a command", cmd.CommandPath())
 	}
-	return usage(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
+	var known []string
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			known = append(append(known, sub.Name()), sub.Aliases...)
+		}
+	}
+	e := usage(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
+	e.Hint = cmp.Or(cli.DidYouMean(args[0], known), e.Hint)
+	return e
 }
 
 // NoArgs accepts no arguments.
@@ -67,9 +78,20 @@ func between(cmd *cobra.Command, args []string, least, most int) error {
 }
 
 // FlagError returns a usage error for a flag that cobra could not parse.
-func FlagError(cmd *cobra.Command, err error) error { return usage(cmd, "%v", err) }
+func FlagError(cmd *cobra.Command, err error) error {
+	if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 { // the flag belongs to a mistyped command
+		return NeedsCommand(cmd, args)
+	}
+	e := usage(cmd, "%v", err)
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		var known []string
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
+		e.Hint = cmp.Or(cli.DidYouMean("--"+unknown.GetSpecifiedName(), known), e.Hint)
+	}
+	return e
+}
 
-func usage(cmd *cobra.Command, format string, args ...any) error {
+func usage(cmd *cobra.Command, format string, args ...any) *cli.UsageError {
 	return &cli.UsageError{
 		Msg:  fmt.Sprintf(format, args...),
 		Hint: fmt.Sprintf("run %q for usage", cmd.CommandPath()+" --help"),

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
@@ -39,7 +40,7 @@ func NewInspect(env *Env, k *kinds.Kind) *cobra.Command {
 			var found []kinds.Object
 			var errs cli.Errors
 			for _, arg := range args {
-				o, err := Resolve(then, c, k, arg)
+				o, err := ResolveOrSelf(then, c, k, arg, api.NodeRole_MANAGER)
 				if errkind.Is(err, errkind.OutOfRange) && at.Given() && !k.Passing {
 					o, err = specBefore(ctx, c, k, arg, err)
 				}
@@ -50,7 +51,7 @@ func NewInspect(env *Env, k *kinds.Kind) *cobra.Command {
 				found = append(found, o)
 			}
 			if len(found) > 0 {
-				if err := cli.PrintObjects(env.Printer(), ViewOf(k), found); err != nil {
+				if err := printInspected(ctx, env, c, k, found); err != nil {
 					return err
 				}
 			}
@@ -61,6 +62,9 @@ func NewInspect(env *Env, k *kinds.Kind) *cobra.Command {
 		}),
 	}
 	at.AddFlag(env, cmd.Flags())
+	if dockerHas(k) {
+		env.addInspectFormat(cmd)
+	}
 	return env.WithLocal(cmd)
 }
 

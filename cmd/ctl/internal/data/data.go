@@ -46,8 +46,10 @@ func NewCreate(env *command.Env, noun string, create func(context.Context, *clie
 				return cli.Usagef("--label: %v", err)
 			}
 			d := Spec{Annotations: api.Annotations{Name: args[0], Labels: parsed}}
-			if d.Bytes, err = env.ReadData(args[1]); err != nil {
-				return err
+			if len(args) > 1 { // a secret with a driver has no file
+				if d.Bytes, err = env.ReadData(args[1]); err != nil {
+					return err
+				}
 			}
 			if template != "" {
 				d.Templating = &api.Driver{Name: template}

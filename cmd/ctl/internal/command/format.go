@@ -1,0 +1,154 @@
+package command
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/docker"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+)
+
+// AddFormat adds docker's --format to a command that lists.
+func (e *Env) AddFormat(fs *pflag.FlagSet) {
+	fs.StringVar(&e.template, "format", "", "print as docker does, by a `TEMPLATE` such as '{{.ID}}', 'table TEMPLATE', table, or json, which shows the placeholders")
+}
+
+// addInspectFormat adds docker's --format and --pretty to inspect.
+func (e *Env) addInspectFormat(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&e.template, "format", "f", "", "print objects in docker's shape, by a `TEMPLATE` such as '{{.ID}}', or as json")
+	pretty := cmd.Flags().Bool("pretty", false, "print objects in docker's shape, as YAML")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if !*pretty {
+			return nil
+		}
+		if e.template != "" || e.output.Format != "" {
+			return cli.Usagef("--pretty cannot be used with --format or -o")
+		}
+		e.template = "pretty"
+		return nil
+	}
+}
+
+// AddNoTrunc adds --no-trunc.
+func (e *Env) AddNoTrunc(fs *pflag.FlagSet) {
+	fs.BoolVar(&e.noTrunc, "no-trunc", false, "do not shorten anything")
+}
+
+// Template returns the value of --format. As in docker, -q overrides "table" but no template.
+func (e *Env) Template() string {
+	if e.quiet && e.template == "table" {
+		return ""
+	}
+	return e.template
+}
+
+// NoTrunc reports whether --no-trunc was given.
+func (e *Env) NoTrunc() bool { return e.noTrunc }
+
+// ShareOutputFlag adds a flag that may be repeated and whose shorthand is -o, as in docker. A value that is an output format still sets that.
+func (e *Env) ShareOutputFlag(fs *pflag.FlagSet, list *[]string, name, usage string) {
+	fs.AddFlag(&pflag.Flag{Name: "output", Value: &e.output, Hidden: true}) // in place of the global one, which has the shorthand
+	fs.FuncP(name, "o", usage+"; or an output format", func(v string) error {
+		if slices.Contains(cli.Outputs(), strings.SplitAfter(v, "=")[0]) {
+			return e.output.Set(v)
+		}
+		*list = append(*list, v)
+		return nil
+	})
+}
+
+// PrintList prints objects of a kind that needs no other objects to be shown, with or without --format.
+func PrintList(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, objects []kinds.Object) error {
+	p, format := env.Printer(), env.Template()
+	if format == "" {
+		return cli.PrintList(p, ViewOf(k), objects)
+	}
+	switch k.Number {
+	case holdfast.Kind_KIND_SERVICE:
+		return docker.Services(nil).PrintObjects(p, format, objects)
+	case holdfast.Kind_KIND_NETWORK:
+		return docker.Networks(env.noTrunc).PrintObjects(p, format, objects)
+	case holdfast.Kind_KIND_SECRET:
+		return docker.Secrets(env.Clock()).PrintObjects(p, format, objects)
+	case holdfast.Kind_KIND_CONFIG:
+		return docker.Configs(env.Clock()).PrintObjects(p, format, objects)
+	}
+	cluster, err := clusterOf(ctx, c)
+	if err != nil {
+		return err
+	}
+	hostname, err := os.Hostname()
+	if err != nil {
+		return err
+	}
+	return docker.Nodes(cluster, hostname).PrintObjects(p, format, objects)
+}
+
+func printInspected(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, objects []kinds.Object) (err error) {
+	if env.template == "" {
+		return cli.PrintObjects(env.Printer(), ViewOf(k), objects)
+	}
+	var cluster *api.Cluster
+	if k.Number == holdfast.Kind_KIND_NODE {
+		if cluster, err = clusterOf(ctx, c); err != nil {
+			return err
+		}
+	}
+	var shapes []any
+	for _, o := range objects {
+		shapes = append(shapes, docker.Shape(o, cluster))
+	}
+	return docker.Inspect(env.Printer(), env.template, shapes)
+}
+
+// dockerHas reports whether docker shows objects of a kind, so that there is a --format for them.
+func dockerHas(k *kinds.Kind) bool {
+	return slices.Contains([]string{"service", "task", "node", "network", "secret", "config"}, k.Noun)
+}
+
+// clusterOf returns the cluster object, or nil if there is none, or none is kept of the revision that is read.
+func clusterOf(ctx context.Context, c *client.Client) (*api.Cluster, error) {
+	all, err := client.Collect(Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}))
+	if errkind.Is(err, errkind.OutOfRange) {
+		return nil, nil
+	}
+	if len(all) == 0 {
+		return nil, err
+	}
+	return all[0].(*api.Cluster), err //nolint:errcheck // Find has checked the kind
+}
+
+// of lets a function of one type of object take any, in a list that has only this type.
+func of[T kinds.Object, V any](f func(T) V) func(kinds.Object) V {
+	return func(o kinds.Object) V { return f(o.(T)) } //nolint:errcheck // see above
+}
+
+// wideColumns returns the columns that -o wide adds for a kind.
+func wideColumns(k *kinds.Kind) []cli.Column[kinds.Object] {
+	var all []cli.Column[kinds.Object]
+	add := func(title string, value func(kinds.Object) string) {
+		if !slices.ContainsFunc(k.Columns, func(c kinds.Column[kinds.Object]) bool { return c.Title == title }) {
+			all = append(all, cli.Column[kinds.Object]{Title: title, Value: value})
+		}
+	}
+	switch k.Number {
+	case holdfast.Kind_KIND_NODE:
+		add("ADDRESS", of(func(n *api.Node) string { return n.Status.Addr }))
+		add("ENGINE VERSION", of(func(n *api.Node) string { return n.Description.GetEngine().GetEngineVersion() }))
+	case holdfast.Kind_KIND_TASK:
+		add("PORTS", of(docker.TaskPorts))
+	}
+	add("CREATED", func(o kinds.Object) string { return kinds.FormatTime(o.GetMeta().CreatedAt) })
+	add("LABELS", func(o kinds.Object) string { return docker.Labels(k.Labels(o)) })
+	return all
+}

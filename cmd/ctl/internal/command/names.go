@@ -1,0 +1,113 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+)
+
+const (
+	// namesTimeout is how long a completion or a suggestion may take.
+	namesTimeout = time.Second
+	// maxNames is the number of names that are read for them.
+	maxNames = 5000
+)
+
+// Names returns the names of the stacks or the objects of a kind that begin with prefix, for completion. It prints nothing, and returns
+// none if it does not get them soon.
+func (e *Env) Names(cmd *cobra.Command, noun, prefix string) (found []string) {
+	silent := *e
+	silent.Streams.Err = io.Discard
+	err := silent.run(cmd, namesTimeout, func(ctx context.Context, c *client.Client, _ []string) (err error) {
+		found, err = names(ctx, c, noun, prefix)
+		return err
+	}, nil, nil)
+	if err != nil {
+		return nil
+	}
+	return found
+}
+
+// names needs no leader: names that are a little out of date are better than none.
+func names(ctx context.Context, c *client.Client, noun, prefix string) (found []string, err error) {
+	ctx = client.ReadLocal(ctx)
+	r := &holdfast.ListRequest{KeysOnly: true}
+	switch noun {
+	case "stack":
+		stacks, err := c.Stacks().List(ctx, &holdfast.ListStacksRequest{})
+		for _, s := range stacks.GetStacks() {
+			found = append(found, s.Name)
+		}
+		return slices.DeleteFunc(found, func(name string) bool { return !strings.HasPrefix(name, prefix) }), err
+	case "member":
+		noun, r.Selector.Roles = "node", []api.NodeRole{api.NodeRole_MANAGER}
+	}
+	k, err := KindNamed(noun)
+	if err != nil {
+		return nil, err
+	}
+	if prefix != "" {
+		r.Selector.NamePrefixes = []string{prefix}
+	}
+	for o, err := range Find(ctx, c, k, r) {
+		if err != nil || len(found) == maxNames {
+			return found, err
+		}
+		found = append(found, cmp.Or(k.Name(o), o.GetID()))
+	}
+	return found, nil
+}
+
+// suggest adds similar names as a hint to the errors that say that an object was not found.
+func suggest(ctx context.Context, c *client.Client, err error) {
+	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
+	defer cancel()
+	all, ok := errors.AsType[cli.Errors](err)
+	if !ok {
+		all = cli.Errors{err}
+	}
+	for _, one := range all {
+		e, ok := errors.AsType[*errkind.Error](one)
+		if !ok || e.Kind != errkind.NotFound || e.Hint != "" || e.ID == "" {
+			continue
+		}
+		noun, _, _ := strings.Cut(e.Object, " or ")
+		if known, err := names(ctx, c, noun, ""); err == nil && !slices.Contains(known, e.ID) { // otherwise the error stands as it is
+			e.Hint = cli.DidYouMean(e.ID, known)
+		}
+	}
+}
+
+// ResolveOrSelf is Resolve, except that the node "self" is the one with this machine's hostname. If both a manager and an engine have it,
+// role decides.
+func ResolveOrSelf(ctx context.Context, c *client.Client, k *kinds.Kind, arg string, role api.NodeRole) (kinds.Object, error) {
+	if arg != "self" || k.Number != holdfast.Kind_KIND_NODE {
+		return Resolve(ctx, c, k, arg)
+	}
+	hostname, err := os.Hostname()
+	if err != nil {
+		return nil, err
+	}
+	found, err := client.Collect(Find(ctx, c, k, &holdfast.ListRequest{Selector: holdfast.Selector{Names: []string{hostname}, Roles: []api.NodeRole{role}}}))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(found) == 1:
+		return found[0], nil
+	}
+	return Resolve(ctx, c, k, hostname)
+}

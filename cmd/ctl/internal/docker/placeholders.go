@@ -1,0 +1,124 @@
+package docker
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
+	"holdfast/manager/dockerapi/convert"
+)
+
+// Status has the numbers of a service's tasks.
+type Status = api.ListServiceStatusesResponse_ServiceStatus
+
+// Services returns the placeholders for services, whose statuses are given by ID.
+func Services(statuses map[string]*Status) List[*api.Service] {
+	return List[*api.Service]{
+		table: "{{.ID}}\t{{.Name}}\t{{.Mode}}\t{{.Replicas}}\t{{.Image}}\t{{.Ports}}",
+		fields: []field[*api.Service]{
+			{"ID", "ID", func(s *api.Service) any { return shortID(s.ID, false) }},
+			{"Name", "NAME", func(s *api.Service) any { return s.Spec.Annotations.Name }},
+			{"Mode", "MODE", func(s *api.Service) any { return strings.ReplaceAll(kinds.ServiceMode(&s.Spec), "-", " ") }},
+			{"Replicas", "REPLICAS", func(s *api.Service) any { return replicas(&s.Spec, statuses[s.ID]) }},
+			{"Image", "IMAGE", func(s *api.Service) any { return image(&s.Spec.Task, false) }},
+			{"Ports", "PORTS", func(s *api.Service) any { return ingressPorts(s.Endpoint.GetPorts()) }},
+		},
+	}
+}
+
+// Tasks returns the placeholders for tasks. name and node return the names of a task and of its node. Unless whole is set, long values are cut.
+func Tasks(now time.Time, whole bool, name, node func(*api.Task) string) List[*api.Task] {
+	return List[*api.Task]{
+		table: "{{.ID}}\t{{.Name}}\t{{.Image}}\t{{.Node}}\t{{.DesiredState}}\t{{.CurrentState}}\t{{.Error}}\t{{.Ports}}",
+		fields: []field[*api.Task]{
+			{"ID", "ID", func(t *api.Task) any { return shortID(t.ID, whole) }},
+			{"Name", "NAME", func(t *api.Task) any { return name(t) }},
+			{"Image", "IMAGE", func(t *api.Task) any { return image(&t.Spec, whole) }},
+			{"Node", "NODE", func(t *api.Task) any { return node(t) }},
+			{"DesiredState", "DESIRED STATE", func(t *api.Task) any { return word(t.DesiredState) }},
+			{"CurrentState", "CURRENT STATE", func(t *api.Task) any {
+				return word(t.Status.State) + " " + strings.ToLower(ago(cmp.Or(t.Status.Timestamp, t.Meta.CreatedAt), now))
+			}},
+			{"Error", "ERROR", func(t *api.Task) any { return taskError(t.Status.Err, whole) }},
+			{"Ports", "PORTS", func(t *api.Task) any { return TaskPorts(t) }},
+		},
+	}
+}
+
+// Nodes returns the placeholders for the nodes of a cluster. The manager with this hostname is .Self.
+func Nodes(cluster *api.Cluster, hostname string) List[*api.Node] {
+	return List[*api.Node]{
+		table: `{{.ID}} {{if .Self}}*{{else}} {{end}}\t{{.Hostname}}\t{{.Status}}\t{{.Availability}}\t{{.ManagerStatus}}\t{{.EngineVersion}}`,
+		fields: []field[*api.Node]{
+			{"ID", "ID", func(n *api.Node) any { return n.ID }},
+			{"Self", "", func(n *api.Node) any { return n.ManagerStatus != nil && n.Description.GetHostname() == hostname }},
+			{"Hostname", "HOSTNAME", func(n *api.Node) any { return n.Description.GetHostname() }},
+			{"Status", "STATUS", func(n *api.Node) any { return word(n.Status.State) }},
+			{"Availability", "AVAILABILITY", func(n *api.Node) any { return word(n.Spec.Availability) }},
+			{"ManagerStatus", "MANAGER STATUS", func(n *api.Node) any { return managerStatus(n.ManagerStatus) }},
+			{"EngineVersion", "ENGINE VERSION", func(n *api.Node) any { return n.Description.GetEngine().GetEngineVersion() }},
+			{"TLSStatus", "TLS STATUS", func(n *api.Node) any {
+				return tlsStatus(convert.Node(n, cluster).Description.TLSInfo.TrustRoot, cluster)
+			}},
+		},
+	}
+}
+
+// Networks returns the placeholders for networks. Unless whole is set, IDs are cut.
+func Networks(whole bool) List[*api.Network] {
+	return List[*api.Network]{
+		table:  "{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.Scope}}",
+		labels: func(n *api.Network) map[string]string { return n.Spec.Annotations.Labels },
+		fields: []field[*api.Network]{
+			{"ID", "NETWORK ID", func(n *api.Network) any { return shortID(n.ID, whole) }},
+			{"Name", "NAME", func(n *api.Network) any { return n.Spec.Annotations.Name }},
+			{"Driver", "DRIVER", func(n *api.Network) any { return NetworkDriver(n) }},
+			{"Scope", "SCOPE", func(*api.Network) any { return "swarm" }},
+			{"IPv4", "IPV4", func(*api.Network) any { return "true" }},
+			{"IPv6", "IPV6", func(n *api.Network) any { return strconv.FormatBool(n.Spec.Ipv6Enabled) }},
+			{"Internal", "INTERNAL", func(n *api.Network) any { return strconv.FormatBool(n.Spec.Internal) }},
+			{"Labels", "LABELS", func(n *api.Network) any { return Labels(n.Spec.Annotations.Labels) }},
+			{"CreatedAt", "CREATED AT", func(n *api.Network) any { return timeOf(n.Meta.CreatedAt).String() }},
+		},
+	}
+}
+
+// Configs returns the placeholders for configs.
+func Configs(now time.Time) List[*api.Config] { return data[*api.Config](now) }
+
+// Secrets returns the placeholders for secrets.
+func Secrets(now time.Time) List[*api.Secret] {
+	l := data[*api.Secret](now)
+	l.table = "{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.CreatedAt}}\t{{.UpdatedAt}}"
+	l.fields = append(l.fields, field[*api.Secret]{"Driver", "DRIVER", func(s *api.Secret) any { return s.Spec.Driver.GetName() }})
+	return l
+}
+
+func data[T kinds.Object](now time.Time) List[T] {
+	return List[T]{
+		table:  "{{.ID}}\t{{.Name}}\t{{.CreatedAt}}\t{{.UpdatedAt}}",
+		labels: func(o T) map[string]string { return o.Annotated().Labels },
+		fields: []field[T]{
+			{"ID", "ID", func(o T) any { return o.GetID() }},
+			{"Name", "NAME", func(o T) any { return o.Annotated().Name }},
+			{"CreatedAt", "CREATED", func(o T) any { return ago(o.GetMeta().CreatedAt, now) }},
+			{"UpdatedAt", "UPDATED", func(o T) any { return ago(o.GetMeta().UpdatedAt, now) }},
+			{"Labels", "LABELS", func(o T) any { return Labels(o.Annotated().Labels) }},
+		},
+	}
+}
+
+// Stacks returns the placeholders for stacks.
+func Stacks() List[*holdfast.Stack] {
+	return List[*holdfast.Stack]{
+		table: "{{.Name}}\t{{.Services}}",
+		fields: []field[*holdfast.Stack]{
+			{"Name", "NAME", func(s *holdfast.Stack) any { return s.Name }},
+			{"Services", "SERVICES", func(s *holdfast.Stack) any { return strconv.FormatUint(s.Services, 10) }},
+		},
+	}
+}

@@ -1,0 +1,30 @@
+package network
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+)
+
+func newRm(env *command.Env) *cobra.Command {
+	cmd := command.NewRm(env, kinds.Network())
+	force, remove := cmd.Flags().BoolP("force", "f", false, "do not fail for a network that does not exist"), cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := remove(cmd, args)
+		all, ok := errors.AsType[cli.Errors](err)
+		if !ok || !*force {
+			return err
+		}
+		if all = slices.DeleteFunc(all, func(err error) bool { return errkind.Is(err, errkind.NotFound) }); len(all) > 0 {
+			return all
+		}
+		return nil
+	}
+	return cmd
+}
