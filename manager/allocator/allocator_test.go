@@ -93,6 +93,19 @@ func TestNetworks(t *testing.T) {
 	}
 }
 
+func TestRemovedNetworkThatAnEngineStillHas(t *testing.T) {
+	w := newWorld(t, "192.168.0.0/23")
+	w.mustNetwork("old")
+	w.must(func(tx *store.Tx) error { _, err := store.Nodes.Create(tx, &api.Node{ID: "node"}); return err })
+	w.must(func(tx *store.Tx) error { return allocator.New(tx).Node("node", []string{"old"}) })
+	w.must(func(tx *store.Tx) error { _, err := store.Networks.Delete(tx, "old"); return err })
+	for _, c := range []struct{ name, subnet, vxlan string }{{"next", "192.168.1.0/24", "4097"}, {"last", "192.168.0.0/24", "4098"}} {
+		if n := w.mustNetwork(c.name); n.IPAM.Configs[0].Subnet != c.subnet || n.DriverState.Options[kinds.VXLANs] != c.vxlan {
+			t.Errorf("got %v and %v, want %v", n.IPAM, n.DriverState, c)
+		}
+	}
+}
+
 func TestPools(t *testing.T) {
 	w := newWorld(t, "192.168.0.0/23", "172.16.0.0/24")
 	for _, want := range []string{"192.168.0.0/24", "192.168.1.0/24", "172.16.0.0/24"} {

@@ -44,11 +44,15 @@ func (a *Allocator) Network(n *api.Network) error {
 	if err != nil {
 		return err
 	}
-	if err := a.subnets(ipam, used); err != nil {
+	onEngines, err := a.withRemoved(used)
+	if err != nil {
+		return err
+	}
+	if err := a.subnets(ipam, used, onEngines); err != nil {
 		return err
 	}
 	if state.Options[kinds.VXLANs] == "" {
-		ids, err := used.nextVXLANs(len(ipam.Configs))
+		ids, err := onEngines.nextVXLANs(len(ipam.Configs))
 		if err != nil {
 			return err
 		}
@@ -62,9 +66,12 @@ func (a *Allocator) Network(n *api.Network) error {
 }
 
 // subnets completes the subnets of a network, and adds one if there is none.
-func (a *Allocator) subnets(ipam *api.IPAMOptions, used *usedNetworks) error {
+func (a *Allocator) subnets(ipam *api.IPAMOptions, used, onEngines *usedNetworks) error {
 	if len(ipam.Configs) == 0 {
-		subnet, err := a.freeSubnet(used)
+		subnet, err := a.freeSubnet(onEngines)
+		if errkind.Is(err, errkind.Limit) { // one that will be free soon is better than none
+			subnet, err = a.freeSubnet(used)
+		}
 		if err != nil {
 			return err
 		}
@@ -135,22 +142,43 @@ func (a *Allocator) used(except string) (*usedNetworks, error) {
 	}
 	u := &usedNetworks{subnets: map[netip.Prefix]string{}, vxlans: map[string]bool{}, highest: firstVXLAN - 1}
 	for _, n := range networks {
-		if n.ID == except {
-			continue
+		if n.ID != except {
+			u.add(n)
 		}
-		for _, c := range n.IPAM.GetConfigs() {
-			if subnet, err := netip.ParsePrefix(c.GetSubnet()); err == nil && n.DriverState.GetName() == overlay {
-				u.subnets[subnet.Masked()] = n.Spec.Annotations.Name
-			}
-		}
-		for _, id := range kinds.VXLANsOf(n) {
-			u.vxlans[id] = true
-			if number, err := strconv.Atoi(id); err == nil {
-				u.highest = max(u.highest, number)
+	}
+	return u, nil
+}
+
+// withRemoved returns used and the removed networks to which nodes are still attached. An engine keeps a network until its last container there has
+// stopped, and until then rejects the tasks of another network with the same subnet.
+func (a *Allocator) withRemoved(used *usedNetworks) (*usedNetworks, error) {
+	nodes, err := store.Nodes.Find(a.tx, store.All())
+	if err != nil {
+		return nil, err
+	}
+	u := &usedNetworks{subnets: maps.Clone(used.subnets), vxlans: maps.Clone(used.vxlans), highest: used.highest}
+	for node := range nodes {
+		for _, attached := range node.Attachments {
+			if n := attached.GetNetwork(); n != nil && store.Networks.Version(a.tx, n.ID) == 0 {
+				u.add(n)
 			}
 		}
 	}
 	return u, nil
+}
+
+func (u *usedNetworks) add(n *api.Network) {
+	for _, c := range n.IPAM.GetConfigs() {
+		if subnet, err := netip.ParsePrefix(c.GetSubnet()); err == nil && n.DriverState.GetName() == overlay {
+			u.subnets[subnet.Masked()] = n.Spec.Annotations.Name
+		}
+	}
+	for _, id := range kinds.VXLANsOf(n) {
+		u.vxlans[id] = true
+		if number, err := strconv.Atoi(id); err == nil {
+			u.highest = max(u.highest, number)
+		}
+	}
 }
 
 // overlapping returns a subnet that has addresses in common with one, and the name of its network.
