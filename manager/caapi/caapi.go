@@ -128,8 +128,9 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 	case ca.SameToken(tokens.Manager, r.Token):
 		owner.Name, owner.Role = r.NodeID, ca.Manager
 		if !id.Valid(r.NodeID) {
-			return owner, errkind.Field("node_id", "a new manager makes its own ID").
-				WithHint("a Docker Engine joins with the token for workers: ctl cluster token worker")
+			// An engine shows the message, but not the hint.
+			return owner, errkind.Field("node_id", "a new manager makes its own ID; a Docker Engine can join only with the token for workers").
+				WithHint("get that with: ctl cluster token worker")
 		}
 		if store.Nodes.Get(tx, r.NodeID) != nil {
 			return owner, errkind.New(errkind.Refused, "has a certificate already").On(store.Nodes.Noun(), r.NodeID).
