@@ -3,6 +3,8 @@ package dockerapi
 import (
 	"context"
 
+	"github.com/moby/moby/api/types/swarm"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/kinds"
@@ -41,7 +43,20 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 			return services[t.ServiceID] || t.Status.State <= api.TaskState_RUNNING && t.Status.Err == ""
 		})
 	}
+	if asked.UpToDate {
+		return replyList(q, tasks, awaitedTask)
+	}
 	return replyList(q, tasks, convert.Task)
+}
+
+// awaitedTask converts a task for a docker CLI that waits for its service. That counts the slots of a job from 0, as Swarm does, and would wait for ever
+// for the first one. Ours begin with 1, and are shown so everywhere else, as in the names of containers. Only Swarm wants tasks to be complete.
+func awaitedTask(t *api.Task) swarm.Task {
+	out := convert.Task(t)
+	if t.JobIteration != nil && t.Slot > 0 && t.DesiredState != api.TaskState_COMPLETE {
+		out.Slot--
+	}
+	return out
 }
 
 // idsOf returns the IDs of the objects that a filter names.
