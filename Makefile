@@ -103,8 +103,14 @@ demo: build ## Start a cluster, serve a web page from a container, and kill the 
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./scripts/web
 	./scripts/demo
 
+.PHONY: docker-clients
+docker-clients: docker ## Get three versions of the docker CLI and Traefik, and let them drive a cluster.
+	GO=$(GO) ./scripts/docker-clients $(CACHE)/bin
+	$(GO) test -count=1 -timeout 30m -run '^TestDocker' -v ./test/engines
+
 .PHONY: soak
 soak: promtool ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each.
+	GO=$(GO) ./scripts/docker-clients $(CACHE)/bin
 	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -v $$($(GO) list ./test/... | grep -v /sim$$)
 	SIM_TIME=$(SOAK) ./scripts/sim
 

@@ -27,6 +27,12 @@ type managers struct {
 
 func newManagers(t *testing.T, machines []*testcluster.Machine, initFlags ...string) *managers {
 	t.Helper()
+	return newManagersWith(t, machines, nil, initFlags...)
+}
+
+// newManagersWith gives some of the managers, by their index, more flags.
+func newManagersWith(t *testing.T, machines []*testcluster.Machine, more map[int][]string, initFlags ...string) *managers {
+	t.Helper()
 	m := &managers{t: t, machines: machines}
 	dir := testcluster.ShortDir(t)
 	at := func(i int) string { return filepath.Join(dir, fmt.Sprint("m", i)) }
@@ -36,7 +42,7 @@ func newManagers(t *testing.T, machines []*testcluster.Machine, initFlags ...str
 	var join []string
 	for i, machine := range machines {
 		socket := "unix://" + at(i) + ".sock"
-		flags := []string{"--state-dir", at(i), "--listen-control-api", socket, "--hostname", fmt.Sprint("m", i)}
+		flags := append([]string{"--state-dir", at(i), "--listen-control-api", socket, "--hostname", fmt.Sprint("m", i)}, more[i]...)
 		m.processes = append(m.processes, machine.Start(append(flags, join...)...))
 		m.flags = append(m.flags, flags)
 		m.sockets = append(m.sockets, socket)

@@ -3,6 +3,7 @@
 //	app ARGUMENT…   run until the end
 //	app true        end at once; with false and exit, it fails
 //	app after TIME ARGUMENT…   do any of this later
+//	app cat         print the input, until it ends
 //	app get URL     ask another one, and print what it says
 //	app ask NAME    go on asking, and print what fails
 //	app poll URL…   ask all the time, each time the first one that answers, and print when nobody does
@@ -22,6 +23,13 @@ import (
 )
 
 func main() {
+	if len(os.Args) == 2 && os.Args[1] == "cat" {
+		if _, err := io.Copy(os.Stdout, os.Stdin); err != nil {
+			fmt.Println(err)
+			os.Exit(1)
+		}
+		return
+	}
 	if len(os.Args) == 3 && os.Args[1] == "get" {
 		if err := get(os.Args[2]); err != nil {
 			fmt.Println(err)
