@@ -27,6 +27,12 @@ func New() string {
 	return pad(new(big.Int).SetBytes(b[:]).Text(base), Length)
 }
 
+// NewName returns a name for an object of a kind that its user has not named.
+func NewName(noun string) string {
+	const random = 8 // characters
+	return noun + "_" + New()[Length-random:]
+}
+
 func pad(digits string, length int) string { return strings.Repeat("0", length-len(digits)) + digits }
 
 // Sequence makes IDs that begin with the time, so that each is above those before it. The store adds such objects faster. An

@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
+	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 )
 
@@ -46,7 +47,7 @@ func newCreate(env *command.Env) *cobra.Command {
 func (o *createOptions) flags(env *command.Env, cmd *cobra.Command) {
 	fs := cmd.Flags()
 	o.edits.fs = fs
-	fs.StringVar(&o.name, "name", "", "service name (required)")
+	fs.StringVar(&o.name, "name", "", "service name (default: a random one)")
 	fs.StringVar(&o.mode, "mode", "replicated", "service mode: replicated|global|replicated-job|global-job")
 	e := &o.edits
 	e.list("env-file", "", "set the environment variables in a `FILE` of KEY=VALUE lines; --env overrides them", addEnvFiles(env))
@@ -65,7 +66,7 @@ func (o *createOptions) flags(env *command.Env, cmd *cobra.Command) {
 
 func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *createOptions, args []string) error {
 	if o.name == "" {
-		return cli.Usagef("--name is required")
+		o.name = id.NewName("service")
 	}
 	spec := &api.ServiceSpec{Annotations: api.Annotations{Name: o.name}}
 	if err := setMode(spec, o.mode); err != nil {
