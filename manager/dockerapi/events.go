@@ -114,7 +114,7 @@ func (e *eventStream) watch(parent context.Context, after uint64) error {
 		case err != nil:
 			return err
 		case change.Type == client.Synced && !e.until.IsZero():
-			defer time.AfterFunc(time.Until(e.until), end).Stop() //nolint:staticcheck // it happens once
+			defer time.AfterFunc(time.Until(e.until), end).Stop() // it happens once
 		case change.Type != client.Changed || at.Before(e.since):
 		case !e.until.IsZero() && at.After(e.until):
 			return nil

@@ -169,7 +169,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		return errors.Join(err, server.Close())
 	case <-ctx.Done():
 		err := server.Close()
-		<-ended
+		if last := <-ended; !errors.Is(last, http.ErrServerClosed) {
+			err = errors.Join(err, last)
+		}
 		return err
 	}
 }

@@ -114,6 +114,7 @@ func TestRemoveStack(t *testing.T) {
 	if got := must(bufio.NewReader(events.Body).ReadString('\n')); !strings.Contains(got, `"Type":"task"`) || !strings.Contains(got, `"name":"web.1"`) {
 		t.Errorf("the first event is %s", got)
 	}
+	f.want("GET /tasks", "", 200, "pending", "!0001-01-01")
 	f.want("DELETE /networks/back", "", 400, "in use")
 	f.want("DELETE /services/web", "", 200)
 	f.want("DELETE /networks/back", "", 204)

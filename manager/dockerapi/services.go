@@ -47,6 +47,9 @@ func (s *Server) listServices(ctx context.Context, q *request) error {
 		}
 		for i, st := range r.Statuses {
 			all[i].ServiceStatus = &swarm.ServiceStatus{RunningTasks: st.RunningTasks, DesiredTasks: st.DesiredTasks, CompletedTasks: st.CompletedTasks}
+			if job := services[i].Spec.GetReplicatedJob(); job != nil { // Docker shows this also when nothing is left to do
+				all[i].ServiceStatus.DesiredTasks = job.MaxConcurrent
+			}
 		}
 	}
 	return q.reply(http.StatusOK, all)
@@ -90,8 +93,7 @@ func (s *Server) createService(ctx context.Context, q *request) error {
 		return err
 	}
 	if in.Name == "" {
-		const random = 8 // characters
-		in.Name = "service_" + id.New()[id.Length-random:]
+		in.Name = id.NewName("service")
 	}
 	spec, err := q.serviceSpec(&in, nil)
 	if err != nil {

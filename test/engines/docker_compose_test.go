@@ -76,7 +76,7 @@ func (w *walk) specs() map[string]string {
 			if err := json.Unmarshal(data, &object); err != nil {
 				w.t.Fatal(err)
 			}
-			name := fmt.Sprint(kind, " ", object.Spec["annotations"].(map[string]any)["name"])
+			name := fmt.Sprint(kind, " ", object.Spec["annotations"].(map[string]any)["name"]) //nolint:errcheck // every spec has them
 			names[o.Value().GetID()] = name
 			flatten(fields, name, object.Spec)
 		}

@@ -42,7 +42,7 @@ func fill(t *rapid.T, v reflect.Value) {
 			case f.Name == "XXX_unrecognized":
 				field.SetBytes([]byte{0xf8, 0x7f, 1})
 			case field.Kind() == reflect.Interface:
-				cases := v.Addr().Interface().(interface{ XXX_OneofWrappers() []any }).XXX_OneofWrappers()
+				cases := v.Addr().Interface().(interface{ XXX_OneofWrappers() []any }).XXX_OneofWrappers() //nolint:errcheck // every message with a oneof has it
 				field.Set(reflect.New(reflect.TypeOf(pick(t, cases...)).Elem()))
 				fill(t, field.Elem().Elem().Field(0))
 			case !strings.HasPrefix(f.Name, "XXX_"):

@@ -17,8 +17,8 @@ func Task(t *api.Task) swarm.Task {
 		ID: t.ID, Meta: showMeta(&t.Meta), Annotations: showAnnotations(t.Annotations), Spec: showTaskSpec(&t.Spec),
 		ServiceID: t.ServiceID, Slot: int(min(t.Slot, math.MaxInt)), NodeID: t.NodeID, DesiredState: word[swarm.TaskState](t.DesiredState),
 		Status: swarm.TaskStatus{
-			Timestamp: orZero(showTime(t.Status.Timestamp)), State: word[swarm.TaskState](t.Status.State),
-			Message: t.Status.Message, Err: t.Status.Err, PortStatus: swarm.PortStatus{Ports: each(t.Status.PortStatus.GetPorts(), showPort)},
+			Timestamp: orZero(showTime(cmp.Or(t.Status.Timestamp, t.Meta.CreatedAt))), // only an engine's report has a time
+			State:     word[swarm.TaskState](t.Status.State), Message: t.Status.Message, Err: t.Status.Err, PortStatus: swarm.PortStatus{Ports: each(t.Status.PortStatus.GetPorts(), showPort)},
 		},
 		NetworksAttachments: each(t.Networks, showAttachment), GenericResources: each(t.AssignedGenericResources, showGeneric),
 	}
