@@ -49,11 +49,12 @@ check-fmt: $(TOOLS)/gofumpt ## Fail if Go code is not formatted.
 	if [ -n "$$files" ]; then echo "not formatted; run make fmt:"; echo "$$files"; exit 1; fi
 
 .PHONY: vet
-vet: ## Run go vet.
+vet: ## Run go vet, which is a part of lint, and needs no tool.
 	$(GO) vet ./...
 	$(GO) -C tools vet ./...
 	$(GO) -C contrib vet ./...
 	$(GO) -C test/swarmkit vet ./...
+	$(GO) -C test/moby vet ./...
 	$(GO) -C bench vet ./...
 
 .PHONY: lint
@@ -62,6 +63,7 @@ lint: $(TOOLS)/golangci-lint ## Run the linters. The first run builds them, whic
 	cd tools && $(TOOLS)/golangci-lint run --config ../.golangci.yml ./...
 	cd contrib && $(TOOLS)/golangci-lint run --config ../.golangci.yml ./...
 	cd test/swarmkit && $(TOOLS)/golangci-lint run --config ../../.golangci.yml ./...
+	cd test/moby && $(TOOLS)/golangci-lint run --config ../../.golangci.yml ./...
 	cd bench && $(TOOLS)/golangci-lint run --config ../.golangci.yml ./...
 
 .PHONY: unit
@@ -86,9 +88,14 @@ promtool: ## Get promtool for the tests of the alert rules, if it is missing.
 integration: docker promtool ## Run the tests in test/ in their short form: real processes, engines, the simulator and a few mutants.
 	$(GO) test -count=1 -short ./test/... # -count=1, since Go's cache does not notice changes to the binaries they start
 	$(GO) -C test/swarmkit test -count=1 ./...
+	$(GO) -C test/moby test -count=1 ./...
+
+# On a new machine, most of the time goes into compiling. No test needs data for a debugger, and lint has the checks of vet.
+test: export GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w -vet=off
+lint check-generate check-fmt: export GOGC = 400
 
 .PHONY: test
-test: check-generate check-fmt vet lint unit integration ## Run everything that CI runs.
+test: check-generate check-fmt lint unit integration ## Run everything that CI runs.
 
 .PHONY: sim
 sim: ## Run the simulator for about six minutes.
@@ -143,5 +150,5 @@ gofumpt.path := mvdan.cc/gofumpt
 # Rename a tool only when it is complete, so that interrupted or concurrent builds do no harm.
 $(TOOLS)/%:
 	@echo "building $*"; mkdir -p $(TOOLS); tmp=$@.$$$$.tmp; trap 'rm -f $$tmp' EXIT; \
-	$(GO) build -C tools -trimpath -o $$tmp $(or $($*.path),holdfast/tools/$*); \
+	$(GO) build -C tools -o $$tmp $(or $($*.path),holdfast/tools/$*); \
 	mv $$tmp $@

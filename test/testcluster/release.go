@@ -29,7 +29,7 @@ func BuildRelease(t testing.TB) (path, version string, err error) {
 	if out, err := exec.Command("git", "-C", root, "archive", "-o", filepath.Join(dir, "source.tar"), named[2]).CombinedOutput(); err != nil {
 		return "", "", fmt.Errorf("the source of release %s is not available: %w: %s", named[1], err, out)
 	}
-	build := exec.Command("sh", "-c", "tar -xf source.tar && go build -buildvcs=false -gcflags='holdfast/...=-N -l' ./cmd/managerd") // builds faster
+	build := exec.Command("sh", "-c", "tar -xf source.tar && go build -buildvcs=false -gcflags='holdfast/...=-N -l -dwarf=false' ./cmd/managerd") // builds faster
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build release %s: %v\n%s", named[1], err, out)
