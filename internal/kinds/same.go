@@ -7,5 +7,27 @@ import "holdfast/api"
 func SameWork(a, b *api.TaskSpec) bool {
 	x, y := *WithoutCredentials(a), *WithoutCredentials(b)
 	x.Placement, y.Placement = nil, nil
-	return x.Equal(&y)
+	return x.Equal(&y) || withoutEmpty(x).Equal(withoutEmpty(y))
+}
+
+// withoutEmpty returns a spec without the empty parts that docker sends and ctl does not, so that changing the tool replaces no task.
+func withoutEmpty(s api.TaskSpec) *api.TaskSpec {
+	if s.Resources != nil {
+		r := *s.Resources
+		r.Limits, r.Reservations = unlessEmpty(r.Limits), unlessEmpty(r.Reservations)
+		s.Resources = unlessEmpty(&r)
+	}
+	if s.GetContainer() != nil {
+		c := *s.GetContainer()
+		c.Privileges, c.DNSConfig = unlessEmpty(c.Privileges), unlessEmpty(c.DNSConfig)
+		s.Runtime = &api.TaskSpec_Container{Container: &c}
+	}
+	return &s
+}
+
+func unlessEmpty[M interface{ Size() int }](m M) (none M) {
+	if m.Size() == 0 {
+		return none
+	}
+	return m
 }
