@@ -56,8 +56,8 @@ func methods() map[string]call.Method {
 		{"holdfast.v1.Cluster", "IssueCertificate", call.Writing, call.Operators},
 		{"holdfast.v1.Cluster", "Members", call.LeaderFirst, call.Readers},
 		{"holdfast.v1.Cluster", "RemoveMember MoveLeader Compact", call.Writing, call.Operators},
-		{"holdfast.v1.Cluster", "UpdateMember", call.Local, call.Operators}, // there may be no leader before it
-		{"holdfast.v1.Cluster", "Unlock", call.Local, call.Admins},          // see startupServer
+		{"holdfast.v1.Cluster", "UpdateMember", call.Revealing, call.Operators}, // there may be no leader before it
+		{"holdfast.v1.Cluster", "Unlock", call.Local, call.Admins},              // see startupServer
 		{"holdfast.v1.Cluster", "GetBackup", call.Revealing, call.Admins},
 	} {
 		for _, name := range strings.Fields(m.names) {

@@ -20,7 +20,7 @@ const (
 	Reading                  // any manager answers, as fresh as the caller asks for
 	Writing                  // the leader makes the change
 	LeaderOnly               // the leader answers, and changes nothing
-	Revealing                // this manager answers with a secret, or about its log; the audit log has the call, like a write
+	Revealing                // this manager answers with a secret, or changes a setting of its own; the audit log has the call, like a write
 	LeaderFirst              // the leader answers; this manager does if there is no leader, or for a local read
 	Internal                 // for calls between managers
 	Serving                  // this manager serves a worker, also one that was removed: it has to remove its containers

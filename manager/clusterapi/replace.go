@@ -18,11 +18,11 @@ func (m *Membership) makeRoom(ctx context.Context, nodeID string, r *api.JoinReq
 	}
 	spec := m.cfg.spec()
 	old := slices.DeleteFunc(slices.Clone(peers), func(p holdfast.Peer) bool {
-		if r.Replaces != "" {
-			return p.Hostname != r.Replaces && p.NodeID != r.Replaces
-		}
-		return !spec.AutoReplace || p.Hostname != r.Hostname || p.Addr != r.Addr
+		return r.Replaces == "" || p.Hostname != r.Replaces && p.NodeID != r.Replaces
 	})
+	if len(old) == 0 && spec.AutoReplace { // --replace may be left from this machine's first start
+		old = slices.DeleteFunc(slices.Clone(peers), func(p holdfast.Peer) bool { return p.Hostname != r.Hostname || p.Addr != r.Addr })
+	}
 	switch {
 	case len(old) == 0:
 		return m.checkRemoved(r.Replaces, peers)

@@ -120,7 +120,7 @@ func (y *year) replace() {
 
 func (y *year) heal() {
 	y.ctl("ctl cluster update --auto-replace")
-	m := y.Members[0]
+	m := y.Members[3] // it still has --replace m3
 	wipe(y.t, m)
 	m.Start()
 	y.contains(must(y.t, y.Cluster, "node", "inspect", m.Name), m.NodeID)
