@@ -93,6 +93,7 @@ integration: docker promtool ## Run the tests in test/ in their short form: real
 # On a new machine, most of the time goes into compiling. No test needs data for a debugger, and lint has the checks of vet.
 test: export GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w -vet=off
 lint check-generate check-fmt: export GOGC = 400
+unit: export GORACE = atexit_sleep_ms=0
 
 .PHONY: test
 test: check-generate check-fmt lint unit integration ## Run everything that CI runs.

@@ -38,6 +38,7 @@ func (b *buffer) String() string {
 
 // The audit log has each write and each refusal, once, and never the data of a secret.
 func TestAuditLog(t *testing.T) {
+	t.Parallel()
 	log := &buffer{}
 	managers := startThree(t, manager.Config{AuditLog: log})
 	const canary = "s3cr3t-canary"

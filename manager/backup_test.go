@@ -29,6 +29,7 @@ func getBackup(ctx context.Context, conn *grpc.ClientConn) (*backup.Reader, erro
 // Any manager sends a backup while others write. It has everything that was acknowledged before, also the data of secrets, and a
 // store can load it. The audit log has the call.
 func TestBackup(t *testing.T) {
+	t.Parallel()
 	log := &buffer{}
 	managers := startThree(t, manager.Config{AuditLog: log})
 	jane := api.NewControlClient(managers[0].remote(t))

@@ -207,6 +207,7 @@ func testOldToken(t *testing.T, m running, old string) {
 
 // A manager that was removed cannot use its certificate anymore, before and after its node is removed.
 func TestRemovedManagerIsRefused(t *testing.T) {
+	t.Parallel()
 	managers := startThree(t, manager.Config{})
 	leader := managers[0]
 	members, err := holdfast.NewClusterClient(leader.control(t)).Members(t.Context(), &holdfast.MembersRequest{})

@@ -16,6 +16,7 @@ import (
 
 // The leader compacts history that exceeds the cluster's spec, and all members get the same floor.
 func TestHistoryIsBounded(t *testing.T) {
+	t.Parallel()
 	managers := startThree(t, manager.Config{})
 	control := api.NewControlClient(managers[1].remote(t))
 	create := func(name string) uint64 {
@@ -78,6 +79,7 @@ func TestHistoryIsBounded(t *testing.T) {
 
 // Any manager accepts a compaction.
 func TestCompactThroughAFollower(t *testing.T) {
+	t.Parallel()
 	managers := startThree(t, manager.Config{})
 	asked := managers[2]
 	client := holdfast.NewClusterClient(asked.remote(t))

@@ -33,6 +33,7 @@ func serviceSpec(name string) *api.ServiceSpec {
 // Any manager accepts a write. A retry through another manager, or through its other listener, gets the first
 // outcome, and a read from any manager shows it.
 func TestAnyManagerServes(t *testing.T) {
+	t.Parallel()
 	managers := startThree(t, manager.Config{})
 	request := wire.FormatRequestID(0, id.New())
 	var made *api.Service
@@ -75,6 +76,7 @@ func TestAnyManagerServes(t *testing.T) {
 // The history names who made a change, whichever manager was called: the local user on the control socket, and the owner
 // of the certificate on the other listener. A user cannot pretend to be another one.
 func TestHistoryNamesCaller(t *testing.T) {
+	t.Parallel()
 	self, err := user.Current()
 	if err != nil {
 		t.Fatal(err)
@@ -176,6 +178,7 @@ func TestIdleClusterIsStill(t *testing.T) {
 
 // Every method that is served is listed, with who may call it, and no other one is.
 func TestEveryMethodIsListed(t *testing.T) {
+	t.Parallel()
 	m := startThree(t, manager.Config{})[0]
 	served := map[string]bool{}
 	for _, s := range m.Services() {
@@ -200,6 +203,7 @@ func TestEveryMethodIsListed(t *testing.T) {
 
 // Every reply names the cluster. A call that expects another cluster is refused before anything is done.
 func TestClustersAreNotMixed(t *testing.T) {
+	t.Parallel()
 	m := startThree(t, manager.Config{})[1]
 	control := api.NewControlClient(m.remote(t))
 	var first, failed metadata.MD

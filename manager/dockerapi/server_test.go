@@ -144,6 +144,17 @@ func TestEvents(t *testing.T) {
 	f.want("GET /events?until="+now()+"&"+filter(`{"service":["db"]}`), "", 200, "!web")
 }
 
+// Streams cannot use up the calls that other requests need.
+func TestStreamsAreBounded(t *testing.T) {
+	t.Parallel()
+	f := start(t, manager.Config{})
+	for range 500 {
+		defer must(f.open("GET /events", "")).Body.Close()
+	}
+	f.want("GET /events", "", 429, "500 streams")
+	f.want("POST /services/create", service("web", "app:1"), 201)
+}
+
 // No request makes a handler panic.
 func FuzzRequest(f *testing.F) {
 	for _, seed := range [][2]string{

@@ -63,7 +63,7 @@ func profileCPU(ctx context.Context, w io.Writer, d time.Duration) error {
 	}
 }
 
-// Redact replaces the secrets that can be told by their form, in a log or in JSON: join tokens, unlock keys, private keys, and
+// Redact replaces the secrets that can be recognized by their form, in a log or in JSON: join tokens, unlock keys, private keys, and
 // credentials in URLs. Managers log none of them, but people paste them into labels and messages.
 func Redact(text []byte) []byte {
 	secrets := regexp.MustCompile(`(?:SWMTKN|SWMKEY|AGE-SECRET-KEY)-[\w+/=-]+` +

@@ -96,7 +96,7 @@ func (f filler) fields(v reflect.Value) {
 		switch {
 		case strings.HasPrefix(field.Name, "XXX_") || slices.Contains(unset, field.Name):
 		case value.Kind() == reflect.Interface:
-			cases := v.Addr().Interface().(interface{ XXX_OneofWrappers() []any }).XXX_OneofWrappers()
+			cases := v.Addr().Interface().(interface{ XXX_OneofWrappers() []any }).XXX_OneofWrappers() //nolint:errcheck // every message with a oneof has it
 			value.Set(reflect.New(reflect.TypeOf(pick(f, cases)).Elem()))
 			f.fields(value.Elem().Elem())
 		default:

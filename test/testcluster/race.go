@@ -3,4 +3,4 @@
 package testcluster
 
 // raceDetector reports whether the tests are built with the race detector.
-const withRace = true
+const raceDetector = true

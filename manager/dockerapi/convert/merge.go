@@ -76,7 +76,7 @@ func (m merger) message(dst, base, sent, without reflect.Value) bool {
 	if !m.fields(next.Elem(), content(base), content(sent)) {
 		return false
 	}
-	// What is left of a driver without its name would be refused.
+	// A driver with options but no name would be refused.
 	_, driver := dst.Interface().(*api.Driver)
 	if sent.IsNil() && (driver || !differ(next, without)) {
 		next = sent

@@ -139,7 +139,7 @@ func placeNetworks(spec, stored *api.ServiceSpec) {
 	switch old := len(stored.Task.Networks) == 0; {
 	case old && same:
 		spec.Task.Networks = nil
-	case old && len(spec.Task.Networks) == 0: // nothing else tells the tasks that their last network is gone
+	case old && len(spec.Task.Networks) == 0: // otherwise the tasks would keep their last network
 		spec.Task.ForceUpdate++
 	}
 }
