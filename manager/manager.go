@@ -257,12 +257,12 @@ func (m *Manager) Run(ctx context.Context) error {
 	group, groupCtx := errgroup.WithContext(ctx)
 	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopNode()
+	var raftErr error
 	group.Go(func() error {
-		err := m.node.Run(nodeCtx)
-		if err == nil && groupCtx.Err() == nil {
-			err = errors.New("raft stopped unexpectedly")
+		if raftErr = m.node.Run(nodeCtx); raftErr == nil && groupCtx.Err() == nil {
+			raftErr = errors.New("raft stopped unexpectedly")
 		}
-		return err
+		return raftErr
 	})
 	group.Go(func() error { return m.dispatcher.Run(groupCtx) })
 	if m.gossip != nil {
@@ -291,7 +291,9 @@ func (m *Manager) Run(ctx context.Context) error {
 		stopNode()
 		return nil
 	})
-	err = group.Wait()
+	if err = group.Wait(); raftErr != nil { // others may have noticed first that raft has stopped, and do not know why
+		err = raftErr
+	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		err = nil
 	}
