@@ -20,7 +20,7 @@ func network() Description[*api.Network] {
 		Columns: []Column[*api.Network]{
 			{"DRIVER", func(n *api.Network) string { return cmp.Or(n.DriverState.GetName(), n.Spec.DriverConfig.GetName()) }},
 			{"SUBNETS", subnets},
-			{"LABELS", func(n *api.Network) string { return formatLabels(n.Spec.Annotations.Labels) }},
+			{"LABELS", func(n *api.Network) string { return FormatLabels(n.Spec.Annotations.Labels) }},
 		},
 	}
 }
@@ -33,8 +33,8 @@ func subnets(n *api.Network) string {
 	return strings.Join(all, ", ")
 }
 
-// formatLabels returns labels as k=v, sorted.
-func formatLabels(labels map[string]string) string {
+// FormatLabels returns labels as k=v, sorted.
+func FormatLabels(labels map[string]string) string {
 	all := slices.Sorted(maps.Keys(labels))
 	for i, key := range all {
 		all[i] = key + "=" + labels[key]

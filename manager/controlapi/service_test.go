@@ -197,3 +197,40 @@ func TestStatusOfALargeService(t *testing.T) {
 		}
 	}
 }
+
+// docker stack deploy sends unchanged specs again. That must not take the way back from an update that is under way.
+func TestEqualSpecKeepsTheWayBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		status   *api.UpdateStatus
+		oldTask  bool
+		previous string
+	}{
+		"complete":      {previous: "new"},
+		"not begun yet": {oldTask: true, previous: "nginx"},
+		"under way":     {status: &api.UpdateStatus{State: api.UpdateStatus_UPDATING}, previous: "nginx"},
+	} {
+		r := newFixture(t)
+		first := r.create(serviceSpec("web"))
+		update := func() *api.Service {
+			s := store.Services.Get(r.store.Root(), first.ID).Copy()
+			s.Spec.Task.GetContainer().Image = "new"
+			resp, err := r.UpdateService(r.ctx, &api.UpdateServiceRequest{ServiceID: s.ID, ServiceVersion: &s.Meta.Version, Spec: &s.Spec, EvenIfEqual: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return resp.Service.Copy()
+		}
+		s := update()
+		s.UpdateStatus = c.status
+		r.write(func(tx *store.Tx) error {
+			_, err := store.Services.Update(tx, s)
+			if err == nil && c.oldTask {
+				_, err = store.Tasks.Create(tx, &api.Task{ServiceID: s.ID, Spec: first.Spec.Task, DesiredState: api.TaskState_RUNNING})
+			}
+			return err
+		})
+		if got := update().PreviousSpec.Task.GetContainer().Image; got != c.previous {
+			t.Errorf("%s: the previous image is %s, want %s", name, got, c.previous)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/internal/id"
+	"holdfast/internal/kinds"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -31,7 +32,7 @@ func (s *Server) listServices(ctx context.Context, q *request) error {
 	}
 	services, err := client.Collect(only(s.client.Services(ctx, &api.ListServicesRequest_Filters{
 		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label"), Runtimes: runtimes(f),
-	}), func(o *api.Service) bool { return f.allows("mode", modeOf(&o.Spec)) }))
+	}), func(o *api.Service) bool { return f.allows("mode", kinds.ServiceMode(&o.Spec)) }))
 	if err != nil {
 		return err
 	}
@@ -61,18 +62,6 @@ func runtimes(f filters) []string {
 		return []string{string(swarm.RuntimeContainer)}
 	}
 	return f["runtime"]
-}
-
-func modeOf(spec *api.ServiceSpec) string {
-	switch spec.Mode.(type) {
-	case *api.ServiceSpec_Global:
-		return "global"
-	case *api.ServiceSpec_ReplicatedJob:
-		return "replicated-job"
-	case *api.ServiceSpec_GlobalJob:
-		return "global-job"
-	}
-	return "replicated"
 }
 
 func (s *Server) inspectService(ctx context.Context, q *request) error {

@@ -149,6 +149,6 @@ func wideColumns(k *kinds.Kind) []cli.Column[kinds.Object] {
 		add("PORTS", of(docker.TaskPorts))
 	}
 	add("CREATED", func(o kinds.Object) string { return kinds.FormatTime(o.GetMeta().CreatedAt) })
-	add("LABELS", func(o kinds.Object) string { return docker.Labels(k.Labels(o)) })
+	add("LABELS", func(o kinds.Object) string { return kinds.FormatLabels(k.Labels(o)) })
 	return all
 }

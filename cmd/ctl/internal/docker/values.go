@@ -3,7 +3,6 @@ package docker
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -37,15 +36,6 @@ func timeOf(t *types.Timestamp) time.Time {
 
 func ago(t *types.Timestamp, now time.Time) string {
 	return units.HumanDuration(now.Sub(timeOf(t))) + " ago"
-}
-
-// Labels returns labels as KEY=VALUE,…, sorted.
-func Labels(labels map[string]string) string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		all = append(all, key+"="+labels[key])
-	}
-	return strings.Join(all, ",")
 }
 
 // NetworkDriver returns the driver of a network, also before it has been allocated.
