@@ -106,9 +106,12 @@ func TestSwarmMovesToAnotherMachine(t *testing.T) {
 	same(state, next)
 	runs(next, 3) // once the old machine is known to be down
 	next.must("node", "rm", state.NodeID)
-	if replicas := next.must("service", "ls", "--format", "{{.Name}} {{.Replicas}}"); replicas != "agent 1/1\nweb 2/2" {
-		t.Errorf("services: %s", replicas)
-	}
+	testcluster.Wait(t, "the manager to learn that the containers run", func(context.Context) error {
+		if replicas := next.must("service", "ls", "--format", "{{.Name}} {{.Replicas}}"); replicas != "agent 1/1\nweb 2/2" {
+			return fmt.Errorf("services: %s", replicas)
+		}
+		return nil
+	})
 	if now := next.must("swarm", "unlock-key", "--quiet"); now != key {
 		t.Error("the unlock key is another one")
 	}
