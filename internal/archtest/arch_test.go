@@ -22,7 +22,7 @@ func layers() [][]string {
 		{"test", "scripts"}, // may import all
 		{"cmd/managerd", "cmd/ctl"},
 		{"manager"},
-		{"manager/follow", "manager/dockerapi"},
+		{"manager/follow", "manager/dockerapi", "manager/internal/migrate"},
 		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
 		{"manager/leader"},
 		{"manager/rules"},

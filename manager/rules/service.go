@@ -200,7 +200,7 @@ func checkChangedSpec(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) err
 
 // checkServiceSpec checks a service's spec, and replaces the names of networks with IDs. id is empty for a new service.
 // spec must be a shallow copy of the caller's.
-func checkServiceSpec(tx *store.Tx, id string, spec *api.ServiceSpec) error {
+func checkServiceSpec(tx store.ReadTx, id string, spec *api.ServiceSpec) error {
 	return first(
 		func() error {
 			if n := spec.Size(); n > maxSpecBytes {

@@ -175,7 +175,7 @@ const (
 
 // versionLimits returns the limits in the cluster's spec, for the next entry.
 func (s *MemoryStore) versionLimits() *holdfast.VersionLimits {
-	limits := &holdfast.VersionLimits{PerObject: defaultVersions, Bytes: defaultVersionBytes, RemovedSeconds: uint64(defaultRemoved / time.Second)}
+	limits := DefaultVersionLimits()
 	if c := Clusters.Get(s.Root(), s.opts.ClusterID); c != nil {
 		h := &c.Spec.History
 		limits.PerObject = cmp.Or(h.Versions, limits.PerObject)

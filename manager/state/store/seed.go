@@ -1,0 +1,55 @@
+package store
+
+import (
+	"time"
+
+	"holdfast/api/holdfast"
+	"holdfast/manager/state"
+)
+
+// Seed returns a store that holds objects and earlier versions of specs from elsewhere, as of a revision and its time. It keeps their
+// meta and checks no rules. The store has no members and no change log: Refound makes a cluster of it.
+func Seed(clusterID string, revision uint64, at time.Time, objects []state.Object, earlier []Version) (*MemoryStore, error) {
+	s, err := New(Options{ClusterID: clusterID})
+	if err != nil {
+		return nil, err
+	}
+	next := *s.root.Load()
+	next.revision, next.at, next.log.floor = revision, at, revision
+	b := newBatch(&next, len(objects))
+	for _, o := range objects {
+		t, version := tableOf(KindOf(o).Number), o.GetMeta().Version.Index
+		encoded, err := t.newer(o, version)
+		if err != nil {
+			return nil, err
+		}
+		created := state.Change{Kind: t.kind.Number, New: o}
+		if _, err := b.apply(new(t.replicated(created, encoded)), version); err != nil {
+			return nil, err
+		}
+		next.format = max(next.format, raisedFormat(created))
+	}
+	for _, v := range earlier {
+		data, err := v.Object.Marshal()
+		if err != nil {
+			return nil, err
+		}
+		t := tableOf(KindOf(v.Object).Number)
+		next.versions.add(&holdfast.StoredVersion{
+			Kind: t.kind.Number, ID: v.Object.GetID(), Number: v.Number(), Until: v.Until, Object: t.essence(data), Removal: v.Removal,
+		})
+	}
+	if next.db, err = b.commit(); err != nil {
+		return nil, err
+	}
+	next.keys = b.keys
+	s.root.Store(&next)
+	return s, nil
+}
+
+// DefaultVersionLimits returns how much is kept of earlier specs if the cluster's spec sets no limits.
+func DefaultVersionLimits() *holdfast.VersionLimits {
+	return &holdfast.VersionLimits{
+		PerObject: defaultVersions, Bytes: defaultVersionBytes, RemovedSeconds: uint64(defaultRemoved / time.Second),
+	}
+}
