@@ -43,6 +43,11 @@ type Config struct {
 	Anonymous receive.StrangerLimits
 	// Ready is called once, when there is a leader and this manager has caught up with it. It may be nil.
 	Ready func(Ready)
+	// ReadyTimeout makes Run fail if this manager has not caught up far enough to be a voter by then; 0 means no limit. It does not limit
+	// how long a voter waits for a quorum.
+	//
+	// Deprecated: Use Start, whose context limits the whole start.
+	ReadyTimeout time.Duration
 
 	clock func() time.Time // default: time.Now
 }

@@ -357,10 +357,7 @@ const readyRetry = 200 * time.Millisecond
 // applied here. It has no time limit: without a quorum, a manager waits for the others.
 func (m *Manager) ready(ctx context.Context) error {
 	ident := m.node.Identity()
-	err := m.node.WaitFor(ctx, func() bool {
-		self, member := m.store.Applied().Peer(ident.RaftID)
-		return member && !self.Learner
-	})
+	err := m.waitForVote(ctx)
 	for err == nil {
 		if err = m.node.ReadIndex(ctx); err == nil {
 			break

@@ -42,6 +42,14 @@ type stateDir struct {
 
 // openStateDir creates the folder if necessary, and locks it. No other manager can open it until close.
 func openStateDir(path string) (*stateDir, error) {
+	if err := CheckMigrated(path); err != nil {
+		return nil, err
+	}
+	return lockStateDir(path)
+}
+
+// lockStateDir is openStateDir for Migrate, which may open the target of an unfinished migration.
+func lockStateDir(path string) (*stateDir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, errkind.Field("--state-dir", "%v", err).
 			WithHint("choose a folder that this user may write to, with --state-dir")

@@ -46,6 +46,10 @@ func (p *program) followCommand() *cobra.Command {
 			if err := fromEnvironment(cmd); err != nil {
 				return err
 			}
+			if err := manager.CheckMigrated(o.stateDir); err != nil { // joining a swarm writes there before the manager opens it
+				p.started = true
+				return err
+			}
 			if o.leave {
 				p.started = true
 				return p.leaveSwarm(cmd.Context(), o.stateDir)

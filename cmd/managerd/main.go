@@ -6,6 +6,7 @@
 //	managerd restore FILE           restore a cluster from a backup
 //	managerd force-new-cluster      go on with one manager, after a majority was lost
 //	managerd verify                 check the state of a stopped manager
+//	managerd migrate OLD NEW        convert a state directory in log format 1
 //	managerd follow HOST:PORT       show the history of a Docker swarm
 //	managerd inspect-swarm DIR      show a Docker swarm from a manager's disk
 //	managerd export-swarm FILE DIR  start a Docker swarm again from a backup
@@ -54,7 +55,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.Version = version.Read().Version
 	root.AddCommand(p.initCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(), p.exportCommand(),
-		p.restoreCommand(), p.forceCommand(), p.verifyCommand())
+		p.restoreCommand(), p.forceCommand(), p.verifyCommand(), p.migrateCommand())
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

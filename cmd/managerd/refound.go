@@ -54,6 +54,9 @@ func (p *program) restoreCommand() *cobra.Command {
 				return err
 			}
 			p.started = true
+			if err := manager.CheckMigrated(o.stateDir); err != nil { // before asking for a passphrase
+				return err
+			}
 			hostname, err := os.Hostname()
 			if err != nil {
 				return err

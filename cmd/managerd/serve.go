@@ -55,6 +55,7 @@ transfers leadership, finishes the calls in progress, and exits.`
 // serveCommand returns the command that runs a manager. It exists under two names, managerd and managerd run.
 func (p *program) serveCommand(use string) *cobra.Command {
 	var o options
+	var deprecated deprecatedFlags
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: "Run one manager of a Holdfast cluster",
@@ -68,12 +69,16 @@ func (p *program) serveCommand(use string) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := deprecated.apply(&cfg); err != nil {
+				return err
+			}
 			p.started = true
 			cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
 			return serve(cmd.Context(), cfg)
 		},
 	}
 	o.addFlags(cmd.Flags())
+	deprecated.addFlags(cmd.Flags())
 	return cmd
 }
 
