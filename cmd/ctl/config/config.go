@@ -12,6 +12,6 @@ import (
 // New returns the command "config" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	return command.Group("config", "Manage configs",
-		append(command.Verbs(env, kinds.Config()), newCreate(env), data.NewRotate(env, kinds.Config()))...,
+		append(data.Verbs(env, kinds.Config()), newCreate(env), data.NewRotate(env, kinds.Config()))...,
 	)
 }

@@ -12,6 +12,6 @@ import (
 // New returns the command "secret" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	return command.Group("secret", "Manage secrets",
-		append(command.Verbs(env, kinds.Secret()), newCreate(env), data.NewRotate(env, kinds.Secret()))...,
+		append(data.Verbs(env, kinds.Secret()), newCreate(env), data.NewRotate(env, kinds.Secret()))...,
 	)
 }

@@ -26,7 +26,7 @@ func newRollback(env *command.Env) *cobra.Command {
 		Long: "Roll a stack back to an earlier release, by default the last one before the current one that has not failed.\n" +
 			"The rollback is one transaction, and creates a new release.\n\n" + rollout.HelpRelease,
 		Example: "  ctl stack rollback shop\n  ctl stack rollback shop --to 3",
-		Args:    command.ExactArgs(1),
+		Args:    o.checkArgs,
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runRollback(ctx, env, c, o, args[0])
 		}),
