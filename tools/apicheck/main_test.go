@@ -1,0 +1,63 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const library = `package lib
+import "io"
+const Half = 0.5
+type Options struct { Out io.Writer; hidden int }
+type List[T any] struct { items []T }
+func (List[T]) Len() int { return 0 }
+func First[T any](l List[T]) T { return l.items[0] }
+type Closer interface { Close() }
+`
+
+func TestCheck(t *testing.T) {
+	dir := t.TempDir()
+	baseline := filepath.Join(dir, "baseline")
+	write := func(name, text string) {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(record bool, want string) {
+		t.Helper()
+		if err := run(dir, baseline, record); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	write("go.mod", "module lib\ngo 1.26\n")
+	write("baseline.txt", "lib\n")
+	write("lib.go", library)
+	expect(false, "no such file")
+	expect(true, "")
+	for _, c := range []struct{ old, changed, want string }{
+		{"hidden int", "Added int", ""},
+		{"func First", "func first", "First: removed"},
+		{"Len() int", "Len() uint", "Len: changed"},
+		{"io.Writer", "io.Reader", "Options.Out: changed"},
+		{"0.5", "0.25", "Half: value changed"},
+		{"hidden int", "hidden []int", "old is comparable"},
+		{"Close()", "Close(); Flush()", "Closer.Flush: added"},
+	} {
+		write("lib.go", strings.Replace(library, c.old, c.changed, 1))
+		if c.want != "" {
+			expect(true, c.want) // recording must not accept the change
+		}
+		expect(false, c.want)
+	}
+	write("lib.go", library)
+	write("internal/extra/extra.go", "package extra\n")
+	expect(false, "")
+	write("extra/extra.go", "package extra\n")
+	expect(false, "lib/extra is a new public package")
+}
