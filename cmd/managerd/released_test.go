@@ -20,7 +20,7 @@ func TestReleasedCommands(t *testing.T) {
 	p := &program{}
 	root := p.serveCommand("managerd")
 	root.AddCommand(p.initCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(), p.exportCommand(),
-		p.restoreCommand(), p.forceCommand(), p.verifyCommand())
+		p.restoreCommand(), p.forceCommand(), p.verifyCommand(), p.migrateCommand())
 	for _, cmd := range root.Commands() {
 		if !strings.Contains(output(cmd.Name(), "--help"), "Usage:\n  "+cmd.CommandPath()+" ") {
 			t.Errorf("%s was released, but is gone", cmd.CommandPath())
