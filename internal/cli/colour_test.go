@@ -8,13 +8,12 @@ import (
 	"unicode"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/prereq"
 )
 
 func TestColours(t *testing.T) {
 	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
-		t.Skipf("there are no terminals here: %v", err)
-	}
+	prereq.Need(t, err, "mount devpts, which provides terminals")
 	defer terminal.Close()
 	file, err := os.Create(t.TempDir() + "/out")
 	if err != nil {

@@ -31,7 +31,7 @@ func FuzzLoad(f *testing.F) {
 		// The files may name any path, so skip those that would read files of this machine.
 		for _, key := range []string{"file", "include", "extends", "path"} {
 			if strings.Contains(text, key) {
-				t.Skip()
+				return
 			}
 		}
 		o := Options{

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"holdfast/internal/prereq"
 )
 
 // server is a PostgreSQL server on a unix socket in a temporary folder.
@@ -49,7 +51,7 @@ func programs() (string, error) {
 		}
 	}
 	return "", errors.New("found no initdb and postgres, neither where pg_config points nor in /usr/lib/postgresql " +
-		"nor in PATH; run scripts/postgres to install PostgreSQL")
+		"nor in PATH")
 }
 
 func isProgram(folder, name string) bool {
@@ -62,9 +64,7 @@ func isProgram(folder, name string) bool {
 func startServer(t testing.TB) *server {
 	t.Helper()
 	bin, err := programs()
-	if err != nil {
-		t.Skip(err)
-	}
+	prereq.Need(t, err, "scripts/postgres installs PostgreSQL")
 	dir := shortDir(t)
 	s := &server{bin: bin, Dir: dir, data: filepath.Join(dir, "data")}
 	if os.Geteuid() == 0 { // PostgreSQL refuses to run as root
@@ -85,7 +85,7 @@ func shortDir(t testing.TB) string {
 	dir := t.TempDir()
 	const socket = "/.s.PGSQL.5432"
 	if len(dir)+len(socket) > 107 {
-		t.Skipf("the path of a socket in %s would be too long; set TMPDIR to a shorter one", dir)
+		prereq.Need(t, fmt.Errorf("the path of a socket in %s would be too long", dir), "set TMPDIR to a shorter one")
 	}
 	if err := os.Chmod(filepath.Dir(dir), 0o711); err != nil { //nolint:gosec // others must pass through
 		t.Fatal(err)
@@ -107,7 +107,7 @@ func ordinaryUser(t testing.TB) *syscall.Credential {
 		}
 		return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 	}
-	t.Skip("PostgreSQL does not run as root, and there is no user postgres or nobody")
+	prereq.Need(t, errors.New("PostgreSQL does not run as root"), "add a user postgres or nobody")
 	return nil
 }
 
