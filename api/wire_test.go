@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/gogo/protobuf/protoc-gen-gogo/descriptor"
-
-	"holdfast/internal/testinput"
 )
 
 const wirePackage = "docker.swarmkit.v1"
@@ -48,7 +46,7 @@ func ours(name string, table map[string]string) bool {
 // TestWire compares our descriptors with a table of SwarmKit's. Everything that is in both must
 // be equal, and everything that is in only one of them must be listed here.
 func TestWire(t *testing.T) {
-	table := wireTable(t, testinput.Path(t, "wire", "swarmkit-v2.tsv"))
+	table := wireTable(t, "testdata/swarmkit-v2.tsv")
 	own := map[string]string{}
 	for _, file := range fileDescriptors(t) {
 		if file.GetPackage() == wirePackage {

@@ -13,7 +13,6 @@ import (
 	"holdfast/api"
 	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
-	"holdfast/internal/testinput"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -21,7 +20,7 @@ import (
 // recorded returns the tasks that a manager of SwarmKit has sent to an engine, by service, and the networks of its node.
 func recorded(t *testing.T) (tasks map[string]*api.Task, attached []*api.NetworkAttachment) {
 	t.Helper()
-	data, err := os.ReadFile(testinput.Path(t, "wire", "swarmkit-recorded.json"))
+	data, err := os.ReadFile("testdata/swarmkit-recorded.json")
 	if err != nil {
 		t.Fatal(err)
 	}

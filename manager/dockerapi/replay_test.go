@@ -3,50 +3,58 @@ package dockerapi_test
 import (
 	"context"
 	"errors"
-	"os/exec"
-	"regexp"
 	"testing"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/testinput"
 	"holdfast/manager"
 	"holdfast/test/testcluster"
 )
 
 // TestReplay sends the requests that were recorded with a stock engine to new clusters, and compares the answers.
 func TestReplay(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip(err)
-	}
-	differ := map[string]string{
-		"edges raw/008": "lists services that were made before the recording",
-		"edges raw/014": "the same",
-		"edges raw/015": "the same",
-		"edges raw/065": "expects that the controllers have completed a rollback before the next request",
-		"edges raw/074": "expects that the scheduler has looked at a task by then",
-		"edges raw/115": "lists a network that was made before the recording",
-		"edges raw/122": "asks for the events until the day of the recording",
-	}
 	for _, role := range []string{"leader", "follower"} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			script := testinput.Path(t, "docker-api", "replay.py")
 			f := start(t, manager.Config{})
 			if role == "follower" {
 				f = f.follower()
 			}
 			f.setScene()
-			for _, file := range []string{"filters", "edges"} {
-				out := string(must(exec.Command("python3", script, f.socket, testinput.Path(t, "docker-api", file+".jsonl")).Output()))
-				t.Logf("%s:\n%s", file, out)
-				for _, id := range regexp.MustCompile(`(?m)^raw/\d+`).FindAllString(out, -1) {
-					if differ[file+" "+id] == "" {
-						t.Errorf("%s %s differs", file, id)
-					}
-				}
-			}
+			replay(t, f, "filters", 80, nil)
+			replay(t, f, "edges", 139, map[string]string{
+				"raw/008": "lists services that were made before the recording",
+				"raw/014": "the same",
+				"raw/015": "the same",
+				"raw/115": "lists a network that was made before the recording",
+				"raw/122": "asks for the events until the day of the recording",
+			})
 		})
+	}
+}
+
+// replay plays a recording of a known length. differ has the reason for each answer that cannot be the same.
+func replay(t *testing.T, f *front, name string, length int, differ map[string]string) {
+	recording := readRecording(t, name)
+	if len(recording) != length {
+		t.Fatalf("%s has %d requests, want %d", name, len(recording), length)
+	}
+	p := newPlayer(f)
+	patience := testcluster.Context(t, testcluster.Timeout)
+	for _, e := range recording {
+		err := p.play(e)
+		if reason, listed := differ[e.ID]; listed {
+			if err == nil {
+				t.Errorf("%s %s is the same, but is listed as different: %s", name, e.ID, reason)
+			}
+			continue
+		}
+		if err != nil && e.Req.Method == "GET" { // the controllers may not have done their part yet
+			err = testcluster.Poll(patience, "the recorded answer", func(context.Context) error { return p.play(e) })
+		}
+		if err != nil {
+			t.Errorf("%s %s (%s): %s %s: %v", name, e.ID, e.What, e.Req.Method, e.Req.URI, err)
+		}
 	}
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/internal/testinput"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -117,10 +116,9 @@ func (o *oracle) fullObjects(t *testing.T, f filler) {
 }
 
 func (o *oracle) recorded(t *testing.T) {
-	t.Chdir("../..") // the inputs are found from the main module
 	write := regexp.MustCompile(`/(services|nodes|secrets|configs|networks|swarm)/(create|([^/]+/)?update)`)
-	for _, file := range []string{"cli-28.2.2", "cli-others", "sdks", "edges"} {
-		text, err := os.ReadFile(testinput.Path(t, "docker-api", file+".jsonl"))
+	for _, file := range []string{"testdata/cli-28.2.2", "testdata/cli-others", "testdata/sdks", "../../manager/dockerapi/testdata/edges"} {
+		text, err := os.ReadFile(file + ".jsonl")
 		check(t, err)
 		compared := 0
 		for line := range bytes.Lines(text) {
