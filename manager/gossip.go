@@ -40,19 +40,30 @@ func (m *Manager) freePort(ctx context.Context, addr string) {
 			m.cfg.Logger.Warn("could not free the port for the gossip of the Docker Engines", "err", err)
 		}
 	})
-	if ip := net.ParseIP(addr); ip == nil || !ip.IsLoopback() {
-		for _, peer := range m.peers() {
-			if peer == "" { // it has not been heard of yet
-				continue
-			}
-			group.Go(func() {
-				if err := m.askForPort(ctx, peer, r); err != nil {
-					m.cfg.Logger.Debug("could not ask a manager to leave the port for gossip", "manager", peer, "err", err)
-				}
-			})
+	for _, peer := range m.peers() {
+		if peer == "" { // it has not been heard of yet
+			continue
 		}
+		// A manager on another machine would take a loopback address for its own.
+		if isLoopback(addr) && !sameMachine(peer, m.addr()) {
+			continue
+		}
+		group.Go(func() {
+			if err := m.askForPort(ctx, peer, r); err != nil {
+				m.cfg.Logger.Debug("could not ask a manager to leave the port for gossip", "manager", peer, "err", err)
+			}
+		})
 	}
 	group.Wait()
+}
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+// sameMachine reports whether a peer's HOST:PORT is on the machine of this manager's own.
+func sameMachine(peer, own string) bool {
+	peerHost, _, peerErr := net.SplitHostPort(peer)
+	ownHost, _, ownErr := net.SplitHostPort(own)
+	return peerErr == nil && ownErr == nil && (isLoopback(peerHost) || peerHost == ownHost)
 }
 
 func (m *Manager) askForPort(ctx context.Context, peer string, r *holdfast.LeavePortRequest) error {
