@@ -47,3 +47,7 @@ func managerStatus(n *api.Node) string {
 	}
 	return Word(n.ManagerStatus.Reachability)
 }
+
+// IsWorker reports whether a node is an engine's. A manager's node gets its ManagerStatus a moment after it was created, so the role
+// counts, too.
+func IsWorker(n *api.Node) bool { return n.ManagerStatus == nil && n.Role != api.NodeRole_MANAGER }

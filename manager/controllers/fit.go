@@ -53,7 +53,7 @@ func (m managers) role(n *api.Node) string {
 // unfit returns why a node cannot have a task with a spec, whatever runs there, or "".
 func (m managers) unfit(n *api.Node, spec *api.TaskSpec) string {
 	switch {
-	case n.ManagerStatus != nil:
+	case !kinds.IsWorker(n):
 		return noEngine
 	case n.Status.State != api.NodeStatus_READY:
 		return down

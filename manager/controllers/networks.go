@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
@@ -105,7 +106,7 @@ func attach(tx *store.Tx, ids []string) error {
 // node has no address there.
 func attachments(tx store.ReadTx, id string) (next *api.Node, missing *api.Network, err error) {
 	n := store.Nodes.Get(tx, id)
-	if n == nil || n.ManagerStatus != nil {
+	if n == nil || !kinds.IsWorker(n) {
 		return nil, nil, nil
 	}
 	ingress, err := allocator.Ingress(tx)

@@ -141,7 +141,7 @@ func nodesOf(tx store.ReadTx) ([]*host, error) {
 	var all []*host
 	byID := map[string]*host{}
 	for _, n := range nodes {
-		if n.ManagerStatus == nil {
+		if kinds.IsWorker(n) {
 			byID[n.ID] = newHost(managers, n)
 			all = append(all, byID[n.ID])
 		}

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -206,6 +207,23 @@ func TestManyTasks(t *testing.T) {
 			if n != 100 {
 				t.Errorf("node %s has %d tasks", id, n)
 			}
+		}
+	})
+}
+
+// The leader gives a manager's node its ManagerStatus only after the node was created.
+func TestNewManagerIsNoEngine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.update(rules.CreateDefaultNetworks)
+		w.node("m", func(n *api.Node) { n.Role = api.NodeRole_MANAGER })
+		w.service("web", replicas(1))
+		w.settle()
+		if attached := store.Nodes.Get(w.store.Root(), "m").Attachments; len(attached) > 0 {
+			t.Errorf("the manager has addresses: %v", attached)
+		}
+		if task := w.tasks("web")[0]; task.NodeID != "" || !strings.Contains(task.Status.Err, "no Docker Engine has joined") {
+			t.Errorf("the task is on node %q: %v", task.NodeID, task.Status)
 		}
 	})
 }

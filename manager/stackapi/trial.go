@@ -54,7 +54,7 @@ func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time
 	var joined time.Time // when the first engine did
 	for n := range find(tx, store.Nodes, store.All()) {
 		t.nodes[n.ID] = n
-		if at := store.Time(n.Meta.CreatedAt); n.ManagerStatus == nil && (joined.IsZero() || at.Before(joined)) {
+		if at := store.Time(n.Meta.CreatedAt); kinds.IsWorker(n) && (joined.IsZero() || at.Before(joined)) {
 			joined = at
 		}
 	}

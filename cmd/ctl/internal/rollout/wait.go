@@ -90,7 +90,8 @@ func canRun(ctx context.Context, env *command.Env, c *client.Client) (bool, erro
 		return false, err
 	}
 	nodes, err := client.Collect(command.Find(ctx, c, kinds.Node(), &holdfast.ListRequest{}))
-	if err != nil || slices.ContainsFunc(nodes, func(o kinds.Object) bool { return o.(*api.Node).ManagerStatus == nil }) { //nolint:errcheck // as above
+	isWorker := func(o kinds.Object) bool { return kinds.IsWorker(o.(*api.Node)) } //nolint:errcheck // as above
+	if err != nil || slices.ContainsFunc(nodes, isWorker) {
 		return err == nil, err
 	}
 	if !env.Quiet() {
