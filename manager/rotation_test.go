@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/client"
 	"holdfast/manager"
 )
 
@@ -20,9 +20,19 @@ func (g *group) rotate(through int) {
 	g.change(through, nil, func(c *api.Cluster) { c.Spec.CAConfig.ForceRotate = c.RootCA.LastForcedRotation + 1 })
 }
 
-func (g *group) conn(through int) *grpc.ClientConn {
+// conn returns a connection that retries, as users' clients do: each manager that is stopped may cause an election.
+func (g *group) conn(through int) grpc.ClientConnInterface {
 	g.t.Helper()
-	return dial(g.t, "unix://"+g.running[through].Control, insecure.NewCredentials())
+	c, err := client.New(client.Options{Endpoints: []string{"unix://" + g.running[through].Control}})
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.t.Cleanup(func() {
+		if err := c.Close(); err != nil {
+			g.t.Error(err)
+		}
+	})
+	return c.Conn()
 }
 
 func (g *group) cluster(through int) *api.Cluster {
