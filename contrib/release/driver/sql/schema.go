@@ -14,14 +14,14 @@ const (
 	// version is refused.
 	schemaVersion = 1
 	schemaTable   = "holdfast_schema"
+	// formerTable takes the place of schemaTable in the databases of cb51c7d.
+	formerTable = "holdfast_migrations"
 )
 
 // schema returns the statements that create the tables.
 func schema(d Dialect) []string {
 	types := strings.NewReplacer("{{text}}", d.Text, "{{bytes}}", d.Bytes)
 	return []string{
-		`CREATE TABLE ` + schemaTable + ` (version BIGINT NOT NULL PRIMARY KEY)`,
-		fmt.Sprintf(`INSERT INTO %s (version) VALUES (%d)`, schemaTable, schemaVersion),
 		`CREATE TABLE holdfast_clock (
 			id      BIGINT NOT NULL PRIMARY KEY CHECK (id = 1),
 			version BIGINT NOT NULL
@@ -53,7 +53,17 @@ func schema(d Dialect) []string {
 	}
 }
 
-// prepare creates the tables if there are none, in one transaction, and checks their version.
+// upgrade returns the statements that convert the tables of cb51c7d. These allowed only one deployed revision, unless it was marked as
+// an overlap.
+func upgrade() []string {
+	return []string{
+		`DROP INDEX holdfast_releases_one_deployed`,
+		`ALTER TABLE holdfast_releases DROP COLUMN overlap`,
+		`DROP TABLE ` + formerTable,
+	}
+}
+
+// prepare creates or upgrades the tables if necessary, in one transaction, and checks their version.
 func (d *Driver) prepare(ctx context.Context) error {
 	return d.transaction(ctx, func(tx *sql.Tx) error {
 		if d.dialect.Lock != "" {
@@ -68,9 +78,19 @@ func (d *Driver) prepare(ctx context.Context) error {
 		if tables > 0 { // CREATE TABLE IF NOT EXISTS would need the privilege to create tables
 			return d.checkSchema(ctx, tx)
 		}
-		for _, statement := range schema(d.dialect) {
+		if err := tx.QueryRowContext(ctx, d.dialect.TableExists, formerTable).Scan(&tables); err != nil {
+			return err
+		}
+		verb, statements := "create", schema(d.dialect)
+		if tables > 0 {
+			verb, statements = "upgrade", upgrade()
+		}
+		statements = append(statements,
+			`CREATE TABLE `+schemaTable+` (version BIGINT NOT NULL PRIMARY KEY)`,
+			fmt.Sprintf(`INSERT INTO %s (version) VALUES (%d)`, schemaTable, schemaVersion))
+		for _, statement := range statements {
 			if _, err := tx.ExecContext(ctx, statement); err != nil {
-				return fmt.Errorf("create the tables: %w", err)
+				return fmt.Errorf("%s the tables: %w", verb, err)
 			}
 		}
 		return nil

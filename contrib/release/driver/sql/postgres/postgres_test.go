@@ -25,6 +25,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("LostConnection", func(t *testing.T) { testLostConnection(t, s) })
 	t.Run("Open", func(t *testing.T) { testOpen(t, s) })
 	t.Run("OpenAtOnce", func(t *testing.T) { testOpenAtOnce(t, s) })
+	t.Run("Upgrade", func(t *testing.T) { testUpgrade(t, s) })
 	t.Run("Rights", func(t *testing.T) { testRights(t, s) })
 	t.Run("Constraints", func(t *testing.T) { testConstraints(t, s) })
 	t.Run("CanceledWhileItWaits", func(t *testing.T) { testCanceledWhileItWaits(t, s) })
