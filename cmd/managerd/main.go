@@ -47,15 +47,20 @@ type program struct {
 	started        bool // the command line is valid, so later errors are not usage errors
 }
 
-// run runs a command and returns its exit code.
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	p := &program{stdout: stdout, stderr: stderr}
+func (p *program) rootCommand() *cobra.Command {
 	root := p.serveCommand("managerd")
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.Version = version.Read().Version
 	root.AddCommand(p.initCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(), p.exportCommand(),
 		p.restoreCommand(), p.forceCommand(), p.verifyCommand(), p.migrateCommand())
+	return root
+}
+
+// run runs a command and returns its exit code.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	p := &program{stdout: stdout, stderr: stderr}
+	root := p.rootCommand()
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
