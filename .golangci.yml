@@ -38,6 +38,9 @@ linters:
         - pattern: ^fmt\.Print(f|ln)?$
           pkg: ^fmt$
           msg: "only commands print: log, or return an error"
+        - pattern: \.Skip(f|Now)?$
+          pkg: ^testing$
+          msg: "nothing is skipped in silence: use internal/prereq"
     funlen:
       lines: 80
       statements: 60
@@ -66,7 +69,13 @@ linters:
       - linters: [forbidigo]
         text: only commands print
         path: ^(cmd|internal/cli|bench)/
-      - linters: [forbidigo, funlen, gochecknoglobals]
+      - linters: [forbidigo]
+        text: nothing is skipped in silence
+        path: ^internal/prereq/
+      - linters: [forbidigo]
+        text: apply is deterministic|only commands print
+        path: _test\.go$
+      - linters: [funlen, gochecknoglobals]
         path: _test\.go$
       # The tables are all the kinds there are; they stand in one file, and are only read.
       - linters: [gochecknoglobals]

@@ -6,10 +6,11 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := build
 .NOTPARALLEL:
 
-# Git refuses to describe a checkout that another user owns, which would make the build fail.
-export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false)
+# Git refuses to describe a checkout that another user owns, which would make the build fail. With -trimpath, all targets and all
+# checkouts share what Go has compiled.
+export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
 
-GO ?= go
+export GO ?= go
 SOAK ?= 10m
 SWARM2K ?= 2384 95000
 
@@ -19,9 +20,10 @@ TOOLS_HASH := $(shell { $(GO) env GOVERSION; cat $(TOOLS_SOURCES); } | sha256sum
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast
 TOOLS := $(CACHE)/tools/$(TOOLS_HASH)
 
-# Programs of other projects that tests run.
-export PATH := $(PATH):$(CACHE)/bin
+# Programs of other projects that tests run. Remove the directory to get newer ones.
+export PROGRAMS := $(CACHE)/programs
 
+MODULES := . tools contrib test/swarmkit test/moby bench
 GENERATORS := $(addprefix $(TOOLS)/,protogen protoc-gen-gogofaster protoc-gen-go-grpc protoc-gen-holdfast)
 PROTOGEN = $(TOOLS)/protogen -root . -plugins $(TOOLS)
 UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
@@ -29,7 +31,7 @@ UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
 .PHONY: build
 build: ## Build bin/managerd and bin/ctl.
 	@mkdir -p bin
-	$(GO) build -trimpath -o bin/ ./cmd/managerd ./cmd/ctl
+	$(GO) build -o bin/ ./cmd/managerd ./cmd/ctl
 
 .PHONY: generate
 generate: $(GENERATORS) ## Generate the code of api/ from its .proto files.
@@ -50,53 +52,47 @@ check-fmt: $(TOOLS)/gofumpt ## Fail if Go code is not formatted.
 
 .PHONY: vet
 vet: ## Run go vet, which is a part of lint, and needs no tool.
-	$(GO) vet ./...
-	$(GO) -C tools vet ./...
-	$(GO) -C contrib vet ./...
-	$(GO) -C test/swarmkit vet ./...
-	$(GO) -C test/moby vet ./...
-	$(GO) -C bench vet ./...
+	for module in $(MODULES); do $(GO) -C $$module vet ./...; done
+
+.PHONY: check-api
+check-api: $(TOOLS)/apicheck ## Fail if an exported Go name of a release is gone or has changed.
+	$(TOOLS)/apicheck . internal/compat/testdata/interfaces/go
+	$(TOOLS)/apicheck contrib internal/compat/testdata/interfaces/go-contrib
+
+# On a new machine, most of the time goes into compiling, which is faster with more memory.
+lint check-generate check-fmt check-api: export GOGC = 400
 
 .PHONY: lint
-lint: $(TOOLS)/golangci-lint ## Run the linters. The first run builds them, which takes minutes.
-	$(TOOLS)/golangci-lint run ./...
-	cd tools && $(TOOLS)/golangci-lint run --config ../.golangci.yml ./...
-	cd contrib && $(TOOLS)/golangci-lint run --config ../.golangci.yml ./...
-	cd test/swarmkit && $(TOOLS)/golangci-lint run --config ../../.golangci.yml ./...
-	cd test/moby && $(TOOLS)/golangci-lint run --config ../../.golangci.yml ./...
-	cd bench && $(TOOLS)/golangci-lint run --config ../.golangci.yml ./...
+lint: check-generate check-fmt check-api $(TOOLS)/golangci-lint ## Run the three checks, go vet and the linters.
+	./scripts/lint $(TOOLS)/golangci-lint $(MODULES)
+
+.PHONY: test
+test: ## Run the product's own tests in their short form. As root, that includes real engines.
+	@./scripts/test short
+
+.PHONY: test-full
+test-full: ## Run the long tests, the race detector, contrib, and the comparisons with Moby and SwarmKit.
+	@./scripts/test full
 
 .PHONY: unit
-unit: postgres ## Run all tests except those in test/, with the race detector (except for contrib/helm).
-	$(GO) test -race $(UNIT)
-	$(GO) -C contrib test -race ./release/...
-	$(GO) -C contrib test ./helm
+unit: ## Run only the tests outside of test/, with the race detector.
+	@./scripts/test unit
+
+.PHONY: integration
+integration: ## Run only the tests in test/, in their short form.
+	@./scripts/test integration
 
 .PHONY: postgres
-postgres: ## Install PostgreSQL for the tests that need it, if it is missing and this user can.
+postgres: ## Install Debian's PostgreSQL for the tests of contrib, if it is missing.
 	@./scripts/postgres
 
 .PHONY: docker
-docker: ## Install a Docker Engine for the tests that need it, if it is missing and CI is set.
-	@./scripts/docker
+docker: ## Unpack a Docker Engine and its CLI into the cache, as the tests do.
+	@./scripts/programs $(PROGRAMS) dockerd docker
 
 .PHONY: promtool
-promtool: ## Get promtool for the tests of the alert rules, if it is missing.
-	@./scripts/promtool $(CACHE)/bin
-
-.PHONY: integration
-integration: docker promtool ## Run the tests in test/ in their short form: real processes, engines, the simulator and a few mutants.
-	$(GO) test -count=1 -short ./test/... # -count=1, since Go's cache does not notice changes to the binaries they start
-	$(GO) -C test/swarmkit test -count=1 ./...
-	$(GO) -C test/moby test -count=1 ./...
-
-# On a new machine, most of the time goes into compiling. No test needs data for a debugger, and lint has the checks of vet.
-test: export GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w -vet=off
-lint check-generate check-fmt: export GOGC = 400
-unit: export GORACE = atexit_sleep_ms=0
-
-.PHONY: test
-test: check-generate check-fmt lint unit integration ## Run everything that CI runs.
+promtool: ## Unpack promtool into the cache, as the tests do.
+	@./scripts/programs $(PROGRAMS) promtool
 
 .PHONY: sim
 sim: ## Run the simulator for about six minutes.
@@ -108,18 +104,16 @@ mutants: ## Check that the simulators catch each of the known faults.
 
 .PHONY: demo
 demo: build ## Start a cluster, serve a web page from a container, and kill the leader.
-	CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./scripts/web
-	./scripts/demo
+	CGO_ENABLED=0 $(GO) build -o bin/ ./scripts/web
+	./scripts/with-engine $(PROGRAMS) ./scripts/demo
 
 .PHONY: docker-clients
-docker-clients: docker ## Get three versions of the docker CLI and Traefik, and let them drive a cluster.
-	GO=$(GO) ./scripts/docker-clients $(CACHE)/bin
-	$(GO) test -count=1 -timeout 30m -run '^TestDocker' -v ./test/engines
+docker-clients: ## Let three versions of the docker CLI, and Traefik, drive a cluster.
+	@./scripts/test docker-clients
 
 .PHONY: soak
-soak: promtool ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each.
-	GO=$(GO) ./scripts/docker-clients $(CACHE)/bin
-	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -v $$($(GO) list ./test/... | grep -v /sim$$)
+soak: ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each, and those with engines on 20.10, too.
+	@SOAK=$(SOAK) ./scripts/test soak
 	SIM_TIME=$(SOAK) ./scripts/sim
 
 .PHONY: swarm2k

@@ -20,6 +20,9 @@ type Running struct {
 // folder becomes a new cluster of one manager, unless cfg.Join names a member of a cluster to join. If a lost state
 // folder must not be mistaken for a new cluster, use Init once, and then Open and Run.
 //
+// A cluster that Start creates has no controllers, unlike one from managerd init: services get no tasks unless the program creates
+// them. For controllers, set Spec.Controllers of the cluster, in a call of Init before Start or in a later update.
+//
 // ctx only limits the start: the manager runs until Stop is called.
 func Start(ctx context.Context, cfg Config) (*Running, error) {
 	cfg.Control = cmp.Or(cfg.Control, devdir.Socket(cfg.StateDir))

@@ -15,7 +15,11 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
+    # The tests need root, namespaces and Debian's packages. Their engines keep images in /tmp, which must not be an overlay.
+    container:
+      image: buildpack-deps:bookworm
+      options: --init --privileged --cgroupns=host --volume /tmp
     steps:
       - uses: actions/checkout@v6
         with:
@@ -25,4 +29,6 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
-      - run: make test
+      - uses: mamba-org/setup-micromamba@v2
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run

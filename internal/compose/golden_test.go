@@ -19,13 +19,20 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// realInputs are applications as published by their authors.
+// realInputs are an application of our own, and others as published by their authors.
 var realInputs = []struct {
 	name  string
-	files []string // relative to the folder inputs
+	files []string // for testinput.Compose
 	env   []string
 	extra map[string]string // additional files next to the first one
 }{
+	{
+		name:  "library-v2",
+		files: []string{"own/library.yml", "own/library-v2.yml"},
+		env:   []string{"DOMAIN=example.org"},
+		extra: map[string]string{"db-password": "not a real password\n"},
+	},
+	{name: "library-unset", files: []string{"own/library.yml"}, extra: map[string]string{"db-password": "not a real password\n"}},
 	{name: "voting-app", files: []string{"voting-app.yml"}},
 	{name: "shop-app", files: []string{"shop-app.yml"}},
 	{
@@ -69,11 +76,7 @@ func TestRealInputs(t *testing.T) {
 			dir := t.TempDir()
 			o := Options{Dir: dir, Env: in.env, Stack: "app"}
 			for _, f := range in.files {
-				content, err := os.ReadFile(testinput.Path(t, "inputs", filepath.FromSlash(f)))
-				if err != nil {
-					t.Fatal(err)
-				}
-				writeFile(t, dir, filepath.Base(f), string(content))
+				writeFile(t, dir, filepath.Base(f), testinput.Compose(t, f))
 				o.Files = append(o.Files, filepath.Base(f))
 			}
 			for name, content := range in.extra {

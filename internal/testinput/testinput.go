@@ -1,31 +1,48 @@
-// Package testinput finds input files for tests that are not part of the repository, because
-// other projects own them. Tests that need them are skipped if they are missing.
+// Package testinput has Compose files for tests. Those named own/… are in the repository. The others are published applications, which
+// other projects own: they are optional, and are looked for beside the repository.
 package testinput
 
 import (
+	"embed"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"holdfast/internal/prereq"
 )
 
-// Path returns the path of a file or folder in the folder "shared", which is next to the repository.
-// If there is no such folder, it skips the test. If the folder does not have the file, the test fails.
-func Path(t testing.TB, parts ...string) string {
+//go:embed testdata/own
+var own embed.FS
+
+// Compose returns a Compose file, such as own/library.yml or numbers/prod.yml.
+func Compose(t testing.TB, name string) string {
 	t.Helper()
+	files, path := fs.FS(own), "testdata/"+name
+	if !strings.HasPrefix(name, "own/") {
+		files, path = Published(t), name
+	}
+	content, err := fs.ReadFile(files, path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(content)
+}
+
+// Published returns the published applications, or skips the test if they are absent.
+func Published(t testing.TB) fs.FS {
+	t.Helper()
+	const beside = "../shared/inputs"
 	root, err := moduleRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	shared := filepath.Join(filepath.Dir(root), "shared")
-	if _, err := os.Stat(shared); err != nil {
-		t.Skipf("needs %s from the folder ../shared next to the module, which does not exist",
-			filepath.Join(parts...))
+	dir := filepath.Join(root, beside)
+	if _, err := os.Stat(dir); err != nil {
+		prereq.Optional(t, "published Compose files are optional; put those that docs/testing.md lists into "+beside)
 	}
-	path := filepath.Join(append([]string{shared}, parts...)...)
-	if _, err := os.Stat(path); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return os.DirFS(dir)
 }
 
 // moduleRoot returns the nearest parent folder with a go.mod. A test starts in the folder of its package.

@@ -3,10 +3,12 @@ package testinput
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/fstest"
 )
 
-func TestPath(t *testing.T) {
+func TestCompose(t *testing.T) {
 	top := t.TempDir()
 	inner := filepath.Join(top, "repo", "a", "b")
 	if err := os.MkdirAll(inner, 0o755); err != nil {
@@ -17,27 +19,23 @@ func TestPath(t *testing.T) {
 	}
 	t.Chdir(inner)
 
-	skipped := !t.Run("absent", func(t *testing.T) {
-		Path(t, "wire", "table")
+	t.Setenv("CI", "true")
+	t.Setenv("HOLDFAST_SKIPPED", "") // this skip is no gap in the run
+
+	if own := Compose(t, "own/library.yml"); !strings.Contains(own, "services:") {
+		t.Errorf("our own file is %q", own)
+	}
+	t.Run("absent", func(t *testing.T) {
+		Compose(t, "app.yml")
 		t.Error("not skipped")
 	})
-	if skipped {
-		t.Fatal("a test without its input failed")
-	}
 
-	want := filepath.Join(top, "shared", "wire", "table")
-	if err := os.MkdirAll(filepath.Dir(want), 0o755); err != nil {
+	if err := os.CopyFS(top, fstest.MapFS{"shared/inputs/app.yml": {Data: []byte("text")}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(want, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	got := Path(t, "wire", "table")
-	gotInfo, err := os.Stat(got)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if wantInfo, err := os.Stat(want); err != nil || !os.SameFile(gotInfo, wantInfo) {
-		t.Errorf("Path is %s, want %s", got, want)
+	var got string
+	t.Run("present", func(t *testing.T) { got = Compose(t, "app.yml") })
+	if got != "text" {
+		t.Errorf("the published file is %q", got)
 	}
 }

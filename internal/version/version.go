@@ -6,7 +6,7 @@ import (
 )
 
 // number is the version of this source tree. Between two releases, it is that of the next one, with "-dev".
-const number = "0.2.0-dev"
+const number = "0.3.0-dev"
 
 // Info describes a build. `ctl version -o json` prints it as JSON.
 type Info struct {

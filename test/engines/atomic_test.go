@@ -7,14 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
 // A release whose containers end at once fails, and the stack goes back to the one before.
 func TestAtomic(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes minutes; make soak runs it")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 2)
 	m, e := newManagers(t, machines[:1]), newEngine(t, machines[1])

@@ -98,12 +98,7 @@ func TestCluster(t *testing.T) {
 	m.ctl("node", "update", "--availability", "active", nodes[0])
 	runs("the stack on all engines again", 2, 3, engines...)
 
-	if err := engines[1].process.Signal(syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := engines[1].process.WaitExit(within); err != nil {
-		t.Fatal(err)
-	}
+	engines[1].stop(syscall.SIGKILL)
 	m.killLeader()
 	runs("the stack without the engine that was killed", 2, 2, engines[0], engines[2])
 	engines[1].start()

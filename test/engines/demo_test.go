@@ -15,12 +15,7 @@ func TestDemo(t *testing.T) {
 	t.Parallel()
 	machine := testcluster.NewMachines(t, 1)[0]
 	e := newEngine(t, machine)
-	root, bin := filepath.Join("..", ".."), t.TempDir()
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", bin, "./cmd/managerd", "./cmd/ctl", "./scripts/web")
-	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	root, bin := filepath.Join("..", ".."), testcluster.Binaries(t)
 	images := e.must("images", "--quiet")
 	demo := exec.CommandContext(testcluster.Context(t, 4*testcluster.Timeout), "ip", "netns", "exec", machine.Namespace(), filepath.Join(root, "scripts", "demo"), bin)
 	demo.Env = append(os.Environ(), "TMPDIR="+testcluster.ShortDir(t), "DOCKER_HOST=unix://"+e.dir+"/docker.sock")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -34,9 +35,7 @@ services:
 
 // TestDependencies starts a stack whose services depend on each other, and looks at when the engine has started their containers.
 func TestDependencies(t *testing.T) {
-	if testing.Short() {
-		t.Skip("test/placement simulates this")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 2)
 	e := newEngine(t, machines[1])

@@ -3,7 +3,7 @@ package engines
 import (
 	"encoding/json"
 	"fmt"
-	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -17,41 +17,52 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// TestDockerCompose deploys published applications with the docker CLI and with ctl, and compares what is stored.
+// TestDockerCompose deploys applications with the docker CLI and with ctl, and compares what is stored.
 func TestDockerCompose(t *testing.T) {
-	applications := []string{"voting-app.yml", "shop-app.yml", "ghost.yml", "traefik-public.yml", "todo-list/v5.yml"}
-	numbers := "numbers/docker-compose.yml"
+	published := [][]string{{"voting-app.yml"}, {"shop-app.yml"}, {"ghost.yml"}, {"traefik-public.yml"}, {"todo-list/v5.yml"}}
+	numbers := []string{"numbers/docker-compose.yml"}
 	for file := range strings.FieldsSeq("prod prod-healthcheck v2 prod-update-config v3 prod-rollback-config v5-bad v5") {
-		numbers += " -c numbers/" + file + ".yml"
-		applications = append(applications, numbers)
+		numbers = append(numbers, "numbers/"+file+".yml")
+		published = append(published, numbers)
 	}
+	own := [][]string{{"own/library.yml"}, {"own/library.yml", "own/library-v2.yml"}}
 	withEachCLI(t, func(t *testing.T, cli string) {
-		inputs := testinput.Path(t, "inputs")
-		w := newWalk(t, cli, 0)
-		if err := os.CopyFS(w.dir, os.DirFS(inputs)); err != nil {
-			t.Fatal(err)
-		}
-		w.write("secret-ghost-db", "not a real password\n")
-		w.run([]step{
-			{works, `for s in postgres_password revprox_cert revprox_key staging_token todo-list-secret; do echo $s | ctl secret create $s -; done`, ``},
-			{works, `echo text | ctl config create todo-list-config -; ctl network create proxy; ctl network create docker_socket_proxy`, ``},
-		})
-		external := w.specs()
-		deployed := func(tool, flags string) map[string]string {
-			w.run([]step{{works, `USERS='admin:$apr1$abc' DOMAIN=example.org ` + tool + ` stack deploy ` + flags + ` app`, `service app_`}})
-			specs := w.specs()
-			w.run([]step{{works, tool + ` stack rm app`, `app_`}})
-			if diff := cmp.Diff(external, w.specs()); diff != "" || len(specs) <= len(external) {
-				t.Fatalf("%s with %s has stored %d fields, and left these:\n%s", tool, flags, len(specs)-len(external), diff)
-			}
-			return specs
-		}
-		for _, files := range applications {
-			if diff := cmp.Diff(deployed("docker", "-c "+files), deployed("ctl", "--detach -c "+files)); diff != "" {
-				t.Errorf("%s (-docker +ctl):\n%s", files, diff)
-			}
-		}
+		t.Run("own", func(t *testing.T) { compareDeployments(t, cli, own) })
+		t.Run("published", func(t *testing.T) { compareDeployments(t, cli, published) })
 	})
+}
+
+// compareDeployments deploys each application, which is a list of Compose files, with both tools.
+func compareDeployments(t *testing.T, cli string, applications [][]string) {
+	w := newWalk(t, cli, 0)
+	w.write("secret-ghost-db", "not a real password\n")
+	w.write("db-password", "not a real password\n")
+	w.run([]step{
+		{works, `for s in mail-token postgres_password revprox_{cert,key} staging_token todo-list-secret; do
+			echo $s | ctl secret create $s -; done`, ``},
+		{works, `for c in opening-hours todo-list-config; do echo text | ctl config create $c -; done`, ``},
+		{works, `ctl network create proxy; ctl network create docker_socket_proxy`, ``},
+	})
+	external := w.specs()
+	deployed := func(tool, flags string) map[string]string {
+		w.run([]step{{works, `USERS='admin:$apr1$abc' DOMAIN=example.org ` + tool + ` stack deploy ` + flags + ` app`, `service app_`}})
+		specs := w.specs()
+		w.run([]step{{works, tool + ` stack rm app`, `app_`}})
+		if diff := cmp.Diff(external, w.specs()); diff != "" || len(specs) <= len(external) {
+			t.Fatalf("%s with %s has stored %d fields, and left these:\n%s", tool, flags, len(specs)-len(external), diff)
+		}
+		return specs
+	}
+	for _, files := range applications {
+		flags := ""
+		for _, file := range files {
+			w.write(filepath.Base(file), testinput.Compose(t, file))
+			flags += " -c " + filepath.Base(file)
+		}
+		if diff := cmp.Diff(deployed("docker", flags), deployed("ctl", "--detach"+flags)); diff != "" {
+			t.Errorf("%s (-docker +ctl):\n%s", files, diff)
+		}
+	}
 }
 
 // specs returns the fields of the specs of all objects that stacks can have, by their paths, with names in place of IDs.

@@ -1,15 +1,17 @@
 package engines
 
-import "testing"
+import (
+	"testing"
 
-// withEachCLI runs a test with each docker CLI that scripts/docker-clients gets.
+	"holdfast/internal/prereq"
+)
+
+// withEachCLI runs a test with each docker CLI that scripts/programs unpacks.
 func withEachCLI(t *testing.T, test func(t *testing.T, cli string)) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("make docker-clients runs this")
-	}
+	prereq.Long(t)
 	t.Parallel()
-	for _, cli := range []string{oldestCLI, "docker-28", "docker-29"} {
+	for _, cli := range []string{oldestCLI, "docker", "docker-29"} {
 		t.Run(cli, func(t *testing.T) {
 			t.Parallel()
 			test(t, cli)
@@ -28,7 +30,7 @@ func joins(worker string) []step {
 	}
 }
 
-// TestDockerBriefly takes a service through its life with the docker CLI of this machine.
+// TestDockerBriefly takes a service through its life with the default docker CLI.
 func TestDockerBriefly(t *testing.T) {
 	t.Parallel()
 	w := newWalk(t, "docker", 1)
@@ -79,9 +81,7 @@ func TestDockerWalk(t *testing.T) {
 
 // TestDockerTraefik lets Traefik's swarm provider find a service. It runs in a container on the service's network, as it usually does.
 func TestDockerTraefik(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make docker-clients runs this")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	traefik := findClient(t, "traefik")
 	w := newWalk(t, "docker", 1)

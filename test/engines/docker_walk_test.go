@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -76,20 +76,10 @@ func newWalk(t *testing.T, cli string, workers int) *walk {
 	return w
 }
 
-// findClient returns the path of a program. Without it the test is skipped, with the reason that scripts/docker-clients has left.
+// findClient returns the path of a program that the test needs.
 func findClient(t *testing.T, name string) string {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err == nil {
-		return path
-	}
-	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
-		if reason, err := os.ReadFile(filepath.Join(dir, name+".missing")); err == nil {
-			t.Skipf("%s", reason)
-		}
-	}
-	t.Skipf("%v; run make docker-clients", err)
-	return ""
+	return prereq.Program(t, name, "make test-full unpacks it where there are apt-get and micromamba")
 }
 
 func (w *walk) link(name, target string) {

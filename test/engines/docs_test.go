@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -46,9 +47,7 @@ func examplesOf(t *testing.T, page string) (all []example) {
 
 // TestExamples runs the commands of docs/services.md on three engines, in their order. Those with the comment "exit code 1" must fail.
 func TestExamples(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes minutes; make soak runs it")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 4)
 	engines := []*engine{newEngine(t, machines[0]), newEngine(t, machines[1]), newEngine(t, machines[2])}

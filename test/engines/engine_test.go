@@ -2,73 +2,85 @@ package engines
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.Run(m)) }
+func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "app", "web")) }
 
 // engine is a Docker Engine on a machine.
 type engine struct {
 	t       *testing.T
 	machine *testcluster.Machine
 	dir     string
+	dockerd string // path of the program
 	process *testcluster.Process
+	stopped bool // by the test; an engine that exits by itself fails the test
 }
 
-// start runs dockerd in the machine's network, with a hostname such as worker1. The cgroups, which are not there in a new network namespace, are mounted again.
-const start = `set -e
-hostname "worker${3##*.}"
-mkdir -p "$1/cgroup"
-mount --rbind /sys/fs/cgroup "$1/cgroup"
-exec ip netns exec "$2" sh -c 'mount --rbind "$1/cgroup" /sys/fs/cgroup && DOCKER_SERVICE_PREFER_OFFLINE_IMAGE=1 exec dockerd --host "unix://$1/docker.sock" \
-  --data-root "$1/data" --exec-root "$1/exec" --pidfile "$1/pid" --bridge none --iptables=false --live-restore=false' sh "$1" "$2"`
+const engineRemedy = "make test unpacks one where there is apt-get; elsewhere, install Docker"
 
-// newEngine starts an engine, and stops it when the test ends. It skips the test where there is none.
+// newEngine starts an engine, and stops it when the test ends.
 func newEngine(t *testing.T, machine *testcluster.Machine) *engine {
 	t.Helper()
-	for _, program := range []string{"dockerd", "docker", "unshare", "mount"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("a Docker Engine is needed: %v", err)
-		}
-	}
-	e := &engine{t: t, machine: machine, dir: testcluster.ShortDir(t)}
+	dockerd := prereq.Program(t, cmp.Or(os.Getenv("HOLDFAST_DOCKERD"), "dockerd"), engineRemedy)
+	prereq.Program(t, "docker", engineRemedy)
+	e := &engine{t: t, machine: machine, dir: testcluster.ShortDir(t), dockerd: dockerd}
 	e.start()
-	t.Cleanup(func() {
-		if e.process.Exited() {
-			return
-		}
-		e.docker("swarm", "leave", "--force") //nolint:errcheck // it may not have joined; this stops the containers
-		if err := e.process.Signal(syscall.SIGTERM); err != nil {
-			t.Error(err)
-		}
-		if _, err := e.process.WaitExit(testcluster.Timeout); err != nil {
-			t.Error(err)
-		}
-	})
 	return e
 }
 
-// start starts the engine, also after it was killed.
+// start starts the engine with a hostname such as worker1, also after it was stopped.
 func (e *engine) start() {
 	e.t.Helper()
-	e.process = testcluster.StartProgram(e.t, "unshare", "dockerd", "--mount", "--uts", "sh", "-c", start, "sh", e.dir, e.machine.Namespace(), e.machine.IP)
+	hostname := "worker" + e.machine.IP[strings.LastIndex(e.machine.IP, ".")+1:]
+	e.process = testcluster.StartProgram(e.t, "nsenter", "dockerd", "--net=/run/netns/"+e.machine.Namespace(),
+		"unshare", "--mount", "--uts", "../../scripts/engine", e.dir, hostname, e.dockerd)
+	e.stopped = false
+	// After each start, so that it runs before StartProgram's clean-up kills the process, which would leave the containers running.
+	e.t.Cleanup(e.shutDown)
 	testcluster.Wait(e.t, "the engine", func(context.Context) error {
-		if e.process.Exited() {
-			e.t.Skipf("dockerd does not run on this machine: %s", e.process.Stderr())
-		}
-		_, err := e.docker("info")
+		e.checkAlive()
+		_, err := e.docker("version")
 		return err
 	})
+}
+
+func (e *engine) checkAlive() {
+	e.t.Helper()
+	if e.process.Exited() {
+		e.t.Fatalf("dockerd on %s has exited by itself", e.machine.IP)
+	}
+}
+
+// stop ends the engine with a signal, and waits until it has exited.
+func (e *engine) stop(signal syscall.Signal) {
+	e.t.Helper()
+	e.stopped = true
+	e.checkAlive()
+	if err := e.process.Signal(signal); err != nil {
+		e.t.Fatal(err)
+	}
+	if _, err := e.process.WaitExit(within); err != nil {
+		e.t.Fatal(err)
+	}
+}
+
+func (e *engine) shutDown() {
+	if !e.stopped {
+		e.docker("swarm", "leave", "--force") //nolint:errcheck // it may not have joined; this stops the containers
+		e.stop(syscall.SIGTERM)
+	}
 }
 
 // docker runs a command of the docker CLI, and returns its output.
@@ -110,13 +122,7 @@ func (e *engine) must(args ...string) string {
 // image builds an image without a registry, and returns its ID. An engine asks no registry for an ID.
 func (e *engine) image() string {
 	e.t.Helper()
-	dir := e.t.TempDir()
-	build := exec.Command("go", "build", "-o", filepath.Join(dir, "app"), "./testdata/app")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		e.t.Fatalf("%v\n%s", err, out)
-	}
-	archive, err := exec.Command("tar", "-c", "-C", dir, "app").Output()
+	archive, err := exec.Command("tar", "-c", "-C", testcluster.Binaries(e.t), "app").Output()
 	if err != nil {
 		e.t.Fatal(err)
 	}

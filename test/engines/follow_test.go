@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -33,6 +34,7 @@ configs: {settings: {file: key}}
 // TestFollow follows a swarm of stock engines through the loss of its leader and of the follower, compares everything with what docker
 // shows, takes a service back to an older version, starts the swarm elsewhere from a backup, and leaves.
 func TestFollow(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel()
 	s := newSwarm(t, 3, 2)
 	f := s.follow()
@@ -141,7 +143,7 @@ func (s *swarm) must(args ...string) (out string) {
 	testcluster.Wait(s.t, "a manager of the swarm", func(context.Context) error {
 		var errs []error
 		for _, e := range s.engines[:s.managers] {
-			if e.process.Exited() {
+			if e.stopped {
 				continue
 			}
 			var err error
@@ -190,7 +192,7 @@ func (s *swarm) startFrom(backup string) {
 	s.t.Helper()
 	machine := s.machines[len(s.machines)-1]
 	e := newEngine(s.t, machine)
-	e.stop()
+	e.stop(syscall.SIGTERM)
 	p := machine.Start("export-swarm", "--passphrase-file", filepath.Join(s.dir, "key"), "--advertise-addr", machine.IP, backup, filepath.Join(e.dir, "data", "swarm"))
 	if code, err := p.WaitExit(within); code != 0 || err != nil {
 		s.t.Fatalf("export-swarm: exit code %d, %v", code, err)
@@ -228,12 +230,7 @@ func (s *swarm) killLeader() {
 		s.t.Fatal("no engine leads the swarm")
 	}
 	e := s.engines[was]
-	if err := e.process.Signal(syscall.SIGKILL); err != nil {
-		s.t.Fatal(err)
-	}
-	if _, err := e.process.WaitExit(within); err != nil {
-		s.t.Fatal(err)
-	}
+	e.stop(syscall.SIGKILL)
 	testcluster.Wait(s.t, "another leader", func(context.Context) error {
 		if now := leader(); now < 0 || now == was {
 			return fmt.Errorf("engine %d leads", now)

@@ -8,11 +8,13 @@ import (
 	"syscall"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
 // TestLogs reads what containers print through another manager than the one that their engine is connected to.
 func TestLogs(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 4)
 	e := newEngine(t, machines[3])

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -23,8 +24,8 @@ func TestOverlay(t *testing.T) {
 		{"one on the machine of a manager that has the port", 2, [2]int{0, 2}, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if testing.Short() && c.managers == 1 {
-				t.Skip("TestCluster does the same")
+			if c.managers == 1 {
+				prereq.Long(t) // TestCluster does the same
 			}
 			machines := testcluster.NewMachines(t, 3)
 			m := newManagers(t, machines[:c.managers])

@@ -7,15 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
 // TestRebalance evens out two services after an engine has joined, and then drains another one, while a client asks for one of them all the
 // time, as a load balancer does. Each engine has its port once.
 func TestRebalance(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes minutes; make soak runs it")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 4)
 	var engines []*engine

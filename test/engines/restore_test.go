@@ -10,12 +10,14 @@ import (
 	"syscall"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
 // TestRestoredManager restores a backup at the address of the manager that was lost. The engine finds it, keeps the containers that the backup has, and
 // removes the one that was started later.
 func TestRestoredManager(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 2)
 	e := newEngine(t, machines[1])

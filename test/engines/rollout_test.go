@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -33,9 +34,7 @@ secrets: {key: {name: key, external: true}}
 // TestRollouts changes a service on three engines while a client goes on asking it. No request may fail, since new tasks start before old
 // ones end. Then the machine of a task is cut off for a while.
 func TestRollouts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes minutes; make soak runs it")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 6)
 	engines := []*engine{newEngine(t, machines[3]), newEngine(t, machines[4]), newEngine(t, machines[5])}

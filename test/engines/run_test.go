@@ -12,6 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -191,9 +192,7 @@ func TestEngine(t *testing.T) {
 
 // TestService runs a service as a user does: three containers, more of them, another version, none. Commands return when the tasks run.
 func TestService(t *testing.T) {
-	if testing.Short() {
-		t.Skip("TestCluster does most of this")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 4)
 	e := newEngine(t, machines[3])

@@ -8,14 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
 // TestSchedule lets two jobs run each minute. One of them fails, and is tried twice each time.
 func TestSchedule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes minutes; make soak runs it")
-	}
+	prereq.Long(t)
 	t.Parallel()
 	machines := testcluster.NewMachines(t, 2)
 	e, m := newEngine(t, machines[1]), newManagers(t, machines[:1])

@@ -11,20 +11,10 @@ import (
 	"testing"
 
 	"holdfast/api"
+	"holdfast/internal/prereq"
 	"holdfast/manager/follow/swarmdir"
 	"holdfast/test/testcluster"
 )
-
-// stop stops the engine as a machine does that shuts down.
-func (e *engine) stop() {
-	e.t.Helper()
-	if err := e.process.Signal(syscall.SIGTERM); err != nil {
-		e.t.Fatal(err)
-	}
-	if _, err := e.process.WaitExit(within); err != nil {
-		e.t.Fatal(err)
-	}
-}
 
 func names[T api.StoreObject](list []T) string {
 	var all []string
@@ -44,12 +34,13 @@ func (e *engine) names(noun string) string {
 
 // A manager's directory is read beside the engine that uses it. An engine on another machine starts from what was read, and goes on alone.
 func TestSwarmMovesToAnotherMachine(t *testing.T) {
+	prereq.Long(t)
 	machines := testcluster.NewMachines(t, 3)
 	old := newEngine(t, machines[0])
 	image := old.image()
 	next, worker := newEngine(t, machines[1]), newEngine(t, machines[2])
 	old.copyImage(image, next)
-	next.stop()
+	next.stop(syscall.SIGTERM)
 
 	old.must("swarm", "init", "--advertise-addr", machines[0].IP, "--dispatcher-heartbeat", "1s")
 	old.must("network", "create", "--driver", "overlay", "back")
@@ -99,7 +90,7 @@ func TestSwarmMovesToAnotherMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	same(state, old)
-	old.stop()
+	old.stop(syscall.SIGTERM)
 
 	exportSwarm(t, state.Store, machines[1], filepath.Join(next.dir, "data", "swarm"))
 	next.start()

@@ -15,15 +15,17 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
-const alertRules = "../../deploy/alerts.yml"
+const (
+	alertRules     = "../../deploy/alerts.yml"
+	promtoolRemedy = "make test unpacks it where there is apt-get; elsewhere, install Prometheus"
+)
 
 func TestAlertRules(t *testing.T) {
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skipf("make integration gets it: %v", err)
-	}
+	prereq.Program(t, "promtool", promtoolRemedy)
 	if out, err := exec.Command("promtool", "check", "rules", alertRules).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -33,8 +35,7 @@ func TestAlertRules(t *testing.T) {
 func (y *year) alerts(want ...string) {
 	t := y.t
 	t.Helper()
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Logf("the alerts are not checked: %v", err)
+	if _, err := exec.LookPath("promtool"); !prereq.Have(t, "the alerts", err, promtoolRemedy) {
 		return
 	}
 	type object = map[string]any

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -24,6 +25,7 @@ const (
 // TestBigRestart loads many services, takes a snapshot, writes many log entries after it, and restarts the
 // manager: nothing may be missing. The durations are logged, not checked.
 func TestBigRestart(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel() // so that other tests run meanwhile
 	c := testcluster.NewNetwork(t, 1)
 	m := c.Members[0]
@@ -100,6 +102,7 @@ func loadBig(t *testing.T, m *testcluster.Member) {
 
 func sized(i, padding int) *api.ServiceSpec {
 	s := service(fmt.Sprintf("big-%06d", i))
+	s.GetReplicated().Replicas = 0 // the test counts objects and log entries, to which tasks would add
 	s.Annotations.Labels = map[string]string{"padding": strings.Repeat("x", padding)}
 	return s
 }

@@ -15,6 +15,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -28,20 +29,17 @@ func isReady(p *testcluster.Process) func(context.Context) error {
 	}
 }
 
+const mountRemedy = "run make test as root, who can mount a small file system"
+
 // TestDiskFull fills the disk of a manager with writes. The manager must exit, and everything that it had
 // acknowledged must be there once the disk has more space.
 func TestDiskFull(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can mount a small file system")
-	}
 	c := testcluster.Empty(t)
 	m := c.Add()
 	if err := os.Mkdir(m.StateDir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Mount("tmpfs", m.StateDir, "tmpfs", 0, "size=24m"); err != nil {
-		t.Skipf("cannot mount a small file system: %v", err)
-	}
+	prereq.Need(t, syscall.Mount("tmpfs", m.StateDir, "tmpfs", 0, "size=24m"), mountRemedy)
 	t.Cleanup(func() {
 		m.Process.Signal(syscall.SIGKILL) //nolint:errcheck // it may have ended before
 		if _, err := m.Process.WaitExit(testcluster.Timeout); err != nil {

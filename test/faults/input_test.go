@@ -134,6 +134,7 @@ func TestBadInput(t *testing.T) {
 	}
 	taken := withPort(8080)
 	taken.Annotations.Name = "taken"
+	taken.GetReplicated().Replicas = 0 // so that the controllers have nothing to write
 	if err := createSpec(taken)(ctx, c.Members[0]); err != nil {
 		t.Fatal(err)
 	}

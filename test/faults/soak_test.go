@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -22,7 +23,7 @@ const (
 func TestSoak(t *testing.T) {
 	long := testcluster.Soak(t)
 	if long == 0 {
-		t.Skip("set HOLDFAST_SOAK to a duration to run it")
+		prereq.Optional(t, "make soak runs this")
 	}
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -35,6 +36,7 @@ func buildNext(t *testing.T) string {
 // format is held. Objects that need the new format must be refused until all members can read it. After that,
 // the old version must no longer start.
 func TestUpgrade(t *testing.T) {
+	prereq.Long(t) // it compiles
 	next := buildNext(t)
 	c := testcluster.New(t, 3)
 	c.Configure(func(s *api.ClusterSpec) {

@@ -15,7 +15,7 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// A removed service can be restored as it was, after thousands of status changes have pushed it out of the change log, and after all
+// A removed service can be restored as it was, after thousands of new tasks have pushed it out of the change log, and after all
 // managers were restarted. A manager that joins later has its versions, too.
 func TestRestoredAfterRestart(t *testing.T) {
 	c := testcluster.New(t, 3)
@@ -34,10 +34,17 @@ func TestRestoredAfterRestart(t *testing.T) {
 	then := strings.TrimSpace(ctl("service", "history", "-q", "-n", "1", "web"))
 	ctl("-m", "by mistake", "service", "rm", "web")
 
-	changeStatuses(t, c.Client(), strings.TrimSpace(ctl("service", "create", "--name", "worker", "app:1")), 2000)
-	if r := c.Ctl("service", "ls", "--revision", then); r.Code != 0 || !strings.Contains(r.Out, " web ") || !strings.Contains(r.Err, "the change log no longer has this revision") {
-		t.Errorf("the list of services from before the removal: %+v", r)
+	ctl("service", "create", "--name", "worker", "app:1")
+	for replicas := 50; replicas <= 2000; replicas += 50 {
+		ctl("service", "scale", fmt.Sprint("worker=", replicas))
 	}
+	testcluster.Wait(t, "a list of services from before the change log", func(context.Context) error {
+		r := c.Ctl("service", "ls", "--revision", then)
+		if r.Code != 0 || !strings.Contains(r.Out, " web ") || !strings.Contains(r.Err, "the change log no longer has this revision") {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	})
 	for _, m := range c.Members {
 		m.Kill()
 	}
@@ -77,37 +84,4 @@ func specOf(t *testing.T, c *testcluster.Cluster, id string) *api.ServiceSpec {
 		t.Fatal(err)
 	}
 	return &r.Service.Spec
-}
-
-// changeStatuses creates tasks of a service, and changes the status of each several times.
-func changeStatuses(t *testing.T, c *client.Client, service string, tasks int) {
-	t.Helper()
-	const together = 100
-	ctx := testcluster.Context(t, testcluster.Timeout)
-	for from := 0; from < tasks; from += together {
-		r := &holdfast.TxnRequest{}
-		for range together {
-			o := &holdfast.Object{}
-			o.SetValue(&api.Task{ServiceID: service, Spec: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "app:1"}}}})
-			r.Operations = append(r.Operations, &holdfast.Operation{Op: &holdfast.Operation_Create{Create: o}})
-		}
-		for _, state := range []api.TaskState{api.TaskState_ASSIGNED, api.TaskState_PREPARING, api.TaskState_RUNNING} {
-			r = withStatus(ctx, t, c, r, state)
-		}
-	}
-}
-
-// withStatus runs a transaction, and returns the one that gives the resulting tasks another status.
-func withStatus(ctx context.Context, t *testing.T, c *client.Client, r *holdfast.TxnRequest, state api.TaskState) *holdfast.TxnRequest {
-	t.Helper()
-	done, err := c.Objects().Txn(ctx, r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	next := &holdfast.TxnRequest{}
-	for _, o := range done.Objects {
-		o.GetTask().Status.State = state
-		next.Operations = append(next.Operations, &holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: o}}})
-	}
-	return next
 }

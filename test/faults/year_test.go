@@ -14,6 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/internal/prereq"
 	"holdfast/internal/version"
 	"holdfast/manager/backup"
 	"holdfast/manager/state/store"
@@ -28,8 +29,7 @@ func TestThirdYear(t *testing.T) {
 	t.Parallel()
 	y := newYear(t)
 	release, number, err := testcluster.BuildRelease(t)
-	if err != nil {
-		t.Logf("managers are only restarted, and not upgraded: %v", err)
+	if !prereq.Have(t, "the upgrade", err, "use a clone of your own with the whole history (git fetch --unshallow)") {
 		number = version.Read().Version
 	}
 	for range 3 {
@@ -37,7 +37,7 @@ func TestThirdYear(t *testing.T) {
 		m.Program = release
 		m.Start()
 	}
-	y.Configure(func(s *api.ClusterSpec) { s.Controllers, s.Raft.SnapshotInterval = true, 200 })
+	y.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = 200 })
 	y.join(y.ctl("ctl cluster token worker"))
 	must(t, y.Cluster, "service", "create", "--detach", "--name", "web", "--replicas", fmt.Sprint(replicas), "--publish", "target=80", "app:1")
 	y.containers(replicas)
@@ -154,8 +154,7 @@ func (y *year) fill() {
 	checkRemoved(y.t, old)
 	m := y.add()
 	y.check(os.Mkdir(m.StateDir, 0o700))
-	if err := syscall.Mount("tmpfs", m.StateDir, "tmpfs", 0, "size=100m"); err != nil {
-		y.t.Logf("no disk is filled, since a small one cannot be mounted: %v", err)
+	if err := syscall.Mount("tmpfs", m.StateDir, "tmpfs", 0, "size=100m"); !prereq.Have(y.t, "the full disk", err, mountRemedy) {
 		m.Start()
 		return
 	}

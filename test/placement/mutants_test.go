@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/sim/planted"
 	"holdfast/test/testcluster"
 )
@@ -80,9 +81,10 @@ func TestMutants(t *testing.T) {
 	if err := source.Plant(); err != nil {
 		t.Error(err)
 	}
-	if testing.Short() || t.Failed() {
+	if t.Failed() {
 		return
 	}
+	prereq.Long(t)
 	program := filepath.Join(t.TempDir(), "placement.test")
 	source.Go(t, "test", "-c", "-o", program, "./test/placement")
 	cmd := exec.Command(program, "-test.run=^TestMutants$", "-test.v")

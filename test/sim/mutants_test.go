@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/sim/planted"
 	"holdfast/test/testcluster"
 )
 
 const (
 	maxMutantSeeds = 400 // a mutant that survives this many seeds fails the test
-	rare           = 20  // with -short, mutants with a higher seed are left out
 
 	// mutantsVariable has the names of the mutants to run, separated by commas; empty: all.
 	mutantsVariable = "HOLDFAST_MUTANTS"
@@ -58,7 +58,7 @@ func TestMutants(t *testing.T) {
 func choose(t *testing.T, all []mutant) []mutant {
 	only := os.Getenv(mutantsVariable)
 	if only == "" {
-		return slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return testing.Short() && m.seed > rare })
+		return all
 	}
 	var chosen []mutant
 	for name := range strings.SplitSeq(only, ",") {
@@ -91,7 +91,9 @@ func mutated(t *testing.T, all []mutant) *testcluster.Overlay {
 // runMutated builds the simulator with all mutants, and runs TestMutants there for the chosen ones.
 func runMutated(t *testing.T, all, chosen []mutant) {
 	program := filepath.Join(t.TempDir(), "sim.test")
-	mutated(t, all).Go(t, "test", "-c", "-o", program, "./test/sim")
+	source := mutated(t, all)
+	prereq.Long(t) // -short only checks that the mutants fit the source
+	source.Go(t, "test", "-c", "-o", program, "./test/sim")
 	names := make([]string, len(chosen))
 	for i, m := range chosen {
 		names[i] = m.name

@@ -14,14 +14,10 @@ import (
 func TestDemo(t *testing.T) {
 	t.Parallel()
 	root := filepath.Join("..", "..")
-	bin, temp := t.TempDir(), testcluster.ShortDir(t)
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", bin, "./cmd/managerd", "./cmd/ctl")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	bin, temp := testcluster.Binaries(t), testcluster.ShortDir(t)
 	demo := exec.CommandContext(testcluster.Context(t, 2*testcluster.Timeout), filepath.Join(root, "scripts", "demo"), bin)
 	demo.Env = append(os.Environ(), "TMPDIR="+temp, "MANAGERD_HOSTNAME=nobody", "CTL_SOCKET=unix:///nowhere")
+	demo.Env = append(demo.Env, "DOCKER_HOST=unix:///nowhere") // leave the machine's own engine alone
 	out, err := demo.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

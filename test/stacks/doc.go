@@ -1,4 +1,5 @@
-// Package stacks tests stacks end to end, with Compose files, ctl and managers that run as real processes.
+// Package stacks tests stacks end to end, with Compose files, ctl and managers that run as real processes. The controllers run, but no
+// engine joins, so the newest release stays pending. test/workers and test/engines test how releases end.
 //
 // Some tests compare what ctl prints with a transcript in testdata, in which IDs, revisions and times are
 // replaced. After an intended change, rewrite the transcripts and review the diff:

@@ -104,7 +104,7 @@ func TestLargeRelease(t *testing.T) {
 
 	l.says(runWithKill(writeAnswerLost(), "stack", "rollback", "--expect-revision", "2", "large"), "service large_web updated  ", "\nrelease 3\n")
 	l.wantConfigs(first, largeConfigs+1)
-	l.wantHistory("large", "1 superseded, 2 superseded, 3 deployed of 1")
+	l.wantHistory("large", "1 superseded, 2 superseded, 3 pending of 1")
 	// Configs that were stored for a release count as created by it, like the service and its network. The config that
 	// loses its name to another one counts as updated.
 	history := l.run(0, "stack", "history", "large").Out

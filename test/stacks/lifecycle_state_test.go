@@ -164,9 +164,9 @@ func (l *lifecycle) wantReleases() {
 func (l *lifecycle) addRelease(d stepResult, rollbackOf uint64) {
 	l.t.Helper()
 	l.wantReported(d)
-	r := release{Number: 1, Status: "deployed", RollbackOf: rollbackOf, Message: d.message}
+	r := release{Number: 1, Status: "pending", RollbackOf: rollbackOf, Message: d.message}
 	if len(l.releases) > 0 {
-		if r.Number = l.last().Number + 1; l.last().Status == "deployed" {
+		if r.Number = l.last().Number + 1; l.last().Status == "pending" {
 			l.last().Status = "superseded"
 		}
 	}

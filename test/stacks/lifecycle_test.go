@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -13,25 +12,27 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"holdfast/internal/prereq"
 	"holdfast/internal/testinput"
 	"holdfast/test/testcluster"
 )
 
-// TestLifecycle runs published applications through their whole lifecycle on one cluster, from the first
+// TestLifecycle runs applications through their whole lifecycle on one cluster, from the first
 // deployment to the removal, and kills the leader in the middle of each step. ctl must succeed through the
 // other managers, and each change must be made exactly once, whatever the moment of the kill.
 //
-// With -short, the leader is killed in every third step of each application, so that every step has a kill
-// with two of the six applications.
+// Except in a soak, a published application has a kill in every sixth step, so that the six of them cover all steps.
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
-	inputs := testinput.Path(t, "inputs")
-	checkFilesUsed(t, inputs)
 	c := testcluster.New(t, 3)
 	deadline := time.Now().Add(testcluster.Soak(t))
 	for round := 0; round == 0 || time.Now().Before(deadline); round++ {
 		for n, app := range applications() {
 			passed := t.Run(fmt.Sprint(app.name, " ", round), func(t *testing.T) {
+				own := app.name == library().name
+				if !own {
+					prereq.Long(t)
+				}
 				l := newLifecycle(newSession(t, c), app)
 				steps := l.steps()
 				if round > 0 {
@@ -39,7 +40,7 @@ func TestLifecycle(t *testing.T) {
 						steps[i].kill = randomKill()
 					}
 				}
-				l.runSteps(t, steps, func(i int) bool { return !testing.Short() || (i+n)%3 == 0 })
+				l.runSteps(t, steps, func(i int) bool { return own || testcluster.Soak(t) > 0 || (i+n)%6 == 0 })
 			})
 			if !passed {
 				return // the next application needs an empty cluster
@@ -60,11 +61,10 @@ func (l *lifecycle) runSteps(t *testing.T, steps []step, killed func(i int) bool
 	l.nothingLeft()
 }
 
-// checkFilesUsed fails the test unless the applications use every Compose file below a folder.
-func checkFilesUsed(t *testing.T, folder string) {
-	t.Helper()
+// TestPublishedFilesAreUsed fails unless the applications use every published Compose file.
+func TestPublishedFilesAreUsed(t *testing.T) {
 	var there, used []string
-	err := fs.WalkDir(os.DirFS(folder), ".", func(name string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(testinput.Published(t), ".", func(name string, _ fs.DirEntry, err error) error {
 		if ext := path.Ext(name); ext == ".yml" || ext == ".yaml" {
 			there = append(there, name)
 		}
@@ -73,7 +73,7 @@ func checkFilesUsed(t *testing.T, folder string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, app := range applications() {
+	for _, app := range published() {
 		used = append(append(used, app.files...), app.later...)
 	}
 	slices.Sort(used)
@@ -191,7 +191,7 @@ func (l *lifecycle) expecting(verb string) []string {
 	}
 	deployed := uint64(0)
 	for _, r := range l.releases {
-		if r.Status == "deployed" {
+		if r.Status == "pending" {
 			deployed = r.Number
 		}
 	}

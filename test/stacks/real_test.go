@@ -11,10 +11,10 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// application is a published application and how the tests use it.
+// application is a set of Compose files and how the tests use it.
 type application struct {
 	name  string
-	files []string // paths below the folder inputs
+	files []string // for testinput.Compose
 	env   map[string]string
 	extra map[string]string // contents of other files in the same folder, by name
 	// external has the objects that must exist before the deployment, as "kind name".
@@ -25,7 +25,23 @@ type application struct {
 	change, changed string
 }
 
-func applications() []application {
+// library is the application that every clone has.
+func library() application {
+	return application{
+		name:     "library",
+		files:    []string{"own/library.yml"},
+		env:      map[string]string{"DOMAIN": "example.org"},
+		extra:    map[string]string{"db-password": "not a real password\n"},
+		external: []string{"network proxy", "config opening-hours", "secret mail-token"},
+		later:    []string{"own/library-v2.yml"},
+		change:   "services: {catalog: {image: 'town/catalog:3', ports: ['8443:443']}}",
+		changed:  "app_catalog",
+	}
+}
+
+func applications() []application { return append([]application{library()}, published()...) }
+
+func published() []application {
 	return []application{
 		{
 			name:    "voting-app",
@@ -78,9 +94,8 @@ func applications() []application {
 	}
 }
 
-// TestRealInputs deploys published applications, one at a time.
+// TestRealInputs deploys the applications, one at a time.
 func TestRealInputs(t *testing.T) {
-	testinput.Path(t, "inputs")
 	c := testcluster.New(t, 3)
 	for _, app := range applications() {
 		t.Run(app.name, func(t *testing.T) {
@@ -88,7 +103,7 @@ func TestRealInputs(t *testing.T) {
 				t.Setenv(key, value)
 			}
 			s := newSession(t, c)
-			if len(app.later) > 0 {
+			if app.name == "numbers" {
 				s.deployVersions(app)
 			} else {
 				s.deployChanged(app)
@@ -121,16 +136,12 @@ func (s *session) copyInputs(app application) []string {
 	return flags
 }
 
-// copyFiles copies Compose files from the folder inputs and returns the flags that name them.
+// copyFiles copies Compose files into the session's folder and returns the flags that name them.
 func (s *session) copyFiles(files ...string) []string {
 	s.t.Helper()
 	var flags []string
 	for _, f := range files {
-		content, err := os.ReadFile(testinput.Path(s.t, "inputs", filepath.FromSlash(f)))
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		flags = append(flags, "-c", s.write(filepath.Base(f), string(content)))
+		flags = append(flags, "-c", s.write(filepath.Base(f), testinput.Compose(s.t, f)))
 	}
 	return flags
 }
@@ -238,7 +249,7 @@ func without(all map[string]object, service string) map[string]object {
 func (s *session) wantUpdated(before, after map[string]object, key string) {
 	s.t.Helper()
 	a, b := before[key], after[key]
-	if a.ID == "" || a.ID != b.ID || a.Created != b.Created || a.Version >= b.Version {
+	if a.ID == "" || a.ID != b.ID || a.Created != b.Created || a.Generation >= b.Generation {
 		s.t.Errorf("%s was not updated: before %+v, after %+v", key, a, b)
 	}
 }
@@ -256,19 +267,24 @@ func (s *session) removeReal(app application, externals map[string]object) {
 
 // TestUnsetVariables deploys an application without the environment variables that it needs.
 func TestUnsetVariables(t *testing.T) {
-	testinput.Path(t, "inputs")
 	for _, key := range []string{"USERS", "DOMAIN"} {
 		t.Setenv(key, "") // restores the variable after the test
 		if err := os.Unsetenv(key); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s := newSession(t, testcluster.New(t, 1))
-	s.run(0, "network", "create", "docker_socket_proxy")
-	s.show(0, append(append([]string{"stack", "deploy"}, s.copyFiles("traefik-public.yml")...), "app")...)
-	s.objects() // updates the names of the objects that the service refers to
-	s.show(0, "service", "inspect", "app_traefik_ingress")
-	s.golden("traefik-public-unset")
+	for _, app := range applications() {
+		if len(app.env) == 0 {
+			continue
+		}
+		t.Run(app.name, func(t *testing.T) {
+			s := newSession(t, testcluster.New(t, 1))
+			s.createExternal(app)
+			s.show(0, append(append([]string{"stack", "deploy"}, s.copyInputs(app)...), "app")...)
+			s.show(0, "service", "inspect", app.changed)
+			s.golden(app.name + "-unset")
+		})
+	}
 }
 
 // deployVersions deploys the versions of an application one after another, each with one more file, like the

@@ -39,7 +39,7 @@ func (s *session) loaded(version int) *holdfast.DeployRequest {
 	return loaded.Request
 }
 
-// history returns the releases of a stack, as a manager has them, in the form "1 superseded, 2 deployed".
+// history returns the releases of a stack, as a manager has them, in the form "1 superseded, 2 pending".
 func history(ctx context.Context, m holdfast.StacksClient, stack string) (string, error) {
 	r, err := m.History(ctx, &holdfast.StackHistoryRequest{Name: stack})
 	if err != nil {
@@ -96,7 +96,7 @@ func TestReleases(t *testing.T) {
 	deploy(1, 0)
 	deploy(2, 1) // the contents of the config and the secret have changed
 	s.wantVersion(2)
-	s.wantHistory("shop", "1 superseded, 2 deployed")
+	s.wantHistory("shop", "1 superseded, 2 pending")
 	if _, err := stacks.Deploy(ctx, &holdfast.DeployRequest{
 		Name: "shop", Services: s.loaded(3).Services, Expect: &holdfast.DeployRequest_ExpectRelease{ExpectRelease: 1},
 	}); !errkind.Is(err, errkind.OutOfSequence) || !strings.Contains(err.Error(), "release 2 came first") {
@@ -118,7 +118,7 @@ func TestReleases(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.wantVersion(1)
-	s.wantHistory("shop", "1 superseded, 2 superseded, 3 deployed of 1")
+	s.wantHistory("shop", "1 superseded, 2 superseded, 3 pending of 1")
 	if r, err := stacks.GetRelease(ctx, &holdfast.GetReleaseRequest{Name: "shop"}); err != nil ||
 		r.Compose != shop(1) || r.Release.RollbackOf != 1 || len(r.Request.StagedSecrets) != 1 {
 		t.Errorf("got %v, %v", r, err)

@@ -308,7 +308,7 @@ networks: {idle: {}}
 		"warning: services.db.tmpfs: not supported, ignored",
 		"warning: networks.idle: ignored",
 	)
-	if n := strings.Count(r.Err, "\n"); n != 7 {
+	if n := strings.Count(r.Err, "warning: "); n != 7 {
 		s.t.Errorf("%d lines of warnings, want 7:\n%s", n, r.Err)
 	}
 	s.run(0, "stack", "rm", "app")

@@ -2,6 +2,7 @@ package stacks_test
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"flag"
 	"fmt"
@@ -81,7 +82,7 @@ func (s *session) show(code int, args ...string) testcluster.Result {
 	s.text.WriteString("$ ctl " + s.normalize(strings.Join(args, " ")) + "\n")
 	out := r.Out
 	if args[1] == "ls" || args[1] == "services" {
-		out = sortRows(out)
+		out = sortRows(withoutNotes(out))
 	}
 	s.text.WriteString(s.normalize(out))
 	for line := range strings.Lines(s.normalize(r.Err)) {
@@ -113,6 +114,19 @@ func (s *session) golden(name string) {
 	}
 }
 
+// withoutNotes removes the last column of a table of services, which says how far the controllers are at this moment.
+func withoutNotes(table string) string {
+	column := strings.Index(table, " NOTE\n")
+	if column < 0 {
+		return table
+	}
+	lines := strings.Split(table, "\n")
+	for i, line := range lines {
+		lines[i] = line[:min(column, len(line))]
+	}
+	return strings.Join(lines, "\n")
+}
+
 // sortRows sorts a table below its header, ignoring IDs. ctl sorts by ID, which differs in each run.
 func sortRows(table string) string {
 	lines := strings.SplitAfter(table, "\n")
@@ -130,10 +144,15 @@ var (
 	indexPattern    = regexp.MustCompile(`"index": "\d+"`)
 	revisionPattern = regexp.MustCompile(`\brevision \d+`)
 	// These match the metadata of an object that is printed alone, and of one in an array. The transcript
-	// keeps two of its numbers.
-	metaPattern       = regexp.MustCompile(`(?ms)^  "meta": \{$.*?"generation": "(\d+)",\s+"changes": "(\d+)",$.*?^  \},$`)
-	nestedMetaPattern = regexp.MustCompile(`(?ms)^    "meta": \{$.*?"generation": "(\d+)",\s+"changes": "(\d+)",$.*?^    \},$`)
+	// keeps its generation.
+	metaPattern       = regexp.MustCompile(`(?ms)^  "meta": \{$.*?"generation": "(\d+)",$.*?^  \},$`)
+	nestedMetaPattern = regexp.MustCompile(`(?ms)^    "meta": \{$.*?"generation": "(\d+)",$.*?^    \},$`)
+	// These match the fields of such objects that depend on how far the controllers are, or on the order of IDs.
+	statusPattern       = regexp.MustCompile(`(?s),\n  ` + statusFields + `.*?\n  \}`)
+	nestedStatusPattern = regexp.MustCompile(`(?s),\n    ` + statusFields + `.*?\n    \}`)
 )
+
+const statusFields = `"(updateStatus|endpoint|driverState|ipam)": \{\n`
 
 // normalize replaces everything that differs from one run to the next. In tables, the replacement has the
 // same width.
@@ -142,8 +161,13 @@ func (s *session) normalize(text string) string {
 	for name, shown := range s.random {
 		text = strings.ReplaceAll(text, name, shown)
 	}
-	text = metaPattern.ReplaceAllString(text, `  "meta": "generation $1, changes $2",`)
-	text = nestedMetaPattern.ReplaceAllString(text, `    "meta": "generation $1, changes $2",`)
+	if strings.HasPrefix(text, "[") {
+		text = nestedStatusPattern.ReplaceAllString(text, "")
+	} else {
+		text = statusPattern.ReplaceAllString(text, "")
+	}
+	text = metaPattern.ReplaceAllString(text, `  "meta": "generation $1",`)
+	text = nestedMetaPattern.ReplaceAllString(text, `    "meta": "generation $1",`)
 	text = quotedIDPattern.ReplaceAllStringFunc(text, func(id string) string {
 		if name, ok := s.names[strings.Trim(id, `"`)]; ok {
 			return `"<` + name + `>"`
@@ -162,12 +186,12 @@ func (s *session) normalize(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// object identifies a stored object and its contents. Two are equal only if the stored objects are.
+// object identifies a stored object and its spec. It leaves out what the controllers change whenever they get to it.
 type object struct {
-	Name, ID, Stack              string
-	Own                          string // name of a secret or config inside its stack, which a newer one may have now
-	Created, Version, Generation uint64
-	Digest                       string // of the encoded object
+	Name, ID, Stack     string
+	Own                 string // name of a secret or config inside its stack, which a newer one may have now
+	Created, Generation uint64
+	Digest              string // of the encoded spec
 }
 
 // kinds returns the kinds of object that stacks contain, as ctl names them.
@@ -176,7 +200,8 @@ func kinds() []string { return []string{"service", "network", "secret", "config"
 // stackName is the label with the name of a secret or config inside its stack.
 const stackName = "holdfast.stack.name"
 
-// objects returns all objects of the kinds that stacks contain, in a stack or not, by "kind name".
+// objects returns all objects of the kinds that stacks contain, in a stack or not, by "kind name". It leaves out the
+// networks that every cluster has.
 func (s *session) objects() map[string]object {
 	s.t.Helper()
 	ctx := testcluster.Context(s.t, testcluster.Timeout)
@@ -187,20 +212,23 @@ func (s *session) objects() map[string]object {
 			if err != nil {
 				s.t.Fatal(err)
 			}
-			data, err := o.Marshal()
+			inner := o.Value()
+			data, err := specOf(inner).Marshal()
 			if err != nil {
 				s.t.Fatal(err)
 			}
-			inner := o.Value()
-			meta, annotations := inner.GetMeta(), annotations(inner)
+			meta, annotations := inner.GetMeta(), specOf(inner).GetAnnotations()
 			own := cmp.Or(annotations.Labels[stackName], annotations.Name)
 			if own != annotations.Name {
 				s.random[annotations.Name] = own + "-RANDOM......"
 			}
 			s.names[inner.GetID()] = kind + " " + own
+			if fromInit := meta.CreatedVersion.Index == 1; fromInit {
+				continue
+			}
 			all[kind+" "+annotations.Name] = object{
 				Name: annotations.Name, Own: own, ID: inner.GetID(), Stack: annotations.Labels["com.docker.stack.namespace"],
-				Created: meta.CreatedVersion.Index, Version: meta.Version.Index, Generation: meta.Generation,
+				Created: meta.CreatedVersion.Index, Generation: meta.Generation,
 				Digest: fmt.Sprintf("%x", sha256.Sum256(data)),
 			}
 		}
@@ -231,18 +259,23 @@ func (s *session) data(given *api.ConfigReference) []byte {
 	return s.get(holdfast.Kind_KIND_CONFIG, given.ConfigID, "").GetConfig().Spec.Data
 }
 
-func annotations(o any) api.Annotations {
+type spec interface {
+	GetAnnotations() api.Annotations
+	Marshal() ([]byte, error)
+}
+
+func specOf(o any) spec {
 	switch o := o.(type) {
 	case *api.Service:
-		return o.Spec.Annotations
+		return &o.Spec
 	case *api.Network:
-		return o.Spec.Annotations
+		return &o.Spec
 	case *api.Secret:
-		return o.Spec.Annotations
+		return &o.Spec
 	case *api.Config:
-		return o.Spec.Annotations
+		return &o.Spec
 	}
-	return api.Annotations{}
+	return nil
 }
 
 // nothingLeft checks that no objects and no releases of stacks remain.
@@ -292,19 +325,18 @@ func (s *session) revision() uint64 {
 	return status.Revision
 }
 
-// unchanged checks that do changes no objects and creates no revision. The leader itself creates a revision
-// when it notices that a member has come or gone, so the check is repeated a few times.
+// unchanged checks that do changes no objects and creates no revision. The controllers may still be busy with an earlier change, so
+// it repeats do until the revision stands still.
 func (s *session) unchanged(what string, do func()) {
 	s.t.Helper()
-	const tries = 5
-	for range tries {
+	testcluster.Wait(s.t, what+" to create no revision", func(context.Context) error {
 		objects, before := s.objects(), s.revision()
 		do()
 		after := s.revision()
 		s.wantSame(what, objects, s.objects())
-		if before == after {
-			return
+		if before != after {
+			return fmt.Errorf("the revision went from %d to %d", before, after)
 		}
-	}
-	s.t.Errorf("%s created a revision in %d of %d attempts", what, tries, tries)
+		return nil
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,7 +18,7 @@ import (
 )
 
 // connect starts a manager and connects to its control socket as swarmctl does. It returns the manager's remote address, too.
-func connect(t *testing.T) (conn *grpc.ClientConn, remote string) {
+func connect(t *testing.T, initFlags ...string) (conn *grpc.ClientConn, remote string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "hf") // the path of a unix socket must be short
 	if err != nil {
@@ -28,15 +29,9 @@ func connect(t *testing.T) (conn *grpc.ClientConn, remote string) {
 			t.Error(err)
 		}
 	})
-	program, socket := filepath.Join(dir, "managerd"), filepath.Join(dir, "s")
+	program, socket := managerd(t), filepath.Join(dir, "s")
 	state := []string{"--state-dir", filepath.Join(dir, "state")}
-	build := exec.Command("go", "build", "-o", program, "./cmd/managerd")
-	build.Dir = "../.."
-	for _, prepare := range []*exec.Cmd{build, exec.Command(program, append([]string{"init", "--no-controllers"}, state...)...)} {
-		if out, err := prepare.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", prepare, err, out)
-		}
-	}
+	run(t, program, slices.Concat([]string{"init", "--advertise-remote-api", "127.0.0.1:2377"}, state, initFlags)...)
 	remote = start(t, exec.Command(program, append(state, "--listen-control-api", "unix://"+socket, "--listen-remote-api", "127.0.0.1:0")...))
 	conn, err = grpc.NewClient("passthrough:///"+socket, // like swarmctl, which sends the socket's path as the server name
 		grpc.WithContextDialer(func(ctx context.Context, path string) (net.Conn, error) {
@@ -52,6 +47,24 @@ func connect(t *testing.T) (conn *grpc.ClientConn, remote string) {
 		}
 	})
 	return conn, remote
+}
+
+// managerd returns the path of the binary, and builds it unless scripts/test has.
+func managerd(t *testing.T) string {
+	t.Helper()
+	dir := os.Getenv("HOLDFAST_BIN")
+	if dir == "" {
+		dir = t.TempDir()
+		run(t, "../../scripts/test-binaries", dir)
+	}
+	return filepath.Join(dir, "managerd")
+}
+
+func run(t *testing.T, program string, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s %q: %v\n%s", program, args, err, out)
+	}
 }
 
 // start starts a manager, waits until it is ready, and stops it when the test ends. It returns the remote address.

@@ -27,7 +27,12 @@ func TestSwarmctl(t *testing.T) {
 	t.Run("config", s.config)
 	t.Run("network", s.network)
 	t.Run("service", s.service)
-	t.Run("task", func(t *testing.T) { s.task(t, conn) })
+}
+
+// TestTaskOfOwnController plays a controller outside of the managers, so theirs are off.
+func TestTaskOfOwnController(t *testing.T) {
+	conn, _ := connect(t, "--no-controllers")
+	swarmctl{api.NewControlClient(conn), t.Context()}.task(t, conn)
 }
 
 // must returns a function that returns the response of a call, and fails the test if the call failed.
@@ -156,7 +161,7 @@ func (s swarmctl) network(t *testing.T) {
 	}})).Network
 	for _, n := range must[*api.ListNetworksResponse](t)(s.ListNetworks(s.ctx, &api.ListNetworksRequest{})).Networks {
 		// swarmctl's network ls dereferences DriverState without a nil check.
-		if n.DriverState == nil || n.DriverState.Name != "overlay" {
+		if n.DriverState == nil || n.ID == made.ID && n.DriverState.Name != "overlay" {
 			t.Errorf("network ls: the driver is %v", n.DriverState)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 )
 
 const (
+	// binVariable names a directory in which scripts/test-binaries has built all binaries already.
+	binVariable = "HOLDFAST_BIN"
 	// raceVariable enables the race detector in the programs, whatever the tests are built with.
 	raceVariable = "HOLDFAST_RACE"
 	// soakVariable sets the duration of tests that look for rare faults.
@@ -24,8 +26,14 @@ var programs string //nolint:gochecknoglobals // built once for all tests of a b
 
 // Run builds the programs, runs the tests of m, and removes the programs. It returns the exit code for
 // TestMain.
-func Run(m *testing.M) int {
-	dir, err := build()
+func Run(m *testing.M) int { return RunWith(m) }
+
+// RunWith is like Run, for tests that need more of the binaries of scripts/test-binaries.
+func RunWith(m *testing.M, more ...string) int {
+	if programs = os.Getenv(binVariable); programs != "" {
+		return m.Run()
+	}
+	dir, err := build(more)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testcluster:", err)
 		return 1
@@ -54,7 +62,7 @@ func Soak(t testing.TB) time.Duration {
 }
 
 // build builds the programs into a new temporary folder.
-func build() (dir string, err error) {
+func build(more []string) (dir string, err error) {
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
@@ -65,12 +73,10 @@ func build() (dir string, err error) {
 	if dir, err = os.MkdirTemp("", "hfbin"); err != nil {
 		return "", err
 	}
-	args := []string{"build", "-buildvcs=false", "-o", dir + string(filepath.Separator)}
-	if raceDetector || os.Getenv(raceVariable) != "" {
-		args = append(args, "-race")
+	cmd := exec.Command(filepath.Join(root, "scripts", "test-binaries"), append([]string{dir}, more...)...)
+	if raceDetector {
+		cmd.Env = append(os.Environ(), raceVariable+"=1")
 	}
-	cmd := exec.Command("go", append(args, "./cmd/managerd", "./cmd/ctl")...)
-	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", errors.Join(fmt.Errorf("build programs: %w\n%s", err, out), os.RemoveAll(dir))
 	}
@@ -115,11 +121,17 @@ func statSources(root string) error {
 	})
 }
 
-// program returns the path of a program that Run has built.
-func program(t testing.TB, name string) string {
+// Binaries returns the directory of the binaries that Run has built.
+func Binaries(t testing.TB) string {
 	t.Helper()
 	if programs == "" {
 		t.Fatal("testcluster.Run was not called: call it in the package's TestMain")
 	}
-	return filepath.Join(programs, name)
+	return programs
+}
+
+// program returns the path of a program that Run has built.
+func program(t testing.TB, name string) string {
+	t.Helper()
+	return filepath.Join(Binaries(t), name)
 }

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/prereq"
 )
 
 // maxSocket is the size of a unix socket's path in the kernel, with the final zero byte.
@@ -65,9 +66,8 @@ func NewNetwork(t testing.TB, n int) *Cluster {
 	t.Helper()
 	c := Empty(t)
 	var err error
-	if c.network, err = newNetwork(t); err != nil {
-		t.Logf("all managers use the loopback address: %v", err)
-	}
+	c.network, err = newNetwork(t)
+	prereq.Have(t, "an address for each manager", err, namespacesRemedy)
 	for range n {
 		c.Add().Start()
 	}
@@ -250,7 +250,8 @@ func (m *Member) Start() {
 // Init creates a cluster with this member as its first one.
 func (m *Member) Init() {
 	m.cluster.t.Helper()
-	cmd := exec.Command(cmp.Or(m.Program, program(m.cluster.t, "managerd")), "init", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote, "--no-controllers")
+	managerd := cmp.Or(m.Program, program(m.cluster.t, "managerd"))
+	cmd := exec.Command(managerd, "init", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote)
 	cmd.Env = environment()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		m.cluster.t.Fatalf("managerd init: %v\n%s", err, out)

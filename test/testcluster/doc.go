@@ -11,7 +11,9 @@
 //	}
 //
 // Run builds managerd and ctl once per test binary, with the race detector if the tests have it or
-// HOLDFAST_RACE is set.
+// HOLDFAST_RACE is set. scripts/test builds them once for all packages instead.
+//
+// Clusters have the default settings of managerd init, so their controllers run.
 //
 // A Cluster belongs to the test that created it. When that test ends, its processes are killed and its files
 // removed. If the test failed, the last lines of each manager's log are printed.

@@ -9,7 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holdfast/internal/prereq"
 )
+
+const namespacesRemedy = "run make test as root"
 
 // Machine is a network namespace with an address of its own. Programs that run in it see nothing of the real network.
 type Machine struct {
@@ -27,14 +31,12 @@ type network struct {
 	machines int
 }
 
-// NewMachines returns machines that can reach each other, and removes them when the test ends. It skips the test where
-// namespaces cannot be made.
+// NewMachines returns machines that can reach each other, and removes them when the test ends. Network namespaces are a
+// prerequisite of the test.
 func NewMachines(t testing.TB, n int) []*Machine {
 	t.Helper()
 	net, err := newNetwork(t)
-	if err != nil {
-		t.Skip(err)
-	}
+	prereq.Need(t, err, namespacesRemedy)
 	var all []*Machine
 	for range n {
 		all = append(all, net.add())

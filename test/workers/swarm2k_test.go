@@ -11,6 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 	"holdfast/test/workers"
 )
@@ -24,7 +25,7 @@ func TestSwarm2K(t *testing.T) {
 	const each, parallelism = 1000, 100 // tasks of a service, and how many of them are updated at a time
 	var engines, tasks int
 	if _, err := fmt.Sscan(os.Getenv(swarm2kVariable), &engines, &tasks); err != nil {
-		t.Skip("make swarm2k runs this test")
+		prereq.Optional(t, "make swarm2k runs this")
 	}
 	// The simulated engines stand for other machines, so they must not take the processor from the managers. Processes that this goroutine
 	// starts keep their priority.
@@ -33,7 +34,6 @@ func TestSwarm2K(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := &fleet{Cluster: testcluster.New(t, 3), t: t}
-	f.Configure(func(s *api.ClusterSpec) { s.Controllers = true })
 	m := newMeter(f)
 
 	m.step(fmt.Sprintf("%d engines join", engines), func() {

@@ -25,7 +25,6 @@ type fleet struct {
 func newFleet(t *testing.T, managers, n int) *fleet {
 	t.Helper()
 	f := &fleet{Cluster: testcluster.New(t, managers), t: t}
-	f.Configure(func(s *api.ClusterSpec) { s.Controllers = true })
 	f.join(n)
 	f.wait("sessions", n, func(w *workers.Worker) int { return min(1, w.Sessions()) })
 	return f
@@ -157,11 +156,14 @@ func TestReconnect(t *testing.T) {
 	for _, w := range f.workers {
 		sessions[w] = w.Sessions()
 	}
+	began := time.Now()
 	for _, w := range f.workers {
 		w.Reconnect()
 	}
 	f.wait("engines with a new session", engines, func(w *workers.Worker) int { return min(1, w.Sessions()-sessions[w]) })
-	if n := f.settled(tasks) - before; n > uint64(engines/10) { //nolint:gosec // positive
+	// Each manager reports what it has gathered in 100 ms, so a busy machine, on which the engines take longer, has more reports.
+	reports := len(f.Members) * int(1+time.Since(began)/(100*time.Millisecond))
+	if n := f.settled(tasks) - before; n > uint64(max(engines/10, reports)) { //nolint:gosec // positive
 		t.Errorf("%d engines that reconnected took %d revisions", engines, n)
 	} else {
 		t.Logf("%d engines that reconnected took %d revisions", engines, n)

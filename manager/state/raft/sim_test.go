@@ -301,9 +301,6 @@ func runSim(t testing.TB, seed uint64, steps int) *sim {
 // TestAnythingHappens runs many seeds. Run a single one with -run TestAnythingHappens/SEED.
 func TestAnythingHappens(t *testing.T) {
 	seeds := 60
-	if testing.Short() {
-		seeds = 10
-	}
 	if n, err := strconv.Atoi(os.Getenv("HOLDFAST_SIM_SEEDS")); err == nil {
 		seeds = n
 	}
