@@ -62,8 +62,8 @@ func mutants() []mutant {
 	}
 }
 
-// TestMutants builds this test with all mutants in the product, and there looks for seeds that catch each of them. With -short, it only
-// checks that the mutants still fit the source.
+// TestMutants builds this test with all mutants in the product, and there looks for seeds that catch each of them. Except in a soak,
+// it only checks that the mutants still fit the source.
 func TestMutants(t *testing.T) {
 	if planted.InProduct {
 		for _, m := range mutants() {
@@ -84,7 +84,9 @@ func TestMutants(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	prereq.Long(t)
+	if testcluster.Soak(t) == 0 {
+		prereq.Optional(t, "make mutants runs these")
+	}
 	program := filepath.Join(t.TempDir(), "placement.test")
 	source.Go(t, "test", "-c", "-o", program, "./test/placement")
 	cmd := exec.Command(program, "-test.run=^TestMutants$", "-test.v")

@@ -57,7 +57,7 @@ var raftMutants = []mutant{
 		}},
 	},
 	{
-		name: "joined-read-index", seed: 100,
+		name: "joined-read-index", seed: 118,
 		wrong: "a read joins a read index that was requested before the read began",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/reads.go",
@@ -81,7 +81,7 @@ var raftMutants = []mutant{
 		}},
 	},
 	{
-		name: "snapshot-without-hard-state", seed: 6,
+		name: "snapshot-without-hard-state", seed: 1,
 		wrong: "the log names a snapshot before it records that the snapshot's index is committed",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/appender.go",
@@ -104,7 +104,7 @@ var raftMutants = []mutant{
 		}},
 	},
 	{
-		name: "snapshot-conf-state", seed: 2,
+		name: "snapshot-conf-state", seed: 51,
 		wrong: "the log names a local snapshot with the membership of a later index",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/snapshot.go",
@@ -185,7 +185,7 @@ var storageMutants = []mutant{
 		}},
 	},
 	{
-		name: "suffix-kept", seed: 237,
+		name: "suffix-kept", seed: 202,
 		wrong: "after a restart, the log still has entries that a received snapshot should have removed",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/storage/position.go",

@@ -27,7 +27,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "head-kept", seed: 1,
+		name: "head-kept", seed: 2,
 		wrong: "HEAD is kept when leadership is lost and won again",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -45,7 +45,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "stale-queue", seed: 14,
+		name: "stale-queue", seed: 1,
 		wrong: "transactions that were queued when leadership was lost are proposed in the next term",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -88,7 +88,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "kept-by-revision", seed: 3,
+		name: "kept-by-revision", seed: 4,
 		wrong: "the state kept for one transaction is published for another one with the same revision",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -131,7 +131,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "head-begun-anew", seed: 49,
+		name: "head-begun-anew", seed: 164,
 		wrong: "an answer is returned although HEAD was reset to ROOT after it was made",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/queue.go",
@@ -183,7 +183,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "unconfirmed-id", seed: 40,
+		name: "unconfirmed-id", seed: 26,
 		wrong: "a request ID that is newer than HEAD is refused without checking that this member is still the leader",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/update.go",

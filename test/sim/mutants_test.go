@@ -17,6 +17,7 @@ import (
 
 const (
 	maxMutantSeeds = 400 // a mutant that survives this many seeds fails the test
+	rare           = 20  // except in a soak, mutants with a higher seed are left out
 
 	// mutantsVariable has the names of the mutants to run, separated by commas; empty: all.
 	mutantsVariable = "HOLDFAST_MUTANTS"
@@ -40,6 +41,9 @@ func TestMutants(t *testing.T) {
 	chosen := choose(t, all)
 	if !planted.InProduct {
 		runMutated(t, all, chosen)
+		if len(chosen) < len(all) {
+			t.Run("others", func(t *testing.T) { prereq.Optional(t, "make mutants runs these") })
+		}
 		return
 	}
 	caught := 0
@@ -58,7 +62,7 @@ func TestMutants(t *testing.T) {
 func choose(t *testing.T, all []mutant) []mutant {
 	only := os.Getenv(mutantsVariable)
 	if only == "" {
-		return all
+		return slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return testcluster.Soak(t) == 0 && m.seed > rare })
 	}
 	var chosen []mutant
 	for name := range strings.SplitSeq(only, ",") {
