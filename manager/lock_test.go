@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"holdfast/api"
@@ -163,8 +165,15 @@ func TestPersonUnlocks(t *testing.T) {
 	if err := unlock(ca.FormatUnlockKey(make([]byte, 32))); !errkind.Is(err, errkind.NotAllowed) {
 		t.Errorf("a wrong key: %v", err)
 	}
-	if err := unlock(key); err != nil {
+	// The manager replaces its servers once it is unlocked. A call that is under way then must still get its answer.
+	slow, err := socket.NewStream(t.Context(), &grpc.StreamDesc{}, "/holdfast.v1.Cluster/Unlock")
+	if err := errors.Join(err, unlock(key)); err != nil {
 		t.Fatal(err)
+	}
+	socket.WaitForStateChange(t.Context(), connectivity.Ready)
+	err = errors.Join(slow.SendMsg(&holdfast.UnlockRequest{Key: key}), slow.RecvMsg(&holdfast.UnlockResponse{}))
+	if err == nil || !strings.Contains(err.Error(), "is not locked") {
+		t.Errorf("a call that was under way: %v", err)
 	}
 	<-done
 }

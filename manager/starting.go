@@ -104,8 +104,16 @@ func (s *startupServer) Hello(ctx context.Context, _ *holdfast.HelloRequest) (*h
 	return &holdfast.HelloResponse{NodeID: s.nodeID, Format: store.Format, Version: version.Read().Version}, nil
 }
 
+// replyTimeout limits how long clients of the control socket can delay the start.
+const replyTimeout = 3 * time.Second
+
 // stop stops answering, and leaves the listeners open for the next servers.
 func (s *startupServer) stop() error {
+	// The call that has unlocked this manager may not have its reply yet.
+	control := s.servers[0]
+	limit := time.AfterFunc(replyTimeout, control.Stop)
+	control.GracefulStop()
+	limit.Stop()
 	for _, server := range s.servers {
 		server.Stop()
 	}
