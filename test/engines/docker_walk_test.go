@@ -55,8 +55,8 @@ type walk struct {
 func newWalk(t *testing.T, cli string, workers int) *walk {
 	t.Helper()
 	w := &walk{t: t, dir: testcluster.ShortDir(t), seen: map[string]bool{}}
-	w.link("docker", findClient(t, cli))
 	machines := testcluster.NewMachines(t, 3+workers)
+	w.link("docker", findClient(t, cli))
 	socket := func(name string) string { return "unix://" + filepath.Join(w.dir, name+".sock") }
 	flags := map[int][]string{
 		1: {"--listen-docker-api", socket("m1"), "--listen-docker-api", "tcp://" + machines[1].IP + ":2376"},
