@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,10 +67,11 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 	c.Snapshot(1 << 20)
 	lead := c.Leader()
 	files, err := filepath.Glob(filepath.Join(lead.StateDir, "raft", "snap", "*.snap"))
-	if err != nil || len(files) != 1 {
+	if err != nil || len(files) == 0 {
 		t.Fatalf("the leader's snapshots: %v, %v", files, err)
 	}
-	flip(t, files[0], fileSize(t, files[0])/2)
+	newest := slices.Max(files) // the one that it sends
+	flip(t, newest, fileSize(t, newest)/2)
 	down.Start()
 	c.CheckSame()
 	if sent := strings.Count(lead.Process.Stderr(), `msg="sending snapshot"`); sent != 2 {

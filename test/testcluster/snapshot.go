@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -87,6 +89,35 @@ func (c *Cluster) Snapshot(interval uint64) {
 		})
 	}
 	c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = interval })
+	if noMore := interval >= 1<<20; noMore {
+		c.waitLastSnapshots()
+	}
+}
+
+// waitLastSnapshots waits until the snapshot files of the running members no longer change. A write of the controllers may have
+// started another snapshot while the interval was 1, and a manager does not say whether one is under way.
+func (c *Cluster) waitLastSnapshots() {
+	c.t.Helper()
+	const quiet = 500 * time.Millisecond
+	var last []string
+	since := time.Now()
+	Wait(c.t, "the last snapshots", func(context.Context) error {
+		var files []string
+		for _, m := range c.Running() {
+			own, err := filepath.Glob(filepath.Join(m.StateDir, "raft", "snap", "*"))
+			if err != nil {
+				return err
+			}
+			files = append(files, own...)
+		}
+		if !slices.Equal(files, last) {
+			last, since = files, time.Now()
+		}
+		if time.Since(since) < quiet {
+			return fmt.Errorf("the files are %q", files)
+		}
+		return nil
+	})
 }
 
 // waitSnapshots waits a few seconds until all running members have a snapshot at the index or later.
