@@ -69,12 +69,12 @@ func (c *core) campaign() {
 }
 
 // reachable reports whether a member was heard from within an election timeout. Followers hear from each other
-// only while there is no leader, so without one the whole time since then counts. raft's own flag cannot be
-// used here: raft clears it at each quorum check.
+// only in elections, which are up to two timeouts apart, so without a leader a longer time counts. raft's own flag
+// cannot be used here: raft clears it at each quorum check.
 func (c *core) reachable(id uint64) bool {
 	ticks := c.electionTicks
 	if c.leader == 0 {
-		ticks = max(ticks, c.leaderless)
+		ticks = max(ticks, min(c.leaderless, 3*c.electionTicks))
 	}
 	return id == c.id || c.heardWithin(id, ticks)
 }
