@@ -138,6 +138,12 @@ func (m *Service) CopyInto(c *Service) {
 	if m.NextRun != nil {
 		c.NextRun = &types.Timestamp{Seconds: m.NextRun.Seconds, Nanos: m.NextRun.Nanos, XXX_unrecognized: bytes.Clone(m.NextRun.XXX_unrecognized)}
 	}
+	if m.Homes != nil {
+		c.Homes = make([]*SlotHome, len(m.Homes))
+		for i := range m.Homes {
+			c.Homes[i] = m.Homes[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -161,6 +167,22 @@ func (m *Service) TakeSpec(from any) {
 	if o, ok := from.(*Service); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *SlotHome) Copy() *SlotHome {
+	if m == nil {
+		return nil
+	}
+	c := new(SlotHome)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *SlotHome) CopyInto(c *SlotHome) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.
@@ -254,6 +276,10 @@ func (m *Task) CopyInto(c *Task) {
 	if m.EndedAt != nil {
 		c.EndedAt = &types.Timestamp{Seconds: m.EndedAt.Seconds, Nanos: m.EndedAt.Nanos, XXX_unrecognized: bytes.Clone(m.EndedAt.XXX_unrecognized)}
 	}
+	if m.AssignedAt != nil {
+		c.AssignedAt = &types.Timestamp{Seconds: m.AssignedAt.Seconds, Nanos: m.AssignedAt.Nanos, XXX_unrecognized: bytes.Clone(m.AssignedAt.XXX_unrecognized)}
+	}
+	c.SlotState = m.SlotState.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -277,6 +303,60 @@ func (m *Task) TakeSpec(from any) {
 	if o, ok := from.(*Task); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *SlotState) Copy() *SlotState {
+	if m == nil {
+		return nil
+	}
+	c := new(SlotState)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *SlotState) CopyInto(c *SlotState) {
+	*c = *m
+	if m.NextStart != nil {
+		c.NextStart = &types.Timestamp{Seconds: m.NextStart.Seconds, Nanos: m.NextStart.Nanos, XXX_unrecognized: bytes.Clone(m.NextStart.XXX_unrecognized)}
+	}
+	if m.Restarts != nil {
+		c.Restarts = make([]*types.Timestamp, len(m.Restarts))
+		for i := range m.Restarts {
+			if m.Restarts[i] != nil {
+				c.Restarts[i] = &types.Timestamp{Seconds: m.Restarts[i].Seconds, Nanos: m.Restarts[i].Nanos, XXX_unrecognized: bytes.Clone(m.Restarts[i].XXX_unrecognized)}
+			}
+		}
+	}
+	if m.StopRequestedAt != nil {
+		c.StopRequestedAt = &types.Timestamp{Seconds: m.StopRequestedAt.Seconds, Nanos: m.StopRequestedAt.Nanos, XXX_unrecognized: bytes.Clone(m.StopRequestedAt.XXX_unrecognized)}
+	}
+	c.Placement = m.Placement.Copy()
+	c.Verdict = m.Verdict.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *UpdateVerdict) Copy() *UpdateVerdict {
+	if m == nil {
+		return nil
+	}
+	c := new(UpdateVerdict)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *UpdateVerdict) CopyInto(c *UpdateVerdict) {
+	*c = *m
+	if m.Update != nil {
+		c.Update = &types.Timestamp{Seconds: m.Update.Seconds, Nanos: m.Update.Nanos, XXX_unrecognized: bytes.Clone(m.Update.XXX_unrecognized)}
+	}
+	if m.At != nil {
+		c.At = &types.Timestamp{Seconds: m.At.Seconds, Nanos: m.At.Nanos, XXX_unrecognized: bytes.Clone(m.At.XXX_unrecognized)}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

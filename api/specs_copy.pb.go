@@ -24,6 +24,29 @@ func (m *NodeSpec) Copy() *NodeSpec {
 func (m *NodeSpec) CopyInto(c *NodeSpec) {
 	*c = *m
 	m.Annotations.CopyInto(&c.Annotations)
+	c.Drain = m.Drain.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Drain) Copy() *Drain {
+	if m == nil {
+		return nil
+	}
+	c := new(Drain)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Drain) CopyInto(c *Drain) {
+	*c = *m
+	if m.Since != nil {
+		c.Since = &types.Timestamp{Seconds: m.Since.Seconds, Nanos: m.Since.Nanos, XXX_unrecognized: bytes.Clone(m.Since.XXX_unrecognized)}
+	}
+	if m.Deadline != nil {
+		c.Deadline = &types.Duration{Seconds: m.Deadline.Seconds, Nanos: m.Deadline.Nanos, XXX_unrecognized: bytes.Clone(m.Deadline.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -315,6 +315,12 @@ func (m *NodeStatus) Copy() *NodeStatus {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *NodeStatus) CopyInto(c *NodeStatus) {
 	*c = *m
+	if m.Since != nil {
+		c.Since = &types.Timestamp{Seconds: m.Since.Seconds, Nanos: m.Since.Nanos, XXX_unrecognized: bytes.Clone(m.Since.XXX_unrecognized)}
+	}
+	if m.HeartbeatPeriod != nil {
+		c.HeartbeatPeriod = &types.Duration{Seconds: m.HeartbeatPeriod.Seconds, Nanos: m.HeartbeatPeriod.Nanos, XXX_unrecognized: bytes.Clone(m.HeartbeatPeriod.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -452,6 +458,26 @@ func (m *UpdateStatus) CopyInto(c *UpdateStatus) {
 	}
 	if m.CompletedAt != nil {
 		c.CompletedAt = &types.Timestamp{Seconds: m.CompletedAt.Seconds, Nanos: m.CompletedAt.Nanos, XXX_unrecognized: bytes.Clone(m.CompletedAt.XXX_unrecognized)}
+	}
+	c.Progress = m.Progress.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *UpdateProgress) Copy() *UpdateProgress {
+	if m == nil {
+		return nil
+	}
+	c := new(UpdateProgress)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *UpdateProgress) CopyInto(c *UpdateProgress) {
+	*c = *m
+	if m.ReleasedAt != nil {
+		c.ReleasedAt = &types.Timestamp{Seconds: m.ReleasedAt.Seconds, Nanos: m.ReleasedAt.Nanos, XXX_unrecognized: bytes.Clone(m.ReleasedAt.XXX_unrecognized)}
 	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }

@@ -16,15 +16,25 @@ import (
 //
 // The format in use is a field of the Cluster object. The leader raises it once all members can read the next one.
 // Until then, everything that needs the next format is refused: see Tx.Needs.
-const Format = 1
+const Format = 2
+
+// FormatSlots is the format that adds the stored state of slots, rolling updates and drains, and SwarmKit's desired states for jobs and for
+// tasks that have ended for good. A leader that knows only format 1 would let that state go stale, and run such tasks again.
+const FormatSlots = 2
+
+// FormatOf returns the cluster's format in a view.
+func FormatOf(tx ReadTx) uint32 {
+	format := uint32(1) // if there is no cluster object
+	for o := range Clusters.find(tx, All()) {
+		format = max(format, as[*api.Cluster](o).Format)
+	}
+	return format
+}
 
 // Needs fails with errkind.Refused if the cluster's format is older than the given one, because some managers could not
 // read the change yet. what names the things that need the format, in the plural.
 func (tx *Tx) Needs(format uint32, what string) error {
-	now := uint32(1) // if there is no cluster object
-	for o := range Clusters.find(tx, All()) {
-		now = max(now, as[*api.Cluster](o).Format)
-	}
+	now := FormatOf(tx)
 	if format <= now {
 		return nil
 	}
