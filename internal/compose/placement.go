@@ -1,23 +1,16 @@
 package compose
 
 import (
-	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holdfast/api"
+	"holdfast/internal/constraint"
 )
 
 // labelRebalance is a label in deploy.labels. With it, tasks move to nodes that have come or have come back.
 const labelRebalance = "holdfast.rebalance"
-
-// A constraint is KEY==VALUE or KEY!=VALUE, as in Swarm. Managers accept only these characters.
-var (
-	constraintKey   = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_.-]*$`)
-	constraintValue = regexp.MustCompile(`^[a-zA-Z0-9:\-_\s.*()?+\[\]\\^$|/]+$`)
-)
 
 func placement(f *firstError, path string, p types.Placement) *api.Placement {
 	if len(p.Constraints)+len(p.Preferences) == 0 && p.MaxReplicas == 0 {
@@ -26,7 +19,9 @@ func placement(f *firstError, path string, p types.Placement) *api.Placement {
 	path += ".placement"
 	spec := &api.Placement{Constraints: p.Constraints, MaxReplicas: p.MaxReplicas}
 	for i, c := range p.Constraints {
-		checkConstraint(f, fmt.Sprintf("%s.constraints[%d]", path, i), c)
+		if _, err := constraint.Parse(c); err != nil {
+			f.fail("%s.constraints[%d]: %s; %s", path, i, err.Msg, err.Hint)
+		}
 	}
 	for i, preference := range p.Preferences {
 		if strings.TrimSpace(preference.Spread) == "" {
@@ -39,24 +34,4 @@ func placement(f *firstError, path string, p types.Placement) *api.Placement {
 		})
 	}
 	return spec
-}
-
-// checkConstraint splits a constraint at its first operator, and checks the key and the value.
-func checkConstraint(f *firstError, path, constraint string) {
-	at := strings.Index(constraint, "==")
-	if other := strings.Index(constraint, "!="); at < 0 || other >= 0 && other < at {
-		at = other
-	}
-	if at < 0 {
-		f.fail("%s: %q is not KEY==VALUE or KEY!=VALUE", path, constraint)
-		return
-	}
-	key, value := strings.TrimSpace(constraint[:at]), strings.TrimSpace(constraint[at+2:])
-	switch {
-	case !constraintKey.MatchString(key):
-		f.fail("%s: %q: %q is not a valid key such as node.labels.zone", path, constraint, key)
-	case !constraintValue.MatchString(value):
-		f.fail("%s: %q: %q is not a valid value: use letters, digits, spaces and :-_.*()?+[]\\^$|/",
-			path, constraint, value)
-	}
 }
