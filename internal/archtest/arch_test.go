@@ -26,7 +26,7 @@ func layers() [][]string {
 		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
 		{"manager/leader"},
 		{"manager/rules"},
-		{"manager/allocator"},
+		{"manager/allocator", "manager/internal/quota"},
 		{"manager/query"},
 		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},
 		{"manager/socket"},

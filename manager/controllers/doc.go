@@ -18,7 +18,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -74,7 +73,6 @@ func apply(tx *store.Tx, edits []edit) error {
 			return err
 		}
 	}
-	addresses := allocator.New(tx)
 	for _, e := range edits {
 		var err error
 		switch {
@@ -88,12 +86,6 @@ func apply(tx *store.Tx, edits []edit) error {
 			return errStale
 		case e.old == nil:
 			err = create(tx, e.now, e.known)
-		case e.old.Status.State < api.TaskState_ASSIGNED && e.now.Status.State == api.TaskState_ASSIGNED:
-			next := reserve(addresses, e.now.Copy(), store.Services.Get(tx, e.now.ServiceID))
-			if next.Status.State < api.TaskState_ASSIGNED {
-				next.NodeID = e.old.NodeID
-			}
-			_, err = store.Tasks.Update(tx, next)
 		default:
 			_, err = store.Tasks.Update(tx, e.now)
 		}
@@ -102,17 +94,6 @@ func apply(tx *store.Tx, edits []edit) error {
 		}
 	}
 	return nil
-}
-
-// reserve takes the addresses that a task with a new node needs there, and those of the node. If one is missing, the task waits, and says
-// for what.
-func reserve(addresses *allocator.Allocator, t *api.Task, s *api.Service) *api.Task {
-	err := addresses.Task(t, s)
-	if err == nil {
-		return t
-	}
-	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_PENDING, "waits for an address", err.Error()
-	return t
 }
 
 // create creates a task, unless its place has got another one meanwhile. A new leader may plan before it knows all tasks of the last one.

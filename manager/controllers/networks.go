@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
@@ -44,7 +45,7 @@ func (n *Networks) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	for _, change := range c.Objects {
 		switch o := change.Object().(type) {
 		case *api.Task:
-			if len(o.Networks) > 0 && (ended(o) || change.New == nil) {
+			if len(o.Networks) > 0 && (task.Ended(o) || change.New == nil) {
 				ids[o.NodeID] = true
 			}
 		case *api.Node:
@@ -123,7 +124,7 @@ func attachments(tx store.ReadTx, id string) (next *api.Node, missing *api.Netwo
 	}
 	for t := range tasks {
 		for _, a := range t.Networks {
-			used[a.GetNetwork().GetID()] = used[a.GetNetwork().GetID()] || !ended(t)
+			used[a.GetNetwork().GetID()] = used[a.GetNetwork().GetID()] || !task.Ended(t)
 		}
 	}
 	kept := slices.DeleteFunc(slices.Clone(n.Attachments), func(a *api.NetworkAttachment) bool { return !used[a.GetNetwork().GetID()] })

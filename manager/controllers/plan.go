@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -19,10 +21,10 @@ type plan struct {
 	now     time.Time
 	keep    int // ended tasks to keep in each place; a negative number keeps all
 
-	managers managers
+	managers placement.Managers
 	nodes    map[string]*api.Node // those that were looked at, since decoding one takes longer than the rest
 	mostDown func() bool          // whether most engines went down a short while ago
-	balance  *balance
+	balance  *placement.Balance
 	exits    int // how many more tasks may leave drained nodes now, unless their successors run first
 
 	dependencies *dependencies
@@ -278,8 +280,9 @@ func (p *plan) global(places []place) []place {
 		if p.isJob() && store.Time(n.Meta.CreatedAt).After(store.Time(p.service.JobStatus.GetLastExecution())) {
 			continue // it joined after the run had begun
 		}
-		if why := p.managers.unfit(n, &p.service.Spec.Task); why == "" || why == paused || why == down {
-			fits[n.ID] = why == ""
+		if ready := n.Status.State == api.NodeStatus_READY; kinds.IsWorker(n) &&
+			(!ready || n.Spec.Availability != api.NodeSpec_DRAIN && !p.managers.Evicts(n, p.service.Spec.Task.Placement)) {
+			fits[n.ID] = ready && n.Spec.Availability == api.NodeSpec_ACTIVE && p.managers.Matches(n, p.service.Spec.Task.Placement)
 		}
 	}
 	var live []place
@@ -314,4 +317,15 @@ func (p *plan) global(places []place) []place {
 		}
 	}
 	return live
+}
+
+// unsupported returns what a service asks for that this version cannot give, or "".
+func unsupported(s *api.ServiceSpec) string {
+	switch {
+	case slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.Type == api.Mount_CLUSTER }):
+		return "cluster volumes cannot be mounted yet"
+	case s.Task.GetContainer() == nil:
+		return "Docker Engines run only containers"
+	}
+	return ""
 }

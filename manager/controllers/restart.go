@@ -169,8 +169,7 @@ func (p *plan) outdated(t *api.Task) bool {
 	if n == nil || ended(t) {
 		return false
 	}
-	why := p.managers.unfit(n, &p.service.Spec.Task)
-	return why == constrained || why == otherSystem
+	return canStay(n) && p.managers.Evicts(n, p.service.Spec.Task.Placement)
 }
 
 // forget removes the oldest ended tasks of a place, so that only the last ones are kept. The restart policy may need more of them,

@@ -3,11 +3,12 @@ package controllers
 import (
 	"context"
 	"errors"
-	"time"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -28,7 +29,7 @@ func (s *Server) Rebalance(ctx context.Context, r *holdfast.RebalanceRequest) (*
 	reply := &holdfast.RebalanceResponse{}
 	result, err := s.Store.Update(ctx, func(tx *store.Tx) error {
 		reply.Services = nil
-		b := &balance{tx: tx}
+		b := placement.NewBalance(tx)
 		for _, id := range r.ServiceIDs {
 			found, err := rebalanceService(tx, b, id)
 			if err != nil {
@@ -56,7 +57,7 @@ func (s *Server) Rebalance(ctx context.Context, r *holdfast.RebalanceRequest) (*
 }
 
 // rebalanceService lets the tasks of a service move, and returns which will. Those that could not move before are tried again.
-func rebalanceService(tx *store.Tx, b *balance, id string) (*holdfast.ServiceBalance, error) {
+func rebalanceService(tx *store.Tx, b *placement.Balance, id string) (*holdfast.ServiceBalance, error) {
 	s := store.Services.Get(tx, id)
 	if s == nil {
 		return nil, errkind.New(errkind.NotFound, "not found").On(store.Services.Noun(), id)
@@ -64,7 +65,7 @@ func rebalanceService(tx *store.Tx, b *balance, id string) (*holdfast.ServiceBal
 	if s.Spec.GetReplicated() == nil {
 		return &holdfast.ServiceBalance{Reason: "only the tasks of replicated services can run elsewhere"}, nil
 	}
-	managers, err := managersOf(tx)
+	managers, err := placement.ManagersOf(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -73,9 +74,6 @@ func rebalanceService(tx *store.Tx, b *balance, id string) (*holdfast.ServiceBal
 		return nil, err
 	}
 	if err := p.tryAgain(tx); err != nil {
-		return nil, err
-	}
-	if err := b.load(); err != nil {
 		return nil, err
 	}
 	var places []place
@@ -88,7 +86,7 @@ func rebalanceService(tx *store.Tx, b *balance, id string) (*holdfast.ServiceBal
 	tasks, why, later := p.movable(places)
 	found := &holdfast.ServiceBalance{Reason: why, Waits: later}
 	if why == "" {
-		found = b.all(s, tasks, p.now)
+		found = b.All(s, tasks, p.now)
 	}
 	if s.Rebalancing || len(found.Moves) == 0 && !later {
 		return found, nil
@@ -119,40 +117,10 @@ func (p *plan) tryAgain(tx *store.Tx) error {
 	return nil
 }
 
-// all returns all moves of a service, one after another, if nothing else changes meanwhile.
-func (b *balance) all(s *api.Service, tasks []*api.Task, now time.Time) *holdfast.ServiceBalance {
-	found := &holdfast.ServiceBalance{}
-	for len(found.Moves) <= len(tasks) { // none has to move twice
-		m, refused := b.next(s, tasks, now)
-		if m == nil {
-			if len(refused) > 0 {
-				found.Reason = "its tasks are spread evenly between the nodes that can have them: " + counted(refused)
-			} else if len(found.Moves) == 0 {
-				found.Reason = "its tasks are spread evenly"
-			}
-			return found
-		}
-		found.Moves = append(found.Moves, &holdfast.TaskMove{
-			TaskID: m.task.ID, Slot: m.task.Slot, FromNodeID: m.from.node.ID, ToNodeID: m.to.node.ID,
-		})
-		next := b.begin(m)
-		m.from.free(m.task)
-		next.RunningAt = store.Timestamp(now)
-		for i, t := range tasks {
-			if t == m.task {
-				tasks[i] = next
-			}
-		}
-	}
-	return found
-}
-
-// free gives back the resources and the ports of a task that has ended.
-func (h *host) free(t *api.Task) {
-	for name, n := range reservations(t) {
-		h.reserved[name] -= n
-	}
-	for _, p := range hostPorts(t) {
-		delete(h.ports, p)
-	}
+// hasSuccessor reports whether another task is to run in the place of one that moves.
+func hasSuccessor(tx store.ReadTx, t *api.Task) (bool, error) {
+	all, err := store.Tasks.FindAll(tx, store.BySlot(t.ServiceID, t.Slot))
+	return slices.ContainsFunc(all, func(o *api.Task) bool {
+		return o.ID != t.ID && o.DesiredState <= api.TaskState_RUNNING && !ended(o)
+	}), err
 }

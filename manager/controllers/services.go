@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )
@@ -53,12 +54,12 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	if err != nil {
 		return 0, err
 	}
-	managers, err := managersOf(tx)
+	managers, err := placement.ManagersOf(tx)
 	if err != nil {
 		return 0, err
 	}
 	nodes, most := map[string]*api.Node{}, sync.OnceValue(func() bool { return mostDown(tx, now) })
-	dependencies, balance := newDependencies(tx, nodes), &balance{tx: tx}
+	dependencies, balance := newDependencies(tx, nodes), placement.NewBalance(tx)
 	for _, id := range ids {
 		p := plan{
 			tx: tx, managers: managers, nodes: nodes, mostDown: most, dependencies: dependencies, balance: balance,
@@ -162,7 +163,7 @@ func (s *Services) concerned(tx store.ReadTx, c leader.Changes, now time.Time) (
 		for _, o := range services {
 			ids[o.ID] = true
 		}
-		for t := range tasksOf(tx) { // also those whose service is gone
+		for t := range placement.Tasks(tx) { // also those whose service is gone
 			if t.ServiceID != "" {
 				ids[t.ServiceID] = true
 			}

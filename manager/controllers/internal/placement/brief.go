@@ -1,4 +1,4 @@
-package controllers
+package placement
 
 import (
 	"iter"
@@ -10,9 +10,9 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// tasksOf yields all tasks, with what a host needs to know of them: the rest is missing in most. Decoding many tasks as a whole takes ten times
+// Tasks yields all tasks, with what a host needs to know of them: the rest is missing in most. Decoding many tasks as a whole takes ten times
 // as long.
-func tasksOf(tx store.ReadTx) iter.Seq[*api.Task] {
+func Tasks(tx store.ReadTx) iter.Seq[*api.Task] {
 	return func(yield func(*api.Task) bool) {
 		all, ok := store.Tasks.Encoded(tx, store.All(), "")
 		if !ok { // the view has some tasks only decoded
