@@ -53,7 +53,7 @@ func newStore(t *testing.T, nodes ...string) *world {
 	w := &world{t: t, exit: map[string]api.TaskState{}, rejects: map[string]bool{}}
 	w.store = storetest.NewLeader(t, "m", store.Options{ClusterID: "c", Clock: time.Now}).Auto(true).Store
 	w.update(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Spec: api.ClusterSpec{
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: store.Format, Spec: api.ClusterSpec{
 			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 2},
 		}})
 		return err
@@ -143,7 +143,7 @@ func (w *world) work() (worked bool) {
 			continue
 		}
 		switch {
-		case t.DesiredState > api.TaskState_RUNNING:
+		case t.DesiredState > api.TaskState_COMPLETE:
 			state = api.TaskState_SHUTDOWN
 		case state < api.TaskState_READY && w.rejects[t.NodeID]:
 			state = api.TaskState_REJECTED
@@ -225,7 +225,7 @@ func TestReplicated(t *testing.T) {
 		}
 		w.node("b", func(n *api.Node) { n.Status.State = api.NodeStatus_READY })
 		w.pass(20 * time.Second)
-		w.want("the node is back, with its old task", "web", "1@a:app:2 2@b:app:2")
+		w.want("the node is back, and its old task has ended", "web", "1@a:app:2 2@a:app:2")
 		w.node("a", func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN })
 		w.want("drained", "web", "1@b:app:2 2@b:app:2")
 		w.update(func(tx *store.Tx) error { _, err := store.Services.Delete(tx, "web"); return err })
@@ -308,8 +308,8 @@ func TestRestart(t *testing.T) {
 		if n := len(w.tasks("done")); n != 1 {
 			t.Errorf("a task that is done was started %d times", n)
 		}
-		if n := len(w.tasks("tried")); n != 4 {
-			t.Errorf("with 3 attempts, it was started %d times", n)
+		if tasks := w.tasks("tried"); len(tasks) != 3 || tasks[2].SlotState.Attempts != 3 || !tasks[2].SlotState.Final {
+			t.Errorf("with 3 attempts and a history of 2, there are %v", tasks)
 		}
 	})
 }

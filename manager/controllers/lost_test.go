@@ -24,8 +24,8 @@ func TestNodeLoss(t *testing.T) {
 		back    string // when the node is back
 		restart string // when the node is back, but its task has ended
 	}{
-		{"at once", nil, moved, moved, before, "1@b:app:1"},
-		{"after a minute", &api.NodeLoss{Delay: types.DurationProto(time.Minute)}, before, moved, before, "1@b:app:1"},
+		{"at once", nil, moved, moved, "1@b:app:1", "1@b:app:1"},
+		{"after a minute", &api.NodeLoss{Delay: types.DurationProto(time.Minute)}, before, moved, "1@b:app:1", "1@b:app:1"},
 		{"never", &api.NodeLoss{Wait: true}, before, before, before, before},
 	} {
 		for _, ends := range []bool{false, true} {

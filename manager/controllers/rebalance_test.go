@@ -36,7 +36,10 @@ func (w *world) rebalance(dryRun bool, ids ...string) string {
 func TestRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "a", "b")
-		w.service("web", replicas(6))
+		w.service("web", func(s *api.ServiceSpec) {
+			replicas(6)(s)
+			s.Update = &api.UpdateConfig{Order: api.UpdateConfig_START_FIRST}
+		})
 		w.settle()
 		w.node("c", func(*api.Node) {})
 		w.settle()

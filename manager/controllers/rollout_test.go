@@ -40,8 +40,8 @@ func TestRollout(t *testing.T) {
 		{
 			"one of three may fail", "bad",
 			api.UpdateConfig{Parallelism: 1, MaxFailureRatio: 0.5},
-			"2@b:app:1 3@c:app:1",
-			api.UpdateStatus_UPDATING, "update in progress",
+			"3@c:app:1",
+			api.UpdateStatus_PAUSED, "update paused due to failure or early termination of task ",
 		},
 		{
 			"roll back", "bad",

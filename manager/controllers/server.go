@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/controllers/internal/placement"
-	"holdfast/manager/rules"
+	"holdfast/internal/task"
+	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/state/store"
 )
 
@@ -29,9 +29,12 @@ func (s *Server) Rebalance(ctx context.Context, r *holdfast.RebalanceRequest) (*
 	reply := &holdfast.RebalanceResponse{}
 	result, err := s.Store.Update(ctx, func(tx *store.Tx) error {
 		reply.Services = nil
-		b := placement.NewBalance(tx)
+		v, err := newView(tx, newUnstored())
+		if err != nil {
+			return err
+		}
 		for _, id := range r.ServiceIDs {
-			found, err := rebalanceService(tx, b, id)
+			found, err := rebalanceService(tx, v, id)
 			if err != nil {
 				return err
 			}
@@ -57,70 +60,40 @@ func (s *Server) Rebalance(ctx context.Context, r *holdfast.RebalanceRequest) (*
 }
 
 // rebalanceService lets the tasks of a service move, and returns which will. Those that could not move before are tried again.
-func rebalanceService(tx *store.Tx, b *placement.Balance, id string) (*holdfast.ServiceBalance, error) {
+func rebalanceService(tx *store.Tx, v *view, id string) (*holdfast.ServiceBalance, error) {
 	s := store.Services.Get(tx, id)
 	if s == nil {
 		return nil, errkind.New(errkind.NotFound, "not found").On(store.Services.Noun(), id)
 	}
-	if s.Spec.GetReplicated() == nil {
-		return &holdfast.ServiceBalance{Reason: "only the tasks of replicated services can run elsewhere"}, nil
-	}
-	managers, err := placement.ManagersOf(tx)
-	if err != nil {
+	if err := forgetFailedMoves(tx, id); err != nil {
 		return nil, err
 	}
-	p := plan{tx: tx, service: s, spec: rules.WithDefaults(s).Spec, now: tx.Now(), managers: managers, nodes: map[string]*api.Node{}}
-	if p.tasks, err = store.Tasks.FindAll(tx, store.ByServiceID(id)); err != nil {
-		return nil, err
+	movable := reconcile.Movable(v.input(id, tx.Now()))
+	found := &holdfast.ServiceBalance{Reason: movable.Obstacle, Waits: movable.Temporary}
+	if movable.Obstacle == "" {
+		found = v.balance.All(s, movable.Tasks, tx.Now())
 	}
-	if err := p.tryAgain(tx); err != nil {
-		return nil, err
-	}
-	var places []place
-	for _, at := range p.places() {
-		if at.wanted() != nil {
-			p.keepRunning(at)
-			places = append(places, at)
-		}
-	}
-	tasks, why, later := p.movable(places)
-	found := &holdfast.ServiceBalance{Reason: why, Waits: later}
-	if why == "" {
-		found = b.All(s, tasks, p.now)
-	}
-	if s.Rebalancing || len(found.Moves) == 0 && !later {
+	if s.Rebalancing || len(found.Moves) == 0 && !movable.Temporary {
 		return found, nil
 	}
 	s = s.Copy()
 	s.Rebalancing = true
-	_, err = store.Services.Update(tx, s)
+	_, err := store.Services.Update(tx, s)
 	return found, err
 }
 
-// tryAgain forgets about tasks that they could not move before.
-func (p *plan) tryAgain(tx *store.Tx) error {
-	for i, t := range p.tasks {
-		if !t.Moves || t.DesiredState > api.TaskState_RUNNING {
+// forgetFailedMoves clears the mark of tasks that were to move, and have no successor any more.
+func forgetFailedMoves(tx *store.Tx, serviceID string) error {
+	for _, t := range find(tx, store.Tasks, store.ByServiceID(serviceID)) {
+		succeeds := func(o *api.Task) bool { return o.ID != t.ID && task.Live(o) }
+		if !t.Moves || !task.Wanted(t) || slices.ContainsFunc(find(tx, store.Tasks, store.BySlot(serviceID, t.Slot)), succeeds) {
 			continue
 		}
-		if follows, err := hasSuccessor(tx, t); err != nil || follows {
+		t = t.Copy()
+		t.Moves = false
+		if _, err := store.Tasks.Update(tx, t); err != nil {
 			return err
 		}
-		next := t.Copy()
-		next.Moves = false
-		next, err := store.Tasks.Update(tx, next)
-		if err != nil {
-			return err
-		}
-		p.tasks[i] = next
 	}
 	return nil
-}
-
-// hasSuccessor reports whether another task is to run in the place of one that moves.
-func hasSuccessor(tx store.ReadTx, t *api.Task) (bool, error) {
-	all, err := store.Tasks.FindAll(tx, store.BySlot(t.ServiceID, t.Slot))
-	return slices.ContainsFunc(all, func(o *api.Task) bool {
-		return o.ID != t.ID && o.DesiredState <= api.TaskState_RUNNING && !ended(o)
-	}), err
 }

@@ -4,24 +4,32 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/manager/controllers/internal/placement"
+	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )
 
-// Services keeps the wanted number of tasks for each service. It implements leader.Task.
+// The limits of one run. They bound how long a small service waits for large ones.
+const (
+	maxReads = 5000 // services and tasks, after which no further service is reconciled
+	maxSteps = 2000 // changed slots, which the plans share
+	minShare = 16   // changed slots of each plan, however many plans there are
+)
+
+// Services keeps the wanted number of tasks for each service. It implements leader.Task, for one term.
 type Services struct {
 	Store     Store
 	ClusterID string
 	Clock     func() time.Time
 
-	due      map[string]time.Time // services that must be looked at again, though nothing happens
-	detached map[string]bool      // tasks of containers that were attached to a network, and have ended without leaving it
+	since    time.Time // the first run
+	agenda   *agenda
+	plans    map[string]*plan // results that are not written completely, by service
+	unstored *unstored
 }
 
 // Name implements leader.Task.
@@ -40,134 +48,73 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	tx, now := s.Store.Root(), s.Clock()
 	cluster, on := enabled(tx, s.ClusterID)
 	if !on {
-		s.due, s.detached = nil, nil
+		*s = Services{Store: s.Store, ClusterID: s.ClusterID, Clock: s.Clock}
 		return 0, nil
 	}
-	ids, err := s.concerned(tx, c, now)
-	if err != nil {
+	if s.agenda == nil {
+		s.since, s.agenda, s.plans, s.unstored = now, newAgenda(), map[string]*plan{}, newUnstored()
+		c.All = true
+	}
+	s.unstored.observe(tx, c)
+	s.agenda.observe(tx, c, now)
+	if err := s.reconcile(tx, cluster, now); err != nil {
 		return 0, err
 	}
-	if s.due == nil {
-		s.due = map[string]time.Time{}
-	}
-	edits, err := s.detach(tx, c)
-	if err != nil {
+	if err := s.write(ctx); err != nil {
+		clear(s.plans) // the next run is a full pass
 		return 0, err
 	}
-	managers, err := placement.ManagersOf(tx)
-	if err != nil {
+	if err := removeDetached(ctx, s.Store, c); err != nil {
 		return 0, err
 	}
-	nodes, most := map[string]*api.Node{}, sync.OnceValue(func() bool { return mostDown(tx, now) })
-	dependencies, balance := newDependencies(tx, nodes), placement.NewBalance(tx)
-	for _, id := range ids {
-		p := plan{
-			tx: tx, managers: managers, nodes: nodes, mostDown: most, dependencies: dependencies, balance: balance,
-			service: store.Services.Get(tx, id), now: now, keep: int(cluster.Spec.Orchestration.TaskHistoryRetentionLimit),
-		}
-		if p.tasks, err = store.Tasks.FindAll(tx, store.ByServiceID(id)); err != nil {
-			return 0, err
-		}
-		p.make()
-		for _, e := range p.edits {
-			e.check = p.current
-			edits = append(edits, e)
-		}
-		if delete(s.due, id); !p.again.IsZero() {
-			s.due[id] = p.again
-		}
-	}
-	if stale, err := write(ctx, s.Store, "", edits); stale {
-		for _, id := range ids {
-			s.due[id] = now
-		}
+	if len(s.plans) > 0 {
 		return retry, nil
-	} else if err != nil {
-		return 0, err
 	}
-	return s.next(now), nil
+	return s.agenda.pause(s.Clock()), nil
 }
 
-// detach plans to remove the tasks of containers that were attached to a network, and have ended without leaving it.
-func (s *Services) detach(tx store.ReadTx, c leader.Changes) (edits []edit, err error) {
-	var tasks []*api.Task
-	if c.All || s.detached == nil {
-		s.detached = map[string]bool{}
-		tasks, err = store.Tasks.FindAll(tx, store.ByRuntime("attachment"))
+// reconcile makes plans for the services whose turn it is.
+func (s *Services) reconcile(tx store.ReadTx, cluster *api.Cluster, now time.Time) error {
+	v, err := newView(tx, s.unstored)
+	if err != nil {
+		return err
 	}
-	for _, change := range c.Objects {
-		if t, ok := change.New.(*api.Task); ok && t.Spec.GetAttachment() != nil {
-			tasks = append(tasks, t)
+	for reads := 0; reads < maxReads; {
+		id, ok := s.agenda.next()
+		if !ok {
+			break
 		}
-	}
-	for _, t := range tasks {
-		if ended(t) && t.ServiceID == "" {
-			s.detached[t.ID] = true
+		// A large plan is written in parts. To make it again after each part would take quadratic time.
+		if p := s.plans[id]; p != nil && p.version() == store.Services.Version(tx, id) {
+			p.again = true
+			continue
 		}
+		in := v.input(id, now)
+		in.HistoryLimit, in.LeaderSince = int(cluster.Spec.Orchestration.TaskHistoryRetentionLimit), s.since
+		result := reconcile.Service(in)
+		s.agenda.reconciled(id, len(in.Tasks), result, now)
+		s.plans[id] = &plan{Result: result, id: id, view: v, service: in.Service}
+		reads += 1 + len(in.Tasks) + len(result.Slots)
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.detached)) {
-		if t := store.Tasks.Get(tx, id); t != nil {
-			edits = append(edits, edit{old: t})
-		} else {
-			delete(s.detached, id)
-		}
-	}
-	return edits, err
+	return nil
 }
 
-// next returns the time until a service is due, or 0. It is at most a minute: timers stand still while a machine sleeps, and do not know
-// when its clock is set.
-func (s *Services) next(now time.Time) (again time.Duration) {
-	for _, at := range s.due {
-		if left := max(at.Sub(now), retry); again == 0 || left < again {
-			again = left
-		}
+// write writes a share of each plan, and forgets those that are done.
+func (s *Services) write(ctx context.Context) error {
+	ids := slices.Sorted(maps.Keys(s.plans))
+	var steps []step
+	for _, id := range ids {
+		steps = append(steps, s.plans[id].take(max(minShare, maxSteps/len(ids)))...)
 	}
-	return min(again, time.Minute)
-}
-
-// concerned returns the IDs of the services that changes concern, or that are due.
-func (s *Services) concerned(tx store.ReadTx, c leader.Changes, now time.Time) ([]string, error) {
-	ids, names, all := map[string]bool{}, map[string]bool{}, c.All
-	for id, at := range s.due {
-		if !at.After(now) {
-			ids[id] = true
-		}
+	if err := writeSteps(ctx, s.Store, steps); err != nil {
+		return err
 	}
-	for _, change := range c.Objects {
-		switch o := change.Object().(type) {
-		case *api.Service:
-			ids[o.ID], names[o.Spec.Annotations.Name] = true, true
-		case *api.Task:
-			if o.ServiceID != "" {
-				ids[o.ServiceID], names[o.ServiceAnnotations.Name] = true, true
-			}
-		case *api.Node, *api.Cluster: // they concern many services, and change rarely
-			all = true
-		}
-	}
-	for name := range names {
-		dependents, err := store.Services.FindAll(tx, store.ByDependency(name))
-		if err != nil {
-			return nil, err
-		}
-		for _, o := range dependents {
-			ids[o.ID] = true
-		}
-	}
-	if all {
-		services, err := store.Services.FindAll(tx, store.All())
-		if err != nil {
-			return nil, err
-		}
-		for _, o := range services {
-			ids[o.ID] = true
-		}
-		for t := range placement.Tasks(tx) { // also those whose service is gone
-			if t.ServiceID != "" {
-				ids[t.ServiceID] = true
+	for _, id := range ids {
+		if p := s.plans[id]; p.done() {
+			if delete(s.plans, id); p.again || p.skipped {
+				s.agenda.changed.add(id)
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(ids)), nil
+	return nil
 }

@@ -65,7 +65,7 @@ func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
 	w.seen = w.store.Root()
 	w.elect()
 	w.update("a cluster", func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Spec: api.ClusterSpec{
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: store.Format, Spec: api.ClusterSpec{
 			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 2},
 		}})
 		return err

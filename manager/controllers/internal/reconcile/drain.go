@@ -1,0 +1,61 @@
+package reconcile
+
+import (
+	"time"
+
+	"holdfast/internal/task"
+	"holdfast/manager/state/store"
+)
+
+// A slot that is restarting holds up a drain only within these limits. Beyond them it may never run, and the node would never be empty.
+const (
+	transitCrashes = 3
+	transitDelay   = time.Minute
+)
+
+// drain begins handovers for the tasks that run on drained nodes. With stop-first, no more slots are idle at a time than in an update.
+func (r *reconciler) drain(slots []*slot) {
+	room := r.update().parallelism()
+	for _, s := range slots {
+		if r.inTransit(s) {
+			room--
+		}
+	}
+	for _, s := range slots {
+		if isDrained(s.current.node) && r.phaseOf(s) == phaseRunning && (room > 0 || r.startsFirst()) {
+			r.beginHandover(s, "")
+			room--
+		}
+	}
+}
+
+// inTransit reports whether a slot is about to be idle, or is idle and should run again soon.
+func (r *reconciler) inTransit(s *slot) bool {
+	t := s.current
+	if incumbent := s.incumbent(); incumbent != nil && isDrained(incumbent.node) {
+		return true
+	}
+	if task.Running(t.Task) || t.SlotState.Final || task.Unplaced(t.Task) || isDown(t.node) {
+		return false
+	}
+	return t.SlotState.Crashes <= transitCrashes && store.Time(t.SlotState.NextStart).Sub(r.Now) <= transitDelay
+}
+
+// outlastsDrain reports whether a task may stay on its drained node for now: a service's until a successor takes over, and a job's that
+// cannot be repeated until it is done.
+func (r *reconciler) outlastsDrain(t *instance) bool {
+	awaitsSuccessor := t.runs() && r.spec.GetReplicated() != nil
+	if !awaitsSuccessor && !r.mustNotRepeat(t) {
+		return false
+	}
+	drain := t.node.Spec.Drain
+	return drain.GetDeadline() == nil || !r.reached(store.Time(drain.Since).Add(duration(drain.Deadline)))
+}
+
+func (r *reconciler) fateOnDrainedNode(incumbent, successor *instance) fate {
+	nowhereToGo := task.Unplaced(successor.Task) || task.Failed(successor.Task)
+	if tookOver(successor) || r.wouldOverlap(successor) || nowhereToGo && incumbent.node.Spec.Drain.GetEvict() {
+		return stops
+	}
+	return stays
+}

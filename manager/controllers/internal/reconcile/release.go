@@ -1,0 +1,120 @@
+package reconcile
+
+import (
+	"cmp"
+	"time"
+
+	"holdfast/api"
+	"holdfast/internal/task"
+	"holdfast/manager/state/store"
+)
+
+const (
+	// defaultGrace is how long engines wait before they kill a container, unless its spec says otherwise.
+	defaultGrace = 10 * time.Second
+	// reportMargin is how long an engine may take to hear of a change, act on it and report that.
+	reportMargin = time.Minute
+)
+
+// release lets the held task of a slot start, or records what it waits for.
+func (r *reconciler) release(s *slot) {
+	t := s.current
+	if t.SlotState.Wait = r.obstacle(s); t.SlotState.Wait != api.SlotState_NOTHING {
+		return
+	}
+	t.SlotState.NextStart = store.Timestamp(r.Now)
+	t.DesiredState = api.TaskState_RUNNING
+	if r.isJob() && !r.oldFormat() {
+		t.DesiredState = api.TaskState_COMPLETE
+	}
+}
+
+// obstacle returns the first condition for a start that is not met. The incumbent comes last, since it is stopped to meet its condition.
+func (r *reconciler) obstacle(s *slot) api.SlotState_Wait {
+	t := s.current
+	if t.Status.State == api.TaskState_NEW && r.unsupported() != "" {
+		t.Status.Message, t.Status.Err = "waits", r.unsupported()
+		return api.SlotState_UNSUPPORTED
+	}
+	if r.awaitDependency(t) {
+		return api.SlotState_DEPENDENCY
+	}
+	if !r.reached(store.Time(t.SlotState.NextStart)) {
+		return api.SlotState_RESTART_DELAY
+	}
+	for _, others := range [][]*instance{s.tasks, r.namesakes()[s.NodeID]} {
+		for _, other := range others {
+			if wait := r.awaitCopy(s, other); wait != api.SlotState_NOTHING {
+				return wait
+			}
+		}
+	}
+	return r.relieveIncumbents(s)
+}
+
+// awaitCopy returns whether the held task of a slot must wait for another task that is stopping, or whose node is down.
+func (r *reconciler) awaitCopy(s *slot, other *instance) api.SlotState_Wait {
+	switch {
+	case !other.mayRun():
+		return api.SlotState_NOTHING
+	case isDown(other.node):
+		if r.exclusive() || !r.isLost(other.node) {
+			return api.SlotState_NODE_DOWN
+		}
+		// A task that may start and has no node could get the lost one when that is back, beside the copy that still runs there.
+		if !task.Assigned(s.current.Task) {
+			return api.SlotState_PLACEMENT
+		}
+		return api.SlotState_NOTHING
+	case task.Wanted(other.Task), r.startsFirst() && s.incumbent() != nil:
+		return api.SlotState_NOTHING
+	case r.exclusive() || !r.reached(r.killedBy(other)):
+		return api.SlotState_PREDECESSOR
+	}
+	return api.SlotState_NOTHING
+}
+
+// relieveIncumbents stops the tasks that run on in a stop-first slot, once their successor is prepared. So the slot is idle only briefly.
+func (r *reconciler) relieveIncumbents(s *slot) api.SlotState_Wait {
+	wait := api.SlotState_NOTHING
+	for _, t := range s.tasks {
+		if r.startsFirst() || !task.Wanted(t.Task) || !t.runs() {
+			continue
+		}
+		if s.current.Status.State < api.TaskState_READY {
+			return api.SlotState_PLACEMENT
+		}
+		r.stop(t, "replaced")
+		wait = api.SlotState_PREDECESSOR
+	}
+	return wait
+}
+
+// killedBy returns when an engine has killed a task that was told to stop. If there is no report by then, the engine hangs, and must not
+// keep the slot idle for ever.
+func (r *reconciler) killedBy(t *instance) time.Time {
+	grace := defaultGrace
+	if d := t.Spec.GetContainer().GetStopGracePeriod(); d != nil {
+		grace = duration(d)
+	}
+	requested := store.Time(cmp.Or(t.SlotState.StopRequestedAt, t.Meta.UpdatedAt)) // format 1 has no SlotState
+	return latest(requested, r.heardSince(t.node)).Add(grace).Add(reportMargin)
+}
+
+// heardSince returns since when an engine could get assignments and send reports without a break.
+func (r *reconciler) heardSince(n *api.Node) time.Time {
+	return latest(store.Time(n.Status.Since), r.LeaderSince)
+}
+
+// findNamesakes returns the tasks of removed services with this name that may still run, by the NodeID of the slots that wait for them. The
+// slots of a replicated service wait for all of them, since their numbers need not be the same as before.
+func (r *reconciler) findNamesakes() map[string][]*instance {
+	found := map[string][]*instance{}
+	for _, stored := range r.Namesakes {
+		t := r.load(stored)
+		if r.remove(t); t.mayRun() { // their own pass may still have to do that
+			found[""], found[t.NodeID] = append(found[""], t), append(found[t.NodeID], t)
+		}
+	}
+	return found
+}

@@ -1,0 +1,131 @@
+package controllers
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/manager/controllers/internal/placement"
+	"holdfast/manager/controllers/internal/reconcile"
+	"holdfast/manager/internal/quota"
+	"holdfast/manager/state/store"
+)
+
+// view is one revision of the store, as the reconciler reads it. It implements reconcile.Cluster, and decodes only once what services share.
+type view struct {
+	placement.Managers
+	tx       store.ReadTx
+	format   uint32
+	unstored *unstored
+	balance  *placement.Balance
+
+	nodes        map[string]*api.Node
+	workers      []*api.Node
+	dependencies map[string]reconcile.Unmet // by the text of the dependency
+}
+
+func newView(tx store.ReadTx, u *unstored) (*view, error) {
+	managers, err := placement.ManagersOf(tx)
+	return &view{
+		Managers: managers, tx: tx, format: store.FormatOf(tx), unstored: u, balance: placement.NewBalance(tx),
+		nodes: map[string]*api.Node{}, dependencies: map[string]reconcile.Unmet{},
+	}, err
+}
+
+// input reads what the reconciler needs for a service, which may have been removed.
+func (v *view) input(id string, now time.Time) reconcile.Input {
+	in := reconcile.Input{
+		Service: store.Services.Get(v.tx, id), Tasks: find(v.tx, store.Tasks, store.ByServiceID(id)),
+		Cluster: v, Balancer: v.balance, Format: v.format, Now: now,
+	}
+	if in.Service != nil {
+		in.Dependency = v.unmet(in.Service)
+		if in.Service.Spec.NodeLoss.GetWait() {
+			in.Namesakes = v.namesakes(in.Service)
+		}
+	}
+	if v.format < store.FormatSlots {
+		v.unstored.complete(&in)
+	}
+	return in
+}
+
+func (v *view) namesakes(s *api.Service) []*api.Task {
+	name := s.Spec.Annotations.Name
+	return slices.DeleteFunc(find(v.tx, store.Tasks, store.ByNamePrefix(name+".")), func(t *api.Task) bool {
+		return t.ServiceID == s.ID || !strings.EqualFold(t.ServiceAnnotations.Name, name)
+	})
+}
+
+// unmet returns what the tasks of a service must wait for. The reason is that of the first dependency which is not met.
+func (v *view) unmet(s *api.Service) (all reconcile.Unmet) {
+	for _, need := range s.Spec.DependsOn {
+		found, known := v.dependencies[need.String()]
+		if !known {
+			found = reconcile.Dependency(need, nil, nil, v)
+			for _, other := range find(v.tx, store.Services, store.ByName(need.Service)) {
+				found = reconcile.Dependency(need, other, find(v.tx, store.Tasks, store.ByServiceID(other.ID)), v)
+			}
+			v.dependencies[need.String()] = found
+		}
+		all = reconcile.Unmet{Why: cmp.Or(all.Why, found.Why), NeedsRoom: all.NeedsRoom || found.NeedsRoom}
+	}
+	return all
+}
+
+// Node implements reconcile.Cluster.
+func (v *view) Node(id string) *api.Node {
+	n, known := v.nodes[id]
+	if !known {
+		n = v.unstored.withSince(store.Nodes.Get(v.tx, id))
+		v.nodes[id] = n
+	}
+	return n
+}
+
+// Workers implements reconcile.Cluster.
+func (v *view) Workers() []*api.Node {
+	if v.workers == nil {
+		v.workers = []*api.Node{}
+		for _, n := range find(v.tx, store.Nodes, store.All()) {
+			if kinds.IsWorker(n) {
+				v.nodes[n.ID] = v.unstored.withSince(n)
+				v.workers = append(v.workers, v.nodes[n.ID])
+			}
+		}
+	}
+	return v.workers
+}
+
+// MaxSlots implements reconcile.Cluster.
+func (v *view) MaxSlots(s *api.Service) uint64 { return quota.Slots(v.tx, s) }
+
+// Unsupported implements reconcile.Cluster.
+func (v *view) Unsupported(s *api.Service) string {
+	c := s.Spec.Task.GetContainer()
+	if c == nil {
+		return "Docker Engines run only containers"
+	}
+	if slices.ContainsFunc(c.Mounts, func(m *api.Mount) bool { return m.GetType() == api.Mount_CLUSTER }) {
+		return "cluster volumes cannot be mounted yet"
+	}
+	for _, ref := range c.Secrets {
+		if secret := store.Secrets.Get(v.tx, ref.GetSecretID()); secret != nil && secret.Spec.Driver.GetName() != "" {
+			return fmt.Sprintf("secret %s has a driver, and secret drivers are not implemented", secret.Spec.Annotations.Name)
+		}
+	}
+	return ""
+}
+
+// find is FindAll for an index that the table has.
+func find[T kinds.Typed[T]](tx store.ReadTx, table *store.Table[T], by store.By) []T {
+	all, err := table.FindAll(tx, by)
+	if err != nil { // to go on without the objects would stop or double containers
+		panic(fmt.Sprintf("controllers: %v", err))
+	}
+	return all
+}
