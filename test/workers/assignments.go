@@ -82,7 +82,7 @@ func (w *Worker) apply(m *api.AssignmentsMessage) error {
 
 // work starts or ends a container at once, and reports each state on the way.
 func (w *Worker) work(id string, c *container) {
-	if c.desired > api.TaskState_RUNNING {
+	if c.desired > api.TaskState_COMPLETE {
 		if c.state <= api.TaskState_RUNNING {
 			c.state = api.TaskState_SHUTDOWN
 			w.tell(id, c.state)
