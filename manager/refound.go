@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/task"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
@@ -43,7 +44,7 @@ func keptServices(tx store.ReadTx) ([]KeptService, error) {
 		}
 		k := KeptService{Name: s.Spec.Annotations.Name, Image: s.Spec.Task.GetContainer().GetImage(), Containers: map[string]int{}}
 		for t := range tasks {
-			if n := store.Nodes.Get(tx, t.NodeID); n != nil && t.Status.State <= api.TaskState_RUNNING && t.DesiredState <= api.TaskState_COMPLETE {
+			if n := store.Nodes.Get(tx, t.NodeID); n != nil && task.Live(t) {
 				k.Containers[cmp.Or(n.Description.GetHostname(), n.ID)]++
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/codec"
 	"holdfast/internal/id"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 	"holdfast/internal/wire"
 )
 
@@ -203,8 +204,8 @@ func (f *fake) ListServiceStatuses(_ context.Context, r *api.ListServiceStatuses
 			}
 		}
 		if s, err := find(f.services, "service", id); err == nil && r.Notes && st.RunningTasks < st.DesiredTasks {
-			progress.Sort(missing)
-			if reasons := progress.Reasons(s, missing); len(reasons) > 0 {
+			task.Sort(missing)
+			if reasons := progress.Reasons(s, missing, nil); len(reasons) > 0 {
 				st.Note = reasons[0]
 			}
 		}

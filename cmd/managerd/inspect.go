@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/follow/swarmdir"
 )
 
@@ -161,11 +162,11 @@ func counted(n int, noun string) string {
 func serviceRows(s *api.StoreSnapshot) [][]string {
 	running, desired := map[string]uint64{}, map[string]uint64{}
 	for _, t := range s.Tasks {
-		if t.DesiredState != api.TaskState_RUNNING {
+		if !task.Current(t) || task.Held(t) {
 			continue
 		}
 		desired[t.ServiceID]++
-		if t.Status.State == api.TaskState_RUNNING {
+		if task.Running(t) {
 			running[t.ServiceID]++
 		}
 	}

@@ -10,6 +10,20 @@ func SameWork(a, b *api.TaskSpec) bool {
 	return x.Equal(&y) || withoutEmpty(x).Equal(withoutEmpty(y))
 }
 
+// SameTasks reports whether tasks with two specs run the same, and on the same nodes.
+func SameTasks(a, b *api.TaskSpec) bool {
+	return SameWork(a, b) && unlessEmpty(a.Placement).Equal(unlessEmpty(b.Placement))
+}
+
+// OnlyScales reports whether two specs of a replicated service differ in the number of replicas, and mean the same otherwise.
+func OnlyScales(a, b *api.ServiceSpec) bool {
+	rest := func(s api.ServiceSpec) *api.ServiceSpec {
+		s.Mode, s.Task, s.Endpoint = nil, api.TaskSpec{}, unlessEmpty(s.Endpoint)
+		return &s
+	}
+	return a.GetReplicated().GetReplicas() != b.GetReplicated().GetReplicas() && SameTasks(&a.Task, &b.Task) && rest(*a).Equal(rest(*b))
+}
+
 // withoutEmpty returns a spec without the empty parts that docker sends and ctl does not, so that changing the tool replaces no task.
 func withoutEmpty(s api.TaskSpec) *api.TaskSpec {
 	if s.Resources != nil {

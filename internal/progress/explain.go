@@ -3,73 +3,28 @@ package progress
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 )
 
-// Sort sorts the tasks of a service by the place where they run, the newest first.
-func Sort(tasks []*api.Task) {
-	slices.SortFunc(tasks, func(a, b *api.Task) int {
-		return cmp.Or(placeOf(a).compare(placeOf(b)), cmp.Compare(b.Meta.CreatedVersion.Index, a.Meta.CreatedVersion.Index))
-	})
-}
-
-// place is where one task of a service runs at a time: a slot, or a node for a global service.
-type place struct {
-	slot uint64
-	node string
-}
-
-func placeOf(t *api.Task) place {
-	if t.Slot != 0 {
-		return place{slot: t.Slot}
-	}
-	return place{node: t.NodeID}
-}
-
-func (p place) compare(o place) int {
-	return cmp.Or(cmp.Compare(p.slot, o.slot), cmp.Compare(p.node, o.node))
-}
-
-// SamePlace reports whether one task follows the other.
-func SamePlace(a, b *api.Task) bool { return placeOf(a) == placeOf(b) }
-
 // Explain returns how many tasks of a service run, and why the others do not, each reason once. For a job that does not run now, it returns
-// what Runs does. The tasks must be sorted as by Sort.
-func Explain(s *api.Service, tasks []*api.Task) []string {
-	if kinds.Waits(s) {
+// what Runs does. The tasks must be sorted as by task.Sort.
+func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
+	replicas := ReplicasOf(s, slices.Values(tasks), nodes)
+	switch {
+	case kinds.Waits(s) && replicas.Running > 0:
+		return append(Runs(s), summary(s, tasks, replicas))
+	case kinds.Waits(s):
 		return Runs(s)
 	}
-	running, complete, wanted := 0, 0, 0
-	counted := map[place]bool{} // a place may have two tasks: the node of one was down for a while
-	for _, t := range tasks {
-		if IsWanted(t) {
-			wanted++
-			switch {
-			case runs(t) && !counted[placeOf(t)]:
-				counted[placeOf(t)] = true
-				running++
-			case t.Status.State == api.TaskState_COMPLETE:
-				complete++
-			}
-		}
-	}
-	if mode := s.Spec.GetReplicated(); mode != nil {
-		wanted = int(mode.Replicas) //nolint:gosec // limited by the managers
-	} else if job := s.Spec.GetReplicatedJob(); job != nil {
-		wanted = int(job.TotalCompletions) //nolint:gosec // limited by the managers
-	}
-	lines := []string{fmt.Sprintf("%d of %d tasks run", running, wanted)}
-	if kinds.IsJob(&s.Spec) {
-		lines = append([]string{fmt.Sprintf("%d of %d tasks are complete, %d run", complete, wanted, running)}, Runs(s)...)
-	} else if complete > 0 {
-		lines[0] += fmt.Sprintf(", %d complete", complete)
-	}
+	lines := append([]string{summary(s, tasks, replicas)}, Runs(s)...)
 	if n := clearing(s, tasks); n > 0 {
 		lines = append(lines, fmt.Sprintf("the run begins when %d tasks of the last one have ended", n))
-	} else if len(tasks) == 0 && wanted > 0 {
+	} else if len(tasks) == 0 && replicas.Desired > 0 {
 		lines = append(lines, "no controller has created tasks; the managers do it after: ctl cluster update --controllers")
 	}
 	switch s.UpdateStatus.GetState() {
@@ -80,73 +35,64 @@ func Explain(s *api.Service, tasks []*api.Task) []string {
 	if s.Rebalancing {
 		lines = append(lines, "its tasks are being evened out between the nodes")
 	}
-	return append(append(lines, Reasons(s, tasks)...), Unmoved(tasks)...)
+	lines = append(lines, Reasons(s, tasks, nodes)...)
+	stops := func(t *api.Task) bool { return !task.Wanted(t) && task.Up(t, nodes[t.NodeID]) && !ofEarlierRun(s, t) }
+	if n := count(tasks, stops); n > 0 {
+		lines = append(lines, fmt.Sprintf("%d running: was told to stop", n))
+	}
+	return append(lines, Unmoved(tasks)...)
 }
 
-// Unmoved returns why tasks could not be moved to other nodes. Each runs on where it was. The tasks must be sorted as by Sort.
+// summary puts the numbers of tasks into words.
+func summary(s *api.Service, tasks []*api.Task, r Replicas) string {
+	if kinds.IsJob(&s.Spec) {
+		total := s.Spec.GetReplicatedJob().GetTotalCompletions()
+		if s.Spec.GetGlobalJob() != nil {
+			total = r.Completed + count(tasks, func(t *api.Task) bool { return task.Current(t) && !task.Complete(t) && !ofEarlierRun(s, t) })
+		}
+		return fmt.Sprintf("%d of %d tasks are complete, %d run", r.Completed, total, r.Running)
+	}
+	line := fmt.Sprintf("%d of %d tasks run", r.Running, r.Desired)
+	if n := count(tasks, func(t *api.Task) bool { return task.Current(t) && task.Complete(t) }); n > 0 {
+		line += fmt.Sprintf(", %d complete", n)
+	}
+	return line
+}
+
+// Unmoved returns why tasks could not be moved to other nodes. Each runs on where it was. The tasks must be sorted as by task.Sort.
 func Unmoved(tasks []*api.Task) (all []string) {
-	for _, t := range tasks {
-		newest := tasks[slices.IndexFunc(tasks, func(o *api.Task) bool { return placeOf(o) == placeOf(t) })]
-		if !t.Moves || !IsWanted(t) || newest != t && IsWanted(newest) {
-			continue // its successor is on the way
+	for slot := range Slots(tasks) {
+		newest := slot[0]
+		for _, t := range slot {
+			hasSuccessor := newest != t && task.Wanted(newest)
+			if t.Moves && task.Live(t) && !hasSuccessor {
+				why := cmp.Or(newest.Status.Err, "its successor did not run in time")
+				all = append(all, fmt.Sprintf("task %d could not be moved, and runs on where it was: %s", t.Slot, why))
+			}
 		}
-		why := "its successor did not run in time"
-		if newest.Status.Err != "" {
-			why = newest.Status.Err
-		}
-		all = append(all, fmt.Sprintf("task %d could not be moved, and runs on where it was: %s", t.Slot, why))
 	}
 	return all
 }
 
-// Reasons returns why tasks of a service do not run as its spec says: the number of tasks and the reason, each reason once. The tasks must
-// be sorted as by Sort.
-func Reasons(s *api.Service, tasks []*api.Task) []string {
-	counts := map[string]int{}
-	var reasons []string
-	for i, t := range tasks {
-		if !IsWanted(t) || runs(t) && (kinds.IsJob(&s.Spec) || UpToDate(s, t)) || isDone(s, t) {
-			continue
-		}
-		text := kinds.Word(t.Status.State) + ": " + Reason(t, tasks[i+1:])
-		if counts[text]++; counts[text] == 1 {
-			reasons = append(reasons, text)
+// Slots yields the tasks of each slot, the newest first. The tasks must be sorted as by task.Sort.
+func Slots(tasks []*api.Task) iter.Seq[[]*api.Task] {
+	return func(yield func([]*api.Task) bool) {
+		for begin, end := 0, 0; begin < len(tasks); begin = end {
+			for end < len(tasks) && task.SlotOf(tasks[end]) == task.SlotOf(tasks[begin]) {
+				end++
+			}
+			if !yield(tasks[begin:end]) {
+				return
+			}
 		}
 	}
-	for i, text := range reasons {
-		reasons[i] = fmt.Sprintf("%d %s", counts[text], text)
+}
+
+func count(tasks []*api.Task, counts func(*api.Task) bool) (n uint64) {
+	for _, t := range tasks {
+		if counts(t) {
+			n++
+		}
 	}
-	return reasons
-}
-
-// Reason returns why a task does not run as the spec says. older are the tasks after it in the order of Sort.
-func Reason(t *api.Task, older []*api.Task) string {
-	switch {
-	case runs(t):
-		return "has an earlier spec, and is still to be replaced"
-	case t.DesiredState != api.TaskState_READY, t.Status.Err != "", len(older) == 0, placeOf(t) != placeOf(older[0]):
-		return cmp.Or(t.Status.Err, t.Status.Message, "no reason was given")
-	case older[0].Status.Err != "": // it waits for that one
-		return "starts again after a pause; the last one has ended: " + older[0].Status.Err
-	}
-	return "starts when the task before it has ended"
-}
-
-// runs reports whether a task runs. If its node is down, nobody knows, and the managers have noted an error.
-func runs(t *api.Task) bool { return t.Status.State == api.TaskState_RUNNING && t.Status.Err == "" }
-
-// IsWanted reports whether a task is to run, now or later, or belongs to a job and was to run to its end.
-func IsWanted(t *api.Task) bool {
-	return t.DesiredState <= api.TaskState_RUNNING || t.JobIteration != nil && t.DesiredState == api.TaskState_COMPLETE
-}
-
-// isDone reports whether a task has done its work, and is not started again.
-func isDone(s *api.Service, t *api.Task) bool {
-	r := s.Spec.Task.Restart
-	return t.Status.State == api.TaskState_COMPLETE && (kinds.IsJob(&s.Spec) || r != nil && r.Condition != api.RestartPolicy_ANY && UpToDate(s, t))
-}
-
-// UpToDate reports whether a task runs as its service wants it now.
-func UpToDate(s *api.Service, t *api.Task) bool {
-	return kinds.SameWork(&t.Spec, &s.Spec.Task) && t.Endpoint.GetSpec().Equal(s.Spec.Endpoint)
+	return n
 }

@@ -22,7 +22,7 @@ func TestExplain(t *testing.T) {
 		return t
 	}
 	lost := task(api.TaskState_RUNNING)
-	lost.Status.Err = "its node is down"
+	lost.NodeID = "down"
 	twice := task(api.TaskState_RUNNING)
 	for name, c := range map[string]struct {
 		service api.Service
@@ -67,13 +67,13 @@ func TestExplain(t *testing.T) {
 			api.Service{Spec: job}, []*api.Task{task(api.TaskState_COMPLETE), task(api.TaskState_RUNNING)}, []string{"1 of 3 tasks are complete, 1 run"},
 		},
 		"a node that is down": {
-			api.Service{Spec: replicated}, []*api.Task{lost, task(api.TaskState_RUNNING)}, []string{"1 of 2 tasks run", "1 running: its node is down"},
+			api.Service{Spec: replicated}, []*api.Task{lost, task(api.TaskState_RUNNING)}, []string{"1 of 2 tasks run", "1 running: its node worker2 is down"},
 		},
 		"a node that was down": {
-			api.Service{Spec: replicated}, []*api.Task{twice, twice, task(api.TaskState_RUNNING)}, []string{"2 of 2 tasks run"},
+			api.Service{Spec: replicated}, []*api.Task{twice, twice, task(api.TaskState_RUNNING)}, []string{"3 of 2 tasks run"},
 		},
 	} {
-		if got := Explain(&c.service, c.tasks); !slices.Equal(got, c.want) {
+		if got := Explain(&c.service, c.tasks, testNodes()); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

@@ -3,6 +3,7 @@ package progress
 import (
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 )
 
 // Runs says how the last run of a job has ended, and when the next one is due.
@@ -28,11 +29,6 @@ func Runs(s *api.Service) (lines []string) {
 }
 
 // clearing returns the number of tasks of earlier runs that must end before the tasks of the present one start.
-func clearing(s *api.Service, tasks []*api.Task) (n int) {
-	for _, t := range tasks {
-		if kinds.Runs(s) && !t.JobIteration.Equal(s.JobStatus.GetJobIteration()) && t.Status.State >= api.TaskState_ASSIGNED && t.Status.State <= api.TaskState_RUNNING {
-			n++
-		}
-	}
-	return n
+func clearing(s *api.Service, tasks []*api.Task) uint64 {
+	return count(tasks, func(t *api.Task) bool { return kinds.Runs(s) && ofEarlierRun(s, t) && task.OnNode(t) })
 }

@@ -1,8 +1,8 @@
 // Package progress says how far the tasks of a service are from what its spec asks for, and why.
 //
-//	progress.Sort(tasks)
+//	task.Sort(tasks)
 //	if !progress.Of(service, tasks, nodes).Reached() {
-//		return progress.Reasons(service, tasks)
+//		return progress.Reasons(service, tasks, nodes)
 //	}
 //
 // A replicated service runs as it should when the wanted number of tasks with its present spec run, and no others are wanted. A global
@@ -11,13 +11,13 @@ package progress
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 )
 
 // defaultMonitor is how long tasks must stay up if the update config of the service does not say it, as for Docker.
@@ -36,14 +36,14 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 	if s.Spec.Schedule != nil && !kinds.Runs(s) { // the job is as it should be, and runs when it is due
 		return Count{}
 	}
-	counted := map[place]bool{} // see Explain
+	counted := map[task.Slot]bool{} // a slot may have two tasks while one takes over from the other
 	for _, t := range tasks {
 		switch {
 		case !Counts(s, t, nodes):
-		case !IsGood(s, t):
+		case !IsGood(s, t, nodes):
 			c.Others++
-		case !counted[placeOf(t)]:
-			counted[placeOf(t)] = true
+		case !counted[task.SlotOf(t)]:
+			counted[task.SlotOf(t)] = true
 			c.Good++
 		}
 	}
@@ -58,18 +58,45 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 	return c
 }
 
+// OfScaling counts the slots of a replicated service that was scaled during a rolling update. A slot is good if it runs, with any spec.
+func OfScaling(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) Count {
+	slots, good := map[task.Slot]bool{}, map[task.Slot]bool{}
+	for _, t := range tasks {
+		if !task.Current(t) {
+			continue
+		}
+		slots[task.SlotOf(t)] = true
+		if task.Up(t, nodes[t.NodeID]) || isDone(s, t) {
+			good[task.SlotOf(t)] = true
+		}
+	}
+	wanted := int(s.Spec.GetReplicated().GetReplicas()) //nolint:gosec // limited by the managers
+	return Count{Good: len(good), Wanted: wanted, Others: len(slots) - len(good)}
+}
+
 // Counts reports whether it matters to the service how a task is. Tasks of a global service matter only on nodes that get new ones: elsewhere
 // they end, or stay as they are.
 func Counts(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 	everywhere := s.Spec.GetGlobal() != nil || s.Spec.GetGlobalJob() != nil
-	return IsWanted(t) && (!everywhere || usable(nodes[t.NodeID])) &&
-		(!kinds.IsJob(&s.Spec) || t.JobIteration.Equal(s.JobStatus.GetJobIteration()))
+	return task.Current(t) && (!everywhere || usable(nodes[t.NodeID])) &&
+		(!kinds.IsJob(&s.Spec) || task.OfRun(s, t))
 }
 
 // IsGood reports whether a task has the present spec of its service, and runs. Tasks of a job must be complete instead, and others may be if
 // they are not to be started again then.
-func IsGood(s *api.Service, t *api.Task) bool {
-	return runs(t) && !kinds.IsJob(&s.Spec) && UpToDate(s, t) || isDone(s, t)
+func IsGood(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
+	return task.Up(t, nodes[t.NodeID]) && !kinds.IsJob(&s.Spec) && task.UpToDate(s, t) || isDone(s, t)
+}
+
+// isDone reports whether a task has done its work, and is not started again.
+func isDone(s *api.Service, t *api.Task) bool {
+	r := s.Spec.Task.Restart
+	return task.Complete(t) && (kinds.IsJob(&s.Spec) || r != nil && r.Condition != api.RestartPolicy_ANY && task.UpToDate(s, t))
+}
+
+// IsStuck reports whether a task will never be as its service wants it, unless the controllers replace it at once.
+func IsStuck(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
+	return (task.Unsupported(t) || task.Unreplaced(t)) && Counts(s, t, nodes) && !isDone(s, t)
 }
 
 // usable reports whether a node gets new tasks.
@@ -87,32 +114,32 @@ func IsPaused(u *api.UpdateStatus) bool {
 	return u.GetState() == api.UpdateStatus_PAUSED || u.GetState() == api.UpdateStatus_ROLLBACK_PAUSED
 }
 
+// IsUnfinished reports whether an update or a rollback is under way or paused.
+func IsUnfinished(u *api.UpdateStatus) bool {
+	return IsPaused(u) || u.GetState() == api.UpdateStatus_UPDATING || u.GetState() == api.UpdateStatus_ROLLBACK_STARTED
+}
+
 // The messages of updates that a user has paused. The controllers give a reason instead.
 const (
 	UpdatePausedByUser   = "update paused by a user"
 	RollbackPausedByUser = "rollback paused by a user"
 )
 
-// IsPausedByUser reports whether a user wants the tasks to stay as they are.
+// IsPausedByUser reports whether a user wants the tasks to stay as they are. Of a pause in cluster format 1, only the message tells.
 func IsPausedByUser(u *api.UpdateStatus) bool {
-	return IsPaused(u) && (u.Message == UpdatePausedByUser || u.Message == RollbackPausedByUser)
+	return IsPaused(u) && (u.PausedByUser || u.Message == UpdatePausedByUser || u.Message == RollbackPausedByUser)
 }
 
 // Failures returns the most tasks with the present spec that have ended in one place, of those for which counts is true.
 func Failures(s *api.Service, tasks []*api.Task, counts func(*api.Task) bool) (most int) {
-	in := map[place]int{}
+	in := map[task.Slot]int{}
 	for _, t := range tasks {
-		if HasEnded(t) && counts(t) && UpToDate(s, t) {
-			in[placeOf(t)]++
-			most = max(most, in[placeOf(t)])
+		if task.Exited(t) && counts(t) && task.UpToDate(s, t) {
+			in[task.SlotOf(t)]++
+			most = max(most, in[task.SlotOf(t)])
 		}
 	}
 	return most
-}
-
-// HasEnded reports whether a task has ended by itself.
-func HasEnded(t *api.Task) bool {
-	return slices.Contains([]api.TaskState{api.TaskState_FAILED, api.TaskState_REJECTED, api.TaskState_COMPLETE}, t.Status.State)
 }
 
 // Stay returns how long the tasks of a service must stay up, once all are as wanted. Nothing has to if no tasks are wanted, or if a job is

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -56,8 +57,9 @@ const manyTasks = 100
 // not run, since that takes long.
 type counter struct {
 	tx    store.ReadTx
-	lost  map[string]uint64 // tasks on nodes that are down, which nobody knows to run, by service
-	notes int               // how many more tasks may be looked at for notes
+	down  map[string]*api.Node // by ID
+	lost  map[string]uint64    // tasks on nodes that are down, which nobody knows to run, by service
+	notes int                  // how many more tasks may be looked at for notes
 }
 
 // downNodes finds the nodes that are down. It decodes only those that have changed since it was asked last.
@@ -67,10 +69,10 @@ type downNodes struct {
 
 type nodeStates struct {
 	versions map[string]uint64 // of all nodes, by ID
-	down     map[string]bool
+	down     map[string]*api.Node
 }
 
-func (d *downNodes) in(tx store.ReadTx) (map[string]bool, error) {
+func (d *downNodes) in(tx store.ReadTx) (map[string]*api.Node, error) {
 	workers, err := store.Nodes.Versions(tx, store.ByRole(api.NodeRole_WORKER))
 	if err != nil {
 		return nil, err
@@ -79,15 +81,15 @@ func (d *downNodes) in(tx store.ReadTx) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	last, now := cmp.Or(d.last.Load(), &nodeStates{}), &nodeStates{versions: workers, down: map[string]bool{}}
+	last, now := cmp.Or(d.last.Load(), &nodeStates{}), &nodeStates{versions: workers, down: map[string]*api.Node{}}
 	maps.Copy(now.versions, managers)
 	for id, version := range now.versions {
-		down := last.down[id]
+		node := last.down[id]
 		if last.versions[id] != version {
-			down = store.Nodes.Get(tx, id).Status.State == api.NodeStatus_DOWN
+			node = store.Nodes.Get(tx, id)
 		}
-		if down {
-			now.down[id] = true
+		if node.GetStatus().State == api.NodeStatus_DOWN {
+			now.down[id] = node
 		}
 	}
 	d.last.Store(now)
@@ -95,18 +97,18 @@ func (d *downNodes) in(tx store.ReadTx) (map[string]bool, error) {
 }
 
 func newCounter(tx store.ReadTx, nodes *downNodes) (*counter, error) {
-	c := &counter{tx: tx, lost: map[string]uint64{}}
 	down, err := nodes.in(tx)
 	if err != nil {
 		return nil, err
 	}
+	c := &counter{tx: tx, down: down, lost: map[string]uint64{}}
 	for id := range down {
 		tasks, err := store.Tasks.Find(tx, store.ByNodeID(id))
 		if err != nil {
 			return nil, err
 		}
 		for t := range tasks {
-			if t.Status.State == api.TaskState_RUNNING {
+			if task.Running(t) {
 				c.lost[t.ServiceID]++
 			}
 		}
@@ -116,8 +118,8 @@ func newCounter(tx store.ReadTx, nodes *downNodes) (*counter, error) {
 
 func (c *counter) tasks(s *api.Service, status *api.ListServiceStatusesResponse_ServiceStatus) (err error) {
 	if s.JobStatus != nil || s.Spec.GetReplicated() == nil {
-		err = countTasks(c.tx, s, status)
-	} else {
+		err = c.decoded(s, status)
+	} else { // the indexes give the same numbers as progress.ReplicasOf
 		status.DesiredTasks = s.Spec.GetReplicated().Replicas
 		status.RunningTasks, err = c.in(s, api.TaskState_RUNNING)
 		status.RunningTasks -= min(status.RunningTasks, c.lost[s.ID])
@@ -153,8 +155,8 @@ func (c *counter) note(s *api.Service) (string, error) {
 			return "", err
 		}
 		for t := range tasks {
-			if n > manyTasks && t.Status.State < api.TaskState_RUNNING && progress.IsWanted(t) {
-				return fmt.Sprintf("%d %s, such as: %s", n, kinds.Word(t.Status.State), progress.Reason(t, nil)), nil
+			if n > manyTasks && task.Live(t) && !task.Running(t) {
+				return fmt.Sprintf("%d %s, such as: %s", n, kinds.Word(t.Status.State), progress.Reason(s, t, nil, c.down)), nil
 			}
 			if c.notes--; c.notes < 0 {
 				return "", nil
@@ -162,52 +164,20 @@ func (c *counter) note(s *api.Service) (string, error) {
 			missing = append(missing, t)
 		}
 	}
-	progress.Sort(missing)
-	if reasons := progress.Reasons(s, missing); len(reasons) > 0 {
+	task.Sort(missing)
+	if reasons := progress.Reasons(s, missing, c.down); len(reasons) > 0 {
 		return reasons[0], nil
 	}
 	return "", nil
 }
 
-// countTasks counts the tasks of a job or a global service.
-func countTasks(tx store.ReadTx, s *api.Service, status *api.ListServiceStatusesResponse_ServiceStatus) error {
-	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
+// decoded counts the tasks of a job or a global service.
+func (c *counter) decoded(s *api.Service, status *api.ListServiceStatusesResponse_ServiceStatus) error {
+	tasks, err := store.Tasks.Find(c.tx, store.ByServiceID(s.ID))
 	if err != nil {
 		return err
 	}
-	wanted := uint64(0) // tasks that should be running
-	for t := range tasks {
-		if s.JobStatus != nil && !t.JobIteration.Equal(s.JobStatus.JobIteration) {
-			continue // belongs to an earlier run of the job
-		}
-		switch {
-		case t.Status.State == api.TaskState_RUNNING && store.Nodes.Get(tx, t.NodeID).GetStatus().State != api.NodeStatus_DOWN:
-			status.RunningTasks++
-		case t.Status.State == api.TaskState_COMPLETE:
-			status.CompletedTasks++
-		}
-		if isWanted(s, t) {
-			wanted++
-		}
-	}
-	switch m := s.Spec.Mode.(type) {
-	case *api.ServiceSpec_ReplicatedJob:
-		left := m.ReplicatedJob.GetTotalCompletions() - min(status.CompletedTasks, m.ReplicatedJob.GetTotalCompletions())
-		status.DesiredTasks = min(m.ReplicatedJob.GetMaxConcurrent(), left)
-	case *api.ServiceSpec_Global, *api.ServiceSpec_GlobalJob:
-		status.DesiredTasks = wanted
-	}
-	if kinds.Waits(s) {
-		status.DesiredTasks = 0
-	}
+	r := progress.ReplicasOf(s, tasks, c.down)
+	status.RunningTasks, status.DesiredTasks, status.CompletedTasks = r.Running, r.Desired, r.Completed
 	return nil
-}
-
-// isWanted reports whether a task of a global service counts as desired. There is one such task for each suitable
-// node, so their number follows from the tasks alone.
-func isWanted(s *api.Service, t *api.Task) bool {
-	if s.Spec.GetGlobalJob() != nil {
-		return t.DesiredState <= api.TaskState_COMPLETE && t.Status.State < api.TaskState_COMPLETE
-	}
-	return t.DesiredState <= api.TaskState_RUNNING
 }

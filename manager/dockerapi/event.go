@@ -13,6 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -93,7 +94,7 @@ func (e *eventStream) describeTask(ctx context.Context, m *events.Message, t *ap
 	if t.Slot != 0 {
 		a["slot"] = fmt.Sprint(t.Slot)
 	}
-	if c := t.Status.GetContainer(); c != nil && t.Status.State > api.TaskState_RUNNING {
+	if c := t.Status.GetContainer(); c != nil && task.Ended(t) {
 		a["exitCode"] = fmt.Sprint(c.ExitCode)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -30,30 +31,50 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 	}
 	tasks := s.client.Tasks(ctx, asked)
 	if _, ofStack := asked.Labels[kinds.StackLabel]; ofStack {
-		// docker stack rm --detach=false miscounts tasks that have ended, and may then wait for ever. Without those of removed services, and without those
-		// on lost nodes, it waits exactly until the containers have stopped.
-		services := map[string]bool{}
-		for o, err := range s.client.Find(ctx, &holdfast.ListRequest{Kind: holdfast.Kind_KIND_SERVICE, KeysOnly: true}) {
-			if err != nil {
-				return err
-			}
-			services[o.GetService().ID] = true
+		shown, err := s.shownInStack(ctx)
+		if err != nil {
+			return err
 		}
-		tasks = only(tasks, func(t *api.Task) bool {
-			return services[t.ServiceID] || t.Status.State <= api.TaskState_RUNNING && t.Status.Err == ""
-		})
+		tasks = only(tasks, shown)
 	}
 	if asked.UpToDate {
-		return replyList(q, tasks, awaitedTask)
+		c, err := s.cluster(ctx, q)
+		if err != nil {
+			return err
+		}
+		if c.Follows == "" { // otherwise Swarm has numbered the slots
+			return replyList(q, tasks, awaitedTask)
+		}
 	}
 	return replyList(q, tasks, convert.Task)
 }
 
+// shownInStack returns which tasks of a stack are listed. docker stack rm --detach=false miscounts tasks that have ended, and may then wait
+// for ever. If removed services show neither those nor the ones on lost nodes, it waits exactly until the containers have stopped.
+func (s *Server) shownInStack(ctx context.Context) (func(*api.Task) bool, error) {
+	services, nodes := map[string]bool{}, map[string]*api.Node{}
+	for o, err := range s.client.Find(ctx, &holdfast.ListRequest{Kind: holdfast.Kind_KIND_SERVICE, KeysOnly: true}) {
+		if err != nil {
+			return nil, err
+		}
+		services[o.GetService().ID] = true
+	}
+	for n, err := range s.client.Nodes(ctx, nil) {
+		if err != nil {
+			return nil, err
+		}
+		nodes[n.ID] = n
+	}
+	return func(t *api.Task) bool {
+		return services[t.ServiceID] || task.OnNode(t) && !task.Lost(t, nodes[t.NodeID])
+	}, nil
+}
+
 // awaitedTask converts a task for a docker CLI that waits for its service. That counts the slots of a job from 0, as Swarm does, and would wait for ever
-// for the first one. Ours begin with 1, and are shown so everywhere else, as in the names of containers. Only Swarm wants tasks to be complete.
+// for the first one. Ours begin with 1, and are shown so everywhere else, as in the names of containers.
 func awaitedTask(t *api.Task) swarm.Task {
 	out := convert.Task(t)
-	if t.JobIteration != nil && t.Slot > 0 && t.DesiredState != api.TaskState_COMPLETE {
+	if t.JobIteration != nil && t.Slot > 0 {
 		out.Slot--
 	}
 	return out

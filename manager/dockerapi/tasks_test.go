@@ -15,7 +15,7 @@ func TestSlotsOfAwaitedTasks(t *testing.T) {
 		"service":        {&api.Task{Slot: 1}, 1},
 		"replicated job": {&api.Task{Slot: 1, JobIteration: run}, 0},
 		"global job":     {&api.Task{JobIteration: run}, 0},
-		"job of a swarm": {&api.Task{Slot: 1, JobIteration: run, DesiredState: api.TaskState_COMPLETE}, 1},
+		"in format 2":    {&api.Task{Slot: 1, JobIteration: run, DesiredState: api.TaskState_COMPLETE}, 0},
 	} {
 		if got := awaitedTask(c.task).Slot; got != c.want {
 			t.Errorf("%s: slot %d, want %d", name, got, c.want)

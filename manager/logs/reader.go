@@ -12,6 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -122,7 +123,7 @@ func (r *reader) find(tx store.ReadTx) error {
 	r.over = len(tasks) == 0 && len(absent(tx, r.selector)) == named(r.selector)
 	nodes := map[string]bool{}
 	for _, t := range tasks {
-		if t.Status.State < api.TaskState_ASSIGNED || store.Nodes.Get(tx, t.NodeID) == nil {
+		if !task.Assigned(t) || store.Nodes.Get(tx, t.NodeID) == nil {
 			continue
 		}
 		nodes[t.NodeID] = true
@@ -131,7 +132,7 @@ func (r *reader) find(tx store.ReadTx) error {
 		}
 	}
 	for node, p := range r.parts {
-		p.position.Forget(func(task string) bool { return tasks[task] == nil })
+		p.position.Forget(func(id string) bool { return tasks[id] == nil })
 		if !nodes[node] && p.via == nil {
 			delete(r.parts, node)
 		}

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -36,11 +37,27 @@ func (s *Server) versions(ctx context.Context, operations []*holdfast.Operation)
 		if found[i], err = versionOf(log, r); err != nil {
 			return nil, err
 		}
-		if service, ok := found[i].(*api.Service); ok && rules.Follows(tx) != "" {
+		switch service, ok := found[i].(*api.Service); {
+		case !ok:
+		case rules.Follows(tx) != "":
 			found[i] = relink(tx, log, service)
+		case r.Rollback && r.Number == 0:
+			found[i] = beforeUpdate(store.Services.Get(tx, r.ID), service)
 		}
 	}
 	return found, nil
+}
+
+// beforeUpdate returns what a service is rolled back to by default. That is its last version, unless it was scaled during an update: then
+// the last version has the spec that the user wants to get rid of. now is nil if the service was removed.
+func beforeUpdate(now, last *api.Service) *api.Service {
+	previous := now.GetPreviousSpec()
+	if previous == nil || !kinds.OnlyScales(&last.Spec, &now.Spec) || previous.Equal(&now.Spec) {
+		return last
+	}
+	before := *last
+	before.Spec, before.Meta.SpecVersion.Index = *previous, now.PreviousSpecVersion.GetIndex()
+	return &before
 }
 
 // relink returns a service with references to the present networks, secrets and configs, in place of removed ones with the same names. In a

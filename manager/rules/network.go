@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
@@ -157,7 +158,7 @@ func notUsedByTasks(tx store.ReadTx, users store.By) error {
 	var names query.Names
 	for t := range found {
 		// The controllers are about to stop the tasks of a removed service. docker stack rm does not wait for that.
-		if mayRun(t) && (t.ServiceID == "" || store.Services.Version(tx, t.ServiceID) != 0 || !allocator.Enabled(tx)) {
+		if task.Live(t) && (t.ServiceID == "" || store.Services.Version(tx, t.ServiceID) != 0 || !allocator.Enabled(tx)) {
 			names.Add(kinds.TaskName(t))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )
@@ -34,6 +35,9 @@ func createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	version := next(tx)
 	s.SpecVersion = &version
 	s.PreviousSpec, s.PreviousSpecVersion = nil, nil
+	if err := checkServiceFormat(tx, &s); err != nil {
+		return nil, err
+	}
 	changeRuns(tx, nil, &s, false)
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
@@ -66,8 +70,10 @@ func UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.Serv
 	if err != nil || !changed {
 		return old, err
 	}
-	s.UpdateStatus = nil
-	return store.Services.Update(tx, &s)
+	if !keepsUpdate(tx, old, &s.Spec) {
+		s.UpdateStatus = nil
+	}
+	return storeService(tx, &s)
 }
 
 // RepeatSpec makes the spec of a service its previous one, too. It does nothing if this transaction has changed the spec, or if the previous one may
@@ -81,7 +87,7 @@ func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 	}
 	s := *old
 	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
-	return store.Services.Update(tx, &s)
+	return storeService(tx, &s)
 }
 
 // rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers have seen it.
@@ -91,7 +97,7 @@ func rolledOut(tx store.ReadTx, s *api.Service) (bool, error) {
 		return false, err
 	}
 	for t := range tasks {
-		if mayRun(t) && !progress.UpToDate(s, t) {
+		if task.Live(t) && !task.UpToDate(s, t) {
 			return false, nil
 		}
 	}
@@ -131,7 +137,7 @@ func rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec, version *api
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
 	}
-	return store.Services.Update(tx, &s)
+	return storeService(tx, &s)
 }
 
 // changeSpec checks s, which is to replace old, and completes it: the spec of old becomes the previous one. If the
@@ -146,14 +152,39 @@ func changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, err error) {
 	if s.Spec.Equal(&old.Spec) { // only the names of networks had been replaced with IDs
 		return false, nil
 	}
-	if version := next(tx); !version.Equal(old.SpecVersion) { // otherwise this transaction has already changed the spec
+	version := next(tx)
+	switch {
+	case keepsUpdate(tx, old, &s.Spec):
+		s.Spec.Endpoint = old.Spec.Endpoint // an empty one in place of none would make the updated tasks outdated
+		if old.PreviousSpec != nil {
+			previous := *old.PreviousSpec
+			previous.Mode = s.Spec.Mode // a rollback takes back the update, and not the scaling
+			s.PreviousSpec = &previous
+		}
+	case !version.Equal(old.SpecVersion): // otherwise this transaction has already changed the spec
 		s.PreviousSpec, s.PreviousSpecVersion = &old.Spec, old.SpecVersion
-		s.SpecVersion = &version
 	}
+	s.SpecVersion = &version
 	if s.JobStatus.Equal(old.JobStatus) {
 		changeRuns(tx, old, s, s.Spec.Task.ForceUpdate > old.Spec.Task.ForceUpdate)
 	}
 	return true, allocate(tx, s)
+}
+
+// keepsUpdate reports whether a new spec leaves an unfinished update as it is. Scaling does: otherwise an autoscaler would resume an update
+// that has failed, and make the bad spec the one to roll back to.
+func keepsUpdate(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) bool {
+	// If the managers do not run the services, a rollback may stay "started" for ever.
+	unfinished := progress.IsPaused(old.UpdateStatus) || progress.IsUnfinished(old.UpdateStatus) && allocator.Enabled(tx)
+	return unfinished && kinds.OnlyScales(&old.Spec, spec)
+}
+
+// storeService stores a changed service, if the cluster's format has all of its fields.
+func storeService(tx *store.Tx, s *api.Service) (*api.Service, error) {
+	if err := checkServiceFormat(tx, s); err != nil {
+		return nil, err
+	}
+	return store.Services.Update(tx, s)
 }
 
 // updateService replaces a service, whose version must be the current one. If the caller leaves spec_version unchanged,
@@ -165,6 +196,9 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	}
 	s := *given
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
+	if len(s.Homes) == 0 { // a client that does not know the field sends the service back without it
+		s.Homes = old.Homes
+	}
 	if s.SpecVersion.Equal(old.SpecVersion) {
 		_, err = changeSpec(tx, old, &s)
 	} else if !s.Spec.Equal(&old.Spec) {
@@ -173,7 +207,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	return store.Services.Update(tx, &s)
+	return storeService(tx, &s)
 }
 
 // RemoveService removes a service. Its tasks stay: the controllers that created them must remove them.

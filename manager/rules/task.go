@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"cmp"
+
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -19,6 +21,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	}
 	err := first(
 		func() error { return checkTask(t) },
+		func() error { return checkTaskFormat(tx, t) },
 		func() error { return checkTaskSpec(tx, "spec", &t.Spec, false) },
 		func() error { return checkTaskPlace(tx, t, &api.Task{}) },
 	)
@@ -39,9 +42,12 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	}
 	c := *t
 	keepCredentials(&c.Spec, &old.Spec)
+	// A client that does not know these fields sends the task back without them.
+	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), cmp.Or(c.SlotState, old.SlotState)
 	t = &c
 	err = first(
 		func() error { return checkTask(t) },
+		func() error { return checkTaskFormat(tx, t) },
 		func() error {
 			if t.Spec.Equal(&old.Spec) { // an unchanged spec may refer to objects that were removed
 				return nil
@@ -88,9 +94,4 @@ func checkTaskPlace(tx store.ReadTx, t, old *api.Task) error {
 		return errkind.Field("node_id", "node %s not found", t.NodeID)
 	}
 	return nil
-}
-
-// mayRun reports whether a task is running or may still start.
-func mayRun(t *api.Task) bool {
-	return t.DesiredState <= api.TaskState_RUNNING && t.Status.State <= api.TaskState_RUNNING
 }

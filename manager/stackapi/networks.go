@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -73,7 +74,7 @@ func (d *deployment) removeNetwork(tx *store.Tx, id string) (*api.Network, error
 	var others []string
 	for t := range find(tx, store.Tasks, store.ByNetworkID(id)) {
 		switch {
-		case t.DesiredState > api.TaskState_RUNNING || t.Status.State > api.TaskState_RUNNING: // it is not running
+		case !task.Live(t):
 		case d.ownServices[t.ServiceID]:
 			own = true
 		default:

@@ -12,6 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -21,7 +22,7 @@ const (
 	defaultDeadline = 10 * time.Minute
 	// maxEnds is how many tasks may end in one place, while all other services run, before the release has failed.
 	maxEnds = 3
-	// restartTime is how long the controllers may take to replace a task that has ended.
+	// restartTime is how long the controllers may take to replace a one that has ended.
 	restartTime = 5 * time.Second
 )
 
@@ -38,7 +39,7 @@ type trial struct {
 // subject is a service of the stack.
 type subject struct {
 	*api.Service
-	tasks []*api.Task // as sorted by progress.Sort
+	tasks []*api.Task // as sorted by task.Sort
 	count progress.Count
 	up    time.Time // when the last of the tasks that are as wanted came up
 }
@@ -70,11 +71,11 @@ func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time
 		if s.tasks, err = store.Tasks.FindAll(tx, store.ByServiceID(o.ID)); err != nil {
 			return nil, err
 		}
-		progress.Sort(s.tasks)
+		task.Sort(s.tasks)
 		s.count = progress.Of(o, s.tasks, t.nodes)
-		for _, task := range s.tasks {
-			if progress.Counts(o, task, t.nodes) && progress.IsGood(o, task) {
-				s.up = latest(s.up, store.Time(task.RunningAt))
+		for _, one := range s.tasks {
+			if progress.Counts(o, one, t.nodes) && progress.IsGood(o, one, t.nodes) {
+				s.up = latest(s.up, store.Time(one.RunningAt))
 			}
 		}
 		t.services = append(t.services, s)
@@ -121,7 +122,8 @@ func (t *trial) verdict() verdict {
 		case t.isUndone(s):
 			why = t.undone(s)
 		case stuck != nil:
-			if settled = false; t.over(store.Time(stuck.Meta.UpdatedAt).Add(restartTime)) {
+			since := latest(t.begins, store.Time(cmp.Or(stuck.EndedAt, stuck.Meta.CreatedAt)))
+			if settled = false; t.over(since.Add(restartTime)) {
 				why = fmt.Sprintf("a task is %s for good: %s", kinds.Word(stuck.Status.State), cmp.Or(stuck.Status.Err, stuck.Status.Message))
 			}
 		case !s.count.Reached():
@@ -164,10 +166,9 @@ func (t *trial) undone(s *subject) string {
 // stuck returns a task that will never run, unless the controllers replace it at once: it has ended and its restart policy does not allow
 // another one, or no engine can run it.
 func (s *subject) stuck(nodes map[string]*api.Node) *api.Task {
-	for _, task := range s.tasks {
-		impossible := task.Status.State == api.TaskState_NEW && task.Status.Err != "" && task.DesiredState == api.TaskState_RUNNING
-		if (impossible || progress.HasEnded(task)) && progress.Counts(s.Service, task, nodes) && !progress.IsGood(s.Service, task) {
-			return task
+	for _, one := range s.tasks {
+		if progress.IsStuck(s.Service, one, nodes) {
+			return one
 		}
 	}
 	return nil
@@ -201,21 +202,22 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 	}
 	failures = nil
 	for _, s := range late {
-		if kinds.IsJob(&s.Spec) && slices.ContainsFunc(s.tasks, isRunning) { // that may take any time, and others may wait for it
+		if kinds.IsJob(&s.Spec) && slices.ContainsFunc(s.tasks, t.isUp) { // that may take any time, and others may wait for it
 			return nil
 		}
 	}
 	for _, s := range late {
 		deadline := s.deadline()
 		if deadline > 0 && t.over(latest(last, store.Time(store.SpecAt(&s.Meta))).Add(deadline)) {
-			why := append([]string{fmt.Sprintf("%v run, and no more have come up for %v", s.count, deadline)}, progress.Reasons(s.Service, s.tasks)...)
+			why := progress.Reasons(s.Service, s.tasks, t.nodes)
+			why = slices.Insert(why, 0, fmt.Sprintf("%v run, and no more have come up for %v", s.count, deadline))
 			failures = append(failures, s.says(strings.Join(why, "; ")))
 		}
 	}
 	return failures
 }
 
-func isRunning(t *api.Task) bool { return t.Status.State == api.TaskState_RUNNING }
+func (t *trial) isUp(one *api.Task) bool { return task.Up(one, t.nodes[one.NodeID]) }
 
 // ends returns the most tasks that began after a time and have ended in one place. It returns 0 if the restart policy still limits their
 // number.
@@ -223,7 +225,7 @@ func (s *subject) ends(after time.Time) int {
 	if s.Spec.Task.Restart.GetMaxAttempts() > 0 {
 		return 0
 	}
-	return progress.Failures(s.Service, s.tasks, func(task *api.Task) bool { return !store.Time(task.Meta.CreatedAt).Before(after) })
+	return progress.Failures(s.Service, s.tasks, func(one *api.Task) bool { return !store.Time(one.Meta.CreatedAt).Before(after) })
 }
 
 // deadline returns how long nothing may come up, or 0 if that does not matter. For an update, the controllers see to it themselves.
@@ -240,10 +242,10 @@ func (s *subject) deadline() time.Duration {
 // cause returns what was reported about the last task that has failed since the deployment, after a colon.
 func (t *trial) cause(s *subject) string {
 	var last *api.Task
-	for _, task := range s.tasks {
-		if progress.HasEnded(task) && task.Status.Err != "" && task.Meta.CreatedVersion.Index > t.release.Meta.CreatedVersion.Index &&
-			task.Meta.Version.Index > last.GetMeta().Version.Index {
-			last = task
+	for _, one := range s.tasks {
+		if task.Exited(one) && one.Status.Err != "" && one.Meta.CreatedVersion.Index > t.release.Meta.CreatedVersion.Index &&
+			one.Meta.Version.Index > last.GetMeta().Version.Index {
+			last = one
 		}
 	}
 	if last == nil {

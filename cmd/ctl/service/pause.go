@@ -21,10 +21,14 @@ func newPause(env *command.Env) *cobra.Command {
 		Use:   "pause NAME|ID…",
 		Short: "Pause the updates of services",
 		Long: `Pause the updates of services. Tasks that have been replaced stay, and no others are replaced until
-"ctl service resume", or until the next change of the service.`,
+"ctl service resume", or until the next change of the service other than scaling.`,
 		Example: "  ctl service pause web",
 		Args:    command.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+			typed, err := storesPausedByUser(ctx, c)
+			if err != nil {
+				return err
+			}
 			return command.Each(args, func(arg string) error {
 				s, err := editStatus(ctx, c, arg, func(s *api.UpdateStatus) error {
 					switch s.GetState() {
@@ -35,6 +39,7 @@ func newPause(env *command.Env) *cobra.Command {
 					default:
 						return errkind.New(errkind.Refused, "is not being updated").WithHint("to see how it is: ctl service why %s", cli.Clean(arg))
 					}
+					s.PausedByUser = typed
 					return nil
 				})
 				if err != nil {
@@ -44,6 +49,15 @@ func newPause(env *command.Env) *cobra.Command {
 			})
 		}),
 	}
+}
+
+// storesPausedByUser reports whether the cluster's format has the field paused_by_user.
+func storesPausedByUser(ctx context.Context, c *client.Client) (bool, error) {
+	clusters, err := client.Collect(command.Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}))
+	if err != nil || len(clusters) == 0 {
+		return false, err
+	}
+	return clusters[0].(*api.Cluster).Format > 1, nil //nolint:errcheck // Find has checked the kind
 }
 
 func newResume(env *command.Env) *cobra.Command {
@@ -65,6 +79,7 @@ func newResume(env *command.Env) *cobra.Command {
 					default:
 						return errkind.New(errkind.Refused, "its update is not paused").WithHint("to see how it is: ctl service why %s", cli.Clean(arg))
 					}
+					s.PausedByUser = false
 					s.StartedAt = nil // it begins anew: earlier failures do not count
 					return nil
 				})

@@ -11,9 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/task"
-	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
 )
 
 func newPs(env *command.Env) *cobra.Command {
@@ -46,25 +44,4 @@ func findTasks(ctx context.Context, c *client.Client, names []string) (all []kin
 		}
 	}
 	return all, nil
-}
-
-func newWhy(env *command.Env) *cobra.Command {
-	return env.WithLocal(&cobra.Command{
-		Use:     "why [flags] NAME|ID",
-		Short:   "Show why a service does not run as it should",
-		Example: "  ctl service why web",
-		Args:    command.ExactArgs(1),
-		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			s, tasks, err := tasksOf(ctx, c, args[0])
-			if err != nil {
-				return err
-			}
-			for _, line := range progress.Explain(s, tasks) {
-				if err := env.Printf("%s", cli.Clean(line)); err != nil {
-					return err
-				}
-			}
-			return nil
-		}),
-	})
 }

@@ -20,7 +20,7 @@ func newScale(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "scale [flags] NAME|ID=REPLICAS…",
 		Short:   "Set the number of tasks of services",
-		Long:    "Set the number of tasks of services.\n\n" + rollout.Help,
+		Long:    "Set the number of tasks of services. An update that is under way or paused stays so.\n\n" + rollout.Help,
 		Example: "  ctl service scale web=5 api=3",
 		Args:    command.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
@@ -50,7 +50,7 @@ func runScale(ctx context.Context, env *command.Env, c *client.Client, wait *rol
 		if err != nil {
 			return err
 		}
-		wait.For(s.ID)
+		wait.ForScaling(env, s)
 		if env.Printer().Format != "" {
 			return command.PrintCreated(env, kinds.Service(), s)
 		}

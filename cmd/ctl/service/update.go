@@ -105,7 +105,11 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
-	o.wait.For(updated.ID)
+	if o.edits.fs.Changed("replicas") {
+		o.wait.ForScaling(env, updated)
+	} else {
+		o.wait.For(updated.ID)
+	}
 	if err := command.PrintCreated(env, kinds.Service(), updated); err != nil || !o.edits.fs.Changed("depends-on-add") {
 		return err
 	}

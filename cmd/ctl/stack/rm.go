@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
+	"holdfast/internal/task"
 )
 
 type rmOptions struct {
@@ -67,7 +68,7 @@ func (o *rmOptions) wait(ctx context.Context, env *command.Env, c *client.Client
 		ctx, cancel = context.WithTimeout(ctx, env.Timeout())
 		defer cancel()
 	}
-	runs := func(t *api.Task) bool { return t.NodeID != "" && t.Status.State <= api.TaskState_RUNNING }
+	runs := func(t *api.Task) bool { return t.NodeID != "" && !task.Ended(t) }
 	for ids := range slices.Chunk(o.services, servicesPage) {
 		for {
 			tasks, err := rollout.TasksOf(ctx, c, holdfast.Selector{ServiceIDs: ids})

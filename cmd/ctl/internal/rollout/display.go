@@ -49,7 +49,7 @@ func (d *display) show(now time.Time, services []*service, nodes map[string]*api
 		var lines []string
 		for _, s := range services {
 			line := fmt.Sprintf("%s: %s", s.name, s.progress(nodes))
-			if reasons := progress.Reasons(s.now, s.sorted()); len(reasons) > 0 {
+			if reasons := progress.Reasons(s.now, s.sorted(), nodes); len(reasons) > 0 {
 				line += "; " + reasons[0]
 			}
 			lines = append(lines, line)

@@ -17,6 +17,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 )
 
 // UntilEmpty waits until the tasks of services have left the nodes with these IDs, and shows what holds them up. It returns an error if
@@ -28,7 +29,7 @@ func UntilEmpty(ctx context.Context, env *command.Env, c *client.Client, nodes [
 	}
 	services := map[string]bool{}
 	for _, t := range tasks {
-		if t.ServiceID != "" && isThere(t) {
+		if t.ServiceID != "" && task.OnNode(t) {
 			services[t.ServiceID] = true
 		}
 	}
@@ -42,33 +43,29 @@ func UntilEmpty(ctx context.Context, env *command.Env, c *client.Client, nodes [
 	return w.run(ctx, c)
 }
 
-// isThere reports whether a node has a task that has not ended.
-func isThere(t *api.Task) bool {
-	return t.Status.State >= api.TaskState_ASSIGNED && t.Status.State <= api.TaskState_RUNNING
-}
-
 // left returns what holds up each task that has not left the nodes.
 func (s *service) left(nodes map[string]*api.Node) (all []string) {
-	tasks := s.sorted()
-	for i, t := range tasks {
-		if !slices.Contains(s.leaves, t.NodeID) || !isThere(t) {
-			continue
+	for slot := range progress.Slots(s.sorted()) {
+		for i, t := range slot {
+			if !slices.Contains(s.leaves, t.NodeID) || !task.OnNode(t) {
+				continue
+			}
+			name := s.name
+			if t.Slot != 0 {
+				name += fmt.Sprint(".", t.Slot)
+			}
+			if n := nodes[t.NodeID]; len(s.leaves) > 1 && n != nil {
+				name += " on " + kinds.Node().Name(n)
+			}
+			all = append(all, name+" "+holdUp(t, slot[:i], nodes))
 		}
-		name := s.name
-		if t.Slot != 0 {
-			name += fmt.Sprint(".", t.Slot)
-		}
-		if n := nodes[t.NodeID]; len(s.leaves) > 1 && n != nil {
-			name += " on " + kinds.Node().Name(n)
-		}
-		all = append(all, name+" "+holdUp(t, tasks[:i], nodes))
 	}
 	return all
 }
 
-// holdUp returns why a task has not left its drained node. newer are the tasks before it in the order of progress.Sort.
+// holdUp returns why a task has not left its drained node. newer are the later tasks of its slot, the newest first.
 func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
-	if t.DesiredState > api.TaskState_RUNNING {
+	if !task.Wanted(t) {
 		grace := 10 * time.Second // the default of engines
 		if g := t.Spec.GetContainer().GetStopGracePeriod(); g != nil {
 			if d, err := types.DurationFromProto(g); err == nil {
@@ -77,7 +74,7 @@ func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
 		}
 		return fmt.Sprintf("stops; has %v", grace)
 	}
-	i := slices.IndexFunc(newer, func(o *api.Task) bool { return progress.SamePlace(o, t) && progress.IsWanted(o) })
+	i := slices.IndexFunc(newer, task.Current)
 	if i < 0 {
 		return "stays until other tasks of the service run elsewhere"
 	}
@@ -85,15 +82,15 @@ func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
 	if n := nodes[next.NodeID]; n != nil {
 		where = " on " + kinds.Node().Name(n)
 	}
-	switch state := next.Status.State; {
-	case state < api.TaskState_ASSIGNED && next.Status.Err != "":
+	switch {
+	case !task.Assigned(next) && next.Status.Err != "":
 		return "stays: its successor " + next.Status.Message + ": " + strings.TrimPrefix(next.Status.Err, "no suitable node: ")
-	case state > api.TaskState_RUNNING:
+	case task.Ended(next):
 		return "stays: its successor has ended" + where + ": " + next.Status.Err
-	case next.DesiredState == api.TaskState_READY && i+1 < len(newer) && progress.HasEnded(newer[i+1]):
+	case task.Held(next) && i+1 < len(newer) && task.Exited(newer[i+1]):
 		return "stays: its successor has ended, and is tried again: " + newer[i+1].Status.Err
 	default:
-		return "stays until its successor runs" + where + ", which is " + kinds.Word(state)
+		return "stays until its successor runs" + where + ", which is " + kinds.Word(next.Status.State)
 	}
 }
 
@@ -106,7 +103,7 @@ func (s *service) judgeLeaving(now time.Time, nodes map[string]*api.Node, timeou
 	}
 	patience := idleFactor * timeout
 	if slices.ContainsFunc(slices.Collect(maps.Values(s.tasks)), func(t *api.Task) bool {
-		return t.Status.State >= api.TaskState_ACCEPTED && t.Status.State < api.TaskState_RUNNING || isThere(t) && t.DesiredState > api.TaskState_RUNNING
+		return task.Starting(t) || task.OnNode(t) && !task.Wanted(t)
 	}) {
 		patience = busyFactor * timeout
 	}

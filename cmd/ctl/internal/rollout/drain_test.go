@@ -16,8 +16,8 @@ func TestHoldUp(t *testing.T) {
 		x.Meta.CreatedVersion.Index = created
 		return x
 	}
-	failed := with(task("failed", 1, api.TaskState_REJECTED), api.TaskState_SHUTDOWN, "no such image")
-	waiting := with(task("next", 1, pending), api.TaskState_READY, "no suitable node: 2 nodes are without a free host port")
+	failed := with(newTask("failed", 1, api.TaskState_REJECTED), api.TaskState_SHUTDOWN, "no such image")
+	waiting := with(newTask("next", 1, pending), api.TaskState_READY, "no suitable node: 2 nodes are without a free host port")
 	waiting.Status.Message = "waits for a node"
 	for name, c := range map[string]struct {
 		old   api.TaskState // the desired state of the task
@@ -25,13 +25,13 @@ func TestHoldUp(t *testing.T) {
 		want  string
 	}{
 		"its turn comes":     {running, nil, "stays until other tasks of the service run elsewhere"},
-		"it stops":           {api.TaskState_SHUTDOWN, []*api.Task{older(2, task("next", 1, running))}, "stops; has 10s"},
+		"it stops":           {api.TaskState_SHUTDOWN, []*api.Task{older(2, newTask("next", 1, running))}, "stops; has 10s"},
 		"no node":            {running, []*api.Task{older(2, waiting)}, "stays: its successor waits for a node: 2 nodes are without a free host port"},
-		"another is coming":  {running, []*api.Task{older(2, task("next", 1, preparing))}, "stays until its successor runs on worker, which is preparing"},
-		"it is tried again":  {running, []*api.Task{older(2, failed), older(3, with(task("next", 1, pending), api.TaskState_READY, ""))}, "stays: its successor has ended, and is tried again: no such image"},
-		"of another service": {running, []*api.Task{older(2, task("next", 2, preparing))}, "stays until other tasks of the service run elsewhere"},
+		"another is coming":  {running, []*api.Task{older(2, newTask("next", 1, preparing))}, "stays until its successor runs on worker, which is preparing"},
+		"it is tried again":  {running, []*api.Task{older(2, failed), older(3, with(newTask("next", 1, pending), api.TaskState_READY, ""))}, "stays: its successor has ended, and is tried again: no such image"},
+		"of another service": {running, []*api.Task{older(2, newTask("next", 2, preparing))}, "stays until other tasks of the service run elsewhere"},
 	} {
-		s := &service{name: "web", leaves: []string{"nold"}, tasks: map[string]*api.Task{"old": older(1, with(task("old", 1, running), c.old, ""))}}
+		s := &service{name: "web", leaves: []string{"nold"}, tasks: map[string]*api.Task{"old": older(1, with(newTask("old", 1, running), c.old, ""))}}
 		for _, o := range c.tasks {
 			s.tasks[o.ID] = o
 		}
@@ -50,11 +50,11 @@ func TestUntilEmpty(t *testing.T) {
 		w.services["s"].leaves = []string{"nold"}
 		start := time.Now()
 		go func() {
-			cluster.has(web(1), task("old", 1, running))
+			cluster.has(web(1), newTask("old", 1, running))
 			time.Sleep(20 * time.Second)
-			cluster.change(with(task("old", 1, running), api.TaskState_SHUTDOWN, ""))
+			cluster.change(with(newTask("old", 1, running), api.TaskState_SHUTDOWN, ""))
 			time.Sleep(time.Second)
-			cluster.change(with(task("old", 1, api.TaskState_SHUTDOWN), api.TaskState_SHUTDOWN, ""))
+			cluster.change(with(newTask("old", 1, api.TaskState_SHUTDOWN), api.TaskState_SHUTDOWN, ""))
 		}()
 		if err := w.run(t.Context(), cluster); err != nil {
 			t.Error(err)

@@ -11,6 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 )
 
 const (
@@ -28,6 +29,7 @@ type service struct {
 	since uint64 // the revision at which waiting began
 
 	leaves      []string  // the nodes that its tasks are to leave, if that is what is waited for
+	scaled      bool      // during an update, which is not waited for
 	rebalancing bool      // at some time since waiting began
 	rollingBack bool      // when waiting began
 	runs        bool      // when waiting began, a run of the job went on that somebody had asked for
@@ -44,6 +46,9 @@ func newService(id string, since uint64) *service {
 
 // count counts the tasks that are as wanted.
 func (s *service) count(nodes map[string]*api.Node) progress.Count {
+	if s.scaled {
+		return progress.OfScaling(s.now, slices.Collect(maps.Values(s.tasks)), nodes)
+	}
 	return progress.Of(s.now, slices.Collect(maps.Values(s.tasks)), nodes)
 }
 
@@ -61,7 +66,7 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		s.end(nil)
 		return now
 	case kinds.Waits(s.now) && kinds.LastRun(s.now).GetOutcome() == api.JobRun_FAILED:
-		s.fail("its run has failed")
+		s.fail(nodes, "its run has failed")
 		return now
 	case kinds.Waits(s.now):
 		s.end(nil)
@@ -69,18 +74,19 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	}
 	c := s.count(nodes)
 	if s.rebalancing = s.rebalancing || s.now.Rebalancing; !c.Reached() || s.now.Rebalancing {
-		return s.judgeDelay(now, timeout)
+		return s.judgeDelay(now, nodes, timeout)
 	}
 	if why := progress.Unmoved(s.sorted()); s.rebalancing && len(why) > 0 {
 		s.end(errkind.New(errkind.Invalid, "could not be evened out: %s", strings.Join(why, "; ")).On("service", s.name).
 			WithHint("to try again: ctl service rebalance %s", s.name))
 		return now
 	}
-	if stable := s.moved.Add(progress.Stay(s.now, c)); now.Before(stable) {
+	updating := s.scaled && !progress.IsPaused(s.now.UpdateStatus) // the update monitors the tasks, and keeps changing them
+	if stable := s.moved.Add(progress.Stay(s.now, c)); now.Before(stable) && !updating {
 		return stable
 	}
-	if u := s.now.UpdateStatus; !s.rollingBack && progress.IsRollback(u) {
-		s.fail("its update was rolled back")
+	if u := s.now.UpdateStatus; !s.rollingBack && !s.scaled && progress.IsRollback(u) {
+		s.fail(nodes, "its update was rolled back")
 		return now
 	}
 	s.end(nil)
@@ -88,16 +94,16 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 }
 
 // judgeDelay gives up a service that will not run as wanted, or that does not get on.
-func (s *service) judgeDelay(now time.Time, timeout time.Duration) time.Time {
-	if progress.IsPaused(s.now.UpdateStatus) {
-		s.fail("its update is paused")
+func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout time.Duration) time.Time {
+	if progress.IsPaused(s.now.UpdateStatus) && !s.scaled {
+		s.fail(nodes, "its update is paused")
 		return now
 	}
 	if s.failures() >= maxFailures {
-		s.fail("its tasks keep ending")
+		s.fail(nodes, "its tasks keep ending")
 		return now
 	}
-	patience, limited := s.patience(timeout)
+	patience, limited := s.patience(nodes, timeout)
 	if !limited {
 		return time.Time{}
 	}
@@ -108,7 +114,7 @@ func (s *service) judgeDelay(now time.Time, timeout time.Duration) time.Time {
 	if end := last.Add(patience); now.Before(end) {
 		return end
 	}
-	s.fail(fmt.Sprintf("nothing has changed for %v", patience))
+	s.fail(nodes, fmt.Sprintf("nothing has changed for %v", patience))
 	return now
 }
 
@@ -118,19 +124,19 @@ func (s *service) failures() int {
 }
 
 // patience returns how long the service may stay as it is. It is not limited if timeout is 0, unless no controller will do anything more.
-func (s *service) patience(timeout time.Duration) (d time.Duration, limited bool) {
+func (s *service) patience(nodes map[string]*api.Node, timeout time.Duration) (d time.Duration, limited bool) {
 	if s.waits {
 		return 0, false
 	}
 	d = idleFactor * timeout
 	for _, t := range s.tasks {
 		switch {
-		case !progress.IsWanted(t):
-		case kinds.IsJob(&s.now.Spec) && t.Status.State == api.TaskState_RUNNING: // it may take any time
+		case !task.Current(t):
+		case kinds.IsJob(&s.now.Spec) && task.Up(t, nodes[t.NodeID]): // it may take any time
 			return 0, false
-		case progress.HasEnded(t) && !kinds.IsJob(&s.now.Spec), t.Status.State == api.TaskState_NEW && t.Status.Err != "" && t.DesiredState != api.TaskState_READY: // it is not started again, or cannot run at all
+		case progress.IsStuck(s.now, t, nodes) && (!kinds.IsJob(&s.now.Spec) || task.Unsupported(t)): // a job goes on with its other tasks
 			return progress.Monitor(s.now), true
-		case t.DesiredState == api.TaskState_READY, t.Status.State >= api.TaskState_ACCEPTED && t.Status.State < api.TaskState_RUNNING:
+		case task.Held(t), task.Starting(t):
 			d = busyFactor * timeout
 		}
 	}
@@ -140,8 +146,9 @@ func (s *service) patience(timeout time.Duration) (d time.Duration, limited bool
 func (s *service) end(err error) { s.over, s.err = true, err }
 
 // fail ends waiting with an error that says what does not run, and why.
-func (s *service) fail(why string) {
-	s.end(errkind.New(errkind.Invalid, "does not run as it should: %s; %s", why, strings.Join(progress.Explain(s.now, s.sorted()), "; ")).
+func (s *service) fail(nodes map[string]*api.Node, why string) {
+	lines := progress.Explain(s.now, s.sorted(), nodes)
+	s.end(errkind.New(errkind.Invalid, "does not run as it should: %s; %s", why, strings.Join(lines, "; ")).
 		On("service", s.name).
 		WithHint("the service stays as it is; to see more: ctl service ps %s", s.name))
 }
@@ -151,29 +158,32 @@ func (s *service) sorted() []*api.Task {
 	for _, t := range s.tasks {
 		all = append(all, t)
 	}
-	progress.Sort(all)
+	task.Sort(all)
 	return all
 }
 
-// lines returns a line for each task that is wanted: its slot or node, and its state.
+// lines returns a line for each task that stands for its slot: its slot or node, and its state.
 func (s *service) lines(nodes map[string]*api.Node) (all []string) {
-	tasks, wanted := s.sorted(), s.count(nodes).Wanted
-	for i, t := range tasks {
-		if !progress.IsWanted(t) {
-			continue
-		}
-		place := fmt.Sprintf("%d/%d", t.Slot, wanted)
-		if t.Slot == 0 {
-			place = t.NodeID
-			if n := nodes[t.NodeID]; n != nil {
-				place = kinds.Node().Name(n)
+	wanted := s.count(nodes).Wanted
+	for slot := range progress.Slots(s.sorted()) {
+		for i, t := range slot {
+			if !task.Current(t) {
+				continue
 			}
+			place := fmt.Sprintf("%d/%d", t.Slot, wanted)
+			if t.Slot == 0 {
+				place = t.NodeID
+				if n := nodes[t.NodeID]; n != nil {
+					place = kinds.Node().Name(n)
+				}
+			}
+			line := place + ": " + kinds.Word(t.Status.State)
+			runs := task.Up(t, nodes[t.NodeID]) && task.UpToDate(s.now, t)
+			if why := progress.Reason(s.now, t, slot[i+1:], nodes); why != kinds.Word(t.Status.State) && !runs {
+				line += ": " + why
+			}
+			all = append(all, line)
 		}
-		line := place + ": " + kinds.Word(t.Status.State)
-		if why := progress.Reason(t, tasks[i+1:]); why != kinds.Word(t.Status.State) && (t.Status.State != api.TaskState_RUNNING || !progress.UpToDate(s.now, t)) {
-			line += ": " + why
-		}
-		all = append(all, line)
 	}
 	return all
 }

@@ -8,7 +8,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
+	"holdfast/internal/task"
 )
 
 // TasksOf returns the tasks that match a selector, in the order that progress.Explain needs.
@@ -20,6 +20,6 @@ func TasksOf(ctx context.Context, c *client.Client, selector holdfast.Selector) 
 		}
 		tasks = append(tasks, o.(*api.Task)) //nolint:errcheck // Find has checked the kind
 	}
-	progress.Sort(tasks)
+	task.Sort(tasks)
 	return tasks, nil
 }

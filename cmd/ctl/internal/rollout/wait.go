@@ -14,6 +14,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
 )
 
 // Help describes waiting, for the help of commands that do it.
@@ -31,6 +32,7 @@ comes up for 10 minutes. The managers find that out, also if nobody waits: see c
 type Wait struct {
 	detach  bool
 	ids     []string
+	scaled  []string // those of ids that were scaled during an update
 	stack   string
 	release uint64
 }
@@ -42,6 +44,18 @@ func (w *Wait) AddFlag(fs *pflag.FlagSet) {
 
 // For adds the ID of a service to wait for.
 func (w *Wait) For(id string) { w.ids = append(w.ids, id) }
+
+// ForScaling adds a service that was just scaled. If an update of it is under way or paused, that stays so, and the command waits only
+// for the number of tasks.
+func (w *Wait) ForScaling(env *command.Env, s *api.Service) {
+	w.For(s.ID)
+	if progress.IsUnfinished(s.UpdateStatus) {
+		w.scaled = append(w.scaled, s.ID)
+	}
+	if progress.IsPaused(s.UpdateStatus) && !env.Quiet() {
+		env.Notef("the update of %s stays paused; to go on with it: ctl service resume %[1]s", s.Spec.Annotations.Name)
+	}
+}
 
 // ForRelease makes the command wait for the outcome of a stack's release instead of services.
 func (w *Wait) ForRelease(stack string, number uint64) { w.stack, w.release = stack, number }
@@ -66,7 +80,11 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 		case w.release != 0:
 			return newReleaseWaiter(env, w.stack, w.release).run(ctx, c)
 		case len(w.ids) > 0:
-			return newWaiter(env, w.ids, since).run(ctx, c)
+			waiter := newWaiter(env, w.ids, since)
+			for _, id := range w.scaled {
+				waiter.services[id].scaled = true
+			}
+			return waiter.run(ctx, c)
 		}
 		return nil
 	})

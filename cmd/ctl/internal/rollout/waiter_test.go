@@ -109,7 +109,7 @@ func spec(image string) api.TaskSpec {
 }
 
 // task returns a task with the present spec of web.
-func task(id string, slot uint64, state api.TaskState) *api.Task {
+func newTask(id string, slot uint64, state api.TaskState) *api.Task {
 	return &api.Task{
 		ID: id, ServiceID: "s", NodeID: "n" + id, Slot: slot, Spec: spec("app:1"), DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: state},
 	}
@@ -155,7 +155,7 @@ func TestWait(t *testing.T) {
 	}
 	daily, failed := &api.Schedule{Cron: "@daily"}, &api.JobRun{Outcome: api.JobRun_FAILED, Message: "exit code 1"}
 	ofJob := func(state api.TaskState) *api.Task {
-		o := with(task("a", 1, state), api.TaskState_COMPLETE, "")
+		o := with(newTask("a", 1, state), api.TaskState_COMPLETE, "")
 		o.JobIteration = &api.Version{}
 		return o
 	}
@@ -166,37 +166,37 @@ func TestWait(t *testing.T) {
 		says string
 	}{
 		"nothing to do": {
-			play: func(c *cluster) { c.has(web(1), task("a", 1, running)) },
+			play: func(c *cluster) { c.has(web(1), newTask("a", 1, running)) },
 			took: 5 * time.Second, says: "web: 1 out of 1 tasks\n",
 		},
 		"new tasks": {
 			play: func(c *cluster) {
 				c.has(web(2))
-				c.change(task("a", 1, running))
-				c.change(task("b", 2, preparing))
+				c.change(newTask("a", 1, running))
+				c.change(newTask("b", 2, preparing))
 				later()
-				c.change(task("b", 2, running))
+				c.change(newTask("b", 2, running))
 			},
 			took: 55 * time.Second, says: "web: 1 out of 2 tasks\nweb: 2 out of 2 tasks\n",
 		},
 		"no tasks": {play: func(c *cluster) { c.has(web(0)) }, says: "web: 0 out of 0 tasks\n"},
 		"scaled down": {
 			play: func(c *cluster) {
-				c.has(web(1), task("a", 1, running), task("b", 2, running))
+				c.has(web(1), newTask("a", 1, running), newTask("b", 2, running))
 				later()
-				c.change(with(task("b", 2, running), api.TaskState_REMOVE, ""))
+				c.change(with(newTask("b", 2, running), api.TaskState_REMOVE, ""))
 				c.remove(&api.Task{ID: "b"})
 			},
 			took: 55 * time.Second,
 		},
 		"updated one after the other": {
 			play: func(c *cluster) {
-				c.has(web(2), old(task("a", 1, running)), task("b", 2, running))
+				c.has(web(2), old(newTask("a", 1, running)), newTask("b", 2, running))
 				later()
-				c.change(with(old(task("a", 1, running)), shutdown, ""))
-				c.change(with(task("c", 1, api.TaskState_READY), api.TaskState_READY, ""))
+				c.change(with(old(newTask("a", 1, running)), shutdown, ""))
+				c.change(with(newTask("c", 1, api.TaskState_READY), api.TaskState_READY, ""))
 				later()
-				c.change(task("c", 1, running))
+				c.change(newTask("c", 1, running))
 			},
 			took: 105 * time.Second,
 		},
@@ -204,10 +204,10 @@ func TestWait(t *testing.T) {
 			play: func(c *cluster) {
 				c.has(web(1))
 				for i := range 3 {
-					c.change(task(fmt.Sprint(i), 1, running))
+					c.change(newTask(fmt.Sprint(i), 1, running))
 					time.Sleep(2 * time.Second)
-					c.change(with(task(fmt.Sprint(i), 1, failure), shutdown, "exit code 1"))
-					c.change(with(task(fmt.Sprint(i+1), 1, api.TaskState_READY), api.TaskState_READY, ""))
+					c.change(with(newTask(fmt.Sprint(i), 1, failure), shutdown, "exit code 1"))
+					c.change(with(newTask(fmt.Sprint(i+1), 1, api.TaskState_READY), api.TaskState_READY, ""))
 				}
 			},
 			took: 6 * time.Second,
@@ -216,13 +216,13 @@ func TestWait(t *testing.T) {
 		},
 		"a missing dependency": {
 			play: func(c *cluster) {
-				c.has(web(1), with(task("a", 1, api.TaskState_NEW), api.TaskState_READY, "waits until the service db runs: there is no service db"))
+				c.has(web(1), with(newTask("a", 1, api.TaskState_NEW), api.TaskState_READY, "waits until the service db runs: there is no service db"))
 			},
 			took: 5 * time.Minute, err: "0 of 1 tasks run; 1 new: waits until the service db runs: there is no service db",
 		},
 		"work that is done once": {
 			play: func(c *cluster) {
-				s, t := web(1), task("a", 1, api.TaskState_COMPLETE)
+				s, t := web(1), newTask("a", 1, api.TaskState_COMPLETE)
 				s.Spec.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_ON_FAILURE}
 				t.Spec = s.Spec.Task
 				c.has(s, t)
@@ -230,28 +230,28 @@ func TestWait(t *testing.T) {
 			took: 5 * time.Second, says: "web: 1 out of 1 tasks\n",
 		},
 		"a task that is not started again": {
-			play: func(c *cluster) { c.has(web(1), with(task("a", 1, failure), running, "exit code 1")) },
+			play: func(c *cluster) { c.has(web(1), with(newTask("a", 1, failure), running, "exit code 1")) },
 			took: 5 * time.Second, err: "0 of 1 tasks run; 1 failed: exit code 1",
 		},
 		"no room": {
-			play: func(c *cluster) { c.has(web(1), with(task("a", 1, pending), running, "no suitable node")) },
+			play: func(c *cluster) { c.has(web(1), with(newTask("a", 1, pending), running, "no suitable node")) },
 			took: time.Minute, err: "nothing has changed for 1m0s; 0 of 1 tasks run; 1 pending: no suitable node",
 		},
 		"a slow image": {
-			play: func(c *cluster) { c.has(web(1), task("a", 1, preparing)) },
+			play: func(c *cluster) { c.has(web(1), newTask("a", 1, preparing)) },
 			took: 5 * time.Minute, err: "nothing has changed for 5m0s",
 		},
 		"a paused update": {
 			play: func(c *cluster) {
 				s := web(1)
 				s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: "task a failed"}
-				c.has(s, old(task("a", 1, running)))
+				c.has(s, old(newTask("a", 1, running)))
 			},
 			err: "its update is paused; 1 of 1 tasks run; task a failed; 1 running: has an earlier spec, and is still to be replaced",
 		},
 		"an update that is rolled back": {
 			play: func(c *cluster) {
-				c.has(web(1), old(task("a", 1, running)))
+				c.has(web(1), old(newTask("a", 1, running)))
 				later()
 				s := web(1)
 				s.Spec.Task = spec("app:0")
@@ -264,7 +264,7 @@ func TestWait(t *testing.T) {
 			play: func(c *cluster) {
 				s := web(1)
 				s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_ROLLBACK_STARTED}
-				c.has(s, task("a", 1, running))
+				c.has(s, newTask("a", 1, running))
 			},
 			took: 5 * time.Second,
 		},
@@ -277,10 +277,10 @@ func TestWait(t *testing.T) {
 		},
 		"a global service": {
 			play: func(c *cluster) {
-				paused := old(task("b", 0, running))
+				paused := old(newTask("b", 0, running))
 				c.has(global.Copy(), node("na", api.NodeSpec_ACTIVE), node("nb", api.NodeSpec_PAUSE), paused)
 				time.Sleep(time.Second)
-				c.change(task("a", 0, running))
+				c.change(newTask("a", 0, running))
 			},
 			took: 6 * time.Second, says: "web: 1 out of 1 tasks\n",
 		},
@@ -318,7 +318,7 @@ func TestWait(t *testing.T) {
 		},
 		"a lost manager that comes back": {
 			play: func(c *cluster) {
-				c.has(web(1), task("a", 1, running))
+				c.has(web(1), newTask("a", 1, running))
 				synctest.Wait() // until all is sent
 				c.lose <- errkind.New(errkind.NoLeader, "no leader")
 				time.Sleep(50 * time.Second)
@@ -328,7 +328,7 @@ func TestWait(t *testing.T) {
 		},
 		"lost managers": {
 			play: func(c *cluster) {
-				c.has(web(1), task("a", 1, running))
+				c.has(web(1), newTask("a", 1, running))
 				synctest.Wait() // until all is sent
 				c.lose <- errkind.New(errkind.NoLeader, "no leader")
 			},
@@ -336,11 +336,11 @@ func TestWait(t *testing.T) {
 		},
 		"compacted changes": {
 			play: func(c *cluster) {
-				c.has(web(1), task("a", 1, preparing))
+				c.has(web(1), newTask("a", 1, preparing))
 				synctest.Wait() // until all is sent
 				c.lose <- errkind.New(errkind.OutOfRange, "compacted")
 				time.Sleep(time.Second)
-				c.has(web(1), task("a", 1, running))
+				c.has(web(1), newTask("a", 1, running))
 			},
 			took: 6 * time.Second,
 		},
@@ -391,14 +391,14 @@ func TestWaitForDependency(t *testing.T) {
 		}
 		web := web(1)
 		web.Spec.DependsOn = []*api.Dependency{{Service: "Migrate", Condition: api.Dependency_COMPLETE}}
-		waiting := with(task("a", 1, api.TaskState_READY), api.TaskState_READY, "waits until the service migrate is complete")
+		waiting := with(newTask("a", 1, api.TaskState_READY), api.TaskState_READY, "waits until the service migrate is complete")
 		start := time.Now()
 		go func() {
 			cluster.has(web, job, waiting, of(running))
 			time.Sleep(time.Hour)
 			cluster.change(of(api.TaskState_COMPLETE))
 			time.Sleep(time.Second)
-			cluster.change(task("a", 1, running))
+			cluster.change(newTask("a", 1, running))
 		}()
 		err := newWaiter(environment(t, out), []string{"s", "j"}, 0).run(t.Context(), cluster)
 		if took := time.Since(start).Round(time.Second); err != nil || took != time.Hour+6*time.Second {
@@ -426,7 +426,7 @@ func TestInterrupt(t *testing.T) {
 func TestTerminal(t *testing.T) {
 	var out bytes.Buffer
 	d := &display{out: &out, width: 20, height: 5}
-	s := &service{name: "web", now: web(2), tasks: map[string]*api.Task{"a": task("a", 1, running), "b": with(task("b", 2, pending), running, "no room at all")}}
+	s := &service{name: "web", now: web(2), tasks: map[string]*api.Task{"a": newTask("a", 1, running), "b": with(newTask("b", 2, pending), running, "no room at all")}}
 	s.now.Spec.Update = &api.UpdateConfig{Monitor: types.DurationProto(time.Second)}
 	d.show(time.Now(), []*service{s}, nil, false)
 	if want := "overall progress: …\n1/2: running\n2/2: pending: no r…\n"; out.String() != want {
@@ -440,7 +440,7 @@ func TestTerminal(t *testing.T) {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 	out.Reset()
-	other := &service{name: "api", now: web(1), tasks: map[string]*api.Task{"c": with(task("c", 1, pending), running, "no room")}}
+	other := &service{name: "api", now: web(1), tasks: map[string]*api.Task{"c": with(newTask("c", 1, pending), running, "no room")}}
 	d.show(time.Now(), []*service{other, s}, nil, false)
 	if want := "\x1b[4A\x1b[Japi: 0 out of 1 tasks; 1 pending: no room\nweb: 2 out of 2 tasks\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)

@@ -1,0 +1,45 @@
+package service
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+)
+
+func newWhy(env *command.Env) *cobra.Command {
+	return env.WithLocal(&cobra.Command{
+		Use:     "why [flags] NAME|ID",
+		Short:   "Show why a service does not run as it should",
+		Example: "  ctl service why web",
+		Args:    command.ExactArgs(1),
+		RunE:    env.Run(func(ctx context.Context, c *client.Client, args []string) error { return runWhy(ctx, env, c, args[0]) }),
+	})
+}
+
+func runWhy(ctx context.Context, env *command.Env, c *client.Client, name string) error {
+	s, tasks, err := tasksOf(ctx, c, name)
+	if err != nil {
+		return err
+	}
+	nodes := map[string]*api.Node{}
+	for o, err := range command.Find(ctx, c, kinds.Node(), &holdfast.ListRequest{}) {
+		if err != nil {
+			return err
+		}
+		nodes[o.GetID()] = o.(*api.Node) //nolint:errcheck // Find has checked the kind
+	}
+	for _, line := range progress.Explain(s, tasks, nodes) {
+		if err := env.Printf("%s", cli.Clean(line)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package progress
+
+import (
+	"iter"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/internal/task"
+)
+
+// Replicas are the numbers of tasks that "service ls" and "service why" show. As in Swarm, a task counts as running whatever its spec is,
+// and until it has stopped, so there may be more than are desired.
+type Replicas struct{ Running, Desired, Completed uint64 }
+
+// ReplicasOf counts the tasks of a service. nodes has at least the nodes that are down, by ID.
+func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api.Node) (r Replicas) {
+	job := kinds.IsJob(&s.Spec)
+	for t := range tasks {
+		if ofEarlierRun(s, t) {
+			continue
+		}
+		switch {
+		case task.Up(t, nodes[t.NodeID]):
+			r.Running++
+		case task.Complete(t):
+			r.Completed++
+		}
+		// In the global modes, each eligible node has one such task.
+		if task.Live(t) || !job && task.Current(t) {
+			r.Desired++
+		}
+	}
+	switch mode := s.Spec.Mode.(type) {
+	case *api.ServiceSpec_Replicated:
+		r.Desired = mode.Replicated.GetReplicas()
+	case *api.ServiceSpec_ReplicatedJob:
+		total := mode.ReplicatedJob.GetTotalCompletions()
+		r.Desired = min(mode.ReplicatedJob.GetMaxConcurrent(), total-min(r.Completed, total))
+	}
+	if kinds.Waits(s) {
+		r.Desired = 0
+	}
+	return r
+}
+
+func ofEarlierRun(s *api.Service, t *api.Task) bool { return s.JobStatus != nil && !task.OfRun(s, t) }

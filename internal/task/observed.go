@@ -1,0 +1,26 @@
+package task
+
+import "holdfast/api"
+
+// Lost reports whether a task is on a node that is down, so that nobody knows what it does. node is the task's node, and may be nil.
+func Lost(t *api.Task, node *api.Node) bool {
+	return OnNode(t) && node.GetStatus().State == api.NodeStatus_DOWN
+}
+
+// Up reports whether a task is known to run. node is the task's node, and may be nil.
+func Up(t *api.Task, node *api.Node) bool { return Running(t) && !Lost(t, node) }
+
+// Starting reports whether an engine has accepted a task, and does not run it yet.
+func Starting(t *api.Task) bool {
+	return t.Status.State >= api.TaskState_ACCEPTED && t.Status.State < api.TaskState_RUNNING
+}
+
+// Unreplaced reports whether a task has ended, and no successor is planned. In cluster format 1 no task is final, and this also holds for
+// the moment until the reconciler has seen the end. A task that has ended while it was held is replaced after its restart delay.
+func Unreplaced(t *api.Task) bool { return Final(t) || Wanted(t) && !Held(t) && Exited(t) }
+
+// Unsupported reports whether a task is held back because its spec asks for something that is not implemented.
+func Unsupported(t *api.Task) bool {
+	inFormat1 := t.Status.State == api.TaskState_NEW && t.Status.Err != "" && !Held(t)
+	return t.SlotState.GetWait() == api.SlotState_UNSUPPORTED || inFormat1
+}

@@ -1,0 +1,89 @@
+package task
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/api"
+)
+
+func TestPredicates(t *testing.T) {
+	down := &api.Node{Status: api.NodeStatus{State: api.NodeStatus_DOWN}}
+	predicates := map[string]func(*api.Task) bool{
+		"assigned": Assigned, "complete": Complete, "current": Current, "ended": Ended, "exited": Exited, "failed": Failed, "final": Final,
+		"held": Held, "live": Live, "on-node": OnNode, "running": Running, "starting": Starting, "unplaced": Unplaced,
+		"unreplaced": Unreplaced, "unsupported": Unsupported, "wanted": Wanted,
+	}
+	final := &api.SlotState{Final: true}
+	for _, c := range []struct {
+		desired, state, err string
+		slot                *api.SlotState
+		want                string
+	}{
+		{"RUNNING", "NEW", "", nil, "current live wanted"},
+		{"RUNNING", "NEW", "no cluster volumes", nil, "current live unsupported wanted"},
+		{"READY", "NEW", "", &api.SlotState{Wait: api.SlotState_UNSUPPORTED}, "current held live unsupported wanted"},
+		{"READY", "NEW", "waits for db", nil, "current held live wanted"},
+		{"RUNNING", "PENDING", "no node", nil, "current live unplaced wanted"},
+		{"READY", "READY", "", nil, "assigned current held live on-node starting wanted"},
+		{"READY", "REJECTED", "", nil, "assigned current ended exited failed held wanted"},
+		{"RUNNING", "RUNNING", "a note", nil, "assigned current live on-node running wanted"},
+		{"COMPLETE", "RUNNING", "", nil, "assigned current live on-node running wanted"},
+		{"COMPLETE", "COMPLETE", "", nil, "assigned complete current ended exited unreplaced wanted"},
+		{"RUNNING", "FAILED", "", nil, "assigned current ended exited failed unreplaced wanted"},
+		{"RUNNING", "ORPHANED", "", nil, "assigned current ended wanted"},
+		{"SHUTDOWN", "RUNNING", "", nil, "assigned on-node running"},
+		{"SHUTDOWN", "FAILED", "", nil, "assigned ended exited failed"},
+		{"SHUTDOWN", "FAILED", "", final, "assigned current ended exited failed final unreplaced"},
+		{"REMOVE", "FAILED", "", final, "assigned ended exited failed"},
+	} {
+		task := &api.Task{
+			DesiredState: api.TaskState(api.TaskState_value[c.desired]), SlotState: c.slot,
+			Status: api.TaskStatus{State: api.TaskState(api.TaskState_value[c.state]), Err: c.err},
+		}
+		holds := slices.DeleteFunc(slices.Sorted(maps.Keys(predicates)), func(name string) bool { return !predicates[name](task) })
+		if got := strings.Join(holds, " "); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+		if Up(task, down) || Up(task, &api.Node{}) != Running(task) || Lost(task, down) != OnNode(task) || Lost(task, nil) {
+			t.Errorf("%+v: Up or Lost does not follow the node", c)
+		}
+	}
+}
+
+func TestHasLocalVolume(t *testing.T) {
+	volume := func(driver, fileSystem string) *api.Mount {
+		config := &api.Driver{Name: driver, Options: map[string]string{"type": fileSystem}}
+		return &api.Mount{Type: api.Mount_VOLUME, Source: "data", VolumeOptions: &api.Mount_VolumeOptions{DriverConfig: config}}
+	}
+	for name, c := range map[string]struct {
+		mount *api.Mount
+		want  bool
+	}{
+		"named":     {&api.Mount{Type: api.Mount_VOLUME, Source: "data"}, true},
+		"anonymous": {&api.Mount{Type: api.Mount_VOLUME}, false},
+		"bind":      {&api.Mount{Type: api.Mount_BIND, Source: "/data"}, false},
+		"a disk":    {volume("local", "ext4"), true},
+		"NFS":       {volume("local", "nfs"), false},
+		"a plugin":  {volume("rexray", ""), false},
+	} {
+		spec := &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Mounts: []*api.Mount{c.mount}}}}
+		if got := HasLocalVolume(spec); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestSort(t *testing.T) {
+	at := func(slot uint64, node string, created uint64) *api.Task {
+		return &api.Task{Slot: slot, NodeID: node, Meta: api.Meta{CreatedVersion: api.Version{Index: created}}}
+	}
+	want := []*api.Task{at(0, "a", 1), at(0, "b", 2), at(1, "b", 4), at(1, "a", 3), at(2, "a", 5)}
+	got := slices.Clone(want)
+	slices.Reverse(got)
+	if Sort(got); !slices.Equal(got, want) {
+		t.Errorf("got %v", got)
+	}
+}

@@ -1,0 +1,132 @@
+package rules_test
+
+import (
+	"testing"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/manager/rules"
+	"holdfast/manager/state"
+	"holdfast/manager/state/store"
+)
+
+// stored changes a service past the rules, as the controllers do, or as an earlier release did.
+func (w *world) stored(s *api.Service, change func(*api.Service)) *api.Service {
+	w.t.Helper()
+	s = s.Copy()
+	change(s)
+	w.must(func(tx *store.Tx) (err error) {
+		s, err = store.Services.Update(tx, s)
+		return err
+	})
+	return s
+}
+
+// withSlotsFormat gives the world a cluster in format 2, whose managers run services. Without a cluster, the format is 1.
+func (w *world) withSlotsFormat() *world {
+	w.must(func(tx *store.Tx) error {
+		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.FormatSlots, Spec: api.ClusterSpec{Controllers: true}})
+		return err
+	})
+	return w
+}
+
+func fiveReplicas(s *api.ServiceSpec) { s.GetReplicated().Replicas = 5 }
+
+func TestScalingResumesNoUpdate(t *testing.T) {
+	emptyParts := func(s *api.ServiceSpec) {
+		s.Endpoint, s.Task.Placement, s.Task.Resources = &api.EndpointSpec{}, &api.Placement{}, &api.ResourceRequirements{}
+	}
+	placed := func(s *api.ServiceSpec) { s.Task.Placement = &api.Placement{MaxReplicas: 1} }
+	for name, c := range map[string]struct {
+		state  api.UpdateStatus_UpdateState
+		change func(*api.ServiceSpec)
+		kept   bool
+	}{
+		"under way":         {api.UpdateStatus_UPDATING, fiveReplicas, true},
+		"paused":            {api.UpdateStatus_PAUSED, fiveReplicas, true},
+		"rollback":          {api.UpdateStatus_ROLLBACK_STARTED, fiveReplicas, true},
+		"paused rollback":   {api.UpdateStatus_ROLLBACK_PAUSED, fiveReplicas, true},
+		"with empty parts":  {api.UpdateStatus_PAUSED, both(fiveReplicas, emptyParts), true},
+		"another placement": {api.UpdateStatus_PAUSED, both(fiveReplicas, placed), false},
+		"completed":         {api.UpdateStatus_COMPLETED, fiveReplicas, false},
+	} {
+		w := newWorld(t).withSlotsFormat()
+		old := w.stored(w.service(serviceSpec("web")), func(s *api.Service) {
+			s.PreviousSpec, s.UpdateStatus, s.Homes = s.Spec.Copy(), &api.UpdateStatus{State: c.state}, []*api.SlotHome{{Slot: 3}}
+			s.Spec.Task.GetContainer().Image = "bad"
+		})
+		var status *api.UpdateStatus
+		previous := &old.Spec
+		if c.kept {
+			status, previous = old.UpdateStatus, serviceSpec("web")
+			fiveReplicas(previous)
+		}
+		s, err := w.updateService(old, c.change)
+		if err != nil || !s.UpdateStatus.Equal(status) || s.Spec.GetReplicated().Replicas != 5 {
+			t.Fatalf("%s: got %v, %v", name, s, err)
+		}
+		if s, err = w.rollback(s); err != nil || !s.Spec.Equal(previous) || len(s.Homes) != 1 {
+			t.Errorf("%s: rolled back to %v, %v", name, s, err)
+		}
+	}
+}
+
+func TestFieldsOfFormat2(t *testing.T) {
+	for name, set := range map[string]func(*api.Service, *api.Task){
+		"sticky":         func(s *api.Service, _ *api.Task) { s.Spec.Sticky = true },
+		"homes":          func(s *api.Service, _ *api.Task) { s.Homes = []*api.SlotHome{{Slot: 1}} },
+		"progress":       func(s *api.Service, _ *api.Task) { s.UpdateStatus = &api.UpdateStatus{Progress: &api.UpdateProgress{}} },
+		"paused_by_user": func(s *api.Service, _ *api.Task) { s.UpdateStatus = &api.UpdateStatus{PausedByUser: true} },
+		"assigned_at":    func(_ *api.Service, t *api.Task) { t.AssignedAt = &types.Timestamp{} },
+		"slot_state":     func(_ *api.Service, t *api.Task) { t.SlotState = &api.SlotState{} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			s := w.service(serviceSpec("web")).Copy()
+			task := &api.Task{Spec: s.Spec.Task}
+			w.must(func(tx *store.Tx) (err error) {
+				task, err = rules.CreateTask(tx, task)
+				return err
+			})
+			task = task.Copy()
+			newService, newTask := &api.Service{Spec: *serviceSpec("new")}, &api.Task{Spec: s.Spec.Task}
+			set(s, task)
+			set(newService, newTask)
+			create, update := writeAll(newService, newTask), writeAll(s, task)
+			want(t, w.try(create), errkind.Refused, "")
+			want(t, w.try(update), errkind.Refused, "")
+			w.withSlotsFormat().must(create)
+			w.must(update)
+		})
+	}
+}
+
+// writeAll creates the objects that have no ID, and updates the others.
+func writeAll(objects ...state.Object) func(*store.Tx) error {
+	return func(tx *store.Tx) (err error) {
+		for _, o := range objects {
+			if o.GetID() == "" {
+				_, err = rules.Create(tx, o)
+			} else {
+				_, err = rules.Update(tx, o, false)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func TestHomesSurviveAnOlderClient(t *testing.T) {
+	w := newWorld(t).withSlotsFormat()
+	s := w.stored(w.service(serviceSpec("web")), func(s *api.Service) { s.Homes = []*api.SlotHome{{Slot: 3}} }).Copy()
+	s.Homes, s.UpdateStatus = nil, &api.UpdateStatus{State: api.UpdateStatus_PAUSED}
+	w.must(writeAll(s))
+	if got := store.Services.Get(w.Root(), s.ID); len(got.Homes) != 1 {
+		t.Errorf("got %v", got)
+	}
+}
