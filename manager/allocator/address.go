@@ -13,31 +13,41 @@ import (
 // address takes a free address in a network, and returns it with its prefix length, such as 10.0.1.5/24. Networks that have no addresses
 // of their own give "".
 func (a *Allocator) address(n *api.Network) (string, error) {
-	if n.DriverState.GetName() != overlay || len(n.IPAM.GetConfigs()) == 0 {
-		return "", nil
-	}
-	if err := a.full[n.ID]; err != nil {
+	found, err := a.free(n, 1)
+	if len(found) == 0 {
 		return "", err
+	}
+	now := *store.Networks.Get(a.tx, n.ID)
+	now.LastAddress = found[0].Addr().String()
+	a.given[kinds.HeldAddress(n.ID, now.LastAddress)] = true
+	if _, err := store.Networks.Update(a.tx, &now); err != nil {
+		return "", err
+	}
+	return found[0].String(), nil
+}
+
+// free returns the next free addresses of a network without taking them, or none if the network has no addresses of its own.
+func (a *Allocator) free(n *api.Network, count int) (found []netip.Prefix, err error) {
+	if count == 0 || n.DriverState.GetName() != overlay || len(n.IPAM.GetConfigs()) == 0 {
+		return nil, nil
 	}
 	pools, err := poolsOf(n)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	for ip := range rested(pools, n.LastAddress) {
-		if !a.take(kinds.HeldAddress(n.ID, ip.Addr().String())) {
-			continue
+	if left, searched := a.left[n.ID]; !searched || left >= count {
+		for ip := range rested(pools, n.LastAddress) {
+			if a.taken(kinds.HeldAddress(n.ID, ip.Addr().String())) {
+				continue
+			}
+			if found = append(found, ip); len(found) == count {
+				return found, nil
+			}
 		}
-		now := *store.Networks.Get(a.tx, n.ID)
-		now.LastAddress = ip.Addr().String()
-		if _, err := store.Networks.Update(a.tx, &now); err != nil {
-			return "", err
-		}
-		n.LastAddress = now.LastAddress
-		return ip.String(), nil
+		a.left[n.ID] = len(found)
 	}
-	a.full[n.ID] = errkind.New(errkind.Limit, "network %s has no free addresses", n.Spec.Annotations.Name).
+	return nil, errkind.New(errkind.Limit, "network %s has no free addresses", n.Spec.Annotations.Name).
 		WithHint("remove tasks from it, or use a network with a larger --subnet")
-	return "", a.full[n.ID]
 }
 
 // chosen takes an address that the user has chosen, as in docker run --ip.

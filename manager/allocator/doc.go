@@ -18,13 +18,13 @@ import (
 // Allocator gives out addresses in one transaction.
 type Allocator struct {
 	tx    *store.Tx
-	full  map[string]error // networks without a free address, which need not be searched again
-	given map[string]bool  // what was given out, since its object may not be in the store yet
+	left  map[string]int  // at most so many addresses are free in these networks, which need not be searched for more
+	given map[string]bool // what was given out, since its object may not be in the store yet
 }
 
 // New returns an allocator for a transaction.
 func New(tx *store.Tx) *Allocator {
-	return &Allocator{tx: tx, full: map[string]error{}, given: map[string]bool{}}
+	return &Allocator{tx: tx, left: map[string]int{}, given: map[string]bool{}}
 }
 
 // Enabled reports whether the managers run the cluster's services. If others do, they also give out the addresses.
@@ -35,11 +35,16 @@ func Enabled(tx store.ReadTx) bool {
 
 // take reports whether a value was free, and takes it.
 func (a *Allocator) take(value string) bool {
-	if t, _ := a.tx.Holder(kinds.FieldHeld, value); t != nil || a.given[value] {
+	if a.taken(value) {
 		return false
 	}
 	a.given[value] = true
 	return true
+}
+
+func (a *Allocator) taken(value string) bool {
+	t, _ := a.tx.Holder(kinds.FieldHeld, value)
+	return t != nil || a.given[value]
 }
 
 // network returns a network that has been allocated. One that was created while others ran the services may not be yet.

@@ -35,6 +35,9 @@ func (a *Allocator) Attachment(t *api.Task) error { return a.place(t, t.Spec.Net
 
 // place takes an address for a task in each network, and for its node where it has none yet.
 func (a *Allocator) place(t *api.Task, networks []*api.NetworkAttachmentConfig) error {
+	if err := a.room(t.NodeID, networks); err != nil {
+		return err
+	}
 	attachments, err := a.attach(networks)
 	if err != nil {
 		return err
@@ -47,6 +50,32 @@ func (a *Allocator) place(t *api.Task, networks []*api.NetworkAttachmentConfig) 
 		return err
 	}
 	t.Networks = attachments
+	return nil
+}
+
+// room fails unless each network has an address for a task, and one for its node if that has none. Taking an address changes the network,
+// so a task that has to wait must take none.
+func (a *Allocator) room(nodeID string, networks []*api.NetworkAttachmentConfig) error {
+	if len(networks) == 0 {
+		return nil
+	}
+	has := store.Nodes.Get(a.tx, nodeID).GetAttachments()
+	for _, c := range networks {
+		n, err := a.network(c.Target)
+		if err != nil {
+			return err
+		}
+		needed := 0
+		if len(c.Addresses) == 0 {
+			needed++
+		}
+		if !slices.ContainsFunc(has, func(at *api.NetworkAttachment) bool { return at.GetNetwork().GetID() == n.ID }) {
+			needed++
+		}
+		if _, err := a.free(n, needed); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
