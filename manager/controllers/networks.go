@@ -114,20 +114,14 @@ func attachments(tx store.ReadTx, id string) (next *api.Node, missing *api.Netwo
 	if err != nil {
 		return nil, nil, err
 	}
-	used := map[string]bool{}
 	if ingress != "" {
-		used[ingress], missing = true, store.Networks.Get(tx, ingress)
+		missing = store.Networks.Get(tx, ingress)
 	}
-	tasks, err := store.Tasks.Find(tx, store.ByNodeID(id))
+	unused, err := unusedNetworks(tx, n, ingress)
 	if err != nil {
 		return nil, nil, err
 	}
-	for t := range tasks {
-		for _, a := range t.Networks {
-			used[a.GetNetwork().GetID()] = used[a.GetNetwork().GetID()] || !task.Ended(t)
-		}
-	}
-	kept := slices.DeleteFunc(slices.Clone(n.Attachments), func(a *api.NetworkAttachment) bool { return !used[a.GetNetwork().GetID()] })
+	kept := slices.DeleteFunc(slices.Clone(n.Attachments), func(a *api.NetworkAttachment) bool { return unused[a.GetNetwork().GetID()] })
 	if slices.ContainsFunc(kept, func(a *api.NetworkAttachment) bool { return a.GetNetwork().GetID() == ingress }) {
 		missing = nil
 	}
@@ -136,4 +130,30 @@ func attachments(tx store.ReadTx, id string) (next *api.Node, missing *api.Netwo
 		next.Attachments = kept
 	}
 	return next, missing, nil
+}
+
+// unusedNetworks returns the networks of a node that none of its tasks is in. It reads no more tasks than it must, since a node may have
+// thousands.
+func unusedNetworks(tx store.ReadTx, n *api.Node, ingress string) (map[string]bool, error) {
+	unused := map[string]bool{}
+	for _, a := range n.Attachments {
+		unused[a.GetNetwork().GetID()] = true
+	}
+	delete(unused, ingress)
+	tasks, err := store.Tasks.Find(tx, store.ByNodeID(n.ID))
+	if err != nil {
+		return nil, err
+	}
+	for t := range tasks {
+		if len(unused) == 0 {
+			break
+		}
+		if task.Ended(t) {
+			continue
+		}
+		for _, a := range t.Networks {
+			delete(unused, a.GetNetwork().GetID())
+		}
+	}
+	return unused, nil
 }

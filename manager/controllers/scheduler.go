@@ -7,6 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/leader"
+	"holdfast/manager/state"
 )
 
 // Scheduler gives nodes to tasks that wait for one. It implements leader.Task.
@@ -14,6 +15,8 @@ type Scheduler struct {
 	Store     Store
 	ClusterID string
 	Clock     func() time.Time
+
+	placement placement.Scheduler
 }
 
 // Name implements leader.Task.
@@ -29,13 +32,14 @@ func (*Scheduler) Kinds() []holdfast.Kind {
 // Signal implements leader.Task.
 func (*Scheduler) Signal() <-chan struct{} { return nil }
 
-// Run implements leader.Task. It looks at all waiting tasks, whatever has changed: room may have become free for any of them.
-func (s *Scheduler) Run(ctx context.Context, _ leader.Changes) (time.Duration, error) {
-	tx := s.Store.Root()
-	if _, on := enabled(tx, s.ClusterID); !on {
+// Run implements leader.Task.
+func (s *Scheduler) Run(ctx context.Context, c leader.Changes) (time.Duration, error) {
+	if _, on := enabled(s.Store.Root(), s.ClusterID); !on {
+		s.placement = placement.Scheduler{}
 		return 0, nil
 	}
-	if stale, err := placement.Assign(ctx, s.Store, tx, s.Clock()); !stale {
+	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller})
+	if more, err := s.placement.Run(ctx, s.Store, c.Objects, s.Clock()); !more {
 		return 0, err
 	}
 	return retry, nil

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"iter"
 	"time"
 
 	"holdfast/api/holdfast"
@@ -69,4 +70,42 @@ func (s *MemoryStore) Checkpoint() (revision uint64, hash []byte) {
 		return revision, e.hash
 	}
 	return revision, nil
+}
+
+// ChangedSince returns the IDs of the objects that were created, changed or removed after a committed revision. In a transaction, these
+// include the changes that are not committed yet. It decodes no object. ok is false if the change log does not reach back that far.
+func (t *AnyTable) ChangedSince(tx ReadTx, revision uint64) (ids []string, ok bool) {
+	root := tx.view().root
+	log := Log{root: root, revision: min(root.revision, tx.Revision())}
+	if log.Check(revision) != nil {
+		return nil, false
+	}
+	seen := map[string]bool{}
+	add := func(id string) {
+		if !seen[id] {
+			seen[id], ids = true, append(ids, id)
+		}
+	}
+	for c := range log.changesOf(t, revision) {
+		add(c.key().id)
+	}
+	if head, writes := tx.(*Tx); writes {
+		for id := range head.ahead.objects[t.kind.Number] {
+			add(id)
+		}
+	}
+	return ids, true
+}
+
+// changesOf yields the changes to a table after a revision, oldest first.
+func (l Log) changesOf(t *AnyTable, after uint64) iter.Seq[*change] {
+	return func(yield func(*change) bool) {
+		for _, e := range l.entries(after, l.revision) {
+			for i := range e.changes {
+				if c := &e.changes[i]; c.table == t && !yield(c) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -11,162 +11,11 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Balance is how many tasks the nodes have, once the moves are over that have begun.
+// Balance finds the moves that even out the tasks of services. It counts tasks where they will be once the moves that have begun are over.
 type Balance struct {
-	tx    store.ReadTx
-	nodes []*host
-}
-
-// move takes a running task to another node.
-type move struct {
-	task     *api.Task
-	from, to *host
-}
-
-// load counts the tasks when they are needed for the first time.
-func (b *Balance) load() error {
-	if b.nodes != nil {
-		return nil
-	}
-	nodes, err := nodesOf(b.tx)
-	if err != nil {
-		return err
-	}
-	waiting, err := store.Tasks.FindAll(b.tx, store.ByTaskState(api.TaskState_PENDING))
-	if err != nil {
-		return err
-	}
-	for _, h := range nodes {
-		for _, t := range waiting {
-			if t.Slot != 0 && t.NodeID == h.node.ID && task.Wanted(t) {
-				h.add(t)
-			}
-		}
-		for _, t := range h.moving {
-			if follows, err := hasSuccessor(b.tx, t); err != nil {
-				return err
-			} else if follows {
-				h.count(t, -1)
-			}
-		}
-	}
-	b.nodes = nodes
-	return nil
-}
-
-// hasSuccessor reports whether another task is to run in the place of one that moves.
-func hasSuccessor(tx store.ReadTx, t *api.Task) (bool, error) {
-	all, err := store.Tasks.FindAll(tx, store.BySlot(t.ServiceID, t.Slot))
-	return slices.ContainsFunc(all, func(o *api.Task) bool {
-		return o.ID != t.ID && task.Wanted(o) && !task.Ended(o)
-	}), err
-}
-
-// next returns the move that evens out the tasks of a service most, or nil. The scheduler would put the task elsewhere now: there must be at
-// least two tasks less. So each move is a gain, and they come to an end. refused counts the nodes that would be better but cannot have
-// the task, by the reason.
-func (b *Balance) next(s *api.Service, tasks []*api.Task, now time.Time) (next *move, refused map[string]int) {
-	if len(tasks) == 0 {
-		return nil, nil
-	}
-	successor := *tasks[0]
-	successor.NodeID, successor.Spec = "", s.Spec.Task
-	reasons, before := map[*host]string{}, order(b.nodes, &successor)
-	var fit []*host
-	for _, h := range b.nodes {
-		if reasons[h] = h.refuses(&successor); reasons[h] == "" && h.trouble(&successor, now) > 0 {
-			reasons[h] = "one where its tasks fail"
-		}
-		if reasons[h] == "" {
-			fit = append(fit, h)
-		}
-	}
-	fullest := slices.SortedStableFunc(slices.Values(b.nodes), func(x, y *host) int { return before(y, x) })
-	for _, from := range fullest {
-		t := youngest(tasks, from.node.ID)
-		if t == nil {
-			continue
-		}
-		from.count(t, -1)
-		compare := order(b.nodes, &successor)
-		better := func(h *host) bool { return compare(h, from) < 0 }
-		if len(fit) > 0 {
-			if to := slices.MinFunc(fit, compare); better(to) {
-				from.count(t, 1)
-				return &move{t, from, to}, nil
-			}
-		}
-		if refused == nil {
-			refused = map[string]int{}
-			for _, h := range b.nodes {
-				if better(h) {
-					refused[reasons[h]]++
-				}
-			}
-		}
-		from.count(t, 1)
-	}
-	return nil, refused
-}
-
-// youngest returns the task on a node that has run for the shortest time, or nil.
-func youngest(tasks []*api.Task, node string) (found *api.Task) {
-	for _, t := range tasks {
-		if t.NodeID == node && (found == nil || cmp.Or(store.Time(t.RunningAt).Compare(store.Time(found.RunningAt)), cmp.Compare(t.Slot, found.Slot)) > 0) {
-			found = t
-		}
-	}
-	return found
-}
-
-// begin counts a task on its new node instead of the old one. Both have its resources until the move is over.
-func (b *Balance) begin(m *move) *api.Task {
-	m.from.count(m.task, -1)
-	next := *m.task
-	next.NodeID = m.to.node.ID
-	m.to.add(&next)
-	return &next
-}
-
-// All returns all moves of a service, one after another, if nothing else changes meanwhile.
-func (b *Balance) All(s *api.Service, tasks []*api.Task, now time.Time) *holdfast.ServiceBalance {
-	found := &holdfast.ServiceBalance{}
-	if err := b.load(); err != nil {
-		return &holdfast.ServiceBalance{Reason: err.Error()}
-	}
-	for len(found.Moves) <= len(tasks) { // none has to move twice
-		m, refused := b.next(s, tasks, now)
-		if m == nil {
-			if len(refused) > 0 {
-				found.Reason = "its tasks are spread evenly between the nodes that can have them: " + counted(refused)
-			} else if len(found.Moves) == 0 {
-				found.Reason = "its tasks are spread evenly"
-			}
-			return found
-		}
-		found.Moves = append(found.Moves, &holdfast.TaskMove{
-			TaskID: m.task.ID, Slot: m.task.Slot, FromNodeID: m.from.node.ID, ToNodeID: m.to.node.ID,
-		})
-		next := b.begin(m)
-		m.from.free(m.task)
-		next.RunningAt = store.Timestamp(now)
-		for i, t := range tasks {
-			if t == m.task {
-				tasks[i] = next
-			}
-		}
-	}
-	return found
-}
-
-// free gives back the resources and the ports of a task that has ended.
-func (h *host) free(t *api.Task) {
-	for name, n := range reservations(t) {
-		h.reserved[name] -= n
-	}
-	for _, p := range hostPorts(t) {
-		delete(h.ports, p)
-	}
+	tx      store.ReadTx
+	view    *view
+	cluster *cluster
 }
 
 // NewBalance returns the balance of a view. It reads nothing until it is asked.
@@ -174,20 +23,155 @@ func NewBalance(tx store.ReadTx) *Balance { return &Balance{tx: tx} }
 
 // Next returns the move that evens out the tasks of a service most, or nil if they are even.
 func (b *Balance) Next(s *api.Service, movable []*api.Task, now time.Time) (t *api.Task, to *api.Node) {
-	if b.load() != nil { // impossible: the indexes exist
+	if len(movable) == 0 || b.load(now) != nil { // it fails only without an index
 		return nil, nil
 	}
-	m, _ := b.next(s, movable, now)
-	if m == nil {
+	m := b.mover(s, movable, now)
+	from, target := m.next()
+	if target == nil {
 		return nil, nil
 	}
-	return m.task, m.to.node
+	return m.tasks[from.id][0], target.node.Node
 }
 
-// Begin counts a move that Next has returned.
+// Begin counts a move that Next has returned. Both nodes have the task's resources until the move is over.
 func (b *Balance) Begin(t *api.Task, to *api.Node) {
-	find := func(id string) *host {
-		return b.nodes[slices.IndexFunc(b.nodes, func(h *host) bool { return h.node.ID == id })]
+	b.leave(t)
+	b.arrive(t, to.ID)
+}
+
+// All returns all moves of a service, one after another, if nothing else changes meanwhile. It counts them as done.
+func (b *Balance) All(s *api.Service, movable []*api.Task, now time.Time) *holdfast.ServiceBalance {
+	const even = "its tasks are spread evenly"
+	if len(movable) == 0 {
+		return &holdfast.ServiceBalance{Reason: even}
 	}
-	b.begin(&move{t, find(t.NodeID), find(to.ID)})
+	if err := b.load(now); err != nil {
+		return &holdfast.ServiceBalance{Reason: err.Error()}
+	}
+	found, m := &holdfast.ServiceBalance{}, b.mover(s, movable, now)
+	for from, to := m.next(); to != nil && len(found.Moves) <= len(movable); from, to = m.next() {
+		t := m.move(from, to)
+		found.Moves = append(found.Moves, &holdfast.TaskMove{TaskID: t.ID, Slot: t.Slot, FromNodeID: from.id, ToNodeID: to.id})
+	}
+	if refused := m.refusals(); len(refused) > 0 {
+		found.Reason = even + " between the nodes that can have them: " + refused.String()
+	} else if len(found.Moves) == 0 {
+		found.Reason = even
+	}
+	return found
+}
+
+func (b *Balance) load(now time.Time) (err error) {
+	if b.cluster != nil {
+		return nil
+	}
+	b.view = newView(b.tx, now)
+	if b.cluster, err = b.view.nodes(); err != nil {
+		return err
+	}
+	hasNode := func(t *api.Task) bool { return isPending(t) && t.NodeID != "" }
+	for t := range b.view.tasks(hasNode) {
+		b.cluster.setClaim(t.ID, b.cluster.claimOf(t))
+		b.cluster.failures.see(b.view, t)
+		switch {
+		case hasNode(t) && t.Slot != 0:
+			b.arrive(t, t.NodeID)
+		case t.Moves:
+			slot, err := store.Tasks.FindAll(b.tx, store.BySlot(t.ServiceID, t.Slot))
+			if err != nil {
+				return err
+			}
+			if slices.ContainsFunc(slot, func(o *api.Task) bool { return o.ID != t.ID && task.Live(o) }) {
+				b.leave(t)
+			}
+		}
+	}
+	return nil
+}
+
+func (b *Balance) leave(t *api.Task) {
+	c := b.cluster.claims[t.ID]
+	c.stays = false
+	b.cluster.setClaim(t.ID, c)
+}
+
+func (b *Balance) arrive(t *api.Task, node string) {
+	amounts := amountsOf(&t.Spec, t.Endpoint.GetPorts())
+	b.cluster.count(claim{host: b.cluster.host(node), service: t.ServiceID, amounts: amounts, holds: true, stays: true}, 1)
+}
+
+// mover finds the moves of one service.
+type mover struct {
+	*ranking
+	tasks map[string][]*api.Task // that may move, by node; the one that has run for the shortest time goes first
+}
+
+func (b *Balance) mover(s *api.Service, movable []*api.Task, now time.Time) *mover {
+	successor := &api.Task{ServiceID: s.ID, Spec: s.Spec.Task, SpecVersion: s.SpecVersion}
+	m := &mover{newRanking(b.cluster, b.view.demandOf(s, successor), now), map[string][]*api.Task{}}
+	for _, t := range slices.SortedFunc(slices.Values(movable), func(x, y *api.Task) int {
+		return cmp.Or(store.Time(y.RunningAt).Compare(store.Time(x.RunningAt)), cmp.Compare(y.Slot, x.Slot))
+	}) {
+		m.tasks[t.NodeID] = append(m.tasks[t.NodeID], t)
+	}
+	return m
+}
+
+// sources yields the nodes with tasks that may move, the fullest first. Mostly that one will do, so the rest is sorted only on demand.
+func (m *mover) sources(yield func(*candidate) bool) {
+	fullest := func(a, b *candidate) int { return cmp.Or(bySpread(b, a), cmp.Compare(a.id, b.id)) }
+	all := slices.DeleteFunc(slices.Clone(m.all), func(n *candidate) bool { return len(m.tasks[n.id]) == 0 })
+	if len(all) > 0 && yield(slices.MinFunc(all, fullest)) {
+		slices.SortFunc(all, fullest)
+		slices.Values(all[1:])(yield)
+	}
+}
+
+// next returns the next move, or nil. The target must be better than the source is without the task. So each move is a gain, and they
+// come to an end.
+func (m *mover) next() (from, to *candidate) {
+	for from := range m.sources {
+		m.suppose(from, -1)
+		to := m.best()
+		gains := to != nil && to.refusal == accepted && bySpread(to, from) < 0
+		if m.suppose(from, 1); gains {
+			return from, to
+		}
+	}
+	return nil, nil
+}
+
+// refusals counts the nodes that would be better than the fullest one, but cannot have its task.
+func (m *mover) refusals() refusals {
+	refused := refusals{}
+	for from := range m.sources {
+		m.suppose(from, -1)
+		for _, n := range m.all {
+			if n.refusal != accepted && bySpread(n, from) < 0 {
+				refused[n.refusal]++
+			}
+		}
+		m.suppose(from, 1)
+		break
+	}
+	return refused
+}
+
+// suppose counts more tasks of the service on a node, without their resources.
+func (m *mover) suppose(n *candidate, more int) {
+	m.cluster.count(claim{host: n.host, service: m.demand.service, stays: true}, more)
+	m.update(n)
+}
+
+// move counts the first task of a node on another one, and returns it.
+func (m *mover) move(from, to *candidate) *api.Task {
+	t, c := m.tasks[from.id][0], m.demand.on(to.host)
+	m.tasks[from.id], m.tasks[to.id] = m.tasks[from.id][1:], slices.Insert(m.tasks[to.id], 0, t)
+	m.cluster.setClaim(t.ID, claim{})
+	m.update(from)
+	c.holds = true
+	m.cluster.setClaim(t.ID, c)
+	m.update(to)
+	return t
 }

@@ -7,12 +7,22 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"holdfast/api"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
-// Tasks yields all tasks, with what a host needs to know of them: the rest is missing in most. Decoding many tasks as a whole takes ten times
-// as long.
+// Tasks yields all tasks with their IDs, services, nodes and states. The rest may be missing: decoding many tasks as a whole takes ten
+// times as long.
 func Tasks(tx store.ReadTx) iter.Seq[*api.Task] {
+	return scan(tx, func(*api.Task, bool) bool { return false })
+}
+
+// tasks yields all tasks, with what a cluster needs to know of them. Those for which whole is true are complete.
+func (v *view) tasks(whole func(*api.Task) bool) iter.Seq[*api.Task] {
+	return scan(v.tx, func(t *api.Task, plain bool) bool { return !plain && task.OnNode(t) || suspect(t) || whole(t) })
+}
+
+func scan(tx store.ReadTx, whole func(t *api.Task, plain bool) bool) iter.Seq[*api.Task] {
 	return func(yield func(*api.Task) bool) {
 		all, ok := store.Tasks.Encoded(tx, store.All(), "")
 		if !ok { // the view has some tasks only decoded
@@ -25,7 +35,7 @@ func Tasks(tx store.ReadTx) iter.Seq[*api.Task] {
 		}
 		for e := range all {
 			t := &api.Task{ID: e.ID}
-			if !brief(t, e.Data) || weight(t) > 0 {
+			if whole(t, brief(t, e.Data)) {
 				t = store.Tasks.Get(tx, e.ID)
 			}
 			if !yield(t) {
@@ -41,10 +51,11 @@ const (
 	specResources, statusState, endpointPorts                                                      = 2, 2, 2
 )
 
-// brief decodes where an encoded task runs, whether it is to run, and whether it has run. It returns false if the task takes more of its node than a place, or is
-// not valid.
-func brief(t *api.Task, data []byte) bool {
-	return fields(data, func(number protowire.Number, value []byte, n uint64) bool {
+// brief decodes where an encoded task runs, whether it is to run, and whether it has run. plain is false if the task may have
+// reservations or ports, moves, or is not valid.
+func brief(t *api.Task, data []byte) (plain bool) {
+	plain = true
+	valid := fields(data, func(number protowire.Number, value []byte, n uint64) bool {
 		switch number {
 		case taskService:
 			t.ServiceID = string(value)
@@ -60,16 +71,17 @@ func brief(t *api.Task, data []byte) bool {
 				return true
 			})
 		case taskSpec:
-			return lacks(value, specResources)
+			plain = plain && lacks(value, specResources)
 		case taskEndpoint:
-			return lacks(value, endpointPorts)
+			plain = plain && lacks(value, endpointPorts)
 		case taskRunning:
 			t.RunningAt = &types.Timestamp{} // only whether it has run matters
 		case taskMoves:
-			return n == 0
+			plain = plain && n == 0
 		}
 		return true
 	})
+	return valid && plain
 }
 
 // lacks reports whether an encoded message is valid, and does not have a field.

@@ -50,17 +50,11 @@ func TestBrief(t *testing.T) {
 			t.Errorf("%s: brief returns %v", name, ok)
 			continue
 		}
-		if weight(short) != weight(task) {
-			t.Errorf("%s: the brief task has the weight %d, the whole one %d", name, weight(short), weight(task))
+		if suspect(short) != suspect(task) || short.ServiceID != task.ServiceID || short.Status.State != task.Status.State {
+			t.Errorf("%s: the brief task is %v", name, short)
 		}
-		if c.whole || weight(task) > 0 { // the whole task is decoded
-			continue
-		}
-		a, b := newHost(nil, &api.Node{}), newHost(nil, &api.Node{})
-		a.see(task)
-		b.see(short)
-		if !reflect.DeepEqual(a, b) || short.NodeID != task.NodeID || short.Status.State != task.Status.State {
-			t.Errorf("%s: the brief task %v makes %v, the whole one %v", name, short, b, a)
+		if all := newCluster(nil); !c.whole && !reflect.DeepEqual(all.claimOf(short), all.claimOf(task)) {
+			t.Errorf("%s: the brief task takes %v, the whole one %v", name, all.claimOf(short), all.claimOf(task))
 		}
 	}
 }

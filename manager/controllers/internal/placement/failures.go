@@ -1,47 +1,127 @@
 package placement
 
 import (
+	"cmp"
+	"maps"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
-// memory is how long a node is avoided for a version of a service whose tasks have failed there. It is short, since tasks fail for many
-// reasons, and would otherwise gather on the nodes that are left.
-const memory = 5 * time.Minute
+// DefaultStartDeadline is how long a node may take to prepare a task, unless the service says otherwise.
+const DefaultStartDeadline = 30 * time.Minute
 
-// version is a service with one of its specs.
-type version struct {
-	service string
-	spec    uint64
+const (
+	// failureWindow is how long a failure speaks against a node. It is short, since tasks fail for many reasons, and would otherwise gather
+	// on the nodes that are left.
+	failureWindow = 5 * time.Minute
+	// tooMany is the number of failures from which a node is avoided. A task that could not start counts as that many: the next one will
+	// hardly do better there.
+	tooMany = 3
+)
+
+// failures has the recent failures of each version of a service on each node, by the ID of the task. They stay when the task history is
+// pruned.
+type failures map[site]map[string]failure
+
+type site struct {
+	version
+	node string
 }
 
-func versionOf(t *api.Task) version { return version{t.ServiceID, t.SpecVersion.GetIndex()} }
+type failure struct {
+	at     time.Time
+	weight int
+}
 
-// weight returns how much a task speaks against its node, or 0. One that could not start there will hardly do so the next time.
-func weight(t *api.Task) int {
-	const never, failure = 3, 1
-	switch {
-	case t.Status.State == api.TaskState_REJECTED, t.DesiredState == api.TaskState_SHUTDOWN && t.RunningAt == nil && t.Status.State != api.TaskState_FAILED:
-		return never
-	case t.Status.State == api.TaskState_FAILED:
-		return failure
+func (f failure) counts(now time.Time) bool { return f.weight > 0 && now.Sub(f.at) < failureWindow }
+
+// suspect reports whether a task may speak against its node. It needs only a brief task.
+func suspect(t *api.Task) bool {
+	return task.Failed(t) || t.NodeID != "" && task.Assigned(t) && t.DesiredState == api.TaskState_SHUTDOWN && !hasRun(t)
+}
+
+func hasRun(t *api.Task) bool {
+	return t.RunningAt != nil || task.Running(t) || task.Complete(t) || t.Status.State == api.TaskState_FAILED
+}
+
+// failureOf returns what a suspect task says against its node. s may be nil.
+func failureOf(s *api.Service, t *api.Task, now time.Time) failure {
+	ended, stopped := store.Time(cmp.Or(t.EndedAt, t.Status.Timestamp, t.Meta.CreatedAt)), now
+	if at := cmp.Or(t.SlotState.GetStopRequestedAt(), t.EndedAt); at != nil {
+		stopped = store.Time(at)
 	}
-	return 0
+	byItself := !stopped.Before(ended)
+	switch {
+	case byItself && t.Status.State == api.TaskState_REJECTED:
+		return failure{ended, tooMany}
+	case byItself && t.Status.State == api.TaskState_FAILED:
+		return failure{ended, 1}
+	case s != nil && missedDeadline(s, t, stopped):
+		return failure{stopped, tooMany}
+	}
+	return failure{}
 }
 
-// trouble returns 1 if tasks like this one have failed on the node again and again, or could not start there, and otherwise 0.
-func (h *host) trouble(t *api.Task, now time.Time) int {
-	const most = 3
-	sum := 0
-	for _, old := range h.failures[versionOf(t)] {
-		if now.Sub(store.Time(old.Meta.UpdatedAt)) < memory {
-			sum += weight(old)
+// missedDeadline reports whether a task was stopped because its node took too long to start it. Updates and drains stop tasks early, too.
+func missedDeadline(s *api.Service, t *api.Task, stopped time.Time) bool {
+	deadline := DefaultStartDeadline
+	if own, err := types.DurationFromProto(s.Spec.StartDeadline); err == nil {
+		deadline = own
+	}
+	if deadline == 0 || hasRun(t) {
+		return false
+	}
+	since := store.Time(cmp.Or(t.AssignedAt, t.Meta.CreatedAt))
+	if t.Status.State >= api.TaskState_READY { // it may have been prepared in time, and then held back
+		if t.SlotState.GetWithdrawn() {
+			return false
+		}
+		if released := store.Time(t.SlotState.GetNextStart()); released.After(since) {
+			since = released
 		}
 	}
-	if sum < most {
-		return 0
+	return stopped.Sub(since) >= deadline
+}
+
+// see notes a task if it speaks against its node.
+func (f failures) see(v *view, t *api.Task) {
+	if !suspect(t) {
+		return
 	}
-	return 1
+	at, found := site{versionOf(t), t.NodeID}, failureOf(v.service(t.ServiceID), t, v.now)
+	if _, known := f[at][t.ID]; known || !found.counts(v.now) {
+		return
+	}
+	if f[at] == nil {
+		f[at] = map[string]failure{}
+	}
+	f[at][t.ID] = found
+}
+
+// avoid reports whether such tasks have failed on a node again and again, or could not start there.
+func (f failures) avoid(h *host, d *demand, now time.Time) bool {
+	sum := 0
+	for _, one := range f[site{d.version, h.id}] {
+		if !one.counts(now) {
+			continue
+		}
+		if sum += one.weight; sum >= tooMany {
+			return true
+		}
+	}
+	return false
+}
+
+// expire forgets the failures that no longer count.
+func (f failures) expire(now time.Time) {
+	for at, all := range f {
+		if maps.DeleteFunc(all, func(_ string, one failure) bool { return !one.counts(now) }); len(all) == 0 {
+			delete(f, at)
+		}
+	}
 }

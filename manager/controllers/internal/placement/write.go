@@ -3,93 +3,116 @@ package placement
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/task"
 	"holdfast/manager/allocator"
-	"holdfast/manager/leader"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
-// Store is the part of the store that controllers use.
-type Store interface {
-	Root() store.ReadTx
-	Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error)
-}
-
-// maxEdits is the number of tasks that one transaction changes, unless they are large, or more than tasks change with them.
-const maxEdits = 400
-
-// errStale says that a plan was made from an older state.
-var errStale = errors.New("the state has changed since the plan was made")
-
-// edit is a change of a task: from old to now, either of which may be nil.
-type edit struct {
-	old, now *api.Task
-	// check returns errStale if something else that the plan was made from has changed. It may be nil.
-	check func(*store.Tx) error
-}
-
-// write applies a plan. stale is true if something has changed since, so that the plan must be made again.
-func write(ctx context.Context, s Store, why string, edits []edit) (stale bool, err error) {
-	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: why})
-	for most := maxEdits; len(edits) > 0; {
-		some := edits[:min(len(edits), most)]
-		_, err := s.Update(ctx, func(tx *store.Tx) error { return apply(tx, some) })
-		switch {
-		case errkind.Is(err, errkind.Limit) && len(some) > 1:
-			most = len(some) / 2
-		case err != nil:
-			return errors.Is(err, errStale), err
-		default:
-			edits = edits[len(some):]
+// write stores decisions, in one transaction if they fit. v is the view that they were made from. stale is true if some
+// were left out because the store has changed since.
+func (s *summary) write(ctx context.Context, to Store, v *view, decisions []decision) (stale bool, err error) {
+	var w *writer
+	_, err = to.Update(ctx, func(tx *store.Tx) error {
+		w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), unaddressed: map[*group]string{}}
+		return w.apply(s, decisions)
+	})
+	switch tooLarge, half := errkind.Is(err, errkind.Limit), len(decisions)/2; {
+	case tooLarge && half > 0: // nodes and networks change with the tasks
+		if stale, err = s.write(ctx, to, v, decisions[:half]); err != nil {
+			return false, err
 		}
+		also, err := s.write(ctx, to, v, decisions[half:])
+		return stale || also, err
+	case tooLarge && decisions[0].host != nil: // a task that cannot hold all its networks must not stop the others
+		s.lacksAddress(v, decisions[0].task.group, err.Error())
+		return false, nil
+	case err != nil:
+		return false, err
 	}
-	return false, nil
+	for g, reason := range w.unaddressed {
+		s.lacksAddress(v, g, reason)
+	}
+	return w.stale, nil
 }
 
-func apply(tx *store.Tx, edits []edit) error {
-	for _, e := range edits { // before the first change, since one plan may be made for what another one changes
-		if e.check == nil {
+// writer applies decisions in one transaction.
+type writer struct {
+	tx          *store.Tx
+	head        *view
+	addresses   *allocator.Allocator
+	unaddressed map[*group]string
+	stale       bool
+}
+
+// apply writes the decisions, except those for which the task, the service or the node has changed since.
+func (w *writer) apply(s *summary, decisions []decision) error {
+	managers, err := ManagersOf(w.tx)
+	stale, ok := s.staleHosts(w.tx)
+	if err != nil || !ok || !maps.Equal(managers, s.cluster.managers) {
+		w.stale = true
+		return err
+	}
+	for _, d := range decisions {
+		g := d.task.group
+		service := w.head.service(g.service)
+		unchanged := service != nil && service.Meta.SpecVersion.Index == g.specRevision && store.Tasks.Version(w.tx, d.task.id) == d.task.version
+		if !unchanged || stale[d.host] {
+			w.stale = true
 			continue
 		}
-		if err := e.check(tx); err != nil {
+		if _, lacks := w.unaddressed[g]; lacks {
+			continue
+		}
+		t := *store.Tasks.Get(w.tx, d.task.id)
+		if d.host == nil {
+			t.Status.Message, t.Status.Err = d.wait.message, d.wait.reason
+		} else if err := w.assign(&t, service, d); isStoreLimit(err) {
 			return err
+		} else if err != nil {
+			w.unaddressed[g] = err.Error()
+			continue
 		}
-	}
-	addresses := allocator.New(tx)
-	for _, e := range edits {
-		var err error
-		switch {
-		case e.old != nil && store.Tasks.Version(tx, e.old.ID) != e.old.Meta.Version.Index:
-			return errStale
-		case store.Services.Version(tx, e.now.ServiceID) == 0 && task.Wanted(e.now):
-			return errStale
-		case e.old.Status.State < api.TaskState_ASSIGNED && e.now.Status.State == api.TaskState_ASSIGNED:
-			next := reserve(addresses, e.now.Copy(), store.Services.Get(tx, e.now.ServiceID))
-			if next.Status.State < api.TaskState_ASSIGNED {
-				next.NodeID = e.old.NodeID
-			}
-			_, err = store.Tasks.Update(tx, next)
-		default:
-			_, err = store.Tasks.Update(tx, e.now)
-		}
-		if err != nil {
+		if _, err := store.Tasks.Update(w.tx, &t); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// reserve takes the addresses that a task with a new node needs there, and those of the node. If one is missing, the task waits, and says
-// for what.
-func reserve(addresses *allocator.Allocator, t *api.Task, s *api.Service) *api.Task {
-	err := addresses.Task(t, s)
-	if err == nil {
-		return t
+// assign gives a task its node, and takes the addresses that both need.
+func (w *writer) assign(t *api.Task, s *api.Service, d decision) error {
+	t.NodeID, t.AssignedGenericResources = d.host.id, d.resources
+	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_ASSIGNED, "assigned to "+d.host.name(), ""
+	if w.head.format >= store.FormatSlots {
+		t.AssignedAt = store.Timestamp(w.tx.Now())
 	}
-	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_PENDING, "waits for an address", err.Error()
-	return t
+	return w.addresses.Task(t, s)
+}
+
+// isStoreLimit tells a transaction that has grown too large from a network that is full: only the store's limits name a maximum.
+func isStoreLimit(err error) bool {
+	e, ok := errors.AsType[*errkind.Error](err)
+	return ok && e.Kind == errkind.Limit && e.Max != ""
+}
+
+// staleHosts returns the nodes that have changed since the summary was made, or have got tasks that it does not know: a new leader may
+// plan before it has applied the last assignments of the old one. ok is false if that cannot be found out.
+func (s *summary) staleHosts(tx *store.Tx) (stale map[*host]bool, ok bool) {
+	stale = map[*host]bool{}
+	nodes, ok := store.Nodes.ChangedSince(tx, s.revision)
+	for _, id := range nodes {
+		if h := s.cluster.hosts[id]; h != nil && !h.is(store.Nodes.Get(tx, id)) {
+			stale[h] = true
+		}
+	}
+	tasks, _ := store.Tasks.ChangedSince(tx, s.revision)
+	for _, id := range tasks {
+		if c := s.cluster.claimOf(store.Tasks.Get(tx, id)); !s.cluster.claims[id].covers(c) {
+			stale[c.host] = true
+		}
+	}
+	return stale, ok
 }

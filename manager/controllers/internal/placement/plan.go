@@ -1,0 +1,164 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/api"
+)
+
+// The bounds of a batch, and of one group's turn in it.
+const (
+	batchTasks = 400
+	batchBytes = 1 << 20
+	batchNodes = 200_000 // how often a node is looked at
+	turnTasks  = 100
+)
+
+// What pending tasks say in Status.Message.
+const waitsForNode, waitsForAddress = "waits for a node", "waits for an address"
+
+// decision gives a node to a task, or tells it why it waits.
+type decision struct {
+	task      *pending
+	host      *host // nil if it waits
+	resources []*api.GenericResource
+	wait      wait
+}
+
+// planner makes the decisions of one batch.
+type planner struct {
+	*summary
+	now           time.Time
+	bytes, looked int
+	turnEnds      int             // at this number of decisions
+	refused       map[string]wait // by the shape of the demand: many services often wait for the same
+}
+
+// plan decides for the next tasks of the queue, and counts them on their nodes.
+func (s *summary) plan(now time.Time) []decision {
+	p := planner{summary: s, now: now, refused: map[string]wait{}}
+	for g := s.queue.next(); g != nil; g = s.queue.next() {
+		if p.turnEnds = min(len(s.decided)+turnTasks, batchTasks); !p.goesOn() || p.looked >= batchNodes {
+			break
+		}
+		s.queue.move(g, p.turn(g))
+	}
+	return s.decided
+}
+
+func (p *planner) goesOn() bool { return len(p.decided) < p.turnEnds && p.bytes < batchBytes }
+
+// turn decides for some tasks of a group, and returns the lane where the group goes.
+func (p *planner) turn(g *group) lane {
+	switch reason, lacks := p.unaddressed[g]; {
+	case lacks:
+		return p.explain(g, wait{message: waitsForAddress, reason: reason})
+	case g.home != "":
+		return p.toHome(g)
+	case g.node != "":
+		return p.toNode(g)
+	}
+	return p.toBest(g)
+}
+
+// toHome returns a task to the node that has its data. That counts for more than spread, preferences and failures there.
+func (p *planner) toHome(g *group) lane {
+	h, d := p.cluster.host(g.home), g.demand
+	p.cluster.count(g.promise, -1) // its own room is not in its way
+	now, later := h.refuses(d), h.willRefuse(d)
+	p.cluster.count(g.promise, 1)
+	if now != accepted && later == accepted {
+		p.promise(g, d.on(h))
+		reason := fmt.Sprintf("its slot returns to node %s, which is %s until other tasks have stopped there", h.name(), now)
+		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true})
+	}
+	p.promise(g, claim{})
+	switch {
+	case now == accepted:
+		p.assign(g, h)
+		return blocked
+	case g.sticky && h.isEngine():
+		reason := fmt.Sprintf("its slot is sticky, and waits for node %s, which is %s", h.name(), now)
+		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true})
+	case g.lane == returning: // it must not take the room of a task that can return
+		return free
+	}
+	return p.toBest(g)
+}
+
+// toNode assigns tasks that have their node already: those of global services, and those that are moved.
+func (p *planner) toNode(g *group) lane {
+	for h := p.cluster.host(g.node); g.tasks.Len() > 0; p.assign(g, h) {
+		if !p.goesOn() {
+			return g.lane
+		}
+		if why := h.refuses(g.demand); why != accepted {
+			return p.explain(g, noNode(refusals{why: 1}))
+		}
+	}
+	return blocked
+}
+
+// toBest assigns each task to the best node.
+func (p *planner) toBest(g *group) lane {
+	if w, known := p.refused[g.demand.shape]; known {
+		return p.explain(g, w)
+	}
+	c := chooser{cluster: p.cluster, demand: g.demand, now: p.now}
+	defer func() { p.looked += c.looked }()
+	for g.tasks.Len() > 0 {
+		if !p.goesOn() {
+			return g.lane
+		}
+		h := c.next()
+		if h == nil {
+			w := noNode(c.refusals())
+			w.forAnyNode = true
+			p.refused[g.demand.shape] = w
+			return p.explain(g, w)
+		}
+		p.assign(g, h)
+	}
+	return blocked
+}
+
+func noNode(r refusals) wait {
+	if len(r) == 0 {
+		return wait{message: waitsForNode, reason: "no Docker Engine has joined; to add one: ctl cluster token worker"}
+	}
+	return wait{message: waitsForNode, reason: "no suitable node: " + r.String(), forRoom: r.forRoom()}
+}
+
+// assign gives a node to the first task of a group.
+func (p *planner) assign(g *group, h *host) {
+	d := decision{task: valueOf[pending](g.tasks.Front()), host: h, resources: h.pick(g.demand.amounts)}
+	c := g.demand.on(h)
+	c.holds, c.amounts = true, slices.Concat(c.amounts, unitsOf(d.resources))
+	p.cluster.setClaim(d.task.id, c)
+	p.decide(d)
+}
+
+// explain tells the tasks of a group why they wait, unless they say so already.
+func (p *planner) explain(g *group, w wait) lane {
+	if w != g.wait {
+		g.wait, g.untold = w, g.tasks.Front()
+	}
+	for g.untold != nil {
+		if !p.goesOn() {
+			return g.lane
+		}
+		t := valueOf[pending](g.untold)
+		if g.untold = g.untold.Next(); t.says.Value() != w.reason {
+			p.decide(decision{task: t, wait: w})
+		}
+	}
+	return blocked
+}
+
+func (p *planner) decide(d decision) {
+	p.queue.remove(d.task)
+	p.decided = append(p.decided, d)
+	p.bytes += d.task.size
+}
