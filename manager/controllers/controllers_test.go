@@ -54,7 +54,7 @@ func newStore(t *testing.T, nodes ...string) *world {
 	w.store = storetest.NewLeader(t, "m", store.Options{ClusterID: "c", Clock: time.Now}).Auto(true).Store
 	w.update(func(tx *store.Tx) error {
 		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: store.Format, Spec: api.ClusterSpec{
-			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 2},
+			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 3},
 		}})
 		return err
 	})
@@ -309,7 +309,7 @@ func TestRestart(t *testing.T) {
 			t.Errorf("a task that is done was started %d times", n)
 		}
 		if tasks := w.tasks("tried"); len(tasks) != 3 || tasks[2].SlotState.Attempts != 3 || !tasks[2].SlotState.Final {
-			t.Errorf("with 3 attempts and a history of 2, there are %v", tasks)
+			t.Errorf("with 3 attempts and a history of 3, there are %v", tasks)
 		}
 	})
 }

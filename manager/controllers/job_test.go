@@ -11,6 +11,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -37,13 +38,15 @@ func (w *world) job(name string, change func(*api.ServiceSpec)) {
 	})
 }
 
-// states returns how many tasks of a job are in each state, as "2 COMPLETE, 1 RUNNING".
+// states returns how many tasks of a job are in each state, as "2 COMPLETE, 1 RUNNING". The history of earlier runs is left out.
 func (w *world) states(service string) string {
 	w.t.Helper()
 	w.settle()
 	counts := map[string]int{}
 	for _, t := range w.tasks(service) {
-		counts[t.Status.State.String()]++
+		if task.OfRun(store.Services.Get(w.store.Root(), service), t) || !task.Ended(t) {
+			counts[t.Status.State.String()]++
+		}
 	}
 	var all []string
 	for state, n := range counts {

@@ -60,10 +60,8 @@ func TestSchedule(t *testing.T) {
 		w.wantRuns("after a change", "1 complete due 01:00 from 01:00")
 		time.Sleep(time.Hour)
 		w.wantRuns("an hour later", "2 complete due 02:00 from 02:00, 1 complete due 01:00 from 01:00")
-		for _, task := range w.tasks(theJob) {
-			if image := task.Spec.GetContainer().Image; image != "batch:2" {
-				t.Errorf("the second run has the image %s", image)
-			}
+		if tasks := w.tasks(theJob); len(tasks) != 2 || tasks[1].Spec.GetContainer().Image != "batch:2" {
+			t.Errorf("want the task of the first run, and one with the new image: %v", tasks)
 		}
 		if now := w.theJob(); now.PreviousSpec.Task.GetContainer().Image != "batch" || now.SpecVersion.Index <= version {
 			t.Errorf("a run counts as a change of the spec: the one before is %v", now.PreviousSpec)

@@ -21,8 +21,9 @@ func newRebalance(env *command.Env) *cobra.Command {
 		Short: "Even out the tasks of services between the nodes",
 		Long: `Even out the tasks of services between the nodes, for example after a node has come or has come back.
 
-Tasks move to where they would start now, one of each service at a time. A task ends only when its successor on
-another node runs, so the number of running tasks stays the same. If the successor fails, the task stays where it is.
+Tasks move to where they would start now, one of each service at a time. A task stops when its successor is
+prepared on another node, or, with --update-order start-first, when that runs. If the successor fails before then, the
+task stays where it is. Services with local volumes or --sticky do not move.
 To let the managers do this by themselves: ctl service update --rebalance NAME`,
 		Example: "  ctl service rebalance --dry-run web\n  ctl service rebalance web api",
 		Args:    command.MinArgs(1),

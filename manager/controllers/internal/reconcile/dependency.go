@@ -42,7 +42,8 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 	if met {
 		return Unmet{}
 	}
-	found := Unmet{Why: why, NeedsRoom: len(tasks) == 0}
+	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && (!kinds.IsJob(&s.Spec) || task.OfRun(s, t)) })
+	found := Unmet{Why: why, NeedsRoom: !hasTasks}
 	for _, t := range tasks {
 		if !task.Wanted(t) {
 			continue

@@ -41,14 +41,15 @@ func (r *reconciler) inTransit(s *slot) bool {
 	return t.SlotState.Crashes <= transitCrashes && store.Time(t.SlotState.NextStart).Sub(r.Now) <= transitDelay
 }
 
-// outlastsDrain reports whether a task may stay on its drained node for now: a service's until a successor takes over, and a job's that
-// cannot be repeated until it is done.
+// outlastsDrain reports whether a task may stay on its drained node for now: a service's until a successor takes over, and a job's until it
+// is done. Without a deadline, a job that can be repeated starts over elsewhere, since it may take hours.
 func (r *reconciler) outlastsDrain(t *instance) bool {
+	drain := t.node.Spec.Drain
 	awaitsSuccessor := t.runs() && r.spec.GetReplicated() != nil
-	if !awaitsSuccessor && !r.mustNotRepeat(t) {
+	mayFinish := r.mustNotRepeat(t) || r.isJob() && t.runs() && drain.GetDeadline() != nil
+	if !awaitsSuccessor && !mayFinish {
 		return false
 	}
-	drain := t.node.Spec.Drain
 	return drain.GetDeadline() == nil || !r.reached(store.Time(drain.Since).Add(duration(drain.Deadline)))
 }
 

@@ -28,8 +28,8 @@ func (r *reconciler) historyLimit() uint64 {
 	if r.HistoryLimit < 0 {
 		return math.MaxUint64
 	}
-	keep := uint64(r.HistoryLimit)
-	if len(r.spec.DependsOn) > 0 { // one task shows that the service has started before
+	keep := uint64(max(0, r.HistoryLimit-1)) // as in Swarm, the limit includes the current task
+	if len(r.spec.DependsOn) > 0 {           // one task shows that the service has started before
 		keep = max(keep, 1)
 	}
 	if r.oldFormat() { // the next leader counts the attempts in the history

@@ -32,7 +32,7 @@ func (r *reconciler) runJob() {
 	r.schedule()
 }
 
-// clearEarlierRuns removes the tasks of earlier runs, and reports whether they have ended. Runs do not overlap, but only an exclusive job
+// clearEarlierRuns makes the tasks of earlier runs history, and reports whether they have ended. Runs do not overlap, but only an exclusive job
 // waits for a node that is down.
 func (r *reconciler) clearEarlierRuns() (cleared bool) {
 	cleared = true
@@ -45,7 +45,7 @@ func (r *reconciler) clearEarlierRuns() (cleared bool) {
 			if task.OfRun(r.Service, t.Task) {
 				continue
 			}
-			if r.remove(t); t.mayRun() && (!isDown(t.node) || r.exclusive()) {
+			if r.stop(t, "another run has begun"); t.mayRun() && (!isDown(t.node) || r.exclusive()) {
 				cleared = false
 			}
 		}

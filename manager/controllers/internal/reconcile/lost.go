@@ -21,16 +21,19 @@ const (
 // advanceUnreachable handles a slot whose node is down. Nobody knows whether its container runs.
 func (r *reconciler) advanceUnreachable(s *slot) {
 	t := s.current
-	// The successor is prepared while the usual short delay runs. A longer delay means that the node is expected back.
-	expectedBack := r.spec.NodeLoss.GetDelay() != nil || r.massOutage()
 	switch {
-	case r.boundToNode(t), expectedBack && !r.isLost(t.node):
+	case r.boundToNode(t), r.expectsNodesBack() && !r.isLost(t.node):
 		t.SlotState.Wait = api.SlotState_NODE_DOWN
 	case task.Running(t.Task):
 		r.beginHandover(s, "")
 	default:
 		r.replace(s, "its node is down")
 	}
+}
+
+// expectsNodesBack reports whether the service waits longer than usual for nodes. Otherwise successors are prepared while it waits.
+func (r *reconciler) expectsNodesBack() bool {
+	return r.spec.NodeLoss.GetDelay() != nil || r.massOutage()
 }
 
 // boundToNode reports whether a task waits for its node, however long that is down.

@@ -59,6 +59,10 @@ func (r *reconciler) advance(s *slot) {
 	case phaseEnded:
 		r.restart(s)
 	case phaseFinal:
+		// A slot that has given up gets a new spec at once. One that has done its work waits for its turn, as in Swarm.
+		if u := r.update(); s.needsUpdate() && !u.paused && (u.rollback || !task.Complete(t.Task)) {
+			r.replace(s, "")
+		}
 	}
 }
 

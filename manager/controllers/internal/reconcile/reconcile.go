@@ -28,7 +28,7 @@ type Input struct {
 	Cluster    Cluster
 	Balancer   Balancer
 
-	HistoryLimit int    // ended tasks to keep in each slot; a negative number keeps all
+	HistoryLimit int    // tasks to keep in each slot; a negative number keeps all
 	Format       uint32 // of the cluster
 	Now          time.Time
 	LeaderSince  time.Time // before it, there may have been no leader to hear the engines
@@ -121,7 +121,9 @@ func (r *reconciler) runService() (transition *Result) {
 
 func (r *reconciler) isJob() bool { return kinds.IsJob(&r.spec) }
 
-func (r *reconciler) isGlobal() bool { return r.spec.GetGlobal() != nil || r.spec.GetGlobalJob() != nil }
+func (r *reconciler) isGlobal() bool {
+	return r.spec.GetGlobal() != nil || r.spec.GetGlobalJob() != nil
+}
 
 // exclusive reports whether the service has replace-after never: a slot never has two copies, whatever that costs.
 func (r *reconciler) exclusive() bool { return r.spec.NodeLoss.GetWait() }

@@ -58,7 +58,9 @@ func (r *reconciler) awaitCopy(s *slot, other *instance) api.SlotState_Wait {
 	case !other.mayRun():
 		return api.SlotState_NOTHING
 	case isDown(other.node):
-		if r.exclusive() || !r.isLost(other.node) {
+		// The usual short delay is there to spare a restart, and a task that was stopping anyway cannot be spared.
+		wasStopping := !task.Wanted(other.Task) && store.Time(other.SlotState.StopRequestedAt).Before(store.Time(other.node.Status.Since))
+		if r.exclusive() || (!wasStopping || r.expectsNodesBack()) && !r.isLost(other.node) {
 			return api.SlotState_NODE_DOWN
 		}
 		// A task that may start and has no node could get the lost one when that is back, beside the copy that still runs there.
@@ -78,7 +80,7 @@ func (r *reconciler) awaitCopy(s *slot, other *instance) api.SlotState_Wait {
 func (r *reconciler) relieveIncumbents(s *slot) api.SlotState_Wait {
 	wait := api.SlotState_NOTHING
 	for _, t := range s.tasks {
-		if r.startsFirst() || !task.Wanted(t.Task) || !t.runs() {
+		if r.startsFirst() || t == s.current || !task.Wanted(t.Task) || !t.runs() {
 			continue
 		}
 		if s.current.Status.State < api.TaskState_READY {

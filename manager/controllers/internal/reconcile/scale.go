@@ -70,7 +70,13 @@ func (r *reconciler) addSlot(at task.Slot) *slot {
 	return s
 }
 
-func (r *reconciler) occupy(s *slot) { r.create(s, s.NodeID, api.SlotState{Home: r.rememberedHome(s)}) }
+func (r *reconciler) occupy(s *slot) {
+	state := api.SlotState{Home: r.rememberedHome(s)}
+	if r.update().active { // a slot that is added takes no part in the update: it neither delays nor fails it
+		state.Verdict = &api.UpdateVerdict{Update: r.service.UpdateStatus.StartedAt}
+	}
+	r.create(s, s.NodeID, state)
+}
 
 // worth says how much is lost with a slot.
 type worth int

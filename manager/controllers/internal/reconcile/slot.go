@@ -96,7 +96,9 @@ func (t *instance) mayRun() bool {
 }
 
 // hasRun reports whether a task's container has worked. A short one may be complete before it was reported as running.
-func (t *instance) hasRun() bool { return t.RunningAt != nil || task.Running(t.Task) || task.Complete(t.Task) }
+func (t *instance) hasRun() bool {
+	return t.RunningAt != nil || task.Running(t.Task) || task.Complete(t.Task)
+}
 
 // endedAt returns when a task has ended. Other controllers do not record that; their tasks hardly change afterwards.
 func (t *instance) endedAt() time.Time { return store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt)) }

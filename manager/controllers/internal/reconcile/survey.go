@@ -92,7 +92,10 @@ func (s *survey) blameUnplaced(unplaced, serving, servedBefore int) {
 
 // surveyVerdict counts a slot's failure, and the update delay after its first new task. isNew means that this update has started that task.
 func (r *reconciler) surveyVerdict(found *survey, t *instance, verdict *api.UpdateVerdict) (delayed, isNew bool) {
-	u, at := r.update(), store.Time(cmp.Or(verdict.GetAt(), t.RunningAt))
+	u, at := r.update(), store.Time(t.RunningAt)
+	if verdict != nil {
+		at = store.Time(verdict.At)
+	}
 	if !u.active || t.outdated || at.Before(u.started) {
 		return false, false
 	}

@@ -1,0 +1,129 @@
+package reconcile
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/manager/state/store"
+)
+
+func TestSuccessorWaitsForTheGracePeriod(t *testing.T) {
+	f := newFixture(t, grace(time.Hour))
+	f.report("t1@a running")
+	f.change(newImage)
+	f.report("t2@a ready")
+	f.pass(time.Hour)
+	f.want("t1 shutdown, t2 ready predecessor")
+	f.wantUpdate(api.UpdateStatus_UPDATING)
+	f.pass(reportMargin)
+	f.want("t1 shutdown, t2 running")
+	f.wantUpdate(api.UpdateStatus_UPDATING)
+}
+
+func TestLostNodeIsBack(t *testing.T) {
+	plain := func(*api.ServiceSpec) {}
+	for name, c := range map[string]struct {
+		spec                  func(*api.ServiceSpec)
+		successor, away, back string
+	}{
+		"no other node":           {plain, "t2 unplaced", "t1 running, t2 ready placement", "t1 running"},
+		"the successor is late":   {plain, "t2@b preparing", "t1 running, t2 running", "t1 running, t2 shutdown"},
+		"the successor runs":      {plain, "t2@b running", "t1 shutdown, t2 running", "t1 shutdown, t2 running"},
+		"the node has the volume": {volume, "t2@b running", "t1 running, t2 running", "t1 running, t2 shutdown"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, c.spec)
+			f.report("t1@a running")
+			f.nodeA(down)
+			f.want("t1 running, t2 ready node_down")
+			f.pass(noticeDelay)
+			f.report(c.successor)
+			f.want(c.away)
+			f.nodeA(up)
+			f.want(c.back)
+		})
+	}
+}
+
+func TestReplaceAfterCountsFromTheOutage(t *testing.T) {
+	f := newFixture(t, func(s *api.ServiceSpec) { s.NodeLoss = &api.NodeLoss{Delay: types.DurationProto(time.Minute)} })
+	f.report("t1@a running")
+	f.nodeA(down)
+	f.pass(59 * time.Second)
+	f.LeaderSince = f.Now
+	f.nodeA(label)
+	f.want("t1 running node_down")
+	f.pass(time.Second)
+	f.want("t1 running, t2 ready placement")
+}
+
+func TestSlotsThatWaitForTheirNode(t *testing.T) {
+	for name, spec := range map[string]func(*api.ServiceSpec){
+		"never": never, "no restarts": noRestart, "sticky": func(s *api.ServiceSpec) { s.Sticky = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, spec)
+			f.report("t1@a running")
+			f.nodeA(down)
+			f.pass(2 * orphanDelay)
+			f.want("t1 running node_down")
+			f.nodeA(up)
+			f.want("t1 running")
+		})
+	}
+}
+
+func TestNeverWinsOverStartFirst(t *testing.T) {
+	f := newFixture(t, never, updates(api.UpdateConfig{Order: api.UpdateConfig_START_FIRST}))
+	f.report("t1@a running")
+	f.change(newImage)
+	f.report("t2@b ready")
+	f.pass(2 * orphanDelay)
+	f.want("t1 shutdown, t2 ready predecessor")
+	f.report("t1 shutdown")
+	f.want("t2 running")
+}
+
+func TestNeverOutlastsTheService(t *testing.T) {
+	removed := newFixture(t, never)
+	removed.report("t1@a running")
+	removed.Service = nil
+	removed.nodeA(down)
+	removed.pass(2 * orphanDelay)
+	removed.want("t1 remove")
+
+	f := newFixture(t, never, replicas(0))
+	f.Namesakes = removed.Tasks
+	f.change(replicas(1))
+	f.want("t1 ready predecessor")
+	f.Namesakes = nil
+	f.settle()
+	f.want("t1 running")
+}
+
+func TestDrainLimits(t *testing.T) {
+	const waits, evicted = "t1 running, t2 ready placement", "t1 shutdown, t2 ready predecessor"
+	for name, c := range map[string]struct {
+		drain       api.Drain
+		early, late string
+	}{
+		"none":       {api.Drain{}, waits, waits},
+		"a deadline": {api.Drain{Deadline: types.DurationProto(time.Minute)}, waits, evicted},
+		"forced":     {api.Drain{Deadline: types.DurationProto(0)}, evicted, evicted},
+		"Docker's":   {api.Drain{Evict: true}, evicted, evicted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.report("t1@a running")
+			c.drain.Since = store.Timestamp(f.Now)
+			f.nodeA(func(n *api.Node) { n.Spec.Availability, n.Spec.Drain = api.NodeSpec_DRAIN, &c.drain })
+			f.report("t2 unplaced")
+			f.want(c.early)
+			f.pass(time.Minute)
+			f.want(c.late)
+		})
+	}
+}

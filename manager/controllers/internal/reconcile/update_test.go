@@ -1,0 +1,143 @@
+package reconcile
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+)
+
+// updating returns a service of two tasks whose update has stopped the first. Its successor is t3.
+func updating(t *testing.T, c api.UpdateConfig) *fixture {
+	f := newFixture(t, replicas(2), updates(c), restarts(time.Hour, 0, 0))
+	f.report("t1@a running", "t2@b running")
+	f.pass(time.Hour)
+	f.change(newImage)
+	f.report("t1 shutdown")
+	return f
+}
+
+func TestToleratedFailure(t *testing.T) {
+	for name, config := range map[string]api.UpdateConfig{
+		"continue": {FailureAction: api.UpdateConfig_CONTINUE}, "ratio": {MaxFailureRatio: 0.5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := updating(t, config)
+			f.report("t3@a failed")
+			f.want("t2 shutdown, t4 ready restart_delay, t5 ready predecessor")
+			f.report("t2 shutdown", "t5@b running")
+			f.wantUpdate(api.UpdateStatus_UPDATING)
+			f.pass(5 * time.Second)
+			f.wantUpdate(api.UpdateStatus_COMPLETED)
+		})
+	}
+}
+
+func TestNothingRunningIsNotCompleted(t *testing.T) {
+	f := updating(t, api.UpdateConfig{FailureAction: api.UpdateConfig_CONTINUE})
+	f.report("t3@a failed", "t2 shutdown", "t5@b failed")
+	f.pass(30 * time.Minute)
+	f.wantUpdate(api.UpdateStatus_UPDATING)
+
+	f = newFixture(t)
+	f.report("t1 unplaced")
+	f.change(newImage)
+	f.report("t2 unplaced")
+	f.pass(9 * time.Minute)
+	f.wantUpdate(api.UpdateStatus_UPDATING)
+	f.pass(time.Minute)
+	f.wantUpdate(api.UpdateStatus_PAUSED)
+}
+
+func TestServiceLargerThanTheCluster(t *testing.T) {
+	f := newFixture(t, replicas(2))
+	f.report("t1@a running", "t2 unplaced")
+	f.change(newImage)
+	f.report("t3 unplaced", "t1 shutdown", "t4@a running")
+	f.pass(time.Hour)
+	f.wantUpdate(api.UpdateStatus_UPDATING)
+	f.report("t3@b running")
+	f.pass(time.Minute)
+	f.wantUpdate(api.UpdateStatus_COMPLETED)
+}
+
+func TestTimeThatDoesNotCount(t *testing.T) {
+	hour := types.DurationProto(time.Hour)
+	for name, c := range map[string]struct {
+		config api.UpdateConfig
+		wait   func(*fixture)
+	}{
+		"the monitor period": {api.UpdateConfig{Monitor: hour}, func(f *fixture) {
+			f.report("t3@a running")
+			f.pass(time.Hour)
+			f.report("t2 shutdown")
+		}},
+		"the delay": {api.UpdateConfig{Delay: hour}, func(f *fixture) {
+			f.report("t3@a running")
+			f.pass(time.Hour)
+			f.report("t2 shutdown")
+		}},
+		"no leader": {wait: func(f *fixture) {
+			f.Now = f.Now.Add(time.Hour)
+			f.LeaderSince = f.Now
+			f.settle()
+		}},
+		"a dependency": {wait: func(f *fixture) {
+			f.Dependency.Why = "waits"
+			f.settle()
+			f.pass(time.Hour)
+			f.Dependency.Why = ""
+			f.settle()
+		}},
+		"its only node is down": {wait: func(f *fixture) {
+			f.report("t3@a preparing")
+			f.nodeA(down)
+			f.report("t4 unplaced")
+			f.pass(time.Hour)
+			f.nodeA(up)
+			f.report("t3 shutdown")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := updating(t, c.config)
+			c.wait(f)
+			f.pass(9 * time.Minute)
+			f.nodeA(label)
+			f.wantUpdate(api.UpdateStatus_UPDATING)
+			f.pass(time.Minute)
+			f.wantUpdate(api.UpdateStatus_PAUSED)
+		})
+	}
+}
+
+func TestChangedNodeStartsNoUpdate(t *testing.T) {
+	f := newFixture(t)
+	f.report("t1@a running")
+	f.change(constrained)
+	f.want("t1 running")
+	f.nodeA(label)
+	f.want("t1 shutdown, t2 ready predecessor")
+	f.wantUpdate(api.UpdateStatus_UNKNOWN)
+}
+
+func TestRollbackConfigEndsWithTheRollback(t *testing.T) {
+	f := newFixture(t, func(s *api.ServiceSpec) { s.Rollback = &api.UpdateConfig{Order: api.UpdateConfig_START_FIRST} })
+	f.Service.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_ROLLBACK_COMPLETED}
+	f.report("t1@a running")
+	f.nodeA(func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN })
+	f.report("t2@b ready")
+	f.want("t1 shutdown, t2 ready predecessor")
+}
+
+func TestAddedSlotDoesNotDelayTheUpdate(t *testing.T) {
+	f := updating(t, api.UpdateConfig{Delay: types.DurationProto(time.Minute)})
+	f.report("t3@a running")
+	f.pass(30 * time.Second)
+	replicas(3)(&f.Service.Spec)
+	f.settle()
+	f.report("t4@a running")
+	f.pass(30 * time.Second)
+	f.want("t2 shutdown, t3 running, t4 running, t5 ready predecessor")
+}
