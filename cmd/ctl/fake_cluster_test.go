@@ -87,6 +87,7 @@ func (f *fake) Status(context.Context, *holdfast.StatusRequest) (*holdfast.Statu
 		}
 	}
 	return &holdfast.StatusResponse{
-		ClusterID: f.cluster().ID, Leader: leader, Term: 2, Revision: present, Floor: f.floor, Format: 1, Members: f.members,
+		ClusterID: f.cluster().ID, Leader: leader, Term: 2, Revision: present, Floor: f.floor, Members: f.members,
+		Format: uint32(max(f.format, 1)),
 	}, nil
 }

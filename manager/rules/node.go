@@ -20,11 +20,12 @@ func CreateNode(tx *store.Tx, n *api.Node) (*api.Node, error) {
 			return nil
 		},
 		func() error { return checkNode(n) },
+		func() error { return checkDrain(tx, &api.NodeSpec{}, &n.Spec) },
 	)
 	if err != nil {
 		return nil, errkind.Naming(err, store.Nodes.Noun(), nodeName(n))
 	}
-	return store.Nodes.Create(tx, n)
+	return store.Nodes.Create(tx, maintained(tx, &api.Node{}, n))
 }
 
 // UpdateNode replaces the spec of a node, which must not have changed since version.
@@ -67,11 +68,23 @@ func replaceNode(tx *store.Tx, old, n *api.Node) (*api.Node, error) {
 	err := first(
 		func() error { return checkRole(old, &n.Spec) },
 		func() error { return checkNode(n) },
+		func() error { return checkDrain(tx, &old.Spec, &n.Spec) },
 	)
 	if err != nil {
 		return nil, errkind.Naming(err, store.Nodes.Noun(), nodeName(old))
 	}
-	return store.Nodes.Update(tx, n)
+	return store.Nodes.Update(tx, maintained(tx, old, n))
+}
+
+// maintained returns the next version of a node, with the fields from which the managers' timers count. Clients cannot move these.
+func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
+	next := *n
+	next.Spec.Drain = storedDrain(tx, &old.Spec, &n.Spec)
+	next.Status.Since, next.Status.HeartbeatPeriod = old.Status.Since, old.Status.HeartbeatPeriod
+	if n.Status.State != old.Status.State && n.ManagerStatus == nil && store.FormatOf(tx) >= store.FormatSlots {
+		next.Status.Since = store.Timestamp(tx.Now())
+	}
+	return &next
 }
 
 // checkRole refuses to change a node's role: managers and workers are different programs.

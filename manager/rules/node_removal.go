@@ -93,7 +93,7 @@ func EmptyNode(tx *store.Tx, id string, force bool) error {
 	if n.Spec.Availability != api.NodeSpec_DRAIN {
 		drained := *n
 		drained.Spec.Availability = api.NodeSpec_DRAIN
-		if _, err := store.Nodes.Update(tx, &drained); err != nil {
+		if _, err := store.Nodes.Update(tx, maintained(tx, n, &drained)); err != nil {
 			return err
 		}
 	}
@@ -148,6 +148,7 @@ func unfinishedTasks(tx *store.Tx, nodeID string) (tasks []*api.Task, all bool, 
 func orphan(tx *store.Tx, tasks []*api.Task) error {
 	for _, t := range tasks {
 		orphan := *t
+		orphan.EndedAt = store.Timestamp(tx.Now())
 		orphan.Status = api.TaskStatus{
 			Timestamp: store.Timestamp(tx.Now()), State: api.TaskState_ORPHANED,
 			Message: "task belonged to a node that has been removed",

@@ -108,6 +108,9 @@ func TestRemoveNodeOrphansTasks(t *testing.T) {
 		wanted := state
 		if state < api.TaskState_COMPLETE {
 			wanted = api.TaskState_ORPHANED
+			if !got.EndedAt.Equal(got.Meta.UpdatedAt) {
+				t.Errorf("task %d has ended at %v", i, got.EndedAt)
+			}
 			if got.Meta.Version.Index != tx.Revision() {
 				t.Errorf("task %d was orphaned at revision %d, not %d", i, got.Meta.Version.Index, tx.Revision())
 			}

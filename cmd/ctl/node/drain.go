@@ -2,18 +2,32 @@ package node
 
 import (
 	"context"
+	"time"
 
+	"github.com/gogo/protobuf/types"
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
 
+// drainFormat is the first cluster format that has NodeSpec.Drain.
+const drainFormat = 2
+
+type drainOptions struct {
+	detach, wait       bool
+	force, hasDeadline bool
+	deadline           time.Duration
+}
+
 func newDrain(env *command.Env) *cobra.Command {
-	var detach, wait bool
+	o := &drainOptions{}
 	var ids []string
 	cmd := &cobra.Command{
 		Use:   "drain [flags] HOSTNAME|ID…",
@@ -23,23 +37,60 @@ func newDrain(env *command.Env) *cobra.Command {
 A task ends only when another node is ready to take over. Services with --update-order start-first lose nothing
 meanwhile. Of the others, as many tasks are replaced at a time as in an update (--update-parallelism). The tasks of
 global services just end. If nothing changes for 2 times --timeout, or for 10 times --timeout while an engine works on a
-task, the command says what holds up the tasks, and fails. The nodes stay drained.`,
-		Example: "  ctl node drain worker-1\n  ctl node activate worker-1",
+task, the command says what holds up the tasks, and fails. The nodes stay drained.
+
+A task that no other node can take stays, unless --deadline or --force stops it. On a node that is already draining,
+the command replaces the earlier deadline; without these flags, there is none.`,
+		Example: "  ctl node drain worker-1\n  ctl node drain --deadline 5m worker-1\n  ctl node activate worker-1",
 		Args:    command.MinArgs(1),
-		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) (err error) {
-			ids, err = setAvailability(ctx, env, c, api.NodeSpec_DRAIN, args)
-			return err
-		}, func(ctx context.Context, c *client.Client, _ []string) error {
-			if detach || !wait || len(ids) == 0 {
-				return nil
-			}
-			return rollout.UntilEmpty(ctx, env, c, ids)
-		}),
 	}
-	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the nodes are empty")
-	cmd.Flags().BoolVar(&wait, "wait", true, "wait until the nodes are empty, which is the default")
+	fs := cmd.Flags()
+	fs.BoolVarP(&o.detach, "detach", "d", false, "do not wait until the nodes are empty")
+	fs.BoolVar(&o.wait, "wait", true, "wait until the nodes are empty, which is the default")
+	fs.DurationVar(&o.deadline, "deadline", 0, "stop the tasks that are left after this time, even if no other node can take them")
+	fs.BoolVar(&o.force, "force", false, "stop all tasks now, like --deadline 0")
+	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
+		o.hasDeadline = fs.Changed("deadline")
+		e, err := o.edit(ctx, c)
+		if err == nil {
+			ids, err = setAvailability(ctx, env, c, e, args)
+		}
+		return err
+	}, func(ctx context.Context, c *client.Client, _ []string) error {
+		if o.detach || !o.wait || len(ids) == 0 {
+			return nil
+		}
+		return rollout.UntilEmpty(ctx, env, c, ids)
+	})
 	return cmd
 }
+
+// edit returns the change that drains a node in this cluster.
+func (o *drainOptions) edit(ctx context.Context, c *client.Client) (edit, error) {
+	e := edit{availability: new(api.NodeSpec_DRAIN), drain: &api.Drain{}}
+	switch {
+	case o.force && o.hasDeadline:
+		return e, cli.Usagef("--force and --deadline cannot be used together")
+	case o.deadline < 0:
+		return e, cli.Usagef("--deadline: %v is negative", o.deadline)
+	case o.force || o.hasDeadline:
+		e.drain.Deadline = types.DurationProto(o.deadline)
+	}
+	// A manager that does not know the field would store it, and not act on it.
+	status, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})
+	if err != nil || status.Format >= drainFormat {
+		return e, err
+	}
+	if limited(e.drain) {
+		return e, errkind.New(errkind.Refused, "--deadline and --force need format %d, but the cluster uses format %d",
+			drainFormat, status.Format).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
+	}
+	e.drain = nil
+	return e, nil
+}
+
+// limited reports whether a drain stops tasks that no other node has taken over.
+func limited(d *api.Drain) bool { return d.GetDeadline() != nil || d.GetEvict() }
 
 func newActivate(env *command.Env) *cobra.Command {
 	return &cobra.Command{
@@ -50,16 +101,16 @@ func newActivate(env *command.Env) *cobra.Command {
 		Example: "  ctl node activate worker-1",
 		Args:    command.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			_, err := setAvailability(ctx, env, c, api.NodeSpec_ACTIVE, args)
+			_, err := setAvailability(ctx, env, c, edit{availability: new(api.NodeSpec_ACTIVE)}, args)
 			return err
 		}),
 	}
 }
 
 // setAvailability changes the nodes one by one, and continues after an error. It returns the IDs of those that it has changed.
-func setAvailability(ctx context.Context, env *command.Env, c *client.Client, a api.NodeSpec_Availability, args []string) (ids []string, err error) {
+func setAvailability(ctx context.Context, env *command.Env, c *client.Client, e edit, args []string) (ids []string, err error) {
 	err = command.Each(args, func(arg string) error {
-		n, err := setOne(ctx, c, arg, edit{availability: &a})
+		n, err := setOne(ctx, c, arg, e)
 		if err != nil {
 			return err
 		}

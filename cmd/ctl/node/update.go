@@ -22,6 +22,7 @@ type updateOptions struct {
 // edit holds the changes that the flags ask for.
 type edit struct {
 	availability *api.NodeSpec_Availability
+	drain        *api.Drain
 	role         *api.NodeRole
 	add          map[string]string
 	remove       []string
@@ -98,6 +99,9 @@ func (e edit) apply(spec *api.NodeSpec) {
 	}
 	if e.availability != nil {
 		spec.Availability = *e.availability
+	}
+	if e.drain != nil && (limited(e.drain) || limited(spec.Drain) || spec.Drain == nil) { // repeating a plain drain changes nothing
+		spec.Drain = e.drain
 	}
 	spec.Annotations.Labels = values.EditLabels(spec.Annotations.Labels, e.remove, e.add)
 }

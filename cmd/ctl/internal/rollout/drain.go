@@ -84,7 +84,8 @@ func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
 	}
 	switch {
 	case !task.Assigned(next) && next.Status.Err != "":
-		return "stays: its successor " + next.Status.Message + ": " + strings.TrimPrefix(next.Status.Err, "no suitable node: ")
+		return "stays: its successor " + next.Status.Message + ": " + strings.TrimPrefix(next.Status.Err, "no suitable node: ") +
+			wayOut(nodes[t.NodeID])
 	case task.Ended(next):
 		return "stays: its successor has ended" + where + ": " + next.Status.Err
 	case task.Held(next) && i+1 < len(newer) && task.Exited(newer[i+1]):
@@ -92,6 +93,22 @@ func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
 	default:
 		return "stays until its successor runs" + where + ", which is " + kinds.Word(next.Status.State)
 	}
+}
+
+// drainDeadline returns when the tasks that are left on a node are stopped, if there is such a time.
+func drainDeadline(n *api.Node) (time.Time, bool) {
+	drain := n.GetSpec().Drain
+	since, noStart := types.TimestampFromProto(drain.GetSince())
+	limit, noLimit := types.DurationFromProto(drain.GetDeadline())
+	return since.Add(limit), noStart == nil && noLimit == nil
+}
+
+// wayOut says what ends a task that cannot move from a drained node.
+func wayOut(n *api.Node) string {
+	if _, ok := drainDeadline(n); ok {
+		return " (it stops at the deadline)"
+	}
+	return " (--deadline or --force stops it)"
 }
 
 // judgeLeaving decides whether waiting is over for tasks that are to leave their nodes.
@@ -108,6 +125,11 @@ func (s *service) judgeLeaving(now time.Time, nodes map[string]*api.Node, timeou
 		patience = busyFactor * timeout
 	}
 	end := s.moved.Add(patience)
+	for _, id := range s.leaves { // nothing has to change before a deadline
+		if at, ok := drainDeadline(nodes[id]); ok && at.Add(patience).After(end) {
+			end = at.Add(patience)
+		}
+	}
 	switch {
 	case timeout == 0:
 		return time.Time{}
@@ -115,7 +137,8 @@ func (s *service) judgeLeaving(now time.Time, nodes map[string]*api.Node, timeou
 		return end
 	}
 	s.end(errkind.New(errkind.Invalid, "does not leave: nothing has changed for %v; %s", patience, strings.Join(left, "; ")).On("service", s.name).
-		WithHint("the nodes stay drained, and its tasks leave when they can; to take that back: ctl node activate HOSTNAME"))
+		WithHint("the nodes stay drained, and its tasks leave when they can; to stop them: ctl node drain --deadline D or --force; " +
+			"to take that back: ctl node activate HOSTNAME"))
 	return now
 }
 

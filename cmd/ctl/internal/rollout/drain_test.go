@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 )
 
@@ -19,6 +21,7 @@ func TestHoldUp(t *testing.T) {
 	failed := with(newTask("failed", 1, api.TaskState_REJECTED), api.TaskState_SHUTDOWN, "no such image")
 	waiting := with(newTask("next", 1, pending), api.TaskState_READY, "no suitable node: 2 nodes are without a free host port")
 	waiting.Status.Message = "waits for a node"
+	const noNode = "stays: its successor waits for a node: 2 nodes are without a free host port (--deadline or --force stops it)"
 	for name, c := range map[string]struct {
 		old   api.TaskState // the desired state of the task
 		tasks []*api.Task   // that came after it
@@ -26,7 +29,7 @@ func TestHoldUp(t *testing.T) {
 	}{
 		"its turn comes":     {running, nil, "stays until other tasks of the service run elsewhere"},
 		"it stops":           {api.TaskState_SHUTDOWN, []*api.Task{older(2, newTask("next", 1, running))}, "stops; has 10s"},
-		"no node":            {running, []*api.Task{older(2, waiting)}, "stays: its successor waits for a node: 2 nodes are without a free host port"},
+		"no node":            {running, []*api.Task{older(2, waiting)}, noNode},
 		"another is coming":  {running, []*api.Task{older(2, newTask("next", 1, preparing))}, "stays until its successor runs on worker, which is preparing"},
 		"it is tried again":  {running, []*api.Task{older(2, failed), older(3, with(newTask("next", 1, pending), api.TaskState_READY, ""))}, "stays: its successor has ended, and is tried again: no such image"},
 		"of another service": {running, []*api.Task{older(2, newTask("next", 2, preparing))}, "stays until other tasks of the service run elsewhere"},
@@ -43,6 +46,17 @@ func TestHoldUp(t *testing.T) {
 }
 
 // Waiting ends when the node is empty, also if the service is not complete by then.
+// The command does not give up on a task before the deadline that will stop it.
+func TestPatienceCountsFromDeadline(t *testing.T) {
+	start := time.Unix(1000, 0)
+	drain := &api.Drain{Since: &types.Timestamp{Seconds: start.Unix()}, Deadline: types.DurationProto(time.Hour)}
+	s := &service{leaves: []string{"nold"}, moved: start, tasks: map[string]*api.Task{"old": newTask("old", 1, running)}}
+	end := s.judgeLeaving(start.Add(time.Minute), map[string]*api.Node{"nold": {Spec: api.NodeSpec{Drain: drain}}}, time.Second)
+	if got := end.Sub(start); s.over || got != time.Hour+idleFactor*time.Second {
+		t.Errorf("it gives up after %v", got)
+	}
+}
+
 func TestUntilEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, out := newCluster(), &bytes.Buffer{}
