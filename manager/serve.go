@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"sync"
 	"time"
@@ -132,7 +133,8 @@ func (m *Manager) serve() error {
 func serverOptions(more ...grpc.ServerOption) []grpc.ServerOption {
 	return append([]grpc.ServerOption{
 		grpc.ForceServerCodecV2(codec.New()),
-		grpc.MaxSendMsgSize(connection.MaxReply),
+		// The first assignments of an engine cannot be split, and engines accept this much. Lists keep to their own limit.
+		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.StaticStreamWindowSize(receive.Window), grpc.StaticConnWindowSize(connectionWindow),
 		grpc.ReadBufferSize(readBuffer),
 		grpc.NumStreamWorkers(streamWorkers), grpc.MaxConcurrentStreams(maxStreams),

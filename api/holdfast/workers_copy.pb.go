@@ -5,6 +5,7 @@ package holdfast
 
 import (
 	bytes "bytes"
+	types "github.com/gogo/protobuf/types"
 )
 
 // Copy returns a deep copy of m, or nil if m is nil.
@@ -49,6 +50,9 @@ func (m *NodeReport) Copy() *NodeReport {
 func (m *NodeReport) CopyInto(c *NodeReport) {
 	*c = *m
 	c.Description = m.Description.Copy()
+	if m.Period != nil {
+		c.Period = &types.Duration{Seconds: m.Period.Seconds, Nanos: m.Period.Nanos, XXX_unrecognized: bytes.Clone(m.Period.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

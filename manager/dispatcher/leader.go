@@ -2,11 +2,11 @@ package dispatcher
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/task"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -19,7 +19,7 @@ type Writer interface {
 }
 
 // Leader handles the reports of all managers, and notices when a worker is gone. It is a leader.Task, too. Heartbeats stay in memory:
-// only READY and DOWN are written.
+// only READY, DOWN and a change of the period are written.
 type Leader struct {
 	holdfast.UnimplementedWorkersServer
 	Store     Writer
@@ -27,25 +27,19 @@ type Leader struct {
 	Clock     func() time.Time
 	Started   func(after time.Duration) // called when a task runs, with the time since its creation; may be nil
 
-	mu    sync.Mutex
-	heard map[string]time.Time // when each worker was last reported
+	liveness liveness
 }
 
 // Report implements holdfast.WorkersServer.
 func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfast.WorkersReported, error) {
-	l.mu.Lock()
-	if l.heard == nil {
-		l.heard = map[string]time.Time{}
-	}
-	for _, n := range r.Nodes {
-		l.heard[n.NodeID] = l.Clock()
-	}
-	l.mu.Unlock()
 	root := l.Store.Root()
+	cluster := store.Clusters.Get(root, l.ClusterID)
+	l.liveness.hear(r.Nodes, Period(cluster), l.Clock())
 	var changes []change
 	for _, n := range r.Nodes {
 		old := store.Nodes.Get(root, n.NodeID)
-		if n.Description == nil && (old == nil || old.Status.State == api.NodeStatus_READY) {
+		newPeriod := cluster.GetFormat() >= store.FormatSlots && !n.Period.Equal(old.GetStatus().HeartbeatPeriod)
+		if n.Description == nil && (old == nil || old.Status.State == api.NodeStatus_READY && !newPeriod) {
 			continue // most are only heartbeats
 		}
 		changes = append(changes, change{old.Size() + n.Size(), func(tx *store.Tx) error { return ready(tx, n) }}) // a new leader may not know old yet
@@ -107,7 +101,10 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 		return nil
 	}
 	n := old.Copy()
-	n.Status.State, n.Status.Message = api.NodeStatus_READY, ""
+	setState(tx, n, api.NodeStatus_READY, "")
+	if store.FormatOf(tx) >= store.FormatSlots {
+		n.Status.HeartbeatPeriod = r.Period
+	}
 	if r.Description != nil {
 		n.Description, n.Status.Addr = r.Description, r.Addr
 	}
@@ -115,17 +112,30 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 	return err
 }
 
-// updateStatus records the status of a task, unless it is not that of the reporting worker, or out of date: states only grow.
+// setState sets the state of a worker, and notes when it has changed.
+func setState(tx *store.Tx, n *api.Node, to api.NodeStatus_State, message string) {
+	if n.Status.State != to && store.FormatOf(tx) >= store.FormatSlots {
+		n.Status.Since = store.Timestamp(tx.Now())
+	}
+	n.Status.State, n.Status.Message = to, message
+}
+
+// supersedes reports whether a later status of a task replaces an earlier one. States only grow, and a task stays as it has ended.
+func supersedes(later, earlier *api.TaskStatus) bool {
+	return earlier.State <= api.TaskState_RUNNING && earlier.State <= later.State
+}
+
+// updateStatus records the status of a task, unless it is not that of the reporting worker, or out of date.
 func updateStatus(tx *store.Tx, r *holdfast.TaskReport) error {
 	old := store.Tasks.Get(tx, r.TaskID)
-	if old == nil || old.NodeID != r.NodeID || r.Status == nil || r.Status.State < old.Status.State || r.Status.Equal(&old.Status) {
+	if old == nil || old.NodeID != r.NodeID || r.Status == nil || !supersedes(r.Status, &old.Status) || r.Status.Equal(&old.Status) {
 		return nil
 	}
 	t := old.Copy()
 	t.Status = *r.Status
 	if r.Status.State == api.TaskState_RUNNING && old.Status.State < api.TaskState_RUNNING {
 		t.RunningAt = store.Timestamp(tx.Now())
-	} else if r.Status.State > api.TaskState_RUNNING && old.Status.State <= api.TaskState_RUNNING {
+	} else if task.Ended(t) {
 		t.EndedAt = store.Timestamp(tx.Now())
 	}
 	_, err := store.Tasks.Update(tx, t)
@@ -141,64 +151,39 @@ func (*Leader) Kinds() []holdfast.Kind { return []holdfast.Kind{holdfast.Kind_KI
 // Signal implements leader.Task.
 func (*Leader) Signal() <-chan struct{} { return nil }
 
-// Run implements leader.Task. It sets workers DOWN that nobody has heard from. A new leader has heard from nobody yet, so it gives them
-// twice the time.
+// Run implements leader.Task. It sets workers DOWN that nobody has heard from. A leader that is new, or was interrupted, could not hear
+// them, so it gives them twice the time from now on.
 func (l *Leader) Run(ctx context.Context, c leader.Changes) (again time.Duration, err error) {
-	root := l.Store.Root()
-	patience := missedBeats * defaultPeriod
-	if cluster := store.Clusters.Get(root, l.ClusterID); cluster != nil {
-		patience = missedBeats * Period(cluster)
+	root, now := l.Store.Root(), l.Clock()
+	cluster := store.Clusters.Get(root, l.ClusterID)
+	if afresh := l.liveness.interrupted(now) || c.All; afresh || len(c.Objects) > 0 {
+		if err := l.liveness.track(root, Period(cluster), now, afresh); err != nil {
+			return 0, err
+		}
 	}
-	gone, again, err := l.silent(root, patience, c.All)
-	if err != nil || len(gone) == 0 {
-		return again, err
+	var least time.Duration
+	if cluster.GetFormat() < store.FormatSlots { // nobody repeats a lost report of a longer period
+		least = Period(cluster)
+	}
+	gone, more := l.liveness.expire(least, now)
+	if more {
+		again = checkInterval
 	}
 	var changes []change
-	for _, n := range gone {
-		changes = append(changes, change{n.Size(), func(tx *store.Tx) error { return down(tx, n.ID) }})
+	for _, id := range gone {
+		changes = append(changes, change{store.Nodes.Get(root, id).Size(), func(tx *store.Tx) error { return l.down(tx, id) }})
 	}
 	return again, l.write(ctx, "its heartbeats are missing", changes)
 }
 
 // down records that a worker is silent.
-func down(tx *store.Tx, id string) error {
+func (l *Leader) down(tx *store.Tx, id string) error {
 	old := store.Nodes.Get(tx, id)
-	if old == nil || old.Status.State != api.NodeStatus_READY {
+	if old == nil || old.Status.State != api.NodeStatus_READY || old.ManagerStatus != nil || l.liveness.alive(id) {
 		return nil
 	}
 	n := old.Copy()
-	n.Status.State, n.Status.Message = api.NodeStatus_DOWN, "heartbeat failure"
+	setState(tx, n, api.NodeStatus_DOWN, "heartbeat failure")
 	_, err := store.Nodes.Update(tx, n)
 	return err
-}
-
-// silent returns the READY workers that were silent for too long, and the time until the next one can be.
-func (l *Leader) silent(tx store.ReadTx, patience time.Duration, begins bool) (gone []*api.Node, again time.Duration, err error) {
-	nodes, err := store.Nodes.FindAll(tx, store.All())
-	if err != nil {
-		return nil, 0, err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	heard, now := map[string]time.Time{}, l.Clock()
-	for _, n := range nodes {
-		if n.ManagerStatus != nil || n.Status.State != api.NodeStatus_READY {
-			continue
-		}
-		last, known := l.heard[n.ID]
-		if !known || begins && now.Sub(last) > patience {
-			last = now.Add(patience)
-		}
-		left := last.Add(patience).Sub(now)
-		if left <= 0 {
-			gone = append(gone, n)
-			continue
-		}
-		heard[n.ID] = last
-		if left = max(left, time.Second); again == 0 || left < again {
-			again = left
-		}
-	}
-	l.heard = heard
-	return gone, again, nil
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api/holdfast"
 )
 
@@ -35,13 +37,14 @@ func newReports(send func(context.Context, *holdfast.WorkersReport) error) *repo
 	}
 }
 
-// alive notes that a worker is there.
-func (r *reports) alive(node string) {
+// alive notes that a worker is there, and the heartbeat period that it was told.
+func (r *reports) alive(node string, period time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.nodes[node] == nil {
 		r.nodes[node] = &holdfast.NodeReport{NodeID: node}
 	}
+	r.nodes[node].Period = types.DurationProto(period)
 }
 
 // begins reports that a worker has begun a session, and returns once the leader knows it.
@@ -68,9 +71,9 @@ func (r *reports) task(t *holdfast.TaskReport) {
 	r.hurry()
 }
 
-// add keeps a report, unless there is one with a later state.
+// add keeps a report, unless it is out of date.
 func (r *reports) add(t *holdfast.TaskReport) {
-	if old := r.tasks[t.TaskID]; old == nil || old.NodeID != t.NodeID || old.Status.State <= t.Status.State {
+	if old := r.tasks[t.TaskID]; old == nil || old.NodeID != t.NodeID || supersedes(t.Status, old.Status) {
 		r.tasks[t.TaskID] = t
 	}
 }
@@ -82,8 +85,8 @@ func (r *reports) hurry() {
 	}
 }
 
-// run sends reports until ctx ends.
-func (r *reports) run(ctx context.Context) {
+// run sends reports until ctx ends. It calls collect before each.
+func (r *reports) run(ctx context.Context, collect func()) {
 	ticker := time.NewTicker(gatherBeats)
 	defer ticker.Stop()
 	pause := gatherReports
@@ -99,6 +102,7 @@ func (r *reports) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		collect()
 		report, waiting := r.take()
 		if pause = gatherReports; len(report.Tasks) > many {
 			pause = gatherMany
@@ -169,7 +173,7 @@ func (r *reports) giveBack(report *holdfast.WorkersReport) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range report.Tasks {
-		if r.tasks[t.TaskID] == nil {
+		if later := r.tasks[t.TaskID]; later == nil || later.NodeID == t.NodeID && !supersedes(later.Status, t.Status) {
 			r.tasks[t.TaskID] = t
 		}
 	}

@@ -16,19 +16,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gogo/protobuf/types"
-
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/id"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
-)
-
-const (
-	defaultPeriod = 5 * time.Second
-	missedBeats   = 3 // heartbeats that a worker may miss before its session ends, and before it is called DOWN
 )
 
 // Store is the part of the store that the package reads.
@@ -69,24 +61,27 @@ func New(c Config) *Server {
 
 // Run sends reports to the leader until ctx ends.
 func (s *Server) Run(ctx context.Context) error {
-	s.reports.run(ctx)
+	s.reports.run(ctx, s.repeatBeats)
 	return nil
 }
 
 // session is a worker's connection to this manager. It ends with the Session call, with a newer session of the same worker, or when
 // heartbeats are missing.
 type session struct {
-	id, node  string
-	ctx       context.Context //nolint:containedctx // it is that of the Session call
-	end       context.CancelCauseFunc
-	silence   *time.Timer
-	told      chan struct{}   // has a value once the worker knows all its tasks
-	restarted bool            // the engine has no earlier session: it has just been started
-	reported  map[string]bool // tasks that were reported in this session
+	id, node string
+	ctx      context.Context //nolint:containedctx // it is that of the Session call
+	end      context.CancelCauseFunc
+	silence  *time.Timer
+	told     chan struct{} // has a value once the worker knows all its tasks
+	restart  *restart
+
+	// Server.mu guards these.
+	beat beat
+	held map[string]bool // tasks whose end is not passed on yet
 }
 
-func (s *Server) begin(ctx context.Context, node string) *session {
-	own := &session{id: id.New(), node: node, told: make(chan struct{}, 1), reported: map[string]bool{}}
+func (s *Server) begin(ctx context.Context, node string, r *restart) *session {
+	own := &session{id: r.newSessionID(), node: node, told: make(chan struct{}, 1), restart: r, held: map[string]bool{}}
 	own.ctx, own.end = context.WithCancelCause(ctx)
 	own.silence = time.AfterFunc(missedBeats*s.period(), func() {
 		own.end(errkind.New(errkind.DeadlineReached, "the heartbeats of the worker are missing"))
@@ -129,28 +124,6 @@ func (s *Server) cluster(tx store.ReadTx) *api.Cluster {
 	return &api.Cluster{}
 }
 
-func (s *Server) period() time.Duration { return Period(s.cluster(s.cfg.Store.Root())) }
-
-// Period returns the time between two heartbeats of a worker.
-func Period(c *api.Cluster) time.Duration {
-	if d, err := types.DurationFromProto(c.Spec.Dispatcher.HeartbeatPeriod); err == nil && d > 0 {
-		return d
-	}
-	return defaultPeriod
-}
-
-// Heartbeat implements api.DispatcherServer.
-func (s *Server) Heartbeat(ctx context.Context, r *api.HeartbeatRequest) (*api.HeartbeatResponse, error) {
-	own, err := s.session(ctx, r.SessionID)
-	if err != nil {
-		return nil, err
-	}
-	period := s.period()
-	own.silence.Reset(missedBeats * period)
-	s.reports.alive(own.node)
-	return &api.HeartbeatResponse{Period: types.DurationProto(period)}, nil
-}
-
 // UpdateTaskStatus implements api.DispatcherServer. It accepts everything, because an engine ends its session if a report fails. What does
 // not belong to the caller is dropped, and what is out of date the leader drops.
 func (s *Server) UpdateTaskStatus(ctx context.Context, r *api.UpdateTaskStatusRequest) (*api.UpdateTaskStatusResponse, error) {
@@ -161,26 +134,34 @@ func (s *Server) UpdateTaskStatus(ctx context.Context, r *api.UpdateTaskStatusRe
 	root := s.cfg.Store.Root()
 	for _, u := range r.Updates {
 		if t := store.Tasks.Get(root, u.GetTaskID()); t != nil && t.NodeID == own.node && u.Status != nil {
-			s.reports.task(&holdfast.TaskReport{TaskID: u.TaskID, NodeID: own.node, Status: bounded(s.blame(own, t, u.Status))})
+			s.passOn(own, t, bounded(own.restart.blame(t, u.Status)))
 		}
 	}
 	return &api.UpdateTaskStatusResponse{}, nil
 }
 
-// blame returns the new status of a task. If the task has ended because its engine did, for example with the whole machine, it is not called
-// completed or failed: it has to run again, and that is not one of its attempts.
-func (s *Server) blame(own *session, t *api.Task, now *api.TaskStatus) *api.TaskStatus {
+// passOn sends the status of a task to the leader. An end that may be part of a shutdown is held back, and dropped if the session ends
+// meanwhile: the engine reports all tasks again in its next session, which shows whether it was restarted.
+func (s *Server) passOn(own *session, t *api.Task, status *api.TaskStatus) {
+	report := &holdfast.TaskReport{TaskID: t.ID, NodeID: own.node, Status: status}
 	s.mu.Lock()
-	first := !own.reported[t.ID]
-	own.reported[t.ID] = true
-	s.mu.Unlock()
-	ran := t.Status.State == api.TaskState_STARTING || t.Status.State == api.TaskState_RUNNING
-	if !own.restarted || !first || !ran || now.State != api.TaskState_COMPLETE && now.State != api.TaskState_FAILED {
-		return now
+	defer s.mu.Unlock()
+	if own.held[t.ID] {
+		return
 	}
-	now = now.Copy()
-	now.State, now.Message = api.TaskState_ORPHANED, "ended with its engine"
-	return now
+	if !mayBeShutdown(t, status) {
+		s.reports.task(report)
+		return
+	}
+	own.held[t.ID] = true
+	time.AfterFunc(shutdownTime, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(own.held, report.TaskID)
+		if own.ctx.Err() == nil {
+			s.reports.task(report)
+		}
+	})
 }
 
 // bounded returns the status of a task without what makes it too large. Otherwise one engine could fill the memory of the managers, and

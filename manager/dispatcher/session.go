@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -37,8 +39,11 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 	if store.Nodes.Get(tx, caller.Name) == nil {
 		return s.farewell(tx, caller.Name, stream)
 	}
-	own := s.begin(ctx, caller.Name)
-	own.restarted = r.SessionID == ""
+	restarted, err := findRestart(tx, caller.Name, r.SessionID)
+	if err != nil {
+		return err
+	}
+	own := s.begin(ctx, caller.Name, restarted)
 	defer s.close(own)
 	description := r.Description
 	if description == nil {
@@ -48,11 +53,13 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 		return errkind.Field("description", "has %d bytes, at most %d are allowed", n, maxDescription).On(store.Nodes.Noun(), own.node)
 	}
 	if err := untilLeader(own.ctx, deadline, func() error {
-		return s.reports.begins(own.ctx, &holdfast.NodeReport{NodeID: own.node, Description: description, Addr: caller.Addr})
+		return s.reports.begins(own.ctx, &holdfast.NodeReport{
+			NodeID: own.node, Description: description, Addr: caller.Addr, Period: types.DurationProto(s.period()),
+		})
 	}); err != nil {
 		return err
 	}
-	if own.restarted {
+	if r.SessionID == "" { // the engine has just started
 		s.cfg.Starts(own.ctx, caller.Addr)
 	}
 	interest := store.Interest{Kinds: store.Kinds(holdfast.Kind_KIND_CLUSTER), Values: []store.Value{
@@ -92,7 +99,7 @@ func (s *Server) farewell(tx store.ReadTx, node string, stream api.Dispatcher_Se
 	if again {
 		return removed
 	}
-	own := s.begin(stream.Context(), node)
+	own := s.begin(stream.Context(), node, &restart{})
 	defer s.close(own)
 	managers, err := s.managers(tx)
 	if err != nil {

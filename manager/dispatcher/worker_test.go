@@ -3,6 +3,7 @@ package dispatcher_test
 import (
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,17 +31,20 @@ const cluster = "c"
 type fixture struct {
 	t       *testing.T
 	store   *store.MemoryStore
-	leader  *dispatcher.Leader
+	leader  atomic.Pointer[dispatcher.Leader]
+	resign  func() // ends the term of the leader
 	conn    *grpc.ClientConn
 	alone   atomic.Bool   // the manager has no leader
 	refuses atomic.Bool   // linearizable reads fail
+	loses   atomic.Bool   // reports do not reach the leader
 	reports atomic.Uint64 // that the leader got
 	started chan string   // addresses of engines that have started
 }
 
 func newFixture(t *testing.T) *fixture {
 	s := storetest.NewLeader(t, "m", store.Options{ClusterID: cluster, Clock: time.Now}).Auto(true).Store
-	f := &fixture{t: t, store: s, started: make(chan string, 16), leader: &dispatcher.Leader{Store: s, ClusterID: cluster, Clock: time.Now}}
+	f := &fixture{t: t, store: s, started: make(chan string, 16), resign: func() {}}
+	f.elect()
 	d := dispatcher.New(dispatcher.Config{
 		Store: s, ClusterID: cluster, HasLeader: func() bool { return !f.alone.Load() },
 		Read: func(context.Context) (store.ReadTx, error) {
@@ -51,18 +55,17 @@ func newFixture(t *testing.T) *fixture {
 		},
 		Starts: func(_ context.Context, addr string) { f.started <- addr },
 		Report: func(ctx context.Context, r *holdfast.WorkersReport) error {
+			if f.loses.Load() {
+				return errkind.New(errkind.NoLeader, "no leader")
+			}
 			f.reports.Add(1)
-			_, err := f.leader.Report(ctx, r)
+			_, err := f.leader.Load().Report(ctx, r)
 			return err
 		},
 	})
 	ctx, cancel := context.WithCancel(t.Context())
-	running := make(chan error, 3)
+	running := make(chan error, 2)
 	go func() { running <- d.Run(ctx) }()
-	go func() {
-		leader.Run(ctx, s, discard(), f.leader)
-		running <- nil
-	}()
 	server := grpc.NewServer(grpc.ForceServerCodecV2(codec.New()),
 		grpc.UnaryInterceptor(func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 			reply, err := handle(identified(ctx), r)
@@ -88,7 +91,8 @@ func newFixture(t *testing.T) *fixture {
 		}
 		server.Stop()
 		cancel()
-		for range 3 {
+		f.resign()
+		for range 2 {
 			if err := <-running; err != nil {
 				t.Error(err)
 			}
@@ -104,6 +108,17 @@ func newFixture(t *testing.T) *fixture {
 		return err
 	})
 	return f
+}
+
+// elect replaces the leader with one that has heard of no worker.
+func (f *fixture) elect() {
+	f.resign()
+	l := &dispatcher.Leader{Store: f.store, ClusterID: cluster, Clock: time.Now}
+	f.leader.Store(l)
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var term sync.WaitGroup
+	term.Go(func() { leader.Run(ctx, f.store, discard(), l) })
+	f.resign = func() { cancel(); term.Wait() }
 }
 
 // identified returns a context with the caller that a header names, since there are no certificates here.
@@ -224,8 +239,13 @@ func (w *worker) apply(s api.Dispatcher_AssignmentsClient) {
 
 func (w *worker) report(task string, state api.TaskState) {
 	w.f.t.Helper()
+	w.send(task, &api.TaskStatus{State: state})
+}
+
+func (w *worker) send(task string, status *api.TaskStatus) {
+	w.f.t.Helper()
 	if _, err := w.client.UpdateTaskStatus(w.ctx, &api.UpdateTaskStatusRequest{
-		SessionID: w.session.SessionID, Updates: []*api.UpdateTaskStatusRequest_TaskStatusUpdate{{TaskID: task, Status: &api.TaskStatus{State: state}}},
+		SessionID: w.session.SessionID, Updates: []*api.UpdateTaskStatusRequest_TaskStatusUpdate{{TaskID: task, Status: status}},
 	}); err != nil {
 		w.f.t.Fatal(err)
 	}

@@ -1,0 +1,97 @@
+package dispatcher_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/manager/state/store"
+)
+
+// secretOf creates the secret that assign gives to a task.
+func (f *fixture) secretOf(task string, spec api.SecretSpec) {
+	f.update(func(tx *store.Tx) error {
+		_, err := store.Secrets.Create(tx, &api.Secret{ID: "s-" + task, Spec: spec})
+		return err
+	})
+}
+
+func TestSlotStateIsNotSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		w := f.join("n")
+		w.begin()
+		f.assign("t", "n")
+		s := w.assignments()
+		w.apply(s)
+		f.change("t", func(t *api.Task) {
+			t.SlotState, t.AssignedAt, t.Moves = &api.SlotState{Attempts: 1}, types.TimestampNow(), true
+		})
+		time.Sleep(time.Second)
+		f.change("t", func(t *api.Task) { t.DesiredState = api.TaskState_SHUTDOWN })
+		m, err := s.Recv()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := m.Changes[0].Assignment.GetTask(); got.DesiredState != api.TaskState_SHUTDOWN || got.SlotState != nil || got.AssignedAt != nil {
+			t.Errorf("the next message has %v", got)
+		}
+	})
+}
+
+func TestSecretWithDriver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		w := f.join("n")
+		w.begin()
+		for _, id := range []string{"new", "held", "runs"} {
+			f.secretOf(id, api.SecretSpec{Driver: &api.Driver{Name: "vault"}})
+			f.assign(id, "n")
+		}
+		f.change("held", func(t *api.Task) { t.DesiredState = api.TaskState_READY })
+		f.change("runs", func(t *api.Task) { t.Status.State = api.TaskState_RUNNING })
+		w.apply(w.assignments())
+		w.want("at first", map[string]string{"task held": "READY", "task runs": "RUNNING"})
+		time.Sleep(time.Second)
+		if s := f.task("new").Status; s.State != api.TaskState_REJECTED || !strings.Contains(s.Err, "driver vault") {
+			t.Errorf("the status of the new task is %v", &s)
+		}
+	})
+}
+
+// The worker accepts 4 MiB in a message. The first must have all tasks, and no task may come before a secret that it needs to start.
+func TestAssignmentsInParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		w := f.join("n")
+		w.begin()
+		const tasks, running = 32, 14
+		assign := func(from, to int) {
+			for i := from; i < to; i++ {
+				f.secretOf(fmt.Sprint(i), api.SecretSpec{Data: make([]byte, 400<<10)})
+				if f.assign(fmt.Sprint(i), "n"); i < running {
+					f.change(fmt.Sprint(i), func(t *api.Task) { t.Status.State = api.TaskState_RUNNING })
+				}
+			}
+		}
+		assign(0, tasks/2)
+		s := w.assignments()
+		for first := true; len(w.has) < 2*tasks; first = false {
+			w.apply(s)
+			for i := range tasks {
+				hasTask, hasSecret := w.has[fmt.Sprint("task ", i)] != "", w.has[fmt.Sprint("secret s-", i)] != ""
+				if i < tasks/2 && !hasTask || i >= running && hasTask && !hasSecret {
+					t.Fatalf("after message %s, it has task %d: %v, and its secret: %v", w.results, i, hasTask, hasSecret)
+				}
+			}
+			if first {
+				assign(tasks/2, tasks)
+			}
+		}
+	})
+}

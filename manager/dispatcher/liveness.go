@@ -1,0 +1,108 @@
+package dispatcher
+
+import (
+	"sync"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/manager/state/store"
+)
+
+const (
+	// The leader looks at the clock every checkInterval. If more than longestGap has passed, it was paused or could not commit, and the
+	// silence was its own.
+	checkInterval = 500 * time.Millisecond
+	longestGap    = 2 * time.Second
+	// reconnectTime covers the longest backoff of an engine that has found no manager, which is 8 seconds.
+	reconnectTime = 10 * time.Second
+)
+
+// liveness is what the leader knows of the heartbeats of READY workers.
+type liveness struct {
+	mu      sync.Mutex
+	workers map[string]silence // by node ID
+	checked time.Time          // zero if there were no workers at the last check
+}
+
+// silence is how long a worker has not been heard.
+type silence struct {
+	since  time.Time     // in the future during a grace period
+	period time.Duration // that the worker was told
+}
+
+// hear notes the heartbeats in a report. period is that of the cluster.
+func (l *liveness) hear(reports []*holdfast.NodeReport, period time.Duration, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.workers == nil {
+		l.workers = map[string]silence{}
+	}
+	for _, r := range reports {
+		l.workers[r.NodeID] = silence{since: now, period: periodOr(r.Period, period)}
+	}
+}
+
+// interrupted notes a check, and reports whether the one before was too long ago.
+func (l *liveness) interrupted(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last := l.checked
+	l.checked = now
+	return !last.IsZero() && now.Sub(last) > longestGap
+}
+
+// track makes the READY workers in the store the ones that are watched. Those that were not heard yet get a grace period, in which they can
+// find a manager; with afresh, all do. period is that of the cluster, which they may have been told meanwhile.
+func (l *liveness) track(tx store.ReadTx, period time.Duration, now time.Time, afresh bool) error {
+	nodes, err := store.Nodes.FindAll(tx, store.All())
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	workers := map[string]silence{}
+	for _, n := range nodes {
+		s, heard := l.workers[n.ID]
+		becomesReady := heard && now.Sub(s.since) < s.period // the write may not be committed yet
+		if n.ManagerStatus != nil || n.Status.State != api.NodeStatus_READY && !becomesReady {
+			continue
+		}
+		if !heard || afresh {
+			s.period = max(period, periodOr(n.Status.HeartbeatPeriod, s.period))
+			s.since = now.Add(max(missedBeats*s.period, reconnectTime))
+		}
+		workers[n.ID] = s
+	}
+	l.workers = workers
+	return nil
+}
+
+// expire forgets and returns the workers that have missed too many heartbeats, and reports whether others are left. No worker is judged by
+// a period that is shorter than least.
+func (l *liveness) expire(least time.Duration, now time.Time) (gone []string, more bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, s := range l.workers {
+		if s.period < least {
+			s.period = least
+			l.workers[id] = s
+		}
+		if now.Sub(s.since) >= missedBeats*s.period {
+			gone = append(gone, id)
+			delete(l.workers, id)
+		}
+	}
+	if len(l.workers) == 0 {
+		l.checked = time.Time{}
+	}
+	return gone, len(l.workers) > 0
+}
+
+// alive reports whether a worker was heard since it last expired.
+func (l *liveness) alive(id string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, heard := l.workers[id]
+	return heard
+}
