@@ -15,6 +15,7 @@ type ahead struct {
 	byValue map[tableValue][]string             // IDs of objects with a value in an index
 	changes int                                 // so far
 	log     []step                              // oldest first
+	tallies map[question]tally                  // of all objects of HEAD
 }
 
 // newer is an object of HEAD.

@@ -18,7 +18,8 @@ func (s *MemoryStore) load(r state.SectionReader) (*root, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &loader{store: s, next: &root{db: db, keys: newIndexes(), versions: newVersions(), single: &s.single}, requests: map[requestKey]uint64{}}
+	next := &root{db: db, keys: newIndexes(), versions: newVersions(), single: &s.single, tallies: &rootTallies{}}
+	l := &loader{store: s, next: next, requests: map[requestKey]uint64{}}
 	l.txn, l.objects, l.last = db.Txn(true), map[*AnyTable]*filler{}, map[*AnyTable]string{}
 	for _, t := range tables {
 		l.objects[t] = &filler{tree: t.objects, txn: l.txn}

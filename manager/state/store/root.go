@@ -31,6 +31,7 @@ type root struct {
 	log         changeLog
 	versions    versions
 	single      *atomic.Pointer[decoded] // the cluster object, which every call reads
+	tallies     *rootTallies
 	requests    requestTable
 	peers       []holdfast.Peer
 	removed     []uint64
@@ -63,7 +64,9 @@ func New(o Options) (*MemoryStore, error) {
 	}
 	s := &MemoryStore{opts: o}
 	s.queue.init(o)
-	s.root.Store(&root{db: db, keys: newIndexes(), versions: newVersions(), incarnation: 1, format: 1, single: &s.single})
+	s.root.Store(&root{
+		db: db, keys: newIndexes(), versions: newVersions(), incarnation: 1, format: 1, single: &s.single, tallies: &rootTallies{},
+	})
 	return s, nil
 }
 

@@ -175,6 +175,7 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 	was := tx.ahead.set(t, key, next)
 	tx.undo = append(tx.undo, undo{t, key, was})
 	if i, ok := tx.position[key]; ok {
+		tx.ahead.count(c)
 		tx.changes[i].New = c.New
 		if tx.changes[i].Old == nil && c.New == nil {
 			tx.dropped++
@@ -192,11 +193,15 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 	}
 	tx.position[key] = len(tx.changes)
 	tx.changes = append(tx.changes, c)
+	tx.ahead.count(c)
 	return nil
 }
 
 // discard undoes all changes on HEAD.
 func (tx *Tx) discard() {
+	for _, c := range tx.changes {
+		tx.ahead.count(state.Change{Kind: c.Kind, Old: c.New, New: c.Old})
+	}
 	for _, u := range slices.Backward(tx.undo) {
 		tx.ahead.put(u.table, u.key, u.was)
 	}
