@@ -49,6 +49,11 @@ func tuneMemory(ctx context.Context) (loaded func(), err error) {
 		} else if ok {
 			memory = min(memory, limit)
 		}
+		var data unix.Rlimit
+		if err := unix.Getrlimit(unix.RLIMIT_DATA, &data); err != nil {
+			return nil, err
+		}
+		memory = min(memory, data.Cur)
 		debug.SetMemoryLimit(int64(memory / 2)) //nolint:gosec // half of the memory fits
 	}
 	return func() { serving.Store(true) }, nil
