@@ -43,3 +43,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A certificate of manager {{ $labels.instance }} expires soon, and was not renewed.
+      - alert: HoldfastTaskLimitNear
+        expr: holdfast_tasks_wanted > 0.9 * holdfast_tasks_limit
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The services ask for more than 90% of the cluster's task limit.

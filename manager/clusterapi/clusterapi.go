@@ -23,6 +23,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/wire"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/quota"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
@@ -107,8 +108,9 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 	if err != nil {
 		return nil, err
 	}
+	wanted, limit := quota.Use(s.cfg.Store.Root())
 	return &holdfast.StatusResponse{
-		ReplacingAuthority: replacing, OutdatedNodes: outdated, Networks: networks,
+		ReplacingAuthority: replacing, OutdatedNodes: outdated, Networks: networks, WantedTasks: wanted, MaxTasks: limit,
 		ClusterID: s.cfg.ClusterID, Leader: st.Leader, Term: st.Term,
 		Revision: at.Revision, Floor: at.Floor, Hash: hex.EncodeToString(at.Hash), Format: at.Format,
 		Members: s.details(s.members(st)), Following: s.cfg.Following(),

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
@@ -30,7 +31,8 @@ type view struct {
 	backup  *time.Time     // when the last good backup was made; nil if this manager makes none
 	disk    *unix.Statfs_t // of the state folder; nil if the system does not say
 
-	streams, watchers int64
+	streams, watchers     int64
+	wantedTasks, maxTasks uint64
 }
 
 // emit adds a value. The labels are those of the family, in order.
@@ -108,6 +110,10 @@ func families() []family {
 		gauge("holdfast_watch_streams", "Number of streams with watchers.", one(func(v *view) float64 { return float64(v.streams) })),
 		gauge("holdfast_watchers", "Number of watchers of clients.", one(func(v *view) float64 { return float64(v.watchers) })),
 		gauge("holdfast_writes_pending", "Number of writes that wait to be committed.", one(func(v *view) float64 { return float64(v.store.Pending) })),
+
+		gauge("holdfast_tasks_wanted", "Number of tasks that the services ask for, as the task limit counts them.",
+			one(func(v *view) float64 { return float64(v.wantedTasks) })),
+		gauge("holdfast_tasks_limit", "The cluster's task limit.", one(func(v *view) float64 { return float64(v.maxTasks) })),
 
 		gauge("holdfast_backup_timestamp_seconds", "When this manager made its last good backup; 0 if it made none yet.", func(v *view, emit emit) {
 			switch {
@@ -207,6 +213,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		v.backup = new(c.from.LastBackup())
 	}
 	v.streams, v.watchers = c.from.Watches()
+	v.wantedTasks, v.maxTasks = quota.Use(v.tx)
 	if d := new(unix.Statfs_t); unix.Statfs(c.from.StateDir, d) == nil { // an error would cost all other metrics, just when the disk fails
 		v.disk = d
 	}

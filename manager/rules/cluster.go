@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,6 +72,9 @@ func UpdateCluster(
 	if err := checkClusterSpec(spec); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}
+	if err := checkNewSettings(tx, &old.Spec, spec); err != nil {
+		return nil, errkind.Naming(err, noun, name)
+	}
 	c := *old
 	c.Spec = *spec
 	if err := rotate(&c, rotation); err != nil {
@@ -136,9 +140,6 @@ func checkClusterSpec(s *api.ClusterSpec) error {
 	if s.Annotations.Name != clusterName {
 		return errkind.Field("spec.annotations.name", "must be %s, is %q", clusterName, s.Annotations.Name)
 	}
-	if n := s.Orchestration.TaskHistoryRetentionLimit; n < 0 {
-		return errkind.Field("spec.orchestration.task_history_retention_limit", "is %d, must not be negative", n)
-	}
 	return first(
 		func() error { return checkLabels("spec.annotations", &s.Annotations) },
 		func() error { return checkAcceptance("spec.acceptance_policy", &s.AcceptancePolicy) },
@@ -147,6 +148,24 @@ func checkClusterSpec(s *api.ClusterSpec) error {
 		func() error { return checkHistory("spec.history", &s.History) },
 		func() error { return checkCA("spec.ca_config", &s.CAConfig) },
 	)
+}
+
+// checkNewSettings refuses settings that the managers cannot honour. Those that are stored already pass, so that they block no other change.
+func checkNewSettings(tx *store.Tx, old, next *api.ClusterSpec) error {
+	for i, external := range next.CAConfig.ExternalCAs {
+		if !slices.ContainsFunc(old.CAConfig.ExternalCAs, func(o *api.ExternalCA) bool { return o.GetURL() == external.GetURL() }) {
+			e := errkind.New(errkind.Refused, "an external CA is not supported").WithHint("the managers sign all certificates themselves")
+			e.Field = fmt.Sprintf("spec.ca_config.external_cas[%d]", i)
+			return e
+		}
+	}
+	switch was, now := old.Orchestration, next.Orchestration; {
+	case now.MaxTasks != 0:
+		return tx.Needs(store.FormatSlots, "task limits")
+	case now.TaskHistoryRetentionLimit < 0 && was.TaskHistoryRetentionLimit >= 0: // earlier managers take it for a damaged spec
+		return tx.Needs(store.FormatSlots, "negative task history limits")
+	}
+	return nil
 }
 
 func checkAcceptance(at string, p *api.AcceptancePolicy) error {

@@ -103,9 +103,6 @@ func TestClusterRules(t *testing.T) {
 		{"spec.annotations.labels", errkind.Invalid, func(s *api.ClusterSpec) {
 			s.Annotations.Labels = map[string]string{"": ""}
 		}},
-		{"spec.orchestration.task_history_retention_limit", errkind.Invalid, func(s *api.ClusterSpec) {
-			s.Orchestration.TaskHistoryRetentionLimit = -1
-		}},
 		{"spec.dispatcher.heartbeat_period", errkind.Invalid, func(s *api.ClusterSpec) {
 			s.Dispatcher.HeartbeatPeriod = nanos(-1)
 		}},

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/store"
 )
 
@@ -30,6 +31,9 @@ func CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 func createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	s := *given
 	if err := checkServiceSpec(tx, s.ID, &s.Spec); err != nil {
+		return nil, errkind.Naming(err, store.Services.Noun(), s.Spec.Annotations.Name)
+	}
+	if err := quota.Admit(tx, nil, &s.Spec); err != nil {
 		return nil, errkind.Naming(err, store.Services.Noun(), s.Spec.Annotations.Name)
 	}
 	version := next(tx)
@@ -229,7 +233,10 @@ func checkChangedSpec(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) err
 		return errkind.Field("spec.mode", "cannot be changed").
 			WithHint("remove the service and create it in the other mode")
 	}
-	return checkServiceSpec(tx, old.ID, spec)
+	if err := checkServiceSpec(tx, old.ID, spec); err != nil {
+		return err
+	}
+	return quota.Admit(tx, old, spec)
 }
 
 // checkServiceSpec checks a service's spec, and replaces the names of networks with IDs. id is empty for a new service.

@@ -31,6 +31,9 @@ type status struct {
 
 	Networks []networkUse `json:"networks"`
 
+	WantedTasks uint64 `json:"wantedTasks,string"`
+	MaxTasks    uint64 `json:"maxTasks,string"`
+
 	Following *following `json:"following,omitempty"`
 }
 
@@ -93,8 +96,15 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	if r.ReplacingAuthority {
 		env.Notef("%s", rotationText(r.OutdatedNodes))
 	}
+	const warning = 80 // percent
+	switch {
+	case r.WantedTasks > r.MaxTasks:
+		env.Notef("the services ask for %d tasks, and the limit is %d, so the largest get no more; "+
+			"scale them down, or: ctl cluster update --max-tasks N", r.WantedTasks, r.MaxTasks)
+	case r.MaxTasks > 0 && 100*r.WantedTasks/r.MaxTasks >= warning:
+		env.Notef("the services ask for %d tasks, and the limit is %d", r.WantedTasks, r.MaxTasks)
+	}
 	for _, n := range r.Networks {
-		const warning = 80 // percent
 		if n.Total > 0 && 100*n.Used >= warning*n.Total {
 			env.Notef("network %s has used %d of its %d addresses; tasks that get none will wait", cli.Clean(n.Name), n.Used, n.Total)
 		}
@@ -126,6 +136,7 @@ func toJSON(r *holdfast.StatusResponse) status {
 	s := status{
 		ClusterID: r.ClusterID, Leader: r.Leader, Term: r.Term, Revision: r.Revision, Floor: r.Floor, Hash: r.Hash, Format: r.Format,
 		Members: []memberStatus{}, ReplacingAuthority: r.ReplacingAuthority, OutdatedNodes: append([]string{}, r.OutdatedNodes...),
+		WantedTasks: r.WantedTasks, MaxTasks: r.MaxTasks,
 	}
 	if f := r.Following; f != nil {
 		s.Following = &following{Swarm: f.Swarm, Index: f.Index, Member: f.Member, Leader: f.Leader}

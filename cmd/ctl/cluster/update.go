@@ -17,7 +17,7 @@ import (
 
 type updateOptions struct {
 	revisions, interval, entries uint64
-	versions                     uint64
+	versions, maxTasks           uint64
 	bytes, versionBytes          string
 	age, recent, removed         time.Duration
 	certExpiry                   time.Duration
@@ -43,6 +43,7 @@ const (
 	flagExpiry    = "cert-expiry"
 	flagReplace   = "auto-replace"
 	flagAutolock  = "autolock"
+	flagMaxTasks  = "max-tasks"
 )
 
 // edit holds the changes that the flags ask for.
@@ -70,6 +71,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.DurationVar(&o.removed, flagRemoved, 0, "how long to keep the versions of a removed object; 0 for the default, 720h")
 	fs.Uint64Var(&o.interval, flagInterval, 0, "number of raft log entries between snapshots; 0 for the default, 10,000")
 	fs.Uint64Var(&o.entries, flagEntries, 0, "number of raft log entries to keep after a snapshot; 0 for the default, 500")
+	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "number of tasks that all services may ask for together; 0 for the default, 120,000")
 	fs.DurationVar(&o.certExpiry, flagExpiry, 0, "how long the certificates of nodes are valid, at least 1h; nodes renew them in time")
 	fs.BoolVar(&o.autolock, flagAutolock, false, "encrypt the state of managers with a key that is not on their machines; "+
 		"a manager that starts gets it from the others, or from: ctl cluster unlock")
@@ -137,6 +139,7 @@ func (o *updateOptions) parse() (edit, error) {
 		{flagRemoved, func(s *api.ClusterSpec) { s.History.Removed = protoAge(o.removed) }},
 		{flagInterval, func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = o.interval }},
 		{flagEntries, func(s *api.ClusterSpec) { s.Raft.LogEntriesForSlowFollowers = o.entries }},
+		{flagMaxTasks, func(s *api.ClusterSpec) { s.Orchestration.MaxTasks = o.maxTasks }},
 		{flagExpiry, func(s *api.ClusterSpec) { s.CAConfig.NodeCertExpiry = types.DurationProto(o.certExpiry) }},
 		{flagAutolock, func(s *api.ClusterSpec) { s.EncryptionConfig.AutoLockManagers = o.autolock }},
 		{flagControl, func(s *api.ClusterSpec) { s.Controllers = o.controllers }},

@@ -152,6 +152,14 @@ func TestPartOfClusterSpec(t *testing.T) {
 	}
 }
 
+func TestClusterKeepsTaskLimit(t *testing.T) {
+	stored := parse[api.ClusterSpec](t, `orchestration{max_tasks:7}`)
+	got, err := ClusterSpec([]byte(`{"Orchestration":{"TaskHistoryRetentionLimit":3}}`), stored)
+	if err != nil || !got.Equal(parse[api.ClusterSpec](t, `orchestration{max_tasks:7 task_history_retention_limit:3}`)) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 func TestNodeKeepsMembership(t *testing.T) {
 	got, err := NodeSpec(&swarm.NodeSpec{Role: "manager", Availability: "drain"}, parse[api.NodeSpec](t, `membership:ACCEPTED`))
 	if err != nil || !got.Equal(parse[api.NodeSpec](t, `membership:ACCEPTED desired_role:MANAGER availability:DRAIN`)) {
