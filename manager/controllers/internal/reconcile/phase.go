@@ -2,15 +2,12 @@ package reconcile
 
 import (
 	"cmp"
-	"time"
 
 	"holdfast/api"
 	"holdfast/internal/task"
+	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/state/store"
 )
-
-// defaultStartDeadline is how long a node may take to prepare a task. Without it, a pull that hangs would hold the slot for ever.
-const defaultStartDeadline = 30 * time.Minute
 
 // phase is the state of a slot that has a current task. A slot is in exactly one, and each has its own transitions.
 type phase int
@@ -107,8 +104,9 @@ func (r *reconciler) violatesConstraints(t *instance) bool {
 	return active && !finishesJob && r.Cluster.Evicts(t.node, t.placement()) && r.Cluster.Evicts(t.node, r.spec.Task.Placement)
 }
 
+// missedStartDeadline reports whether a node takes too long to prepare a task. A pull that hangs would hold the slot for ever.
 func (r *reconciler) missedStartDeadline(t *instance) bool {
-	limit := defaultStartDeadline
+	limit := placement.DefaultStartDeadline
 	if r.spec.StartDeadline != nil {
 		limit = duration(r.spec.StartDeadline)
 	}

@@ -27,7 +27,7 @@ func (r *reconciler) stepOf(s *slot, verdict *api.UpdateVerdict) step {
 	// An unplaced task waits for its predecessor first, which may hold the room.
 	unplaced := task.Unplaced(t.Task) && t.SlotState.Wait != api.SlotState_PREDECESSOR
 	switch {
-	case t.SlotState.Wait == api.SlotState_NODE_DOWN, unplaced && r.lostItsNode(s):
+	case t.SlotState.Wait == api.SlotState_NODE_DOWN:
 		return stepNodeDown
 	case t.outdated:
 		return stepOutdated
@@ -39,7 +39,7 @@ func (r *reconciler) stepOf(s *slot, verdict *api.UpdateVerdict) step {
 		return stepRecovering
 	case t.runs():
 		return stepMonitored
-	case unplaced && s.incumbent() == nil:
+	case unplaced && s.serving() == nil:
 		return stepUnplaced
 	}
 	return stepStarting

@@ -15,6 +15,7 @@ type survey struct {
 	slots, working, failing int
 	outdated                []*slot // in the order of their turns
 	busy                    int     // slots that count against the parallelism
+	unplaced, homeless      int     // the homeless ones are unplaced while their last node is down
 	surplus                 int     // unplaced slots that the update is not to blame for
 
 	failures   int // slots whose first new task has failed
@@ -29,7 +30,7 @@ type survey struct {
 func (r *reconciler) survey(slots []*slot) *survey {
 	found, u := &survey{}, r.update()
 	var running []*slot
-	serving, unplaced, canaries, proved := 0, 0, 0, false
+	serving, canaries, proved := 0, 0, false
 	for _, s := range slots {
 		if s.frozen {
 			continue
@@ -51,9 +52,7 @@ func (r *reconciler) survey(slots []*slot) *survey {
 		case stepNodeDown:
 			r.surveyNodeDown(found, s)
 		case stepUnplaced:
-			unplaced++
-			found.progressed(t.startableAt())
-			found.noRoom = t.Status.Err
+			r.surveyUnplaced(found, s)
 		case stepStarting:
 			r.surveyStarting(found, t)
 		case stepMonitored:
@@ -73,20 +72,30 @@ func (r *reconciler) survey(slots []*slot) *survey {
 	if !proved {
 		found.busy += canaries
 	}
-	found.blameUnplaced(unplaced, serving, count(r.service.UpdateStatus.GetProgress().GetIdleSlots()))
+	found.blameUnplaced(serving, count(r.service.UpdateStatus.GetProgress().GetIdleSlots()))
 	return found
 }
 
 // blameUnplaced counts unplaced slots as busy as far as fewer slots run than before. A service may always have been too large for the
 // cluster, and can still be updated.
-func (s *survey) blameUnplaced(unplaced, serving, servedBefore int) {
-	blamed := unplaced
+func (s *survey) blameUnplaced(serving, servedBefore int) {
+	blamed := s.unplaced
 	if serving > 0 {
-		blamed = min(unplaced, max(0, min(servedBefore, s.slots)-serving))
+		blamed = min(s.unplaced, max(0, min(servedBefore, s.slots)-serving))
 	}
-	s.busy, s.surplus = s.busy+blamed, unplaced-blamed
-	if blamed > 0 {
+	s.busy, s.surplus = s.busy+blamed, s.unplaced-blamed
+	if blamed > s.homeless {
 		s.stuck = s.noRoom
+	}
+}
+
+func (r *reconciler) surveyUnplaced(found *survey, s *slot) {
+	found.unplaced++
+	found.progressed(s.current.startableAt())
+	found.noRoom = s.current.Status.Err
+	if r.lostItsNode(s) {
+		found.homeless++
+		found.nodeDown = "waits for a node: " + found.noRoom
 	}
 }
 
