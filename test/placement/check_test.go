@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"time"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -23,7 +23,6 @@ func checks() []check {
 	return []check{
 		{"states only grow", grows},
 		{"no more tasks than the service wants", count},
-		{"the old task of a place ends before the new one starts", stopsFirst},
 		{"with start-first, an old task stays until the new one runs", startsFirst},
 		{"a task moves to another node when its successor runs", movesFirst},
 		{"tasks leave a drained node a few at a time, when others can take over", leavesLate},
@@ -41,7 +40,7 @@ func checks() []check {
 func ended(t *api.Task) bool { return t.Status.State > api.TaskState_RUNNING }
 
 // wanted reports whether a task should run.
-func wanted(t *api.Task) bool { return t.DesiredState <= api.TaskState_RUNNING && !ended(t) }
+func wanted(t *api.Task) bool { return t.DesiredState < api.TaskState_SHUTDOWN && !ended(t) }
 
 // onNode reports whether the task's engine may run it now.
 func onNode(t *api.Task) bool { return t.Status.State >= api.TaskState_ASSIGNED && !ended(t) }
@@ -102,34 +101,17 @@ func count(before, after store.ReadTx) string {
 		if store.Tasks.Get(before, t.ID) != nil || !wanted(t) {
 			continue
 		}
-		left := slices.DeleteFunc(places[place(t)], func(o *api.Task) bool { return o.ID != t.ID && wasDown(after, o) })
-		if len(left) > 2 || len(left) == 2 && !beside(after, left[0], left[1]) && !prepared(after, left[0], left[1]) {
-			return fmt.Sprintf("there are %d tasks where there is one place: %s", len(left), describe(t))
+		// Only tasks that run may stay beside a new one.
+		if slices.ContainsFunc(places[place(t)], func(o *api.Task) bool { return o.ID != t.ID && o.Status.State != api.TaskState_RUNNING }) {
+			return "another task is on its way in the slot of " + describe(t)
 		}
 	}
 	return ""
 }
 
-// beside reports whether two tasks may run in one place: one is to follow the other, which moves, has another spec, or must leave its node, or
-// the node of one is or was down.
-func beside(tx store.ReadTx, a, b *api.Task) bool {
-	s := store.Services.Get(tx, a.ServiceID)
-	if a.DesiredState == api.TaskState_RUNNING && b.DesiredState == api.TaskState_RUNNING && (wasDown(tx, a) || wasDown(tx, b)) {
-		return true
-	}
-	return a.Moves || b.Moves ||
-		(s == nil || s.Spec.Update.GetOrder() == api.UpdateConfig_START_FIRST) && (!a.Spec.Equal(&b.Spec) || leaves(tx, a) || leaves(tx, b))
-}
-
-// prepared reports whether one of two tasks waits until the other one has left its node.
-func prepared(tx store.ReadTx, a, b *api.Task) bool {
-	return leaves(tx, a) && b.DesiredState == api.TaskState_READY || leaves(tx, b) && a.DesiredState == api.TaskState_READY
-}
-
-// wasDown reports whether a task's node is down, or has been a short while ago.
-func wasDown(tx store.ReadTx, t *api.Task) bool {
-	n := store.Nodes.Get(tx, t.NodeID)
-	return t.Status.State == api.TaskState_RUNNING && n != nil && (n.Status.State == api.NodeStatus_DOWN || n.Meta.Version.Index > t.Meta.Version.Index)
+// overlaps reports whether a service starts a task before it stops the one that it replaces.
+func overlaps(s *api.Service) bool {
+	return s.Spec.Update.GetOrder() == api.UpdateConfig_START_FIRST && !s.Spec.NodeLoss.GetWait()
 }
 
 // replaced yields the running tasks that end in this revision because their service has another spec.
@@ -137,7 +119,8 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 	return func(yield func(*api.Task, *api.Service) bool) {
 		for _, t := range find(after, store.All()) {
 			old, s, n := store.Tasks.Get(before, t.ID), store.Services.Get(after, t.ServiceID), store.Nodes.Get(after, t.NodeID)
-			fits := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
+			fits := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE &&
+				n.Spec.Annotations.Labels["avoid"] != "yes"
 			if old != nil && s != nil && fits && old.DesiredState == api.TaskState_RUNNING && t.DesiredState == api.TaskState_SHUTDOWN &&
 				t.Status.State == api.TaskState_RUNNING && !t.Spec.Equal(&s.Spec.Task) && !yield(t, s) {
 				return
@@ -148,14 +131,19 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 
 func startsFirst(before, after store.ReadTx) string {
 	for t, s := range replaced(before, after) {
-		follows := func(o *api.Task) bool {
-			return place(o) == place(t) && o.Meta.CreatedVersion.Index > t.Meta.CreatedVersion.Index && o.Status.State >= api.TaskState_RUNNING
-		}
-		if s.Spec.Update.GetOrder() == api.UpdateConfig_START_FIRST && !slices.ContainsFunc(find(after, store.All()), follows) {
+		if overlaps(s) && !anotherHasRun(before, t) {
 			return "nothing runs yet in place of " + describe(t)
 		}
 	}
 	return ""
+}
+
+// anotherHasRun reports whether a task's slot has another one that stands for it, and runs or has completed.
+func anotherHasRun(tx store.ReadTx, t *api.Task) bool {
+	return slices.ContainsFunc(find(tx, store.ByServiceID(t.ServiceID)), func(o *api.Task) bool {
+		works := o.Status.State == api.TaskState_RUNNING || o.Status.State == api.TaskState_COMPLETE
+		return o.ID != t.ID && place(o) == place(t) && task.Current(o) && works
+	})
 }
 
 func paused(s *api.Service) bool {
@@ -165,44 +153,22 @@ func paused(s *api.Service) bool {
 
 func pauses(before, after store.ReadTx) string {
 	for t, s := range replaced(before, after) {
-		if s.Spec.Update.GetOrder() == api.UpdateConfig_STOP_FIRST && paused(store.Services.Get(before, s.ID)) && paused(s) {
+		if !anotherHasRun(before, t) && paused(store.Services.Get(before, s.ID)) && paused(s) {
 			return describe(t) + "\nis replaced, although " + s.UpdateStatus.Message
 		}
 	}
 	return ""
 }
 
-// stopsFirst looks at tasks that may run from now on. An old task that takes more than a minute to end, or whose node was lost meanwhile,
-// does not hold up the new one.
-func stopsFirst(before, after store.ReadTx) string {
-	tasks := find(after, store.All())
-	for _, t := range tasks {
-		if old := store.Tasks.Get(before, t.ID); t.DesiredState != api.TaskState_RUNNING || old != nil && old.DesiredState == api.TaskState_RUNNING {
-			continue
-		}
-		if store.Time(t.Meta.UpdatedAt).Sub(store.Time(t.Meta.CreatedAt)) >= time.Minute {
-			continue
-		}
-		for _, old := range tasks {
-			n := store.Nodes.Get(after, old.NodeID)
-			there := n != nil && n.Status.State == api.NodeStatus_READY && n.Meta.Version.Index < t.Meta.CreatedVersion.Index
-			if old.ID != t.ID && place(old) == place(t) && onNode(old) && there && !beside(after, old, t) {
-				return fmt.Sprintf("%s\nmay start before %s", describe(t), describe(old))
-			}
-		}
-	}
-	return ""
-}
-
 func doneOnce(before, after store.ReadTx) string {
-	tasks := find(after, store.All())
-	for _, t := range tasks {
+	tasks := find(before, store.All())
+	for _, t := range find(after, store.All()) {
 		if store.Tasks.Get(before, t.ID) != nil {
 			continue
 		}
 		var last *api.Task // before it, in the same place
 		for _, old := range tasks {
-			if old.ID != t.ID && place(old) == place(t) && old.DesiredState != api.TaskState_REMOVE && old.JobIteration.Equal(t.JobIteration) &&
+			if old.ID != t.ID && place(old) == place(t) && task.Current(old) && old.JobIteration.Equal(t.JobIteration) &&
 				(last == nil || cmp.Compare(last.Meta.CreatedVersion.Index, old.Meta.CreatedVersion.Index) < 0) {
 				last = old
 			}

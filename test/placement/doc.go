@@ -4,5 +4,6 @@
 // Everything runs in one goroutine and in virtual time, so that the same decisions always give the same run. Whenever one of these
 // tasks writes, others may do something between its plan and its write, the leader may change, and the outcome may get lost.
 //
-// After each revision, the state is checked: see check_test.go. To check something more, add it to checks there.
+// After each revision, the state is checked: see checks in check_test.go, and rules in rules_test.go for those that need the past.
+// settled_test.go has what must hold once the trouble is over.
 package placement

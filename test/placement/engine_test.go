@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gogo/protobuf/types"
 
@@ -23,18 +24,23 @@ type engine struct {
 	*world
 	id         string
 	connected  bool
+	revision   uint64                // of its assignments
 	containers map[string]*container // by task
 }
 
 type container struct {
 	state, desired api.TaskState
 	image          string
+	task           *api.Task // as it was assigned
+	stopsAt        time.Time // when its grace period ends, once it was told to stop
+	dead           bool      // it has ended with its engine, which has not noticed yet
 }
 
 // What the containers of an image do.
 const (
 	server = "server" // runs until it is stopped
 	batch  = "batch"  // does its work and ends
+	absent = "absent" // cannot be pulled
 )
 
 // join adds a node with an engine.
@@ -53,7 +59,8 @@ func (w *world) join() {
 func (e *engine) connect() {
 	e.tracef("%s connects", e.id)
 	e.connected = e.report(&holdfast.WorkersReport{Nodes: []*holdfast.NodeReport{{NodeID: e.id, Addr: "10.0.0.1", Description: &api.NodeDescription{
-		Hostname: e.id, Resources: &api.Resources{NanoCPUs: cpus}, Platform: &api.Platform{Os: "linux", Architecture: "x86_64"},
+		Hostname: e.id, Platform: &api.Platform{Os: "linux", Architecture: "x86_64"},
+		Resources: &api.Resources{NanoCPUs: cpus, Generic: gpus("a", "b", "c", "d")},
 	}}}})
 	for _, id := range slices.Sorted(maps.Keys(e.containers)) {
 		e.tell(id)
@@ -67,7 +74,7 @@ func (e *engine) work() {
 	}
 	var busy []string
 	for _, id := range slices.Sorted(maps.Keys(e.containers)) {
-		if c := e.containers[id]; c.next() != c.state {
+		if c := e.containers[id]; c.next(e.now) != c.state {
 			busy = append(busy, id)
 		}
 	}
@@ -77,28 +84,59 @@ func (e *engine) work() {
 	}
 	for _, id := range busy {
 		c := e.containers[id]
-		if c.state = c.next(); !e.calm && c.state < api.TaskState_COMPLETE && e.pick(12) == 11 {
+		c.state = c.next(e.now)
+		switch breaks := !e.calm && c.state < api.TaskState_COMPLETE && e.pick(12) == 11; {
+		case breaks && c.state < api.TaskState_RUNNING: // also while its desired state is READY
+			c.state = api.TaskState_REJECTED
+		case breaks:
 			c.state = api.TaskState_FAILED
+		case c.state == api.TaskState_RUNNING:
+			e.started(c.task)
 		}
 		e.tell(id)
 	}
 }
 
 // next returns the state that follows, or the same one.
-func (c *container) next() api.TaskState {
+func (c *container) next(now time.Time) api.TaskState {
 	steps := []api.TaskState{api.TaskState_ASSIGNED, api.TaskState_PREPARING, api.TaskState_READY, api.TaskState_RUNNING}
-	switch at := slices.Index(steps, c.state); {
+	runs := c.state == api.TaskState_RUNNING
+	switch {
 	case c.state > api.TaskState_RUNNING:
 		return c.state
-	case c.desired > api.TaskState_RUNNING:
+	case c.dead:
+		return api.TaskState_ORPHANED // as dispatcher.Server calls it
+	case c.desired >= api.TaskState_SHUTDOWN && (!runs || !now.Before(c.stopsAt)):
 		return api.TaskState_SHUTDOWN
-	case c.state >= c.desired && c.image == batch && c.state == api.TaskState_RUNNING:
+	case runs && c.image == batch:
 		return api.TaskState_COMPLETE
-	case c.state >= c.desired:
+	case runs, c.state >= c.desired:
 		return c.state
-	default:
-		return steps[at+1]
+	case c.state == api.TaskState_PREPARING && c.image == absent:
+		return api.TaskState_REJECTED
 	}
+	return steps[slices.Index(steps, c.state)+1]
+}
+
+// restart ends the engine with its containers, and starts it again. At first, it repeats the states that it has stored.
+func (e *engine) restart() {
+	e.tracef("%s is restarted", e.id)
+	for _, c := range e.containers {
+		c.dead = c.state == api.TaskState_RUNNING
+	}
+	e.connect()
+}
+
+func gpus(names ...string) (all []*api.GenericResource) {
+	for _, name := range names {
+		named := &api.NamedGenericResource{Kind: "GPU", Value: name}
+		all = append(all, &api.GenericResource{Resource: &api.GenericResource_NamedResourceSpec{NamedResourceSpec: named}})
+	}
+	return all
+}
+
+func grace(t *api.Task) time.Duration {
+	return time.Duration(t.Spec.GetContainer().GetStopGracePeriod().GetSeconds()) * time.Second
 }
 
 // tell reports the state of a task, some time later.
@@ -112,6 +150,10 @@ func (e *engine) tell(task string) {
 
 // assignments brings the engine up to date with its tasks, as dispatcher.Server does.
 func (e *engine) assignments() {
+	if e.revision == e.store.Root().Revision() {
+		return
+	}
+	e.revision = e.store.Root().Revision()
 	has := map[string]bool{}
 	for _, t := range find(e.store.Root(), store.ByNodeID(e.id)) {
 		if t.Status.State < api.TaskState_ASSIGNED {
@@ -119,49 +161,20 @@ func (e *engine) assignments() {
 		}
 		has[t.ID] = true
 		if e.containers[t.ID] == nil {
-			e.containers[t.ID] = &container{state: api.TaskState_ASSIGNED, image: t.Spec.GetContainer().GetImage()}
+			e.containers[t.ID] = &container{state: t.Status.State, image: t.Spec.GetContainer().GetImage(), task: t}
 		}
-		e.containers[t.ID].desired = t.DesiredState
+		c := e.containers[t.ID]
+		if c.desired = t.DesiredState; c.desired >= api.TaskState_SHUTDOWN && c.stopsAt.IsZero() {
+			c.stopsAt = e.now.Add(grace(t))
+		}
 	}
 	maps.DeleteFunc(e.containers, func(id string, _ *container) bool { return !has[id] })
-}
-
-// together returns a container that runs although another one runs in its place, if the service does not allow that, or "".
-func (w *world) together() string {
-	runs := map[string]bool{}
-	for _, e := range w.engines {
-		for _, id := range slices.Sorted(maps.Keys(e.containers)) {
-			t := store.Tasks.Get(w.store.Root(), id)
-			if e.containers[id].state != api.TaskState_RUNNING || t == nil || !w.waits(t) {
-				continue
-			}
-			if runs[place(t)] {
-				return describe(t)
-			}
-			runs[place(t)] = true
-		}
-	}
-	return ""
-}
-
-// mayRun reports whether a container may run in the place of a task on a node that is down.
-func (w *world) mayRun(t *api.Task) bool {
-	return slices.ContainsFunc(find(w.store.Root(), store.ByServiceID(t.ServiceID)), func(o *api.Task) bool {
-		return place(o) == place(t) && onNode(o) && store.Nodes.Get(w.store.Root(), o.NodeID).Status.State == api.NodeStatus_DOWN
-	})
-}
-
-// awaitsNode reports whether a container of a service may run on a node that is down, although it was to end.
-func (w *world) awaitsNode(s *api.Service) bool {
-	return slices.ContainsFunc(find(w.store.Root(), store.ByServiceID(s.ID)), func(o *api.Task) bool {
-		return o.DesiredState > api.TaskState_RUNNING && w.mayRun(o)
-	})
 }
 
 // trouble breaks or mends a node.
 func (w *world) trouble() {
 	e := w.engines[w.pick(len(w.engines))]
-	switch w.pick(6) {
+	switch w.pick(9) {
 	case 0, 1:
 		if e.connected = !e.connected; e.connected {
 			e.connect()
@@ -181,14 +194,39 @@ func (w *world) trouble() {
 		})
 		w.engines = slices.DeleteFunc(w.engines, func(o *engine) bool { return o == e })
 		w.join()
+	case 6:
+		e.restart()
+	case 7:
+		w.label(e, []string{"no", "yes"}[w.pick(2)])
+	case 8:
+		w.drainAsDocker(e)
 	}
 }
 
+// label sets the label that keeps the service with a constraint away from a node.
+func (w *world) label(e *engine, avoid string) {
+	w.changeNode(e, "avoid="+avoid, func(s *api.NodeSpec) { s.Annotations.Labels = map[string]string{"avoid": avoid} })
+}
+
+func (w *world) drainAsDocker(e *engine) {
+	w.available(e, api.NodeSpec_ACTIVE)
+	w.changeNode(e, "drained by docker", func(s *api.NodeSpec) { s.Availability = api.NodeSpec_DRAIN })
+}
+
+// available sets the availability of a node. A drain has no deadline, as that of ctl.
 func (w *world) available(e *engine, a api.NodeSpec_Availability) {
-	w.update(fmt.Sprintf("%s: %v", e.id, a), func(tx *store.Tx) error {
+	w.changeNode(e, a.String(), func(s *api.NodeSpec) {
+		if s.Availability, s.Drain = a, nil; a == api.NodeSpec_DRAIN {
+			s.Drain = &api.Drain{}
+		}
+	})
+}
+
+func (w *world) changeNode(e *engine, what string, change func(*api.NodeSpec)) {
+	w.update(e.id+": "+what, func(tx *store.Tx) error {
 		n := store.Nodes.Get(tx, e.id).Copy()
-		n.Spec.Availability = a
-		_, err := store.Nodes.Update(tx, n)
+		change(&n.Spec)
+		_, err := rules.UpdateNode(tx, n.ID, &n.Meta.Version, &n.Spec)
 		return err
 	})
 }
@@ -200,10 +238,4 @@ func find(tx store.ReadTx, by store.By) []*api.Task {
 		panic(err) // the index exists
 	}
 	return all
-}
-
-// waits reports whether a task's service waits for nodes that are down.
-func (w *world) waits(t *api.Task) bool {
-	s := store.Services.Get(w.store.Root(), t.ServiceID)
-	return s != nil && s.Spec.NodeLoss.GetWait()
 }

@@ -64,7 +64,7 @@ func oneRun(before, after store.ReadTx) string {
 		for _, old := range tasks {
 			n := store.Nodes.Get(after, old.NodeID)
 			there := n != nil && n.Status.State == api.NodeStatus_READY && n.Meta.Version.Index+news < after.Revision()
-			if old.ServiceID == t.ServiceID && old.JobIteration.Index < t.JobIteration.Index && onNode(old) && there {
+			if old.ServiceID == t.ServiceID && old.JobIteration.Index < t.JobIteration.Index && old.Status.State == api.TaskState_RUNNING && there {
 				return fmt.Sprintf("%s\nbegins while an earlier run has %s", describe(t), describe(old))
 			}
 		}

@@ -87,6 +87,13 @@ func (l *leadership) work() {
 	}
 }
 
+// watchWorkers runs only the task that notices silent engines.
+func (l *leadership) watchWorkers() {
+	if j := l.tasks[len(l.tasks)-1]; !j.busy {
+		l.run(j)
+	}
+}
+
 func (l *leadership) run(j *job) {
 	root := l.Root()
 	changes := leader.Changes{All: j.all}

@@ -70,10 +70,10 @@ func ends(before, after store.ReadTx, yield func(t *api.Task, s *api.Service, fo
 func movesFirst(before, after store.ReadTx) string {
 	return ends(before, after, func(t *api.Task, s *api.Service, follows []*api.Task) string {
 		least := api.TaskState_RUNNING
-		if s.Spec.NodeLoss.GetWait() { // no two may run at once
+		if !overlaps(s) {
 			least = api.TaskState_READY
 		}
-		if t.Moves && !leaves(after, t) && !slices.ContainsFunc(follows, func(o *api.Task) bool {
+		if t.Moves && !leaves(after, t) && s.Spec.Task.Placement == nil && !anotherHasRun(before, t) && !slices.ContainsFunc(follows, func(o *api.Task) bool {
 			return o.Status.State >= least && o.NodeID != t.NodeID
 		}) {
 			return "nothing runs yet on another node in place of " + describe(t)
@@ -88,11 +88,11 @@ func leavesLate(before, after store.ReadTx) string {
 		least, most := api.TaskState_READY, uint64(1)
 		if u := s.Spec.Update; u != nil {
 			most = u.Parallelism
-			if u.Order == api.UpdateConfig_START_FIRST {
+			if overlaps(s) {
 				least = api.TaskState_RUNNING
 			}
 		}
-		if !leaves(after, t) {
+		if !leaves(after, t) || anotherHasRun(before, t) || store.Nodes.Get(after, t.NodeID).Spec.Drain.GetEvict() {
 			return ""
 		}
 		if !slices.ContainsFunc(follows, func(o *api.Task) bool { return o.Status.State >= least }) {

@@ -17,48 +17,55 @@ import (
 // mutant is a deliberate fault in the product: the text old becomes now. The simulation must find it.
 type mutant struct{ name, file, old, now string }
 
+// always and never return mutants that force a condition.
+func always(name, file, condition string) mutant {
+	return mutant{name, "manager/" + file, condition, "(MUTANT || " + condition + ")"}
+}
+
+func never(name, file, condition string) mutant {
+	return mutant{name, "manager/" + file, condition, "(!MUTANT && (" + condition + "))"}
+}
+
 func mutants() []mutant {
-	const controllers, reports = "manager/controllers/", "manager/dispatcher/leader.go"
+	const c, r, p, d = "controllers/", "controllers/internal/reconcile/", "controllers/internal/placement/", "dispatcher/"
 	return []mutant{
-		{"a task that has changed is overwritten", controllers + "doc.go", `!= e.old.Meta.Version.Index:`, `!= e.old.Meta.Version.Index && !MUTANT:`},
-		{"a place gets two tasks", controllers + "doc.go", `if slices.ContainsFunc(others,`, `if !MUTANT && slices.ContainsFunc(others,`},
-		{"a plan for an earlier version of the service is written", controllers + "plan.go", `if p.service != nil && store`, `if !MUTANT && p.service != nil && store`},
-		{"a plan for an earlier state of the nodes is written", controllers + "scheduler.go", `h.refuses(t) != "" {
-		return errStale`, `!MUTANT && h.refuses(t) != "" {
-		return errStale`},
-		{"host ports are not compared", controllers + "scheduler.go", `if slices.ContainsFunc(hostPorts(t)`, `if !MUTANT && slices.ContainsFunc(hostPorts(t)`},
-		{"a task waits with ports that it does not get", controllers + "scheduler.go", `if s == nil || s.Spec.Endpoint == nil {`, `if MUTANT || s == nil || s.Spec.Endpoint == nil {`},
-		{"reservations are not compared", controllers + "scheduler.go", `if n > 0 && h.reserved`, `if !MUTANT && n > 0 && h.reserved`},
-		{"a new task does not wait for the old one", controllers + "restart.go", `if !ended(old) && old.Status`, `if !MUTANT && !ended(old) && old.Status`},
-		{"what is done is done again", controllers + "restart.go", `case lost && (!ended(t) ||`, `case lost && (MUTANT || !ended(t) ||`},
-		{"the tasks of lost nodes stay", controllers + "lost.go", `case !isDown(n) || p.spec`, `case MUTANT || !isDown(n) || p.spec`},
-		{"a service that allows one container gets two", controllers + "restart.go", `if p.spec.NodeLoss.GetWait() {`, `if !MUTANT && p.spec.NodeLoss.GetWait() {`},
-		{"changes of tasks are missed", controllers + "services.go", `if o.ServiceID != "" {`, `if o.ServiceID != "" && !MUTANT {`},
-		{"a delay never ends", controllers + "services.go", `if delete(s.due, id); !p.again.IsZero() {`, `if delete(s.due, id); !p.again.IsZero() && !MUTANT {`},
-		{"an update is never completed", controllers + "rollout.go", `	case c.old > 0 || c.busy > 0:`, `	case c.old > 0 || c.busy > 0 || MUTANT:`},
-		{"a service starts before those that it depends on", controllers + "restart.go", `if !p.hold(t) &&`, `if (MUTANT || !p.hold(t)) &&`},
-		{"what a service depends on is not followed", controllers + "services.go", `range dependents {`, `range dependents {
-			if MUTANT {
-				continue
-			}`},
-		{"an old task ends before the new one runs", controllers + "successor.go", `return !isDown(n) && !follows`, `return !MUTANT && !isDown(n) && !follows`},
-		{"a task moves before its successor runs", controllers + "successor.go", `	case old.Moves:
-		return !follows`, `	case old.Moves:
-		return !MUTANT && !follows`},
-		{"tasks move to and fro", controllers + "rebalance.go", `return compare(h, from) < 0 }`, `return compare(h, from) < 0 || MUTANT && h != from && compare(h, from) == 0 }`},
-		{"nothing is evened out", controllers + "rebalance.go", `	case next != nil:`, `	case next != nil && !MUTANT:`},
-		{"all tasks leave a drained node at once", controllers + "drain.go", `if p.exits <= 0 {`, `if !MUTANT && p.exits <= 0 {`},
-		{"a task leaves before its successor is prepared", controllers + "drain.go", `if t.Status.State == api.TaskState_READY && (`, `if (MUTANT || t.Status.State == api.TaskState_READY) && (`},
-		{"a run begins before the last one has ended", controllers + "job.go", `&& !p.ending() {`, `&& (MUTANT || !p.ending()) {`},
-		{"each missed run is made up for", controllers + "job.go", `s.NextRun = rules.NextRun(&s.Spec, p.now)`, `if s.NextRun == nil || !MUTANT {
-		s.NextRun = rules.NextRun(&s.Spec, p.now)
-	} else {
-		s.NextRun = rules.NextRun(&s.Spec, store.Time(s.NextRun))
-	}`},
-		{"a run never ends", controllers + "job.go", `outcome != api.JobRun_RUNNING {`, `outcome != api.JobRun_RUNNING && !MUTANT {`},
-		{"an older report wins", reports, `r.Status.State < old.Status.State ||`, `r.Status.State < old.Status.State && !MUTANT ||`},
-		{"the description of a new node is lost", reports, `if n.Description == nil && (old == nil ||`, `if (n.Description == nil || MUTANT) && (old == nil ||`},
-		{"silent nodes stay ready", reports, `if left <= 0 {`, `if !MUTANT && left <= 0 {`},
+		always("a slot gets two tasks", c+"plan.go", `version <= revision`),
+		never("a plan for an earlier spec is written", c+"plan.go", `store.Services.Version(now.tx, p.id) != p.version()`),
+		never("changes of tasks are missed", c+"agenda.go", `t.ServiceID != ""`),
+		never("a delay never ends", c+"agenda.go", `!r.Next.IsZero()`),
+		never("a removed service is not waited for", c+"view.go", `in.Service.Spec.NodeLoss.GetWait()`),
+		never("format 1 stores the progress", c+"write.go", `p.view.format < store.FormatSlots && status != nil`),
+
+		never("a new task does not wait for the old one", r+"release.go", `!r.reached(r.killedBy(other))`),
+		never("a successor may start on the lost node", r+"release.go", `!task.Assigned(s.current.Task)`),
+		never("the restart delay is ignored", r+"release.go", `!r.reached(store.Time(t.SlotState.NextStart))`),
+		never("a task leaves before its successor is prepared", r+"release.go", `s.current.Status.State < api.TaskState_READY`),
+		never("a rejected task is replaced at once", r+"restart.go", `!r.reached(store.Time(t.SlotState.NextStart))`),
+		always("attempts are not counted", r+"restart.go", `t.SlotState.Attempts < policy.MaxAttempts`),
+		never("what is done is done again", r+"restart.go", `condition(t) == api.RestartPolicy_ON_FAILURE`),
+		never("a job without restarts runs twice", r+"restart.go", `r.isJob() && condition(t) == api.RestartPolicy_NONE`),
+		{"an ended task stays desired", "manager/" + r + "actions.go", `case r.oldFormat():`, `case MUTANT || r.oldFormat():`},
+		always("the tasks of lost nodes stay", r+"lost.go", `r.isGlobal() || sticks`),
+		always("start-first wins over never", r+"handover.go", `!r.exclusive()`),
+		always("an old task ends before the new one runs", r+"handover.go", `successor.runs()`),
+		never("a slot has no home", r+"home.go", `r.hasHomes() && t.hasRun()`),
+		never("an update is never completed", r+"update.go", `found.done()`),
+		always("an update is completed with nothing running", r+"survey.go", `s.working > 0`),
+		never("nothing is evened out", r+"rebalance.go", `r.reached(store.Time(r.Cluster.Node(to.ID).Status.Since).Add(settleDelay))`),
+		always("all tasks leave a drained node at once", r+"drain.go", `room > 0`),
+		never("a run begins before the last one has ended", r+"job.go", `!isDown(t.node) || r.exclusive()`),
+		never("a run never ends", r+"job.go", `outcome != api.JobRun_RUNNING`),
+		always("a service starts before those that it depends on", r+"dependency.go", `r.hasStarted()`),
+
+		never("a plan for an earlier state of the nodes is written", p+"write.go", `stale[d.host]`),
+		never("host ports are not compared", p+"filter.go", `taken[a.resource] > 0`),
+		never("reservations are not compared", p+"filter.go", `a.n > h.capacity[a.resource]-taken[a.resource]`),
+		always("a GPU is given twice", p+"resources.go", `h.held[u.resource] == 0`),
+		never("a sticky slot leaves its node", p+"plan.go", `g.sticky && h.isEngine()`),
+		always("tasks move to and fro", p+"balance.go", `bySpread(to, from) < 0`),
+
+		always("an older report wins", d+"leader.go", `earlier.State <= later.State`),
+		never("silent nodes stay ready", d+"liveness.go", `now.Sub(s.since) >= missedBeats*s.period`),
 	}
 }
 
@@ -98,7 +105,7 @@ func TestMutants(t *testing.T) {
 
 // run looks for a seed that fails with the mutant, and not without it.
 func (m mutant) run(t *testing.T) {
-	const most = 150
+	const most = 400
 	for seed := range uint64(most) {
 		planted.Plant(m.name)
 		failed := simulate(t, seed)

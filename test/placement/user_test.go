@@ -2,14 +2,11 @@ package placement
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -31,14 +28,40 @@ const completions = 3
 // small is a network with few addresses, so that they are soon used again.
 const small = "small"
 
+func named(name string) *api.ServiceSpec {
+	return &api.ServiceSpec{
+		Annotations: api.Annotations{Name: name}, Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 2}},
+		Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: server}}},
+	}
+}
+
+// someServices chooses the services of a run. With fewer of them, more happens to each.
+func (w *world) someServices() []*api.ServiceSpec {
+	all := append(services(), delicateServices()...)
+	first := w.pick(len(all))
+	return append(all, all...)[first : first+1+w.pick(6)]
+}
+
+// delicateServices returns the services that have rules of their own.
+func delicateServices() []*api.ServiceSpec {
+	db, sticky, pay, typo, picky := named("db"), named("sticky"), named("pay"), named("typo"), named("picky")
+	db.Task.GetContainer().Mounts = []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}
+	db.Task.GetContainer().StopGracePeriod, db.Rebalance = types.DurationProto(90*time.Second), true
+	sticky.Sticky = true
+	pay.Mode = &api.ServiceSpec_ReplicatedJob{ReplicatedJob: &api.ReplicatedJob{TotalCompletions: completions, MaxConcurrent: 2}}
+	pay.Task.GetContainer().Image, pay.Task.Restart = batch, &api.RestartPolicy{Condition: api.RestartPolicy_NONE}
+	typo.Task.GetContainer().Image = absent
+	typo.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_ANY, Delay: types.DurationProto(20 * time.Second), MaxAttempts: 3}
+	typo.Update = &api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_CONTINUE}
+	picky.Task.Placement = &api.Placement{Constraints: []string{"node.labels.avoid!=yes"}}
+	one := &api.GenericResource_DiscreteResourceSpec{DiscreteResourceSpec: &api.DiscreteGenericResource{Kind: "GPU", Value: 1}}
+	picky.Task.Resources = &api.ResourceRequirements{Reservations: &api.Resources{Generic: []*api.GenericResource{{Resource: one}}}}
+	picky.NodeLoss = &api.NodeLoss{Delay: types.DurationProto(2 * time.Minute)}
+	return []*api.ServiceSpec{db, sticky, pay, typo, picky}
+}
+
 // services returns the specs of the services that users create. All of them together fit on the nodes.
 func services() []*api.ServiceSpec {
-	named := func(name string) *api.ServiceSpec {
-		return &api.ServiceSpec{
-			Annotations: api.Annotations{Name: name}, Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 2}},
-			Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: server}}},
-		}
-	}
 	large, published, agent, once, open, plain := named(heavy), named(port), named("agent"), named("once"), named("open"), named("plain")
 	open.Endpoint = &api.EndpointSpec{Ports: []*api.PortConfig{{TargetPort: 80}}}
 	open.Task.Networks = []*api.NetworkAttachmentConfig{{Target: small}}
@@ -53,7 +76,8 @@ func services() []*api.ServiceSpec {
 	open.Update, open.Rollback = startFirst(api.UpdateConfig_ROLLBACK), startFirst(api.UpdateConfig_PAUSE)
 	agent.Update, agent.Rollback = startFirst(api.UpdateConfig_CONTINUE), startFirst(api.UpdateConfig_CONTINUE)
 	large.NodeLoss = &api.NodeLoss{Wait: true}
-	large.Update = &api.UpdateConfig{Parallelism: 1, Delay: types.DurationProto(10 * time.Second)}
+	large.Update = &api.UpdateConfig{Parallelism: 1, Delay: types.DurationProto(10 * time.Second), Order: api.UpdateConfig_START_FIRST}
+	large.Task.GetContainer().StopGracePeriod = types.DurationProto(20 * time.Second)
 	once.Task.GetContainer().Image = batch
 	once.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_ON_FAILURE, Delay: types.DurationProto(0)}
 	job := named("job")
@@ -69,8 +93,8 @@ func services() []*api.ServiceSpec {
 
 // use lets a user create, change or remove a service.
 func (w *world) use() {
-	specs := services()
-	spec := specs[w.pick(len(specs))]
+	spec := w.specs[w.pick(len(w.specs))].Copy()
+	spec.Sticky = spec.Sticky && !w.past.upgraded // format 1 refuses it
 	name := spec.Annotations.Name
 	found, err := store.Services.FindAll(w.store.Root(), store.ByName(name))
 	if err != nil {
@@ -125,57 +149,4 @@ func (w *world) resume() {
 			return err
 		})
 	}
-}
-
-// missing returns what the services lack once everything has settled, or "". A task that fits on none of the nodes that are up may wait.
-func (w *world) missing() string {
-	tx := w.store.Root()
-	up := map[string]bool{}
-	for _, e := range w.engines {
-		up[e.id] = e.connected && store.Nodes.Get(tx, e.id).Spec.Availability == api.NodeSpec_ACTIVE
-	}
-	got := map[string]int{}
-	for _, t := range find(tx, store.All()) {
-		s := store.Services.Get(tx, t.ServiceID)
-		switch {
-		case s == nil && (up[t.NodeID] || !onNode(t)):
-			return "there is no service for " + describe(t)
-		case s == nil, t.DesiredState == api.TaskState_READY && unmet(tx, s) != nil:
-		case wanted(t) && t.Status.State == api.TaskState_RUNNING && up[t.NodeID] && t.Spec.Equal(&s.Spec.Task), // it runs,
-			t.Status.State == api.TaskState_COMPLETE && t.DesiredState == api.TaskState_RUNNING, // or has done its work,
-			s.Spec.NodeLoss.GetWait() && wanted(t) && w.mayRun(t):                               // or waits for its node, or for a container that may still run there
-			got[s.ID]++
-		case s.Spec.NodeLoss.GetWait() && wanted(t) && w.awaitsNode(s): // or is to be replaced after another one, which waits for its node
-			got[s.ID]++
-		case onNode(t) && store.Nodes.Get(tx, t.NodeID).Status.State == api.NodeStatus_READY && !(single(s) && leaves(tx, t)): // without room elsewhere it stays
-			return "this should have ended, or run: " + describe(t)
-		}
-	}
-	for _, s := range w.services() {
-		if unmet(tx, s) != nil {
-			continue
-		}
-		want := len(slices.DeleteFunc(slices.Collect(maps.Values(up)), func(up bool) bool { return !up }))
-		if r := s.Spec.GetReplicated(); r != nil {
-			if !single(s) || int(r.Replicas) < want { //nolint:gosec // small
-				want = int(r.Replicas) //nolint:gosec // small
-			}
-		}
-		if run := kinds.LastRun(s); run != nil && run.Outcome != api.JobRun_COMPLETE {
-			return fmt.Sprintf("the last run of %s is %v: %s", s.Spec.Annotations.Name, run.Outcome, run.Message)
-		} else if run != nil {
-			want = completions
-		} else if s.Spec.Schedule != nil { // it has never been due
-			want = 0
-		}
-		state := s.UpdateStatus.GetState()
-		if !single(s) && // they may wait for another node
-			(state == api.UpdateStatus_UPDATING || state == api.UpdateStatus_ROLLBACK_STARTED) {
-			return fmt.Sprintf("the update of %s is never completed: %s", s.Spec.Annotations.Name, s.UpdateStatus.Message)
-		}
-		if got[s.ID] != want && !(s.Spec.NodeLoss.GetWait() && got[s.ID] > want) { // one may be on the node that stays away
-			return fmt.Sprintf("%s has %d tasks, want %d", s.Spec.Annotations.Name, got[s.ID], want)
-		}
-	}
-	return ""
 }

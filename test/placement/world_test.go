@@ -3,6 +3,7 @@ package placement
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,9 @@ type world struct {
 	depth   int                    // of events during other events
 	calm    bool                   // nothing breaks any more
 	trace   []string
+	past    past
+	rested  uint64             // the revision that checkAtRest has seen last
+	specs   []*api.ServiceSpec // of the services that this run uses
 }
 
 // failure is the panic of a failed check.
@@ -48,7 +52,8 @@ func (w *world) tracef(format string, args ...any) {
 // run simulates a cluster for a number of events, and then until it has recovered. It returns what failed, with the last
 // events and all tasks, or "".
 func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
-	w := &world{pick: pick, now: storetest.Start()}
+	w := &world{pick: pick, now: storetest.Start(), past: newPast()}
+	w.specs = w.someServices()
 	w.store = storetest.NewLeader(t, "m", store.Options{ClusterID: clusterID, Clock: func() time.Time { return w.now }}).Auto(true).Store
 	defer func() {
 		if p := recover(); p != nil {
@@ -64,9 +69,11 @@ func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
 	}()
 	w.seen = w.store.Root()
 	w.elect()
-	w.update("a cluster", func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: store.Format, Spec: api.ClusterSpec{
-			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 2},
+	format, history := []uint32{store.Format, store.Format, store.Format, 1}[w.pick(4)], []int64{3, 0, -1}[w.pick(3)]
+	w.past.upgraded = format == 1
+	w.update(fmt.Sprintf("a cluster with format %d and a history of %d", format, history), func(tx *store.Tx) error {
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: format, Spec: api.ClusterSpec{
+			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: history},
 		}})
 		return err
 	})
@@ -104,14 +111,12 @@ func (w *world) check() {
 	if now.Revision() == w.seen.Revision() {
 		return
 	}
-	for _, c := range checks() {
+	for _, c := range append(checks(), w.rules()...) {
 		if wrong := c.wrong(w.seen, now); wrong != "" {
 			w.fail("%s: %s", c.name, wrong)
 		}
 	}
-	if wrong := w.together(); wrong != "" {
-		w.fail("a service that allows one container in each place has two: %s", wrong)
-	}
+	w.remember(w.seen, now)
 	const most = 6
 	w.roots = append(w.roots, now)
 	w.roots = w.roots[max(0, len(w.roots)-most):]
@@ -123,8 +128,10 @@ func (w *world) happen() {
 	w.depth++
 	defer func() { w.depth-- }()
 	switch n := w.pick(20); {
-	case n < 6:
+	case n < 5:
 		w.leader.work()
+	case n < 6:
+		w.catchUp()
 	case n < 10:
 		w.engines[w.pick(len(w.engines))].work()
 	case n < 13:
@@ -140,10 +147,20 @@ func (w *world) happen() {
 	}
 }
 
-// pass lets time pass. The engines send heartbeats meanwhile.
+// catchUp lets some seconds pass without trouble, so that the next trouble finds tasks that run.
+func (w *world) catchUp() {
+	if w.depth == 1 {
+		w.calm = true
+		w.work(time.Duration(1+w.pick(20)) * time.Second)
+		w.calm = false
+	}
+}
+
+// pass lets time pass. The engines send heartbeats meanwhile, and the leader looks for silent ones: after a longer gap, it would blame itself.
 func (w *world) pass(d time.Duration) {
-	const beat = 5 * time.Second
+	const beat = 2 * time.Second
 	for ; d > 0; d -= beat {
+		w.leader.watchWorkers()
 		w.now = w.now.Add(min(d, beat))
 		r := &holdfast.WorkersReport{}
 		for _, e := range w.engines {
@@ -193,6 +210,7 @@ func (w *world) recover() {
 	w.calm = true
 	gone, drained := w.engines[0], w.engines[1]
 	for _, e := range w.engines {
+		w.label(e, "no")
 		if w.available(e, api.NodeSpec_ACTIVE); !e.connected && e != gone {
 			e.connect()
 		}
@@ -201,12 +219,32 @@ func (w *world) recover() {
 	w.suspend()
 	w.resume()
 	w.settle()
+	w.raiseFormat()
 	w.available(drained, api.NodeSpec_DRAIN)
 	w.settle()
+	w.drainAsDocker(drained)
+	w.settle()
+	if left := slices.DeleteFunc(find(w.store.Root(), store.ByNodeID(drained.id)), ended); slices.ContainsFunc(left, onNode) {
+		w.fail("a drain through Docker's API empties the node: %s", describe(left[0]))
+	}
+}
+
+// raiseFormat ends an upgrade, which must start and stop nothing.
+func (w *world) raiseFormat() {
+	released, stopped := len(w.past.released), len(w.past.stopped)
+	w.update("the format is raised", func(tx *store.Tx) error {
+		c := store.Clusters.Get(tx, clusterID).Copy()
+		c.Format = store.Format
+		_, err := store.Clusters.Update(tx, c)
+		return err
+	})
+	if w.work(time.Minute); len(w.past.released) != released || len(w.past.stopped) != stopped {
+		w.fail("raising the format starts and stops no task")
+	}
 }
 
 func (w *world) settle() {
-	const long, idle = 15 * time.Minute, 10 * time.Minute // a task that failed often is started again after 5 minutes
+	const long, idle = 12 * time.Minute, 6 * time.Minute // a task that failed often is started again after 5 minutes
 	if w.work(long) > endless {
 		w.fail("it settles: there were more than %d revisions", endless)
 	}
@@ -237,6 +275,8 @@ func (w *world) work(d time.Duration) (revisions uint64) {
 		w.report(&holdfast.WorkersReport{Tasks: late})
 		w.leader.work()
 		if w.store.Root().Revision() == before {
+			w.checkAtRest()
+			w.leader.behind = 0
 			w.pass(5 * time.Second)
 		} else {
 			w.now = w.now.Add(10 * time.Millisecond)

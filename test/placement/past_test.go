@@ -1,0 +1,95 @@
+package placement
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/api"
+	"holdfast/manager/state/store"
+)
+
+// past is what the simulation has seen. The rules are checked against it, and not against the state that the reconciler stores.
+type past struct {
+	upgraded bool // the cluster began with format 1, where an election loses some state
+
+	released, stopped map[string]time.Time // when tasks were told to start, and to stop
+	down              map[string]time.Time // when nodes went down last
+	homes             map[string][]string  // by slot: the nodes where it ran last
+	failures          map[string]failures  // by slot
+	starts            map[string]int       // by run of a job and slot
+	worked            map[string]bool      // by version of a service
+}
+
+// failures are those of one slot with one version of its service.
+type failures struct {
+	version string
+	at      []time.Time
+}
+
+func newPast() past {
+	return past{
+		released: map[string]time.Time{}, stopped: map[string]time.Time{}, down: map[string]time.Time{},
+		homes: map[string][]string{}, failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
+	}
+}
+
+func version(serviceID string, spec *api.TaskSpec) string {
+	return fmt.Sprint(serviceID, spec.GetContainer().Env, spec.ForceUpdate)
+}
+
+// attempt identifies the tasks of a slot that count against the same restart policy.
+func attempt(t *api.Task) string { return fmt.Sprint(version(t.ServiceID, &t.Spec), t.JobIteration) }
+
+func mayStart(t *api.Task) bool {
+	return t != nil && (t.DesiredState == api.TaskState_RUNNING || t.DesiredState == api.TaskState_COMPLETE)
+}
+
+func isDown(n *api.Node) bool { return n != nil && n.Status.State == api.NodeStatus_DOWN }
+
+// remember adds a revision to the past.
+func (w *world) remember(before, after store.ReadTx) {
+	for _, e := range w.engines {
+		if isDown(store.Nodes.Get(after, e.id)) && !isDown(store.Nodes.Get(before, e.id)) {
+			w.past.down[e.id] = w.now
+		}
+	}
+	homes, current := map[string][]string{}, map[string]*api.Task{}
+	tasks := find(after, store.All())
+	for _, t := range tasks {
+		if t.DesiredState < api.TaskState_SHUTDOWN || t.SlotState.GetFinal() {
+			current[place(t)] = t // IDs grow, so the newest is the last
+		}
+		if wanted(t) && t.Status.State == api.TaskState_RUNNING {
+			homes[place(t)] = append(homes[place(t)], t.NodeID)
+			w.past.homes[place(t)] = homes[place(t)]
+		}
+	}
+	for slot, f := range w.past.failures {
+		if t := current[slot]; t == nil || attempt(t) != f.version || t.Status.State == api.TaskState_RUNNING {
+			delete(w.past.failures, slot)
+		}
+	}
+	for _, t := range tasks {
+		w.rememberTask(store.Tasks.Get(before, t.ID), t, current[place(t)] == t)
+	}
+}
+
+func (w *world) rememberTask(old, t *api.Task, current bool) {
+	if mayStart(t) && !mayStart(old) {
+		w.past.released[t.ID] = w.now
+	}
+	if old == nil || !wanted(old) {
+		return
+	}
+	if t.DesiredState >= api.TaskState_SHUTDOWN {
+		w.past.stopped[t.ID] = w.now
+	}
+	switch t.Status.State {
+	case api.TaskState_RUNNING, api.TaskState_COMPLETE:
+		w.past.worked[version(t.ServiceID, &t.Spec)] = true
+	case api.TaskState_FAILED, api.TaskState_REJECTED:
+		if current {
+			w.past.failures[place(t)] = failures{attempt(t), append(w.past.failures[place(t)].at, w.now)}
+		}
+	}
+}

@@ -1,0 +1,214 @@
+package placement
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"holdfast/api"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+// rules returns the rules of docs/orchestration.md that each revision must keep.
+func (w *world) rules() []check {
+	return []check{
+		{"copies: no task starts beside its predecessor", w.stopsFirst},
+		{"data: a slot returns to its volume", w.returnsHome},
+		{"restarts: delay and attempts are obeyed", w.obeysPolicy},
+		{"updates: they begin with a new spec, and are completed when that runs", w.updatesAreTrue},
+		{"time: no unrelated change moves a timer", keepsTimers},
+		{"placement: each task has a GPU of its own", ownGPUs},
+		{"jobs: a task starts with the present spec", startsWithSpec},
+		{"format 1 stores no new field", keepsFormat},
+	}
+}
+
+// releases yields the tasks that may start from this revision on, with their services.
+func releases(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
+	return func(yield func(*api.Task, *api.Service) bool) {
+		for _, t := range find(after, store.All()) {
+			if mayStart(t) && !mayStart(store.Tasks.Get(before, t.ID)) && !yield(t, store.Services.Get(after, t.ServiceID)) {
+				return
+			}
+		}
+	}
+}
+
+func (w *world) stopsFirst(before, after store.ReadTx) string {
+	for t, s := range releases(before, after) {
+		for _, old := range find(after, store.ByServiceID(s.ID)) {
+			n := store.Nodes.Get(after, old.NodeID)
+			if _, released := w.past.released[old.ID]; !released || place(old) != place(t) || !onNode(old) {
+				continue
+			}
+			stopped, told := w.past.stopped[old.ID]
+			killed := told && w.now.Sub(stopped) > grace(old)
+			delay := time.Duration(s.Spec.NodeLoss.GetDelay().GetSeconds()) * time.Second
+			switch {
+			case !isDown(n) && !killed && !overlaps(s):
+				return fmt.Sprintf("%s\nmay start beside %s", describe(t), describe(old))
+			case isDown(n) && !leaves(after, old) && w.now.Sub(w.past.down[n.ID]) < delay:
+				return fmt.Sprintf("%s\ndoes not wait %v for %s", describe(t), delay, describe(old))
+			case isDown(n) && !onNode(t):
+				return fmt.Sprintf("%s\nmay start on the node of %s", describe(t), describe(old))
+			}
+		}
+	}
+	return ""
+}
+
+// started checks a container that an engine has just started.
+func (w *world) started(t *api.Task) {
+	if t.JobIteration != nil && t.Spec.Restart != nil && t.Spec.Restart.Condition == api.RestartPolicy_NONE {
+		run := fmt.Sprint(place(t), t.JobIteration)
+		if w.past.starts[run]++; w.past.starts[run] > 1 {
+			w.fail("copies: a job without restarts never runs twice: %s", describe(t))
+		}
+	}
+	for _, e := range w.engines {
+		for _, c := range e.containers {
+			// The service may have been removed and created again.
+			rival := c.task.ServiceAnnotations.Name == heavy && c.task.ID != t.ID && (c.task.Slot == t.Slot || c.task.ServiceID != t.ServiceID)
+			if t.ServiceAnnotations.Name == heavy && rival && c.state == api.TaskState_RUNNING && !c.dead {
+				w.fail("copies: replace-after never holds: a copy runs beside %s", describe(t))
+			}
+		}
+	}
+}
+
+// checkAtRest checks what must hold whenever the controllers have nothing left to do for the moment.
+func (w *world) checkAtRest() {
+	soon := func(j *job) bool { return j.all || !j.due.IsZero() && j.due.Sub(w.now) < 100*time.Millisecond }
+	if w.leader.behind > 0 || slices.ContainsFunc(w.leader.tasks, soon) || w.rested == w.store.Root().Revision() {
+		return
+	}
+	tx, taken := w.store.Root(), map[string]bool{}
+	w.rested = tx.Revision()
+	for _, t := range find(tx, store.All()) {
+		if !mayStart(t) || ended(t) || isDown(store.Nodes.Get(tx, t.NodeID)) {
+			continue
+		}
+		if s := store.Services.Get(tx, t.ServiceID); s == nil || taken[place(t)] && !overlaps(s) {
+			w.fail("copies: one of two is stopped at once: %s", describe(t))
+		}
+		taken[place(t)] = true
+	}
+}
+
+func (w *world) returnsHome(before, after store.ReadTx) string {
+	for _, t := range find(after, store.ByTaskState(api.TaskState_ASSIGNED)) {
+		s, homes := store.Services.Get(after, t.ServiceID), w.past.homes[place(t)]
+		isNew := !onNode(store.Tasks.Get(before, t.ID))
+		if !isNew || w.past.upgraded || !s.Spec.Sticky && len(t.Spec.GetContainer().Mounts) == 0 || len(homes) == 0 {
+			continue
+		}
+		excuses := func(id string) bool {
+			n := store.Nodes.Get(after, id)
+			if n == nil || id == t.NodeID {
+				return true
+			}
+			changedMeanwhile := n.Meta.Version.Index > t.Meta.CreatedVersion.Index
+			return !s.Spec.Sticky && (isDown(n) || n.Spec.Availability != api.NodeSpec_ACTIVE || changedMeanwhile)
+		}
+		if !slices.ContainsFunc(homes, excuses) {
+			return fmt.Sprintf("its data is on %v: %s", homes, describe(t))
+		}
+	}
+	return ""
+}
+
+func (w *world) obeysPolicy(before, after store.ReadTx) string {
+	for _, t := range find(after, store.All()) {
+		old, failed := store.Tasks.Get(before, t.ID), w.past.failures[place(t)]
+		if w.past.upgraded || failed.version != attempt(t) {
+			continue
+		}
+		policy := rules.WithDefaults(&api.Service{Spec: api.ServiceSpec{Task: t.Spec}}).Spec.Task.Restart
+		delay, n := time.Duration(policy.Delay.Seconds)*time.Second, len(failed.at)
+		switch {
+		case mayStart(t) && !mayStart(old) && w.now.Sub(failed.at[n-1]) < delay:
+			return "it starts too early: " + describe(t)
+		case old == nil && n > 1 && w.now.Sub(failed.at[n-2]) < delay: // a task is prepared during its delay, and may be rejected then
+			return "it is created too early: " + describe(t)
+		case old == nil && policy.MaxAttempts > 0 && uint64(n) > policy.MaxAttempts:
+			return fmt.Sprintf("after %d failures there is %s", n, describe(t))
+		}
+	}
+	return ""
+}
+
+func (w *world) updatesAreTrue(before, after store.ReadTx) string {
+	for _, s := range w.services() {
+		old, state := store.Services.Get(before, s.ID), s.UpdateStatus.GetState()
+		if old == nil || old.UpdateStatus.GetState() == state {
+			continue
+		}
+		name, now := s.Spec.Annotations.Name, version(s.ID, &s.Spec.Task)
+		outdated := slices.ContainsFunc(find(after, store.ByServiceID(s.ID)), func(t *api.Task) bool { return version(s.ID, &t.Spec) != now })
+		switch {
+		case paused(old) && old.Spec.Task.Equal(&s.Spec.Task):
+			return "the update of " + name + " is resumed without a new spec"
+		case state == api.UpdateStatus_UPDATING && !outdated:
+			return name + " is updated without a new spec"
+		case state == api.UpdateStatus_COMPLETED && s.Spec.GetReplicated().GetReplicas() > 0 && !w.past.worked[now]:
+			return "the update of " + name + " is completed, and nothing has run"
+		}
+	}
+	return ""
+}
+
+func keepsTimers(before, after store.ReadTx) string {
+	for _, t := range find(after, store.ByDesiredState(api.TaskState_READY)) {
+		if old := store.Tasks.Get(before, t.ID); old.GetSlotState() != nil && !old.SlotState.NextStart.Equal(t.SlotState.GetNextStart()) {
+			return "another start is planned for " + describe(t)
+		}
+	}
+	for o := range store.Nodes.After(after, "") {
+		old, n := store.Nodes.Get(before, o.GetID()), store.Nodes.Get(after, o.GetID())
+		if isDown(old) && isDown(n) && old.Status.Since != nil && !old.Status.Since.Equal(n.Status.Since) {
+			return n.ID + " is down since another time"
+		}
+	}
+	return ""
+}
+
+func ownGPUs(_, after store.ReadTx) string {
+	taken := map[string]bool{}
+	for _, t := range find(after, store.All()) {
+		if !onNode(t) || len(t.Spec.Resources.GetReservations().GetGeneric()) == 0 {
+			continue
+		}
+		gpu := fmt.Sprint(t.NodeID, t.AssignedGenericResources)
+		if len(t.AssignedGenericResources) != 1 || taken[gpu] {
+			return fmt.Sprintf("%s has %v", describe(t), t.AssignedGenericResources)
+		}
+		taken[gpu] = true
+	}
+	return ""
+}
+
+func startsWithSpec(before, after store.ReadTx) string {
+	for t, s := range releases(before, after) {
+		if t.JobIteration != nil && !t.Spec.Equal(&s.Spec.Task) {
+			return describe(t)
+		}
+	}
+	return ""
+}
+
+func keepsFormat(_, after store.ReadTx) string {
+	if store.FormatOf(after) >= store.FormatSlots {
+		return ""
+	}
+	for _, t := range find(after, store.All()) {
+		s, n := store.Services.Get(after, t.ServiceID), store.Nodes.Get(after, t.NodeID)
+		if t.SlotState != nil || t.AssignedAt != nil || t.DesiredState == api.TaskState_COMPLETE ||
+			s.GetUpdateStatus().GetProgress() != nil || s.GetHomes() != nil ||
+			n != nil && (n.Status.Since != nil || n.Status.HeartbeatPeriod != nil || n.Spec.Drain != nil) {
+			return "in the service or the node of " + describe(t)
+		}
+	}
+	return ""
+}
