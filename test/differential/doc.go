@@ -1,0 +1,34 @@
+// Package differential plays the same scenarios against SwarmKit's orchestrators and against Holdfast's, and compares what users can
+// observe. A difference fails the test unless an entry in differences_test.go allows it.
+//
+//	go test ./test/differential -run 'TestScripts/a_crash' -v -trace-tasks
+//
+// Scenarios are the scripts in testdata, or are drawn from a seed. Both sides run in virtual time with the engines of package world.
+// SwarmKit's side is the program test/swarmkit/oracle, because its API registers the same protobuf names as ours.
+//
+// SwarmKit breaks ties by map order and random IDs, so it can have several outcomes. Ours must match one of them: after a mismatch,
+// SwarmKit plays again. Ours plays only once.
+//
+// # Scripts
+//
+// A script has one step on each line. It has the nodes n1, n2 and n3, unless its first step is "node". Only "wait" and "observe" take time.
+//
+//	scenario TITLE                      begins a script
+//	node NAME [cpus=4] [LABEL=VALUE]…   an engine joins
+//	image NAME [OPTION]…                pull=, missing, health=, run=, exit=, stop=: see world.Image; other images just run
+//	create SERVICE [OPTION]…            options are named after those of docker service create: see spec_test.go
+//	update SERVICE [OPTION]…            changes the spec that the script last sent
+//	rollback|remove SERVICE
+//	exit SERVICE N CODE                 the Nth running container exits
+//	pick ALIAS SERVICE                  names the node that has the most containers of the service
+//	cut|heal NODE                       the link to the managers; containers run on
+//	stop|kill|start NODE                the engine; its containers exit with 0 (stop), or fail (kill)
+//	drain|pause|activate|remove-node NODE
+//	label NODE [LABEL=VALUE]…           replaces all labels
+//	history LIMIT                       sets the task history limit
+//	elect                               another manager becomes the leader
+//	wait DURATION
+//	observe DURATION                    waits, and ends a period: all since the last "observe" is compared
+//	expect SERVICE ASPECT=VALUE…        what Holdfast must show in that period: see world.Aspect
+//	differs NAME…                       the differences that this script must show; no others are allowed
+package differential
