@@ -1,8 +1,6 @@
 package reconcile
 
 import (
-	"math"
-
 	"holdfast/api"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
@@ -11,31 +9,36 @@ import (
 // prune deletes the tasks of a slot that were removed, and those beyond the history limit. A task stays while an engine has it: it holds
 // addresses, and its successor waits for it.
 func (r *reconciler) prune(s *slot) {
-	keep := r.historyLimit()
+	var history []*instance
+	room := r.HistoryLimit
 	for _, t := range s.tasks {
 		r.orphan(t)
 		switch {
 		case task.Current(t.Task), task.OnNode(t.Task) && t.node != nil:
-		case t.DesiredState == api.TaskState_REMOVE, keep == 0:
+			room-- // as in Swarm, these count against the limit
+		case t.DesiredState == api.TaskState_REMOVE:
 			t.deleted = true
 		default:
-			keep--
+			history = append(history, t)
 		}
+	}
+	if r.HistoryLimit < 0 {
+		return
+	}
+	for _, t := range history[min(len(history), max(room, r.neededHistory())):] {
+		t.deleted = true
 	}
 }
 
-func (r *reconciler) historyLimit() uint64 {
-	if r.HistoryLimit < 0 {
-		return math.MaxUint64
+// neededHistory returns how many ended tasks a slot keeps whatever the limit is.
+func (r *reconciler) neededHistory() (n int) {
+	if len(r.spec.DependsOn) > 0 { // one task shows that the service has started before
+		n = 1
 	}
-	keep := uint64(max(0, r.HistoryLimit-1)) // as in Swarm, the limit includes the current task
-	if len(r.spec.DependsOn) > 0 {           // one task shows that the service has started before
-		keep = max(keep, 1)
+	if r.oldFormat() { // the next leader counts the attempts in the history, and the scheduler looks for the home there
+		n = max(1, count(r.spec.Task.Restart.GetMaxAttempts()))
 	}
-	if r.oldFormat() { // the next leader counts the attempts in the history
-		keep = max(keep, r.spec.Task.Restart.GetMaxAttempts())
-	}
-	return keep
+	return n
 }
 
 // orphan gives up a task that was told to stop, on a node that has been down for a day.
