@@ -49,7 +49,7 @@ func TestManagerScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome,
+			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating,
 		},
 	})
 }
@@ -64,6 +64,23 @@ func engine(ts *testscript.TestScript, _ bool, _ []string) {
 			return err
 		}
 		_, err := store.Nodes.Create(tx, &api.Node{Description: &api.NodeDescription{Hostname: "engine"}})
+		return err
+	})
+	ts.Check(err)
+}
+
+// updating implements "updating SERVICE", which gives the cluster the newest format, and the service an update that is under way.
+func updating(ts *testscript.TestScript, _ bool, args []string) {
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		found, err := store.Services.FindAll(tx, store.ByName(args[0]))
+		if err != nil {
+			return err
+		}
+		s := found[0].Copy()
+		s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_UPDATING, StartedAt: store.Timestamp(tx.Now())}
+		if _, err = store.Services.Update(tx, s); err == nil {
+			_, err = store.Clusters.Create(tx, &api.Cluster{Format: store.Format})
+		}
 		return err
 	})
 	ts.Check(err)

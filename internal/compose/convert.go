@@ -41,6 +41,7 @@ func (c *converter) request() (*holdfast.DeployRequest, error) {
 			return nil, err
 		}
 	}
+	c.misplacedLabels()
 	for key := range c.project.Volumes {
 		if !c.usedVolumes[key] {
 			c.report.ignoredBecause("volumes."+key, "no service mounts it")

@@ -22,8 +22,7 @@ func (c *converter) deploy(path, key string, s types.ServiceConfig, d types.Depl
 	c.schedule(&f, path, d, spec)
 	spec.Task.Restart = c.restart(&f, key, s.Restart, d.RestartPolicy)
 	spec.Task.Placement = placement(&f, path, d.Placement)
-	spec.Rebalance = f.boolean(path+".labels."+labelRebalance, d.Labels[labelRebalance])
-	limits(&f, path+".labels.", d.Labels, spec)
+	c.serviceLabels(&f, path, spec)
 	spec.Task.Resources = c.resources(&f, key, d.Resources)
 	spec.DependsOn = c.dependencies(&f, "services."+key, s.DependsOn)
 	return f.err

@@ -131,7 +131,10 @@ var errorTests = []struct {
 	{"preference", web("deploy: {placement: {preferences: [{spread: ' '}]}}"), []string{"services.web.deploy.placement.preferences[0].spread"}},
 	{"endpoint mode", web("deploy: {endpoint_mode: x}"), []string{"services.web.deploy.endpoint_mode"}},
 	{"mode", web("deploy: {mode: x}"), []string{"services.web.deploy.mode", "replicated-job"}},
-	{"schedule of a service", web("deploy: {labels: {holdfast.schedule: '@daily'}}"), []string{"services.web.deploy.labels.holdfast.schedule", "services.web.deploy.mode to replicated-job"}},
+	{
+		"swarm-cronjob with replicas", web("deploy: {labels: {swarm.cronjob.enable: 'true', swarm.cronjob.schedule: '@daily'}}"),
+		[]string{"services.web.deploy.labels.swarm.cronjob.schedule", "services.web.deploy.mode to replicated-job"},
+	},
 	{"schedule", web("deploy: {mode: global-job, labels: {holdfast.schedule: noon}}"), []string{"services.web.deploy.labels.holdfast.schedule: ", "noon"}},
 	{"time zone", web("deploy: {mode: global-job, labels: {holdfast.schedule: '@daily', holdfast.schedule.time-zone: Berlin}}"), []string{"services.web.deploy.labels.holdfast.schedule.time-zone: ", "Europe/Berlin"}},
 	{"overlap", web("deploy: {mode: global-job, labels: {holdfast.schedule: '@daily', holdfast.schedule.overlap: never}}"), []string{"services.web.deploy.labels.holdfast.schedule.overlap: ", "replace, skip, wait"}},

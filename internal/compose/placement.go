@@ -9,9 +9,6 @@ import (
 	"holdfast/internal/constraint"
 )
 
-// labelRebalance is a label in deploy.labels. With it, tasks move to nodes that have come or have come back.
-const labelRebalance = "holdfast.rebalance"
-
 func placement(f *firstError, path string, p types.Placement) *api.Placement {
 	if len(p.Constraints)+len(p.Preferences) == 0 && p.MaxReplicas == 0 {
 		return nil

@@ -4,19 +4,14 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
 	"holdfast/internal/schedule"
-)
-
-// The labels in deploy.labels that say when a job runs.
-const (
-	labelSchedule = "holdfast.schedule"
-	labelTimeZone = "holdfast.schedule.time-zone"
-	labelOverlap  = "holdfast.schedule.overlap"
+	"holdfast/internal/servicelabel"
 )
 
 // The labels of swarm-cronjob, a program that starts services of Docker's swarm on a schedule.
@@ -27,35 +22,19 @@ const (
 	cronjobReplicas    = "swarm.cronjob.replicas"
 )
 
-func overlaps() map[string]api.Schedule_Overlap {
-	return map[string]api.Schedule_Overlap{"": api.Schedule_SKIP, "skip": api.Schedule_SKIP, "replace": api.Schedule_REPLACE, "wait": api.Schedule_WAIT}
-}
-
-// schedule sets when a job runs, from the labels of the service. A service without replicas becomes a job by that, since swarm-cronjob has no
-// other ones.
+// schedule reads the labels of swarm-cronjob, which the managers leave alone, since that program may be running. A service without replicas
+// becomes a job if it has a schedule of either kind: swarm-cronjob has no other jobs.
 func (c *converter) schedule(f *firstError, path string, d types.DeployConfig, spec *api.ServiceSpec) {
 	at := func(label string) string { return path + ".labels." + label }
-	s := &api.Schedule{
-		Cron: d.Labels[labelSchedule], TimeZone: d.Labels[labelTimeZone], Overlap: choose(f, at(labelOverlap), d.Labels[labelOverlap], overlaps()),
-	}
-	label, replicas := labelSchedule, uint64(1)
-	if _, own := d.Labels[labelSchedule]; !own {
+	replicas := uint64(1)
+	if _, own := d.Labels[servicelabel.Schedule]; !own {
 		if enabled := f.boolean(at(cronjobEnable), d.Labels[cronjobEnable]); !enabled {
-			if s.TimeZone != "" || d.Labels[labelOverlap] != "" {
-				f.fail("%s: is missing; the other labels say more about it", at(labelSchedule))
+			if d.Labels[servicelabel.TimeZone] != "" || d.Labels[servicelabel.Overlap] != "" {
+				f.fail("%s: is missing; the other labels say more about it", at(servicelabel.Schedule))
 			}
 			return
 		}
-		label = cronjobSchedule
-		s.Cron, replicas = c.cronjob(f, at, d.Labels, s)
-	}
-	zone, err := schedule.Zone(s.TimeZone)
-	if err != nil {
-		f.fail("%s: %w", at(labelTimeZone), err)
-		return
-	}
-	if _, err := schedule.Parse(s.Cron, zone); err != nil {
-		f.fail("%s: %w", at(label), err)
+		spec.Schedule, replicas = c.cronjob(f, at, d.Labels)
 	}
 	if r := spec.GetReplicated(); r != nil && r.Replicas == 0 {
 		kinds.SetServiceMode(spec, "replicated-job", replicas)
@@ -66,15 +45,14 @@ func (c *converter) schedule(f *firstError, path string, d types.DeployConfig, s
 			}
 		}
 	}
-	if !kinds.IsJob(spec) {
-		f.fail("%s: only jobs have a schedule; set %s.mode to replicated-job or global-job", at(label), path)
+	if spec.Schedule != nil && !kinds.IsJob(spec) {
+		f.fail("%s: only jobs have a schedule; set %s.mode to replicated-job or global-job", at(cronjobSchedule), path)
 	}
-	spec.Schedule = s
 }
 
-// cronjob reads the labels of swarm-cronjob. It returns the time in cron's format, and the number of tasks.
-func (c *converter) cronjob(f *firstError, at func(string) string, labels types.Labels, s *api.Schedule) (cron string, replicas uint64) {
-	cron, replicas = labels[cronjobSchedule], 1
+// cronjob reads the labels of swarm-cronjob. It returns the schedule and the number of tasks.
+func (c *converter) cronjob(f *firstError, at func(string) string, labels types.Labels) (*api.Schedule, uint64) {
+	cron, replicas := labels[cronjobSchedule], uint64(1)
 	const withSeconds = 6
 	if fields := strings.Fields(cron); len(fields) == withSeconds {
 		if fields[0] != "0" {
@@ -89,11 +67,15 @@ func (c *converter) cronjob(f *firstError, at func(string) string, labels types.
 		}
 		replicas = n
 	}
-	if skip := f.boolean(at(cronjobSkipRunning), labels[cronjobSkipRunning]); !skip && labels[labelOverlap] == "" {
+	if _, err := schedule.Parse(cron, time.UTC); err != nil {
+		f.fail("%s: %w", at(cronjobSchedule), err)
+	}
+	s := &api.Schedule{Cron: cron}
+	if skip := f.boolean(at(cronjobSkipRunning), labels[cronjobSkipRunning]); !skip && labels[servicelabel.Overlap] == "" {
 		s.Overlap = api.Schedule_REPLACE
 	}
-	if s.TimeZone == "" {
-		c.report.warn(fmt.Sprintf("%s: the time is in UTC; for another time zone, set the label %s", at(cronjobSchedule), labelTimeZone))
+	if labels[servicelabel.TimeZone] == "" {
+		c.report.warn(fmt.Sprintf("%s: the time is in UTC; for another time zone, set the label %s", at(cronjobSchedule), servicelabel.TimeZone))
 	}
-	return cron, replicas
+	return s, replicas
 }

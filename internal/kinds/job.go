@@ -25,3 +25,8 @@ func Runs(s *api.Service) bool {
 func Waits(s *api.Service) bool {
 	return IsJob(&s.Spec) && !Runs(s) && (len(s.JobRuns) > 0 || s.JobStatus != nil && s.JobStatus.LastExecution == nil)
 }
+
+// AwaitsRetry reports whether a job has failed, and has no schedule that runs it again. The next deployment or update does.
+func AwaitsRetry(s *api.Service) bool {
+	return s.Spec.Schedule == nil && LastRun(s).GetOutcome() == api.JobRun_FAILED
+}

@@ -100,7 +100,7 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) s
 // waitOf returns why a task waits. Cluster format 1 and Docker's managers do not store that, so it is inferred from the predecessor.
 func waitOf(t *api.Task, older []*api.Task, nodes map[string]*api.Node) api.SlotState_Wait {
 	switch {
-	case task.Unplaced(t): // that outlasts any delay
+	case task.Unplaced(t) && t.SlotState.GetWait() != api.SlotState_PREDECESSOR: // that outlasts any delay, but a predecessor frees room
 		return api.SlotState_PLACEMENT
 	case t.SlotState != nil:
 		return t.SlotState.Wait
@@ -130,6 +130,8 @@ func awaits(n *api.Node) string {
 // whyFinal returns why a task that has ended gets no successor.
 func whyFinal(t *api.Task) string {
 	switch attempts := t.SlotState.GetAttempts(); {
+	case !task.Exited(t): // it was stopped, or lost
+		return "it is not started again"
 	case neverRestarts(t), task.Complete(t) && t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE, attempts == 0:
 		return "its restart policy allows no restart"
 	case attempts == 1:

@@ -15,6 +15,8 @@ import (
 	"holdfast/client"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicelabel"
+	"holdfast/internal/specwarn"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -92,7 +94,8 @@ func (s *Server) createService(ctx context.Context, q *request) error {
 	if err := s.create(ctx, o); err != nil {
 		return err
 	}
-	return q.reply(http.StatusCreated, swarm.ServiceCreateResponse{ID: o.ID})
+	servicelabel.Apply(nil, spec) // as the leader has done
+	return q.reply(http.StatusCreated, swarm.ServiceCreateResponse{ID: o.ID, Warnings: specwarn.Service(nil, spec)})
 }
 
 func (s *Server) updateService(ctx context.Context, q *request) error {
@@ -123,11 +126,12 @@ func (s *Server) updateService(ctx context.Context, q *request) error {
 	default:
 		return failure(statusEngineFault, "unrecognized rollback option %q", rollback)
 	}
-	if _, err := s.client.Control().UpdateService(ctx, r); err != nil {
+	updated, err := s.client.Control().UpdateService(ctx, r)
+	if err != nil {
 		err = reworded(err, "spec.annotations.name", http.StatusNotImplemented, "renaming services is not supported")
 		return reworded(err, "spec.mode", http.StatusNotImplemented, "service mode change is not allowed")
 	}
-	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{})
+	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{Warnings: specwarn.Service(&old.Spec, &updated.Service.Spec)})
 }
 
 // serviceSpec converts a spec, and adds the request's credentials for the registry.

@@ -30,22 +30,25 @@ type dataParts struct {
 }
 
 func (k dataKind[T]) create(tx *store.Tx, o T) (T, error) {
-	if err := k.check(k.parts(o)); err != nil {
+	if err := k.check(tx, k.parts(o)); err != nil {
 		var zero T
 		return zero, errkind.Naming(err, k.table.Noun(), k.table.Name(o))
 	}
 	return k.table.Create(tx, o)
 }
 
-func (k dataKind[T]) check(p dataParts) error {
+func (k dataKind[T]) check(tx store.ReadTx, p dataParts) error {
 	if err := checkAnnotations("spec.annotations", p.annotations, dataName()); err != nil {
 		return err
 	}
 	if err := checkDriver("spec.templating", p.templating); err != nil {
 		return err
 	}
-	if p.driver != nil { // the driver provides the data when a task needs it
-		return checkDriver("spec.driver", p.driver)
+	if p.driver != nil {
+		if err := checkDriver("spec.driver", p.driver); err != nil || Follows(tx) != "" { // a swarm's managers ask the driver for the data
+			return err
+		}
+		return errkind.Field("spec.driver", "secret drivers are not supported").WithHint(hintNoDriver)
 	}
 	switch n := len(*p.data); {
 	case n == 0:

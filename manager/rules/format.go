@@ -3,6 +3,7 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/progress"
 	"holdfast/manager/state/store"
 )
 
@@ -23,4 +24,16 @@ func checkTaskFormat(tx *store.Tx, t *api.Task) error {
 		return nil
 	}
 	return tx.Needs(store.FormatSlots, "the fields assigned_at and slot_state")
+}
+
+// mendForOlderClient corrects a service that was sent back by a client which does not know format 2. Such a client either drops the new
+// fields, or leaves paused_by_user set when it resumes an update.
+func mendForOlderClient(old, s *api.Service) {
+	if len(s.Homes) == 0 {
+		s.Homes = old.Homes
+	}
+	if old.UpdateStatus.GetPausedByUser() && s.UpdateStatus != nil && !progress.IsPaused(s.UpdateStatus) {
+		s.UpdateStatus = s.UpdateStatus.Copy()
+		s.UpdateStatus.PausedByUser = false
+	}
 }

@@ -62,11 +62,20 @@ func changeRuns(tx *store.Tx, old, s *api.Service, forced bool) {
 		s.NextRun = NextRun(&s.Spec, tx.Now())
 	}
 	switch last := kinds.LastRun(s); {
-	case scheduled && forced, !scheduled && !s.Spec.Task.Equal(&old.Spec.Task):
+	case scheduled && forced, !scheduled && changesWork(old, &s.Spec.Task):
 		BeginRun(s, nil, tx.Now())
 	case !scheduled && last != nil && last.Outcome == api.JobRun_COMPLETE && completions(&s.Spec) > completions(&old.Spec):
 		changeRun(s, last, &api.JobRun{Iteration: last.Iteration, DueAt: last.DueAt, StartedAt: last.StartedAt}) // it goes on with the rest
 	}
+}
+
+// changesWork reports whether a job must run with a new spec for its tasks. Deploying with another tool or with fresh registry credentials
+// does not repeat work that is complete.
+func changesWork(old *api.Service, spec *api.TaskSpec) bool {
+	if kinds.LastRun(old).GetOutcome() == api.JobRun_COMPLETE {
+		return !kinds.SameTasks(spec, &old.Spec.Task)
+	}
+	return !spec.Equal(&old.Spec.Task)
 }
 
 func completions(s *api.ServiceSpec) uint64 { return s.GetReplicatedJob().GetTotalCompletions() }

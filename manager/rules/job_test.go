@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
@@ -84,6 +85,36 @@ func TestMoreCompletions(t *testing.T) {
 		var err error
 		if s, err = w.updateService(s, scaleJob(c.completions)); err != nil || runs(s) != c.want {
 			t.Errorf("with %d completions: %q, %v; want %q", c.completions, runs(s), err, c.want)
+		}
+	}
+}
+
+func TestJobIsDeployedAgain(t *testing.T) {
+	same, daily := func(*api.ServiceSpec) {}, when(api.Schedule{Cron: "@daily"})
+	image := func(s *api.ServiceSpec) { s.Task.GetContainer().Image = "other" }
+	emptyParts := func(s *api.ServiceSpec) { s.Task.Placement = &api.Placement{} }
+	for name, c := range map[string]struct {
+		outcome      api.JobRun_Outcome
+		spec, change func(*api.ServiceSpec)
+		want         string
+	}{
+		"failed":                {api.JobRun_FAILED, same, same, "2 running, 1 failed"},
+		"failed, scaled":        {api.JobRun_FAILED, same, scaleJob(3), "2 running, 1 failed"},
+		"failed, new image":     {api.JobRun_FAILED, same, image, "2 running, 1 failed"},
+		"failed, scheduled":     {api.JobRun_FAILED, daily, same, "1 failed"},
+		"failed, now scheduled": {api.JobRun_FAILED, same, daily, "1 failed"},
+		"complete":              {api.JobRun_COMPLETE, same, same, "1 complete"},
+		"complete, other tool":  {api.JobRun_COMPLETE, same, emptyParts, "1 complete"},
+		"complete, new image":   {api.JobRun_COMPLETE, same, image, "2 running, 1 complete"},
+	} {
+		w, spec := newWorld(t), serviceSpec("job")
+		job(1, 2)(spec)
+		s := w.stored(w.service(spec), func(s *api.Service) {
+			c.spec(&s.Spec)
+			rules.EndRun(s, c.outcome, "", time.Now())
+		})
+		if s, err := w.updateService(s, c.change); err != nil || runs(s) != c.want {
+			t.Errorf("%s: %q, %v; want %q", name, runs(s), err, c.want)
 		}
 	}
 }

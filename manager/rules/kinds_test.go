@@ -171,10 +171,10 @@ func TestSecretAndConfigRules(t *testing.T) {
 			}
 		})
 	}
-	w.must(func(tx *store.Tx) error { // the driver provides the data
+	want(t, w.try(func(tx *store.Tx) error {
 		_, err := rules.CreateSecret(tx, &api.SecretSpec{Annotations: named("driven"), Driver: &api.Driver{Name: "vault"}})
 		return err
-	})
+	}), errkind.Invalid, "spec.driver")
 	want(t, w.try(func(tx *store.Tx) error {
 		_, err := rules.CreateSecret(tx, &api.SecretSpec{Annotations: named("x"), Driver: &api.Driver{}})
 		return err

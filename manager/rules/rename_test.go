@@ -157,7 +157,7 @@ func TestRotateRefuses(t *testing.T) {
 	w.must(func(tx *store.Tx) (err error) {
 		spec := secretSpec("driven")
 		spec.Data, spec.Driver = nil, &api.Driver{Name: "vault"}
-		driven, err = rules.CreateSecret(tx, spec)
+		driven, err = store.Secrets.Create(tx, &api.Secret{Spec: *spec})
 		return err
 	})
 	for i := range 511 {

@@ -13,14 +13,21 @@ import (
 func Restore(tx *store.Tx, t *store.AnyTable, version state.Object, rollback bool) (state.Object, error) {
 	name := t.Describe().Name(version)
 	old := t.Get(tx, version.GetID())
+	service, isService := version.(*api.Service)
+	now, _ := old.(*api.Service)
 	switch {
-	case rollback && t.Kind() != holdfast.Kind_KIND_SERVICE:
+	case rollback && !isService:
 		return nil, errkind.Field("rollback", "only services can be rolled back").On(t.Noun(), name)
 	case rollback && old == nil:
 		return nil, errkind.New(errkind.NotFound, "was removed").On(t.Noun(), name).WithHint("restore it: ctl service restore %s", name)
 	case rollback:
-		v, now := version.(*api.Service), old.(*api.Service) //nolint:errcheck // the table's type
-		return untyped(rollBack(tx, now, v.Spec, &api.Version{Index: v.Meta.SpecVersion.Index}))
+		return untyped(rollBack(tx, now, service.Spec, &api.Version{Index: service.Meta.SpecVersion.Index}))
+	case isService && old == nil:
+		again := service.Copy()
+		again.Meta = api.Meta{}
+		return untyped(Earlier.createService(tx, again))
+	case isService:
+		return untyped(Earlier.UpdateService(tx, now.ID, &now.Meta.Version, &service.Spec))
 	case old == nil && t.Kind() == holdfast.Kind_KIND_NODE:
 		return nil, errkind.New(errkind.Refused, "was removed").On(t.Noun(), name).WithHint("let the node join again")
 	case old == nil:

@@ -39,7 +39,7 @@ func rulesOf(t *store.AnyTable) rules {
 		}
 	case holdfast.Kind_KIND_SERVICE:
 		return rules{
-			create: writeFunc(createService), update: writeFunc(updateService), remove: removeFunc(RemoveService),
+			create: writeFunc(Declared.createService), update: writeFunc(updateService), remove: removeFunc(RemoveService),
 			spec: specFunc(func(tx *store.Tx, o *api.Service, v *api.Version) (*api.Service, error) {
 				return UpdateService(tx, o.ID, v, &o.Spec)
 			}),

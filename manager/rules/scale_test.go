@@ -121,12 +121,14 @@ func writeAll(objects ...state.Object) func(*store.Tx) error {
 	}
 }
 
-func TestHomesSurviveAnOlderClient(t *testing.T) {
+func TestOlderClientResumes(t *testing.T) {
 	w := newWorld(t).withSlotsFormat()
-	s := w.stored(w.service(serviceSpec("web")), func(s *api.Service) { s.Homes = []*api.SlotHome{{Slot: 3}} }).Copy()
-	s.Homes, s.UpdateStatus = nil, &api.UpdateStatus{State: api.UpdateStatus_PAUSED}
+	s := w.stored(w.service(serviceSpec("web")), func(s *api.Service) {
+		s.Homes, s.UpdateStatus = []*api.SlotHome{{Slot: 3}}, &api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true}
+	}).Copy()
+	s.Homes, s.UpdateStatus.State = nil, api.UpdateStatus_UPDATING
 	w.must(writeAll(s))
-	if got := store.Services.Get(w.Root(), s.ID); len(got.Homes) != 1 {
+	if got := store.Services.Get(w.Root(), s.ID); len(got.Homes) != 1 || got.UpdateStatus.PausedByUser {
 		t.Errorf("got %v", got)
 	}
 }

@@ -22,14 +22,22 @@ const maxSpecBytes = store.MaxObjectBytes/2 - 64<<10
 
 // CreateService creates a service.
 func CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
+	return Declared.CreateService(tx, spec)
+}
+
+// CreateService creates a service with a spec from this source.
+func (from Source) CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 	if spec == nil {
 		return nil, errkind.Field("spec", "is empty").On(store.Services.Noun(), "")
 	}
-	return createService(tx, &api.Service{Spec: *spec})
+	return from.createService(tx, &api.Service{Spec: *spec})
 }
 
-func createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
+func (from Source) createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	s := *given
+	if err := from.admit(tx, nil, &s.Spec); err != nil {
+		return nil, err
+	}
 	if err := checkServiceSpec(tx, s.ID, &s.Spec); err != nil {
 		return nil, errkind.Naming(err, store.Services.Noun(), s.Spec.Annotations.Name)
 	}
@@ -58,8 +66,13 @@ func allocate(tx *store.Tx, s *api.Service) error {
 }
 
 // UpdateService replaces the spec of a service. The current spec must not have changed since version. An equal spec
-// changes nothing.
+// changes nothing, but a job that has failed runs again.
 func UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	return Edited.UpdateService(tx, id, version, spec)
+}
+
+// UpdateService replaces the spec of a service with one from this source.
+func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 	old, err := typed[*api.Service](forUpdate(tx, store.Services.AnyTable, id, version))
 	if err != nil {
 		return nil, err
@@ -70,9 +83,17 @@ func UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.Serv
 	s := *old
 	s.Spec = *spec
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
-	changed, err := changeSpec(tx, old, &s)
-	if err != nil || !changed {
+	if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
 		return old, err
+	}
+	changed, err := changeSpec(tx, old, &s)
+	if err != nil {
+		return old, err
+	}
+	if kinds.AwaitsRetry(old) && kinds.AwaitsRetry(&s) {
+		BeginRun(&s, nil, tx.Now())
+	} else if !changed {
+		return old, nil
 	}
 	if !keepsUpdate(tx, old, &s.Spec) {
 		s.UpdateStatus = nil
@@ -125,6 +146,9 @@ func RollbackService(tx *store.Tx, id string, version *api.Version) (*api.Servic
 func rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec, version *api.Version) (*api.Service, error) {
 	s := *old
 	s.Spec = spec
+	if err := Earlier.admit(tx, &old.Spec, &s.Spec); err != nil {
+		return nil, err
+	}
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
 		return nil, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
@@ -180,7 +204,8 @@ func changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, err error) {
 func keepsUpdate(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) bool {
 	// If the managers do not run the services, a rollback may stay "started" for ever.
 	unfinished := progress.IsPaused(old.UpdateStatus) || progress.IsUnfinished(old.UpdateStatus) && allocator.Enabled(tx)
-	return unfinished && kinds.OnlyScales(&old.Spec, spec)
+	before := old.Spec // with its labels in effect: if they come into effect only now, the user has not changed them
+	return unfinished && Earlier.admit(tx, nil, &before) == nil && (kinds.OnlyScales(&before, spec) || before.Equal(spec))
 }
 
 // storeService stores a changed service, if the cluster's format has all of its fields.
@@ -200,8 +225,15 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	}
 	s := *given
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
-	if len(s.Homes) == 0 { // a client that does not know the field sends the service back without it
-		s.Homes = old.Homes
+	mendForOlderClient(old, &s)
+	if !s.Spec.Equal(&old.Spec) { // a write of the status must not bring stored labels into effect
+		from := Edited
+		if s.Spec.Equal(old.PreviousSpec) { // a controller rolls it back
+			from = Earlier
+		}
+		if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
+			return nil, err
+		}
 	}
 	if s.SpecVersion.Equal(old.SpecVersion) {
 		_, err = changeSpec(tx, old, &s)

@@ -23,6 +23,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		func() error { return checkTask(t) },
 		func() error { return checkTaskFormat(tx, t) },
 		func() error { return checkTaskSpec(tx, "spec", &t.Spec, false) },
+		func() error { return checkSecretDrivers(tx, "spec", nil, &t.Spec) },
 		func() error { return checkTaskPlace(tx, t, &api.Task{}) },
 	)
 	if err != nil {
@@ -54,6 +55,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 			}
 			return checkTaskSpec(tx, "spec", &t.Spec, false)
 		},
+		func() error { return checkSecretDrivers(tx, "spec", &old.Spec, &t.Spec) },
 		func() error {
 			if t.ServiceID != old.ServiceID {
 				return errkind.Field("service_id", "cannot be changed")

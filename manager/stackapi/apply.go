@@ -9,6 +9,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/fielddiff"
 	"holdfast/manager/allocator"
+	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -71,7 +72,10 @@ func newDeployment(tx *store.Tx, stack string) *deployment {
 // wanted, which frees their ports. Objects that services refer to are created before the services, and removed after
 // them.
 func (d *deployment) apply(p *plan) error {
-	r := p.release
+	r, source := p.release, rules.Declared
+	if r.RollbackOf != 0 {
+		source = rules.Earlier
+	}
 	for _, step := range []func() error{
 		func() error { return d.releases.checkExpected(d.stack, p.expect) },
 		func() error { return d.checkAtomic(&r) },
@@ -80,8 +84,8 @@ func (d *deployment) apply(p *plan) error {
 		func() error { return d.applyNetworks(p.networks) },
 		func() (err error) { r.Secrets, err = secrets().applyData(d, p.secrets); return err },
 		func() (err error) { r.Configs, err = configs().applyData(d, p.configs); return err },
-		func() error { return d.applyServices(p.services) },
-		d.retry,
+		func() error { return d.applyServices(p.services, source) },
+		func() error { return d.retry(p.services) },
 		func() error { return d.networks().removeOthers(d, p.networks, p.keepOthers) },
 		func() error { return d.writeRelease(p, &r) },
 	} {
@@ -116,7 +120,7 @@ func (d *deployment) applyNetworks(want wanted[api.NetworkSpec]) error {
 
 // applyServices creates or updates the wanted services. It tries a service that is refused again after the others,
 // since one of these may release the port that it needs, or no longer depend on it. (Two services cannot exchange their ports.)
-func (d *deployment) applyServices(want wanted[api.ServiceSpec]) error {
+func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.Source) error {
 	specs := make([]*api.ServiceSpec, len(want.items))
 	waiting := make([]int, len(want.items))
 	for i := range want.items {
@@ -130,7 +134,7 @@ func (d *deployment) applyServices(want wanted[api.ServiceSpec]) error {
 		var later []int
 		var refused error
 		for _, i := range waiting {
-			_, err := services().applyObject(d, want.items[i].path, specs[i])
+			_, err := servicesFrom(source).applyObject(d, want.items[i].path, specs[i])
 			switch {
 			case errkind.Is(err, errkind.Refused):
 				later = append(later, i)

@@ -43,13 +43,18 @@ type message interface {
 	Equal(other any) bool
 }
 
-func services() kind[*api.Service, api.ServiceSpec] {
+func services() kind[*api.Service, api.ServiceSpec] { return servicesFrom(rules.Declared) }
+
+func servicesFrom(source rules.Source) kind[*api.Service, api.ServiceSpec] {
 	return kind[*api.Service, api.ServiceSpec]{
 		table: store.Services, field: "services",
 		spec:        func(o *api.Service) *api.ServiceSpec { return &o.Spec },
 		annotations: func(s *api.ServiceSpec) *api.Annotations { return &s.Annotations },
 		wrap:        func(s *api.ServiceSpec) message { return &api.Service{Spec: *s} },
-		create:      rules.CreateService, update: updateService, remove: rules.RemoveService,
+		create:      source.CreateService, remove: rules.RemoveService,
+		update: func(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+			return updateService(tx, source, id, version, spec)
+		},
 	}
 }
 
@@ -95,12 +100,12 @@ func configs() kind[*api.Config, api.ConfigSpec] {
 
 // updateService updates a service. If the mode would change, its error explains more than that of
 // rules.UpdateService.
-func updateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+func updateService(tx *store.Tx, source rules.Source, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 	if from, to := kinds.ServiceMode(&store.Services.Get(tx, id).Spec), kinds.ServiceMode(spec); from != to && spec.Mode != nil {
 		return nil, errkind.Field("spec.mode", "the mode of a service cannot change from %s to %s", from, to).
 			WithHint("deploy the stack without this service first, or give the service another name")
 	}
-	return rules.UpdateService(tx, id, version, spec)
+	return source.UpdateService(tx, id, version, spec)
 }
 
 // updateSecret changes the name and the labels of a secret.

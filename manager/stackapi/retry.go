@@ -2,9 +2,11 @@ package stackapi
 
 import (
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
@@ -12,13 +14,14 @@ import (
 
 // retry restarts the tasks of services that the deployment does not change, but that did not come up after the last one: who deploys the same
 // again wants another try.
-func (d *deployment) retry() error {
+func (d *deployment) retry(want wanted[api.ServiceSpec]) error {
 	if d.dryRun || !allocator.Enabled(d.tx) {
 		return nil
 	}
 	for _, s := range services().ofStack(d.tx, d.stack) {
 		i := slices.IndexFunc(d.changes, func(c *holdfast.StackChange) bool { return c.ID == s.ID })
-		if i < 0 || d.changes[i].Action != holdfast.StackChange_UNCHANGED {
+		_, deployed := want.paths[strings.ToLower(s.Spec.Annotations.Name)] // otherwise it is only kept
+		if !deployed || i < 0 || d.changes[i].Action != holdfast.StackChange_UNCHANGED {
 			continue
 		}
 		if down, err := d.isDown(s); err != nil || !down {
@@ -43,11 +46,14 @@ func (d *deployment) retry() error {
 	return nil
 }
 
-// isDown reports whether the update of a service is paused, or none of its tasks have come up since the last release, which has failed.
+// isDown reports whether the update of a service is paused, its run has failed, or none of its tasks have come up since the last
+// release, which has failed.
 func (d *deployment) isDown(s *api.Service) (bool, error) {
 	switch {
 	case progress.IsPaused(s.UpdateStatus):
 		return true, nil
+	case kinds.Waits(s):
+		return kinds.AwaitsRetry(s), nil
 	case d.releases.deployed().GetFailure() == "", s.Spec.Schedule != nil, progress.IsRollback(s.UpdateStatus):
 		return false, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/servicelabel"
 )
 
 // edit changes a spec. It may be called several times, with a new spec each time.
@@ -43,6 +44,7 @@ func (e *edits) check() error {
 // apply applies the edits of all given flags. An invalid value is a usage error. An edit that the spec does not allow
 // returns an errkind.Error, which is passed on.
 func (e *edits) apply(spec *api.ServiceSpec) error {
+	old := spec.Copy()
 	for _, f := range e.flags {
 		if !e.fs.Changed(f.name) {
 			continue
@@ -54,6 +56,9 @@ func (e *edits) apply(spec *api.ServiceSpec) error {
 		if err != nil {
 			return cli.Usagef("--%s: %v", f.name, err)
 		}
+	}
+	if err := servicelabel.CheckFlags(old, spec, e.fs.Changed); err != nil {
+		return errkind.New(errkind.Invalid, "%v", err).On("service", spec.Annotations.Name)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func runScale(ctx context.Context, env *command.Env, c *client.Client, wait *rol
 	}
 	return command.Each(args, func(arg string) error {
 		name, _, _ := strings.Cut(arg, "=")
-		s, err := change(ctx, c, name, &api.UpdateServiceRequest{}, func(spec *api.ServiceSpec) error {
+		s, err := change(ctx, env, c, name, &api.UpdateServiceRequest{}, func(spec *api.ServiceSpec) error {
 			return setReplicas(spec, wanted[arg])
 		})
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
+	"holdfast/internal/specwarn"
 )
 
 type updateOptions struct {
@@ -94,7 +95,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if o.rollback {
 		req.Rollback = api.UpdateServiceRequest_PREVIOUS
 	}
-	updated, err := change(ctx, c, name, req, func(spec *api.ServiceSpec) error {
+	updated, err := change(ctx, env, c, name, req, func(spec *api.ServiceSpec) error {
 		for _, edit := range []edit{removeRefs, o.edits.apply, add} {
 			if err := edit(spec); err != nil {
 				return err
@@ -118,9 +119,10 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 
 // change applies an edit to the spec of a service. req holds further options of the update.
 func change(
-	ctx context.Context, c *client.Client, name string, req *api.UpdateServiceRequest, edit edit,
+	ctx context.Context, env *command.Env, c *client.Client, name string, req *api.UpdateServiceRequest, edit edit,
 ) (*api.Service, error) {
 	return command.Edit(ctx, c, kinds.Service(), name, func(s *api.Service) (*api.Service, error) {
+		old := s.Spec.Copy()
 		other := s.Spec.Task.Runtime != nil && s.Spec.Task.GetContainer() == nil
 		if err := edit(&s.Spec); err != nil {
 			return nil, err
@@ -130,6 +132,17 @@ func change(
 		}
 		req.ServiceID, req.ServiceVersion, req.Spec = s.ID, &s.Meta.Version, &s.Spec
 		r, err := c.Control().UpdateService(ctx, req)
-		return r.GetService(), err
+		if err != nil {
+			return nil, err
+		}
+		warn(env, old, &r.Service.Spec)
+		return r.Service, nil
 	})
+}
+
+// warn prints what has no effect in a stored spec. old is the spec that it has replaced, or nil.
+func warn(env *command.Env, old, spec *api.ServiceSpec) {
+	for _, warning := range specwarn.Service(old, spec) {
+		env.Notef("warning: service %s: %s", spec.Annotations.Name, warning)
+	}
 }

@@ -177,11 +177,11 @@ func (o ObjectDiff) text(p cli.Printer) string {
 		name = fmt.Sprintf("%s (%s)", o.Name, o.ID)
 	}
 	lines := []string{change(p, "", o.Action, fmt.Sprintf("%s %s %s", o.Kind, cli.Clean(name), o.Action))}
-	width := 0
-	for _, f := range o.Fields {
+	width, shown := 0, folded(o.Fields)
+	for _, f := range shown {
 		width = max(width, utf8.RuneCountInString(cli.Clean(f.Path)))
 	}
-	for _, f := range o.Fields {
+	for _, f := range shown {
 		action, values := f.text()
 		lines = append(lines, change(p, "  ", action, fmt.Sprintf("%-*s   %s", width, cli.Clean(f.Path), values)))
 	}
@@ -212,7 +212,7 @@ func (f field) text() (action, values string) {
 		return cli.Clean(string(v))
 	}
 	switch {
-	case len(f.Old)+len(f.New) == 0: // the values are secret
+	case len(f.Old)+len(f.New) == 0: // the values are secret, or folded
 		return wordChanged, wordChanged
 	case len(f.Old) == 0 && !f.Secret:
 		return wordAdded, value(f.New)

@@ -15,6 +15,8 @@ func TestDiffText(t *testing.T) {
 		{Path: "b\x1b[0m", Old: json.RawMessage("\"\x1b[0m\"")},
 		{Path: "c", Old: json.RawMessage("null"), New: json.RawMessage(`""`)},
 		{Path: "key", Secret: true},
+		{Path: "homes[0].slot", New: json.RawMessage(`"1"`)},
+		{Path: "homes[1].slot", New: json.RawMessage(`"2"`)},
 		{Path: "data", Secret: true, New: json.RawMessage(`"12ab"`)},
 	}}
 	want := strings.Join([]string{
@@ -23,6 +25,7 @@ func TestDiffText(t *testing.T) {
 		`  <31m- b\x1b[0m   "\x1b[0m">`,
 		`  <33m~ c          (no value) → "">`,
 		`  <33m~ key        changed>`,
+		`  <33m~ homes      changed>`,
 		`  <33m~ data       (unknown) → "12ab">`, "",
 	}, "\n")
 	coloured := strings.NewReplacer("<", "\x1b[", ">", "\x1b[0m").Replace(want)

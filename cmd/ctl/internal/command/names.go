@@ -18,6 +18,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
+	"holdfast/internal/spelling"
 )
 
 const (
@@ -87,7 +88,7 @@ func suggest(ctx context.Context, c *client.Client, err error) {
 		}
 		noun, _, _ := strings.Cut(e.Object, " or ")
 		if known, err := names(ctx, c, noun, ""); err == nil && !slices.Contains(known, e.ID) { // otherwise the error stands as it is
-			e.Hint = cli.DidYouMean(e.ID, known)
+			e.Hint = spelling.DidYouMean(e.ID, known)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/spelling"
 )
 
 // Group returns a command that only has subcommands.
@@ -30,7 +31,7 @@ func NeedsCommand(cmd *cobra.Command, args []string) error {
 		}
 	}
 	e := usage(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
-	e.Hint = cmp.Or(cli.DidYouMean(args[0], known), e.Hint)
+	e.Hint = cmp.Or(spelling.DidYouMean(args[0], known), e.Hint)
 	return e
 }
 
@@ -86,7 +87,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var known []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
-		e.Hint = cmp.Or(cli.DidYouMean("--"+unknown.GetSpecifiedName(), known), e.Hint)
+		e.Hint = cmp.Or(spelling.DidYouMean("--"+unknown.GetSpecifiedName(), known), e.Hint)
 	}
 	return e
 }

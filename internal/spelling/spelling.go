@@ -1,4 +1,5 @@
-package cli
+// Package spelling finds the words that a user may have meant.
+package spelling
 
 import (
 	"slices"

@@ -1,0 +1,47 @@
+// Package specwarn finds the parts of a service's spec that are accepted, but do not do what they ask for. ctl and the Docker API show the
+// same warnings.
+package specwarn
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/servicelabel"
+)
+
+// Service returns all warnings about a spec as the managers have stored it. old is the spec that it has replaced, or nil.
+func Service(old, spec *api.ServiceSpec) (all []string) {
+	add := func(format string, findings []servicelabel.Finding) {
+		for _, f := range findings {
+			all = append(all, fmt.Sprintf(format, f.Label, f.Why))
+		}
+	}
+	add("label %s is ignored: %s", servicelabel.Ignored(spec))
+	add("container label %s is ignored: %s", servicelabel.Misplaced(spec.Task.GetContainer().GetLabels()))
+	if old != nil {
+		add("label %s %s", servicelabel.Overridden(old, spec))
+	}
+	return append(all, Fields(spec)...)
+}
+
+// Fields returns the warnings that are not about labels.
+func Fields(s *api.ServiceSpec) (all []string) {
+	warn := func(applies bool, text string) {
+		if applies {
+			all = append(all, text)
+		}
+	}
+	global := s.GetGlobal() != nil || s.GetGlobalJob() != nil
+	startFirst := s.Update.GetOrder() == api.UpdateConfig_START_FIRST || s.Rollback.GetOrder() == api.UpdateConfig_START_FIRST
+	warn(s.NodeLoss.GetWait() && startFirst,
+		"replace-after never wins over the order start-first: each old task stops before its successor starts")
+	warn(s.Rebalance && s.GetReplicated() == nil, "rebalance has no effect: only the tasks of replicated services move")
+	warn(s.Rebalance && s.Sticky, "sticky wins over rebalance: no task moves")
+	warn(s.Sticky && global, "sticky has no effect: global tasks never change their node")
+	warn(s.NodeLoss.GetDelay() != nil && s.GetGlobal() != nil, "replace-after has no effect: global tasks never change their node")
+	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetType() == api.Mount_CLUSTER }),
+		"no task will start: cluster volumes cannot be mounted yet")
+	warn(len(s.Task.ResourceReferences) > 0, "resource_references have no effect: engines get only the secrets and configs of the container")
+	return all
+}

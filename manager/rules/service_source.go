@@ -1,0 +1,58 @@
+package rules
+
+import (
+	"fmt"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/servicelabel"
+	"holdfast/manager/state/store"
+)
+
+// Source says where the spec of a service comes from. That decides how its holdfast.* labels are read.
+type Source int
+
+const (
+	// Edited is a spec that a client has read and changed. It still has the fields that removed labels had set, so those are reset.
+	Edited Source = iota
+	// Declared is a spec that was made anew, as from a Compose file.
+	Declared
+	// Earlier is a spec that the service had before. Rules that are newer than the spec do not block the way back to it.
+	Earlier
+)
+
+// admit applies the labels of a spec, and refuses what is not implemented. old is the spec that it replaces, or nil. spec must be a
+// shallow copy of the caller's.
+func (from Source) admit(tx store.ReadTx, old, spec *api.ServiceSpec) error {
+	next := *spec
+	if from == Earlier {
+		old = spec // nothing in it is new
+	}
+	if from == Edited && old != nil {
+		servicelabel.Withdraw(old, &next)
+	}
+	err := applyLabels(tx, old, &next)
+	if err == nil {
+		before := old.GetTask()
+		err = checkSecretDrivers(tx, "spec.task", &before, &next.Task)
+	}
+	// A swarm that the cluster follows has secret drivers, and none of our fields. Finding that out takes a search, so it comes last.
+	if err == nil && next.Equal(spec) || Follows(tx) != "" {
+		return nil
+	}
+	*spec = next
+	return errkind.Naming(err, store.Services.Noun(), spec.Annotations.Name)
+}
+
+func applyLabels(tx store.ReadTx, old, spec *api.ServiceSpec) error {
+	sticky := spec.Sticky
+	if faults := servicelabel.Apply(old, spec); len(faults) > 0 {
+		return errkind.Field(fmt.Sprintf("spec.annotations.labels[%q]", faults[0].Label), "%s", faults[0].Why)
+	}
+	// A label that an earlier release has stored waits for the format. A new one is refused with the rest of the service.
+	stored := old.GetAnnotations().Labels[servicelabel.Sticky] == spec.Annotations.Labels[servicelabel.Sticky]
+	if spec.Sticky && stored && store.FormatOf(tx) < store.FormatSlots {
+		spec.Sticky = sticky
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package stackapi_test
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+// control changes a service as the controllers do.
+func (w *swarm) control(name string, change func(*api.Service)) {
+	s := w.service(name).Copy()
+	change(s)
+	w.update(func(tx *store.Tx) error {
+		_, err := store.Services.Update(tx, s)
+		return err
+	})
+}
+
+func TestJobIsDeployedAgain(t *testing.T) {
+	same, other := shop(set{"job": "a"}, job), shop(set{"web": "a"})
+	other.KeepOthers = true
+	for name, c := range map[string]struct {
+		outcome api.JobRun_Outcome
+		next    *holdfast.DeployRequest
+		runs    bool
+	}{
+		"failed":           {api.JobRun_FAILED, same, true},
+		"complete":         {api.JobRun_COMPLETE, same, false},
+		"not in the files": {api.JobRun_FAILED, other, false},
+	} {
+		w := newSwarm(t, true, true)
+		w.deploy(same)
+		w.control("shop_job", func(s *api.Service) { rules.EndRun(s, c.outcome, "", time.Now()) })
+		w.deploy(c.next)
+		if s := w.service("shop_job"); kinds.Runs(s) != c.runs {
+			t.Errorf("%s: the runs are %v", name, s.JobRuns)
+		}
+	}
+}
+
+func TestScalingIsNoRetry(t *testing.T) {
+	w := newSwarm(t, true, true)
+	w.deploy(shop(set{"web": "good"}))
+	w.deploy(shop(set{"web": "bad"}))
+	w.control("shop_web", func(s *api.Service) { s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED} })
+	w.deploy(shop(set{"web": "bad"}, func(s *api.ServiceSpec) { s.GetReplicated().Replicas = 3 }))
+	if s := w.service("shop_web"); s.UpdateStatus.GetState() != api.UpdateStatus_PAUSED || s.PreviousSpec.Task.GetContainer().Image != "good" {
+		t.Errorf("got %v", s)
+	}
+}
