@@ -24,6 +24,7 @@ import (
 	"holdfast/manager/controlapi"
 	"holdfast/manager/follow"
 	"holdfast/manager/objectapi"
+	"holdfast/manager/rules"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -79,7 +80,7 @@ func updating(ts *testscript.TestScript, _ bool, args []string) {
 		s := found[0].Copy()
 		s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_UPDATING, StartedAt: store.Timestamp(tx.Now())}
 		if _, err = store.Services.Update(tx, s); err == nil {
-			_, err = store.Clusters.Create(tx, &api.Cluster{Format: store.Format})
+			_, err = store.Clusters.Create(tx, &api.Cluster{Format: store.Format, Spec: rules.DefaultClusterSpec()})
 		}
 		return err
 	})

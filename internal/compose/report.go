@@ -23,6 +23,12 @@ func (r *report) ignoredBecause(path, why string) {
 	r.keys = append(r.keys, fmt.Sprintf("%s (%s)", path, why))
 }
 
+// refused reports a key that can be converted and compared, but not deployed.
+func (r *report) refused(path string) {
+	r.warn(path + ": not supported, the managers refuse it")
+	r.keys = append(r.keys, path)
+}
+
 // unset reports a variable that is not set.
 func (r *report) unset(variable string) {
 	r.warn(fmt.Sprintf("variable %s is not set: using an empty string", variable))

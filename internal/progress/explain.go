@@ -74,6 +74,23 @@ func Unmoved(tasks []*api.Task) (all []string) {
 	return all
 }
 
+// LacksSlots reports whether a replicated service or a running job has fewer slots than it asks for. Only the managers know whether the
+// cluster's task limit is the reason. The tasks must be sorted as by task.Sort.
+func LacksSlots(s *api.Service, tasks []*api.Task) bool {
+	occupied := uint64(0)
+	for slot := range Slots(tasks) {
+		if slices.ContainsFunc(slot, task.Current) {
+			occupied++
+		}
+	}
+	return occupied < WantedSlots(s) && !kinds.Waits(s)
+}
+
+// WantedSlots returns the number of slots that a replicated service or job asks for, and 0 in the global modes.
+func WantedSlots(s *api.Service) uint64 {
+	return s.Spec.GetReplicated().GetReplicas() + s.Spec.GetReplicatedJob().GetTotalCompletions()
+}
+
 // Slots yields the tasks of each slot, the newest first. The tasks must be sorted as by task.Sort.
 func Slots(tasks []*api.Task) iter.Seq[[]*api.Task] {
 	return func(yield func([]*api.Task) bool) {

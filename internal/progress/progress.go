@@ -134,7 +134,7 @@ func IsPausedByUser(u *api.UpdateStatus) bool {
 func Failures(s *api.Service, tasks []*api.Task, counts func(*api.Task) bool) (most int) {
 	in := map[task.Slot]int{}
 	for _, t := range tasks {
-		if task.Exited(t) && counts(t) && task.UpToDate(s, t) {
+		if task.Exited(t) && !ofEarlierRun(s, t) && counts(t) && task.UpToDate(s, t) {
 			in[task.SlotOf(t)]++
 			most = max(most, in[task.SlotOf(t)])
 		}

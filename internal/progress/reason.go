@@ -46,6 +46,8 @@ func needsReason(s *api.Service, t, newest *api.Task, nodes map[string]*api.Node
 	switch {
 	case !task.Current(t):
 		return task.Lost(t, node) && task.Live(newest) && !task.Running(newest)
+	case task.Ended(t) && ofEarlierRun(s, t):
+		return false
 	case task.Up(t, node):
 		return !kinds.IsJob(&s.Spec) && !task.UpToDate(s, t)
 	}
@@ -116,11 +118,7 @@ func waitOf(t *api.Task, older []*api.Task, nodes map[string]*api.Node) api.Slot
 
 // waitsForNode reports whether a task gets no successor while its node is down.
 func waitsForNode(s *api.Service, t *api.Task) bool {
-	return task.Wanted(t) && (t.SlotState.GetWait() == api.SlotState_NODE_DOWN || s.Spec.NodeLoss.GetWait() || neverRestarts(t))
-}
-
-func neverRestarts(t *api.Task) bool {
-	return t.Spec.Restart != nil && t.Spec.Restart.Condition == api.RestartPolicy_NONE
+	return task.Wanted(t) && (t.SlotState.GetWait() == api.SlotState_NODE_DOWN || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t))
 }
 
 func awaits(n *api.Node) string {
@@ -132,7 +130,7 @@ func whyFinal(t *api.Task) string {
 	switch attempts := t.SlotState.GetAttempts(); {
 	case !task.Exited(t): // it was stopped, or lost
 		return "it is not started again"
-	case neverRestarts(t), task.Complete(t) && t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE, attempts == 0:
+	case task.RunsOnce(t), task.Complete(t) && t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE, attempts == 0:
 		return "its restart policy allows no restart"
 	case attempts == 1:
 		return "gave up after 1 attempt to restart it"

@@ -16,8 +16,15 @@ func Starting(t *api.Task) bool {
 }
 
 // Unreplaced reports whether a task has ended, and no successor is planned. In cluster format 1 no task is final, and this also holds for
-// the moment until the reconciler has seen the end. A task that has ended while it was held is replaced after its restart delay.
-func Unreplaced(t *api.Task) bool { return Final(t) || Wanted(t) && !Held(t) && Exited(t) }
+// the moment until the reconciler has seen the end. A task that has ended while it was held waits for its restart delay.
+func Unreplaced(t *api.Task) bool {
+	return Final(t) || Wanted(t) && Exited(t) && (!Held(t) || RunsOnce(t))
+}
+
+// RunsOnce reports whether a task has the restart condition none.
+func RunsOnce(t *api.Task) bool {
+	return t.Spec.Restart != nil && t.Spec.Restart.Condition == api.RestartPolicy_NONE
+}
 
 // Unsupported reports whether a task is held back because its spec asks for something that is not implemented.
 func Unsupported(t *api.Task) bool {

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/store"
 )
 
@@ -60,6 +61,8 @@ type counter struct {
 	down  map[string]*api.Node // by ID
 	lost  map[string]uint64    // tasks on nodes that are down, which nobody knows to run, by service
 	notes int                  // how many more tasks may be looked at for notes
+
+	wanted, limit uint64 // the tasks of the whole cluster, read for the first note
 }
 
 // downNodes finds the nodes that are down. It decodes only those that have changed since it was asked last.
@@ -139,8 +142,27 @@ func (c *counter) in(s *api.Service, state api.TaskState) (uint64, error) {
 	return uint64(n), err
 }
 
+// overLimit returns a note if the cluster's task limit leaves a service fewer slots than it asks for.
+func (c *counter) overLimit(s *api.Service) string {
+	if c.limit == 0 {
+		c.wanted, c.limit = quota.Use(c.tx)
+	}
+	if c.wanted <= c.limit {
+		return ""
+	}
+	slots := quota.Slots(c.tx, s)
+	if slots >= progress.WantedSlots(s) {
+		return ""
+	}
+	return fmt.Sprintf("it cannot grow beyond %d tasks: the services ask for %d, and the cluster's task limit is %d; "+
+		"scale services down, or: ctl cluster update --max-tasks N", slots, c.wanted, c.limit)
+}
+
 // note returns the first reason why tasks do not run.
 func (c *counter) note(s *api.Service) (string, error) {
+	if note := c.overLimit(s); note != "" {
+		return note, nil
+	}
 	var missing []*api.Task
 	for _, state := range slices.Sorted(maps.Keys(api.TaskState_name)) {
 		if api.TaskState(state) == api.TaskState_RUNNING && c.lost[s.ID] == 0 {

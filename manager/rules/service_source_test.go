@@ -38,9 +38,6 @@ func TestStoredLabels(t *testing.T) {
 			return err
 		},
 		"a restore": func(tx *store.Tx, s *api.Service) error {
-			if _, err := rules.RemoveService(tx, s.ID); err != nil {
-				return err
-			}
 			_, err := rules.Restore(tx, store.Services.AnyTable, s, false)
 			return err
 		},
@@ -55,6 +52,12 @@ func TestStoredLabels(t *testing.T) {
 		w.must(writeAll(s))
 		if s = store.Services.Get(w.Root(), s.ID); s.Spec.NodeLoss != nil {
 			t.Fatal("a write of the status has applied the labels")
+		}
+		if name == "a restore" {
+			w.must(func(tx *store.Tx) error {
+				_, err := rules.RemoveService(tx, s.ID)
+				return err
+			})
 		}
 		err := w.try(func(tx *store.Tx) error { return change(tx, s.Copy()) })
 		if s = store.Services.Get(w.Root(), s.ID); err != nil || !s.Spec.NodeLoss.GetWait() || s.Spec.Sticky || s.UpdateStatus == nil {

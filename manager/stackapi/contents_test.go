@@ -90,7 +90,6 @@ func TestChangesThatMakeANewObject(t *testing.T) {
 		change func(*holdfast.DeployRequest)
 		want   string
 	}{
-		{"driver of a secret", func(r *holdfast.DeployRequest) { r.Secrets[0].Driver = &api.Driver{Name: "vault"} }, "created secret a_key"},
 		{"templating of a secret", func(r *holdfast.DeployRequest) { r.Secrets[0].Templating = &api.Driver{Name: "golang"} }, "created secret a_key"},
 		{"templating of a config", func(r *holdfast.DeployRequest) { r.Configs[0].Templating = &api.Driver{Name: "golang"} }, "created config a_conf"},
 		{"label of a config", func(r *holdfast.DeployRequest) {

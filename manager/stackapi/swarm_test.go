@@ -52,7 +52,7 @@ func newSwarm(t *testing.T, controllers, engine bool) *swarm {
 		"gone":    {state: api.TaskState_RUNNING}, // only in the first minute
 	}, time.Now()}
 	w.update(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Spec: api.ClusterSpec{
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: store.Format, Spec: api.ClusterSpec{
 			Controllers: controllers, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 5},
 		}})
 		return err

@@ -126,6 +126,8 @@ func (t *trial) verdict() verdict {
 			if settled = false; t.over(since.Add(restartTime)) {
 				why = fmt.Sprintf("a task is %s for good: %s", kinds.Word(stuck.Status.State), cmp.Or(stuck.Status.Err, stuck.Status.Message))
 			}
+		case kinds.AwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
+			why = "its run has failed: " + kinds.LastRun(s.Service).Message
 		case !s.count.Reached():
 			late = append(late, s)
 		default:

@@ -49,6 +49,7 @@ var flagCases = []struct{ create, update, want string }{
 	{"--mode replicated-job --max-concurrent 3 --replicas 5", "", "maxConcurrent:3,totalCompletions:5"},
 	{"--endpoint-mode dnsrr", "", "mode:DNSRR"},
 	{"--rebalance", "", "rebalance:true"},
+	{"--sticky", "", "sticky:true"},
 	{"--start-deadline 1s", "", "startDeadline:1s"},
 	{"--replace-after never", "", "nodeLoss:{"},
 	{"--schedule @daily --time-zone UTC --schedule-overlap wait --schedule-suspend", "", "cron:@daily,timeZone:UTC,overlap:WAIT,suspended:true"},

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -36,7 +37,17 @@ func runWhy(ctx context.Context, env *command.Env, c *client.Client, name string
 		}
 		nodes[o.GetID()] = o.(*api.Node) //nolint:errcheck // Find has checked the kind
 	}
-	for _, line := range progress.Explain(s, tasks, nodes) {
+	lines := progress.Explain(s, tasks, nodes)
+	if progress.LacksSlots(s, tasks) { // the note of "service ls" says if that is because of the task limit
+		statuses, err := statusesOf(ctx, c, []kinds.Object{s})
+		if err != nil {
+			return err
+		}
+		if note := statuses[s.ID].GetNote(); note != "" && !slices.Contains(lines, note) {
+			lines = append(lines, note)
+		}
+	}
+	for _, line := range lines {
 		if err := env.Printf("%s", cli.Clean(line)); err != nil {
 			return err
 		}
