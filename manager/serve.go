@@ -236,6 +236,7 @@ func (m *Manager) newProxy() *proxy.Proxy {
 	return proxy.New(proxy.Config{
 		Leader: m.leaderAddr, NoLeader: m.node.NoLeader, WithLeader: m.node.WithLeader, Sending: m.traceForwarded(),
 		Dial: func(addr string) (proxy.Conn, error) { return m.dial(addr) }, Self: fmt.Sprint(m.node.Identity().RaftID),
+		NodeID: m.node.Identity().NodeID,
 		NewRequestID: func(seen uint64) string {
 			return wire.FormatRequestID(max(seen, m.store.Root().Revision()), id.New())
 		},

@@ -7,6 +7,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -20,7 +21,7 @@ import (
 	"holdfast/internal/wire"
 )
 
-// Config configures a Proxy. All fields but Sending are required.
+// Config configures a Proxy. All fields but Sending and NodeID are required.
 type Config struct {
 	// Leader returns the leader's address, or "" if this manager knows no leader.
 	Leader func() string
@@ -35,6 +36,7 @@ type Config struct {
 	NewRequestID func(seen uint64) string
 	// Sending is called before a call is forwarded, with the request ID that the leader gets.
 	Sending func(ctx context.Context, method, id string, request any)
+	NodeID  string // of this manager
 }
 
 // Conn is a connection to another manager: a *grpc.ClientConn.
@@ -62,6 +64,10 @@ func (p *Proxy) Forward(ctx context.Context, caller metadata.MD, method string, 
 	reply, err := p.forward(ctx, caller, method, request, 0)
 	if now, forgotten := wire.IsForgottenID(err); forgotten && wire.Incoming(ctx, wire.RequestID) == "" {
 		return p.forward(ctx, caller, method, request, now) // this manager is far behind, and nothing was done
+	}
+	// A manager serves for a moment after it was removed. The leader refuses it then, and not its caller, who can use another manager.
+	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.NotAllowed && e.Object == "node" && e.ID == p.cfg.NodeID {
+		return nil, errkind.New(errkind.NoLeader, "this manager was removed from its cluster").WithHint("nothing was done: use another manager")
 	}
 	return reply, err
 }

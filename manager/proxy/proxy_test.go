@@ -84,7 +84,7 @@ func follower(t *testing.T, l *leader, addr string) api.ControlClient {
 		}
 	}
 	p := proxy.New(proxy.Config{
-		Leader: func() string { return addr }, Self: "7",
+		Leader: func() string { return addr }, Self: "7", NodeID: "follower",
 		NoLeader: func() error { return errkind.New(errkind.NoLeader, "nobody leads") },
 		WithLeader: func(ctx context.Context) (context.Context, context.CancelFunc) {
 			ctx, l.lost = context.WithCancel(ctx)
@@ -175,6 +175,16 @@ func TestLeaderFailures(t *testing.T) {
 				t.Errorf("the leader said %q, and the client got %q", refused, err)
 			}
 		})
+	}
+}
+
+// A client tries another manager if the leader refuses the one that forwards, but not if it refuses the client.
+func TestRemovedFollower(t *testing.T) {
+	for removed, want := range map[string]errkind.Kind{"follower": errkind.NoLeader, "caller": errkind.NotAllowed} {
+		l := &leader{err: errkind.Status(errkind.New(errkind.NotAllowed, "was removed").On("node", removed)).Err()}
+		if _, err := follower(t, l, "leader").CreateService(t.Context(), request()); !errkind.Is(errkind.FromStatus(err), want) {
+			t.Errorf("the %s was removed: %v, want kind %v", removed, err, want)
+		}
 	}
 }
 
