@@ -246,3 +246,17 @@ func TestSpecOnlyKeepsTheRest(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestClientEndsTask(t *testing.T) {
+	w := newWorld(t)
+	var task *api.Task
+	w.must(func(tx *store.Tx) (err error) {
+		task, err = rules.CreateTask(tx, &api.Task{Spec: serviceSpec("web").Task})
+		return err
+	})
+	task = task.Copy()
+	task.Status.State = api.TaskState_FAILED
+	if out, err := w.update(task, false); err != nil || out.(*api.Task).EndedAt == nil {
+		t.Errorf("got %v, %v", out, err)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -45,6 +46,9 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	keepCredentials(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
 	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), cmp.Or(c.SlotState, old.SlotState)
+	if task.Ended(&c) && !task.Ended(old) && c.EndedAt == nil { // restart delays count from it
+		c.EndedAt = store.Timestamp(tx.Now())
+	}
 	t = &c
 	err = first(
 		func() error { return checkTask(t) },
