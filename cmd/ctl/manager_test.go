@@ -50,7 +50,7 @@ func TestManagerScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating,
+			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
 		},
 	})
 }
@@ -81,6 +81,20 @@ func updating(ts *testscript.TestScript, _ bool, args []string) {
 		s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_UPDATING, StartedAt: store.Timestamp(tx.Now())}
 		if _, err = store.Services.Update(tx, s); err == nil {
 			_, err = store.Clusters.Create(tx, &api.Cluster{Format: store.Format, Spec: rules.DefaultClusterSpec()})
+		}
+		return err
+	})
+	ts.Check(err)
+}
+
+// homes implements "homes SERVICE", which changes only the reconciler's bookkeeping.
+func homes(ts *testscript.TestScript, _ bool, args []string) {
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		found, err := store.Services.FindAll(tx, store.ByName(args[0]))
+		if err == nil {
+			s := found[0].Copy()
+			s.Homes = []*api.SlotHome{{Slot: 8}, {Slot: 9}}
+			_, err = store.Services.Update(tx, s)
 		}
 		return err
 	})

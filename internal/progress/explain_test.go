@@ -67,7 +67,9 @@ func TestExplain(t *testing.T) {
 			api.Service{Spec: job}, []*api.Task{task(api.TaskState_COMPLETE), task(api.TaskState_RUNNING)}, []string{"1 of 3 tasks are complete, 1 run"},
 		},
 		"a node that is down": {
-			api.Service{Spec: replicated}, []*api.Task{lost, task(api.TaskState_RUNNING)}, []string{"1 of 2 tasks run", "1 running: its node worker2 is down"},
+			api.Service{Spec: replicated},
+			[]*api.Task{lost, task(api.TaskState_RUNNING)},
+			[]string{"1 of 2 tasks run", "1 running: its node worker2 is down"},
 		},
 		"a node that was down": {
 			api.Service{Spec: replicated}, []*api.Task{twice, twice, task(api.TaskState_RUNNING)}, []string{"3 of 2 tasks run"},

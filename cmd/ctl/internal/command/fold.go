@@ -1,6 +1,11 @@
 package command
 
-import "strings"
+import (
+	"slices"
+	"strings"
+
+	"holdfast/api/holdfast"
+)
 
 // folded returns the fields of a diff for people: each part of the reconciler's bookkeeping gets one line, without values. Scaling a
 // service down would otherwise print two lines for every slot.
@@ -26,4 +31,9 @@ func bookkeeping(path string) string {
 		}
 	}
 	return ""
+}
+
+// onlyBookkeeping reports whether a change concerns nothing but the reconciler's state.
+func onlyBookkeeping(changed []holdfast.FieldDiff) bool {
+	return len(changed) > 0 && !slices.ContainsFunc(changed, func(f holdfast.FieldDiff) bool { return bookkeeping(f.Path) == "" })
 }

@@ -52,7 +52,7 @@ func runHistory(
 	err := locate(ctx, c, k, args, func(id, name string) (err error) {
 		found, err = versions(ctx, c, &holdfast.HistoryRequest{
 			Kind: k.Number, ID: id, Name: name, NewestFirst: o.newest > 0, Fields: true,
-		}, o.newest)
+		}, o.newest, env.HumanOutput())
 		if err == nil && len(found) == 0 {
 			err = errkind.New(errkind.NotFound, "not found, and not in the history either").On(k.Noun, id+name)
 		}
@@ -65,13 +65,17 @@ func runHistory(
 }
 
 // versions returns the requested versions, the oldest first. It returns at most newest of them, or all if that is 0.
+// forPeople leaves out those that changed only the reconciler's bookkeeping.
 func versions(
-	ctx context.Context, c *client.Client, r *holdfast.HistoryRequest, newest uint64,
+	ctx context.Context, c *client.Client, r *holdfast.HistoryRequest, newest uint64, forPeople bool,
 ) ([]*holdfast.Version, error) {
 	var found []*holdfast.Version
 	for v, err := range c.History(ctx, r) {
 		if err != nil {
 			return nil, err
+		}
+		if forPeople && onlyBookkeeping(v.Fields) {
+			continue
 		}
 		if found = append(found, v); uint64(len(found)) == newest {
 			break
@@ -147,7 +151,7 @@ func changedFields(v version) string {
 		return "(compacted)"
 	}
 	var names []string
-	for _, f := range v.Fields {
+	for _, f := range folded(v.Fields) {
 		name := f.Path
 		for _, prefix := range []string{"spec.", "annotations.", "task.", "container."} {
 			name = strings.TrimPrefix(name, prefix)

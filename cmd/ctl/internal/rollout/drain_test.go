@@ -27,14 +27,28 @@ func TestHoldUp(t *testing.T) {
 		tasks []*api.Task   // that came after it
 		want  string
 	}{
-		"its turn comes":     {running, nil, "stays until other tasks of the service run elsewhere"},
-		"it stops":           {api.TaskState_SHUTDOWN, []*api.Task{older(2, newTask("next", 1, running))}, "stops; has 10s"},
-		"no node":            {running, []*api.Task{older(2, waiting)}, noNode},
-		"another is coming":  {running, []*api.Task{older(2, newTask("next", 1, preparing))}, "stays until its successor runs on worker, which is preparing"},
-		"it is tried again":  {running, []*api.Task{older(2, failed), older(3, with(newTask("next", 1, pending), api.TaskState_READY, ""))}, "stays: its successor has ended, and is tried again: no such image"},
-		"of another service": {running, []*api.Task{older(2, newTask("next", 2, preparing))}, "stays until other tasks of the service run elsewhere"},
+		"its turn comes": {running, nil, "stays until other tasks of the service run elsewhere"},
+		"it stops":       {api.TaskState_SHUTDOWN, []*api.Task{older(2, newTask("next", 1, running))}, "stops; has 10s"},
+		"no node":        {running, []*api.Task{older(2, waiting)}, noNode},
+		"another is coming": {
+			running,
+			[]*api.Task{older(2, newTask("next", 1, preparing))},
+			"stays until its successor runs on worker, which is preparing",
+		},
+		"it is tried again": {
+			running,
+			[]*api.Task{older(2, failed), older(3, with(newTask("next", 1, pending), api.TaskState_READY, ""))},
+			"stays: its successor has ended, and is tried again: no such image",
+		},
+		"of another service": {
+			running,
+			[]*api.Task{older(2, newTask("next", 2, preparing))},
+			"stays until other tasks of the service run elsewhere",
+		},
 	} {
-		s := &service{name: "web", leaves: []string{"nold"}, tasks: map[string]*api.Task{"old": older(1, with(newTask("old", 1, running), c.old, ""))}}
+		s := &service{name: "web", leaves: []string{"nold"}, tasks: map[string]*api.Task{
+			"old": older(1, with(newTask("old", 1, running), c.old, "")),
+		}}
 		for _, o := range c.tasks {
 			s.tasks[o.ID] = o
 		}

@@ -426,7 +426,9 @@ func TestInterrupt(t *testing.T) {
 func TestTerminal(t *testing.T) {
 	var out bytes.Buffer
 	d := &display{out: &out, width: 20, height: 5}
-	s := &service{name: "web", now: web(2), tasks: map[string]*api.Task{"a": newTask("a", 1, running), "b": with(newTask("b", 2, pending), running, "no room at all")}}
+	s := &service{name: "web", now: web(2), tasks: map[string]*api.Task{
+		"a": newTask("a", 1, running), "b": with(newTask("b", 2, pending), running, "no room at all"),
+	}}
 	s.now.Spec.Update = &api.UpdateConfig{Monitor: types.DurationProto(time.Second)}
 	d.show(time.Now(), []*service{s}, nil, false)
 	if want := "overall progress: …\n1/2: running\n2/2: pending: no r…\n"; out.String() != want {
