@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -17,6 +18,8 @@ const namespacesRemedy = "run make test as root"
 
 // Machine is a network namespace with an address of its own. Programs that run in it see nothing of the real network.
 type Machine struct {
+	Program string // path of the managerd that Start runs; empty for that of this tree
+
 	t    testing.TB
 	name string // of the namespace
 	port string // of the switch
@@ -122,7 +125,7 @@ func (m *Machine) Namespace() string { return m.name }
 // Start starts managerd on the machine.
 func (m *Machine) Start(args ...string) *Process {
 	m.t.Helper()
-	return m.startProgram(program(m.t, "managerd"), m.name, args...)
+	return m.startProgram(cmp.Or(m.Program, program(m.t, "managerd")), m.name, args...)
 }
 
 func (m *Machine) startProgram(path, name string, args ...string) *Process {

@@ -1,0 +1,44 @@
+package engines
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"holdfast/internal/prereq"
+)
+
+// TestEngineRestarts stops and kills an engine. Tasks that are never restarted otherwise must run again, and a completed job must not.
+func TestEngineRestarts(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	s := newHoldfastSite(t, 1)
+	s.create("web", "--replicas 3 --restart-condition none app:1")
+	s.create("job", "--mode replicated-job app:1 true")
+	s.await("web", allRun(3))
+	s.await("job", observation{1, 1, "1 complete/complete", ""})
+	e := s.engines[0]
+	e.stop(syscall.SIGTERM) // this removes the containers, so their starts no longer count
+	e.start()
+	s.await("web", observation{3, 3, "3 running/running, 3 shutdown/orphaned", ""})
+
+	// The first message of the next session has more than 64 MiB.
+	file, flags := filepath.Join(t.TempDir(), "data"), [2]string{}
+	if err := os.WriteFile(file, make([]byte, 1_000_000), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 68 {
+		flags[i%2] += fmt.Sprint(" --config c", i)
+		s.docker(fmt.Sprint("config create c", i, " ", file))
+	}
+	e.stop(syscall.SIGKILL)
+	s.create("even", flags[0]+" app:1")
+	s.create("odd", flags[1]+" app:1")
+	e.start()
+	s.await("web", observation{6, 3, "3 running/running, 6 shutdown/orphaned", ""})
+	s.await("even", allRun(1))
+	s.await("odd", allRun(1))
+	s.await("job", observation{0, 0, "1 complete/complete", ""})
+}
