@@ -90,6 +90,9 @@ func (d fixtureDir) run(t *testing.T, cfg Config, now time.Time, use func(fixtur
 	select {
 	case m := <-ready:
 		use(fixtureManager{m, c})
+		if err := m.node.WaitFor(ctx, func() bool { return m.store.ClusterFormat() == store.Format }); err != nil {
+			t.Errorf("the cluster stays in format %d: %v", m.store.ClusterFormat(), err)
+		}
 	case <-ctx.Done():
 		t.Fatal("the manager did not become ready")
 	}

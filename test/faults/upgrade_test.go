@@ -11,8 +11,11 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/prereq"
+	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )
+
+const nextFormat = store.Format + 1
 
 // buildNext builds a "next version" of managerd: it has a new format, which extensions need, and creates some
 // extensions.
@@ -23,8 +26,10 @@ func buildNext(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return testcluster.BuildEdited(t,
-		testcluster.Edit{File: "manager/state/store/format.go", Old: "const Format = 1\n", New: "const Format = 2\n"},
-		testcluster.Edit{File: "internal/kinds/extension.go", Old: "	UniqueNames: true,\n", New: "	UniqueNames: true, Since: 2,\n"},
+		testcluster.Edit{File: "manager/state/store/format.go", Old: "const Format = ", New: "const Format = 1 + "},
+		testcluster.Edit{
+			File: "internal/kinds/extension.go", Old: "	UniqueNames: true,\n", New: fmt.Sprintf("	UniqueNames: true, Since: %d,\n", nextFormat),
+		},
 		testcluster.Edit{File: "manager/extra.go", New: string(writer)},
 		testcluster.Edit{
 			File: "manager/leader.go", Old: "	always := []leader.Task{\n",
@@ -55,11 +60,11 @@ func TestUpgrade(t *testing.T) {
 		}
 		w.wait(t, w.acknowledged()+50)
 		if program == next {
-			testcluster.Wait(t, "a refused write", logged(c, `msg=extra err="extensions need format 2`))
+			testcluster.Wait(t, "a refused write", logged(c, fmt.Sprint(`msg=extra err="extensions need format `, nextFormat)))
 		}
 	}
-	if format, reads := formats(t, c); format != 1 || reads != 2 {
-		t.Errorf("the format is %d, and all members read up to %d; want 1 and 2", format, reads)
+	if format, reads := formats(t, c); format != store.Format || reads != nextFormat {
+		t.Errorf("the format is %d, and all members read up to %d; want %d and %d", format, reads, store.Format, nextFormat)
 	}
 	if r := c.Ctl("cluster", "update", "--hold-format=false"); r.Code != 0 {
 		t.Fatalf("%+v", r)
@@ -71,7 +76,8 @@ func TestUpgrade(t *testing.T) {
 	before := hashFiles(t, old.StateDir)
 	p := testcluster.StartProgram(t, present, old.Name, old.Flags()...)
 	code, err := p.WaitExit(testcluster.Timeout)
-	if text, textErr := p.ErrorMessage(); err != nil || textErr != nil || code != 1 || !strings.Contains(text, "uses format 2") {
+	text, textErr := p.ErrorMessage()
+	if err != nil || textErr != nil || code != 1 || !strings.Contains(text, fmt.Sprint("uses format ", nextFormat)) {
 		t.Errorf("the old version: exit code %d, %v; error message %q, %v", code, err, text, textErr)
 	}
 	if after := hashFiles(t, old.StateDir); fmt.Sprint(after) != fmt.Sprint(before) {
@@ -86,9 +92,45 @@ func TestUpgrade(t *testing.T) {
 	joiner := c.Add()
 	joiner.Program = present
 	joiner.Launch()
-	if code, err := joiner.Process.WaitExit(testcluster.Timeout); code != 1 || err != nil || !strings.Contains(joiner.Process.Stderr(), "format is 2") {
+	code, err = joiner.Process.WaitExit(testcluster.Timeout)
+	if code != 1 || err != nil || !strings.Contains(joiner.Process.Stderr(), fmt.Sprint("format is ", nextFormat)) {
 		t.Errorf("the old version joins: exit code %d, %v", code, err)
 	}
+}
+
+// TestFormatWaitsForAll upgrades from the last release without holding the format. One old manager keeps it back, also while it is stopped.
+func TestFormatWaitsForAll(t *testing.T) {
+	t.Parallel()
+	release, _, err := testcluster.BuildRelease(t)
+	prereq.Need(t, err, "use a clone of your own with the whole history (git fetch --unshallow)")
+	c := testcluster.Empty(t)
+	old := c.Add()
+	old.Program = release
+	old.Start()
+	before, _ := formats(t, c)
+	c.Add().Start()
+	c.Add().Start()
+	for _, step := range []func(){old.Stop, old.Start, old.Stop} { // the first makes a new manager lead
+		step()
+		c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval++ }) // the leader looks at the format again
+		if format, _ := formats(t, c); format != before {
+			t.Fatalf("with an old manager, the format has changed from %d to %d", before, format)
+		}
+	}
+	old.Program = ""
+	old.Start()
+	awaitFormat(t, c)
+}
+
+// awaitFormat waits until a cluster has the format of this tree.
+func awaitFormat(t *testing.T, c *testcluster.Cluster) {
+	t.Helper()
+	testcluster.Wait(t, "the newest format", func(context.Context) error {
+		if format, _ := formats(t, c); format != store.Format {
+			return fmt.Errorf("it is %d", format)
+		}
+		return nil
+	})
 }
 
 // logged returns a check that a running member has logged a text.

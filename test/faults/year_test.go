@@ -50,6 +50,7 @@ func TestThirdYear(t *testing.T) {
 		play func(stopLoad func())
 	}{
 		{"an upgrade", func(func()) { y.upgrade(release, number) }},
+		{"the task limit is raised", func(func()) { y.raiseLimit() }},
 		{"a manager is lost", func(func()) { y.replace() }},
 		{"a disk is wiped", func(func()) { y.heal() }},
 		{"a manager moves", func(func()) { y.move() }},
@@ -97,6 +98,12 @@ func (y *year) upgrade(release, number string) {
 		}
 	}
 	y.ctl("ctl cluster update --hold-format=false")
+	awaitFormat(y.t, y.Cluster)
+}
+
+func (y *year) raiseLimit() {
+	y.ctl("ctl cluster update --max-tasks 240000")
+	y.contains(y.ctl("ctl cluster status -o json"), "wantedTasks", "maxTasks", "240000")
 }
 
 func (y *year) replace() {
