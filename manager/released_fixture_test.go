@@ -15,6 +15,7 @@ import (
 	"holdfast/client"
 	"holdfast/internal/compat"
 	"holdfast/manager/state/raft/storage"
+	"holdfast/manager/state/store"
 )
 
 // fixtureDir is an unpacked fixture.

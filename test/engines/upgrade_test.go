@@ -24,8 +24,8 @@ type upgrade struct {
 	probes   int
 }
 
-// TestUpgradeKeepsContainers goes from the last release to this tree, back, forward again, and to the new format. The services are in states
-// that the two treat differently.
+// TestUpgradeKeepsContainers goes from the last release to this tree, back, forward again, and to the new format. The services are in
+// states that the two treat differently.
 func TestUpgradeKeepsContainers(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
