@@ -38,7 +38,8 @@ func outgoing(t *api.Task, c *api.Cluster) (*api.Task, error) {
 	}
 	own := *t
 	t = &own
-	t.SlotState, t.AssignedAt, t.Moves = nil, nil, false                               // an engine cancels what it is doing for a task when the task changes
+	// An engine cancels what it is doing for a task when the task changes.
+	t.SlotState, t.AssignedAt, t.Moves = nil, nil, false
 	for _, d := range []*api.Driver{t.Spec.LogDriver, c.Spec.TaskDefaults.LogDriver} { // engines read only that of the task itself
 		if t.LogDriver == nil {
 			t.LogDriver = d
