@@ -23,8 +23,8 @@ import (
 const Default = 120_000
 
 const (
-	// unitBytes is how much a task may copy from its service and still count as one.
-	unitBytes = 1024
+	// unitBytes is how much of what a task copies from its service counts as one task. It is rounded down.
+	unitBytes = 384
 	// networkBytes is about what a task copies of each of its networks.
 	networkBytes = 256
 	// withHistory is how many times the limit the current and the ended tasks may count together.
@@ -46,7 +46,7 @@ func sizeOf(s *api.ServiceSpec) size {
 	return size{
 		slots:  s.GetReplicated().GetReplicas() + s.GetReplicatedJob().GetTotalCompletions(), // a job keeps its completed tasks
 		global: s.GetGlobal() != nil || s.GetGlobalJob() != nil,
-		weight: uint64(1 + copied/unitBytes), //nolint:gosec // positive
+		weight: uint64(max(1, copied/unitBytes)), //nolint:gosec // positive
 	}
 }
 

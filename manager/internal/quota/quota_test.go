@@ -47,8 +47,8 @@ func TestUse(t *testing.T) {
 		spec *api.ServiceSpec
 		want uint64
 	}{
-		"replicated": {replicated(7, 900), 7},
-		"large":      {replicated(7, 2500), 21},
+		"replicated": {replicated(7, 700), 7},
+		"large":      {replicated(7, 1200), 21},
 		"global":     {&api.ServiceSpec{Mode: &api.ServiceSpec_Global{Global: &api.GlobalService{}}}, 3},
 		"global job": {&api.ServiceSpec{Mode: &api.ServiceSpec_GlobalJob{GlobalJob: &api.GlobalJob{}}}, 3},
 		"job":        {&api.ServiceSpec{Mode: &api.ServiceSpec_ReplicatedJob{ReplicatedJob: &api.ReplicatedJob{TotalCompletions: 9}}}, 9},
@@ -65,7 +65,7 @@ func TestSlots(t *testing.T) {
 		want  []uint64
 	}{
 		"within the limit": {[]*api.ServiceSpec{replicated(90, 0), replicated(10, 0)}, []uint64{90, 10}},
-		"two huge ones":    {[]*api.ServiceSpec{replicated(1e6, 0), replicated(1e6, 2500), replicated(10, 0)}, []uint64{45, 15, 10}},
+		"two huge ones":    {[]*api.ServiceSpec{replicated(1e6, 0), replicated(1e6, 1200), replicated(10, 0)}, []uint64{45, 15, 10}},
 		"at least one":     {[]*api.ServiceSpec{replicated(5, 200<<10)}, []uint64{1}},
 	} {
 		tx := cluster(t, 5, c.specs...)
