@@ -150,7 +150,7 @@ func checkClusterSpec(s *api.ClusterSpec) error {
 	)
 }
 
-// checkNewSettings refuses settings that the managers cannot honour. Those that are stored already pass, so that they block no other change.
+// checkNewSettings refuses settings that the managers cannot honour. Those that are stored pass, so that they block no other change.
 func checkNewSettings(tx *store.Tx, old, next *api.ClusterSpec) error {
 	for i, external := range next.CAConfig.ExternalCAs {
 		if !slices.ContainsFunc(old.CAConfig.ExternalCAs, func(o *api.ExternalCA) bool { return o.GetURL() == external.GetURL() }) {
