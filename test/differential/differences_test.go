@@ -55,7 +55,11 @@ func inRestarts() []difference {
 			return c.spec.Task.Restart.MaxAttempts > 0, bounds{world.History: func(ours, swarm []string) bool { return len(ours) != len(swarm) }}
 		}},
 		{"history-goes-with-its-slot", func(c *situation) (bool, bounds) {
-			return c.scalesDown(), bounds{world.History: shorter}
+			b := bounds{world.History: shorter}
+			if c.losesNode() {
+				b[world.Tasks] = renamed("remove/running", "shutdown/running")
+			}
+			return c.scalesDown(), b
 		}},
 	}
 }
@@ -83,6 +87,23 @@ func inUpdates() []difference {
 				b[world.Update] = instead("paused", "completed")
 			}
 			return c.updates() && (c.has("elect") || c.count("update") > 1), b
+		}},
+		{"start-first-keeps-its-successor", func(c *situation) (bool, bounds) {
+			b := fewerRuns()
+			if c.has("elect") {
+				b = bounds{world.Available: more, world.EndedAt: later(c.startTime()), world.UpdatedAt: later(c.startTime())}
+			}
+			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && c.has("elect", "exit"), b
+		}},
+		{"nothing-left-to-update", func(c *situation) (bool, bounds) {
+			if c.has("rollback") {
+				return c.ours[world.Created] == "0", bounds{world.UpdatedAt: earlier(c.monitor())}
+			}
+			return c.updates() && c.scalesDown() && c.ours[world.Tasks] == "", bounds{world.Update: instead("completed", world.NoUpdate)}
+		}},
+		{"nodes-fail-no-update", func(c *situation) (bool, bounds) {
+			return c.updates() && !c.failsSoon() && (c.has("drain") || c.losesNode()),
+				bounds{world.Update: instead("completed", "paused"), world.UpdatedAt: later(c.monitor())}
 		}},
 		{"same-spec-changes-nothing", func(c *situation) (bool, bounds) {
 			if c.before == nil {
@@ -147,7 +168,11 @@ func inFailedUpdates() []difference {
 func inNodeLoss() []difference {
 	return []difference{
 		{"no-restart-delay-for-lost-nodes", func(c *situation) (bool, bounds) {
-			return c.losesNode() && c.restartDelay() > 5, bounds{world.StartedAt: earlier(c.restartDelay() - 5)}
+			saved := c.restartDelay() - 5
+			if c.has("exit") { // the lost task was waiting for its restart delay, which Swarm begins again
+				saved = c.restartDelay()
+			}
+			return c.losesNode() && saved > 0, bounds{world.StartedAt: earlier(saved)}
 		}},
 		{"mass-outage", func(c *situation) (bool, bounds) {
 			return c.losesNode() && c.count("cut", "kill", "stop") > 1, bounds{world.StartedAt: later(60 - c.restartDelay())}
@@ -192,6 +217,9 @@ func inMoves() []difference {
 		{"eviction-is-no-failure", func(c *situation) (bool, bounds) {
 			evicts := c.has("label") && !c.has("exit") && len(c.spec.Task.Placement.Constraints) > 0
 			return evicts, bounds{world.History: renamed("shutdown/shutdown", "shutdown/rejected"), world.StartedAt: earlier(c.restartDelay())}
+		}},
+		{"start-deadline", func(c *situation) (bool, bounds) {
+			return c.image().Pull > 30*60, bounds{world.Created: more}
 		}},
 		{"stays-with-its-volume", func(c *situation) (bool, bounds) {
 			return c.hasVolume() && (c.updates() || c.has("heal")), bounds{world.Strayed: less}
