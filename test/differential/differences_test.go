@@ -128,6 +128,12 @@ func inFailedUpdates() []difference {
 			times := bounds{world.StartedAt: sooner, world.EndedAt: sooner, world.UpdatedAt: sooner}
 			return c.updateFails(), fewerRuns().and(keepsRunning()).and(times)
 		}},
+		{"failed-task-stays-visible", func(c *situation) (bool, bounds) {
+			onlyTheNewTasks := func(ours, _ []string) bool {
+				return len(ours) == number(c.ours[world.Created]) && apartFrom("shutdown/failed", "shutdown/rejected")(ours, nil)
+			}
+			return c.updates() && c.failsSoon() && c.historyLimit() == 1, bounds{world.History: onlyTheNewTasks}
+		}},
 		{"continue-tries-each-slot-once", func(c *situation) (bool, bounds) {
 			if !c.updates() || !c.failsSoon() || c.spec.Update.FailureAction != api.UpdateConfig_CONTINUE {
 				return false, nil

@@ -40,6 +40,18 @@ func (c *situation) restarts(when api.RestartPolicy_RestartCondition) bool {
 
 func (c *situation) restartDelay() int { return int(c.spec.Task.Restart.Delay.Seconds) }
 
+func (c *situation) historyLimit() int {
+	if c == nil {
+		return 5
+	}
+	for _, s := range slices.Backward(c.steps) {
+		if s.Verb == "history" {
+			return s.Number
+		}
+	}
+	return c.before.historyLimit()
+}
+
 // failsSoon reports whether the tasks fail within a minute.
 func (c *situation) failsSoon() bool {
 	i := c.image()
