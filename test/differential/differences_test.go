@@ -17,7 +17,8 @@ type difference struct {
 
 // differences returns the list of all intended differences.
 func differences() []difference {
-	return slices.Concat(inRestarts(), inUpdates(), inFailedUpdates(), inNodeLoss(), inMoves(), inJobs())
+	return slices.Concat(inRestarts(), inUpdates(), inUpdateStatus(), inFailedUpdates(), inStatusAfterFailures(),
+		inNodeLoss(), inMoves(), inJobs())
 }
 
 func inRestarts() []difference {
@@ -95,6 +96,11 @@ func inUpdates() []difference {
 			}
 			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && c.has("elect", "exit"), b
 		}},
+	}
+}
+
+func inUpdateStatus() []difference {
+	return []difference{
 		{"nothing-left-to-update", func(c *situation) (bool, bounds) {
 			if c.has("rollback") {
 				return c.ours[world.Created] == "0", bounds{world.UpdatedAt: earlier(c.monitor())}
@@ -143,6 +149,11 @@ func inFailedUpdates() []difference {
 				world.Containers: is(c.before.ours[world.Containers]), world.Tasks: is(c.before.ours[world.Tasks]),
 			}
 		}},
+	}
+}
+
+func inStatusAfterFailures() []difference {
+	return []difference{
 		{"global-rollbacks-complete", func(c *situation) (bool, bounds) {
 			return c.spec.GetGlobal() != nil && c.updateFails() && c.spec.Update.FailureAction == api.UpdateConfig_ROLLBACK &&
 					c.ours[world.Containers] == c.before.ours[world.Containers],
