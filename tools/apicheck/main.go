@@ -10,6 +10,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"go/constant"
+	"go/token"
+	"go/types"
 	"io/fs"
 	"log"
 	"os"
@@ -86,10 +89,22 @@ func compare(released *release, present *module) error {
 			continue
 		}
 		for _, change := range apidiff.Changes(old, present.types[path]).Changes {
-			if !change.Compatible {
+			if !change.Compatible && !raisesFormat(change, old, present.types[path]) {
 				errs = append(errs, fmt.Errorf("%s: %s", path, change.Message))
 			}
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// raisesFormat reports whether a change is the rise of store.Format. That constant was released as the newest format that a build can read,
+// so it would be wrong if it kept its value.
+func raisesFormat(change apidiff.Change, old, present *types.Package) bool {
+	const pkg, name = "holdfast/manager/state/store", "Format"
+	if old.Path() != pkg || !strings.HasPrefix(change.Message, name+": value changed") {
+		return false
+	}
+	from, wasConstant := old.Scope().Lookup(name).(*types.Const)
+	to, isConstant := present.Scope().Lookup(name).(*types.Const)
+	return wasConstant && isConstant && constant.Compare(from.Val(), token.LSS, to.Val())
 }

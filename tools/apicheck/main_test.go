@@ -17,10 +17,11 @@ func First[T any](l List[T]) T { return l.items[0] }
 type Closer interface { Close() }
 `
 
-func TestCheck(t *testing.T) {
+// newModule returns functions that write a file of a new module, and that check or record the module.
+func newModule(t *testing.T) (write func(name, text string), expect func(record bool, want string)) {
 	dir := t.TempDir()
 	baseline := filepath.Join(dir, "baseline")
-	write := func(name, text string) {
+	write = func(name, text string) {
 		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
@@ -29,12 +30,35 @@ func TestCheck(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expect := func(record bool, want string) {
+	expect = func(record bool, want string) {
 		t.Helper()
 		if err := run(dir, baseline, record); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+	return write, expect
+}
+
+func TestOnlyFormatMayRise(t *testing.T) {
+	write, expect := newModule(t)
+	const file = "manager/state/store/format.go"
+	write("go.mod", "module holdfast\ngo 1.26\n")
+	write("baseline.txt", "holdfast/manager/state/store\n")
+	write(file, "package store\nconst Format, FormatSlots = 2, 2")
+	expect(true, "")
+	for values, want := range map[string]string{
+		"3, 2":         "",
+		"1, 2":         "Format: value changed",
+		"3, 3":         "FormatSlots: value changed",
+		"uint32(3), 2": "Format: changed",
+	} {
+		write(file, "package store\nconst Format, FormatSlots = "+values)
+		expect(false, want)
+	}
+}
+
+func TestCheck(t *testing.T) {
+	write, expect := newModule(t)
 	write("go.mod", "module lib\ngo 1.26\n")
 	write("baseline.txt", "lib\n")
 	write("lib.go", library)
