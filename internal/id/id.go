@@ -4,6 +4,7 @@ package id
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"math/big"
 	"strconv"
 	"strings"
@@ -25,6 +26,12 @@ func New() string {
 	var b [randomBytes]byte
 	rand.Read(b[:]) // never returns an error: it crashes the process instead
 	return pad(new(big.Int).SetBytes(b[:]).Text(base), Length)
+}
+
+// Scatter returns an ID that looks random, and depends only on another one. So IDs from a Sequence no longer begin alike.
+func Scatter(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return pad(new(big.Int).SetBytes(sum[:randomBytes]).Text(base), Length)
 }
 
 // NewName returns a name for an object of a kind that its user has not named.

@@ -36,6 +36,8 @@ type Description[T Typed[T]] struct {
 	Since uint32
 	// UniqueNames requires that names are unique, ignoring case.
 	UniqueNames bool
+	// RandomIDs says that IDs must differ in their first characters. Those of other kinds begin with the time, which is faster to store.
+	RandomIDs bool
 	// Single says that there is only one object of this kind, so commands do not need its name.
 	Single bool
 	// ReadOnly says that only managers write objects of this kind, not clients.
@@ -105,6 +107,7 @@ type Kind struct {
 
 	Since       uint32
 	UniqueNames bool
+	RandomIDs   bool
 	Single      bool
 	ReadOnly    bool
 	Passing     bool
@@ -128,6 +131,8 @@ func describe[T Typed[T]](number holdfast.Kind, noun string, d Description[T]) *
 	blank, _ := reflect.New(reflect.TypeFor[T]().Elem()).Interface().(T)
 	k := &Kind{
 		Number: number, Noun: noun, Since: d.Since, UniqueNames: d.UniqueNames, Single: d.Single, ReadOnly: d.ReadOnly, Passing: d.Passing, Annotations: "annotations",
+		RandomIDs: d.RandomIDs,
+
 		New:    func() Object { return blank.Copy() },
 		Copy:   func(o Object) Object { return cast[T](o).Copy() },
 		Name:   func(o Object) string { return o.Annotated().Name },

@@ -12,6 +12,7 @@ import (
 func network() Description[*api.Network] {
 	return Description[*api.Network]{
 		UniqueNames: true,
+		RandomIDs:   true, // see LoadBalancerName
 		Fields: []Field[*api.Network]{
 			stack[*api.Network](),
 			held(heldByNetwork),
@@ -41,3 +42,13 @@ func FormatLabels(labels map[string]string) string {
 	}
 	return strings.Join(all, ",")
 }
+
+// LoadBalancerName returns the name of the namespace in which an engine balances the load of an overlay network. It has only the beginning
+// of the network's ID. If two networks on a node get the same name, their virtual IPs do not work there.
+func LoadBalancerName(n *api.Network) string {
+	const kept = 9
+	return "lb_" + n.ID[:min(len(n.ID), kept)]
+}
+
+// IsOverlay reports whether a network is one in which the managers give out the addresses.
+func IsOverlay(n *api.Network) bool { return n.GetDriverState().GetName() == "overlay" }

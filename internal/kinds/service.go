@@ -12,7 +12,7 @@ func service() Description[*api.Service] {
 		UniqueNames: true,
 		Fields: []Field[*api.Service]{
 			{Name: "runtime", Values: func(s *api.Service) []string { return runtime(&s.Spec.Task) }, Scan: true},
-			{Name: "network", Values: func(s *api.Service) []string { return networksOf(&s.Spec) }},
+			{Name: "network", Values: func(s *api.Service) []string { return NetworksOf(&s.Spec) }},
 			{Name: "secret", Values: func(s *api.Service) []string { return secretsOf(&s.Spec.Task) }},
 			{Name: "config", Values: func(s *api.Service) []string { return configsOf(&s.Spec.Task) }},
 			{Name: "port", Values: portsOf},
@@ -49,9 +49,9 @@ func redactService(s *api.Service) *api.Service {
 	return s
 }
 
-// networksOf returns the networks of a service. If its tasks have none, it uses those of the
+// NetworksOf returns the networks of a service. If its tasks have none, it uses those of the
 // spec itself, an older form.
-func networksOf(s *api.ServiceSpec) []string {
+func NetworksOf(s *api.ServiceSpec) []string {
 	networks := s.Task.Networks
 	if len(networks) == 0 {
 		networks = s.Networks

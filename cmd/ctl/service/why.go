@@ -47,10 +47,28 @@ func runWhy(ctx context.Context, env *command.Env, c *client.Client, name string
 			lines = append(lines, note)
 		}
 	}
-	for _, line := range lines {
+	collisions, err := collisionsOf(ctx, c, s)
+	if err != nil {
+		return err
+	}
+	for _, line := range append(lines, collisions...) {
 		if err := env.Printf("%s", cli.Clean(line)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func collisionsOf(ctx context.Context, c *client.Client, s *api.Service) ([]string, error) {
+	if len(kinds.NetworksOf(&s.Spec)) == 0 {
+		return nil, nil
+	}
+	var networks []*api.Network
+	for o, err := range command.Find(ctx, c, kinds.Network(), &holdfast.ListRequest{}) {
+		if err != nil {
+			return nil, err
+		}
+		networks = append(networks, o.(*api.Network)) //nolint:errcheck // Find has checked the kind
+	}
+	return progress.Collisions(s, networks), nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state"
 )
@@ -19,7 +20,7 @@ func (t *AnyTable) Create(tx *Tx, o state.Object) (state.Object, error) {
 	last := uint64(0)
 	switch id := o.GetID(); {
 	case id == "":
-		o.SetID(tx.newID()) // nothing has it
+		o.SetID(t.newID(tx)) // nothing has it
 	case t.Get(tx, id) != nil:
 		return nil, errkind.New(errkind.Exists, "already exists").On(t.kind.Noun, id)
 	case tx.removed(t.kind.Number, id):
@@ -32,6 +33,13 @@ func (t *AnyTable) Create(tx *Tx, o state.Object) (state.Object, error) {
 	}
 	o.SetMeta(tx.createdMeta(t, last))
 	return o, t.store(tx, nil, o)
+}
+
+func (t *AnyTable) newID(tx *Tx) string {
+	if t.kind.RandomIDs {
+		return id.Scatter(tx.newID())
+	}
+	return tx.newID()
 }
 
 // Update replaces an object. It fails with errkind.OutOfSequence unless o.Meta.Version is that of the stored object. If
