@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -58,7 +59,7 @@ func Init(stateDir, addr, hostname string, settings ...func(*api.Cluster)) (made
 	for _, set := range settings {
 		set(cluster)
 	}
-	if err := rules.CheckAddressPools(cluster); err != nil {
+	if err := cmp.Or(rules.CheckAddressPools(cluster), rules.CheckDataPathPort(cluster)); err != nil {
 		return made, err
 	}
 	made.Tokens = cluster.RootCA.JoinTokens

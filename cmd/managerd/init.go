@@ -15,7 +15,7 @@ func (p *program) initCommand() *cobra.Command {
 	var stateDir, advertise string
 	var noControllers bool
 	var pools []string
-	var subnetSize uint32
+	var subnetSize, dataPathPort uint32
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Create a cluster in an empty folder",
@@ -41,7 +41,7 @@ may just not be mounted.`,
 			}
 			made, err := manager.Init(stateDir, addr, hostname, func(c *api.Cluster) {
 				c.Spec.Controllers = !noControllers
-				c.DefaultAddressPool, c.SubnetSize = pools, subnetSize
+				c.DefaultAddressPool, c.SubnetSize, c.VXLANUDPPort = pools, subnetSize, dataPathPort
 			})
 			if err != nil {
 				return err
@@ -56,6 +56,7 @@ may just not be mounted.`,
 	cmd.Flags().BoolVar(&noControllers, "no-controllers", false, "leave the tasks of services to a controller of your own; ctl cluster update --controllers changes it later")
 	cmd.Flags().StringSliceVar(&pools, "default-addr-pool", []string{"10.0.0.0/8"}, "subnets from which the cluster's networks get theirs")
 	cmd.Flags().Uint32Var(&subnetSize, "default-addr-pool-mask-length", 24, "size of these networks' subnets")
+	cmd.Flags().Uint32Var(&dataPathPort, "data-path-port", 0, "UDP `port` for the traffic between containers, 1024 to 49151 (default 4789)")
 	return cmd
 }
 

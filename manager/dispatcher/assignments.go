@@ -34,6 +34,9 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 		if err != nil {
 			return err
 		}
+		if err := own.announced.precede(own.ctx, store.Nodes.Version(tx, own.node), messages); err != nil {
+			return err
+		}
 		for _, m := range messages {
 			if err := stream.Send(m); err != nil {
 				return err

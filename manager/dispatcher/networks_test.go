@@ -1,8 +1,10 @@
 package dispatcher_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -60,5 +62,58 @@ func TestAttachNetwork(t *testing.T) {
 		}
 		w.apply(assignments)
 		w.want("detached", map[string]string{})
+	})
+}
+
+// An engine does not wait for its own address before it attaches a container, so the session must have brought that.
+func TestTaskDoesNotOvertakeTheAddressOfItsNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		w := f.join("n1")
+		session := w.begin()
+		go w.beat()
+		assignments := w.assignments()
+		w.apply(assignments)
+		var addressAt atomic.Pointer[time.Time]
+		go func() {
+			for m, err := session.Recv(); err == nil; m, err = session.Recv() {
+				if len(m.Node.Attachments) > 0 {
+					addressAt.CompareAndSwap(nil, new(time.Now()))
+				}
+			}
+		}()
+		time.Sleep(time.Second)
+		f.update(func(tx *store.Tx) error { // it wakes only the assignments
+			if _, err := store.Networks.Create(tx, &api.Network{ID: "n", Spec: api.NetworkSpec{Attachable: true}}); err != nil {
+				return err
+			}
+			_, err := store.Tasks.Create(tx, &api.Task{NodeID: "n1"})
+			return err
+		})
+		time.Sleep(50 * time.Millisecond)
+		request := &api.AttachNetworkRequest{ContainerID: "box", Config: &api.NetworkAttachmentConfig{Target: "n"}}
+		if _, err := api.NewResourceAllocatorClient(f.conn).AttachNetwork(w.ctx, request); err != nil {
+			t.Fatal(err)
+		}
+		w.apply(assignments)
+		if at := addressAt.Load(); at == nil || time.Since(*at) < 100*time.Millisecond {
+			t.Errorf("the task has come at %v, and the address at %v", time.Now(), at)
+		}
+	})
+}
+
+func TestEnginesGetTheDataPathPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.update(func(tx *store.Tx) error {
+			c := store.Clusters.Get(tx, cluster).Copy()
+			c.VXLANUDPPort = 7789
+			_, err := store.Clusters.Update(tx, c)
+			return err
+		})
+		w := f.join("n1")
+		if w.begin(); w.session.Node.VXLANUDPPort != 7789 {
+			t.Errorf("the engine gets the port %d", w.session.Node.VXLANUDPPort)
+		}
 	})
 }

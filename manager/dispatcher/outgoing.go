@@ -1,6 +1,7 @@
 package dispatcher
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -82,16 +83,15 @@ func checkNetwork(n *api.Network) error {
 	return nil
 }
 
-// outgoingNode returns a node as it is sent to its engine: without attachments to networks that would crash it.
-func outgoingNode(n *api.Node) *api.Node {
+// outgoingNode returns a node as it is sent to its engine: with the cluster's port for VXLAN, and without attachments to networks that
+// would crash it.
+func outgoingNode(n *api.Node, c *api.Cluster) *api.Node {
 	incomplete := func(a *api.NetworkAttachment) bool { return checkNetwork(a.GetNetwork()) != nil }
-	if n.Attachment == nil && !slices.ContainsFunc(n.Attachments, incomplete) {
-		return n
-	}
-	n = n.Copy()
-	n.Attachment = nil // an older form of attachments
-	n.Attachments = slices.DeleteFunc(n.Attachments, incomplete)
-	return n
+	out := *n
+	out.Attachment = nil // an older form of attachments
+	out.Attachments = slices.DeleteFunc(slices.Clone(n.Attachments), incomplete)
+	out.VXLANUDPPort = cmp.Or(n.VXLANUDPPort, c.VXLANUDPPort)
+	return &out
 }
 
 // refusal is the report for a task that cannot be sent.

@@ -148,7 +148,7 @@ func FuzzOutgoing(f *testing.F) {
 				t.Errorf("an engine crashes: %v\ntask %v\nnode %v", p, task, node)
 			}
 		}()
-		engineOf(outgoingNode(node))
+		engineOf(outgoingNode(node, &api.Cluster{}))
 		if sent, err := outgoing(task, &api.Cluster{}); err == nil {
 			engine(sent)
 		}
@@ -188,7 +188,7 @@ func TestOutgoing(t *testing.T) {
 		}
 	}
 	whole := &api.Node{Attachments: attachments()}
-	if outgoingNode(whole) != whole {
+	if !outgoingNode(whole, &api.Cluster{}).Equal(whole) {
 		t.Error("a complete node is changed")
 	}
 }

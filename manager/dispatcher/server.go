@@ -75,6 +75,8 @@ type session struct {
 	told     chan struct{} // has a value once the worker knows all its tasks
 	restart  *restart
 
+	announced announced
+
 	// Server.mu guards these.
 	beat beat
 	held map[string]bool // tasks whose end is not passed on yet

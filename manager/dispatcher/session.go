@@ -69,11 +69,13 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 	var last *api.SessionMessage
 	return s.watch(ctx, own, s.cfg.Store.Root(), interest, func(tx store.ReadTx) error {
 		next, err := s.sessionMessage(tx, own)
-		if err != nil || next.Equal(last) {
-			return err
+		if err == nil && !next.Equal(last) {
+			last, err = next, stream.Send(next)
 		}
-		last = next
-		return stream.Send(next)
+		if err == nil {
+			own.announced.set(tx.Revision(), next.Node)
+		}
+		return err
 	})
 }
 
@@ -130,7 +132,7 @@ func (s *Server) sessionMessage(tx store.ReadTx, own *session) (*api.SessionMess
 		return nil, errkind.New(errkind.NotFound, "node not registered").On(store.Nodes.Noun(), own.node)
 	}
 	c := s.cluster(tx)
-	m := &api.SessionMessage{SessionID: own.id, Node: outgoingNode(n), NetworkBootstrapKeys: c.NetworkBootstrapKeys, RootCA: c.RootCA.CACert}
+	m := &api.SessionMessage{SessionID: own.id, Node: outgoingNode(n, c), NetworkBootstrapKeys: c.NetworkBootstrapKeys, RootCA: c.RootCA.CACert}
 	managers, err := s.managers(tx)
 	m.Managers = managers
 	return m, err

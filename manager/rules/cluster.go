@@ -111,6 +111,15 @@ func CheckAddressPools(c *api.Cluster) error {
 	return nil
 }
 
+// CheckDataPathPort checks the UDP port for VXLAN. 0 is the default.
+func CheckDataPathPort(c *api.Cluster) error {
+	const lowest, highest = 1024, 49151 // what engines accept
+	if port := c.VXLANUDPPort; port != 0 && (port < lowest || port > highest) {
+		return errkind.Field("--data-path-port", "is %d, must be from %d to %d", port, lowest, highest)
+	}
+	return nil
+}
+
 // rotate generates new join tokens. It keeps the first part of a token, the digest, which identifies the cluster.
 func rotate(c *api.Cluster, r *api.KeyRotation) error {
 	tokens := &c.RootCA.JoinTokens
