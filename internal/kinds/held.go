@@ -10,6 +10,10 @@ import (
 // FieldHeld is the field with what only one object can have: addresses in networks, and the IDs of VXLANs.
 const FieldHeld = "held"
 
+// FieldEndpoint is the field with what tasks share with their service: its virtual IPs, and the ports that it publishes through the
+// ingress network. Engines use them for as long as a task lasts, whatever becomes of the service.
+const FieldEndpoint = "endpoint"
+
 // VXLANs is the option of an overlay network that lists the IDs of its VXLANs, one for each subnet, with commas.
 const VXLANs = "com.docker.network.driver.overlay.vxlanid_list"
 
@@ -34,6 +38,29 @@ func heldByTask(t *api.Task) []string {
 	return attached(t.Networks)
 }
 
+// endpointOfTask returns the values of FieldEndpoint. Cluster format 1 does not have this index, so only tasks are in it that have a field
+// of format 2.
+func endpointOfTask(t *api.Task) []string {
+	if t.AssignedAt == nil || t.Status.State > api.TaskState_RUNNING {
+		return nil
+	}
+	all := virtualIPs(t.Endpoint)
+	for _, p := range IngressPorts(t.Endpoint) {
+		all = append(all, Port(p.Protocol, p.PublishedPort))
+	}
+	return unique(len(all), func(i int) string { return all[i] })
+}
+
+// IngressPorts returns the ports of an endpoint that all nodes publish.
+func IngressPorts(e *api.Endpoint) (all []*api.PortConfig) {
+	for _, p := range e.GetPorts() {
+		if p != nil && p.PublishMode == api.PortConfig_INGRESS {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
 func heldByNode(n *api.Node) []string { return attached(n.Attachments) }
 
 func attached(networks []*api.NetworkAttachment) (all []string) {
@@ -45,8 +72,10 @@ func attached(networks []*api.NetworkAttachment) (all []string) {
 	return all
 }
 
-func heldByService(s *api.Service) (all []string) {
-	for _, ip := range s.Endpoint.GetVirtualIPs() {
+func heldByService(s *api.Service) []string { return virtualIPs(s.Endpoint) }
+
+func virtualIPs(e *api.Endpoint) (all []string) {
+	for _, ip := range e.GetVirtualIPs() {
 		if ip.GetAddr() != "" {
 			all = append(all, HeldAddress(ip.NetworkID, ip.Addr))
 		}

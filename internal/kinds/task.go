@@ -39,6 +39,7 @@ func task() Description[*api.Task] {
 				return unique(len(t.Volumes), func(i int) string { return t.Volumes[i].GetID() })
 			}},
 			held(heldByTask),
+			{Name: FieldEndpoint, Values: endpointOfTask},
 		},
 		Redact: func(t *api.Task) *api.Task {
 			public := WithoutCredentials(&t.Spec)

@@ -3,6 +3,8 @@ package allocator
 import (
 	"iter"
 	"net/netip"
+	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -61,6 +63,9 @@ func (a *Allocator) chosen(n *api.Network, text string) (string, error) {
 	}
 	for _, c := range n.IPAM.GetConfigs() {
 		if subnet, err := netip.ParsePrefix(c.GetSubnet()); err == nil && subnet.Contains(ip) {
+			if ip == subnet.Masked().Addr() || ip.Is4() && ip == last(subnet) {
+				return "", errkind.Field("addresses", "%s is reserved in the subnet %s of network %s", ip, subnet, n.Spec.Annotations.Name)
+			}
 			if !a.take(kinds.HeldAddress(n.ID, ip.String())) {
 				return "", errkind.New(errkind.Refused, "the address %s in network %s is in use", ip, n.Spec.Annotations.Name)
 			}
@@ -76,7 +81,8 @@ type pool struct {
 	first, last netip.Addr
 }
 
-// poolsOf returns the ranges from which a network's addresses are taken.
+// poolsOf returns the ranges from which a network's addresses are taken. Engines need an IPv4 address for each task and virtual IP, and
+// choose IPv6 addresses by themselves.
 func poolsOf(n *api.Network) (all []pool, err error) {
 	for _, c := range n.IPAM.Configs {
 		subnet, err := netip.ParsePrefix(c.GetSubnet())
@@ -97,7 +103,18 @@ func poolsOf(n *api.Network) (all []pool, err error) {
 		}
 		all = append(all, p)
 	}
+	isIPv6 := func(p pool) bool { return !p.subnet.Addr().Is4() }
+	if ipv4 := slices.DeleteFunc(slices.Clone(all), isIPv6); len(ipv4) > 0 {
+		return ipv4, nil
+	}
 	return all, nil
+}
+
+// inPools reports whether an address, which may have a prefix length, is in the subnet of a pool.
+func inPools(pools []pool, address string) bool {
+	text, _, _ := strings.Cut(address, "/")
+	ip, err := netip.ParseAddr(text)
+	return err == nil && slices.ContainsFunc(pools, func(p pool) bool { return p.subnet.Contains(ip) })
 }
 
 // rested yields all addresses of pools with their prefix lengths, beginning after the one that was given out last.

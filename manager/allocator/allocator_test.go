@@ -223,12 +223,77 @@ func TestService(t *testing.T) {
 	s = s.Copy()
 	s.Spec.Endpoint.Ports = s.Spec.Endpoint.Ports[1:]
 	w.must(allocate)
-	if got, want := describe(), "30001:81 0:82 30002:83 ingress=10.0.1.2/24 n=10.0.0.2/24 "; got != want {
+	if got, want := describe(), "30001:81 0:82 30002:83 ingress=10.0.1.3/24 n=10.0.0.2/24 "; got != want {
 		t.Errorf("with one port less\ngot  %s\nwant %s", got, want)
 	}
 	s.Spec.Endpoint = &api.EndpointSpec{Mode: api.EndpointSpec_DNSRR}
 	w.must(allocate)
 	if got := describe(); got != "" {
 		t.Errorf("in the mode dnsrr: %s", got)
+	}
+}
+
+// virtualIPs gives a virtual IP in a network to a number of services, which are removed at once.
+func (w world) virtualIPs(network string, n int) (all []string) {
+	for range n {
+		s := &api.Service{Spec: api.ServiceSpec{Task: api.TaskSpec{Networks: []*api.NetworkAttachmentConfig{{Target: network}}}}}
+		w.must(func(tx *store.Tx) error { return allocator.New(tx).Service(s) })
+		all = append(all, s.Endpoint.VirtualIPs[0].Addr)
+	}
+	return all
+}
+
+func TestAddressesThatAreNotGivenOut(t *testing.T) {
+	for name, c := range map[string]struct {
+		configs []*api.IPAMConfig
+		want    string // the last digits of six addresses
+		total   uint64
+	}{
+		"IPv6":       {[]*api.IPAMConfig{{Subnet: "10.9.0.0/29"}, {Subnet: "fd00::/64"}}, "234562", 6},
+		"IPv6 first": {[]*api.IPAMConfig{{Subnet: "fd00::/64"}, {Subnet: "10.9.0.0/29"}}, "234562", 6},
+		"auxiliary":  {[]*api.IPAMConfig{{Subnet: "10.9.0.0/29", Reserved: map[string]string{"a": "10.9.0.3", "b": "10.9.0.5"}}}, "246246", 6},
+		"the first is auxiliary": {
+			[]*api.IPAMConfig{{Subnet: "10.9.0.0/29", Reserved: map[string]string{"a": "10.9.0.1"}}}, "345634", 6,
+		},
+	} {
+		w := newWorld(t)
+		w.must(func(tx *store.Tx) error {
+			_, err := store.Networks.Create(tx, &api.Network{ID: "n", Spec: api.NetworkSpec{IPAM: &api.IPAMOptions{Configs: c.configs}}})
+			return err
+		})
+		if got := strings.NewReplacer("10.9.0.", "", "/29", "").Replace(strings.Join(w.virtualIPs("n", 6), "")); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+		used := uint64(1 + len(c.configs[0].Reserved))
+		if use, err := allocator.Use(w.store.Root()); err != nil || use[0].Total != c.total || use[0].Used != used {
+			t.Errorf("%s: the use is %v, %v", name, use, err)
+		}
+	}
+}
+
+func TestChosenAddress(t *testing.T) {
+	w := newWorld(t)
+	w.mustNetwork("n", "10.9.0.0/29")
+	w.must(func(tx *store.Tx) error { _, err := store.Nodes.Create(tx, &api.Node{ID: "node"}); return err })
+	for address, ok := range map[string]bool{"10.9.0.0": false, "10.9.0.1": false, "10.9.0.6": true, "10.9.0.7": false, "10.9.0.9": false} {
+		attached := []*api.NetworkAttachmentConfig{{Target: "n", Addresses: []string{address}}}
+		err := w.try(func(tx *store.Tx) error {
+			return allocator.New(tx).Attachment(&api.Task{NodeID: "node", Spec: api.TaskSpec{Networks: attached}})
+		})
+		if (err == nil) != ok {
+			t.Errorf("%s: %v", address, err)
+		}
+	}
+}
+
+func TestPortIsNotGivenTwiceInOneService(t *testing.T) {
+	w := newWorld(t)
+	w.mustNetwork("ingress")
+	s := &api.Service{ID: "s", Spec: api.ServiceSpec{Endpoint: &api.EndpointSpec{Ports: []*api.PortConfig{{TargetPort: 80}}}}}
+	w.must(func(tx *store.Tx) error { return allocator.New(tx).Service(s) })
+	s.Spec.Endpoint.Ports = append(s.Spec.Endpoint.Ports, &api.PortConfig{TargetPort: 81, PublishedPort: 30000})
+	w.must(func(tx *store.Tx) error { return allocator.New(tx).Service(s) })
+	if ports := s.Endpoint.Ports; ports[0].PublishedPort != 30001 || ports[1].PublishedPort != 30000 {
+		t.Errorf("got %v", ports)
 	}
 }

@@ -5,10 +5,14 @@
 //	err := a.Network(n) // before the network is created in the same transaction
 //
 // It keeps nothing in memory: the store knows what is taken, since it has an index of all that objects hold, and refuses a transaction that
-// gives one thing to two of them.
+// gives one thing to two of them. A virtual IP or port that a service gives up stays taken until the tasks that have it have ended.
 package allocator
 
 import (
+	"fmt"
+	"maps"
+	"slices"
+
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -20,11 +24,12 @@ type Allocator struct {
 	tx    *store.Tx
 	left  map[string]int  // at most so many addresses are free in these networks, which need not be searched for more
 	given map[string]bool // what was given out, since its object may not be in the store yet
+	clear map[string]bool // IDs of the services whose ports no task of another one has
 }
 
 // New returns an allocator for a transaction.
 func New(tx *store.Tx) *Allocator {
-	return &Allocator{tx: tx, left: map[string]int{}, given: map[string]bool{}}
+	return &Allocator{tx: tx, left: map[string]int{}, given: map[string]bool{}, clear: map[string]bool{}}
 }
 
 // Enabled reports whether the managers run the cluster's services. If others do, they also give out the addresses.
@@ -44,7 +49,31 @@ func (a *Allocator) take(value string) bool {
 
 func (a *Allocator) taken(value string) bool {
 	t, _ := a.tx.Holder(kinds.FieldHeld, value)
-	return t != nil || a.given[value]
+	return t != nil || a.given[value] || len(a.tasksWith(kinds.FieldEndpoint, value)) > 0
+}
+
+// tasksWith returns the versions of the tasks that have a value in an index, by their IDs.
+func (a *Allocator) tasksWith(field, value string) map[string]uint64 {
+	return a.find(store.Tasks.AnyTable, store.ByField(field, value))
+}
+
+func (a *Allocator) find(t *store.AnyTable, by store.By) map[string]uint64 {
+	found, err := t.Versions(a.tx, by)
+	if err != nil { // to go on without them would give an address twice
+		panic(fmt.Sprintf("allocator: %v", err))
+	}
+	return found
+}
+
+// otherTasks returns the IDs of the tasks that have a virtual IP or port, and belong to another service.
+func (a *Allocator) otherTasks(s *api.Service, value string) []string {
+	users := a.tasksWith(kinds.FieldEndpoint, value)
+	if len(users) > 0 && s.ID != "" {
+		for id := range a.tasksWith("service", s.ID) {
+			delete(users, id)
+		}
+	}
+	return slices.Sorted(maps.Keys(users))
 }
 
 // network returns a network that has been allocated. One that was created while others ran the services may not be yet.

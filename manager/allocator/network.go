@@ -3,6 +3,7 @@ package allocator
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -86,10 +87,19 @@ func (a *Allocator) subnets(ipam *api.IPAMOptions, used, onEngines *usedNetworks
 			return errkind.Field("spec.ipam.configs", "the subnet %s overlaps %s of network %s", subnet, other, name).WithHint("choose another subnet")
 		}
 		if c.Gateway == "" {
-			c.Gateway = first(subnet).String()
+			c.Gateway = defaultGateway(subnet, c).String()
 		}
 	}
 	return nil
+}
+
+// defaultGateway returns the first address of a subnet that is not an auxiliary one.
+func defaultGateway(subnet netip.Prefix, c *api.IPAMConfig) netip.Addr {
+	ip, reserved := first(subnet), slices.Collect(maps.Values(c.Reserved))
+	for slices.Contains(reserved, ip.String()) {
+		ip = ip.Next()
+	}
+	return ip
 }
 
 // freeSubnet returns a subnet from the cluster's pools that overlaps no other one.

@@ -5,6 +5,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -15,8 +17,11 @@ func (a *Allocator) Task(t *api.Task, s *api.Service) error {
 	if err != nil {
 		return err
 	}
+	if err := a.portsReleased(s, endpoint); err != nil {
+		return err
+	}
 	var networks []*api.NetworkAttachmentConfig
-	if slices.ContainsFunc(endpoint.GetPorts(), func(p *api.PortConfig) bool { return p.PublishMode == api.PortConfig_INGRESS }) {
+	if len(kinds.IngressPorts(endpoint)) > 0 {
 		ingress, err := a.ingress()
 		if err != nil {
 			return err
@@ -27,6 +32,23 @@ func (a *Allocator) Task(t *api.Task, s *api.Service) error {
 		return err
 	}
 	t.Endpoint = endpoint.Copy()
+	return nil
+}
+
+// portsReleased fails with errkind.Refused while a task of another service answers at one of the ports. A service can ask for a port as
+// soon as the other has given it up, as in Swarm. Tasks that are stopping, or whose node is down, get no new connections.
+func (a *Allocator) portsReleased(s *api.Service, e *api.Endpoint) error {
+	if a.clear[s.ID] {
+		return nil
+	}
+	for _, p := range e.GetPorts() {
+		for _, id := range a.otherTasks(s, portValue(p)) {
+			if t := store.Tasks.Get(a.tx, id); task.Live(t) && store.Nodes.Get(a.tx, t.NodeID).GetStatus().State == api.NodeStatus_READY {
+				return errkind.New(errkind.Refused, "a task of service %s still publishes port %s", t.ServiceAnnotations.Name, portValue(p))
+			}
+		}
+	}
+	a.clear[s.ID] = true
 	return nil
 }
 
@@ -120,7 +142,7 @@ func (a *Allocator) attach(networks []*api.NetworkAttachmentConfig) (all []*api.
 // short returns a network as it is in the objects that are attached to it.
 func short(n *api.Network) *api.Network {
 	n = n.Copy()
-	n.Meta, n.LastAddress = api.Meta{}, ""
+	n.Meta, n.LastAddress, n.PendingDelete = api.Meta{}, "", false
 	return n
 }
 
@@ -147,4 +169,12 @@ func (a *Allocator) Node(id string, networks []string) error {
 	}
 	_, err := store.Nodes.Update(a.tx, &next)
 	return err
+}
+
+// networksOf returns the networks of a service. Those of the spec itself are an older form.
+func networksOf(s *api.ServiceSpec) []*api.NetworkAttachmentConfig {
+	if len(s.Task.Networks) > 0 {
+		return s.Task.Networks
+	}
+	return s.Networks
 }

@@ -2,6 +2,7 @@ package allocator
 
 import (
 	"math"
+	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/kinds"
@@ -26,9 +27,14 @@ func Use(tx store.ReadTx) (all []*holdfast.NetworkUse, err error) {
 		for _, p := range pools {
 			size += p.size()
 		}
-		all = append(all, &holdfast.NetworkUse{
-			ID: n.ID, Name: n.Spec.Annotations.Name, Total: size, Used: store.CountHeld(tx, kinds.FieldHeld, kinds.HeldAddress(n.ID, "")),
-		})
+		prefix := kinds.HeldAddress(n.ID, "")
+		used := store.CountHeld(tx, kinds.FieldHeld, prefix)
+		for _, value := range store.Networks.Values(kinds.FieldHeld, n) {
+			if address, ok := strings.CutPrefix(value, prefix); ok && !inPools(pools, address) { // such as the gateway for IPv6
+				used--
+			}
+		}
+		all = append(all, &holdfast.NetworkUse{ID: n.ID, Name: n.Spec.Annotations.Name, Total: size, Used: used})
 	}
 	return all, nil
 }

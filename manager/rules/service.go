@@ -238,7 +238,9 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	if s.SpecVersion.Equal(old.SpecVersion) {
 		_, err = changeSpec(tx, old, &s)
 	} else if !s.Spec.Equal(&old.Spec) {
-		err = errkind.Naming(checkChangedSpec(tx, old, &s.Spec), store.Services.Noun(), old.Spec.Annotations.Name)
+		if err = errkind.Naming(checkChangedSpec(tx, old, &s.Spec), store.Services.Noun(), old.Spec.Annotations.Name); err == nil {
+			err = allocate(tx, &s)
+		}
 	}
 	if err != nil {
 		return nil, err

@@ -19,7 +19,8 @@ import (
 const Format = 2
 
 // FormatSlots is the format that adds the stored state of slots, rolling updates and drains, and SwarmKit's desired states for jobs and for
-// tasks that have ended for good. A leader that knows only format 1 would let that state go stale, and run such tasks again.
+// tasks that have ended for good. A leader that knows only format 1 would let that state go stale, and run such tasks again. It also
+// adds the index of tasks by endpoint.
 const FormatSlots = 2
 
 // FormatOf returns the cluster's format in a view.
