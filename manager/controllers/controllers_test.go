@@ -27,6 +27,8 @@ type world struct {
 	exit  map[string]api.TaskState // what the containers of an image end with, instead of running
 	// rejects has the nodes that cannot pull images.
 	rejects map[string]bool
+	// lingers means that containers are in their grace period: those that are told to stop run on.
+	lingers bool
 }
 
 func newWorld(t *testing.T, nodes ...string) *world {
@@ -143,6 +145,7 @@ func (w *world) work() (worked bool) {
 			continue
 		}
 		switch {
+		case t.DesiredState > api.TaskState_COMPLETE && w.lingers:
 		case t.DesiredState > api.TaskState_COMPLETE:
 			state = api.TaskState_SHUTDOWN
 		case state < api.TaskState_READY && w.rejects[t.NodeID]:
@@ -154,7 +157,7 @@ func (w *world) work() (worked bool) {
 				state = w.exit[t.Spec.GetContainer().Image]
 			}
 		}
-		if state == t.Status.State {
+		if state <= t.Status.State {
 			continue
 		}
 		worked = true

@@ -80,15 +80,12 @@ func TestMostNodesAreLost(t *testing.T) {
 		w.settle()
 		for _, id := range []string{"a", "b"} {
 			w.node(id, func(n *api.Node) { n.Status.State = api.NodeStatus_DOWN })
+			w.settle() // the first one may get a successor that is only prepared
 		}
 		w.pass(30 * time.Second)
-		if n := len(w.tasks("web")); n != 3 {
-			t.Errorf("after half a minute there are %d tasks", n)
-		}
+		w.want("after half a minute", "web", "1@a:app:1 2@b:app:1 3@c:app:1")
 		w.pass(time.Minute)
-		if n := len(w.tasks("web")); n != 5 {
-			t.Errorf("later there are %d tasks, want 5", n)
-		}
+		w.want("later", "web", "1@a:app:1 1@c:app:1 2@b:app:1 2@c:app:1 3@c:app:1") // a and b have not reported an end
 	})
 }
 

@@ -18,7 +18,8 @@ import (
 )
 
 // Networks keeps the addresses of nodes in networks: every engine has one in the ingress network, and gives back those in networks that
-// none of its tasks uses any more. The others are taken when a task gets its node. It implements leader.Task.
+// none of its tasks uses any more. The others are taken when a task gets its node. It also removes the networks that a deployment
+// has dropped, once nothing needs them. It implements leader.Task.
 type Networks struct {
 	Store     Store
 	ClusterID string
@@ -29,7 +30,9 @@ func (*Networks) Name() string { return "attach nodes to networks" }
 
 // Kinds implements leader.Task.
 func (*Networks) Kinds() []holdfast.Kind {
-	return []holdfast.Kind{holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_NETWORK, holdfast.Kind_KIND_CLUSTER}
+	return []holdfast.Kind{
+		holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_NETWORK, holdfast.Kind_KIND_CLUSTER,
+	}
 }
 
 // Signal implements leader.Task.
@@ -79,7 +82,7 @@ func (n *Networks) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 			return 0, err
 		}
 	}
-	return 0, nil
+	return 0, settlePending(ctx, n.Store, c)
 }
 
 // attach gives back the addresses that nodes no longer need, and takes those in the ingress network.

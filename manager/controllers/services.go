@@ -30,6 +30,7 @@ type Services struct {
 	agenda   *agenda
 	plans    map[string]*plan // results that are not written completely, by service
 	unstored *unstored
+	detached detached
 }
 
 // Name implements leader.Task.
@@ -53,6 +54,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	}
 	if s.agenda == nil {
 		s.since, s.agenda, s.plans, s.unstored = now, newAgenda(), map[string]*plan{}, newUnstored()
+		s.detached = detached{orphanedAt: map[string]time.Time{}}
 		c.All = true
 	}
 	s.unstored.observe(tx, c)
@@ -64,13 +66,14 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 		clear(s.plans) // the next run is a full pass
 		return 0, err
 	}
-	if err := removeDetached(ctx, s.Store, c); err != nil {
+	pause, err := s.detached.remove(ctx, s.Store, c, s.unstored, now)
+	if err != nil {
 		return 0, err
 	}
 	if len(s.plans) > 0 {
 		return retry, nil
 	}
-	return s.agenda.pause(s.Clock()), nil
+	return sooner(pause, s.agenda.pause(s.Clock())), nil
 }
 
 // reconcile makes plans for the services whose turn it is.

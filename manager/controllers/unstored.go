@@ -7,8 +7,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// unstored keeps in the leader's memory what cluster format 1 cannot store, so that the reconciler has the same rules in both formats. It is
-// lost in an election, as SwarmKit's restart history is. The reconciler then derives what it can from the task history.
+// unstored keeps in the leader's memory what cluster format 1 cannot store, so that the reconciler has the same rules in both formats. It
+// is lost in an election, as SwarmKit's restart history is. The reconciler then derives what it can from the task history.
 type unstored struct {
 	slots   map[string]*api.SlotState    // by task
 	updates map[string]*api.UpdateStatus // by service

@@ -15,7 +15,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// view is one revision of the store, as the reconciler reads it. It implements reconcile.Cluster, and decodes only once what services share.
+// view is one revision of the store, as the reconciler reads it. It implements reconcile.Cluster, and decodes only once what services
+// share.
 type view struct {
 	placement.Managers
 	tx       store.ReadTx

@@ -96,6 +96,13 @@ func inUpdates() []difference {
 			}
 			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && c.has("elect", "exit"), b
 		}},
+		{"host-port-stops-first", func(c *situation) (bool, bounds) {
+			swarmWaits := len(c.spec.Endpoint.GetPorts()) > 0 && c.swarm[world.Starts] == ""
+			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && swarmWaits, moreRuns().and(bounds{
+				world.Update: instead("completed", "updating"), world.UpdatedAt: longer, world.EndedAt: longer, world.History: longer,
+				world.Available: less, world.Containers: renamed("v1", "v2"), world.Tasks: is("running/running"),
+			})
+		}},
 	}
 }
 

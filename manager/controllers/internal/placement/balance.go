@@ -40,6 +40,16 @@ func (b *Balance) Begin(t *api.Task, to *api.Node) {
 	b.arrive(t, to.ID)
 }
 
+// FitsInstead reports whether a task would fit on the node of another one, once that has ended.
+func (b *Balance) FitsInstead(s *api.Service, t, other *api.Task, now time.Time) bool {
+	if b.load(now) != nil {
+		return false
+	}
+	taken := b.cluster.setClaim(other.ID, claim{})
+	defer b.cluster.setClaim(other.ID, taken)
+	return b.cluster.host(other.NodeID).refuses(b.view.demandOf(s, t)) == accepted
+}
+
 // All returns all moves of a service, one after another, if nothing else changes meanwhile. It counts them as done.
 func (b *Balance) All(s *api.Service, movable []*api.Task, now time.Time) *holdfast.ServiceBalance {
 	const even = "its tasks are spread evenly"

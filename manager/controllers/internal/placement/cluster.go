@@ -31,6 +31,8 @@ type host struct {
 	kept     ledger         // what is taken once those have stopped, including the room that is promised to others
 	tasks    int            // those that are wanted
 	services map[string]int // the same, by service
+
+	leftovers []*api.Network
 }
 
 func (h *host) isEngine() bool { return h.node.Node != nil }

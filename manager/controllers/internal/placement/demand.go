@@ -32,7 +32,8 @@ type demand struct {
 	plugins     []plugin
 	amounts     []amount
 	networks    []string
-	// shape is the same for demands that the same nodes refuse, also between services.
+	attached    []*api.Network // those that its spec names
+	// shape is the same for demands that the same nodes refuse, also between services, apart from nodes with a leftover.
 	shape string
 }
 
@@ -64,6 +65,7 @@ func (v *view) demandOf(s *api.Service, t *api.Task) *demand {
 	for _, a := range attached {
 		d.networks = append(d.networks, a.GetTarget())
 		if n := store.Networks.Get(v.tx, a.GetTarget()); n != nil {
+			d.attached = append(d.attached, n)
 			needs(networkPlugin, cmp.Or(n.DriverState, n.Spec.DriverConfig).GetName(), "")
 		}
 	}

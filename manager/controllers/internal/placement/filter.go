@@ -23,6 +23,7 @@ const (
 	full        refusal = "without enough free resources"
 	crowded     refusal = "at the maximum of tasks per node"
 	portTaken   refusal = "without a free host port"
+	inLeftover  refusal = "still in a removed network with the same name or subnet"
 	failing     refusal = "one where its tasks fail"
 )
 
@@ -30,6 +31,9 @@ const (
 func (h *host) refuses(d *demand) refusal {
 	if why := h.willRefuse(d); why != accepted {
 		return why
+	}
+	if h.clashes(d) {
+		return inLeftover
 	}
 	return h.lacks(d, h.held)
 }

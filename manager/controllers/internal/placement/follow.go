@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/errkind"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -22,7 +23,7 @@ type summary struct {
 	expired   time.Time  // when old failures were last forgotten
 
 	// unaddressed has the groups that found a node but no address, with the reason. networks has their networks as they were then.
-	unaddressed map[*group]string
+	unaddressed map[*group]error
 	networks    map[string]networkStamp
 }
 
@@ -31,9 +32,12 @@ type news struct {
 	nodes    map[string]bool // that have changed
 	freed    map[string]bool // nodes that have got resources or ports back
 	services map[string]bool // that have fewer tasks on a node
+	stopped  bool            // a task on a node is no longer live
 }
 
-func noNews() news { return news{map[string]bool{}, map[string]bool{}, map[string]bool{}} }
+func noNews() news {
+	return news{nodes: map[string]bool{}, freed: map[string]bool{}, services: map[string]bool{}}
+}
 
 // replaced notes what a task has given back with another claim.
 func (n news) replaced(old, next claim) {
@@ -62,7 +66,7 @@ func load(v *view) (*summary, error) {
 	s := &summary{
 		revision: v.tx.Revision(), logDriver: v.logDriver.GetName(), cluster: c, news: noNews(),
 		queue:       queue{tasks: map[string]*pending{}, groups: map[groupKey]*group{}},
-		unaddressed: map[*group]string{}, networks: map[string]networkStamp{},
+		unaddressed: map[*group]error{}, networks: map[string]networkStamp{},
 	}
 	for t := range v.tasks(isPending) {
 		if err := s.see(v, t.ID, t); err != nil {
@@ -87,6 +91,7 @@ func (s *summary) follow(v *view) (ok bool, err error) {
 			s.news.nodes[id] = true
 		}
 	}
+	s.followNetworks(v, nodes)
 	seen := map[string]bool{}
 	for _, id := range s.changedTasks(v) {
 		if seen[id] {
@@ -133,7 +138,10 @@ func (s *summary) changedTasks(v *view) (ids []string) {
 // see notes a task, which is nil if it was removed.
 func (s *summary) see(v *view, id string, t *api.Task) error {
 	next := s.cluster.claimOf(t)
-	s.news.replaced(s.cluster.setClaim(id, next), next)
+	old := s.cluster.setClaim(id, next)
+	s.news.replaced(old, next)
+	// A pending task has had a claim only because of a decision that was not written.
+	s.news.stopped = s.news.stopped || old.stays && !next.stays && (t == nil || task.Assigned(t))
 	if p := s.queue.tasks[id]; p != nil {
 		s.queue.remove(p)
 	}
@@ -159,8 +167,8 @@ func (s *summary) promise(g *group, next claim) {
 	g.promise = next
 }
 
-// lacksAddress blocks a group until one of its networks changes.
-func (s *summary) lacksAddress(v *view, g *group, reason string) {
+// lacksAddress blocks a group until one of its networks changes. If it waits for a port, other changes may help, too.
+func (s *summary) lacksAddress(v *view, g *group, reason error) {
 	s.unaddressed[g] = reason
 	for _, id := range g.demand.networks {
 		if _, known := s.networks[id]; !known {
@@ -181,8 +189,9 @@ func (s *summary) wake(v *view) {
 	}
 	changed := func(id string) bool { _, same := s.networks[id]; return !same }
 	retried := map[*group]bool{}
-	for g := range s.unaddressed {
-		if slices.ContainsFunc(g.demand.networks, changed) {
+	for g, reason := range s.unaddressed {
+		portMayBeFree := errkind.Is(reason, errkind.Refused) && (s.news.stopped || len(s.news.nodes) > 0)
+		if portMayBeFree || slices.ContainsFunc(g.demand.networks, changed) {
 			retried[g] = true
 			delete(s.unaddressed, g)
 		}

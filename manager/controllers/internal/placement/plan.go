@@ -52,9 +52,9 @@ func (p *planner) goesOn() bool { return len(p.decided) < p.turnEnds && p.bytes 
 
 // turn decides for some tasks of a group, and returns the lane where the group goes.
 func (p *planner) turn(g *group) lane {
-	switch reason, lacks := p.unaddressed[g]; {
+	switch why, lacks := p.unaddressed[g]; {
 	case lacks:
-		return p.explain(g, wait{message: waitsForAddress, reason: reason})
+		return p.explain(g, wait{message: waitsForAddress, reason: why.Error()})
 	case g.home != "":
 		return p.toHome(g)
 	case g.node != "":
@@ -114,9 +114,11 @@ func (p *planner) toBest(g *group) lane {
 		}
 		h := c.next()
 		if h == nil {
-			w := noNode(c.refusals())
-			w.forAnyNode = true
-			p.refused[g.demand.shape] = w
+			refused := c.refusals()
+			w := noNode(refused)
+			if w.forAnyNode = true; refused[inLeftover] == 0 {
+				p.refused[g.demand.shape] = w
+			}
 			return p.explain(g, w)
 		}
 		p.assign(g, h)

@@ -57,6 +57,7 @@ func (v *view) nodes() (*cluster, error) {
 	c := newCluster(managers)
 	for n := range nodes {
 		c.setNode(n.ID, n)
+		c.host(n.ID).findLeftovers(v.tx)
 	}
 	return c, nil
 }

@@ -16,7 +16,7 @@ import (
 func (s *summary) write(ctx context.Context, to Store, v *view, decisions []decision) (stale bool, err error) {
 	var w *writer
 	_, err = to.Update(ctx, func(tx *store.Tx) error {
-		w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), unaddressed: map[*group]string{}}
+		w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), unaddressed: map[*group]error{}}
 		return w.apply(s, decisions)
 	})
 	switch tooLarge, half := errkind.Is(err, errkind.Limit), len(decisions)/2; {
@@ -27,7 +27,7 @@ func (s *summary) write(ctx context.Context, to Store, v *view, decisions []deci
 		also, err := s.write(ctx, to, v, decisions[half:])
 		return stale || also, err
 	case tooLarge && decisions[0].host != nil: // a task that cannot hold all its networks must not stop the others
-		s.lacksAddress(v, decisions[0].task.group, err.Error())
+		s.lacksAddress(v, decisions[0].task.group, err)
 		return false, nil
 	case err != nil:
 		return false, err
@@ -43,7 +43,7 @@ type writer struct {
 	tx          *store.Tx
 	head        *view
 	addresses   *allocator.Allocator
-	unaddressed map[*group]string
+	unaddressed map[*group]error
 	stale       bool
 }
 
@@ -72,7 +72,7 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 		} else if err := w.assign(&t, service, d); isStoreLimit(err) {
 			return err
 		} else if err != nil {
-			w.unaddressed[g] = err.Error()
+			w.unaddressed[g] = err
 			continue
 		}
 		if _, err := store.Tasks.Update(w.tx, &t); err != nil {

@@ -9,8 +9,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// adopt gives a state to a slot that has none, because its tasks were written in cluster format 1 or by SwarmKit. Only here is state derived
-// from the task history.
+// adopt gives a state to a slot that has none, because its tasks were written in cluster format 1 or by SwarmKit. Only here is state
+// derived from the task history.
 func (r *reconciler) adopt(s *slot) {
 	i := slices.IndexFunc(s.tasks, func(t *instance) bool { return task.Current(t.Task) })
 	vacant := i < 0

@@ -113,8 +113,8 @@ func (r *reconciler) findStarted() bool {
 	return r.update().rollback || slices.ContainsFunc(r.Tasks, func(t *api.Task) bool { return t.RunningAt != nil && isPresent(r.Service, t) })
 }
 
-// awaitDependency reports whether a held task must wait for a dependency, and says so in its status, where Docker's tools show it. It passes
-// a NEW task on to the scheduler unless the dependency needs the room.
+// awaitDependency reports whether a held task must wait for a dependency, and says so in its status, where Docker's tools show it. It
+// passes a NEW task on to the scheduler unless the dependency needs the room.
 func (r *reconciler) awaitDependency(t *instance) bool {
 	need := r.Dependency
 	if need.Why != "" && r.hasStarted() {

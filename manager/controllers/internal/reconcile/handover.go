@@ -9,8 +9,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// In a handover, a running task (the incumbent) stays wanted while its successor is on the way. If the reason for it goes away, the successor
-// is dropped, and no container was restarted. Start-first updates, drains, rebalancing and lost nodes use it.
+// In a handover, a running task (the incumbent) stays wanted while its successor is on the way. If the reason for it goes away, the
+// successor is dropped, and no container was restarted. Start-first updates, drains, rebalancing and lost nodes use it.
 
 // moveDeadline is how long rebalancing waits for a successor.
 const moveDeadline = 10 * time.Minute

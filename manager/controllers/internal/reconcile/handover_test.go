@@ -68,7 +68,7 @@ func TestSlotsThatWaitForTheirNode(t *testing.T) {
 			f := newFixture(t, spec)
 			f.report("t1@a running")
 			f.nodeA(down)
-			f.pass(2 * orphanDelay)
+			f.pass(2 * OrphanDelay)
 			f.want("t1 running node_down")
 			f.nodeA(up)
 			f.want("t1 running")
@@ -81,7 +81,7 @@ func TestNeverWinsOverStartFirst(t *testing.T) {
 	f.report("t1@a running")
 	f.change(newImage)
 	f.report("t2@b ready")
-	f.pass(2 * orphanDelay)
+	f.pass(2 * OrphanDelay)
 	f.want("t1 shutdown, t2 ready predecessor")
 	f.report("t1 shutdown")
 	f.want("t2 running")
@@ -92,7 +92,7 @@ func TestNeverOutlastsTheService(t *testing.T) {
 	removed.report("t1@a running")
 	removed.Service = nil
 	removed.nodeA(down)
-	removed.pass(2 * orphanDelay)
+	removed.pass(2 * OrphanDelay)
 	removed.want("t1 remove")
 
 	f := newFixture(t, never, replicas(0))

@@ -44,7 +44,7 @@ func (r *reconciler) neededHistory() (n int) {
 // orphan gives up a task that was told to stop, on a node that has been down for a day.
 func (r *reconciler) orphan(t *instance) {
 	exclusive := r.exclusive() || r.Service == nil && t.SlotState.Exclusive
-	if task.Wanted(t.Task) || task.Ended(t.Task) || exclusive || !r.downFor(t.node, orphanDelay) {
+	if task.Wanted(t.Task) || task.Ended(t.Task) || exclusive || !r.downFor(t.node, OrphanDelay) {
 		return
 	}
 	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_ORPHANED, "given up", "its node has been down for a day"

@@ -32,8 +32,8 @@ func (r *reconciler) runJob() {
 	r.schedule()
 }
 
-// clearEarlierRuns makes the tasks of earlier runs history, and reports whether they have ended. Runs do not overlap, but only an exclusive job
-// waits for a node that is down.
+// clearEarlierRuns makes the tasks of earlier runs history, and reports whether they have ended. Runs do not overlap, but only an
+// exclusive job waits for a node that is down.
 func (r *reconciler) clearEarlierRuns() (cleared bool) {
 	cleared = true
 	for _, s := range r.slots {
@@ -122,7 +122,7 @@ func (r *reconciler) mayComplete(s *slot) bool {
 	case r.isGlobal(), r.spec.NodeLoss.GetDelay() != nil:
 		return !r.downFor(t.node, max(r.lossDelay(), massOutageDelay))
 	}
-	return !r.downFor(t.node, orphanDelay)
+	return !r.downFor(t.node, OrphanDelay)
 }
 
 func describeFailure(t *instance) string {

@@ -14,9 +14,11 @@ func TestJobNeverRunsTwice(t *testing.T) {
 		outcome api.JobRun_Outcome
 	}{
 		"its node is silent": {func(f *fixture) { f.nodeA(down); f.pass(time.Hour) }, "t1 complete node_down", api.JobRun_RUNNING},
-		"and comes back":     {func(f *fixture) { f.nodeA(down); f.nodeA(up); f.report("t1 complete") }, "t1 complete final", api.JobRun_COMPLETE},
-		"or does not":        {func(f *fixture) { f.nodeA(down); f.pass(orphanDelay) }, "t1 shutdown final", api.JobRun_FAILED},
-		"its engine ends":    {func(f *fixture) { f.report("t1 orphaned") }, "t1 shutdown final", api.JobRun_FAILED},
+		"and comes back": {
+			func(f *fixture) { f.nodeA(down); f.nodeA(up); f.report("t1 complete") }, "t1 complete final", api.JobRun_COMPLETE,
+		},
+		"or does not":     {func(f *fixture) { f.nodeA(down); f.pass(OrphanDelay) }, "t1 shutdown final", api.JobRun_FAILED},
+		"its engine ends": {func(f *fixture) { f.report("t1 orphaned") }, "t1 shutdown final", api.JobRun_FAILED},
 		"its node is drained": {
 			func(f *fixture) { f.nodeA(func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN }) }, "t1 complete", api.JobRun_RUNNING,
 		},

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"time"
 
 	"holdfast/api"
@@ -12,16 +13,20 @@ const (
 	// massOutageDelay is how long tasks stay where they are if most nodes went down at about the same time. It is then more likely that the
 	// managers are cut off than that all these nodes have failed.
 	massOutageDelay = time.Minute
+	// massOutageSpread is the most time between the first and the last of these nodes.
+	massOutageSpread = 30 * time.Second
 	// noticeDelay is how long it takes to see a mass outage, since the nodes' heartbeats come at different times.
 	noticeDelay = 5 * time.Second
-	// orphanDelay is how long a node may be down before its tasks are given up, so that others can have their addresses. It is Swarm's.
-	orphanDelay = 24 * time.Hour
+	// OrphanDelay is how long a node may be down before its tasks are given up, so that others can have their addresses. It is Swarm's.
+	OrphanDelay = 24 * time.Hour
 )
 
 // advanceUnreachable handles a slot whose node is down. Nobody knows whether its container runs.
 func (r *reconciler) advanceUnreachable(s *slot) {
 	t := s.current
 	switch {
+	case r.boundToNode(t) && len(t.Networks) > 0 && !r.isJob() && !r.exclusive() && r.goneForGood(t.node):
+		r.giveUp(s)
 	case r.boundToNode(t), r.expectsNodesBack() && !r.isLost(t.node):
 		t.SlotState.Wait = api.SlotState_NODE_DOWN
 	case task.Running(t.Task):
@@ -29,6 +34,19 @@ func (r *reconciler) advanceUnreachable(s *slot) {
 	default:
 		r.replace(s, "its node is down")
 	}
+}
+
+// goneForGood reports whether a node has been down for so long that its tasks must release their addresses.
+func (r *reconciler) goneForGood(n *api.Node) bool { return r.downFor(n, OrphanDelay) && r.isLost(n) }
+
+// giveUp stops a task that has waited for its node in vain. The slot goes on waiting, without an address.
+func (r *reconciler) giveUp(s *slot) {
+	const why = "its node is down"
+	if t := s.current; condition(t) == api.RestartPolicy_NONE && t.mayRun() && !t.outdated {
+		r.abort(t, why)
+		return
+	}
+	r.replace(s, why)
 }
 
 // expectsNodesBack reports whether the service waits longer than usual for nodes. Otherwise successors are prepared while it waits.
@@ -44,7 +62,8 @@ func (r *reconciler) boundToNode(t *instance) bool {
 }
 
 func (r *reconciler) fateOnLostNode(incumbent, successor *instance) fate {
-	if r.downFor(incumbent.node, orphanDelay) && !r.exclusive() && r.isLost(incumbent.node) && task.Assigned(successor.Task) {
+	// If there is no node for its successor, it may as well go on when its own is back, unless it holds addresses.
+	if !r.exclusive() && r.goneForGood(incumbent.node) && (task.Assigned(successor.Task) || len(incumbent.Networks) > 0) {
 		return stops
 	}
 	if tookOver(successor) && !r.hasTheData(incumbent) {
@@ -74,18 +93,25 @@ func (r *reconciler) lossDelay() time.Duration {
 	return min(noticeDelay, duration(r.spec.Task.Restart.Delay)) // never later than Swarm, which waits for the restart delay
 }
 
-// findMassOutage reports whether most engines went down a short while ago.
+// findMassOutage reports whether most engines went down together, a short while ago. Nodes that fail one after another are no such case.
 func (r *reconciler) findMassOutage() bool {
-	gone, left := 0, 0
+	var gone []time.Time
+	left := 0
 	for _, n := range r.Cluster.Workers() {
-		switch {
+		switch since := store.Time(n.Status.Since); {
 		case n.Status.State == api.NodeStatus_READY:
 			left++
-		case isDown(n) && r.Now.Sub(store.Time(n.Status.Since)) < 2*massOutageDelay:
-			gone++
+		case isDown(n) && r.Now.Sub(since) < 2*massOutageDelay:
+			gone = append(gone, since)
 		}
 	}
-	outage := gone > 1 && gone > left
-	r.watchesNodes = r.watchesNodes || outage
-	return outage
+	slices.SortFunc(gone, time.Time.Compare)
+	most := max(left+1, 2)
+	for last := most - 1; last < len(gone); last++ {
+		if gone[last].Sub(gone[last-most+1]) <= massOutageSpread {
+			r.watchesNodes = true
+			return true
+		}
+	}
+	return false
 }

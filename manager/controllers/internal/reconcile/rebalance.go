@@ -19,6 +19,8 @@ type Balancer interface {
 	Next(s *api.Service, movable []*api.Task, now time.Time) (t *api.Task, to *api.Node)
 	// Begin counts a task on its target from now on.
 	Begin(t *api.Task, to *api.Node)
+	// FitsInstead reports whether a task would fit on the node of another one, once that has ended.
+	FitsInstead(s *api.Service, t, other *api.Task, now time.Time) bool
 }
 
 // Mobility says which tasks of a service rebalancing may move.

@@ -60,7 +60,9 @@ type reconciler struct {
 	massOutage, hasStarted func() bool
 	unsupported            func() string
 	namesakes              func() map[string][]*instance
+	otherMode              func() []*instance
 
+	stoppedFirst api.UpdateProgress_StoppedFirst
 	next         time.Time
 	watchesNodes bool
 }
@@ -94,6 +96,8 @@ func newReconciler(in Input) *reconciler {
 	r.massOutage, r.hasStarted = sync.OnceValue(r.findMassOutage), sync.OnceValue(r.findStarted)
 	r.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
 	r.namesakes = sync.OnceValue(r.findNamesakes)
+	r.otherMode = sync.OnceValue(r.findOtherMode)
+	r.stoppedFirst = in.Service.GetUpdateStatus().GetProgress().GetStoppedFirst()
 	r.loadSlots()
 	return r
 }

@@ -42,6 +42,9 @@ func (r *reconciler) obstacle(s *slot) api.SlotState_Wait {
 	if !r.reached(store.Time(t.SlotState.NextStart)) {
 		return api.SlotState_RESTART_DELAY
 	}
+	if r.awaitsOtherMode() {
+		return api.SlotState_PREDECESSOR
+	}
 	for _, others := range [][]*instance{s.tasks, r.namesakes()[s.NodeID]} {
 		for _, other := range others {
 			if wait := r.awaitCopy(s, other); wait != api.SlotState_NOTHING {

@@ -21,7 +21,8 @@ type Result struct {
 	WatchesNodes bool
 }
 
-// SlotChange changes tasks of one slot. It must be written in one transaction, and only while the slot's tasks and Nodes are as in the input.
+// SlotChange changes tasks of one slot. It must be written in one transaction, and only while the slot's tasks and Nodes are as in the
+// input.
 type SlotChange struct {
 	Slot  task.Slot
 	Tasks []TaskChange
@@ -78,5 +79,5 @@ func (t *instance) changed() bool {
 		return true
 	}
 	sameState := t.SlotState.Equal(old.SlotState) || old.SlotState == nil && t.SlotState.Size() == 0
-	return !sameState || t.DesiredState != old.DesiredState || t.Moves != old.Moves || !t.Status.Equal(&old.Status)
+	return !sameState || t.AssignedAt != old.AssignedAt || t.DesiredState != old.DesiredState || t.Moves != old.Moves || !t.Status.Equal(&old.Status)
 }

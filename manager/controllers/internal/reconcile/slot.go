@@ -64,6 +64,9 @@ func (r *reconciler) load(stored *api.Task) *instance {
 	if stored.SlotState != nil {
 		*t.SlotState = *stored.SlotState
 	}
+	if t.AssignedAt == nil && t.Endpoint != nil && task.OnNode(stored) && !r.oldFormat() {
+		t.AssignedAt = t.Meta.UpdatedAt // it is older than the format, and holds its virtual IPs and ports only with this field
+	}
 	return &instance{Task: &t, stored: stored, node: r.Cluster.Node(t.NodeID)}
 }
 

@@ -70,7 +70,8 @@ func (r *reconciler) outlastedMonitor(t *instance) bool {
 	return r.reached(store.Time(t.RunningAt).Add(duration(r.update().config.GetMonitor())))
 }
 
-// verdict returns how a task's slot has done in the update that goes on, or nil if that is open. As in Swarm, only the first new task counts.
+// verdict returns how a task's slot has done in the update that goes on, or nil if that is open. As in Swarm, only the first new task
+// counts.
 func (r *reconciler) verdict(t *instance) *api.UpdateVerdict {
 	u, id := r.update(), r.service.UpdateStatus.GetStartedAt()
 	switch stored := t.SlotState.Verdict; {

@@ -88,17 +88,16 @@ func (r *reconciler) continueUpdate(slots []*slot) (failed *Result) {
 	if u.paused || !u.active && !slices.ContainsFunc(slots, (*slot).needsUpdate) {
 		return nil
 	}
+	for _, s := range slots {
+		r.yieldHostPort(s)
+	}
 	found := r.survey(slots)
 	tooManyFailures := found.failures > 0 && float32(found.failures)/float32(found.slots) > u.config.MaxFailureRatio
 	if tooManyFailures && u.config.FailureAction != api.UpdateConfig_CONTINUE {
 		return r.failUpdate("due to failure or early termination of task " + found.failedTask)
 	}
-	room := min(u.parallelism()-found.busy, len(found.outdated))
-	if room > 0 && r.Dependency.Why == "" { // a running task is not given up for one that would have to wait
-		for _, s := range found.outdated[:room] {
-			r.updateSlot(s)
-		}
-		found.progressed(r.Now)
+	if r.Dependency.Why == "" { // a running task is not given up for one that would have to wait
+		r.updateSlots(found)
 	}
 	switch {
 	case !u.active:
@@ -110,10 +109,25 @@ func (r *reconciler) continueUpdate(slots []*slot) (failed *Result) {
 	return r.watchProgress(found)
 }
 
+// updateSlots updates the slots whose turn it is.
+func (r *reconciler) updateSlots(found *survey) {
+	room := r.update().parallelism() - found.busy
+	for i, s := range found.outdated {
+		if i < room || r.hasOtherMode(s.current) {
+			r.updateSlot(s)
+			found.progressed(r.Now)
+		}
+	}
+}
+
 func (r *reconciler) updateSlot(s *slot) {
-	t := s.current
-	// If only the ports change, the old task ends first: an engine cannot have one virtual IP with two sets of ports.
-	if r.startsFirst() && t.runs() && !t.Spec.Equal(&r.service.Spec.Task) {
+	switch t := s.current; {
+	case r.hasOtherMode(t):
+		r.stoppedFirst = api.UpdateProgress_ENDPOINT_MODE
+	case !r.startsFirst() || !t.runs():
+	case r.hasHomes() && r.blocksSuccessor(t): // on another node, it would be away from its data
+		r.stoppedFirst = api.UpdateProgress_HOST_PORT
+	default:
 		r.beginHandover(s, "")
 		return
 	}
@@ -141,8 +155,8 @@ func (r *reconciler) watchProgress(found *survey) (failed *Result) {
 	case found.failing == found.slots:
 		message = inProgress + ": all new tasks fail"
 	}
-	if !u.rollback { // the message of a rollback says why there is one
-		status.Message = message
+	if status.Progress.StoppedFirst = r.stoppedFirst; !u.rollback { // the message of a rollback says why there is one
+		status.Message = message + stoppedFirstNote(r.stoppedFirst)
 	}
 	r.service.UpdateStatus = status
 	return nil
@@ -158,7 +172,7 @@ func (r *reconciler) completeUpdate(found *survey) {
 		status.State = api.UpdateStatus_COMPLETED
 		status.Message = fmt.Sprintf("update completed; %d of %d tasks fail", found.failing, found.slots)
 	default:
-		status.State, status.Message = api.UpdateStatus_COMPLETED, "update completed"
+		status.State, status.Message = api.UpdateStatus_COMPLETED, "update completed"+stoppedFirstNote(r.stoppedFirst)
 	}
 	r.service.UpdateStatus = status
 }

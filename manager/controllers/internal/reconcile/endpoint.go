@@ -1,0 +1,74 @@
+package reconcile
+
+import (
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/task"
+)
+
+// Old and new tasks cannot always run side by side. An update then stops first, whatever its order is, and its status says so.
+
+// blocksSuccessor reports whether a task has a host port that the service's new tasks need, too.
+func (r *reconciler) blocksSuccessor(t *instance) bool {
+	return slices.ContainsFunc(t.Endpoint.GetPorts(), func(has *api.PortConfig) bool {
+		return slices.ContainsFunc(r.spec.Endpoint.GetPorts(), func(needs *api.PortConfig) bool {
+			onHost := has.GetPublishMode() == api.PortConfig_HOST && needs.GetPublishMode() == api.PortConfig_HOST
+			return onHost && has.PublishedPort != 0 && has.PublishedPort == needs.PublishedPort && has.Protocol == needs.Protocol
+		})
+	})
+}
+
+// yieldHostPort ends a start-first handover if only the incumbent's node can take the successor. It stops nothing for a successor that
+// would not fit there either.
+func (r *reconciler) yieldHostPort(s *slot) {
+	incumbent, successor := s.incumbent(), s.current
+	waits := incumbent != nil && incumbent.outdated && incumbent.runs() && !successor.outdated && task.Unplaced(successor.Task)
+	if !waits || !r.blocksSuccessor(incumbent) || !r.Balancer.FitsInstead(r.Service, successor.Task, incumbent.Task, r.Now) {
+		return
+	}
+	r.remove(successor) // it was told to start, and the next one must wait for the grace period
+	s.current = incumbent
+	r.replace(s, "the service was updated")
+	r.stoppedFirst = api.UpdateProgress_HOST_PORT
+}
+
+// hasOtherMode reports whether a task is in a network with another endpoint mode than its service asks for. An engine keeps the mode of a
+// service's first task until the last one has ended: after a rolling update from dnsrr to vip, the name would not resolve.
+func (r *reconciler) hasOtherMode(t *instance) bool {
+	hasAddress := func(a *api.NetworkAttachment) bool { return len(a.GetAddresses()) > 0 && !a.Network.GetSpec().Ingress }
+	return t.Endpoint.GetSpec().GetMode() != r.spec.Endpoint.GetMode() && task.OnNode(t.Task) && slices.ContainsFunc(t.Networks, hasAddress)
+}
+
+func (r *reconciler) findOtherMode() (all []*instance) {
+	for _, s := range r.slots {
+		for _, t := range s.tasks {
+			if r.hasOtherMode(t) && t.mayRun() && !isDown(t.node) {
+				all = append(all, t)
+			}
+		}
+	}
+	return all
+}
+
+// awaitsOtherMode reports whether new tasks must wait until those with the other endpoint mode have ended.
+func (r *reconciler) awaitsOtherMode() bool {
+	return slices.ContainsFunc(r.otherMode(), func(t *instance) bool {
+		if task.Wanted(t.Task) {
+			return r.update().active && !r.isGlobal() // else it may stay for long: the update is paused, or the node is
+		}
+		return !r.reached(r.killedBy(t))
+	})
+}
+
+// stoppedFirstNote returns what the message of an update adds if that has stopped tasks first.
+func stoppedFirstNote(why api.UpdateProgress_StoppedFirst) string {
+	switch why {
+	case api.UpdateProgress_HOST_PORT:
+		return "; it stopped tasks first, since no other node had their host port"
+	case api.UpdateProgress_ENDPOINT_MODE:
+		return "; it stopped all tasks first, since engines cannot mix endpoint modes"
+	default:
+		return ""
+	}
+}
