@@ -94,18 +94,27 @@ func driverOf(spec *api.NetworkSpec) *api.Driver {
 	return d
 }
 
-// updateNetwork replaces a network, whose spec must stay the same.
+// updateNetwork replaces a network, whose spec must stay the same for engines.
 func updateNetwork(tx *store.Tx, n *api.Network) (*api.Network, error) {
 	old, err := get(tx, store.Networks, n.ID)
 	if err != nil {
 		return nil, err
 	}
-	if !n.Spec.Equal(&old.Spec) {
-		return nil, errkind.Field("spec", "the spec of a network cannot be changed").
-			On(store.Networks.Noun(), old.Spec.Annotations.Name).
-			WithHint("remove the network and create it again")
+	if n.Spec.Equal(&old.Spec) {
+		return store.Networks.Update(tx, n)
 	}
-	return store.Networks.Update(tx, n)
+	name, next := old.Spec.Annotations.Name, allocator.Respecify(old, &n.Spec)
+	if next == nil || IsPredefined(old) {
+		return nil, errkind.Field("spec", "the spec of a network cannot be changed, apart from its labels and auxiliary addresses").
+			On(store.Networks.Noun(), name).WithHint("remove the network and create it again")
+	}
+	checked := n.Spec
+	checked.Ingress = false // it is no second one
+	if err := checkNetworkSpec(tx, &checked); err != nil {
+		return nil, errkind.Naming(err, store.Networks.Noun(), name)
+	}
+	next.Meta = n.Meta
+	return store.Networks.Update(tx, next)
 }
 
 // RemoveNetwork removes a network. It refuses if a service, or a task that may still run, uses the network.

@@ -109,7 +109,10 @@ func (d *deployment) checkAtomic(r *api.Release) error {
 func (d *deployment) applyNetworks(want wanted[api.NetworkSpec]) error {
 	for i := range want.items {
 		it := &want.items[i]
-		o, err := d.networks().applyObject(d, it.path, &it.spec)
+		o, err := d.revive(it.path, &it.spec)
+		if err == nil && o == nil {
+			o, err = d.networks().applyObject(d, it.path, &it.spec)
+		}
 		if err != nil {
 			return err
 		}

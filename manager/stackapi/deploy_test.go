@@ -280,16 +280,16 @@ func TestDeployRefuses(t *testing.T) {
 			"internal is false, wanted true", `network is not set, wanted "x"`,
 		}},
 		{
-			"changed labels of a network", func(r *request) { r.Networks[0].Annotations.Labels = map[string]string{"x": "y"} },
-			errkind.Invalid, "networks[0].annotations.labels[x]",
-			[]string{"network a_front", `wanted "y"`},
+			"a changed network", func(r *request) { r.Networks[0].Internal = true },
+			errkind.Invalid, "networks[0].internal",
+			[]string{"network a_front", `wanted true`},
 		},
-		{"many changed labels of a network", func(r *request) {
-			r.Networks[0].Annotations.Labels = map[string]string{}
+		{"many changed options of a network", func(r *request) {
+			r.Networks[0].DriverConfig = &api.Driver{Name: "overlay", Options: map[string]string{}}
 			for i := range 10 {
-				r.Networks[0].Annotations.Labels[fmt.Sprint("L", i)] = strings.Repeat("long", 100)
+				r.Networks[0].DriverConfig.Options[fmt.Sprint("L", i)] = strings.Repeat("long", 100)
 			}
-		}, errkind.Invalid, "networks[0].annotations.labels[L0]", []string{"lon; annotations.labels[L1] ", "and 2 more"}},
+		}, errkind.Invalid, "networks[0].driver_config.options[L0]", []string{"lon; driver_config.options[L1] ", "and 2 more"}},
 		{
 			"changed mode", func(r *request) { r.Services[1].Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}} },
 			errkind.Invalid, "services[1].mode",

@@ -49,7 +49,7 @@ func (s *Server) List(ctx context.Context, _ *holdfast.ListStacksRequest) (*hold
 // count calls add with the stack of each object that belongs to one.
 func (k kind[T, S]) count(tx store.ReadTx, add func(stack string)) {
 	for o := range find(tx, k.table, store.All()) {
-		if name := k.labels(o)[store.StackLabel]; name != "" {
+		if name := k.labels(o)[store.StackLabel]; name != "" && !isDropped(o) {
 			add(name)
 		}
 	}

@@ -137,7 +137,13 @@ func find[T kinds.Typed[T]](tx store.ReadTx, t *store.Table[T], by store.By) ite
 
 // ofStack returns the objects of a stack.
 func (k kind[T, S]) ofStack(tx store.ReadTx, stack string) []T {
-	return slices.Collect(find(tx, k.table, store.ByStack(stack)))
+	return slices.DeleteFunc(slices.Collect(find(tx, k.table, store.ByStack(stack))), isDropped)
+}
+
+// isDropped reports whether an object is a network that a deployment has removed, and that stays only for the tasks in it.
+func isDropped[T kinds.Typed[T]](o T) bool {
+	n, _ := any(o).(*api.Network)
+	return n.GetPendingDelete()
 }
 
 // named returns the object with a name, or the zero T. Names are unique, and their case does not matter.

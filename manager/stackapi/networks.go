@@ -6,30 +6,67 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
+	"holdfast/manager/allocator"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
-// networks describes how a deployment changes networks: it cannot update them, and it can remove a network that only
-// tasks of the stack's own services use.
+// networks describes how a deployment changes networks: it can update what engines do not care about, and it can remove a
+// network that only tasks of the stack's own services use.
 func (d *deployment) networks() kind[*api.Network, api.NetworkSpec] {
 	k := networks()
-	k.update, k.remove = d.refuseUpdate, d.removeNetwork
+	k.update, k.remove = d.updateNetwork, d.removeNetwork
 	return k
+}
+
+// revive takes back the removal of a network that tasks still use, if the stack wants it again. It returns nil if there is no such network.
+func (d *deployment) revive(path string, want *api.NetworkSpec) (*api.Network, error) {
+	k := d.networks()
+	n := k.named(d.tx, want.Annotations.Name).Copy()
+	if !n.GetPendingDelete() || k.labels(n)[store.StackLabel] != d.stack {
+		return nil, nil
+	}
+	if err := d.checkRoom(); err != nil {
+		return nil, err
+	}
+	n.PendingDelete = false
+	n, err := store.Networks.Update(d.tx, n)
+	if err == nil {
+		n, err = d.updateNetwork(d.tx, n.ID, &n.Meta.Version, want)
+	}
+	if err != nil {
+		return nil, within(err, path, store.Networks.Noun(), want.Annotations.Name)
+	}
+	d.wrote(k.change(holdfast.StackChange_CREATED, n), n)
+	return n, nil
+}
+
+func (d *deployment) updateNetwork(tx *store.Tx, id string, _ *api.Version, want *api.NetworkSpec) (*api.Network, error) {
+	n := *store.Networks.Get(tx, id)
+	if allocator.Respecify(&n, want) == nil {
+		return nil, d.refuseUpdate(&n, want)
+	}
+	n.Spec = *want
+	if _, err := rules.Update(tx, &n, false); err != nil {
+		return nil, err
+	}
+	return store.Networks.Get(tx, id), nil
 }
 
 // maxDifferences is the maximum number of fields in an error.
 const maxDifferences = 8
 
 // refuseUpdate returns an error with the fields in which a network differs from the wanted spec.
-func (d *deployment) refuseUpdate(tx *store.Tx, id string, _ *api.Version, want *api.NetworkSpec) (*api.Network, error) {
-	have, wanted := &api.Network{Spec: store.Networks.Get(tx, id).Spec}, &api.Network{Spec: *want}
+func (d *deployment) refuseUpdate(n *api.Network, want *api.NetworkSpec) error {
+	have, wanted := &api.Network{Spec: n.Spec}, &api.Network{Spec: *want}
+	have.Spec.Annotations = want.Annotations // labels are not the obstacle
 	fields, err := d.differ.Diff(have, wanted, have, wanted)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	path, says := "spec", []string{}
 	for i, f := range fields[:min(len(fields), maxDifferences)] {
@@ -43,8 +80,9 @@ func (d *deployment) refuseUpdate(tx *store.Tx, id string, _ *api.Version, want 
 	if more := len(fields) - len(says); more > 0 {
 		says = append(says, fmt.Sprintf("and %d more", more))
 	}
-	return nil, errkind.Field(path, "a network cannot be changed; differences: %s", strings.Join(says, "; ")).
-		WithHint("give the network another name, or remove the stack and deploy it again")
+	return errkind.Field(path, "engines cannot change this in a network: %s", strings.Join(says, "; ")).
+		WithHint("to move the services by rolling updates, give the network another name (name: %s_2) and, if it has a subnet, another one; "+
+			"or, with downtime: ctl stack rm --keep-history %s, and deploy again", n.Spec.Annotations.Name, d.stack)
 }
 
 // protoPath converts a path of JSON names to the names in the .proto files, which all errors use. It does not change
@@ -64,7 +102,8 @@ func protoPath(path string) string {
 }
 
 // removeNetwork removes a network of the stack, even if tasks of the stack's own services use it: these tasks can
-// only end after the transaction that changes or removes their services.
+// only end after the transaction that changes or removes their services. Where the managers run the services, the network
+// stays with PendingDelete until the updates are over, so that they can be rolled back.
 func (d *deployment) removeNetwork(tx *store.Tx, id string) (*api.Network, error) {
 	n, err := rules.RemoveNetwork(tx, id)
 	if !errkind.Is(err, errkind.Refused) || inService(tx, store.ByNetworkID(id)) || store.Networks.Get(tx, id).Spec.Ingress {
@@ -86,6 +125,10 @@ func (d *deployment) removeNetwork(tx *store.Tx, id string) (*api.Network, error
 		return nil, usedByTasks(others)
 	case !own:
 		return nil, err // the removal was refused for another reason
+	case allocator.Enabled(tx):
+		pending := store.Networks.Get(tx, id).Copy()
+		pending.PendingDelete = true
+		return store.Networks.Update(tx, pending)
 	}
 	return store.Networks.Delete(tx, id)
 }

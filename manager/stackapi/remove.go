@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -65,7 +66,7 @@ func (d *deployment) removeAll(keepHistory bool) error {
 
 // removeExcept removes the stack's objects of a kind, except for those whose IDs are in kept.
 func (k kind[T, S]) removeExcept(d *deployment, kept map[string]bool) error {
-	for _, o := range k.ofStack(d.tx, d.stack) {
+	for _, o := range slices.Collect(find(d.tx, k.table, store.ByStack(d.stack))) { // also a dropped network
 		if kept[o.GetID()] {
 			continue
 		}

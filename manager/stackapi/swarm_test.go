@@ -81,6 +81,7 @@ func (w *swarm) lead() (stop func()) {
 		leader.Run(ctx, w.store, slog.New(slog.NewTextHandler(w.t.Output(), nil)),
 			&controllers.Services{Store: w.store, ClusterID: "c", Clock: time.Now},
 			&controllers.Scheduler{Store: w.store, ClusterID: "c", Clock: time.Now},
+			&controllers.Networks{Store: w.store, ClusterID: "c"},
 			&stackapi.Outcomes{Stacks: w.Server, Store: w.store, Clock: time.Now})
 	})
 	return func() { cancel(); group.Wait() }
