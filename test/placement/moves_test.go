@@ -73,7 +73,8 @@ func movesFirst(before, after store.ReadTx) string {
 		if !overlaps(s) {
 			least = api.TaskState_READY
 		}
-		if t.Moves && !leaves(after, t) && s.Spec.Task.Placement == nil && !anotherHasRun(before, t) && !slices.ContainsFunc(follows, func(o *api.Task) bool {
+		rebalanced := t.Moves && !leaves(after, t) && s.Spec.Task.Placement == nil
+		if rebalanced && !anotherHasRun(before, t) && !slices.ContainsFunc(follows, func(o *api.Task) bool {
 			return o.Status.State >= least && o.NodeID != t.NodeID
 		}) {
 			return "nothing runs yet on another node in place of " + describe(t)

@@ -64,6 +64,12 @@ func mutants() []mutant {
 		never("a sticky slot leaves its node", p+"plan.go", `g.sticky && h.isEngine()`),
 		always("tasks move to and fro", p+"balance.go", `bySpread(to, from) < 0`),
 
+		never("a task gets a node that still has a removed network", p+"filter.go", `h.clashes(d)`),
+		never("the virtual IP of a task is given out", "allocator/doc.go", `len(a.tasksWith(kinds.FieldEndpoint, value)) > 0`),
+		never("other ports keep the virtual IP", "allocator/endpoint.go", `n.Spec.Ingress`),
+		always("a rollback gets another endpoint", "allocator/endpoint.go", `e.service.ID == ""`),
+		never("two services answer at one port", "allocator/task.go", `task.Live(t)`),
+
 		always("an older report wins", d+"leader.go", `earlier.State <= later.State`),
 		never("silent nodes stay ready", d+"liveness.go", `now.Sub(s.since) >= missedBeats*s.period`),
 	}

@@ -37,6 +37,9 @@ func named(name string) *api.ServiceSpec {
 
 // someServices chooses the services of a run. With fewer of them, more happens to each.
 func (w *world) someServices() []*api.ServiceSpec {
+	if w.pick(6) == 5 {
+		return wiredServices()
+	}
 	all := append(services(), delicateServices()...)
 	first := w.pick(len(all))
 	return append(all, all...)[first : first+1+w.pick(6)]
@@ -110,6 +113,12 @@ func (w *world) use() {
 	s := found[0]
 	next, what := s.Spec.Copy(), ""
 	switch n := w.pick(10); {
+	case (name == wired || name == rewired) && w.pick(4) > 0:
+		if w.pick(3) == 2 {
+			w.hurry()
+		}
+		w.rewire(s)
+		return
 	case n < 4 && next.GetReplicated() != nil:
 		next.GetReplicated().Replicas = uint64(w.pick(engines + 1)) //nolint:gosec // small
 		what = fmt.Sprintf("scale %s to %d", name, next.GetReplicated().Replicas)

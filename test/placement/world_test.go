@@ -81,6 +81,9 @@ func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
 		if err := rules.CreateDefaultNetworks(tx); err != nil {
 			return err
 		}
+		if err := replaceTiny(tx); err != nil {
+			return err
+		}
 		_, err := rules.CreateNetwork(tx, &api.NetworkSpec{
 			Annotations: api.Annotations{Name: small}, IPAM: &api.IPAMOptions{Configs: []*api.IPAMConfig{{Subnet: "10.8.0.0/26"}}},
 		})
@@ -111,7 +114,7 @@ func (w *world) check() {
 	if now.Revision() == w.seen.Revision() {
 		return
 	}
-	for _, c := range append(checks(), w.rules()...) {
+	for _, c := range slices.Concat(checks(), w.rules(), w.endpointRules()) {
 		if wrong := c.wrong(w.seen, now); wrong != "" {
 			w.fail("%s: %s", c.name, wrong)
 		}
@@ -156,7 +159,8 @@ func (w *world) catchUp() {
 	}
 }
 
-// pass lets time pass. The engines send heartbeats meanwhile, and the leader looks for silent ones: after a longer gap, it would blame itself.
+// pass lets time pass. The engines send heartbeats meanwhile, and the leader looks for silent ones: after a longer gap, it would blame
+// itself.
 func (w *world) pass(d time.Duration) {
 	const beat = 2 * time.Second
 	for ; d > 0; d -= beat {
