@@ -7,6 +7,8 @@
 //	app get URL     ask another one, and print what it says
 //	app ask NAME    go on asking, and print what fails
 //	app poll URL…   ask all the time, each time the first one that answers, and print when nobody does
+//	app serve           answer with $VERSION and the hostname: at TCP ports 8080 and 8081, and UDP port 8080
+//	app send TARGET…    ask each target, such as udp/web:8080, again and again, and print each outcome
 package main
 
 import (
@@ -23,6 +25,14 @@ import (
 )
 
 func main() {
+	if len(os.Args) == 2 && os.Args[1] == "serve" {
+		serve(os.Getenv("VERSION"))
+		return
+	}
+	if len(os.Args) > 2 && os.Args[1] == "send" {
+		send(os.Args[2:])
+		return
+	}
 	if len(os.Args) == 2 && os.Args[1] == "cat" {
 		if _, err := io.Copy(os.Stdout, os.Stdin); err != nil {
 			fmt.Println(err)

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+func serve(version string) {
+	hostname, err := os.Hostname()
+	check(err)
+	answer := []byte(version + "@" + hostname + "\n")
+	for _, port := range []string{":8080", ":8081"} {
+		l, err := net.Listen("tcp", port)
+		check(err)
+		go func() {
+			for {
+				c, err := l.Accept()
+				check(err)
+				c.Write(answer)
+				c.Close()
+			}
+		}()
+	}
+	udp, err := net.ListenPacket("udp", ":8080")
+	check(err)
+	go func() {
+		for {
+			_, from, err := udp.ReadFrom(make([]byte, 16))
+			check(err)
+			udp.WriteTo(answer, from)
+		}
+	}()
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	<-ctx.Done()
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// send prints "TARGET ANSWER" or "TARGET lost: REASON" for each request. It ends by itself, in case its test does not end it.
+func send(targets []string) {
+	const pause, most = 200 * time.Millisecond, time.Hour
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	var all sync.WaitGroup
+	for _, target := range targets {
+		all.Go(func() {
+			for end := time.Now().Add(most); ctx.Err() == nil && time.Now().Before(end); time.Sleep(pause) {
+				answer, err := request(target)
+				if err != nil {
+					answer = fmt.Sprintln("lost:", err)
+				}
+				fmt.Print(target, " ", answer)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// request looks the name up, and makes a new connection.
+func request(target string) (string, error) {
+	const patience = 5 * time.Second
+	network, address, _ := strings.Cut(target, "/")
+	c, err := net.DialTimeout(network+"4", address, patience)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
+		return "", err
+	}
+	if network == "udp" {
+		if _, err := c.Write([]byte("?")); err != nil {
+			return "", err
+		}
+	}
+	return bufio.NewReader(c).ReadString('\n')
+}
