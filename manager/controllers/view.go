@@ -51,6 +51,8 @@ func (v *view) input(id string, now time.Time) reconcile.Input {
 	}
 	if v.format < store.FormatSlots {
 		v.unstored.complete(&in)
+	} else {
+		in.Remembered = v.unstored.slots
 	}
 	return in
 }

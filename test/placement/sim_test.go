@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"flag"
 	"testing"
 	"time"
 
@@ -12,8 +13,14 @@ import (
 
 const steps = 200 // events of one run, before everything recovers
 
-// TestPlacement makes random decisions. If a run fails, it looks for simpler decisions that also fail.
+// TestPlacement makes random decisions. If a run fails, it looks for simpler decisions that also fail. Only a soak draws new seeds, so that
+// other runs fail because of a change, and not by chance.
 func TestPlacement(t *testing.T) {
+	if seed := flag.Lookup("rapid.seed").Value; testcluster.Soak(t) == 0 && seed.String() == "0" {
+		if err := seed.Set("1"); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for soak, began := testcluster.Soak(t), time.Now(); ; {
 		rapid.Check(t, func(rt *rapid.T) {
 			if failed := run(t, steps, func(n int) int { return rapid.IntRange(0, n-1).Draw(rt, "pick") }); failed != "" {

@@ -16,7 +16,7 @@ func (r *reconciler) adopt(s *slot) {
 	vacant := i < 0
 	i = max(i, 0)
 	t, history := s.tasks[i], s.tasks[i+1:]
-	if t.stored.SlotState != nil || t.DesiredState == api.TaskState_REMOVE {
+	if r.stateOf(t.stored) != nil || t.DesiredState == api.TaskState_REMOVE {
 		return
 	}
 	if last := slices.IndexFunc(history, (*instance).hasRun); last >= 0 {

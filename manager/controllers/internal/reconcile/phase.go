@@ -56,6 +56,9 @@ func (r *reconciler) advance(s *slot) {
 	case phaseEnded:
 		r.restart(s)
 	case phaseFinal:
+		if task.Ended(t.Task) {
+			r.finish(t) // format 1 has left its desired state as it was
+		}
 		// A slot that has given up gets a new spec at once. One that has done its work waits for its turn, as in Swarm.
 		if u := r.update(); s.needsUpdate() && !u.paused && (u.rollback || !task.Complete(t.Task)) {
 			r.replace(s, "")

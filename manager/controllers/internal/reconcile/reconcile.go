@@ -23,7 +23,9 @@ type Input struct {
 	Service *api.Service // nil if it was removed
 	Tasks   []*api.Task
 	// Namesakes are the tasks of removed services with the same name. Only a service that never allows two copies needs them.
-	Namesakes  []*api.Task
+	Namesakes []*api.Task
+	// Remembered has the states of tasks, by their IDs, that format 1 could not store. The result stores them.
+	Remembered map[string]*api.SlotState
 	Dependency Unmet
 	Cluster    Cluster
 	Balancer   Balancer

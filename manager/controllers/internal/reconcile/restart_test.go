@@ -118,3 +118,14 @@ func TestAttemptsAreAdopted(t *testing.T) {
 	elect()
 	f.want("t3 shutdown final")
 }
+
+// The history may show fewer attempts than the leader has counted in format 1.
+func TestRaisingTheFormatStoresWhatIsRemembered(t *testing.T) {
+	f := newFixture(t, restarts(0, 3, 0))
+	f.report("t1@a running")
+	ended := f.task("t1")
+	ended.Status.State, ended.SlotState = api.TaskState_FAILED, nil
+	f.Remembered = map[string]*api.SlotState{"t1": {Attempts: 3, Final: true}}
+	f.settle()
+	f.want("t1 shutdown final")
+}

@@ -61,13 +61,18 @@ func (r *reconciler) loadSlots() {
 func (r *reconciler) load(stored *api.Task) *instance {
 	t := *stored
 	t.SlotState = &api.SlotState{}
-	if stored.SlotState != nil {
-		*t.SlotState = *stored.SlotState
+	if state := r.stateOf(stored); state != nil {
+		*t.SlotState = *state
 	}
 	if t.AssignedAt == nil && t.Endpoint != nil && task.OnNode(stored) && !r.oldFormat() {
 		t.AssignedAt = t.Meta.UpdatedAt // it is older than the format, and holds its virtual IPs and ports only with this field
 	}
 	return &instance{Task: &t, stored: stored, node: r.Cluster.Node(t.NodeID)}
+}
+
+// stateOf returns the state of a task, or nil if that is unknown.
+func (r *reconciler) stateOf(t *api.Task) *api.SlotState {
+	return cmp.Or(t.SlotState, r.Remembered[t.ID])
 }
 
 // incumbent returns the oldest task that runs on until the current one takes over, or nil.
