@@ -40,7 +40,7 @@ func newView(tx store.ReadTx, u *unstored) (*view, error) {
 // input reads what the reconciler needs for a service, which may have been removed.
 func (v *view) input(id string, now time.Time) reconcile.Input {
 	in := reconcile.Input{
-		Service: store.Services.Get(v.tx, id), Tasks: find(v.tx, store.Tasks, store.ByServiceID(id)),
+		Service: store.Services.Get(v.tx, id), Tasks: placement.ServiceTasks(v.tx, id),
 		Cluster: v, Balancer: v.balance, Format: v.format, Now: now,
 	}
 	if in.Service != nil {
