@@ -9,7 +9,6 @@ import (
 	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/leader"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -37,23 +36,17 @@ func (d *detached) remove(ctx context.Context, s Store, c leader.Changes, u *uns
 		return task.Ended(t) || down && !now.Before(at)
 	}
 	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !isDetached(s.Root(), t) })
-	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller})
-	for some := range slices.Chunk(tasks, maxEdits) {
-		if _, err := s.Update(ctx, func(tx *store.Tx) error {
-			for _, t := range some {
-				if !isDetached(tx, store.Tasks.Get(tx, t.ID)) {
-					continue
-				}
-				if _, err := store.Tasks.Delete(tx, t.ID); err != nil {
-					return err
-				}
+	return pause, writeInParts(ctx, s, tasks, func(tx *store.Tx, part []*api.Task) error {
+		for _, t := range part {
+			if !isDetached(tx, store.Tasks.Get(tx, t.ID)) {
+				continue
 			}
-			return nil
-		}); err != nil {
-			return 0, err
+			if _, err := store.Tasks.Delete(tx, t.ID); err != nil {
+				return err
+			}
 		}
-	}
-	return pause, nil
+		return nil
+	})
 }
 
 // observe notes the nodes that are down, and returns the tasks that may have ended.

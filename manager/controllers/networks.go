@@ -76,13 +76,10 @@ func (n *Networks) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 			differ = append(differ, id)
 		}
 	}
-	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller})
-	for some := range slices.Chunk(differ, maxEdits) {
-		if _, err := n.Store.Update(ctx, func(tx *store.Tx) error { return attach(tx, some) }); err != nil {
-			return 0, err
-		}
+	if err := writeInParts(ctx, n.Store, differ, attach); err != nil {
+		return 0, err
 	}
-	return 0, settlePending(ctx, n.Store, c)
+	return 0, settlePending(state.WithRequest(ctx, state.Request{Caller: leader.Caller}), n.Store, c)
 }
 
 // attach gives back the addresses that nodes no longer need, and takes those in the ingress network.

@@ -1,13 +1,15 @@
 package controllers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/reconcile"
+	"holdfast/manager/internal/split"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -17,23 +19,23 @@ import (
 // writeSteps writes the steps that are still valid, in as few transactions as they fit in.
 func writeSteps(ctx context.Context, s Store, steps []step) (tooLarge error) {
 	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller})
-	for most := maxEdits; len(steps) > 0; {
-		n, edits := 0, 0
-		for ; n < len(steps) && edits < most; n++ {
-			edits += max(1, len(steps[n].slot.Tasks))
-		}
-		switch err := writeBatch(ctx, s, steps[:n]); {
-		case errkind.Is(err, errkind.Limit) && n > 1:
-			most = min(most, edits) / 2
-			continue
-		case errkind.Is(err, errkind.Limit): // the other services go on
-			steps[0].plan.void, tooLarge, most = true, err, maxEdits
-		case err != nil:
-			return err
-		}
-		steps = steps[n:]
-	}
-	return tooLarge
+	err := split.Writer[step]{
+		Most: maxEdits, Weight: func(s step) int { return len(s.slot.Tasks) },
+		Write: func(part []step) error { return writeBatch(ctx, s, part) },
+		TooLarge: func(s step, err error) error { // the other services go on
+			s.plan.void, tooLarge = true, err
+			return nil
+		},
+	}.All(steps)
+	return cmp.Or(err, tooLarge)
+}
+
+// writeInParts calls write for all items, in as few transactions as they fit in.
+func writeInParts[T any](ctx context.Context, s Store, items []T, write func(*store.Tx, []T) error) error {
+	return split.Writer[T]{Most: maxEdits, Write: func(part []T) error {
+		_, err := s.Update(state.WithRequest(ctx, state.Request{Caller: leader.Caller}), func(tx *store.Tx) error { return write(tx, part) })
+		return err
+	}}.All(items)
 }
 
 func writeBatch(ctx context.Context, s Store, steps []step) error {
@@ -81,12 +83,17 @@ func (p *plan) writeTask(tx *store.Tx, c reconcile.TaskChange, rest *unstored) e
 	if c.Old == nil {
 		write = store.Tasks.Create
 	}
-	if p.view.format < store.FormatSlots {
+	slot := t.SlotState
+	if c.Old != nil && task.Wanted(c.Old) && slot.GetStopRequestedAt() != nil {
+		slot = slot.Copy()
+		slot.StopRequestedAt = store.Timestamp(tx.Now()) // the grace period begins now, however old the plan is
+	}
+	if t.SlotState = slot; p.view.format < store.FormatSlots {
 		t.SlotState = nil
 	}
 	stored, err := write(tx, &t)
 	if err == nil && t.SlotState == nil {
-		rest.slots[stored.ID] = c.New.SlotState
+		rest.slots[stored.ID] = slot
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/split"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -71,27 +72,20 @@ type change struct {
 
 // write makes changes in as few transactions as they fit in.
 func (l *Leader) write(ctx context.Context, why string, changes []change) error {
-	const mostBytes = store.MaxTransactionBytes / 2
+	const weightBytes = store.MaxTransactionBytes / 2 / store.MaxOperations
 	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: why})
-	for len(changes) > 0 {
-		n, bytes := 1, changes[0].size
-		for n < min(len(changes), store.MaxOperations) && bytes+changes[n].size <= mostBytes {
-			bytes += changes[n].size
-			n++
-		}
-		if _, err := l.Store.Update(ctx, func(tx *store.Tx) error {
-			for _, c := range changes[:n] {
+	weight := func(c change) int { return 1 + c.size/weightBytes }
+	return split.Writer[change]{Most: store.MaxOperations, Weight: weight, Write: func(part []change) error {
+		_, err := l.Store.Update(ctx, func(tx *store.Tx) error {
+			for _, c := range part {
 				if err := c.do(tx); err != nil {
 					return err
 				}
 			}
 			return nil
-		}); err != nil {
-			return err
-		}
-		changes = changes[n:]
-	}
-	return nil
+		})
+		return err
+	}}.All(changes)
 }
 
 // ready records that a worker is there.

@@ -8,34 +8,37 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/split"
 	"holdfast/manager/state/store"
 )
 
 // write stores decisions, in one transaction if they fit. v is the view that they were made from. stale is true if some
 // were left out because the store has changed since.
 func (s *summary) write(ctx context.Context, to Store, v *view, decisions []decision) (stale bool, err error) {
-	var w *writer
-	_, err = to.Update(ctx, func(tx *store.Tx) error {
-		w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), unaddressed: map[*group]error{}}
-		return w.apply(s, decisions)
-	})
-	switch tooLarge, half := errkind.Is(err, errkind.Limit), len(decisions)/2; {
-	case tooLarge && half > 0: // nodes and networks change with the tasks
-		if stale, err = s.write(ctx, to, v, decisions[:half]); err != nil {
-			return false, err
+	parts := split.Writer[decision]{Most: len(decisions)} // nodes and networks change with the tasks, so they may not fit
+	parts.Write = func(part []decision) error {
+		var w *writer
+		if _, err := to.Update(ctx, func(tx *store.Tx) error {
+			w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), unaddressed: map[*group]error{}}
+			return w.apply(s, part)
+		}); err != nil {
+			return err
 		}
-		also, err := s.write(ctx, to, v, decisions[half:])
-		return stale || also, err
-	case tooLarge && decisions[0].host != nil: // a task that cannot hold all its networks must not stop the others
-		s.lacksAddress(v, decisions[0].task.group, err)
-		return false, nil
-	case err != nil:
-		return false, err
+		for g, reason := range w.unaddressed {
+			s.lacksAddress(v, g, reason)
+		}
+		stale = stale || w.stale
+		return nil
 	}
-	for g, reason := range w.unaddressed {
-		s.lacksAddress(v, g, reason)
+	parts.TooLarge = func(d decision, err error) error {
+		if d.host == nil {
+			return err
+		}
+		s.lacksAddress(v, d.task.group, err) // a task that cannot hold all its networks must not stop the others
+		return nil
 	}
-	return w.stale, nil
+	err = parts.All(decisions)
+	return stale, err
 }
 
 // writer applies decisions in one transaction.
