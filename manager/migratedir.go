@@ -90,7 +90,7 @@ func migrationLeftovers(path string) (names []string, err error) {
 	for _, e := range entries {
 		name := e.Name()
 		written := name == raftFolder || slices.ContainsFunc([]string{nodeIDFile, certificateFile, keysFile}, func(file string) bool {
-			return strings.HasPrefix(name, file) // temporary files have a suffix
+			return strings.HasPrefix(strings.TrimPrefix(name, "."), file) // also its temporary files
 		})
 		switch {
 		case name == lockFile || name == migratingFile || name == "lost+found":

@@ -1,21 +1,29 @@
-// Package durable writes small files that must survive a crash.
+// Package durable writes files that must survive a crash.
 package durable
 
 import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // WriteFile replaces a file, which only its owner can read. After a crash there is the old content or the new. When it returns nil, the new
 // content is on disk.
 func WriteFile(path string, data []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
+	return Write(path, func(f *os.File) error {
+		_, err := f.Write(data)
+		return err
+	})
+}
+
+// Write is like WriteFile, for what fill writes. Until then the file is hidden, as .NAME.RANDOM.tmp.
+func Write(path string, fill func(*os.File) error) error {
+	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(data)
-	if err == nil {
+	if err = fill(f); err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
@@ -29,6 +37,9 @@ func WriteFile(path string, data []byte) error {
 
 // SyncDir makes the names of new and removed files in a folder survive a crash.
 func SyncDir(path string) error {
+	if runtime.GOOS == "windows" { // it cannot sync a directory
+		return nil
+	}
 	dir, err := os.Open(path)
 	if err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"filippo.io/age"
@@ -19,36 +18,20 @@ func Create(path string, to []age.Recipient, write func(io.Writer) error) (size 
 	if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {
 		return 0, errkind.New(errkind.Exists, "%s exists, and is no file that can be replaced", path)
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return 0, err
-	}
-	size, err = fill(f, to, write)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return 0, errors.Join(err, os.Remove(f.Name()))
-	}
-	return size, durable.SyncDir(filepath.Dir(path))
-}
-
-// fill encrypts what write writes into f, and syncs it.
-func fill(f *os.File, to []age.Recipient, write func(io.Writer) error) (size int64, err error) {
-	w, err := age.Encrypt(f, to...)
-	if err != nil {
-		return 0, err
-	}
-	if err := write(w); err != nil {
-		return 0, err
-	}
-	if err := w.Close(); err != nil {
-		return 0, err
-	}
-	if err := f.Sync(); err != nil {
-		return 0, err
-	}
-	return f.Seek(0, io.SeekCurrent)
+	err = durable.Write(path, func(f *os.File) error {
+		w, err := age.Encrypt(f, to...)
+		if err == nil {
+			err = write(w)
+		}
+		if err == nil {
+			err = w.Close()
+		}
+		if err == nil {
+			size, err = f.Seek(0, io.SeekCurrent)
+		}
+		return err
+	})
+	return size, err
 }
 
 // File is a backup in a file.

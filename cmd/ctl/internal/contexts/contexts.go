@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"holdfast/errkind"
+	"holdfast/internal/durable"
 )
 
 // Local is the name of this machine's own cluster, which is always there.
@@ -159,9 +160,5 @@ func (f Folder) write(path string, data []byte) error {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
 		return err
 	}
-	temporary := path + ".tmp"
-	if err := os.WriteFile(temporary, data, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(temporary, path)
+	return durable.WriteFile(path, data)
 }
