@@ -9,6 +9,8 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"holdfast/internal/protofield"
+
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -76,30 +78,18 @@ func (s *sum) message(m *shape, data []byte, depth int) error {
 	if depth > maxDepth {
 		return fmt.Errorf("codec: messages are nested more than %d deep", maxDepth)
 	}
-	for len(data) > 0 {
-		number, wire, n := protowire.ConsumeTag(data)
-		if n < 0 {
-			return protowire.ParseError(n)
+	for found, err := range protofield.All(data) {
+		if err != nil {
+			return err
 		}
-		var content []byte
-		var length int
-		if wire == protowire.BytesType {
-			content, length = protowire.ConsumeBytes(data[n:])
-		} else {
-			length = protowire.ConsumeFieldValue(number, wire, data[n:])
-		}
-		if length < 0 {
-			return protowire.ParseError(length)
-		}
-		data = data[n+length:]
-		f := m.field(number)
+		f := m.field(found.Number)
 		if f == nil { // unknown fields are kept as bytes
-			if err := s.add(n + length); err != nil {
+			if err := s.add(len(found.Raw)); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := s.field(f, wire, content, depth); err != nil {
+		if err := s.field(f, found.Type, found.Bytes, depth); err != nil {
 			if text, ok := errors.AsType[*TextError](err); ok {
 				if f.entries {
 					text.Field = "" // the field is the map itself, not the key or the value in it

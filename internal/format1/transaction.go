@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/protofield"
 )
 
 // transaction differs from today's only in the field with the changes.
@@ -25,19 +26,15 @@ func decodeTransaction(data []byte) (*transaction, error) {
 
 // cutField returns the values of a length-delimited field in an encoded message, and the message without that field.
 func cutField(data []byte, field protowire.Number) (values [][]byte, rest []byte, err error) {
-	for len(data) > 0 {
-		number, wireType, size := protowire.ConsumeField(data)
-		if size < 0 {
-			return nil, nil, damaged("%v", protowire.ParseError(size))
+	for f, err := range protofield.All(data) {
+		switch {
+		case err != nil:
+			return nil, nil, damaged("%v", err)
+		case f.Is(field, protowire.BytesType):
+			values = append(values, f.Bytes)
+		default:
+			rest = append(rest, f.Raw...)
 		}
-		if number == field && wireType == protowire.BytesType {
-			_, _, tagSize := protowire.ConsumeTag(data)
-			value, _ := protowire.ConsumeBytes(data[tagSize:])
-			values = append(values, value)
-		} else {
-			rest = append(rest, data[:size]...)
-		}
-		data = data[size:]
 	}
 	return values, rest, nil
 }

@@ -34,7 +34,8 @@ const (
 	CallerName      = "forwarded_cert_cn"
 	CallerRole      = "forwarded_cert_ou"
 	CallerCluster   = "forwarded_cert_org"
-	CallerAddr      = "remote_addr" // IP address; empty for a user of the manager's machine
+	CallerAddr      = "remote_addr"     // IP address; empty for a user of the manager's machine
+	CallerDocker    = "holdfast-docker" // "true" if the caller uses Docker's API
 	// Revision is a trailer of every reply: "INCARNATION/REV", where REV is at least the
 	// revision that the reply shows.
 	Revision = "holdfast-revision"
@@ -43,7 +44,7 @@ const (
 	Cluster = "holdfast-cluster"
 )
 
-// ThroughDocker is the Message of writes that come through Docker's API, whose clients cannot give one. The leader records releases for them.
+// ThroughDocker is the Message of writes that come through Docker's API, whose clients cannot give one.
 const ThroughDocker = "through Docker's API"
 
 // Mode is the way in which a read is fresh.

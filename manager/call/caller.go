@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 	"net"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -24,6 +25,7 @@ type Caller struct {
 
 	// expires is when a person's certificate expires. Nodes renew theirs, and keep their connections.
 	expires time.Time
+	docker  bool // the caller uses Docker's API
 }
 
 // String returns the caller's name for the history: that of a person or a node, else the address.
@@ -42,7 +44,9 @@ func peerOf(ctx context.Context) (Caller, error) {
 	}
 	if local, ok := p.AuthInfo.(socket.Peer); ok {
 		if local.Inner {
-			return forwardedCaller(ctx)
+			c, err := forwardedCaller(ctx)
+			c.docker = true
+			return c, err
 		}
 		return Caller{Identity: ca.Identity{Name: local.User, Role: LocalUser}}, nil
 	}
@@ -68,7 +72,7 @@ func forwardedCaller(ctx context.Context) (Caller, error) {
 			Name: wire.UnescapeText(wire.Incoming(ctx, wire.CallerName)), Role: ca.Role(wire.Incoming(ctx, wire.CallerRole)),
 			Cluster: wire.Incoming(ctx, wire.CallerCluster),
 		},
-		Addr: wire.Incoming(ctx, wire.CallerAddr),
+		Addr: wire.Incoming(ctx, wire.CallerAddr), docker: wire.Incoming(ctx, wire.CallerDocker) == "true",
 	}
 	return c, wire.CheckCaller(c.String())
 }
@@ -77,7 +81,7 @@ func forwardedCaller(ctx context.Context) (Caller, error) {
 func (c Caller) metadata() metadata.MD {
 	return metadata.Pairs(
 		wire.CallerForwarded, "true", wire.CallerName, wire.EscapeText(c.Name), wire.CallerRole, string(c.Role),
-		wire.CallerCluster, c.Cluster, wire.CallerAddr, c.Addr,
+		wire.CallerCluster, c.Cluster, wire.CallerAddr, c.Addr, wire.CallerDocker, strconv.FormatBool(c.docker),
 	)
 }
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/wire"
@@ -305,8 +306,11 @@ func withRequest(ctx context.Context, e *Event, request any) (context.Context, e
 		return nil, err
 	}
 	r := state.Request{
-		ID: wire.Incoming(ctx, wire.RequestID), Caller: e.Caller.String(), Message: e.Message,
+		ID: wire.Incoming(ctx, wire.RequestID), Caller: e.Caller.String(), Message: e.Message, Origin: holdfast.Origin_ORIGIN_GRPC,
 		Done: func(revision uint64) { e.Revision = revision },
+	}
+	if e.Caller.docker {
+		r.Origin = holdfast.Origin_ORIGIN_DOCKER
 	}
 	if r.ID != "" {
 		if _, err := wire.ParseRequestID(r.ID); err != nil {

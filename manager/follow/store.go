@@ -38,10 +38,12 @@ var errSwarms = errors.New("these objects are the swarm's")
 // Update is store.MemoryStore.Update, unless fn changes objects of a swarm that the cluster follows. Then it returns once the swarm has made
 // these changes and they are stored here, and result.Given is set.
 func (s *Store) Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error) {
-	if store.Clusters.Get(s.Root(), s.ClusterID).GetFollows() == "" { // not rules.Follows, which searches: this is done for every write
+	if store.Clusters.Get(s.Root(), s.ClusterID).GetFollows() == "" {
 		return s.MemoryStore.Update(ctx, fn)
 	}
-	ctx = store.WithQueued(ctx, nil)
+	request := state.RequestFrom(ctx)
+	request.Verbatim = true
+	ctx = store.WithQueued(state.WithRequest(ctx, request), nil)
 	var own, swarms []state.Change
 	result, err := s.MemoryStore.Update(ctx, func(tx *store.Tx) error {
 		if err := fn(tx); err != nil {
@@ -56,7 +58,6 @@ func (s *Store) Update(ctx context.Context, fn func(*store.Tx) error) (store.Res
 	if !errors.Is(err, errSwarms) {
 		return result, err
 	}
-	request := state.RequestFrom(ctx)
 	if !request.GoesBack {
 		return store.Result{}, on(swarms[0], errkind.New(errkind.Refused, "this cluster follows a Docker swarm and is read-only")).
 			WithHint("change it with docker, on one of the swarm's managers")

@@ -2,6 +2,8 @@ package gossip
 
 import (
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"holdfast/internal/protofield"
 )
 
 // Types of messages that engines send each other. Those about the contents of networks never come here.
@@ -29,27 +31,11 @@ const (
 
 // decode calls field with each field of a message. text is a part of the message, and only valid during the call.
 func decode(message []byte, field func(number protowire.Number, value uint64, text []byte)) error {
-	for len(message) > 0 {
-		number, kind, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			return protowire.ParseError(n)
+	for f, err := range protofield.All(message) {
+		if err != nil {
+			return err
 		}
-		message = message[n:]
-		var value uint64
-		var text []byte
-		switch kind {
-		case protowire.VarintType:
-			value, n = protowire.ConsumeVarint(message)
-		case protowire.BytesType:
-			text, n = protowire.ConsumeBytes(message)
-		default:
-			n = protowire.ConsumeFieldValue(number, kind, message)
-		}
-		if n < 0 {
-			return protowire.ParseError(n)
-		}
-		message = message[n:]
-		field(number, value, text)
+		field(f.Number, f.Varint, f.Bytes)
 	}
 	return nil
 }

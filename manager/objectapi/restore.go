@@ -2,50 +2,61 @@ package objectapi
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
-// versions returns the version that each restore of a request asks for, by the position of its operation. A transaction does not see
-// versions, so they are read before it.
-func (s *Server) versions(ctx context.Context, operations []*holdfast.Operation) (map[int]state.Object, error) {
-	found := map[int]state.Object{}
-	var tx store.ReadTx
-	var log store.Log
+// restores has the version that each restore of a request asks for, by the position of its operation.
+type restores struct {
+	versions map[int]state.Object
+	tx       store.ReadTx
+	log      store.Log
+}
+
+// readRestores reads the versions before the transaction, which does not see them.
+func (s *Server) readRestores(ctx context.Context, operations []*holdfast.Operation) (found restores, err error) {
+	found.versions = map[int]state.Object{}
 	for i, operation := range operations {
 		r := operation.GetRestore()
 		if r == nil {
 			continue
 		}
-		if len(found) == 0 {
-			var err error
-			if tx, err = s.reader.Read(ctx); err != nil {
-				return nil, err
+		if found.tx == nil {
+			if found.tx, err = s.reader.Read(ctx); err != nil {
+				return found, err
 			}
-			if log, err = logOf(tx); err != nil {
-				return nil, err
+			if found.log, err = logOf(found.tx); err != nil {
+				return found, err
 			}
 		}
-		var err error
-		if found[i], err = versionOf(log, r); err != nil {
-			return nil, err
-		}
-		switch service, ok := found[i].(*api.Service); {
-		case !ok:
-		case rules.Follows(tx) != "":
-			found[i] = relink(tx, log, service)
-		case r.Rollback && r.Number == 0:
-			found[i] = beforeUpdate(store.Services.Get(tx, r.ID), service)
+		if found.versions[i], err = versionOf(found.log, r); err != nil {
+			return found, err
 		}
 	}
 	return found, nil
+}
+
+// objects returns what a transaction restores.
+func (r restores) objects(tx *store.Tx, operations []*holdfast.Operation) map[int]state.Object {
+	objects := maps.Clone(r.versions)
+	for i, version := range r.versions {
+		asked := operations[i].GetRestore()
+		switch service, ok := version.(*api.Service); {
+		case !ok:
+		case store.Verbatim(tx):
+			objects[i] = relink(r.tx, r.log, service)
+		case asked.Rollback && asked.Number == 0:
+			objects[i] = beforeUpdate(store.Services.Get(r.tx, asked.ID), service)
+		}
+	}
+	return objects
 }
 
 // beforeUpdate returns what a service is rolled back to by default. That is its last version, unless it was scaled during an update: then

@@ -17,11 +17,11 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 	if err := checkTxn(r); err != nil {
 		return nil, err
 	}
-	restored, err := s.versions(ctx, r.Operations)
+	restored, err := s.readRestores(ctx, r.Operations)
 	if err != nil {
 		return nil, err
 	}
-	if len(restored) == len(r.Operations) {
+	if len(restored.versions) == len(r.Operations) {
 		ctx = state.GoingBack(ctx)
 	}
 	var results []*holdfast.Object
@@ -30,7 +30,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return err
 		}
 		var err error
-		results, err = run(tx, r, restored)
+		results, err = run(tx, r, restored.objects(tx, r.Operations))
 		return err
 	})
 	if err != nil {

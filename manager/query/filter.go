@@ -128,7 +128,7 @@ func (f Filter) sorted(tx store.ReadTx, id string) iter.Seq[state.Object] {
 	return func(yield func(state.Object) bool) {
 		found, err := f.Table.Find(tx, f.By)
 		if err != nil { // impossible: Select has checked By
-			return
+			panic(fmt.Sprintf("query: %v", err))
 		}
 		for _, o := range slices.SortedFunc(found, func(a, b state.Object) int { return cmp.Compare(a.GetID(), b.GetID()) }) {
 			if o.GetID() > id && !yield(o) {

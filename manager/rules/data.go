@@ -45,7 +45,7 @@ func (k dataKind[T]) check(tx store.ReadTx, p dataParts) error {
 		return err
 	}
 	if p.driver != nil {
-		if err := checkDriver("spec.driver", p.driver); err != nil || Follows(tx) != "" { // a swarm's managers ask the driver for the data
+		if err := checkDriver("spec.driver", p.driver); err != nil || store.Verbatim(tx) { // a swarm's managers ask the driver for the data
 			return err
 		}
 		return errkind.Field("spec.driver", "secret drivers are not supported").WithHint(hintNoDriver)

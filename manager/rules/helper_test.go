@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/manager/rules"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )
@@ -23,6 +24,7 @@ type world struct {
 	ingress *api.Network
 	secrets [2]*api.Secret
 	configs [2]*api.Config
+	request state.Request // of each transaction
 }
 
 func newWorld(t testing.TB) *world {
@@ -53,7 +55,7 @@ func newWorld(t testing.TB) *world {
 
 // try runs fn in a transaction.
 func (w *world) try(fn func(*store.Tx) error) error {
-	_, err := w.Update(context.Background(), fn)
+	_, err := w.Update(state.WithRequest(context.Background(), w.request), fn)
 	return err
 }
 

@@ -25,7 +25,7 @@ func checkDrain(tx *store.Tx, old, spec *api.NodeSpec) error {
 	if limited := spec.Drain.GetDeadline() != nil || spec.Drain.GetEvict(); !limited {
 		return nil
 	}
-	if Follows(tx) != "" {
+	if store.Verbatim(tx) {
 		return errkind.New(errkind.Refused, "a drain cannot have limits while the cluster follows a Docker swarm, which stops all tasks at once")
 	}
 	if err := checkDuration("spec.drain.deadline", spec.Drain.Deadline); err != nil {
@@ -36,7 +36,7 @@ func checkDrain(tx *store.Tx, old, spec *api.NodeSpec) error {
 
 // storedDrain returns the drain to store when a node's spec changes from old to spec.
 func storedDrain(tx *store.Tx, old, spec *api.NodeSpec) *api.Drain {
-	if spec.Availability != api.NodeSpec_DRAIN || store.FormatOf(tx) < store.FormatSlots || Follows(tx) != "" {
+	if spec.Availability != api.NodeSpec_DRAIN || store.FormatOf(tx) < store.FormatSlots || store.Verbatim(tx) {
 		return nil
 	}
 	goesOn, now := old.Availability == api.NodeSpec_DRAIN, store.Timestamp(tx.Now())

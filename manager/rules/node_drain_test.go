@@ -78,6 +78,7 @@ func TestRefusedDrain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, n := worldWithNode(t, c.cluster, &api.Node{})
+			w.request.Verbatim = c.cluster.Follows != ""
 			want(t, w.try(func(tx *store.Tx) error { _, err := rules.UpdateNode(tx, n.ID, &n.Meta.Version, &c.sent); return err }), c.kind, "")
 		})
 	}

@@ -36,8 +36,7 @@ func (from Source) admit(tx store.ReadTx, old, spec *api.ServiceSpec) error {
 		before := old.GetTask()
 		err = checkSecretDrivers(tx, "spec.task", &before, &next.Task)
 	}
-	// A swarm that the cluster follows has secret drivers, and none of our fields. Finding that out takes a search, so it comes last.
-	if err == nil && next.Equal(spec) || Follows(tx) != "" {
+	if err == nil && next.Equal(spec) || store.Verbatim(tx) {
 		return nil
 	}
 	*spec = next

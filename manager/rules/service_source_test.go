@@ -93,6 +93,7 @@ func TestNewLabels(t *testing.T) {
 
 func TestFollowedSwarmHasItsOwnRules(t *testing.T) {
 	w := newWorld(t)
+	w.request.Verbatim = true
 	w.must(func(tx *store.Tx) (err error) {
 		if _, err = store.Clusters.Create(tx, &api.Cluster{Follows: "swarm"}); err == nil {
 			w.secrets[0], err = rules.CreateSecret(tx, &api.SecretSpec{Annotations: named("driven"), Driver: &api.Driver{Name: "vault"}})

@@ -210,7 +210,7 @@ func (k kind[T, S]) createData(tx *store.Tx, it *item[S], name string) (T, error
 	spec := it.spec
 	a := k.annotations(&spec)
 	a.Name, a.Labels = name, maps.Clone(a.Labels)
-	if rules.Follows(tx) == "" { // docker does without it
+	if !store.Verbatim(tx) { // docker does without it
 		a.Labels[nameLabel] = it.name
 	}
 	o, err := k.create(tx, &spec)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -16,7 +15,7 @@ const stagedFor = time.Hour
 // release has used yet are removed after an hour. What does not fit into the transaction is removed by the next
 // deployment. Those of a stack that docker deploys are kept: whoever does that may still need them.
 func (d *deployment) removeUnused(p *plan, kept, gone releases) error {
-	if p.recorded || rules.Follows(d.tx) != "" {
+	if p.recorded || store.Verbatim(d.tx) {
 		return nil
 	}
 	used, dropped := usedBy(kept), usedBy(gone)

@@ -7,7 +7,6 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -85,7 +84,7 @@ func (r *Recorder) noteSwarm(c leader.Changes, quietAt time.Time) {
 // noteDocker notes the stacks that were changed through Docker's API. It reads the log, so a new leader finds what the last one has not recorded.
 func (r *Recorder) noteDocker(quietAt time.Time) {
 	log := r.Store.Log()
-	for revision := range log.WithMessage(r.read, wire.ThroughDocker) {
+	for revision := range log.ThroughDocker(r.read) {
 		r.note(revision.Changes, unrecorded{quietAt, revision.Revision})
 	}
 	r.read = log.Revision()

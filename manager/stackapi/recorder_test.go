@@ -19,16 +19,16 @@ import (
 // Changes through Docker's API become one release once they have ended, also under the next leader. Others do not.
 func TestRecorder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
+		f := newSwarm(t, false, false)
 		lead := func() (end func()) {
 			ctx, cancel := context.WithCancel(t.Context())
 			go leader.Run(ctx, f.store, slog.New(slog.DiscardHandler), &stackapi.Recorder{Store: f.store, Clock: time.Now})
 			return cancel
 		}
-		change := func(image, message string) {
+		change := func(image string, request state.Request) {
 			s := f.service("shop_web").Copy()
 			s.Spec.Task.GetContainer().Image = image
-			must(f.store.Update(state.WithRequest(t.Context(), state.Request{Message: message}), func(tx *store.Tx) error {
+			must(f.store.Update(state.WithRequest(t.Context(), request), func(tx *store.Tx) error {
 				_, err := store.Services.Update(tx, s)
 				return err
 			}))
@@ -48,25 +48,26 @@ func TestRecorder(t *testing.T) {
 			}})
 			return err
 		})
-		change("app:2", "")
+		docker := state.Request{Origin: holdfast.Origin_ORIGIN_DOCKER}
+		change("app:2", state.Request{Origin: holdfast.Origin_ORIGIN_GRPC, Message: wire.ThroughDocker})
 		after(time.Minute, 1)
-		change("app:3", wire.ThroughDocker)
+		change("app:3", docker)
 		after(4*time.Second, 1)
-		change("app:4", wire.ThroughDocker)
+		change("app:4", docker)
 		after(4*time.Second, 1)
 		after(2*time.Second, 2)
 		if store.Secrets.Count(f.store.Root(), "") != 1 {
 			t.Error("recording a release has removed a secret")
 		}
 
-		change("app:5", wire.ThroughDocker)
+		change("app:5", state.Request{Message: wire.ThroughDocker}) // as older managers wrote it
 		end()
 		defer lead()()
 		after(time.Minute, 3)
 
-		change("app:6", wire.ThroughDocker)
+		change("app:6", docker)
 		f.deploy(shop(set{"web": "app:7"}))
-		change("app:8", "")
+		change("app:8", state.Request{})
 		after(time.Minute, 4)
 	})
 }

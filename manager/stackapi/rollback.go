@@ -9,7 +9,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -32,6 +31,7 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 	var p *plan
 	for {
 		var target *api.Release
+		var recall bool
 		resp, err := s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) error {
 			if err := d.releases.checkExpected(d.stack, expect); err != nil {
 				return err
@@ -41,6 +41,7 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 				return err
 			}
 			if source == nil || source.ID != target.ID {
+				recall = store.Verbatim(d.tx)
 				return errDecode
 			}
 			return explainRollback(d.apply(p), source.Number)
@@ -49,15 +50,15 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 			return resp, err
 		}
 		source = target
-		if p, err = s.planRollback(ctx, source); err != nil {
+		if p, err = s.planRollback(ctx, source, recall); err != nil {
 			return nil, err
 		}
 		p.maxHistory = cmp.Or(int(r.MaxHistory), defaultMaxHistory)
 	}
 }
 
-// planRollback returns the plan that deploys a release again, with exactly the same secrets and configs.
-func (s *Server) planRollback(ctx context.Context, source *api.Release) (*plan, error) {
+// planRollback returns the plan that deploys a release again, with exactly the same secrets and configs. With recall, these may have been removed.
+func (s *Server) planRollback(ctx context.Context, source *api.Release, recall bool) (*plan, error) {
 	request, err := deployedRequest(source)
 	if err != nil {
 		return nil, err
@@ -66,7 +67,7 @@ func (s *Server) planRollback(ctx context.Context, source *api.Release) (*plan, 
 	if err != nil {
 		return nil, err
 	}
-	if rules.Follows(tx) != "" {
+	if recall {
 		secrets().recall(tx, request.Secrets, request.StagedSecrets)
 		configs().recall(tx, request.Configs, request.StagedConfigs)
 	}

@@ -63,6 +63,11 @@ type Request struct {
 	Digest  []byte // SHA-256 of method and message; the same ID with another digest is invalid
 	Caller  string // the user who sent the request
 	Message string // the caller's reason for the change
+	Origin  holdfast.Origin
+
+	// Verbatim is set if the changes go to other managers, which have rules of their own and none of Holdfast's fields and labels. Specs are
+	// then taken as they are, and secrets and configs are not kept for releases.
+	Verbatim bool
 
 	// GoesBack is set if the request brings an earlier state back. A cluster that follows a Docker swarm accepts no other changes of the
 	// swarm's objects.

@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"io"
 
+	"holdfast/internal/protofield"
+
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -73,24 +75,15 @@ func (l *logReader) next(b []byte) (kind uint64, data, rest []byte, err error) {
 
 // parse reads a message that has some numbers and, with the field number last, bytes. A record has its kind, its checksum and its data.
 func parse(b []byte, last protowire.Number) (numbers [recordData]uint64, data []byte, ok bool) {
-	for len(b) > 0 {
-		number, wire, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return numbers, nil, false
-		}
-		b = b[n:]
+	for f, err := range protofield.All(b) {
 		switch {
-		case number == last && wire == protowire.BytesType:
-			data, n = protowire.ConsumeBytes(b)
-		case number < last && wire == protowire.VarintType:
-			numbers[number], n = protowire.ConsumeVarint(b)
+		case f.Is(last, protowire.BytesType):
+			data = f.Bytes
+		case err == nil && f.Number < last && f.Type == protowire.VarintType:
+			numbers[f.Number] = f.Varint
 		default:
 			return numbers, nil, false
 		}
-		if n < 0 {
-			return numbers, nil, false
-		}
-		b = b[n:]
 	}
 	return numbers, data, true
 }

@@ -51,7 +51,7 @@ func (t *AnyTable) newer(o state.Object, revision uint64) (*newer, error) {
 	}
 	var err error
 	if n.data, err = o.Marshal(); err != nil {
-		return nil, fmt.Errorf("encode %s %s: %w", t.kind.Noun, o.GetID(), err)
+		return nil, fmt.Errorf("encode %s %s: %w", t.Noun(), o.GetID(), err)
 	}
 	return n, nil
 }
@@ -117,7 +117,7 @@ type aheadView struct {
 
 // get implements overlay.
 func (a aheadView) get(t *AnyTable, id string, _ record) (o state.Object, other bool) {
-	n := a.objects[t.kind.Number][id]
+	n := a.objects[t.Kind()][id]
 	if n == nil {
 		return nil, false
 	}
@@ -126,7 +126,7 @@ func (a aheadView) get(t *AnyTable, id string, _ record) (o state.Object, other 
 
 // hides implements overlay.
 func (a aheadView) hides(t *AnyTable, r record) bool {
-	n := a.objects[t.kind.Number][r.id]
+	n := a.objects[t.Kind()][r.id]
 	return n != nil && n.since <= a.until
 }
 
@@ -135,10 +135,10 @@ func (a aheadView) matching(t *AnyTable, x *field, value string, prefix bool) []
 	var found []state.Object
 	if at := slices.Index(t.kept, x); at >= 0 && !prefix {
 		for _, id := range a.byValue[tableValue{t, indexValue(at, value)}] {
-			found = append(found, a.objects[t.kind.Number][id].object)
+			found = append(found, a.objects[t.Kind()][id].object)
 		}
 	} else {
-		for _, n := range a.objects[t.kind.Number] {
+		for _, n := range a.objects[t.Kind()] {
 			if n.object != nil && matches(x, n.object, value, prefix) {
 				found = append(found, n.object)
 			}

@@ -162,7 +162,7 @@ func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
 	e.changes = make([]change, len(t.Changes))
 	for i := range t.Changes {
 		var err error
-		if e.changes[i], err = a.batch.apply(&t.Changes[i], t.Revision); err != nil {
+		if e.changes[i], err = a.batch.apply((*StoreAction)(&t.Changes[i]), t.Revision); err != nil {
 			return err
 		}
 		a.versions.follow(e.changes[i], t, t.Changes[i].Purge, a.limits)

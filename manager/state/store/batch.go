@@ -5,9 +5,7 @@ import (
 
 	memdb "github.com/hashicorp/go-memdb"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/errkind"
 )
 
 // batch collects the changes of several transactions, and then writes each page once. That is much cheaper than a write
@@ -31,7 +29,7 @@ func newBatch(r *root, changes int) batch {
 
 // get returns the present version of an object.
 func (b *batch) get(t *AnyTable, id string) record {
-	if r, ok := b.objects[objectKey{t.kind.Number, id}]; ok {
+	if r, ok := b.objects[objectKey{t.Kind(), id}]; ok {
 		return r
 	}
 	p := t.objects.near(b.read, b.pages[t], id)
@@ -41,37 +39,6 @@ func (b *batch) get(t *AnyTable, id string) record {
 
 // exists reports whether there is an object now.
 func (b *batch) exists(kind holdfast.Kind, id string) bool { return b.get(tableOf(kind), id).exists() }
-
-// apply adds a committed change. A change that does not fit the state is a bug or corruption, and fails with
-// errkind.Internal.
-func (b *batch) apply(c *holdfast.ObjectChange, revision uint64) (done change, err error) {
-	t := TableOf(c.Kind)
-	if t == nil {
-		return done, errkind.New(errkind.Internal, "a committed change has kind %d, which this version does not know", c.Kind)
-	}
-	done = change{table: t, old: b.get(t, c.ID)}
-	create, remove := c.Action == api.StoreActionKind_STORE_ACTION_CREATE, c.Action == api.StoreActionKind_STORE_ACTION_REMOVE
-	switch {
-	case c.ID == "" || remove != (len(c.Object) == 0):
-		return done, errkind.New(errkind.Internal, "a committed %v is not complete", c.Action).On(t.kind.Noun, c.ID)
-	case create == done.old.exists():
-		return done, errkind.New(errkind.Internal, "a committed %v does not fit the object's state", c.Action).On(t.kind.Noun, c.ID)
-	}
-	if !remove {
-		done.now = record{id: c.ID, data: c.Object, version: revision}
-	}
-	b.objects[objectKey{t.kind.Number, c.ID}] = done.now
-	for _, value := range c.Removed {
-		b.edit(t, indexKey(value, c.ID), false)
-	}
-	for _, value := range c.Added {
-		b.edit(t, indexKey(value, c.ID), true)
-	}
-	if remove {
-		b.edit(t, removalKey(c.ID, revision), true)
-	}
-	return done, nil
-}
 
 // edit adds or removes a key.
 func (b *batch) edit(t *AnyTable, key string, add bool) {

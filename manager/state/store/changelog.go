@@ -50,7 +50,7 @@ type logEntry struct {
 func entryOf(t *holdfast.Transaction, size int) *logEntry {
 	return &logEntry{
 		revision: t.Revision, term: t.Term, txnID: t.ID, parent: t.Parent, at: t.At, size: size,
-		request: state.Request{ID: t.RequestID, Digest: t.Digest, Caller: t.Caller, Message: t.Message},
+		request: state.Request{ID: t.RequestID, Digest: t.Digest, Caller: t.Caller, Message: t.Message, Origin: t.Origin},
 	}
 }
 
@@ -69,14 +69,14 @@ type change struct {
 
 func (c *change) key() objectKey {
 	if c.now.exists() {
-		return objectKey{c.table.kind.Number, c.now.id}
+		return objectKey{c.table.config.Kind.Number, c.now.id}
 	}
-	return objectKey{c.table.kind.Number, c.old.id}
+	return objectKey{c.table.config.Kind.Number, c.old.id}
 }
 
 // decode returns the change with the objects.
 func (c change) decode() state.Change {
-	d := state.Change{Kind: c.table.kind.Number}
+	d := state.Change{Kind: c.table.config.Kind.Number}
 	if c.old.exists() {
 		d.Old = c.table.decode(c.old)
 	}

@@ -90,7 +90,7 @@ func (t *AnyTable) ChangedSince(tx ReadTx, revision uint64) (ids []string, ok bo
 		add(c.key().id)
 	}
 	if head, writes := tx.(*Tx); writes {
-		for id := range head.ahead.objects[t.kind.Number] {
+		for id := range head.ahead.objects[t.Kind()] {
 			add(id)
 		}
 	}

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"errors"
+	"context"
 
 	"holdfast/manager/state"
 )
@@ -16,8 +16,8 @@ func FirstEntry(o Options, req state.Request, fn func(*Tx) error) ([]byte, error
 	const term = 1
 	s.Elected(term)
 	s.resetHead(term, nil)
-	if r, err := s.run(req, fn); err != nil || r.err != nil {
-		return nil, errors.Join(err, r.err)
+	if _, err := s.Update(WithQueued(state.WithRequest(context.Background(), req), &Queued{}), fn); err != nil {
+		return nil, err
 	}
 	return s.Next(term), nil
 }

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/protofield"
 	"holdfast/manager/state"
 )
 
@@ -76,35 +77,24 @@ func CheckEntry(data []byte) error {
 
 // openEntry decodes an entry, and shares the memory of its data. It fails if this build cannot read the entry's format.
 func openEntry(data []byte) (e holdfast.Entry, err error) {
-	for len(data) > 0 {
-		number, typ, n := protowire.ConsumeTag(data)
-		if n < 0 {
-			return e, fmt.Errorf("decode entry: %w", protowire.ParseError(n))
-		}
-		m := protowire.ConsumeFieldValue(number, typ, data[n:])
-		if m < 0 {
-			return e, fmt.Errorf("decode entry: %w", protowire.ParseError(m))
-		}
+	for f, err := range protofield.All(data) {
 		switch {
-		case number == 1 && typ == protowire.BytesType:
-			transaction, _ := protowire.ConsumeBytes(data[n:])
-			e.Transactions = append(e.Transactions, transaction)
-		case number == 2 && typ == protowire.VarintType:
-			e.Compact, _ = protowire.ConsumeVarint(data[n:])
-		case number == 4 && typ == protowire.BytesType:
-			limits, _ := protowire.ConsumeBytes(data[n:])
-			e.Versions = &holdfast.VersionLimits{}
-			if err := e.Versions.Unmarshal(limits); err != nil {
-				return e, fmt.Errorf("decode entry: %w", err)
-			}
-		case number == 3 && typ == protowire.VarintType:
-			format, _ := protowire.ConsumeVarint(data[n:])
-			e.Format = uint32(format) //nolint:gosec // as it was encoded
+		case f.Is(1, protowire.BytesType):
+			e.Transactions = append(e.Transactions, f.Bytes)
+		case f.Is(2, protowire.VarintType):
+			e.Compact = f.Varint
+		case f.Is(3, protowire.VarintType):
+			e.Format = uint32(f.Varint) //nolint:gosec // as it was encoded
 			if err := CheckFormat(e.Format); err != nil {
 				return e, err
 			}
+		case f.Is(4, protowire.BytesType):
+			e.Versions = &holdfast.VersionLimits{}
+			err = e.Versions.Unmarshal(f.Bytes)
 		}
-		data = data[n+m:]
+		if err != nil {
+			return e, fmt.Errorf("decode entry: %w", err)
+		}
 	}
 	return e, nil
 }

@@ -103,7 +103,7 @@ func (r *root) changesTo(t *AnyTable, id string) iter.Seq2[*logEntry, change] {
 			if e == nil {
 				return
 			}
-			i := e.of(objectKey{t.kind.Number, id})
+			i := e.of(objectKey{t.Kind(), id})
 			if i < 0 || !yield(e, e.changes[i]) {
 				return
 			}

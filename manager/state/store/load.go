@@ -117,7 +117,7 @@ func (l *loader) loadObject(data []byte) error {
 		return err
 	}
 	if !r.exists() {
-		return fmt.Errorf("%s %s has no content", t.kind.Noun, r.id)
+		return fmt.Errorf("%s %s has no content", t.Noun(), r.id)
 	}
 	return l.objects[t].add(r)
 }
@@ -145,7 +145,7 @@ func (l *loader) loadKeys(data []byte) error {
 	}
 	for _, key := range k.Keys {
 		if key <= l.last[t] {
-			return fmt.Errorf("key %q of a %s is there twice, or out of order", key, t.kind.Noun)
+			return fmt.Errorf("key %q of a %s is there twice, or out of order", key, t.Noun())
 		}
 		l.next.keys[t.position].Load(key, struct{}{})
 		l.last[t] = key
@@ -194,7 +194,7 @@ func (l *loader) loadVersion(data []byte) error {
 	}
 	key := versionsOf(v.Kind, v.ID) + ordered(v.Number)
 	if key <= l.version {
-		return fmt.Errorf("version %d of %s %s is there twice, or out of order", v.Number, t.kind.Noun, v.ID)
+		return fmt.Errorf("version %d of %s %s is there twice, or out of order", v.Number, t.Noun(), v.ID)
 	}
 	l.version = key
 	l.next.versions.add(v)
@@ -261,7 +261,7 @@ func (r *root) completeLog() error {
 				now = c.table.objects.get(txn, key.id)
 			}
 			if !now.exists() && !c.old.exists() {
-				return fmt.Errorf("%s %s is not there, but revision %d made it", c.table.kind.Noun, key.id, e.revision)
+				return fmt.Errorf("%s %s is not there, but revision %d made it", c.table.Noun(), key.id, e.revision)
 			}
 			later[key], c.now = c.old, now
 		}

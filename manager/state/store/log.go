@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/wire"
 	"holdfast/manager/state"
 )
 
@@ -80,9 +81,20 @@ func (l Log) Between(after, upTo uint64) iter.Seq[Revision] {
 
 // WithMessage yields the revisions after one whose request has a message, oldest first. It decodes no others.
 func (l Log) WithMessage(after uint64, message string) iter.Seq[Revision] {
+	return l.requested(after, func(r *state.Request) bool { return r.Message == message })
+}
+
+// ThroughDocker is like WithMessage, for the requests that came through Docker's API. Older entries show that only by their message.
+func (l Log) ThroughDocker(after uint64) iter.Seq[Revision] {
+	return l.requested(after, func(r *state.Request) bool {
+		return r.Origin == holdfast.Origin_ORIGIN_DOCKER || r.Origin == holdfast.Origin_ORIGIN_UNKNOWN && r.Message == wire.ThroughDocker
+	})
+}
+
+func (l Log) requested(after uint64, matches func(*state.Request) bool) iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
 		for _, e := range l.entries(after, l.revision) {
-			if e.request.Message == message && !yield(e.public()) {
+			if matches(&e.request) && !yield(e.public()) {
 				return
 			}
 		}
@@ -123,7 +135,7 @@ func (l Log) Replaced(kind holdfast.Kind, after uint64) iter.Seq2[uint64, state.
 	return func(yield func(uint64, state.Object) bool) {
 		for _, e := range slices.Backward(l.entries(after, l.revision)) {
 			for _, c := range e.changes {
-				if c.table.kind.Number == kind && c.old.exists() && !yield(e.revision, c.table.decode(c.old)) {
+				if c.table.config.Kind.Number == kind && c.old.exists() && !yield(e.revision, c.table.decode(c.old)) {
 					return
 				}
 			}

@@ -75,7 +75,7 @@ func New(o Options) (*MemoryStore, error) {
 func newDB() (*memdb.MemDB, error) {
 	schema := &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{}}
 	for _, t := range tables {
-		schema.Tables[t.objects.table] = t.objects.schema()
+		schema.Tables[t.config.Table.Name] = t.config.Table
 	}
 	db, err := memdb.NewMemDB(schema)
 	if err != nil {

@@ -23,8 +23,8 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 		if err != nil {
 			return nil, err
 		}
-		created := state.Change{Kind: t.kind.Number, New: o}
-		if _, err := b.apply(new(t.replicated(created, encoded)), version); err != nil {
+		created := state.Change{Kind: t.Kind(), New: o}
+		if _, err := b.apply(new(t.storeAction(created, encoded)), version); err != nil {
 			return nil, err
 		}
 		next.format = max(next.format, raisedFormat(created))
@@ -36,7 +36,7 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 		}
 		t := tableOf(KindOf(v.Object).Number)
 		next.versions.add(&holdfast.StoredVersion{
-			Kind: t.kind.Number, ID: v.Object.GetID(), Number: v.Number(), Until: v.Until, Object: t.essence(data), Removal: v.Removal,
+			Kind: t.Kind(), ID: v.Object.GetID(), Number: v.Number(), Until: v.Until, Object: t.essence(data), Removal: v.Removal,
 		})
 	}
 	if next.db, err = b.commit(); err != nil {

@@ -101,14 +101,14 @@ func (m *image) saveObjects(emit func(marshaler) error) error {
 
 // stored returns a version of the object with an ID, as it is in a snapshot.
 func (t *AnyTable) stored(r record, id string) holdfast.StoredObject {
-	return holdfast.StoredObject{Kind: t.kind.Number, ID: id, Version: r.version, Object: r.data}
+	return holdfast.StoredObject{Kind: t.Kind(), ID: id, Version: r.version, Object: r.data}
 }
 
 // saveKeys writes the keys in groups.
 func (m *image) saveKeys(emit func(marshaler) error) error {
 	const enough = 16 << 10
 	for _, t := range tables {
-		group, bytes := holdfast.IndexKeys{Kind: t.kind.Number}, 0
+		group, bytes := holdfast.IndexKeys{Kind: t.Kind()}, 0
 		for key := range m.root.keys.from(t, "") {
 			group.Keys = append(group.Keys, key)
 			if bytes += len(key); bytes < enough {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/gogo/protobuf/types"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/protofield"
 	"holdfast/manager/state"
 )
 
@@ -39,12 +39,12 @@ func (v Version) Since() uint64 {
 // depend on the floor.
 func (l Log) Versions(t *AnyTable, id string) iter.Seq[Version] {
 	return func(yield func(Version) bool) {
-		for v := range l.root.versions.from(versionsOf(t.kind.Number, id)) {
+		for v := range l.root.versions.from(versionsOf(t.Kind(), id)) {
 			if v.Until <= l.revision && !yield(Version{Object: t.decode(record{id: id, data: v.Object}), Until: v.Until, Removal: v.Removal}) {
 				return
 			}
 		}
-		if o := t.Get(l.root.view(l.revision), id); o != nil && !t.kind.Passing {
+		if o := t.Get(l.root.view(l.revision), id); o != nil && !t.config.Kind.Passing {
 			yield(Version{Object: t.withoutStatus(o)})
 		}
 	}
@@ -64,7 +64,7 @@ func (l Log) Version(t *AnyTable, id string, number uint64) (found Version, ok b
 func (t *AnyTable) withoutStatus(o state.Object) state.Object {
 	data, err := o.Marshal()
 	if err != nil { // impossible: it was encoded before
-		panic(fmt.Sprintf("store: encode %s %s: %v", t.kind.Noun, o.GetID(), err))
+		panic(fmt.Sprintf("store: encode %s %s: %v", t.Noun(), o.GetID(), err))
 	}
 	return t.decode(record{id: o.GetID(), data: t.essence(data)})
 }
@@ -114,7 +114,7 @@ func (p *specsTx) matching(t *AnyTable, x *field, value string, prefix bool) (fo
 func (l Log) OnceNamed(t *AnyTable, name string) iter.Seq[string] {
 	last := ""
 	return func(yield func(string) bool) {
-		for v := range l.root.versions.from(versionsIn(t.kind.Number)) {
+		for v := range l.root.versions.from(versionsIn(t.Kind())) {
 			if v.ID == last || v.Until > l.revision || !strings.EqualFold(string(t.name(v.Object)), name) {
 				continue
 			}
@@ -133,17 +133,17 @@ func specAt(data []byte) (revision uint64, at time.Time) {
 	if since == nil {
 		since = part(meta, fieldUpdatedAt)
 	}
-	if when.Unmarshal(since) != nil {
-		return 0, at // impossible: the leader encoded it
+	if err := when.Unmarshal(since); err != nil { // impossible: the leader encoded it
+		panic(fmt.Sprintf("store: decode the time of a spec: %v", err))
 	}
-	revision, _ = protowire.ConsumeVarint(part(part(meta, fieldSpecVersion), fieldFirst))
-	return revision, Time(&when)
+	index, _ := protofield.Last(part(meta, fieldSpecVersion), fieldFirst)
+	return index.Varint, Time(&when)
 }
 
 // ChangedSpecs returns the IDs of the objects whose spec changed after a revision, which may be below the floor, in order.
 func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
 	changed := map[string]bool{}
-	for v := range l.root.versions.from(versionsIn(t.kind.Number)) {
+	for v := range l.root.versions.from(versionsIn(t.Kind())) {
 		if v.Until > after && v.Until <= l.revision {
 			changed[v.ID] = true
 		}
@@ -178,7 +178,7 @@ func (l Log) RevisionAt(at time.Time) (last uint64) {
 		}
 	}
 	for _, t := range tables {
-		if t.kind.Passing {
+		if t.config.Kind.Passing {
 			continue
 		}
 		for r := range t.objects.from(l.root.db.Txn(false), "") {

@@ -15,30 +15,20 @@ import (
 
 // AnyTable is the table of one kind of object. It stores, finds and replicates objects without knowing their type.
 type AnyTable struct {
-	kind     *kinds.Kind
+	config   ObjectStoreConfig
 	kept     []*field // the indexed fields, except for the ID
 	objects  tree
 	position int // in tables
 }
 
-func newTable(k *kinds.Kind, position int) *AnyTable {
-	t := &AnyTable{kind: k, objects: tree{k.Noun}, position: position}
-	for i := range k.Fields {
-		if f := &k.Fields[i]; !f.Scan && f.Name != kinds.FieldID {
-			t.kept = append(t.kept, f)
-		}
-	}
-	return t
-}
-
 // Describe returns the description of the table's kind.
-func (t *AnyTable) Describe() *kinds.Kind { return t.kind }
+func (t *AnyTable) Describe() *kinds.Kind { return t.config.Kind }
 
 // Kind returns the kind of object in the table.
-func (t *AnyTable) Kind() holdfast.Kind { return t.kind.Number }
+func (t *AnyTable) Kind() holdfast.Kind { return t.config.Kind.Number }
 
 // Noun returns the kind's name for messages, such as "service".
-func (t *AnyTable) Noun() string { return t.kind.Noun }
+func (t *AnyTable) Noun() string { return t.config.Name }
 
 // Get returns the object with an ID, or nil.
 func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
@@ -57,7 +47,7 @@ func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
 
 // object returns the object of a record in a root. It is decoded only if the root does not have it decoded.
 func (t *AnyTable) object(root *root, r record) state.Object {
-	if t.kind.Single {
+	if t.config.Kind.Single {
 		if kept := root.single.Load(); kept != nil && &kept.data[0] == &r.data[0] {
 			return kept.object
 		}
@@ -66,7 +56,7 @@ func (t *AnyTable) object(root *root, r record) state.Object {
 		return o
 	}
 	if e := root.log.entry(r.version); e != nil && e.recent.Load() != nil {
-		if c, ok := e.decodedChange(objectKey{t.kind.Number, r.id}); ok {
+		if c, ok := e.decodedChange(objectKey{t.Kind(), r.id}); ok {
 			return c.New
 		}
 	}
@@ -75,7 +65,7 @@ func (t *AnyTable) object(root *root, r record) state.Object {
 
 // Data returns an object in its encoded form, or nil if there is none. Nobody may change it.
 func (t *AnyTable) Data(tx *Tx, id string) []byte {
-	if n := tx.ahead.at(objectKey{t.kind.Number, id}); n != nil {
+	if n := tx.ahead.at(objectKey{t.Kind(), id}); n != nil {
 		return n.data
 	}
 	return t.objects.get(tx.txn, id).data
@@ -106,8 +96,8 @@ func (t *AnyTable) Find(tx ReadTx, by By) (iter.Seq[state.Object], error) {
 
 // Check fails with errkind.Invalid if the table does not have an index that the selector needs.
 func (t *AnyTable) Check(by By) error {
-	if by.op == opValue && t.kind.Field(by.index) == nil {
-		return errkind.New(errkind.Invalid, "%ss cannot be selected by %s", t.kind.Noun, by.index)
+	if by.op == opValue && t.index(by.index) == nil {
+		return errkind.New(errkind.Invalid, "%ss cannot be selected by %s", t.Noun(), by.index)
 	}
 	for _, b := range by.of {
 		if err := t.Check(b); err != nil {
@@ -121,7 +111,7 @@ func (t *AnyTable) Check(by By) error {
 // scan those before it.
 func (t *AnyTable) After(tx ReadTx, id string) iter.Seq[state.Object] {
 	v := tx.view()
-	return t.merge(v, t.objects.from(v.txn, id+"\x00"), t.kind.Field(indexID), "", true, id)
+	return t.merge(v, t.objects.from(v.txn, id+"\x00"), t.index(indexID), "", true, id)
 }
 
 // Encoded is an object in its encoded form. Nobody may change it.
@@ -136,7 +126,7 @@ func (t *AnyTable) Encoded(tx ReadTx, by By, after string) (all iter.Seq[Encoded
 	v := tx.view()
 	found := t.objects.from(v.txn, after+"\x00")
 	if by.op == opValue {
-		x := t.kind.Field(by.index)
+		x := t.index(by.index)
 		if x == nil || x.Scan {
 			return nil, false
 		}
@@ -169,9 +159,9 @@ func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 
 // exact returns the index of a selector that is one exact value in an index.
 func (t *AnyTable) exact(by By) (*field, error) {
-	x := t.kind.Field(by.index)
+	x := t.index(by.index)
 	if by.op != opValue || by.prefix || x == nil || x.Scan {
-		return nil, errkind.New(errkind.Invalid, "%ss have no index for %v", t.kind.Noun, by)
+		return nil, errkind.New(errkind.Invalid, "%ss have no index for %v", t.Noun(), by)
 	}
 	return x, nil
 }
@@ -206,7 +196,7 @@ func (t *AnyTable) Count(tx ReadTx, id string) (n int) {
 		}
 	}
 	if v.over != nil {
-		for _, o := range v.over.matching(t, t.kind.Field(indexID), "", true) {
+		for _, o := range v.over.matching(t, t.index(indexID), "", true) {
 			if o.GetID() > id {
 				n++
 			}
@@ -220,11 +210,11 @@ func (t *AnyTable) find(tx ReadTx, by By) iter.Seq[state.Object] {
 	case opValue:
 		switch {
 		case by.index == indexID:
-			return t.scan(tx, t.kind.Field(indexID), by.value, by.prefix)
-		case t.kind.Field(by.index).Scan:
+			return t.scan(tx, t.index(indexID), by.value, by.prefix)
+		case t.index(by.index).Scan:
 			return t.find(tx, And(All(), by))
 		}
-		return t.scan(tx, t.kind.Field(by.index), by.value, by.prefix)
+		return t.scan(tx, t.index(by.index), by.value, by.prefix)
 	case opOr:
 		return func(yield func(state.Object) bool) {
 			seen := map[string]struct{}{}
@@ -242,7 +232,7 @@ func (t *AnyTable) find(tx ReadTx, by By) iter.Seq[state.Object] {
 		}
 	case opAnd:
 		if len(by.of) == 0 {
-			return t.scan(tx, t.kind.Field(indexID), "", true)
+			return t.scan(tx, t.index(indexID), "", true)
 		}
 		return func(yield func(state.Object) bool) {
 			for o := range t.find(tx, by.of[0]) {
@@ -252,7 +242,7 @@ func (t *AnyTable) find(tx ReadTx, by By) iter.Seq[state.Object] {
 			}
 		}
 	}
-	return t.scan(tx, t.kind.Field(indexID), "", true)
+	return t.scan(tx, t.index(indexID), "", true)
 }
 
 // scan searches one index. A prefix search on an index with several values per object could yield an object twice;
@@ -334,7 +324,7 @@ func (t *AnyTable) merge(v view, now iter.Seq[record], x *field, value string, p
 
 // Values returns an object's values in an index of the table.
 func (t *AnyTable) Values(index string, o state.Object) []string {
-	if x := t.kind.Field(index); x != nil {
+	if x := t.index(index); x != nil {
 		return x.Values(o)
 	}
 	return nil
@@ -344,7 +334,7 @@ func (t *AnyTable) Values(index string, o state.Object) []string {
 func (t *AnyTable) Selects(by By, o state.Object) bool {
 	switch by.op {
 	case opValue:
-		return matches(t.kind.Field(by.index), o, by.value, by.prefix)
+		return matches(t.index(by.index), o, by.value, by.prefix)
 	case opOr:
 		for _, b := range by.of {
 			if t.Selects(b, o) {

@@ -12,7 +12,7 @@ import (
 )
 
 // tables are the tables of all kinds, in the order of their numbers. They are never changed.
-var tables = newTables()
+var tables = register(ObjectStoreConfigs())
 
 // The typed tables.
 var (
@@ -30,23 +30,13 @@ var (
 	Swarms     = typed[*api.Swarm]()
 )
 
-func newTables() []*AnyTable {
-	all := kinds.All()
-	slices.SortFunc(all, func(a, b *kinds.Kind) int { return int(a.Number) - int(b.Number) })
-	out := make([]*AnyTable, len(all))
-	for i, k := range all {
-		out[i] = newTable(k, i)
-	}
-	return out
-}
-
 // Tables returns the tables of all kinds, in the order of their numbers.
 func Tables() []*AnyTable { return slices.Clone(tables) }
 
 // TableOf returns the table of a kind, or nil if the kind is unknown.
 func TableOf(kind holdfast.Kind) *AnyTable {
 	for _, t := range tables {
-		if t.kind.Number == kind {
+		if t.Kind() == kind {
 			return t
 		}
 	}
@@ -68,7 +58,7 @@ func KindOf(o state.Object) *kinds.Kind {
 	if !w.SetValue(o) {
 		panic(fmt.Sprintf("store: %T is of no kind", o))
 	}
-	return tableOf(holdfast.Kind(w.ValueField())).kind
+	return tableOf(holdfast.Kind(w.ValueField())).config.Kind
 }
 
 // Table is the table of one kind, with the type of its objects.
@@ -76,7 +66,7 @@ type Table[T kinds.Typed[T]] struct{ *AnyTable }
 
 func typed[T kinds.Typed[T]]() *Table[T] {
 	for _, t := range tables {
-		if _, ok := t.kind.New().(T); ok {
+		if _, ok := t.config.New().(T); ok {
 			return &Table[T]{t}
 		}
 	}
@@ -84,7 +74,7 @@ func typed[T kinds.Typed[T]]() *Table[T] {
 }
 
 // Name returns an object's name.
-func (t *Table[T]) Name(o T) string { return t.kind.Name(o) }
+func (t *Table[T]) Name(o T) string { return t.config.Kind.Name(o) }
 
 // Get returns the object with an ID, or nil.
 func (t *Table[T]) Get(tx ReadTx, id string) T { return as[T](t.AnyTable.Get(tx, id)) }

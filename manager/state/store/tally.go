@@ -60,7 +60,7 @@ func (q question) follow(counts tally, c state.Change) {
 // count follows a change of HEAD in its tallies.
 func (a *ahead) count(c state.Change) {
 	for q, counts := range a.tallies {
-		if q.table.kind.Number == c.Kind {
+		if q.table.config.Kind.Number == c.Kind {
 			q.follow(counts, c)
 		}
 	}

@@ -31,9 +31,8 @@ type page struct {
 	records []record
 }
 
-// schema returns the table's schema.
-func (t tree) schema() *memdb.TableSchema {
-	return &memdb.TableSchema{Name: t.table, Indexes: map[string]*memdb.IndexSchema{
+func pageSchema(table string) *memdb.TableSchema {
+	return &memdb.TableSchema{Name: table, Indexes: map[string]*memdb.IndexSchema{
 		indexPage: {Name: indexPage, Unique: true, Indexer: pageIndex{}},
 	}}
 }
@@ -42,11 +41,11 @@ func (t tree) schema() *memdb.TableSchema {
 func (t tree) pages(txn *memdb.Txn, id string) iter.Seq[*page] {
 	return func(yield func(*page) bool) {
 		rows, err := txn.LowerBound(t.table, indexPage, id)
-		if err != nil { // impossible: the schema is fixed
-			return
+		if err != nil { // impossible: the schema is fixed. An empty table in its place would be taken for the cluster's state.
+			panic(fmt.Sprintf("store: read table %s: %v", t.table, err))
 		}
 		for row := rows.Next(); row != nil; row = rows.Next() {
-			if p, ok := row.(*page); ok && !yield(p) {
+			if !yield(row.(*page)) { //nolint:errcheck // pageIndex accepts no other row
 				return
 			}
 		}

@@ -97,6 +97,12 @@ func (tx *Tx) view() view { return view{txn: tx.txn, root: tx.root, over: tx.ahe
 // transaction.
 func (tx *Tx) Now() time.Time { return tx.now }
 
+// Verbatim reports whether a view is a transaction whose request has Verbatim set.
+func Verbatim(view ReadTx) bool {
+	tx, writes := view.(*Tx)
+	return writes && tx.request.Verbatim
+}
+
 // NewID returns an ID for a new object.
 func (tx *Tx) NewID() string { return tx.newID() }
 
@@ -107,10 +113,10 @@ func (tx *Tx) Peers() []holdfast.Peer { return tx.root.peers }
 // lastGeneration returns the generation of the last object that had an ID, or 0 if no version of it is kept. The next one goes on from
 // there, so that the numbers of its versions stay unique.
 func (tx *Tx) lastGeneration(t *AnyTable, id string) uint64 {
-	if n := tx.ahead.at(objectKey{t.kind.Number, id}); n != nil {
+	if n := tx.ahead.at(objectKey{t.Kind(), id}); n != nil {
 		return n.last
 	}
-	return tx.root.versions.last(t.kind.Number, id).GetNumber()
+	return tx.root.versions.last(t.Kind(), id).GetNumber()
 }
 
 // createdMeta returns the meta of a new object. last is its lastGeneration.
@@ -135,7 +141,7 @@ func SpecAt(m *api.Meta) *types.Timestamp {
 // signSpec says in an object's meta who has changed its spec, when and why.
 func (tx *Tx) signSpec(t *AnyTable, m *api.Meta) {
 	m.SpecVersion.Index = tx.base + 1
-	if !t.kind.Passing {
+	if !t.config.Kind.Passing {
 		m.SpecAt, m.SpecActor, m.SpecMessage = nil, tx.request.Caller, tx.request.Message // now is also updated_at
 	}
 }
@@ -146,7 +152,7 @@ func (tx *Tx) updatedMeta(t *AnyTable, m api.Meta, spec bool) api.Meta {
 		m.Changes++
 	}
 	m.Version.Index = tx.base + 1
-	if !spec && !t.kind.Passing && m.SpecVersion.Index != tx.base+1 {
+	if !spec && !t.config.Kind.Passing && m.SpecVersion.Index != tx.base+1 {
 		m.SpecAt = SpecAt(&m)
 	}
 	m.UpdatedAt = tx.at
@@ -167,7 +173,7 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 	if n := len(next.data); n > MaxObjectBytes {
 		return (&errkind.Error{
 			Kind: errkind.Limit, Max: "1 MiB", Msg: fmt.Sprintf("object of %d bytes is over the limit of 1 MiB", n),
-		}).On(t.kind.Noun, t.kind.Name(c.New))
+		}).On(t.Noun(), t.config.Kind.Name(c.New))
 	}
 	if c.New == nil {
 		next.last = c.Old.GetMeta().Generation
@@ -213,8 +219,8 @@ func (tx *Tx) removed(kind holdfast.Kind, id string) bool {
 	return ok && tx.changes[i].New == nil
 }
 
-// net returns the changes, without objects that were created and removed again.
-func (tx *Tx) net() []state.Change {
+// changelist returns one change for each object, without those that were created and removed again.
+func (tx *Tx) changelist() []state.Change {
 	if tx.dropped == 0 {
 		return tx.changes
 	}

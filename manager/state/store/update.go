@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,8 +15,9 @@ import (
 	"holdfast/manager/state"
 )
 
-// Update runs fn on HEAD and returns when its changes are committed and applied here. fn runs under the write lock and
-// may run twice, so it must do nothing but read and change tx.
+// Update runs fn on HEAD, turns its changelist into StoreActions, and proposes them through raft. It returns when they are committed and
+// applied here; applying them publishes their events. fn runs under the write lock and may run twice, so it must do nothing but read and
+// change tx.
 //
 // If fn fails or changes nothing, Update returns its error or the revision that it read. It does so only after it has
 // made sure that fn read the committed state of some moment during the call.
@@ -23,12 +25,29 @@ import (
 // errkind.NoLeader means that nothing was done and nothing will be done. errkind.UnknownOutcome means that the changes
 // may still be committed, for example because ctx ended. If ctx holds a state.Request that was already carried out,
 // Update returns the first outcome and does not run fn.
+//
+// There is one exception: with a context from WithQueued, Update returns after proposing, and Settle does the waiting.
 func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, error) {
 	if s.opts.Full != nil && s.queue.full() {
 		s.opts.Full()
 	}
 	for began := s.measured(); ; {
-		res, again, err := s.attempt(ctx, began, fn)
+		run, err := s.atHead(ctx, func(tx *Tx) (*pending, error) {
+			if err := fn(tx); err != nil {
+				return nil, err
+			}
+			changelist := tx.changelist()
+			if len(changelist) == 0 {
+				return nil, nil
+			}
+			actions := tx.storeActions(changelist)
+			return s.propose(tx, changelist, actions)
+		})
+		if err != nil {
+			return Result{}, err
+		}
+		run.began, run.ran = began, s.measured()
+		res, again, err := s.awaitApply(ctx, run)
 		if again {
 			continue
 		}
@@ -47,19 +66,9 @@ func (s *MemoryStore) measured() (now time.Time) {
 	return now
 }
 
-// attempt runs fn once. again is true if the state that fn read was discarded, so that fn has to run again. began is when Update was called.
-func (s *MemoryStore) attempt(ctx context.Context, began time.Time, fn func(*Tx) error) (res Result, again bool, err error) {
-	if err := s.queue.waitRoom(ctx, s.wait); err != nil {
-		return Result{}, false, err
-	}
-	if ctx.Err() != nil {
-		return Result{}, false, nothingDone(ctx)
-	}
-	run, err := s.run(state.RequestFrom(ctx), fn)
-	run.began, run.ran = began, s.measured()
+// awaitApply waits for the outcome of a run. again is true if the state that it read was discarded, so that it has to be repeated.
+func (s *MemoryStore) awaitApply(ctx context.Context, run run) (res Result, again bool, err error) {
 	switch {
-	case err != nil:
-		return Result{}, false, err
 	case run.full: // other writers filled the queue since waitRoom
 		return Result{}, true, nil
 	case run.queue(ctx):
@@ -94,7 +103,18 @@ type run struct {
 	began, locked, ran time.Time // when each of the Stages began
 }
 
-func (s *MemoryStore) run(req state.Request, fn func(*Tx) error) (r run, err error) {
+// errLost is the error of a transaction that could not be proposed.
+var errLost = errors.New("leadership was lost before it was proposed")
+
+// atHead calls transact with the write lock, unless the request is known. It takes the changes back if nothing was proposed.
+func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, error)) (r run, err error) {
+	if err := s.queue.waitRoom(ctx, s.wait); err != nil {
+		return run{}, err
+	}
+	if ctx.Err() != nil {
+		return run{}, nothingDone(ctx)
+	}
+	req := state.RequestFrom(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writers++
@@ -127,6 +147,9 @@ func (s *MemoryStore) run(req state.Request, fn func(*Tx) error) (r run, err err
 			return r, nil // wrong if this member no longer leads: confirm checks that
 		}
 	}
+	if root.format < FormatSlots { // an older manager may have forwarded it, without its origin
+		req.Origin = holdfast.Origin_ORIGIN_UNKNOWN
+	}
 	now := s.opts.Clock().Round(0) // drop the monotonic time, which would hide a step back
 	if now.Before(h.at) {
 		now = h.at
@@ -140,24 +163,9 @@ func (s *MemoryStore) run(req state.Request, fn func(*Tx) error) (r run, err err
 			tx.discard()
 		}
 	}()
-	if r.err = fn(tx); r.err != nil {
-		return r, nil
+	if r.transaction, r.err = transact(tx); errors.Is(r.err, errLost) {
+		return run{}, errNotLeading(errLost.Error())
 	}
-	changes := tx.net()
-	if len(changes) == 0 {
-		return r, nil
-	}
-	p, err := s.newPending(h, tx, changes)
-	if err != nil {
-		r.err = err
-		return r, nil
-	}
-	if !s.queue.push(p) {
-		return run{}, errNotLeading("leadership was lost before it was proposed")
-	}
-	h.position = p.entry.position()
-	h.ahead.log = append(h.ahead.log, step{h.position, slices.Collect(maps.Keys(tx.position))})
-	r.transaction = p
 	return r, nil
 }
 
@@ -190,8 +198,9 @@ func (s *MemoryStore) checkRequest(req state.Request, head uint64) (newer, err e
 	return nil, nil
 }
 
-// newPending encodes the changes as a transaction.
-func (s *MemoryStore) newPending(h *head, tx *Tx, changes []state.Change) (*pending, error) {
+// propose encodes actions as a transaction, queues that for raft, and moves HEAD past it. The caller holds the write lock.
+func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAction) (*pending, error) {
+	h := s.head
 	e := &logEntry{
 		revision: h.revision + 1, term: h.term, txnID: s.opts.NewTxnID(), parent: h.txnID,
 		at: tx.at, request: tx.request,
@@ -202,9 +211,7 @@ func (s *MemoryStore) newPending(h *head, tx *Tx, changes []state.Change) (*pend
 	t.Changes = make([]holdfast.ObjectChange, len(changes))
 	for i, c := range changes {
 		t.Format = max(t.Format, raisedFormat(c))
-		key := objectKey{c.Kind, c.Object().GetID()}
-		t.Changes[i] = tableOf(c.Kind).replicated(c, h.ahead.at(key))
-		t.Changes[i].Purge = tx.purged[key]
+		t.Changes[i] = holdfast.ObjectChange(actions[i])
 	}
 	p := &pending{entry: e, format: t.Format, outcome: state.NewOutcome()}
 	var err error
@@ -219,6 +226,11 @@ func (s *MemoryStore) newPending(h *head, tx *Tx, changes []state.Change) (*pend
 			Hint: "split it",
 		}
 	}
+	if !s.queue.push(p) {
+		return nil, errLost
+	}
+	h.position = e.position()
+	h.ahead.log = append(h.ahead.log, step{h.position, slices.Collect(maps.Keys(tx.position))})
 	return p, nil
 }
 
@@ -226,7 +238,7 @@ func (s *MemoryStore) newPending(h *head, tx *Tx, changes []state.Change) (*pend
 func (e *logEntry) header() *holdfast.Transaction {
 	return &holdfast.Transaction{
 		ID: e.txnID, Parent: e.parent, Revision: e.revision, Term: e.term, At: e.at,
-		RequestID: e.request.ID, Digest: e.request.Digest, Caller: e.request.Caller, Message: e.request.Message,
+		RequestID: e.request.ID, Digest: e.request.Digest, Caller: e.request.Caller, Message: e.request.Message, Origin: e.request.Origin,
 	}
 }
 

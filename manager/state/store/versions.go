@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"iter"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/protofield"
 )
 
 // versions has the earlier specs of objects: each object as it was before its spec was replaced, or before it was removed. They are
@@ -118,10 +120,10 @@ func (e *versionEditor) edit() *versions {
 
 // follow keeps what a change replaces or removes. With purge, it forgets all versions of the object instead.
 func (e *versionEditor) follow(c change, t *holdfast.Transaction, purge bool, limits *holdfast.VersionLimits) {
-	if c.table.kind.Passing || !c.old.exists() {
+	if c.table.config.Kind.Passing || !c.old.exists() {
 		return
 	}
-	kind, id, number := c.table.kind.Number, c.old.id, generation(c.old.data)
+	kind, id, number := c.table.config.Kind.Number, c.old.id, generation(c.old.data)
 	if purge && !c.now.exists() {
 		e.forget(kind, id)
 		return
@@ -198,34 +200,19 @@ const (
 )
 
 // part returns the content of a field in an encoded message, without decoding the message. It is nil if the field is not there.
-func part(data []byte, field protowire.Number) (found []byte) {
-	for len(data) > 0 {
-		number, typ, n := protowire.ConsumeTag(data)
-		if n < 0 {
-			return nil
-		}
-		m := protowire.ConsumeFieldValue(number, typ, data[n:])
-		if m < 0 {
-			return nil
-		}
-		if number == field {
-			if found = data[n : n+m]; typ == protowire.BytesType {
-				found, _ = protowire.ConsumeBytes(found)
-			}
-		}
-		data = data[n+m:]
-	}
-	return found
+func part(data []byte, field protowire.Number) []byte {
+	f, _ := protofield.Last(data, field)
+	return f.Bytes
 }
 
 // generation returns the generation of an encoded object.
 func generation(data []byte) uint64 {
-	n, _ := protowire.ConsumeVarint(part(part(data, fieldMeta), fieldGeneration))
-	return n
+	f, _ := protofield.Last(part(data, fieldMeta), fieldGeneration)
+	return f.Varint
 }
 
 // hasSpec reports whether the kind has a spec, and not only annotations.
-func (t *AnyTable) hasSpec() bool { return strings.HasPrefix(t.kind.Annotations, "spec.") }
+func (t *AnyTable) hasSpec() bool { return strings.HasPrefix(t.config.Kind.Annotations, "spec.") }
 
 // name returns the name in the annotations of an encoded object.
 func (t *AnyTable) name(data []byte) []byte {
@@ -242,19 +229,13 @@ func (t *AnyTable) essence(data []byte) []byte {
 		return data
 	}
 	var short []byte
-	for rest := data; len(rest) > 0; {
-		number, typ, n := protowire.ConsumeTag(rest)
-		m := 0
-		if n >= 0 {
-			m = protowire.ConsumeFieldValue(number, typ, rest[n:])
+	for f, err := range protofield.All(data) {
+		if err != nil { // impossible: the leader encoded it
+			panic(fmt.Sprintf("store: decode a %s: %v", t.Noun(), err))
 		}
-		if n < 0 || m < 0 {
-			return data // impossible: the leader encoded it
+		if f.Number <= fieldSpec {
+			short = append(short, f.Raw...)
 		}
-		if number <= fieldSpec {
-			short = append(short, rest[:n+m]...)
-		}
-		rest = rest[n+m:]
 	}
 	if len(short) == len(data) {
 		return data // to share its memory with the change log

@@ -30,7 +30,7 @@ func (s KindSet) Has(k holdfast.Kind) bool { return s&bit(k) != 0 }
 
 func kindsOf(changes []change) (set KindSet) {
 	for i := range changes {
-		set |= bit(changes[i].table.kind.Number)
+		set |= bit(changes[i].table.config.Kind.Number)
 	}
 	return set
 }
@@ -166,7 +166,7 @@ func (s *sleepers) remove(w *Waker) {
 // committed wakes all whose interest includes one of the entry's changes.
 func (s *sleepers) committed(e *logEntry) {
 	for i := range e.changes {
-		s.note(e.changes[i].table.kind.Number, e.revision)
+		s.note(e.changes[i].table.config.Kind.Number, e.revision)
 	}
 	kinds := kindsOf(e.changes)
 	for set, wakers := range s.byKinds {
@@ -211,7 +211,7 @@ func (s *sleepers) replaced(was uint64, next *root) {
 	}
 	for _, e := range next.log.entries {
 		for i := range e.changes {
-			s.note(e.changes[i].table.kind.Number, e.revision)
+			s.note(e.changes[i].table.config.Kind.Number, e.revision)
 		}
 	}
 	var all []*Waker

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
@@ -16,15 +15,15 @@ import (
 // Create adds an object. It generates an ID if there is none, and sets Meta. The store keeps a copy of o and returns
 // that copy. It fails with errkind.Exists if the ID or a unique name is taken.
 func (t *AnyTable) Create(tx *Tx, o state.Object) (state.Object, error) {
-	o = t.kind.Copy(o)
+	o = t.config.Kind.Copy(o)
 	last := uint64(0)
 	switch id := o.GetID(); {
 	case id == "":
 		o.SetID(t.newID(tx)) // nothing has it
 	case t.Get(tx, id) != nil:
-		return nil, errkind.New(errkind.Exists, "already exists").On(t.kind.Noun, id)
-	case tx.removed(t.kind.Number, id):
-		return nil, errkind.New(errkind.Exists, "was removed in this transaction").On(t.kind.Noun, id)
+		return nil, errkind.New(errkind.Exists, "already exists").On(t.Noun(), id)
+	case tx.removed(t.Kind(), id):
+		return nil, errkind.New(errkind.Exists, "was removed in this transaction").On(t.Noun(), id)
 	default:
 		last = tx.lastGeneration(t, id)
 	}
@@ -36,7 +35,7 @@ func (t *AnyTable) Create(tx *Tx, o state.Object) (state.Object, error) {
 }
 
 func (t *AnyTable) newID(tx *Tx) string {
-	if t.kind.RandomIDs {
+	if t.config.Kind.RandomIDs {
 		return id.Scatter(tx.newID())
 	}
 	return tx.newID()
@@ -47,7 +46,7 @@ func (t *AnyTable) newID(tx *Tx) string {
 func (t *AnyTable) Update(tx *Tx, o state.Object) (state.Object, error) {
 	old := t.Get(tx, o.GetID())
 	if old == nil {
-		return nil, errkind.New(errkind.NotFound, "not found").On(t.kind.Noun, o.GetID())
+		return nil, errkind.New(errkind.NotFound, "not found").On(t.Noun(), o.GetID())
 	}
 	given, present := o.GetMeta(), old.GetMeta()
 	if seen, now := given.Version.Index, present.Version.Index; seen != now {
@@ -55,9 +54,9 @@ func (t *AnyTable) Update(tx *Tx, o state.Object) (state.Object, error) {
 			Kind: errkind.OutOfSequence, Seen: seen, Now: now, Field: "meta.version",
 			Msg:  fmt.Sprintf("update out of sequence: the change was made from revision %d, the object is now at %d", seen, now),
 			Hint: "read the object again and repeat the change",
-		}).On(t.kind.Noun, o.GetID())
+		}).On(t.Noun(), o.GetID())
 	}
-	o = t.kind.Copy(o)
+	o = t.config.Kind.Copy(o)
 	o.SetMeta(present)
 	if o.Equal(old) {
 		return old, nil
@@ -73,14 +72,14 @@ func (t *AnyTable) Update(tx *Tx, o state.Object) (state.Object, error) {
 func (t *AnyTable) Delete(tx *Tx, id string) (state.Object, error) {
 	old := t.Get(tx, id)
 	if old == nil {
-		return nil, errkind.New(errkind.NotFound, "not found").On(t.kind.Noun, id)
+		return nil, errkind.New(errkind.NotFound, "not found").On(t.Noun(), id)
 	}
-	return old, tx.record(t, state.Change{Kind: t.kind.Number, Old: old})
+	return old, tx.record(t, state.Change{Kind: t.Kind(), Old: old})
 }
 
 // Purge forgets the earlier versions of an object's spec. It has an effect only in a transaction that removes the object.
 func (t *AnyTable) Purge(tx *Tx, id string) {
-	tx.purged = with(tx.purged, objectKey{t.kind.Number, id}, true)
+	tx.purged = with(tx.purged, objectKey{t.Kind(), id}, true)
 }
 
 // CheckSpecVersion fails with errkind.OutOfSequence if the spec of o has changed after revision seen, which a new spec
@@ -95,19 +94,19 @@ func (t *AnyTable) CheckSpecVersion(o state.Object, seen uint64) error {
 		Msg: fmt.Sprintf("update out of sequence: the change was made from revision %d, the spec last changed at %d",
 			seen, m.SpecVersion.Index),
 		Hint: "read the object again and repeat the change",
-	}).On(t.kind.Noun, o.GetID())
+	}).On(t.Noun(), o.GetID())
 }
 
 func (t *AnyTable) store(tx *Tx, old, o state.Object) error {
-	if t.kind.Since > 1 {
-		if err := tx.Needs(t.kind.Since, t.kind.Noun+"s"); err != nil {
+	if t.config.Kind.Since > 1 {
+		if err := tx.Needs(t.config.Kind.Since, t.Noun()+"s"); err != nil {
 			return err
 		}
 	}
 	if err := t.checkUnique(tx, old, o); err != nil {
 		return err
 	}
-	return tx.record(t, state.Change{Kind: t.kind.Number, Old: old, New: o})
+	return tx.record(t, state.Change{Kind: t.Kind(), Old: old, New: o})
 }
 
 // checkUnique fails with errkind.Exists if another object has a value that only one can have.
@@ -125,9 +124,9 @@ func (t *AnyTable) checkUnique(tx *Tx, old, o state.Object) error {
 				continue
 			}
 			if other, id := tx.Holder(f.Name, v); other != nil && id != o.GetID() {
-				e := errkind.New(errkind.Exists, "%s is already used by %s %s", v, other.kind.Noun, id)
+				e := errkind.New(errkind.Exists, "%s is already used by %s %s", v, other.Noun(), id)
 				e.Field = f.Name
-				return e.On(t.kind.Noun, o.GetID())
+				return e.On(t.Noun(), o.GetID())
 			}
 		}
 	}
@@ -137,7 +136,7 @@ func (t *AnyTable) checkUnique(tx *Tx, old, o state.Object) error {
 // Holder returns the ID of the object that has a value in a unique field, and its table, or nil if there is none.
 func (tx *Tx) Holder(field, value string) (t *AnyTable, id string) {
 	for _, t := range tables {
-		if f := t.kind.Field(field); f != nil && f.Unique {
+		if f := t.index(field); f != nil && f.Unique {
 			for id := range t.having(tx, field, value) {
 				return t, id
 			}
@@ -147,17 +146,17 @@ func (tx *Tx) Holder(field, value string) (t *AnyTable, id string) {
 }
 
 func (t *AnyTable) checkName(tx *Tx, o state.Object) error {
-	name := t.kind.Name(o)
-	if !t.kind.UniqueNames || name == "" {
+	name := t.config.Kind.Name(o)
+	if !t.config.Kind.UniqueNames || name == "" {
 		return nil
 	}
 	for id := range t.having(tx, kinds.FieldName, strings.ToLower(name)) {
 		if id != o.GetID() {
 			return (&errkind.Error{
-				Kind: errkind.Exists, Field: t.kind.Annotations + ".name",
+				Kind: errkind.Exists, Field: t.config.Kind.Annotations + ".name",
 				Msg:  fmt.Sprintf("name conflicts with an existing object: %s is %s", name, id),
 				Hint: "choose another name, or remove the existing object first",
-			}).On(t.kind.Noun, name)
+			}).On(t.Noun(), name)
 		}
 	}
 	return nil
@@ -173,19 +172,10 @@ func (t *AnyTable) having(tx *Tx, index, value string) iter.Seq[string] {
 			}
 		}
 		for key := range tx.root.keys.from(t, begin+"\x00") {
-			if id := idIn(key); tx.ahead.at(objectKey{t.kind.Number, id}) == nil && !yield(id) {
+			if id := idIn(key); tx.ahead.at(objectKey{t.Kind(), id}) == nil && !yield(id) {
 				return
 			}
 		}
-	}
-}
-
-// replicated returns a change as other members apply it.
-func (t *AnyTable) replicated(c state.Change, now *newer) holdfast.ObjectChange {
-	was := t.values(c.Old)
-	return holdfast.ObjectChange{
-		Kind: t.kind.Number, Action: c.Action(), ID: c.Object().GetID(), Object: now.data,
-		Added: without(now.values, was), Removed: without(was, now.values),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"holdfast/api"
+	"holdfast/internal/protofield"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -55,63 +56,35 @@ const (
 // reservations or ports, moves, or is not valid.
 func brief(t *api.Task, data []byte) (plain bool) {
 	plain = true
-	valid := fields(data, func(number protowire.Number, value []byte, n uint64) bool {
-		switch number {
+	for f, err := range protofield.All(data) {
+		if err != nil {
+			return false
+		}
+		switch f.Number {
 		case taskService:
-			t.ServiceID = string(value)
+			t.ServiceID = string(f.Bytes)
 		case taskNode:
-			t.NodeID = string(value)
+			t.NodeID = string(f.Bytes)
 		case taskDesired:
-			t.DesiredState = api.TaskState(n) //nolint:gosec // an enum
+			t.DesiredState = api.TaskState(f.Varint) //nolint:gosec // an enum
 		case taskStatus:
-			return fields(value, func(number protowire.Number, _ []byte, n uint64) bool {
-				if number == statusState {
-					t.Status.State = api.TaskState(n) //nolint:gosec // an enum
-				}
-				return true
-			})
+			state, valid := protofield.Last(f.Bytes, statusState)
+			t.Status.State, plain = api.TaskState(state.Varint), plain && valid //nolint:gosec // an enum
 		case taskSpec:
-			plain = plain && lacks(value, specResources)
+			plain = plain && lacks(f.Bytes, specResources)
 		case taskEndpoint:
-			plain = plain && lacks(value, endpointPorts)
+			plain = plain && lacks(f.Bytes, endpointPorts)
 		case taskRunning:
 			t.RunningAt = &types.Timestamp{} // only whether it has run matters
 		case taskMoves:
-			plain = plain && n == 0
+			plain = plain && f.Varint == 0
 		}
-		return true
-	})
-	return valid && plain
+	}
+	return plain
 }
 
 // lacks reports whether an encoded message is valid, and does not have a field.
 func lacks(data []byte, field protowire.Number) bool {
-	return fields(data, func(number protowire.Number, _ []byte, _ uint64) bool { return number != field })
-}
-
-// fields calls fn for each field of an encoded message, with its bytes or its number, until fn returns false. It returns false then, and if the
-// message is not valid.
-func fields(data []byte, fn func(number protowire.Number, value []byte, n uint64) bool) bool {
-	for len(data) > 0 {
-		number, kind, size := protowire.ConsumeTag(data)
-		if size < 0 {
-			return false
-		}
-		data = data[size:]
-		var value []byte
-		var n uint64
-		switch kind {
-		case protowire.BytesType:
-			value, size = protowire.ConsumeBytes(data)
-		case protowire.VarintType:
-			n, size = protowire.ConsumeVarint(data)
-		default:
-			size = protowire.ConsumeFieldValue(number, kind, data)
-		}
-		if size < 0 || !fn(number, value, n) {
-			return false
-		}
-		data = data[size:]
-	}
-	return true
+	f, valid := protofield.Last(data, field)
+	return valid && f.Raw == nil
 }

@@ -3,9 +3,8 @@ package placement
 import (
 	"fmt"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"holdfast/api"
+	"holdfast/internal/protofield"
 	"holdfast/manager/state/store"
 )
 
@@ -39,17 +38,15 @@ type sharingDecoder struct {
 func (d *sharingDecoder) decode(data []byte) (*api.Task, error) {
 	const taskServiceAnnotations = 8
 	d.copied, d.own = d.copied[:0], d.own[:0]
-	for len(data) > 0 {
-		number, _, size := protowire.ConsumeField(data)
+	for f, err := range protofield.All(data) {
 		switch {
-		case size < 0:
-			return nil, protowire.ParseError(size)
-		case number == taskSpec || number == taskServiceAnnotations || number == taskEndpoint:
-			d.copied = append(d.copied, data[:size]...)
+		case err != nil:
+			return nil, err
+		case f.Number == taskSpec || f.Number == taskServiceAnnotations || f.Number == taskEndpoint:
+			d.copied = append(d.copied, f.Raw...)
 		default:
-			d.own = append(d.own, data[:size]...)
+			d.own = append(d.own, f.Raw...)
 		}
-		data = data[size:]
 	}
 	template := d.templates[string(d.copied)]
 	if template == nil {

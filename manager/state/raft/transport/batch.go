@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
+	"holdfast/internal/protofield"
 )
 
 // messagesField is the number of Batch.messages.
@@ -62,26 +63,19 @@ func (i *incoming) Reset() { i.header, i.messages = holdfast.Batch{}, nil }
 // Unmarshal decodes a batch.
 func (i *incoming) Unmarshal(data []byte) error {
 	var header []byte
-	for len(data) > 0 {
-		number, typ, n := protowire.ConsumeTag(data)
-		if n < 0 {
-			return protowire.ParseError(n)
+	for f, err := range protofield.All(data) {
+		if err != nil {
+			return err
 		}
-		length := protowire.ConsumeFieldValue(number, typ, data[n:])
-		if length < 0 {
-			return protowire.ParseError(length)
+		if !f.Is(messagesField, protowire.BytesType) {
+			header = append(header, f.Raw...)
+			continue
 		}
-		if number != messagesField || typ != protowire.BytesType {
-			header = append(header, data[:n+length]...)
-		} else {
-			content, _ := protowire.ConsumeBytes(data[n:])
-			m, err := decode(i.sizes, content)
-			if err != nil {
-				return err
-			}
-			i.messages = append(i.messages, m)
+		m, err := decode(i.sizes, f.Bytes)
+		if err != nil {
+			return err
 		}
-		data = data[n+length:]
+		i.messages = append(i.messages, m)
 	}
 	return i.header.Unmarshal(header)
 }

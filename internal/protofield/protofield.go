@@ -1,0 +1,70 @@
+// Package protofield walks the fields of an encoded protobuf message, for code that cannot afford to decode it, or has no type for it.
+//
+//	for f, err := range protofield.All(data) {
+package protofield
+
+import (
+	"iter"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// Field is one occurrence of a field. Its slices are parts of the message.
+type Field struct {
+	Number protowire.Number
+	Type   protowire.Type
+	Varint uint64 // the value, if the type is that
+	Bytes  []byte // the content, if the type is length-delimited
+	Raw    []byte // the tag and the value
+}
+
+// Is reports whether a field has a number and a type.
+func (f *Field) Is(number protowire.Number, t protowire.Type) bool {
+	return f.Number == number && f.Type == t
+}
+
+// All yields the fields of a message. If that is malformed, it ends with an error and an empty field.
+func All(data []byte) iter.Seq2[Field, error] {
+	return func(yield func(Field, error) bool) {
+		for len(data) > 0 {
+			var f Field
+			err := f.read(data)
+			if !yield(f, err) || err != nil {
+				return
+			}
+			data = data[len(f.Raw):]
+		}
+	}
+}
+
+// Last returns the occurrence of a field that counts, or an empty one if there is none. valid is false if the message is malformed.
+func Last(data []byte, number protowire.Number) (last Field, valid bool) {
+	for f, err := range All(data) {
+		if err != nil {
+			return Field{}, false
+		}
+		if f.Number == number {
+			last = f
+		}
+	}
+	return last, true
+}
+
+func (f *Field) read(data []byte) error {
+	number, kind, tag := protowire.ConsumeTag(data)
+	size := tag
+	switch {
+	case tag < 0:
+	case kind == protowire.BytesType:
+		f.Bytes, size = protowire.ConsumeBytes(data[tag:])
+	case kind == protowire.VarintType:
+		f.Varint, size = protowire.ConsumeVarint(data[tag:])
+	default:
+		size = protowire.ConsumeFieldValue(number, kind, data[tag:])
+	}
+	if size < 0 {
+		return protowire.ParseError(size)
+	}
+	f.Number, f.Type, f.Raw = number, kind, data[:tag+size]
+	return nil
+}
