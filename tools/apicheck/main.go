@@ -88,7 +88,7 @@ func compare(released *release, present *module) error {
 			errs = append(errs, fmt.Errorf("%s: removed", path))
 			continue
 		}
-		for _, change := range apidiff.Changes(old, present.types[path]).Changes {
+		for _, change := range changes(old, present.types[path]) {
 			if !change.Compatible && !raisesFormat(change, old, present.types[path]) {
 				errs = append(errs, fmt.Errorf("%s: %s", path, change.Message))
 			}

@@ -57,6 +57,25 @@ func TestOnlyFormatMayRise(t *testing.T) {
 	}
 }
 
+func TestMovedType(t *testing.T) {
+	write, expect := newModule(t)
+	const kept = "type Kept struct{ Revision int }\nfunc (*Kept) Close() {}"
+	write("go.mod", "module lib\ngo 1.26\n")
+	write("baseline.txt", "lib\n")
+	write("lib.go", "package lib\nfunc Keep() Kept { return Kept{} }\n"+kept)
+	expect(true, "")
+	write("lib.go", "package lib\nimport \"lib/internal/moved\"\ntype Kept = moved.Kept\nfunc Keep() Kept { return Kept{} }")
+	for old, want := range map[string]string{"nothing": "", "Revision": "Kept.Revision: removed", "Close": "Close: removed"} {
+		write("internal/moved/moved.go", "package moved\n"+strings.Replace(kept, old, "Other", 1))
+		expect(false, want)
+	}
+	write("internal/moved/moved.go", "package moved\n"+kept+"\ntype Other struct{}")
+	write("lib.go", "package lib\nimport \"lib/internal/moved\"\ntype Kept = moved.Other\nfunc Keep() Kept { return Kept{} }")
+	expect(false, "Kept: changed from")
+	write("lib.go", "package lib\nimport \"lib/internal/moved\"\ntype Kept = moved.Kept\nfunc Keep() *Kept { return nil }")
+	expect(false, "Keep: changed from")
+}
+
 func TestCheck(t *testing.T) {
 	write, expect := newModule(t)
 	write("go.mod", "module lib\ngo 1.26\n")
