@@ -317,6 +317,32 @@ func TestRestart(t *testing.T) {
 	})
 }
 
+// Ended tasks take memory, too.
+func TestHistoryNearTheTaskLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "a")
+		w.update(func(tx *store.Tx) error {
+			c := store.Clusters.Get(tx, "c")
+			c.Spec.Orchestration.MaxTasks = 4
+			_, err := store.Clusters.Update(tx, c)
+			return err
+		})
+		w.service("web", func(s *api.ServiceSpec) {
+			replicas(4)(s)
+			s.Update = &api.UpdateConfig{Monitor: types.DurationProto(0)}
+		})
+		for _, next := range []string{"app:2", "app:3", "app:4"} {
+			w.settle()
+			w.service("web", image(next))
+		}
+		w.settle()
+		w.want("updated", "web", "1@a:app:4 2@a:app:4 3@a:app:4 4@a:app:4")
+		if n := len(w.tasks("web")); n != 8 {
+			t.Errorf("%d tasks are kept, want twice the limit", n)
+		}
+	})
+}
+
 // A task stays where it is while its node fits, whatever the constraints are, and moves when it does not.
 func TestChangedConstraints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

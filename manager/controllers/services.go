@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/manager/controllers/internal/reconcile"
+	"holdfast/manager/internal/quota"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )
@@ -47,8 +47,7 @@ func (*Services) Signal() <-chan struct{} { return nil }
 // Run implements leader.Task.
 func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, error) {
 	tx, now := s.Store.Root(), s.Clock()
-	cluster, on := enabled(tx, s.ClusterID)
-	if !on {
+	if _, on := enabled(tx, s.ClusterID); !on {
 		*s = Services{Store: s.Store, ClusterID: s.ClusterID, Clock: s.Clock}
 		return 0, nil
 	}
@@ -59,7 +58,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	}
 	s.unstored.observe(tx, c)
 	s.agenda.observe(tx, c, now)
-	if err := s.reconcile(tx, cluster, now); err != nil {
+	if err := s.reconcile(tx, now); err != nil {
 		return 0, err
 	}
 	if err := s.write(ctx); err != nil {
@@ -77,11 +76,12 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 }
 
 // reconcile makes plans for the services whose turn it is.
-func (s *Services) reconcile(tx store.ReadTx, cluster *api.Cluster, now time.Time) error {
+func (s *Services) reconcile(tx store.ReadTx, now time.Time) error {
 	v, err := newView(tx, s.unstored)
 	if err != nil {
 		return err
 	}
+	history := quota.History(tx)
 	for reads := 0; reads < maxReads; {
 		id, ok := s.agenda.next()
 		if !ok {
@@ -93,7 +93,7 @@ func (s *Services) reconcile(tx store.ReadTx, cluster *api.Cluster, now time.Tim
 			continue
 		}
 		in := v.input(id, now)
-		in.HistoryLimit, in.LeaderSince = int(cluster.Spec.Orchestration.TaskHistoryRetentionLimit), s.since
+		in.HistoryLimit, in.LeaderSince = history, s.since
 		result := reconcile.Service(in)
 		s.agenda.reconciled(id, len(in.Tasks), result, now)
 		s.plans[id] = &plan{Result: result, id: id, view: v, service: in.Service}
