@@ -20,12 +20,10 @@ func (s *Server) GetCluster(ctx context.Context, req *api.GetClusterRequest) (*a
 
 // UpdateCluster replaces the spec of the cluster, and renews the join tokens if asked to.
 func (s *Server) UpdateCluster(ctx context.Context, req *api.UpdateClusterRequest) (*api.UpdateClusterResponse, error) {
-	var o *api.Cluster
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.UpdateCluster(tx, req.ClusterID, req.ClusterVersion, req.Spec, req.Rotation)
-		return err
+	o, err := write(ctx, s, store.Clusters, func(tx *store.Tx) (*api.Cluster, error) {
+		return rules.UpdateCluster(tx, req.ClusterID, req.ClusterVersion, req.Spec, req.Rotation)
 	})
-	if o, err = committed(s, store.Clusters, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.UpdateClusterResponse{Cluster: o}, nil

@@ -10,12 +10,10 @@ import (
 
 // CreateConfig creates a config.
 func (s *Server) CreateConfig(ctx context.Context, req *api.CreateConfigRequest) (*api.CreateConfigResponse, error) {
-	var o *api.Config
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.CreateConfig(tx, req.Spec)
-		return err
+	o, err := write(ctx, s, store.Configs, func(tx *store.Tx) (*api.Config, error) {
+		return rules.CreateConfig(tx, req.Spec)
 	})
-	if o, err = committed(s, store.Configs, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.CreateConfigResponse{Config: o}, nil
@@ -32,12 +30,10 @@ func (s *Server) GetConfig(ctx context.Context, req *api.GetConfigRequest) (*api
 
 // UpdateConfig replaces the labels of a config.
 func (s *Server) UpdateConfig(ctx context.Context, req *api.UpdateConfigRequest) (*api.UpdateConfigResponse, error) {
-	var o *api.Config
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.UpdateConfig(tx, req.ConfigID, req.ConfigVersion, req.Spec)
-		return err
+	o, err := write(ctx, s, store.Configs, func(tx *store.Tx) (*api.Config, error) {
+		return rules.UpdateConfig(tx, req.ConfigID, req.ConfigVersion, req.Spec)
 	})
-	if o, err = committed(s, store.Configs, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.UpdateConfigResponse{Config: o}, nil
@@ -45,11 +41,7 @@ func (s *Server) UpdateConfig(ctx context.Context, req *api.UpdateConfigRequest)
 
 // RemoveConfig removes a config that no service uses.
 func (s *Server) RemoveConfig(ctx context.Context, req *api.RemoveConfigRequest) (*api.RemoveConfigResponse, error) {
-	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		_, err := rules.RemoveConfig(tx, req.ConfigID)
-		return err
-	})
-	if err != nil {
+	if err := remove(ctx, s, rules.RemoveConfig, req.ConfigID); err != nil {
 		return nil, err
 	}
 	return &api.RemoveConfigResponse{}, nil

@@ -12,12 +12,10 @@ import (
 
 // CreateNetwork creates a network.
 func (s *Server) CreateNetwork(ctx context.Context, req *api.CreateNetworkRequest) (*api.CreateNetworkResponse, error) {
-	var o *api.Network
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.CreateNetwork(tx, req.Spec)
-		return err
+	o, err := write(ctx, s, store.Networks, func(tx *store.Tx) (*api.Network, error) {
+		return rules.CreateNetwork(tx, req.Spec)
 	})
-	if o, err = committed(s, store.Networks, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.CreateNetworkResponse{Network: o}, nil

@@ -23,12 +23,10 @@ func (s *Server) GetNode(ctx context.Context, req *api.GetNodeRequest) (*api.Get
 
 // UpdateNode replaces the spec of a node.
 func (s *Server) UpdateNode(ctx context.Context, req *api.UpdateNodeRequest) (*api.UpdateNodeResponse, error) {
-	var o *api.Node
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.UpdateNode(tx, req.NodeID, req.NodeVersion, req.Spec)
-		return err
+	o, err := write(ctx, s, store.Nodes, func(tx *store.Tx) (*api.Node, error) {
+		return rules.UpdateNode(tx, req.NodeID, req.NodeVersion, req.Spec)
 	})
-	if o, err = committed(s, store.Nodes, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.UpdateNodeResponse{Node: o}, nil

@@ -10,12 +10,10 @@ import (
 
 // CreateSecret creates a secret. The reply does not hold its data.
 func (s *Server) CreateSecret(ctx context.Context, req *api.CreateSecretRequest) (*api.CreateSecretResponse, error) {
-	var o *api.Secret
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.CreateSecret(tx, req.Spec)
-		return err
+	o, err := write(ctx, s, store.Secrets, func(tx *store.Tx) (*api.Secret, error) {
+		return rules.CreateSecret(tx, req.Spec)
 	})
-	if o, err = committed(s, store.Secrets, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.CreateSecretResponse{Secret: o}, nil
@@ -32,12 +30,10 @@ func (s *Server) GetSecret(ctx context.Context, req *api.GetSecretRequest) (*api
 
 // UpdateSecret replaces the labels of a secret. The reply does not hold its data.
 func (s *Server) UpdateSecret(ctx context.Context, req *api.UpdateSecretRequest) (*api.UpdateSecretResponse, error) {
-	var o *api.Secret
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.UpdateSecret(tx, req.SecretID, req.SecretVersion, req.Spec)
-		return err
+	o, err := write(ctx, s, store.Secrets, func(tx *store.Tx) (*api.Secret, error) {
+		return rules.UpdateSecret(tx, req.SecretID, req.SecretVersion, req.Spec)
 	})
-	if o, err = committed(s, store.Secrets, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.UpdateSecretResponse{Secret: o}, nil
@@ -45,11 +41,7 @@ func (s *Server) UpdateSecret(ctx context.Context, req *api.UpdateSecretRequest)
 
 // RemoveSecret removes a secret that no service uses.
 func (s *Server) RemoveSecret(ctx context.Context, req *api.RemoveSecretRequest) (*api.RemoveSecretResponse, error) {
-	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		_, err := rules.RemoveSecret(tx, req.SecretID)
-		return err
-	})
-	if err != nil {
+	if err := remove(ctx, s, rules.RemoveSecret, req.SecretID); err != nil {
 		return nil, err
 	}
 	return &api.RemoveSecretResponse{}, nil

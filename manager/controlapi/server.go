@@ -51,10 +51,14 @@ func get[T kinds.Typed[T]](ctx context.Context, s *Server, t *store.Table[T], id
 	return query.Redact(o.(T)), nil //nolint:errcheck // the table's type
 }
 
-// committed returns the object that a transaction wrote, redacted for clients. If the same request was committed
-// before, the transaction did not run again; then committed returns the object as that first run wrote it.
-func committed[T kinds.Typed[T]](s *Server, t *store.Table[T], o T, r store.Result, err error) (T, error) {
-	var none T
+// write runs a transaction, and returns the object that it wrote, redacted for clients. If the same request was committed
+// before, the transaction does not run again; then write returns the object as that first run wrote it.
+func write[T kinds.Typed[T]](ctx context.Context, s *Server, t *store.Table[T], fn func(*store.Tx) (T, error)) (T, error) {
+	var o, none T
+	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
+		o, err = fn(tx)
+		return err
+	})
 	if err != nil {
 		return none, err
 	}
@@ -68,40 +72,45 @@ func committed[T kinds.Typed[T]](s *Server, t *store.Table[T], o T, r store.Resu
 	return query.Redact(o), nil
 }
 
-// create creates an object of a kind that has no create function of its own in package rules.
-func create[T kinds.Typed[T]](ctx context.Context, s *Server, t *store.Table[T], o T) (T, error) {
-	var made kinds.Object
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		made, err = rules.Create(tx, o)
+// remove removes an object by a rule.
+func remove[T any](ctx context.Context, s *Server, rule func(tx *store.Tx, id string) (T, error), id string) error {
+	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
+		_, err := rule(tx, id)
 		return err
 	})
-	o, _ = made.(T)
-	return committed(s, t, o, r, err)
+	return err
+}
+
+// create creates an object of a kind that has no create function of its own in package rules.
+func create[T kinds.Typed[T]](ctx context.Context, s *Server, t *store.Table[T], o T) (T, error) {
+	return write(ctx, s, t, func(tx *store.Tx) (T, error) {
+		made, err := rules.Create(tx, o)
+		typed, _ := made.(T)
+		return typed, err
+	})
 }
 
 // update applies change to an object of such a kind. It fails if the object has changed since version.
 func update[T kinds.Typed[T]](
 	ctx context.Context, s *Server, t *store.Table[T], id string, version *api.Version, change func(T),
 ) (T, error) {
-	var made kinds.Object
-	r, err := s.store.Update(ctx, func(tx *store.Tx) error {
+	return write(ctx, s, t, func(tx *store.Tx) (o T, err error) {
 		old, err := query.ByID(tx, t.AnyTable, id)
 		if err != nil {
-			return err
+			return o, err
 		}
 		if version == nil {
-			return errkind.Field(t.Noun()+"_version", "is empty").On(t.Noun(), id)
+			return o, errkind.Field(t.Noun()+"_version", "is empty").On(t.Noun(), id)
 		}
-		o := old.(T).Copy() //nolint:errcheck // the table's type
+		o = old.(T).Copy() //nolint:errcheck // the table's type
 		change(o)
 		meta := o.GetMeta()
 		meta.Version = *version
 		o.SetMeta(meta)
-		made, err = rules.Update(tx, o, true)
-		return err
+		made, err := rules.Update(tx, o, true)
+		o, _ = made.(T)
+		return o, err
 	})
-	o, _ := made.(T)
-	return committed(s, t, o, r, err)
 }
 
 // maxReplyBytes is the maximum size of the objects in a list. Clients accept messages of 64 MiB; the rest is for the

@@ -13,12 +13,10 @@ import (
 
 // CreateService creates a service.
 func (s *Server) CreateService(ctx context.Context, req *api.CreateServiceRequest) (*api.CreateServiceResponse, error) {
-	var o *api.Service
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
-		o, err = rules.CreateService(tx, req.Spec)
-		return err
+	o, err := write(ctx, s, store.Services, func(tx *store.Tx) (*api.Service, error) {
+		return rules.CreateService(tx, req.Spec)
 	})
-	if o, err = committed(s, store.Services, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.CreateServiceResponse{Service: o}, nil
@@ -44,19 +42,17 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 	if req.Rollback == api.UpdateServiceRequest_PREVIOUS {
 		ctx = state.GoingBack(ctx)
 	}
-	var o *api.Service
-	r, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
+	o, err := write(ctx, s, store.Services, func(tx *store.Tx) (*api.Service, error) {
 		if req.Rollback == api.UpdateServiceRequest_PREVIOUS {
-			o, err = rules.RollbackService(tx, req.ServiceID, req.ServiceVersion)
-		} else {
-			o, err = rules.UpdateService(tx, req.ServiceID, req.ServiceVersion, req.Spec)
-			if err == nil && req.EvenIfEqual {
-				o, err = rules.RepeatSpec(tx, o)
-			}
+			return rules.RollbackService(tx, req.ServiceID, req.ServiceVersion)
 		}
-		return err
+		o, err := rules.UpdateService(tx, req.ServiceID, req.ServiceVersion, req.Spec)
+		if err == nil && req.EvenIfEqual {
+			return rules.RepeatSpec(tx, o)
+		}
+		return o, err
 	})
-	if o, err = committed(s, store.Services, o, r, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return &api.UpdateServiceResponse{Service: o}, nil
@@ -64,11 +60,7 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 
 // RemoveService removes a service. Its tasks stay, and are removed by the program that created them.
 func (s *Server) RemoveService(ctx context.Context, req *api.RemoveServiceRequest) (*api.RemoveServiceResponse, error) {
-	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		_, err := rules.RemoveService(tx, req.ServiceID)
-		return err
-	})
-	if err != nil {
+	if err := remove(ctx, s, rules.RemoveService, req.ServiceID); err != nil {
 		return nil, err
 	}
 	return &api.RemoveServiceResponse{}, nil

@@ -21,11 +21,7 @@ func (s *Server) GetTask(ctx context.Context, req *api.GetTaskRequest) (*api.Get
 
 // RemoveTask removes a task.
 func (s *Server) RemoveTask(ctx context.Context, req *api.RemoveTaskRequest) (*api.RemoveTaskResponse, error) {
-	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		_, err := rules.RemoveTask(tx, req.TaskID)
-		return err
-	})
-	if err != nil {
+	if err := remove(ctx, s, rules.RemoveTask, req.TaskID); err != nil {
 		return nil, err
 	}
 	return &api.RemoveTaskResponse{}, nil
