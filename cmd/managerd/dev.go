@@ -25,9 +25,6 @@ func (p *program) devCommand() *cobra.Command {
 flags, and ctl finds it automatically. It listens on loopback only, and keeps its state between runs.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
 			p.started = true
 			own := stateDir == ""
 			if own {

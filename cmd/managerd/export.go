@@ -32,10 +32,7 @@ still there only find the new manager if it has an address that they know.`,
   managerd export-swarm prod.backup /var/lib/docker/swarm
   systemctl start docker`,
 		Args: cobra.ExactArgs(2), //nolint:mnd // FILE and DIR
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
+		RunE: func(_ *cobra.Command, args []string) (err error) {
 			p.started = true
 			if advertise == "" {
 				if advertise, err = manager.Advertised(defaultRemote); err != nil {

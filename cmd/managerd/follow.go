@@ -43,9 +43,6 @@ func (p *program) followCommand() *cobra.Command {
 		Long:  followHelp,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
 			if err := manager.CheckMigrated(o.stateDir); err != nil { // joining a swarm writes there before the manager opens it
 				p.started = true
 				return err

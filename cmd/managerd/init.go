@@ -24,10 +24,7 @@ func (p *program) initCommand() *cobra.Command {
 Only this command creates a cluster. A manager refuses to start on an empty folder, because the disk
 may just not be mounted.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
+		RunE: func(*cobra.Command, []string) error {
 			p.started = true
 			hostname, err := os.Hostname()
 			if err != nil {

@@ -32,10 +32,7 @@ If the swarm is locked, the unlock key is read from the terminal or from standar
 		Example: `  managerd inspect-swarm /var/lib/docker
   managerd inspect-swarm -o json /var/lib/docker | jq '.services[].spec'`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
+		RunE: func(_ *cobra.Command, args []string) error {
 			if format != string(cli.Table) && format != string(cli.JSON) {
 				return errkind.Field("--output", "%q is neither table nor json", format)
 			}

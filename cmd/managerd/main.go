@@ -52,6 +52,7 @@ func (p *program) rootCommand() *cobra.Command {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.Version = version.Read().Version
+	root.PersistentPreRunE = fromEnvironment
 	root.AddCommand(p.initCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(), p.exportCommand(),
 		p.restoreCommand(), p.forceCommand(), p.verifyCommand(), p.migrateCommand())
 	return root
@@ -84,7 +85,7 @@ func (p *program) printf(format string, args ...any) {
 }
 
 // fromEnvironment sets flags that are not on the command line from MANAGERD_… variables.
-func fromEnvironment(cmd *cobra.Command) (err error) {
+func fromEnvironment(cmd *cobra.Command, _ []string) (err error) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		name := "MANAGERD_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		value, ok := os.LookupEnv(name)

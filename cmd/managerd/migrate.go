@@ -27,10 +27,7 @@ func (p *program) migrateCommand() *cobra.Command {
 		Long:    migrateHelp,
 		Example: "  managerd migrate /var/lib/holdfast.old /var/lib/holdfast",
 		Args:    cobra.ExactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
+		RunE: func(_ *cobra.Command, args []string) error {
 			p.started = true
 			done, err := manager.Migrate(args[0], args[1], o)
 			if err != nil {

@@ -49,10 +49,7 @@ func (p *program) restoreCommand() *cobra.Command {
 		Long:    restoreHelp,
 		Example: "  managerd restore --identity-file key.txt prod.backup\n  managerd",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
+		RunE: func(_ *cobra.Command, args []string) error {
 			p.started = true
 			if err := manager.CheckMigrated(o.stateDir); err != nil { // before asking for a passphrase
 				return err
@@ -115,10 +112,7 @@ func (p *program) forceCommand() *cobra.Command {
 		Long:    forceHelp,
 		Example: "  systemctl stop managerd\n  managerd force-new-cluster\n  systemctl start managerd",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
+		RunE: func(*cobra.Command, []string) error {
 			p.started = true
 			kept, err := manager.ForceNewCluster(o.stateDir, o.advertise, askUnlockKey, func(k manager.Kept) error {
 				p.printf("%s has %s.\n", o.stateDir, describe(k, time.Now()))

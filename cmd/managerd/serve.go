@@ -62,9 +62,6 @@ func (p *program) serveCommand(use string) *cobra.Command {
 		Long:  serveHelp,
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
 			cfg, err := o.config(p.stderr)
 			if err != nil {
 				return err

@@ -15,10 +15,7 @@ func (p *program) verifyCommand() *cobra.Command {
 		Long: `Read the whole log and the snapshot of a stopped manager, check each byte, and build the state from them. It changes nothing. If something is
 damaged, it says what and where, and what can be done.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd); err != nil {
-				return err
-			}
+		RunE: func(*cobra.Command, []string) error {
 			p.started = true
 			v, err := manager.Verify(stateDir, askUnlockKey)
 			if err != nil {

@@ -66,11 +66,15 @@ func (r *references) resolve(ctx context.Context, c *client.Client) (edit, error
 	if err != nil {
 		return nil, err
 	}
-	secrets, err := r.resolveSecrets(ctx, c)
+	secrets, err := resolveFiles(ctx, c, kinds.Secret(), r.secrets, func(id, name string, file *api.FileTarget) *api.SecretReference {
+		return &api.SecretReference{SecretID: id, SecretName: name, Target: &api.SecretReference_File{File: file}}
+	})
 	if err != nil {
 		return nil, err
 	}
-	configs, err := r.resolveConfigs(ctx, c)
+	configs, err := resolveFiles(ctx, c, kinds.Config(), r.configs, func(id, name string, file *api.FileTarget) *api.ConfigReference {
+		return &api.ConfigReference{ConfigID: id, ConfigName: name, Target: &api.ConfigReference_File{File: file}}
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -149,46 +153,24 @@ func (r *references) resolveNetworks(ctx context.Context, c *client.Client) ([]*
 	return all, nil
 }
 
-func (r *references) resolveSecrets(ctx context.Context, c *client.Client) ([]*api.SecretReference, error) {
-	var all []*api.SecretReference
-	for _, v := range r.secrets {
+// resolveFiles looks up the secrets or configs in the values of a flag, and returns what refer makes of each.
+func resolveFiles[R any](
+	ctx context.Context, c *client.Client, k *kinds.Kind, given []string, refer func(id, name string, file *api.FileTarget) R,
+) (all []R, _ error) {
+	for _, v := range given {
 		ref, err := values.ParseReference(v)
 		if err != nil {
 			return nil, err
 		}
-		found, err := command.ResolveAs[*api.Secret](ctx, c, kinds.Secret(), ref.Source)
+		found, err := command.Resolve(ctx, c, k, ref.Source)
 		if err != nil {
 			return nil, unknown(err)
 		}
-		name := found.Spec.Annotations.Name
-		if ref.File.Name == ref.Source { // Source may be an ID, but the default file name is the secret's name
+		name := found.Annotated().Name
+		if ref.File.Name == ref.Source { // Source may be an ID, but the default file name is the object's name
 			ref.File.Name = name
 		}
-		all = append(all, &api.SecretReference{
-			SecretID: found.ID, SecretName: name, Target: &api.SecretReference_File{File: &ref.File},
-		})
-	}
-	return all, nil
-}
-
-func (r *references) resolveConfigs(ctx context.Context, c *client.Client) ([]*api.ConfigReference, error) {
-	var all []*api.ConfigReference
-	for _, v := range r.configs {
-		ref, err := values.ParseReference(v)
-		if err != nil {
-			return nil, err
-		}
-		found, err := command.ResolveAs[*api.Config](ctx, c, kinds.Config(), ref.Source)
-		if err != nil {
-			return nil, unknown(err)
-		}
-		name := found.Spec.Annotations.Name
-		if ref.File.Name == ref.Source {
-			ref.File.Name = name
-		}
-		all = append(all, &api.ConfigReference{
-			ConfigID: found.ID, ConfigName: name, Target: &api.ConfigReference_File{File: &ref.File},
-		})
+		all = append(all, refer(found.GetID(), name, &ref.File))
 	}
 	return all, nil
 }
