@@ -20,8 +20,8 @@ import (
 )
 
 // transport is the part of gRPC's transport stream that a call reads from. gRPC has no hook between the length of a
-// message and its content, where memory must be bounded. If an upgrade of gRPC changes these methods, all calls and
-// the tests fail.
+// message and its content, where memory must be bounded. If a version of gRPC lacks these methods, its own
+// reader is used: see docs/adr/0014-grpc-stream.md.
 type transport interface {
 	ReadMessageHeader(header []byte) error
 	Read(n int) (mem.BufferSlice, error)
@@ -32,7 +32,8 @@ type transport interface {
 type call struct {
 	*Receiver
 	ctx     context.Context //nolint:containedctx // the call's own
-	stream  transport
+	stream  transport       // nil if gRPC has none
+	own     func(any) error // gRPC's own reader
 	peer    string
 	message int  // longest message that the peer may send
 	single  bool // the client sends one message only
@@ -40,12 +41,9 @@ type call struct {
 	release func() // releases the memory of the last message
 }
 
-func (r *Receiver) newCall(ctx context.Context, single bool) (*call, error) {
-	stream, ok := grpc.ServerTransportStreamFromContext(ctx).(transport)
-	if !ok {
-		return nil, errkind.Status(errkind.New(errkind.Internal, "cannot read from gRPC's stream: this version of gRPC is not supported")).Err()
-	}
-	c := &call{Receiver: r, ctx: ctx, stream: stream, message: r.limits.Message, single: single, release: func() {}}
+func (r *Receiver) newCall(ctx context.Context, single bool, own func(any) error) *call {
+	c := &call{Receiver: r, ctx: ctx, own: own, message: r.limits.Message, single: single, release: func() {}}
+	c.stream, _ = grpc.ServerTransportStreamFromContext(ctx).(transport)
 	if p, ok := peer.FromContext(ctx); ok {
 		c.peer = p.Addr.String()
 		if local, ok := p.AuthInfo.(socket.Peer); ok { // all connections of one user share its limits
@@ -55,13 +53,16 @@ func (r *Receiver) newCall(ctx context.Context, single bool) (*call, error) {
 			c.message = strangerMessage
 		}
 	}
-	return c, nil
+	return c
 }
 
 // receive reads the next message into m. It returns io.EOF after the last one. All other errors are gRPC statuses.
 func (c *call) receive(m any) error {
 	c.release()
 	c.release = func() {}
+	if c.stream == nil {
+		return c.receiveWhole(m)
+	}
 	err := c.stream.ReadMessageHeader(c.header[:])
 	if err == io.EOF && !c.single { //nolint:errorlint // gRPC returns it bare
 		return io.EOF
@@ -76,6 +77,18 @@ func (c *call) receive(m any) error {
 		err = errkind.New(errkind.Invalid, "the request ended before it was complete")
 	}
 	return errkind.Status(err).Err()
+}
+
+// receiveWhole lets gRPC read a message, up to the server's own limit, and checks it before it is decoded.
+func (c *call) receiveWhole(m any) error {
+	var raw codec.Raw
+	if err := c.own(&raw); err != nil {
+		return err
+	}
+	if len(raw) > c.message {
+		return errkind.Status(c.tooLarge(fmt.Sprintf("request of %d bytes", len(raw)), c.message)).Err()
+	}
+	return errkind.Status(c.decode(mem.BufferSlice{mem.SliceBuffer(raw)}, m)).Err()
 }
 
 // next reads the message that follows the header into m.

@@ -117,22 +117,14 @@ func (r *Receiver) Unknown(handle grpc.StreamHandler) grpc.StreamHandler {
 }
 
 func (r *Receiver) unary(handle grpc.MethodHandler) grpc.MethodHandler {
-	return func(srv any, ctx context.Context, _ func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-		c, err := r.newCall(ctx, true)
-		if err != nil {
-			return nil, err
-		}
-		return handle(srv, ctx, c.receive, intercept)
+	return func(srv any, ctx context.Context, own func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+		return handle(srv, ctx, r.newCall(ctx, true, own).receive, intercept)
 	}
 }
 
 func (r *Receiver) stream(handle grpc.StreamHandler, many bool) grpc.StreamHandler {
 	return func(srv any, stream grpc.ServerStream) error {
-		c, err := r.newCall(stream.Context(), !many)
-		if err != nil {
-			return err
-		}
-		return handle(srv, serverStream{stream, c})
+		return handle(srv, serverStream{stream, r.newCall(stream.Context(), !many, stream.RecvMsg)})
 	}
 }
 
