@@ -9,6 +9,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/manager/backup"
+	"holdfast/manager/internal/listen"
 	"holdfast/manager/receive"
 )
 
@@ -52,6 +53,13 @@ type Config struct {
 	clock func() time.Time // default: time.Now
 }
 
+// Docker says where a manager serves Docker's API.
+type Docker struct {
+	Listen []string // unix://PATH, or tcp://HOST:PORT with TLS; default: nowhere
+	Group  string   // name or ID of the group that may use the sockets; default: that of this process
+	Engine string   // unix://PATH of a Docker Engine, which answers what is not about the swarm; default: none
+}
+
 // Follow says how a manager is a member of a Docker swarm that its cluster follows.
 type Follow struct {
 	Listen    string // HOST:PORT to listen on for the swarm's managers and engines
@@ -82,11 +90,11 @@ func (c *Config) check() error {
 			return errkind.Field(f.flag, "is required")
 		}
 	}
-	if err := checkAddress("--listen-remote-api", c.Remote); err != nil {
+	if err := listen.CheckAddress("--listen-remote-api", c.Remote); err != nil {
 		return err
 	}
 	if c.Advertise != "" {
-		if err := checkAddress("--advertise-remote-api", c.Advertise); err != nil {
+		if err := listen.CheckAddress("--advertise-remote-api", c.Advertise); err != nil {
 			return err
 		}
 	}
@@ -108,3 +116,7 @@ func (c *Config) check() error {
 	}
 	return nil
 }
+
+// Advertised returns the HOST:PORT at which others reach a manager that listens on addr. If that is every address of
+// the machine, it is the one that the machine uses to reach others.
+func Advertised(addr string) (string, error) { return listen.Advertised(addr) }

@@ -7,15 +7,18 @@ import (
 
 	"holdfast/ca"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/access"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
 // Services returns the gRPC servers of a running manager.
-func (m *Manager) Services() []*grpc.Server { return m.servers }
+func (m *Manager) Services() []*grpc.Server {
+	return []*grpc.Server{m.servers.Control, m.servers.Remote}
+}
 
 // Methods returns the methods that are not denied.
-func Methods() map[string]call.Method { return methods() }
+func Methods() map[string]call.Method { return access.Methods() }
 
 // Issue returns a certificate of this manager's cluster.
 func (m *Manager) Issue(name string, role ca.Role) (ca.Bundle, error) {
@@ -28,7 +31,7 @@ func (m *Manager) IssueExpired(name string, role ca.Role) (ca.Bundle, error) {
 }
 
 func (m *Manager) issueAt(name string, role ca.Role, now time.Time) (ca.Bundle, error) {
-	c := store.Clusters.Get(m.store.Root(), m.clusterID())
+	c := store.Clusters.Get(m.member.Store.Root(), m.member.ClusterID)
 	key, request, err := ca.NewRequest()
 	if err != nil {
 		return ca.Bundle{}, err
@@ -47,4 +50,4 @@ func WithClock(cfg Config, clock func() time.Time) Config {
 func (m *Manager) Close() error { return m.close() }
 
 // TakeSnapshot starts a snapshot.
-func (m *Manager) TakeSnapshot() { m.node.TakeSnapshot() }
+func (m *Manager) TakeSnapshot() { m.member.Node.TakeSnapshot() }

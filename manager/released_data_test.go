@@ -17,6 +17,7 @@ import (
 	"holdfast/manager/backup"
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/member"
+	"holdfast/manager/internal/recovery"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
 )
@@ -50,7 +51,7 @@ func TestReleasedDirectoryWithExpiredCertificate(t *testing.T) {
 	forEachFixture(t, "plain", func(t *testing.T, _ compat.Fixture, dir fixtureDir) {
 		stored, _, _ := dir.replay(t)
 		dir.run(t, Config{}, stored.store.Status().At.AddDate(10, 0, 0), func(m fixtureManager) {
-			compat.Includes(t, dumpStore(t, m.store, stored.revision).objects(), stored.objects())
+			compat.Includes(t, dumpStore(t, m.member.Store, stored.revision).objects(), stored.objects())
 			_, err := m.client.Stacks().Rollback(t.Context(), &holdfast.RollbackRequest{Name: "shop", Number: 2})
 			noError(t, err)
 		})
@@ -61,7 +62,7 @@ func TestReleasedBackup(t *testing.T) {
 	forEachFixture(t, "backup", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
 		identities, err := backup.Keys{IdentityFile: dir.file("key")}.Identities()
 		noError(t, err)
-		s, madeAt, err := readBackup(dir.file("backup"), identities)
+		s, madeAt, err := recovery.ReadBackup(dir.file("backup"), identities)
 		noError(t, err)
 		saved := dumpStore(t, s, s.Status().Revision)
 		f.Compare(t, saved.all())
@@ -94,8 +95,9 @@ func TestReleasedFollowerDirectory(t *testing.T) {
 		create.Action = api.StoreActionKind_STORE_ACTION_CREATE
 		create.SetValue(&api.Config{ID: "next", Spec: api.ConfigSpec{Annotations: api.Annotations{Name: "next"}, Data: []byte("data")}})
 		dir.run(t, Config{Follow: &Follow{Listen: "127.0.0.1:0", Advertise: "127.0.0.1:0"}}, madeAt, func(m fixtureManager) {
-			checkLoaded(t, m.store, stored)
-			noError(t, m.writes.Importer().Apply(t.Context(), m.store.Followed()+1, []api.StoreAction{create}))
+			checkLoaded(t, m.member.Store, stored)
+			importer := (&follow.Store{MemoryStore: m.member.Store}).Importer()
+			noError(t, importer.Apply(t.Context(), m.member.Store.Followed()+1, []api.StoreAction{create}))
 		})
 		if after, _, _ := dir.replay(t); store.Configs.Get(after.store.Root(), "next") == nil {
 			t.Error("the swarm's next change was not stored")
@@ -127,7 +129,7 @@ func checkWritable(t *testing.T, dir fixtureDir, stored storeDump) {
 		restore.ID = id
 	}
 	dir.run(t, Config{}, stored.store.Status().At, func(m fixtureManager) {
-		checkLoaded(t, m.store, stored)
+		checkLoaded(t, m.member.Store, stored)
 		_, err := m.client.Stacks().Rollback(t.Context(), &holdfast.RollbackRequest{Name: "shop", Number: 2})
 		noError(t, err)
 		_, err = m.client.Objects().Txn(t.Context(), &holdfast.TxnRequest{

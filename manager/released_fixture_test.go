@@ -2,6 +2,7 @@ package manager
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/internal/compat"
+	"holdfast/manager/internal/recovery"
+	"holdfast/manager/internal/statedir"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
 )
@@ -46,12 +49,12 @@ func (d fixtureDir) unlockKey(t *testing.T) string {
 // replay reads the state directory as managerd verify does.
 func (d fixtureDir) replay(t *testing.T) (storeDump, *storage.State, *storage.Keys) {
 	t.Helper()
-	dir, v, err := openStopped(d.state(), func() ([]byte, error) { return ca.ParseUnlockKey(d.unlockKey(t)) })
+	dir, err := statedir.OpenStopped(d.state(), func() ([]byte, error) { return ca.ParseUnlockKey(d.unlockKey(t)) })
 	noError(t, err)
-	defer func() { noError(t, dir.close()) }()
-	s, log, err := replay(dir.raft(v.keys))
+	defer func() { noError(t, dir.Close()) }()
+	s, log, err := recovery.Replay(dir.Raft())
 	noError(t, err)
-	return dumpStore(t, s, s.Status().Revision), log, v.keys
+	return dumpStore(t, s, s.Status().Revision), log, dir.Vault.Keys()
 }
 
 // run starts a manager whose clock begins at now, unlocks it if necessary, calls use, and stops it. The manager is the only
@@ -64,8 +67,11 @@ func (d fixtureDir) run(t *testing.T, cfg Config, now time.Time, use func(fixtur
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.clock = func() time.Time { return now.Add(time.Since(started)) }
 	cfg.Ready = func(Ready) { ready <- m }
-	keys, err := openVault(filepath.Join(d.state(), keysFile))
-	noError(t, err)
+	locked := false
+	if dir, err := statedir.OpenStopped(d.state(), func() ([]byte, error) { locked = true; return nil, io.EOF }); !locked {
+		noError(t, err)
+		noError(t, dir.Close())
+	}
 
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -84,15 +90,15 @@ func (d fixtureDir) run(t *testing.T, cfg Config, now time.Time, use func(fixtur
 	c, err := client.New(client.Options{Endpoints: []string{"unix://" + cfg.Control}})
 	noError(t, err)
 	defer c.Close()
-	if keys.locked() { // the client retries until the socket exists
+	if locked { // the client retries until the socket exists
 		_, err := c.Cluster().Unlock(ctx, &holdfast.UnlockRequest{Key: d.unlockKey(t)})
 		noError(t, err)
 	}
 	select {
 	case m := <-ready:
 		use(fixtureManager{m, c})
-		if err := m.node.WaitFor(ctx, func() bool { return m.store.ClusterFormat() == store.Format }); err != nil {
-			t.Errorf("the cluster stays in format %d: %v", m.store.ClusterFormat(), err)
+		if err := m.member.Node.WaitFor(ctx, func() bool { return m.member.Store.ClusterFormat() == store.Format }); err != nil {
+			t.Errorf("the cluster stays in format %d: %v", m.member.Store.ClusterFormat(), err)
 		}
 	case <-ctx.Done():
 		t.Fatal("the manager did not become ready")

@@ -2,29 +2,17 @@ package manager
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"math"
-	"net"
-	"sync"
-	"time"
+	"crypto/rand"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/tap"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/id"
 	"holdfast/internal/version"
-	"holdfast/internal/wire"
 	"holdfast/manager/backup"
 	"holdfast/manager/caapi"
 	"holdfast/manager/call"
@@ -32,161 +20,110 @@ import (
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
+	"holdfast/manager/internal/access"
+	"holdfast/manager/internal/listen"
+	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/workers"
 	"holdfast/manager/metrics"
 	"holdfast/manager/objectapi"
-	"holdfast/manager/proxy"
 	"holdfast/manager/receive"
 	"holdfast/manager/rules"
-	"holdfast/manager/socket"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state/raft/transport"
-	"holdfast/manager/state/store"
+	"holdfast/manager/support"
 	"holdfast/manager/watchapi"
 	"holdfast/manager/writeapi"
 )
 
-// Limits of a connection.
-const (
-	// Only a batch with a single entry, of a single transaction, is longer than 2 MiB.
-	maxRaftMessage    = store.MaxTransactionBytes + 64<<10
-	connectionWindow  = 4 << 20 // memory is bounded by the streams' windows, not by this
-	readBuffer        = 4 << 10 // thousands of engines are connected, and mostly silent; longer messages are read past it
-	streamWorkers     = 512     // a call that finds no free one gets a goroutine whose stack must grow
-	maxStreams        = 1000
-	connectionTimeout = 10 * time.Second
-	helloTimeout      = 3 * time.Second
-	digestKey         = 32
-)
+const digestKey = 32 // bytes
 
-// listener is a listener with the credentials for its connections.
-type listener struct {
-	net.Listener
-	creds credentials.TransportCredentials
-	tap   tap.ServerInHandle // may be nil
-}
-
-func (m *Manager) listen() (err error) {
-	if m.control.creds, err = socket.NewCredentials(); err != nil {
-		return err
-	}
-	if m.control.Listener, err = socket.Listen(m.cfg.Control); err != nil {
-		return err
-	}
-	known := methods()
-	strangers := &receive.Strangers{
-		TransportCredentials: m.keys.Server(), Logger: m.cfg.Logger, Limits: m.cfg.Anonymous, Limited: m.metrics.Counter(metrics.Anonymous),
-		Refused: func(from net.Addr, method string, err error) {
-			host, _, _ := net.SplitHostPort(from.String())
-			m.audit(call.Event{Caller: call.Caller{Addr: host}, Method: method, Message: err.Error(), Err: err})
-		},
-		Allowed: func(method string) bool { return known[method].Callers&call.Strangers != 0 },
-	}
-	m.remote.creds, m.remote.tap = strangers, strangers.Tap
-	if m.remote.Listener, err = net.Listen("tcp", m.cfg.Remote); err != nil {
-		return errkind.Field("--listen-remote-api", "%v", err)
-	}
-	addr := m.cfg.Advertise
-	if addr == "" {
-		addr, err = Advertised(m.remote.Addr().String())
-	}
-	m.advertised.Store(&addr)
-	return err
+// services has what the gRPC services of both listeners share.
+type services struct {
+	member  *peers.Member
+	mode    *mode
+	workers *workers.Workers
+	support *support.Server
+	stacks  *stackapi.Server
+	watches *watchapi.Server
+	files   *descriptors.Files
+	calls   *call.Interceptor
 }
 
 // serve makes the two gRPC servers, one for each listener. Both have the same services, but only the remote one has
-// the Raft service, which managers use among themselves.
-func (m *Manager) serve() error {
-	files, err := descriptors.New()
-	if err != nil {
+// those that managers and engines use among themselves.
+func (m *Manager) serve(s *services) (err error) {
+	member, key := m.member, make([]byte, digestKey)
+	if s.files, err = descriptors.New(); err != nil {
 		return err
 	}
-	icept := &call.Interceptor{
-		Methods: methods(), Cluster: m.node.Identity().ClusterID, Leads: m.node.Leading, Forward: m.proxy, Calls: &m.calls, Logger: m.cfg.Logger,
-		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(m.store.Root(), who) },
-		Position: m.store.Position,
-		Audit:    m.handled, ForViewer: forViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
+	rand.Read(key)
+	s.calls = &call.Interceptor{
+		Methods: access.Methods(), Cluster: member.ClusterID, Forward: member.Proxy, Calls: &call.Drain{}, Logger: m.cfg.Logger,
+		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() },
+		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(member.Store.Root(), who) },
+		Position: member.Store.Position,
+		Audit:    m.audit.Handled, ForViewer: access.ForViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
-	reads := call.Reader{Node: m.node, Store: m.store}
-	m.stacks = stackapi.New(stackapi.Config{Store: m.writes, Reader: reads, Files: files, Key: randomBytes(digestKey)})
-	watches := watchapi.New(watchapi.Config{
-		Store: m.store, Reader: reads, Full: m.metrics.Counter(metrics.Watchers),
-		HasLeader: func() bool { return m.node.Leader() != 0 },
+	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
+	s.watches = watchapi.New(watchapi.Config{
+		Store: member.Store, Reader: member.Reader(), Full: m.metrics.Counter(metrics.Watchers), HasLeader: member.HasLeader,
 	})
-	m.metrics.Watch(m.sources(watches))
-	// Messages between managers have their own limits, so that they never wait for clients.
-	requests, batches := m.receiver(receive.Limits{}), m.receiver(receive.Limits{Message: maxRaftMessage})
-	lines := m.receiver(receive.Limits{}) // logs wait for slow readers, and must not take the memory of other requests
-	for _, l := range []listener{m.control, m.remote} {
-		s := grpc.NewServer(serverOptions(
-			grpc.Creds(l.creds), grpc.InTapHandle(l.tap), grpc.ChainUnaryInterceptor(icept.Unary), grpc.ChainStreamInterceptor(icept.Stream),
-		)...)
-		m.register(requests.Registrar(s), files, watches, icept)
-		files.RegisterReflection(requests.Registrar(s))
-		m.servers = append(m.servers, s)
+	sources := metrics.Sources{
+		Store: member.Store, Node: member.Node, ClusterID: member.ClusterID, Certificate: member.Keys.Valid, Clock: m.cfg.clock,
+		StateDir: m.cfg.StateDir, Watches: s.watches.Open,
 	}
-	holdfast.RegisterRaftServer(batches.Registrar(m.servers[1]), transport.NewServer(m.transport))
-	api.RegisterLogBrokerServer(lines.Registrar(m.servers[1]), m.broker)
-	holdfast.RegisterWorkerLogsServer(lines.Registrar(m.servers[1]), m.broker)
+	if m.cfg.Backups != nil {
+		sources.LastBackup = m.cfg.Backups.Last
+	}
+	m.metrics.Watch(sources)
+	receiver := func(l receive.Limits) *receive.Receiver {
+		l.TooLarge, l.NoMemory = m.metrics.Counter(metrics.RequestSize), m.metrics.Counter(metrics.RequestMemory)
+		return receive.New(l)
+	}
+	// Messages between managers have their own limits, so that they never wait for clients. Logs wait for slow readers, and must not take
+	// the memory of other requests.
+	requests, batches, lines := receiver(receive.Limits{}), receiver(receive.Limits{Message: listen.MaxMessage}), receiver(receive.Limits{})
+	m.servers = m.listeners.Servers(s.calls)
+	for _, server := range []*grpc.Server{m.servers.Control, m.servers.Remote} {
+		s.register(requests.Registrar(server))
+		s.files.RegisterReflection(requests.Registrar(server))
+	}
+	holdfast.RegisterRaftServer(batches.Registrar(m.servers.Remote), transport.NewServer(member.Transport))
+	api.RegisterLogBrokerServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
+	holdfast.RegisterWorkerLogsServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
 	return nil
 }
 
-func serverOptions(more ...grpc.ServerOption) []grpc.ServerOption {
-	return append([]grpc.ServerOption{
-		grpc.ForceServerCodecV2(codec.New()),
-		// The first assignments of an engine cannot be split, and engines accept this much. Lists keep to their own limit.
-		grpc.MaxSendMsgSize(math.MaxInt32),
-		grpc.StaticStreamWindowSize(receive.Window), grpc.StaticConnWindowSize(connectionWindow),
-		grpc.ReadBufferSize(readBuffer),
-		grpc.NumStreamWorkers(streamWorkers), grpc.MaxConcurrentStreams(maxStreams),
-		grpc.ConnectionTimeout(connectionTimeout),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}),
-	}, more...)
-}
-
-func (m *Manager) register(s grpc.ServiceRegistrar, files *descriptors.Files, watches *watchapi.Server, icept *call.Interceptor) {
-	reads := call.Reader{Node: m.node, Store: m.store}
-	writes := writeapi.New(m.store, icept)
-	control, objects := controlapi.New(m.writes, reads), objectapi.New(m.writes, reads, files)
-	for _, to := range []grpc.ServiceRegistrar{s, writes} {
+func (s *services) register(r grpc.ServiceRegistrar) {
+	m, writes, reads := s.member, s.mode.writes, s.member.Reader()
+	together := writeapi.New(m.Store, s.calls)
+	control, objects := controlapi.New(writes, reads), objectapi.New(writes, reads, s.files)
+	for _, to := range []grpc.ServiceRegistrar{r, together} {
 		api.RegisterControlServer(to, control)
 		holdfast.RegisterObjectsServer(to, objects)
 	}
-	holdfast.RegisterWritesServer(s, writes)
-	ident := m.node.Identity()
+	holdfast.RegisterWritesServer(r, together)
 	cluster := clusterapi.Config{
-		Node: m.node, Store: m.store, ClusterID: ident.ClusterID, RaftID: ident.RaftID,
-		AppliedRevision: func(raftID uint64) uint64 {
-			h, _ := m.transport.Heard(raftID)
-			return h.Revision
-		},
-		Format:    m.formatOf,
-		Version:   m.versionOf,
-		Following: m.following, Advertise: m.advertise, MovePeer: m.movePeer,
-		StateHash: m.hashes.statusOf, Hello: m.hello, Clock: m.cfg.clock, RandomID: randomUint64,
+		Node: m.Node, Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Clock: m.Clock, RandomID: id.NewNumber,
+		AppliedRevision: m.RevisionOf, Format: m.FormatOf, Version: m.VersionOf, StateHash: m.StateHash,
+		Following: s.mode.status, Advertise: m.Advertise, MovePeer: m.MovePeer, Hello: m.Hello,
 	}
-	api.RegisterRaftMembershipServer(s, clusterapi.NewMembership(cluster))
-	api.RegisterHealthServer(s, m.health)
-	certificates := caapi.New(caapi.Config{Store: m.writes, Reader: reads, ClusterID: ident.ClusterID, Clock: m.cfg.clock})
-	api.RegisterCAServer(s, certificates)
-	api.RegisterNodeCAServer(s, certificates)
-	api.RegisterDispatcherServer(s, m.dispatcher)
-	api.RegisterResourceAllocatorServer(s, &dispatcher.Networks{Store: m.writes})
-	holdfast.RegisterWorkersServer(s, workersServer{m.workers, m})
-	api.RegisterLogsServer(s, m.logs)
-	holdfast.RegisterPlacementServer(s, &controllers.Server{Store: m.writes})
-	holdfast.RegisterStacksServer(s, m.stacks)
-	holdfast.RegisterClusterServer(s, clusterServer{clusterapi.New(cluster), &backup.Sender{
-		Store: m.store, ClusterID: ident.ClusterID, Version: version.Read().Version, Clock: m.cfg.clock,
-		Wait: func(ctx context.Context) error {
-			_, err := reads.Read(ctx)
-			return err
-		},
-	}})
-	holdfast.RegisterSupportServer(s, m.support)
-	holdfast.RegisterWatchServer(s, watches)
-	api.RegisterWatchServer(s, watchapi.NewSwarm(watches))
-	healthpb.RegisterHealthServer(s, m.health.Server)
+	api.RegisterRaftMembershipServer(r, clusterapi.NewMembership(cluster))
+	holdfast.RegisterClusterServer(r, clusterServer{clusterapi.New(cluster), backupSender(m)})
+	certificates := caapi.New(caapi.Config{Store: writes, Reader: reads, ClusterID: m.ClusterID, Clock: m.Clock})
+	api.RegisterCAServer(r, certificates)
+	api.RegisterNodeCAServer(r, certificates)
+	api.RegisterDispatcherServer(r, s.workers.Dispatcher)
+	api.RegisterResourceAllocatorServer(r, &dispatcher.Networks{Store: writes})
+	holdfast.RegisterWorkersServer(r, s.workers)
+	api.RegisterLogsServer(r, s.workers.Logs)
+	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
+	holdfast.RegisterStacksServer(r, s.stacks)
+	holdfast.RegisterSupportServer(r, s.support)
+	holdfast.RegisterWatchServer(r, s.watches)
+	api.RegisterWatchServer(r, watchapi.NewSwarm(s.watches))
+	api.RegisterHealthServer(r, m.Health)
+	healthpb.RegisterHealthServer(r, m.Health.Server)
 }
 
 // clusterServer implements the Cluster service.
@@ -195,68 +132,10 @@ type clusterServer struct {
 	*backup.Sender
 }
 
-// formatOf returns the newest format that a peer can read, or 0 if it has not reported one yet.
-func (m *Manager) formatOf(raftID uint64) uint32 {
-	h, _ := m.transport.Heard(raftID)
-	return h.Reads
-}
-
-// versionOf returns the version of a member's build, or "" if the member has not reported it.
-func (m *Manager) versionOf(raftID uint64) string {
-	if raftID == m.node.Identity().RaftID {
-		return version.Read().Version
-	}
-	h, _ := m.transport.Heard(raftID)
-	return h.Version
-}
-
-// serveUntil serves a listener until ctx ends and stopServers stops the server.
-func (m *Manager) serveUntil(ctx context.Context, s *grpc.Server, l net.Listener) error {
-	if err := s.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+func backupSender(m *peers.Member) *backup.Sender {
+	wait := func(ctx context.Context) error {
+		_, err := m.Reader().Read(ctx)
 		return err
 	}
-	<-ctx.Done() // Serve returns when the server is stopped
-	return nil
-}
-
-// stopServers accepts no new calls, and lets those in progress finish until ctx ends.
-func (m *Manager) stopServers(ctx context.Context) {
-	var group sync.WaitGroup
-	for _, s := range m.servers {
-		group.Go(s.GracefulStop)
-	}
-	m.calls.Wait(ctx)
-	for _, s := range m.servers {
-		s.Stop() // ends the streams from other managers, for which GracefulStop waits
-	}
-	group.Wait()
-}
-
-func (m *Manager) newProxy() *proxy.Proxy {
-	return proxy.New(proxy.Config{
-		Leader: m.leaderAddr, NoLeader: m.node.NoLeader, WithLeader: m.node.WithLeader, Sending: m.traceForwarded(),
-		Dial: func(addr string) (proxy.Conn, error) { return m.dial(addr) }, Self: fmt.Sprint(m.node.Identity().RaftID),
-		NodeID: m.node.Identity().NodeID,
-		NewRequestID: func(seen uint64) string {
-			return wire.FormatRequestID(max(seen, m.store.Root().Revision()), id.New())
-		},
-	})
-}
-
-// dial opens a connection to another manager.
-func (m *Manager) dial(addr string) (*grpc.ClientConn, error) {
-	return grpc.NewClient(addr, connection.Options(m.keys.Client(), time.Second)...)
-}
-
-// hello asks the manager at an address who it is.
-func (m *Manager) hello(ctx context.Context, addr string) (_ *holdfast.HelloResponse, err error) {
-	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
-	defer cancel()
-	conn, err := m.dial(addr)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, conn.Close()) }()
-	resp, err := holdfast.NewRaftClient(conn).Hello(ctx, &holdfast.HelloRequest{})
-	return resp, errkind.FromStatus(err)
+	return &backup.Sender{Store: m.Store, ClusterID: m.ClusterID, Version: version.Read().Version, Clock: m.Clock, Wait: wait}
 }

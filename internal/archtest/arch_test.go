@@ -22,11 +22,15 @@ func layers() [][]string {
 		{"test", "scripts"}, // may import all
 		{"cmd/managerd", "cmd/ctl"},
 		{"manager"},
+		{"manager/internal/recovery", "manager/internal/workers", "manager/internal/following", "manager/internal/dockerserver"},
+		{"manager/internal/identity", "manager/internal/listen"},
+		{"manager/internal/peers", "manager/internal/statedir"},
+		{"manager/internal/access"},
 		{"manager/follow", "manager/dockerapi", "manager/internal/migrate"},
 		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
 		{"manager/leader"},
 		{"manager/rules"},
-		{"manager/allocator", "manager/internal/quota"},
+		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/caclient"},
 		{"manager/query"},
 		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},
 		{"manager/socket"},
@@ -62,6 +66,18 @@ func TestImports(t *testing.T) {
 			}
 			if under(pkg.path, "api") && !under(imported, "api") {
 				t.Errorf("%s must not import %s: api must not import other packages of this module", pkg.path, imported)
+			}
+		}
+	}
+}
+
+// ctl must build where managers do not, such as on macOS. convert only translates objects to Docker's JSON.
+func TestCtlImportsNoServerCode(t *testing.T) {
+	const convert = "manager/dockerapi/convert"
+	for _, pkg := range packages(t) {
+		for _, imported := range pkg.imports {
+			if (under(pkg.path, "cmd/ctl") || pkg.path == convert) && under(imported, "manager") && imported != convert {
+				t.Errorf("%s must not import %s", pkg.path, imported)
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"holdfast/errkind"
 	"holdfast/internal/codec"
 )
 
@@ -55,4 +56,14 @@ func Refuses(ctx context.Context, addr string) bool {
 		conn.Close() //nolint:errcheck,gosec // nothing was sent
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// Call makes one call of a method, on a connection of its own.
+func Call[Reply any](ctx context.Context, addr string, creds credentials.TransportCredentials, method string, request any) (*Reply, error) {
+	reply := new(Reply)
+	conn, err := grpc.NewClient(addr, Options(creds, time.Second)...)
+	if err != nil {
+		return reply, err
+	}
+	return reply, errors.Join(errkind.FromStatus(conn.Invoke(ctx, method, request, reply)), conn.Close())
 }

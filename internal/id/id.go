@@ -5,6 +5,7 @@ package id
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/binary"
 	"math/big"
 	"strconv"
 	"strings"
@@ -33,6 +34,16 @@ func Scatter(id string) string {
 	sum := sha256.Sum256([]byte(id))
 	return pad(new(big.Int).SetBytes(sum[:randomBytes]).Text(base), Length)
 }
+
+// NewTransaction returns a random ID for a transaction.
+func NewTransaction() []byte {
+	b := make([]byte, randomBytes)
+	rand.Read(b)
+	return b
+}
+
+// NewNumber returns a random number.
+func NewNumber() uint64 { return binary.BigEndian.Uint64(NewTransaction()) }
 
 // NewName returns a name for an object of a kind that its user has not named.
 func NewName(noun string) string {

@@ -44,7 +44,8 @@ func fixedPart(s *api.NetworkSpec) *api.NetworkSpec {
 	}
 	fixed := *s
 	fixed.Annotations = api.Annotations{Name: s.Annotations.Name}
-	fixed.DriverConfig, fixed.IPAM = withDefault(s.DriverConfig, overlay), &api.IPAMOptions{Driver: withDefault(s.IPAM.GetDriver(), ipamDriver)}
+	fixed.DriverConfig = withDefault(s.DriverConfig, overlay)
+	fixed.IPAM = &api.IPAMOptions{Driver: withDefault(s.IPAM.GetDriver(), ipamDriver)}
 	return &fixed
 }
 

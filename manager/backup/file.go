@@ -1,100 +1,51 @@
 package backup
 
 import (
-	"errors"
 	"io"
-	"os"
-	"slices"
 
 	"filippo.io/age"
 
-	"holdfast/errkind"
-	"holdfast/internal/durable"
+	"holdfast/api/holdfast"
+	"holdfast/internal/backupfile"
+	"holdfast/manager/state"
 )
+
+type (
+	// Reader reads a backup that is decrypted. It implements state.SectionReader, so the store can load the backup.
+	Reader = backupfile.Reader
+	// File is a backup in a file.
+	File = backupfile.File
+	// Contents describes what is in a backup.
+	Contents = backupfile.Contents
+	// Keys say how to decrypt a backup.
+	Keys = backupfile.Keys
+)
+
+// Write writes a backup of an image. It sets the header's format and revision.
+func Write(to io.Writer, h holdfast.BackupHeader, image state.Image) error {
+	h.Revision = image.Applied().Revision
+	return backupfile.Write(to, h, func(w *backupfile.Writer) error { return image.Save(w) })
+}
+
+// NewReader reads the beginning of a backup.
+func NewReader(from io.Reader) (*Reader, error) { return backupfile.NewReader(from) }
+
+// Receive returns the bytes of a backup that a manager sends.
+func Receive(stream holdfast.Cluster_GetBackupClient) io.Reader { return backupfile.Receive(stream) }
 
 // Create writes a file with what write writes, encrypted for each of the recipients, and returns its size. Only the user can
 // read it. It gets its name, and replaces an older file, only once it is complete and on the disk.
 func Create(path string, to []age.Recipient, write func(io.Writer) error) (size int64, err error) {
-	if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {
-		return 0, errkind.New(errkind.Exists, "%s exists, and is no file that can be replaced", path)
-	}
-	err = durable.Write(path, func(f *os.File) error {
-		w, err := age.Encrypt(f, to...)
-		if err == nil {
-			err = write(w)
-		}
-		if err == nil {
-			err = w.Close()
-		}
-		if err == nil {
-			size, err = f.Seek(0, io.SeekCurrent)
-		}
-		return err
-	})
-	return size, err
+	return backupfile.Create(path, to, write)
 }
-
-// File is a backup in a file.
-type File struct {
-	*Reader
-	Size int64 // of the encrypted file
-	file *os.File
-}
-
-// Close closes the file.
-func (f *File) Close() error { return f.file.Close() }
 
 // Open opens a backup with the first identity that fits, and reads its header.
-func Open(path string, with ...age.Identity) (_ *File, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, f.Close())
-		}
-	}()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	text, err := age.Decrypt(f, with...)
-	if err != nil {
-		return nil, notDecrypted(path, err)
-	}
-	r, err := NewReader(decrypted{text})
-	if err != nil {
-		return nil, err
-	}
-	return &File{Reader: r, Size: info.Size(), file: f}, nil
+func Open(path string, with ...age.Identity) (*File, error) { return backupfile.Open(path, with...) }
+
+// Recipients returns those who shall be able to read a backup: keys that begin with age1, and those in files, one a line.
+func Recipients(keys, files []string) ([]age.Recipient, error) {
+	return backupfile.Recipients(keys, files)
 }
 
-func notDecrypted(path string, err error) error {
-	none, ok := errors.AsType[*age.NoIdentityMatchError](err)
-	_, explained := errors.AsType[*errkind.Error](err)
-	switch {
-	case explained:
-		return err
-	case !ok:
-		return errkind.New(errkind.Invalid, "%s cannot be decrypted: %v", path, err)
-	case slices.Contains(none.StanzaTypes, "scrypt"):
-		return errkind.New(errkind.NotAllowed, "%s is encrypted with another passphrase", path)
-	}
-	return errkind.New(errkind.NotAllowed, "%s is encrypted for other keys", path).WithHint("give the file of one that fits with --identity-file")
-}
-
-// decrypted is what age has decrypted. It returns errors that say what is wrong with the backup.
-type decrypted struct{ io.Reader }
-
-// Read implements io.Reader.
-func (d decrypted) Read(p []byte) (int, error) {
-	n, err := d.Reader.Read(p)
-	switch {
-	case err == nil, errors.Is(err, io.EOF):
-		return n, err
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return n, damaged("its end is missing")
-	}
-	return n, damaged("%v", err)
-}
+// ReadPassphrase reads a passphrase from a file. Space around it does not count.
+func ReadPassphrase(file string) (string, error) { return backupfile.ReadPassphrase(file) }

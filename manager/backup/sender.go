@@ -68,27 +68,3 @@ func (s parts) Write(p []byte) (n int, err error) {
 	}
 	return n, nil
 }
-
-// Receive returns what a manager sends, as one stream.
-func Receive(stream grpc.ServerStreamingClient[holdfast.BackupPart]) io.Reader {
-	return &receiver{stream: stream}
-}
-
-type receiver struct {
-	stream grpc.ServerStreamingClient[holdfast.BackupPart]
-	rest   []byte // of the last part
-}
-
-// Read implements io.Reader.
-func (r *receiver) Read(p []byte) (int, error) {
-	for len(r.rest) == 0 {
-		part, err := r.stream.Recv()
-		if err != nil {
-			return 0, err
-		}
-		r.rest = part.Data
-	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
-}

@@ -132,7 +132,9 @@ func (s *Server) sessionMessage(tx store.ReadTx, own *session) (*api.SessionMess
 		return nil, errkind.New(errkind.NotFound, "node not registered").On(store.Nodes.Noun(), own.node)
 	}
 	c := s.cluster(tx)
-	m := &api.SessionMessage{SessionID: own.id, Node: outgoingNode(n, c), NetworkBootstrapKeys: c.NetworkBootstrapKeys, RootCA: c.RootCA.CACert}
+	m := &api.SessionMessage{
+		SessionID: own.id, Node: outgoingNode(n, c), NetworkBootstrapKeys: c.NetworkBootstrapKeys, RootCA: c.RootCA.CACert,
+	}
 	managers, err := s.managers(tx)
 	m.Managers = managers
 	return m, err

@@ -18,7 +18,7 @@ func (s *Server) listSecrets(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	asked := &api.ListSecretsRequest_Filters{Names: f["names"], NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label")}
+	asked := &api.ListSecretsRequest_Filters{Names: f["names"], NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label")}
 	return replyList(q, s.client.Secrets(ctx, asked), convert.Secret)
 }
 
@@ -60,7 +60,7 @@ func (s *Server) listConfigs(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	asked := &api.ListConfigsRequest_Filters{Names: f["names"], NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label")}
+	asked := &api.ListConfigsRequest_Filters{Names: f["names"], NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label")}
 	return replyList(q, s.client.Configs(ctx, asked), convert.Config)
 }
 

@@ -108,10 +108,10 @@ func (e *eventStream) selects(m *events.Message, labels map[string]string) bool 
 		if noun == string(m.Type) {
 			id, name = m.Actor.ID, a["name"]
 		}
-		if !f.matches(noun, func(v string) bool { return strings.HasPrefix(id, v) || strings.HasPrefix(name, v) }) {
+		if !f.Matches(noun, func(v string) bool { return strings.HasPrefix(id, v) || strings.HasPrefix(name, v) }) {
 			return false
 		}
 	}
-	return f.allows("type", string(m.Type)) && f.allows("scope", m.Scope) && f.allows("event", string(m.Action)) && f.allows("image", a["image"]) &&
-		(f.hasLabels(a) || f.hasLabels(labels))
+	return f.Allows("type", string(m.Type)) && f.Allows("scope", m.Scope) && f.Allows("event", string(m.Action)) &&
+		f.Allows("image", a["image"]) && (f.HasLabels(a) || f.HasLabels(labels))
 }

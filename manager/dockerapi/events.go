@@ -15,13 +15,14 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/filter"
 	"holdfast/manager/state/store"
 )
 
 // eventStream sends the events of the cluster, and those of the engine between them.
 type eventStream struct {
 	client       *client.Client
-	filters      filters
+	filters      filter.Args
 	since, until time.Time         // may be zero
 	hostnames    map[string]string // of nodes, by ID
 
@@ -50,7 +51,7 @@ func (s *Server) events(ctx context.Context, q *request) (err error) {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	var local io.Reader
-	if q.engine != nil && e.filters.allows("scope", "local") && e.filters.matches("type", isLocalType) {
+	if q.engine != nil && e.filters.Allows("scope", "local") && e.filters.Matches("type", isLocalType) {
 		reply, err := q.get(ctx, "/events")
 		if err != nil {
 			return err

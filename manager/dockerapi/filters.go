@@ -8,20 +8,19 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"holdfast/internal/filter"
 )
 
-// filters are the values of each key. An object must match one value of every key, but all values of "label".
-type filters map[string][]string
-
 // parseFilters reads both forms: {"name":["x"]} and {"name":{"x":true}}. If keys are given, it refuses others.
-func parseFilters(text string, keys ...string) (filters, error) {
-	f := filters{}
+func parseFilters(text string, keys ...string) (filter.Args, error) {
+	f := filter.Args{}
 	if text != "" && json.Unmarshal([]byte(text), &f) != nil {
 		var sets map[string]map[string]bool
 		if json.Unmarshal([]byte(text), &sets) != nil {
 			return nil, failure(http.StatusBadRequest, "invalid filter")
 		}
-		f = filters{}
+		f = filter.Args{}
 		for key, set := range sets {
 			f[key] = slices.Sorted(maps.Keys(set))
 		}
@@ -34,41 +33,12 @@ func parseFilters(text string, keys ...string) (filters, error) {
 	return f, nil
 }
 
-func (q *request) filters(keys ...string) (filters, error) {
+func (q *request) filters(keys ...string) (filter.Args, error) {
 	return parseFilters(q.query.Get("filters"), keys...)
 }
 
-// labels returns the values of a key as the labels of a selector. Of two values for one label, the last counts.
-func (f filters) labels(key string) map[string]string {
-	labels := map[string]string{}
-	for _, pair := range f[key] {
-		name, value, _ := strings.Cut(pair, "=")
-		labels[name] = value
-	}
-	return labels
-}
-
-// hasLabels reports whether labels match all values of "label".
-func (f filters) hasLabels(labels map[string]string) bool {
-	return !slices.ContainsFunc(f["label"], func(pair string) bool {
-		name, want, exact := strings.Cut(pair, "=")
-		value, ok := labels[name]
-		return !ok || exact && value != want
-	})
-}
-
-// matches reports whether a key has no values, or one that passes a test.
-func (f filters) matches(key string, test func(value string) bool) bool {
-	return len(f[key]) == 0 || slices.ContainsFunc(f[key], test)
-}
-
-// allows reports whether a key has no values, or this one.
-func (f filters) allows(key, value string) bool {
-	return f.matches(key, func(v string) bool { return v == value })
-}
-
 // enums returns the values of a key as those of an enum.
-func enums[E ~int32](f filters, key string, numbers map[string]int32) (all []E, _ error) {
+func enums[E ~int32](f filter.Args, key string, numbers map[string]int32) (all []E, _ error) {
 	for _, value := range f[key] {
 		n, ok := numbers[strings.ToUpper(value)]
 		if !ok {

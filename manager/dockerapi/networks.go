@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/filter"
 	"holdfast/manager/dockerapi/convert"
 	"holdfast/manager/rules"
 )
@@ -40,7 +41,7 @@ func (s *Server) listNetworks(ctx context.Context, q *request) error {
 			return err
 		}
 		// host and bridge stand for the networks of each engine. They are listed only for those who ask for them, and get none from an engine.
-		listed := f.allows("type", "custom")
+		listed := f.Allows("type", "custom")
 		if rules.IsPredefined(n) {
 			listed = q.engine == nil && slices.Contains(f["type"], "builtin")
 		}
@@ -49,7 +50,7 @@ func (s *Server) listNetworks(ctx context.Context, q *request) error {
 		}
 	}
 	var local []engineNetwork
-	if f.matches("scope", func(scope string) bool { return scope != swarmScope }) {
+	if f.Matches("scope", func(scope string) bool { return scope != swarmScope }) {
 		if _, err := q.ask(ctx, "/networks", &local); err != nil && translate(err).status == http.StatusBadRequest { // else the cluster's are all that there is
 			return err
 		}
@@ -63,7 +64,7 @@ func (s *Server) listNetworks(ctx context.Context, q *request) error {
 }
 
 // networkFilter returns a test for all filters but the type.
-func (s *Server) networkFilter(ctx context.Context, q *request, f filters) (func(*network.Network) bool, error) {
+func (s *Server) networkFilter(ctx context.Context, q *request, f filter.Args) (func(*network.Network) bool, error) {
 	used := map[string]bool{}
 	for i, text := range f["dangling"] {
 		dangling, err := strconv.ParseBool(text)
@@ -90,9 +91,9 @@ func (s *Server) networkFilter(ctx context.Context, q *request, f filters) (func
 		}
 	}
 	return func(n *network.Network) bool {
-		named := f.allows("name", n.Name) || slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(n.Name) })
-		return named && f.hasLabels(n.Labels) && f.allows("driver", n.Driver) && f.allows("scope", swarmScope) &&
-			f.allows("dangling", strconv.FormatBool(!used[n.ID])) && f.matches("id", func(id string) bool { return strings.HasPrefix(n.ID, id) })
+		named := f.Allows("name", n.Name) || slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(n.Name) })
+		return named && f.HasLabels(n.Labels) && f.Allows("driver", n.Driver) && f.Allows("scope", swarmScope) &&
+			f.Allows("dangling", strconv.FormatBool(!used[n.ID])) && f.Matches("id", func(id string) bool { return strings.HasPrefix(n.ID, id) })
 	}, nil
 }
 

@@ -19,7 +19,9 @@ func (s *Server) listNodes(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	asked := &api.ListNodesRequest_Filters{NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label"), NodeLabels: f.labels("node.label")}
+	asked := &api.ListNodesRequest_Filters{
+		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label"), NodeLabels: f.Labels("node.label"),
+	}
 	if asked.Roles, err = enums[api.NodeRole](f, "role", api.NodeRole_value); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
+	"holdfast/internal/filter"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/internal/servicelabel"
@@ -33,8 +34,8 @@ func (s *Server) listServices(ctx context.Context, q *request) error {
 		return err
 	}
 	services, err := client.Collect(only(s.client.Services(ctx, &api.ListServicesRequest_Filters{
-		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label"), Runtimes: runtimes(f),
-	}), func(o *api.Service) bool { return f.allows("mode", kinds.ServiceMode(&o.Spec)) }))
+		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label"), Runtimes: runtimes(f),
+	}), func(o *api.Service) bool { return f.Allows("mode", kinds.ServiceMode(&o.Spec)) }))
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (s *Server) listServices(ctx context.Context, q *request) error {
 }
 
 // runtimes returns the runtimes to list. Clients that name none expect only containers.
-func runtimes(f filters) []string {
+func runtimes(f filter.Args) []string {
 	if len(f["runtime"]) == 0 {
 		return []string{string(swarm.RuntimeContainer)}
 	}

@@ -18,7 +18,7 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 		return err
 	}
 	asked := &api.ListTasksRequest_Filters{
-		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.labels("label"), Runtimes: runtimes(f), UpToDate: len(f["_up-to-date"]) > 0,
+		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label"), Runtimes: runtimes(f), UpToDate: len(f["_up-to-date"]) > 0,
 	}
 	if asked.DesiredStates, err = enums[api.TaskState](f, "desired-state", api.TaskState_value); err != nil {
 		return err

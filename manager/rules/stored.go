@@ -2,6 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -17,3 +18,6 @@ func CheckStored(tx store.ReadTx, o state.Object) error {
 	}
 	return nil
 }
+
+// WithDefaults returns a copy of a service, with defaults for the values that its spec does not set.
+func WithDefaults(s *api.Service) *api.Service { return kinds.WithDefaults(s) }

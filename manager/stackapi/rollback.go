@@ -57,7 +57,8 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 	}
 }
 
-// planRollback returns the plan that deploys a release again, with exactly the same secrets and configs. With recall, these may have been removed.
+// planRollback returns the plan that deploys a release again, with exactly the same secrets and configs. With recall, these may have
+// been removed.
 func (s *Server) planRollback(ctx context.Context, source *api.Release, recall bool) (*plan, error) {
 	request, err := deployedRequest(source)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"holdfast/errkind"
+	"holdfast/internal/diagnosis"
 )
 
 // Bounds of the lines that are kept, in bytes.
@@ -59,13 +59,9 @@ func (l *Log) WithGroup(name string) slog.Handler {
 	return &Log{l.out.WithGroup(name), l.keep.WithGroup(name), l.recent, l.level}
 }
 
-func levels() []slog.Level {
-	return []slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}
-}
-
 // levelName returns the lowest level that is logged.
 func (l *Log) levelName(ctx context.Context) string {
-	for _, level := range levels() {
+	for _, level := range diagnosis.Levels() {
 		if l.Enabled(ctx, level) {
 			return strings.ToLower(level.String())
 		}
@@ -74,14 +70,7 @@ func (l *Log) levelName(ctx context.Context) string {
 }
 
 // ParseLevel returns the level with a name.
-func ParseLevel(name string) (slog.Level, error) {
-	for _, level := range levels() {
-		if strings.EqualFold(name, level.String()) {
-			return level, nil
-		}
-	}
-	return 0, errkind.Field("level", "%.40q is none of debug, info, warn, error", name)
-}
+func ParseLevel(name string) (slog.Level, error) { return diagnosis.ParseLevel(name) }
 
 // ring keeps the newest lines.
 type ring struct {

@@ -5,17 +5,17 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"regexp"
 	"runtime/pprof"
 	"time"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/diagnosis"
 	"holdfast/internal/version"
 )
 
 // MaxProfile is the length of the longest CPU profile.
-const MaxProfile = time.Minute
+const MaxProfile = diagnosis.MaxProfile
 
 // GetReport implements holdfast.SupportServer. A report has no objects, no flags, no environment and no contents of memory, so only its
 // log could have a secret. A part that fails does not cost the others.
@@ -65,9 +65,4 @@ func profileCPU(ctx context.Context, w io.Writer, d time.Duration) error {
 
 // Redact replaces the secrets that can be recognized by their form, in a log or in JSON: join tokens, unlock keys, private keys, and
 // credentials in URLs. Managers log none of them, but people paste them into labels and messages.
-func Redact(text []byte) []byte {
-	secrets := regexp.MustCompile(`(?:SWMTKN|SWMKEY|AGE-SECRET-KEY)-[\w+/=-]+` +
-		`|-----BEGIN [A-Z ]*PRIVATE KEY-----(?:[\w+/= :,-]|\\+[nr])*` +
-		`|(://)[^\s/@"\\]+(@)`)
-	return secrets.ReplaceAll(text, []byte("${1}REDACTED${2}"))
-}
+func Redact(text []byte) []byte { return diagnosis.Redact(text) }

@@ -21,6 +21,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/diagnosis"
 	"holdfast/internal/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/state"
@@ -125,10 +126,4 @@ func (s *Server) relay(ctx context.Context, raftID uint64, patience time.Duratio
 }
 
 // Explain returns a client's error with the name of the member that it asked about, and in plain words if its manager lacks the service.
-func Explain(err error, member string) error {
-	if status.Code(err) == codes.Unimplemented {
-		return errkind.New(errkind.Refused, "cannot be asked: the manager that was called runs a release before 0.2.0").
-			On("member", member).WithHint("upgrade that manager, or call another; ctl member ls shows the versions")
-	}
-	return errkind.Naming(err, "member", member)
-}
+func Explain(err error, member string) error { return diagnosis.Explain(err, member) }

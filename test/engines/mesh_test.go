@@ -94,7 +94,8 @@ func (m *mesh) fromOutside(ports ...string) *sender {
 		}
 	}
 	app := filepath.Join(testcluster.Binaries(m.t), "app")
-	s.Process = testcluster.StartProgram(m.t, "ip", "sender", append([]string{"netns", "exec", m.client.Namespace(), app, "send"}, s.targets...)...)
+	args := append([]string{"netns", "exec", m.client.Namespace(), app, "send"}, s.targets...)
+	s.Process = testcluster.StartProgram(m.t, "ip", "sender", args...)
 	return s
 }
 
@@ -138,7 +139,8 @@ func (s *sender) reaches(version string) (sent int, lost []string) {
 				recent[answer] = true
 			}
 			tasks := slices.Collect(maps.Keys(recent))
-			if len(answers[target]) < last || len(tasks) != 2 || !strings.HasPrefix(tasks[0], version+"@") || !strings.HasPrefix(tasks[1], version+"@") {
+			bothNew := len(tasks) == 2 && strings.HasPrefix(tasks[0], version+"@") && strings.HasPrefix(tasks[1], version+"@")
+			if len(answers[target]) < last || !bothNew {
 				return fmt.Errorf("%s gets %q", target, tasks)
 			}
 		}

@@ -32,7 +32,7 @@ func buildNext(t *testing.T) string {
 		},
 		testcluster.Edit{File: "manager/extra.go", New: string(writer)},
 		testcluster.Edit{
-			File: "manager/leader.go", Old: "	always := []leader.Task{\n",
+			File: "manager/mode.go", Old: "	always := []leader.Task{\n",
 			New: "	always := []leader.Task{\n		extras{m},\n",
 		})
 }

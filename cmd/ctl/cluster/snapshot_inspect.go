@@ -13,9 +13,9 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/backupfile"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
-	"holdfast/manager/backup"
 )
 
 // snapshot is a backup, as -o json prints it.
@@ -35,7 +35,7 @@ type snapshot struct {
 }
 
 func newSnapshotInspect(env *command.Env) *cobra.Command {
-	keys := backup.Keys{}
+	keys := backupfile.Keys{}
 	cmd := &cobra.Command{
 		Use:     "inspect [flags] FILE",
 		Short:   "Check a backup, and show what is in it",
@@ -53,12 +53,12 @@ func newSnapshotInspect(env *command.Env) *cobra.Command {
 	return cmd
 }
 
-func runSnapshotInspect(env *command.Env, file string, keys backup.Keys) (err error) {
+func runSnapshotInspect(env *command.Env, file string, keys backupfile.Keys) (err error) {
 	with, err := keys.Identities()
 	if err != nil {
 		return usageError(err)
 	}
-	f, err := backup.Open(file, with...)
+	f, err := backupfile.Open(file, with...)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func runSnapshotInspect(env *command.Env, file string, keys backup.Keys) (err er
 	return printSnapshot(env, file, f.Size, f.Header, contents)
 }
 
-func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupHeader, c *backup.Contents) error {
+func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupHeader, c *backupfile.Contents) error {
 	at, err := types.TimestampFromProto(h.At)
 	if err != nil {
 		return fmt.Errorf("time of the backup: %w", err)

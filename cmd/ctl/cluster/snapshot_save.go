@@ -11,8 +11,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/backupfile"
 	"holdfast/internal/cli"
-	"holdfast/manager/backup"
 )
 
 // protection says how a backup is encrypted.
@@ -51,7 +51,7 @@ instead of an older one, only once it is complete. Whoever can decrypt it contro
 
 // parse returns the recipients. It asks for a passphrase if there are none.
 func (p *protection) parse(s cli.Streams) ([]age.Recipient, error) {
-	to, err := backup.Recipients(p.recipients, p.recipientFiles)
+	to, err := backupfile.Recipients(p.recipients, p.recipientFiles)
 	if err != nil {
 		return nil, usageError(err)
 	}
@@ -71,7 +71,7 @@ func (p *protection) parse(s cli.Streams) ([]age.Recipient, error) {
 
 func (p *protection) passphrase(s cli.Streams) (string, error) {
 	if p.passphraseFile != "" {
-		text, err := backup.ReadPassphrase(p.passphraseFile)
+		text, err := backupfile.ReadPassphrase(p.passphraseFile)
 		return text, usageError(err)
 	}
 	if !s.InIsTerminal() {
@@ -108,11 +108,11 @@ func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, fi
 	if err != nil {
 		return err
 	}
-	var r *backup.Reader
-	var contents *backup.Contents
-	size, err := backup.Create(file, to, func(w io.Writer) (err error) {
+	var r *backupfile.Reader
+	var contents *backupfile.Contents
+	size, err := backupfile.Create(file, to, func(w io.Writer) (err error) {
 		// Check the backup while it is written.
-		if r, err = backup.NewReader(io.TeeReader(backup.Receive(stream), w)); err == nil {
+		if r, err = backupfile.NewReader(io.TeeReader(backupfile.Receive(stream), w)); err == nil {
 			contents, err = r.ReadAll(nil)
 		}
 		return err

@@ -17,8 +17,8 @@ import (
 	"holdfast/cmd/ctl/member"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/diagnosis"
 	"holdfast/internal/version"
-	"holdfast/manager/support"
 )
 
 // supportPatience limits each question about the cluster, so that one without an answer leaves time for the reports.
@@ -44,8 +44,8 @@ The file has no secrets, configs, specs of services, tokens or keys. It does hav
 }
 
 func runSupport(ctx context.Context, env *command.Env, c *client.Client, file string, cpu time.Duration) error {
-	if cpu < 0 || cpu > support.MaxProfile || env.Timeout() > 0 && cpu >= env.Timeout() {
-		return cli.Usagef("--cpu-profile must be from 0 to %v, and less than --timeout", support.MaxProfile)
+	if cpu < 0 || cpu > diagnosis.MaxProfile || env.Timeout() > 0 && cpu >= env.Timeout() {
+		return cli.Usagef("--cpu-profile must be from 0 to %v, and less than --timeout", diagnosis.MaxProfile)
 	}
 	if old, err := os.Lstat(file); err == nil && !old.Mode().IsRegular() {
 		return errkind.New(errkind.Exists, "%s exists, and is no file that can be replaced", file).WithHint("name another file")
@@ -131,7 +131,7 @@ func collectReports(ctx context.Context, c *client.Client, b *bundle, members []
 			return 0, errs[i]
 		}
 		if errs[i] != nil {
-			b.lacks("%v", support.Explain(errs[i], m.Hostname))
+			b.lacks("%v", diagnosis.Explain(errs[i], m.Hostname))
 			continue
 		}
 		n++

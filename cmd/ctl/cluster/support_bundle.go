@@ -12,8 +12,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/cli"
+	"holdfast/internal/diagnosis"
 	"holdfast/internal/durable"
-	"holdfast/manager/support"
 )
 
 // bundle is what "ctl cluster support" has collected, and what it could not.
@@ -28,7 +28,7 @@ func (b *bundle) add(name string, data []byte) {
 }
 
 func (b *bundle) lacks(format string, args ...any) {
-	b.problems = append(b.problems, string(support.Redact(fmt.Appendf(nil, format, args...))))
+	b.problems = append(b.problems, string(diagnosis.Redact(fmt.Appendf(nil, format, args...))))
 }
 
 // addJSON adds a value, or else the error with which reading it has failed.
@@ -42,7 +42,7 @@ func (b *bundle) addJSON(name string, value any, err error) {
 		b.lacks("%s: %v", name, err)
 		return
 	}
-	b.add(name, support.Redact(text.Bytes()))
+	b.add(name, diagnosis.Redact(text.Bytes()))
 }
 
 // addReport adds the files of a manager. The names come from that manager, and are escaped so that they cannot lead out of the archive.

@@ -12,7 +12,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
-	"holdfast/manager/support"
+	"holdfast/internal/diagnosis"
 )
 
 // logLevel is the level of one manager, as -o json prints it.
@@ -38,7 +38,7 @@ No leader is needed. If a manager cannot be reached, the others are changed all 
 			if len(args) == 0 {
 				return runLogLevel(ctx, env, c, only, "")
 			}
-			if _, err := support.ParseLevel(args[0]); err != nil {
+			if _, err := diagnosis.ParseLevel(args[0]); err != nil {
 				return cli.Usagef("%v", err)
 			}
 			return runLogLevel(ctx, env, c, only, args[0])
@@ -65,7 +65,7 @@ func runLogLevel(ctx context.Context, env *command.Env, c *client.Client, only, 
 	for i, m := range members {
 		group.Go(func() {
 			r, err := c.Support().LogLevel(ctx, &holdfast.LogLevelRequest{RaftID: m.RaftID, Level: level})
-			levels[i] = logLevel{RaftID: m.RaftID, Hostname: m.Hostname, Level: r.GetLevel(), err: support.Explain(err, m.Hostname)}
+			levels[i] = logLevel{RaftID: m.RaftID, Hostname: m.Hostname, Level: r.GetLevel(), err: diagnosis.Explain(err, m.Hostname)}
 		})
 	}
 	group.Wait()

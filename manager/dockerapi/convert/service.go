@@ -14,7 +14,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
 )
 
 // DockerServiceSpec is Docker's spec with the place where old clients have the networks.
@@ -56,7 +55,7 @@ func Service(s *api.Service, v Version) DockerService {
 
 // ServiceWithDefaults shows a service with defaults for what its spec does not set.
 func ServiceWithDefaults(s *api.Service, v Version) DockerService {
-	out := Service(rules.WithDefaults(s), v)
+	out := Service(kinds.WithDefaults(s), v)
 	t := &out.Spec.TaskTemplate
 	t.Resources = cmp.Or(t.Resources, &swarm.ResourceRequirements{})
 	t.Placement = cmp.Or(t.Placement, &swarm.Placement{})

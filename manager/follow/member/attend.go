@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
@@ -29,11 +30,12 @@ type attendance struct {
 	*Member
 	conn  grpc.ClientConnInterface // to the leader
 	due   time.Time                // when the certificate is to be renewed
-	pause time.Duration
+	pause *backoff.ExponentialBackOff
 }
 
 func newAttendance(m *Member) *attendance {
-	return &attendance{Member: m, conn: m.forward, due: m.keys.Valid().Renewal(), pause: firstPause}
+	pause := &backoff.ExponentialBackOff{InitialInterval: firstPause, MaxInterval: longestPause, Multiplier: 2}
+	return &attendance{Member: m, conn: m.forward, due: m.keys.Valid().Renewal(), pause: pause}
 }
 
 // run has one session after another, until ctx ends. No error is final: without a session, the member still follows.
@@ -45,8 +47,7 @@ func (a *attendance) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(a.pause):
-			a.pause = min(2*a.pause, longestPause)
+		case <-time.After(a.pause.NextBackOff()):
 		}
 	}
 }
@@ -81,7 +82,7 @@ func (a *attendance) untilChanged(ctx context.Context, b ca.Bundle, messages <-c
 		case <-renewal.C:
 			return a.renew(ctx, b)
 		case m := <-messages:
-			a.pause = firstPause
+			a.pause.Reset()
 			if err := a.heed(ctx, b, m); err != nil {
 				return err
 			}
@@ -145,7 +146,7 @@ func (a *attendance) renew(ctx context.Context, b ca.Bundle) error {
 	a.due = time.Now().Add(renewPause)
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	chain, err := request(ctx, a.conn, b.Key, "")
+	chain, err := renew(ctx, a.conn, b.Key)
 	if err == nil {
 		b.Chain = chain
 		err = a.use(b)

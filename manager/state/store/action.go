@@ -9,7 +9,7 @@ import (
 
 // StoreAction is one change of a changelist, as it goes through raft: a creation, update or removal, with the encoded object and the index
 // keys that it gains and loses. So only the leader decodes objects to store them.
-type StoreAction holdfast.ObjectChange //nolint:revive // SwarmKit's name
+type StoreAction holdfast.ObjectChange
 
 // storeActions turns a changelist into the actions that every member applies.
 func (tx *Tx) storeActions(changelist []state.Change) []StoreAction {

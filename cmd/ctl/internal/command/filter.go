@@ -14,6 +14,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/cmd/ctl/internal/values"
+	"holdfast/internal/filter"
 	"holdfast/internal/kinds"
 )
 
@@ -21,11 +22,8 @@ import (
 type Filter struct {
 	kind  *kinds.Kind
 	keys  map[string]matcher
-	given map[term][]string
+	given filter.Args // the key of a label is label=NAME
 }
-
-// term is a key of a filter, with the name of the label if it is about one.
-type term struct{ key, label string }
 
 // matcher reports whether an object passes the value of a filter.
 type matcher func(o kinds.Object, value string) bool
@@ -34,7 +32,7 @@ var _ pflag.Value = (*Filter)(nil)
 
 // AddFlag adds --filter for objects of a kind.
 func (f *Filter) AddFlag(fs *pflag.FlagSet, k *kinds.Kind) {
-	f.kind, f.keys, f.given = k, filterKeys(k), map[term][]string{}
+	f.kind, f.keys, f.given = k, filterKeys(k), filter.Args{}
 	fs.VarP(f, "filter", "f", "only list objects that match `KEY=VALUE`, with the keys "+strings.Join(f.Keys(), ", ")+
 		"; name and id take a prefix, label takes KEY or KEY=VALUE; values of the same key or label are ORed, the rest is ANDed")
 }
@@ -48,19 +46,19 @@ func (f *Filter) Set(s string) error {
 	if !ok || value == "" {
 		return fmt.Errorf("%q is not KEY=VALUE", s)
 	}
-	t := term{key: strings.ToLower(key)}
-	if _, err := values.ParseChoice(t.key, f.Keys()...); err != nil {
+	key = strings.ToLower(key)
+	if _, err := values.ParseChoice(key, f.Keys()...); err != nil {
 		return err
 	}
-	if choices := filterChoices(t.key); choices != nil {
+	if choices := filterChoices(key); choices != nil {
 		if _, err := values.ParseChoice(strings.ToLower(value), choices...); err != nil {
 			return err
 		}
 	}
-	if strings.HasSuffix(t.key, "label") {
-		t.label, _, _ = strings.Cut(value, "=")
+	if name, _, _ := strings.Cut(value, "="); strings.HasSuffix(key, "label") {
+		key += "=" + name
 	}
-	f.given[t] = append(f.given[t], value)
+	f.given[key] = append(f.given[key], value)
 	return nil
 }
 
@@ -81,7 +79,7 @@ func (f *Filter) Apply(ctx context.Context, c *client.Client, objects []kinds.Ob
 // resolve replaces the names of nodes and services by their IDs.
 func (f *Filter) resolve(ctx context.Context, c *client.Client) error {
 	for _, k := range []*kinds.Kind{kinds.Node(), kinds.Service()} {
-		names := f.given[term{key: k.Noun}]
+		names := f.given[k.Noun]
 		for i, name := range names {
 			o, err := ResolveOrSelf(ctx, c, k, name, api.NodeRole_WORKER)
 			if err != nil {
@@ -96,18 +94,19 @@ func (f *Filter) resolve(ctx context.Context, c *client.Client) error {
 // selector returns the part of the filter that managers apply, and whether that is all of it.
 func (f *Filter) selector() (s holdfast.Selector, all bool) {
 	all = true
-	for t, list := range f.given {
+	for term, list := range f.given {
+		key, label, _ := strings.Cut(term, "=")
 		_, value, hasValue := strings.Cut(list[0], "=")
 		switch {
-		case t.key == "name":
+		case key == "name":
 			s.NamePrefixes = list
-		case t.key == "id":
+		case key == "id":
 			s.IDPrefixes = list
-		case t.key == "node":
+		case key == "node":
 			s.NodeIDs = list
 		// Managers take an empty value for any value, and do not look at the labels of engines.
-		case t.key == "label" && len(list) == 1 && hasValue == (value != "") && f.kind.Number != holdfast.Kind_KIND_NODE:
-			s.Labels = values.EditLabels(s.Labels, nil, map[string]string{t.label: value})
+		case key == "label" && len(list) == 1 && hasValue == (value != "") && f.kind.Number != holdfast.Kind_KIND_NODE:
+			s.Labels = values.EditLabels(s.Labels, nil, map[string]string{label: value})
 		default:
 			all = false
 		}
@@ -125,8 +124,8 @@ func (f *Filter) clientSide() bool {
 func (f *Filter) passes(o kinds.Object) bool { return !f.clientSide() || f.matches(o) }
 
 func (f *Filter) matches(o kinds.Object) bool {
-	for t, list := range f.given {
-		if !slices.ContainsFunc(list, func(v string) bool { return f.keys[t.key](o, v) }) {
+	for term := range f.given {
+		if key, _, _ := strings.Cut(term, "="); !f.given.Matches(term, func(v string) bool { return f.keys[key](o, v) }) {
 			return false
 		}
 	}
@@ -188,9 +187,5 @@ func equals(text func(kinds.Object) string) matcher {
 }
 
 func labelled(labels func(kinds.Object) map[string]string) matcher {
-	return func(o kinds.Object, v string) bool {
-		key, want, hasValue := strings.Cut(v, "=")
-		got, ok := labels(o)[key]
-		return ok && (!hasValue || got == want)
-	}
+	return func(o kinds.Object, v string) bool { return filter.HasLabel(labels(o), v) }
 }

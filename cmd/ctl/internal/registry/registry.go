@@ -7,17 +7,19 @@
 package registry
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	helpers "github.com/docker/docker-credential-helpers/client"
+	protocol "github.com/docker/docker-credential-helpers/credentials"
 
 	"github.com/distribution/reference"
 
@@ -132,25 +134,28 @@ func host(server string) string {
 	return name
 }
 
+// helperProgram is a credential helper that ends with its context, which those of the library do not.
+type helperProgram struct{ *exec.Cmd }
+
+// Input implements helpers.Program.
+func (p helperProgram) Input(in io.Reader) { p.Stdin = in }
+
 // ask gets the credentials for a registry from a credential helper.
 func (c *Config) ask(ctx context.Context, helper, server string) (credentials, error) {
 	program := "docker-credential-" + helper
-	cmd := exec.CommandContext(ctx, program, "get")
-	cmd.Stdin, cmd.Env = strings.NewReader(server), c.environment
-	out, err := cmd.Output()
-	if err != nil {
-		// Helpers print this to standard output if they have none.
-		if bytes.Contains(out, []byte("credentials not found")) {
-			return credentials{}, nil
-		}
-		if _, ran := errors.AsType[*exec.ExitError](err); ran {
-			err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
-		}
-		return credentials{}, errkind.New(errkind.Invalid, "cannot get the credentials for %s: %v", server, err).On("credential helper", program)
-	}
-	var answer struct{ Username, Secret string }
-	if err := json.Unmarshal(out, &answer); err != nil {
+	answer, err := helpers.Get(func(args ...string) helpers.Program {
+		cmd := exec.CommandContext(ctx, program, args...)
+		cmd.Env = c.environment
+		return helperProgram{cmd}
+	}, server)
+	if _, malformed := errors.AsType[*json.SyntaxError](err); malformed { // the error would quote a part of the secret
 		return credentials{}, errkind.New(errkind.Invalid, "its answer for %s is not JSON", server).On("credential helper", program)
+	}
+	if protocol.IsErrCredentialsNotFound(err) {
+		return credentials{}, nil
+	}
+	if err != nil {
+		return credentials{}, errkind.New(errkind.Invalid, "cannot get the credentials for %s: %v", server, err).On("credential helper", program)
 	}
 	if answer.Username == "<token>" {
 		return credentials{IdentityToken: answer.Secret}, nil

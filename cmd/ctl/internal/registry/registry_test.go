@@ -44,15 +44,16 @@ func TestAuth(t *testing.T) {
 		t.Fatal(err)
 	}
 	for image, want := range map[string]string{
-		"nginx":                    `{"username":"hub","password":"pw:1","serveraddress":"https://index.docker.io/v1/"}`,
-		"docker.io/me/app:2":       `{"username":"hub","password":"pw:1","serveraddress":"https://index.docker.io/v1/"}`,
-		"r.example:5000/app":       `{"username":"u","password":"p","serveraddress":"r.example:5000","identitytoken":"t"}`,
-		"old.example/a/b":          `{"username":"o","password":"p","serveraddress":"old.example"}`,
-		"helped.example/app":       `{"username":"h","password":"s","serveraddress":"helped.example"}`,
-		"token.example/app":        `{"serveraddress":"token.example","identitytoken":"i"}`,
-		"none.example/app":         `{}`,
-		"unknown.example/app":      `{}`,
-		"failing.example/app":      "error: credential helper docker-credential-test: cannot get the credentials for failing.example: exit status 1: the keychain is locked",
+		"nginx":               `{"username":"hub","password":"pw:1","serveraddress":"https://index.docker.io/v1/"}`,
+		"docker.io/me/app:2":  `{"username":"hub","password":"pw:1","serveraddress":"https://index.docker.io/v1/"}`,
+		"r.example:5000/app":  `{"username":"u","password":"p","serveraddress":"r.example:5000","identitytoken":"t"}`,
+		"old.example/a/b":     `{"username":"o","password":"p","serveraddress":"old.example"}`,
+		"helped.example/app":  `{"username":"h","password":"s","serveraddress":"helped.example"}`,
+		"token.example/app":   `{"serveraddress":"token.example","identitytoken":"i"}`,
+		"none.example/app":    `{}`,
+		"unknown.example/app": `{}`,
+		"failing.example/app": "error: credential helper docker-credential-test: cannot get the credentials for failing.example: " +
+			"error getting credentials - err: exit status 1, out: `the keychain is locked`",
 		"missing.example/app":      "error: credential helper docker-credential-nowhere: cannot get the credentials for missing.example: ",
 		"bad.example/app":          "error: file " + dir + "/config.json: the credentials for bad.example are damaged",
 		"not an image":             "error: image: ",

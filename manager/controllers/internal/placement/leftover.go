@@ -40,8 +40,8 @@ func (h *host) clashes(d *demand) bool {
 func overlap(a, b *api.Network) bool {
 	for _, x := range a.IPAM.GetConfigs() {
 		for _, y := range b.IPAM.GetConfigs() {
-			p, _ := netip.ParsePrefix(x.GetSubnet()) //nolint:errcheck // what is not a subnet overlaps nothing
-			q, _ := netip.ParsePrefix(y.GetSubnet()) //nolint:errcheck // the same
+			p, _ := netip.ParsePrefix(x.GetSubnet()) // what is not a subnet overlaps nothing
+			q, _ := netip.ParsePrefix(y.GetSubnet())
 			if p.Overlaps(q) {
 				return true
 			}

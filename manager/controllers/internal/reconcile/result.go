@@ -79,5 +79,6 @@ func (t *instance) changed() bool {
 		return true
 	}
 	sameState := t.SlotState.Equal(old.SlotState) || old.SlotState == nil && t.SlotState.Size() == 0
-	return !sameState || t.AssignedAt != old.AssignedAt || t.DesiredState != old.DesiredState || t.Moves != old.Moves || !t.Status.Equal(&old.Status)
+	return !sameState || t.AssignedAt != old.AssignedAt || t.DesiredState != old.DesiredState || t.Moves != old.Moves ||
+		!t.Status.Equal(&old.Status)
 }

@@ -1,10 +1,11 @@
 package storage
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"sort"
+
+	"holdfast/internal/durable"
 )
 
 // OS returns the real disk. Its files use fdatasync where the platform has it, which is enough: it writes the
@@ -57,13 +58,7 @@ func (osFS) Remove(path string) error {
 	return os.Remove(path)
 }
 
-func (osFS) SyncDir(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
+func (osFS) SyncDir(path string) error { return durable.SyncDir(path) }
 
 // osFile adapts an os.File to File.
 type osFile struct{ *os.File }

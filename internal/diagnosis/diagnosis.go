@@ -1,0 +1,50 @@
+// Package diagnosis has what the Support service and ctl share.
+package diagnosis
+
+import (
+	"log/slog"
+	"regexp"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"holdfast/errkind"
+)
+
+// MaxProfile is the length of the longest CPU profile.
+const MaxProfile = time.Minute
+
+// Redact replaces the secrets that can be recognized by their form, in a log or in JSON: join tokens, unlock keys, private keys, and
+// credentials in URLs. Managers log none of them, but people paste them into labels and messages.
+func Redact(text []byte) []byte {
+	secrets := regexp.MustCompile(`(?:SWMTKN|SWMKEY|AGE-SECRET-KEY)-[\w+/=-]+` +
+		`|-----BEGIN [A-Z ]*PRIVATE KEY-----(?:[\w+/= :,-]|\\+[nr])*` +
+		`|(://)[^\s/@"\\]+(@)`)
+	return secrets.ReplaceAll(text, []byte("${1}REDACTED${2}"))
+}
+
+// ParseLevel returns the level with a name.
+func ParseLevel(name string) (slog.Level, error) {
+	for _, level := range Levels() {
+		if strings.EqualFold(name, level.String()) {
+			return level, nil
+		}
+	}
+	return 0, errkind.Field("level", "%.40q is none of debug, info, warn, error", name)
+}
+
+// Explain returns a client's error with the name of the member that it asked about, and in plain words if its manager lacks the service.
+func Explain(err error, member string) error {
+	if status.Code(err) == codes.Unimplemented {
+		return errkind.New(errkind.Refused, "cannot be asked: the manager that was called runs a release before 0.2.0").
+			On("member", member).WithHint("upgrade that manager, or call another; ctl member ls shows the versions")
+	}
+	return errkind.Naming(err, "member", member)
+}
+
+// Levels returns the levels of the log, the lowest first.
+func Levels() []slog.Level {
+	return []slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}
+}

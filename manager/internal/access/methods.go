@@ -1,0 +1,80 @@
+// Package access says who may call and see what, and writes the audit log.
+package access
+
+import (
+	"strings"
+
+	"holdfast/api"
+	"holdfast/manager/call"
+)
+
+// Methods returns which manager answers each method, and who may call it. Methods that are not listed are denied; a test
+// checks that every registered method is listed.
+func Methods() map[string]call.Method {
+	all := map[string]call.Method{}
+	for _, m := range []struct {
+		service string
+		names   string
+		class   call.Class
+		callers call.Callers
+	}{
+		{"docker.swarmkit.v1.CA", "GetRootCACertificate", call.Local, call.Anyone},
+		{"docker.swarmkit.v1.CA", "GetUnlockKey", call.Revealing, call.Operators},
+		{"docker.swarmkit.v1.NodeCA", "IssueNodeCertificate", call.Writing, call.Anyone}, // with a join token
+		{"docker.swarmkit.v1.NodeCA", "NodeCertificateStatus", call.Reading, call.Anyone},
+
+		{"docker.swarmkit.v1.RaftMembership", "Join Leave", call.Writing, call.Managers},
+		{"holdfast.v1.Raft", "Messages Snapshot Hello", call.Internal, call.Managers},
+
+		{"docker.swarmkit.v1.Dispatcher", "Session Heartbeat UpdateTaskStatus UpdateVolumeStatus Tasks Assignments", call.Serving, call.Workers},
+		{"docker.swarmkit.v1.ResourceAllocator", "AttachNetwork DetachNetwork", call.Writing, call.Workers},
+		{"holdfast.v1.Workers", "Report", call.LeaderOnly, call.Managers},
+		{"docker.swarmkit.v1.LogBroker", "ListenSubscriptions", call.Serving, call.Workers}, // an engine needs it for a session
+		{"docker.swarmkit.v1.LogBroker", "PublishLogs", call.Local, call.Workers},
+		{"holdfast.v1.WorkerLogs", "Relay", call.Local, call.Managers},
+		// Containers print passwords and what their users send, and viewers may not even see the data of configs.
+		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Reading, call.Operators},
+		{"holdfast.v1.Workers", "LeavePort", call.Local, call.Managers},
+
+		{"docker.swarmkit.v1.Health", "Check", call.Local, call.Readers},
+		{"grpc.health.v1.Health", "Check Watch List", call.Local, call.Readers},
+		{"grpc.reflection.v1.ServerReflection", "ServerReflectionInfo", call.Local, call.Readers},
+		{"grpc.reflection.v1alpha.ServerReflection", "ServerReflectionInfo", call.Local, call.Readers},
+
+		{"docker.swarmkit.v1.Control", controlMethods(true), call.Reading, call.Readers},
+		{"docker.swarmkit.v1.Control", controlMethods(false), call.Writing, call.Operators},
+		{"docker.swarmkit.v1.Watch", "Watch", call.Reading, call.Readers},
+		{"holdfast.v1.Watch", "Watch", call.Reading, call.Readers},
+		{"holdfast.v1.Objects", "Get List Scan Read History Diff FindRevision", call.Reading, call.Readers},
+		{"holdfast.v1.Objects", "Txn", call.Writing, call.Operators},
+		{"holdfast.v1.Writes", "Send", call.LeaderOnly, call.Operators}, // each write is checked like a call of its own
+		{"holdfast.v1.Support", "LogLevel GetReport", call.Revealing, call.Admins},
+		{"holdfast.v1.Placement", "Rebalance", call.Writing, call.Operators},
+		{"holdfast.v1.Stacks", "Deploy Stage Remove Rollback", call.Writing, call.Operators},
+		{"holdfast.v1.Stacks", "Compare", call.LeaderOnly, call.Operators},
+		{"holdfast.v1.Stacks", "List History GetRelease", call.Reading, call.Readers},
+		{"holdfast.v1.Cluster", "Status", call.LeaderOnly, call.Readers},
+		{"holdfast.v1.Cluster", "IssueCertificate", call.Writing, call.Operators},
+		{"holdfast.v1.Cluster", "Members", call.LeaderFirst, call.Readers},
+		{"holdfast.v1.Cluster", "RemoveMember MoveLeader Compact", call.Writing, call.Operators},
+		{"holdfast.v1.Cluster", "UpdateMember", call.Revealing, call.Operators}, // there may be no leader before it
+		{"holdfast.v1.Cluster", "Unlock", call.Local, call.Admins},              // only a manager that starts has it
+		{"holdfast.v1.Cluster", "GetBackup", call.Revealing, call.Admins},
+	} {
+		for _, name := range strings.Fields(m.names) {
+			all["/"+m.service+"/"+name] = call.Method{Class: m.class, Callers: m.callers}
+		}
+	}
+	return all
+}
+
+// controlMethods returns the methods of Control that only read, or the others.
+func controlMethods(reading bool) string {
+	var names []string
+	for _, m := range api.Control_ServiceDesc.Methods {
+		if reading == (strings.HasPrefix(m.MethodName, "Get") || strings.HasPrefix(m.MethodName, "List")) {
+			names = append(names, m.MethodName)
+		}
+	}
+	return strings.Join(names, " ")
+}

@@ -1,0 +1,127 @@
+// Package identity gets, renews and unlocks what a manager proves itself with: its certificate, and the keys of its log.
+package identity
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"holdfast/api"
+	"holdfast/ca"
+	"holdfast/manager/internal/caclient"
+	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/statedir"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/raft"
+)
+
+// Identity is a manager's certificate, on disk and in use.
+type Identity struct {
+	dir  *statedir.Dir
+	self *peers.Self
+}
+
+// Keeper keeps the identity of a manager that runs up to date.
+type Keeper struct {
+	*Identity
+	Member *peers.Member
+	// Alone is set if the manager has no node in the store and no peers, so that it signs its own certificate.
+	Alone bool
+}
+
+// Load gives the certificate in a state directory to the manager's keys. Without a valid one the manager goes on: a
+// new one gets its certificate when it joins, and an old one signs itself a new certificate once its state is loaded.
+func Load(dir *statedir.Dir, self *peers.Self) (*Identity, error) {
+	b, err := dir.Certificate()
+	if err == nil && len(b.Roots) > 0 {
+		if invalid := self.Keys.Replace(b); invalid != nil {
+			self.Logger.Warn("this manager's certificate is not valid, and is replaced", "err", invalid)
+			err = self.Keys.Replace(ca.Bundle{Roots: b.Roots})
+		}
+	}
+	return &Identity{dir, self}, err
+}
+
+// use stores a certificate, and uses it from now on.
+func (i *Identity) use(b ca.Bundle) error {
+	if err := i.dir.SetCertificate(b); err != nil {
+		return err
+	}
+	return i.self.Keys.Replace(b)
+}
+
+// SignOwn signs a manager's certificate with the cluster's root key, which every manager has in its state.
+func SignOwn(c *api.Cluster, nodeID string, key []byte, now time.Time) (ca.Bundle, error) {
+	request, err := ca.Request(key)
+	if err != nil {
+		return ca.Bundle{}, err
+	}
+	chain, err := rules.SignNode(c, request, ca.Identity{Name: nodeID, Role: ca.Manager, Cluster: c.ID}, now)
+	return ca.Bundle{Chain: chain, Key: key, Roots: c.RootCA.CACert}, err
+}
+
+// Join gets a certificate with a join token, joins the cluster, and creates an empty log.
+func (i *Identity) Join(ctx context.Context, token string) error {
+	ident, err := i.self.Join(ctx, func(ctx context.Context) error { return i.enroll(ctx, token) })
+	if err != nil {
+		return err
+	}
+	if err := i.dir.NewVault(); err != nil {
+		return err
+	}
+	return raft.Join(i.dir.Raft(), ident)
+}
+
+func (i *Identity) enroll(ctx context.Context, token string) error {
+	b, err := i.dir.Certificate()
+	if err != nil {
+		return err
+	}
+	if i.self.Keys.Valid().Until.After(i.self.Clock()) && ca.CheckRoot(token, b.Roots) == nil {
+		return nil // from an attempt to join that was interrupted
+	}
+	b, err = caclient.At(i.self.JoinAddr).Enroll(ctx, i.self.Keys, api.IssueNodeCertificateRequest{Token: token, NodeID: i.self.NodeID})
+	if err != nil {
+		return err
+	}
+	return i.use(b)
+}
+
+// OfOtherCluster reports whether a join token is of another cluster than this manager.
+func (i *Identity) OfOtherCluster(ctx context.Context, token string) (bool, error) {
+	b, err := i.dir.Certificate()
+	if err != nil || ca.CheckRoot(token, b.Roots) == nil {
+		return false, err
+	}
+	// The token may be older than the cluster's present root. It is another cluster's if the manager there has its root. That one need not
+	// run: this one is no new member.
+	ctx, cancel := context.WithTimeout(ctx, peers.CallTimeout)
+	defer cancel()
+	root, unreachable := caclient.At(i.self.JoinAddr).Root(ctx, ca.FirstContact())
+	return unreachable == nil && ca.CheckRoot(token, root) == nil, nil
+}
+
+// returnToCluster gets a new certificate if the authority was replaced while this manager was off: the others refuse the
+// old one. They prove with a signature of the old authority that they belong to the cluster, and this manager proves with
+// its key who it is. It does nothing if the authority is the same.
+func (i *Identity) returnToCluster(ctx context.Context, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, peers.CallTimeout)
+	defer cancel()
+	b, err := i.dir.Certificate()
+	if err != nil {
+		return err
+	}
+	root, err := caclient.At(addr).Root(ctx, i.self.Keys.Anonymous())
+	if err != nil || bytes.Equal(root, b.Roots) {
+		return err
+	}
+	b.Roots = root
+	b.Chain, err = caclient.At(addr).Certificate(ctx, i.self.Keys.Anonymous(), b.Key, api.IssueNodeCertificateRequest{NodeID: i.self.NodeID})
+	if err == nil {
+		err = i.use(b)
+	}
+	if err == nil {
+		i.self.Logger.Info("got a certificate of the cluster's new authority", "through", addr)
+	}
+	return err
+}

@@ -1,0 +1,146 @@
+package peers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/id"
+	"holdfast/internal/wire"
+	"holdfast/manager/call"
+	"holdfast/manager/internal/access"
+	"holdfast/manager/leader"
+	"holdfast/manager/proxy"
+)
+
+// HandoverTimeout limits how long a leader tries to hand leadership over.
+const HandoverTimeout = 3 * time.Second
+
+// Lead runs the leader's tasks whenever this manager leads, until ctx ends. It asks for new ones in each term.
+func (m *Member) Lead(ctx context.Context, tasks func() []leader.Task) error {
+	for m.waitLeading(ctx, true) {
+		if m.Node.WaitFor(ctx, m.Loaded) != nil {
+			return nil
+		}
+		term, end := context.WithCancel(ctx)
+		var group sync.WaitGroup
+		group.Go(func() {
+			defer end()
+			m.waitLeading(term, false)
+		})
+		leader.Run(term, m.Store, m.Logger, tasks()...)
+		group.Wait()
+	}
+	return nil
+}
+
+// waitLeading waits until this manager is the leader, or until it is not, depending on leads. It returns false if ctx
+// ended first. It may miss that leadership was lost and won back quickly; then the tasks continue, and miss no
+// change.
+func (m *Member) waitLeading(ctx context.Context, leads bool) bool {
+	for {
+		changed := m.Node.Changed()
+		if m.Node.Leading() == leads {
+			return ctx.Err() == nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// HandOver lets another member lead.
+func (m *Member) HandOver(ctx context.Context) {
+	if err := m.Node.Transfer(ctx); err != nil {
+		m.Logger.Warn("could not hand leadership over", "err", err)
+	}
+}
+
+// StepDown hands leadership over because this manager does not work. Its heartbeats would keep the others from electing another leader.
+func (m *Member) StepDown(ctx context.Context, reason error) {
+	ctx, cancel := context.WithTimeout(ctx, HandoverTimeout)
+	defer cancel()
+	m.Logger.Error("this leader is stuck, and steps down; restart it", "reason", reason)
+	m.HandOver(ctx)
+}
+
+// leaderAddr returns the leader's address, or "" if it is unknown.
+func (m *Member) leaderAddr() string {
+	if lead := m.Node.Leader(); lead != m.RaftID {
+		return m.Transport.Addr(lead)
+	}
+	return m.Addr()
+}
+
+func (m *Member) newProxy() *proxy.Proxy {
+	return proxy.New(proxy.Config{
+		Leader: m.leaderAddr, NoLeader: m.Node.NoLeader, WithLeader: m.Node.WithLeader, Sending: m.traceForwarded(),
+		Dial: func(addr string) (proxy.Conn, error) { return m.dial(addr) }, Self: fmt.Sprint(m.RaftID), NodeID: m.NodeID,
+		NewRequestID: func(seen uint64) string { return wire.FormatRequestID(max(seen, m.Store.Root().Revision()), id.New()) },
+	})
+}
+
+// traceForwarded returns a function that logs the writes of a call that goes on to the leader.
+func (m *Member) traceForwarded() func(ctx context.Context, method, id string, request any) {
+	known := access.Methods()
+	line := func(method, id string) {
+		if _, err := wire.ParseRequestID(id); err == nil && known[method].Class == call.Writing { // the leader refuses other IDs
+			m.Logger.Debug("forwards a write", "request", id, "method", strings.TrimPrefix(method, "/"), "leader", m.leaderAddr())
+		}
+	}
+	return func(ctx context.Context, method, id string, request any) {
+		if !m.Logger.Enabled(ctx, slog.LevelDebug) {
+			return
+		}
+		line(method, id)
+		if together, ok := request.(*holdfast.SendRequest); ok {
+			for _, w := range together.Writes {
+				line(w.Method, w.RequestID)
+			}
+		}
+	}
+}
+
+// WaitReady waits until this manager is a voter, there is a leader, and all that was committed by then is applied here. Only becoming a
+// voter has a limit, unless that is 0: without a quorum, a manager waits for the others.
+func (m *Member) WaitReady(ctx context.Context, limit time.Duration) error {
+	const pause = 200 * time.Millisecond
+	if err := m.waitForVote(ctx, limit); err != nil {
+		return err
+	}
+	_, err := backoff.Retry(ctx, func() (any, error) {
+		err := m.Node.ReadIndex(ctx)
+		if !errkind.Is(err, errkind.NoLeader) {
+			err = backoff.Permanent(err)
+		}
+		return nil, err
+	}, backoff.WithBackOff(backoff.NewConstantBackOff(pause)), backoff.WithMaxElapsedTime(0))
+	return err
+}
+
+func (m *Member) waitForVote(ctx context.Context, limit time.Duration) error {
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	err := m.Node.WaitFor(ctx, func() bool {
+		self, member := m.Store.Applied().Peer(m.RaftID)
+		return member && !self.Learner
+	})
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return errkind.New(errkind.DeadlineReached, "not ready after %v: this manager has not caught up", limit).
+			WithHint("start it without --ready-timeout")
+	}
+	return err
+}

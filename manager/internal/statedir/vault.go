@@ -1,0 +1,196 @@
+package statedir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+
+	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/internal/durable"
+	"holdfast/manager/state/raft/storage"
+)
+
+const vaultFormat = 1
+
+// vaultFile is the content of the file with a manager's data keys.
+type vaultFile struct {
+	Format int `json:"format"`
+	// Locked says that the keys are encrypted with the cluster's unlock key, which is not on this machine.
+	Locked bool   `json:"locked"`
+	Keys   []byte `json:"keys"`
+	// Peers are the addresses of the other managers, which can unlock this one.
+	Peers []string `json:"peers,omitempty"`
+}
+
+// Vault holds the data keys, with which the log and the snapshots are encrypted, and their file. Its methods may be called
+// from any goroutine.
+type Vault struct {
+	path   string
+	opened chan struct{} // closed once the keys can be used
+
+	mu   sync.Mutex
+	file vaultFile
+	keys *storage.Keys
+	lock []byte // the unlock key that the file is encrypted with; nil: none
+}
+
+// NewVault makes the data key of a new log.
+func (d *Dir) NewVault() error {
+	v := &Vault{path: d.file(keysFile), opened: make(chan struct{}), keys: storage.NewKeys(storage.NewKey())}
+	close(v.opened)
+	d.Vault = v
+	return v.write(v.keys, nil, nil)
+}
+
+// OpenVault reads the data keys of the log. If they are locked, Unlock must be called.
+func (d *Dir) OpenVault() error {
+	path := d.file(keysFile)
+	v := &Vault{path: path, opened: make(chan struct{})}
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return errMissing(path)
+	}
+	if err != nil {
+		return fmt.Errorf("state folder: %w", err)
+	}
+	err = json.Unmarshal(data, &v.file)
+	if err == nil && v.file.Format != vaultFormat {
+		err = fmt.Errorf("it has format %d, and this version reads %d", v.file.Format, vaultFormat)
+	}
+	if err == nil && !v.file.Locked {
+		err = v.open(nil)
+	}
+	if err != nil {
+		return errkind.Field("--state-dir", "the keys in %s cannot be read: %v", path, err).
+			WithHint("restore the file, or remove this member from the cluster and let it join again with an empty folder")
+	}
+	d.Vault = v
+	return nil
+}
+
+// Keys returns the data keys, or nil if there are none or they are locked.
+func (v *Vault) Keys() *storage.Keys {
+	if v == nil || v.Locked() {
+		return nil
+	}
+	return v.keys
+}
+
+// Opened is closed once the keys can be used.
+func (v *Vault) Opened() <-chan struct{} { return v.opened }
+
+// open decodes the keys with an unlock key, which is nil if they are not locked.
+func (v *Vault) open(key []byte) error {
+	keys, err := storage.DecodeKeys(v.file.Keys, lockKey(key))
+	if err != nil {
+		return err
+	}
+	v.keys, v.lock = keys, key
+	close(v.opened)
+	return nil
+}
+
+func lockKey(b []byte) *storage.Key {
+	if len(b) != len(storage.Key{}) {
+		return nil
+	}
+	key := storage.Key(b)
+	return &key
+}
+
+// Locked reports whether the keys need an unlock key. A manager without a log has no vault.
+func (v *Vault) Locked() bool {
+	if v == nil {
+		return false
+	}
+	select {
+	case <-v.opened:
+		return false
+	default:
+		return true
+	}
+}
+
+// Unlock opens the keys with an unlock key.
+func (v *Vault) Unlock(key []byte) error {
+	if v != nil {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+	}
+	if !v.Locked() {
+		return errkind.New(errkind.Refused, "this manager is not locked")
+	}
+	if err := v.open(key); err != nil {
+		return errkind.New(errkind.NotAllowed, "this is not the key that unlocks this manager").
+			WithHint("print the present one on a manager that runs: ctl cluster unlock-key. " +
+				"If this manager was off while the key was replaced, it needs the one before")
+	}
+	return nil
+}
+
+// Peers returns the addresses of the managers that can unlock this one.
+func (v *Vault) Peers() []string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return slices.Clone(v.file.Peers)
+}
+
+// Differs reports whether seal would change something.
+func (v *Vault) Differs(key []byte, peers []string) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return !bytes.Equal(key, v.lock) || !slices.Equal(peers, v.file.Peers)
+}
+
+// Seal changes the unlock key, or removes it if it is nil, and records who can unlock this manager. With another unlock key
+// there is a new data key, because the old one may have been read. It reports whether there is one.
+func (v *Vault) Seal(key []byte, peers []string) (renewed bool, err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch {
+	case !bytes.Equal(key, v.lock):
+		// Nothing may be encrypted with a key that is not on disk.
+		data := storage.NewKey()
+		if err := v.write(storage.NewKeys(append([]storage.Key{data}, v.keys.All()...)...), key, peers); err != nil {
+			return false, err
+		}
+		v.keys.Renew(data)
+		return true, nil
+	case !slices.Equal(peers, v.file.Peers):
+		return false, v.write(v.keys, key, peers)
+	}
+	return false, nil
+}
+
+// Prune removes the data keys that no file needs. Call it once the log is open.
+func (v *Vault) Prune() error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !v.keys.Forget() {
+		return nil
+	}
+	return v.write(v.keys, v.lock, v.file.Peers)
+}
+
+func (v *Vault) write(keys *storage.Keys, lock []byte, peers []string) error {
+	if lock != nil && len(lock) != ca.UnlockKeySize { // Encode would leave the data keys open
+		return fmt.Errorf("state folder: the cluster's unlock key has %d bytes, and must have %d: replace it with: ctl cluster unlock-key --rotate",
+			len(lock), ca.UnlockKeySize)
+	}
+	f := vaultFile{Format: vaultFormat, Locked: lock != nil, Keys: keys.Encode(lockKey(lock)), Peers: peers}
+	data, err := json.MarshalIndent(f, "", "  ")
+	if err == nil {
+		err = durable.WriteFile(v.path, append(data, '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("state folder: write the data keys: %w", err)
+	}
+	v.file, v.lock = f, lock
+	return nil
+}

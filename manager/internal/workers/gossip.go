@@ -1,0 +1,77 @@
+package workers
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+)
+
+// leaveTimeout limits how long an engine that starts waits until all managers have answered whether they need its port.
+const leaveTimeout = 2 * time.Second
+
+// LeavePort implements holdfast.WorkersServer.
+func (w *Workers) LeavePort(_ context.Context, r *holdfast.LeavePortRequest) (*holdfast.LeavePortResponse, error) {
+	resp := &holdfast.LeavePortResponse{}
+	if w.gossip == nil {
+		return resp, nil
+	}
+	return resp, w.gossip.LeavePort(r.Addr)
+}
+
+// Gossip takes part in the engines' gossip, if this manager does, until ctx ends.
+func (w *Workers) Gossip(ctx context.Context) error {
+	if w.gossip == nil {
+		return nil
+	}
+	return w.gossip.Run(ctx)
+}
+
+// freePort frees the port for gossip on the machine of an engine that starts, which may be that of any manager.
+func (w *Workers) freePort(ctx context.Context, addr string) {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	r := &holdfast.LeavePortRequest{Addr: addr}
+	var group sync.WaitGroup
+	group.Go(func() {
+		if _, err := w.LeavePort(ctx, r); err != nil {
+			w.member.Logger.Warn("could not free the port for the gossip of the Docker Engines", "err", err)
+		}
+	})
+	for _, peer := range w.member.Peers() {
+		if peer == "" { // it has not been heard of yet
+			continue
+		}
+		// A manager on another machine would take a loopback address for its own.
+		if isLoopback(addr) && !sameMachine(peer, w.member.Addr()) {
+			continue
+		}
+		group.Go(func() {
+			if err := w.askForPort(ctx, peer, r); err != nil {
+				w.member.Logger.Debug("could not ask a manager to leave the port for gossip", "manager", peer, "err", err)
+			}
+		})
+	}
+	group.Wait()
+}
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+// sameMachine reports whether a peer's HOST:PORT is on the machine of this manager's own.
+func sameMachine(peer, own string) bool {
+	peerHost, _, peerErr := net.SplitHostPort(peer)
+	ownHost, _, ownErr := net.SplitHostPort(own)
+	return peerErr == nil && ownErr == nil && (isLoopback(peerHost) || peerHost == ownHost)
+}
+
+func (w *Workers) askForPort(ctx context.Context, peer string, r *holdfast.LeavePortRequest) error {
+	conn, err := w.member.Proxy.ConnTo(peer)
+	if err != nil {
+		return err
+	}
+	_, err = holdfast.NewWorkersClient(conn).LeavePort(ctx, r)
+	return errkind.FromStatus(err)
+}

@@ -1,0 +1,102 @@
+package manager
+
+import (
+	"context"
+	"sync/atomic"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/manager/caapi"
+	"holdfast/manager/controlapi"
+	"holdfast/manager/controllers"
+	"holdfast/manager/follow/member"
+	"holdfast/manager/internal/following"
+	"holdfast/manager/internal/peers"
+	"holdfast/manager/leader"
+	"holdfast/manager/objectapi"
+	"holdfast/manager/stackapi"
+	"holdfast/manager/state/store"
+)
+
+// mode is what differs between an ordinary manager and one that follows a Docker swarm. It is chosen once, from the configuration.
+type mode struct {
+	follows  bool
+	writes   writeStore
+	status   func() *holdfast.Following
+	follower component // nil if there is none
+
+	member    *peers.Member
+	stateDir  string
+	confirmed atomic.Bool
+}
+
+// writeStore is the store as the services use it.
+type writeStore interface {
+	controlapi.Store
+	objectapi.Store
+	stackapi.Store
+	caapi.Store
+}
+
+func (m *Manager) chooseMode() *mode {
+	chosen := &mode{member: m.member, stateDir: m.cfg.StateDir, writes: m.member.Store, status: func() *holdfast.Following { return nil }}
+	if cfg := m.cfg.Follow; cfg != nil {
+		f := following.New(m.member, member.Config{
+			Dir: SwarmDir(m.cfg.StateDir), Listen: cfg.Listen, Advertise: cfg.Advertise, Keys: m.dir.Vault.Keys(),
+		}, cfg.Join, cfg.Token)
+		chosen.follows, chosen.writes, chosen.status, chosen.follower = true, f.Store, f.Status, f.Run
+	}
+	return chosen
+}
+
+// fits reports whether the state is of a cluster in this mode. Nothing is written until that is known.
+func (m *mode) fits() bool {
+	if m.confirmed.Load() {
+		return true
+	}
+	c := store.Clusters.Get(m.member.Store.Root(), m.member.ClusterID)
+	if c == nil || m.follows != (c.Follows != "") {
+		return false
+	}
+	m.confirmed.Store(true)
+	return true
+}
+
+// run stops a manager whose state is of the other mode, and else runs the follower.
+func (m *mode) run(ctx context.Context) error {
+	switch {
+	case m.member.Node.WaitFor(ctx, m.member.Loaded) != nil:
+		return nil
+	case !m.fits() && m.follows:
+		return errkind.Field("--state-dir", "%s is of a cluster that does not follow a swarm", m.stateDir).WithHint("use another folder")
+	case !m.fits():
+		return errkind.Field("--state-dir", "%s is of a cluster that follows a Docker swarm", m.stateDir).
+			WithHint("start it with: managerd follow --state-dir %s", m.stateDir)
+	case m.follows:
+		return m.follower(ctx)
+	}
+	return nil
+}
+
+// leaderTasks returns the tasks for one term.
+func (s *services) leaderTasks() []leader.Task {
+	m := s.member
+	always := []leader.Task{
+		leader.History{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
+		leader.Format{Raft: m.Node, Store: m.Store, ClusterID: m.ClusterID, Reads: m.FormatOf, Logger: m.Logger},
+		&stackapi.Recorder{Store: m.Store, Clock: m.Clock},
+	}
+	if s.mode.follows || !s.mode.fits() { // the swarm's managers do the rest
+		return always
+	}
+	return append(always,
+		leader.Nodes{Raft: m.Node, Store: m.Store},
+		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID},
+		leader.EngineKeys{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
+		s.workers.Leader,
+		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
+		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
+		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
+		&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock},
+	)
+}

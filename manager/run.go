@@ -1,0 +1,133 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/pprof"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+
+	"holdfast/manager/internal/identity"
+	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/workers"
+	"holdfast/manager/support"
+)
+
+// component is a part of a manager that runs until its context ends, or until it has nothing left to do. An error stops the manager.
+type component func(context.Context) error
+
+// Run serves until ctx ends. Then it hands leadership over, lets the calls in progress finish, and stops. It returns
+// an error if the manager cannot continue: raft.ErrRemoved, a fault of the disk or the store, or a failed listener.
+func (m *Manager) Run(ctx context.Context) (err error) {
+	defer func() { err = errors.Join(err, m.close()) }()
+	components, err := m.build()
+	if err == nil {
+		err = m.started()
+	}
+	if err != nil {
+		return err
+	}
+	group, groupCtx := errgroup.WithContext(ctx)
+	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx)) // raft runs until leadership is handed over
+	defer stopNode()
+	var raftErr error
+	group.Go(func() error {
+		if raftErr = m.member.Node.Run(nodeCtx); raftErr == nil && groupCtx.Err() == nil {
+			raftErr = errors.New("raft stopped unexpectedly")
+		}
+		return raftErr
+	})
+	m.docker.Attach(m.member)
+	for name, run := range components {
+		group.Go(func() error {
+			pprof.SetGoroutineLabels(pprof.WithLabels(groupCtx, pprof.Labels("component", name))) // for the profiles of a support bundle
+			return run(groupCtx)
+		})
+	}
+	<-groupCtx.Done()
+	m.stop()
+	stopNode()
+	if err = group.Wait(); raftErr != nil { // others may have noticed first that raft has stopped, and do not know why
+		err = raftErr
+	}
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+// build makes the components of a manager that runs, by their names.
+func (m *Manager) build() (map[string]component, error) {
+	member := m.member
+	engines, err := workers.New(member, m.cfg.Gossip, m.metrics.Started)
+	if err != nil {
+		return nil, err
+	}
+	s := &services{member: member, mode: m.chooseMode(), workers: engines}
+	s.support = support.New(support.Config{
+		RaftID: member.RaftID, Log: m.log, Store: member.Store, Metrics: m.metrics, WaitFor: member.Node.WaitFor,
+		Connect: func(raftID uint64) (grpc.ClientConnInterface, error) {
+			return member.Proxy.ConnTo(member.Transport.Addr(raftID))
+		},
+	})
+	if err := m.serve(s); err != nil {
+		return nil, err
+	}
+	keeper := &identity.Keeper{Identity: m.identity, Member: member, Alone: s.mode.follows}
+	return map[string]component{
+		"servers":      m.servers.Run,
+		"ready":        m.ready,
+		"announce":     member.Announce,
+		"locate":       member.Locate,
+		"monitor":      member.Monitor,
+		"state hashes": member.CompareHashes,
+		"certificate":  keeper.KeepCertificate,
+		"authority":    keeper.FollowAuthority,
+		"autolock":     keeper.KeepLocked,
+		"dispatcher":   engines.Dispatcher.Run,
+		"gossip":       engines.Gossip,
+		"trace":        s.support.Trace,
+		"backups":      m.makeBackups,
+		"mode":         s.mode.run,
+		"leader":       func(ctx context.Context) error { return member.Lead(ctx, s.leaderTasks) },
+		"guard":        func(ctx context.Context) error { return m.metrics.Guard(ctx, member.StepDown) },
+	}, nil
+}
+
+// stop hands leadership over, and lets the calls in progress finish.
+func (m *Manager) stop() {
+	ctx, cancel := context.WithTimeout(context.Background(), peers.HandoverTimeout)
+	defer cancel()
+	if m.member.Node.Leading() && len(m.member.Store.Applied().Peers) > 1 {
+		m.member.HandOver(ctx)
+	}
+	m.servers.Stop(ctx)
+	m.member.Transport.Stop()
+}
+
+// ready calls Config.Ready once this manager has caught up with a leader.
+func (m *Manager) ready(ctx context.Context) error {
+	switch err := m.member.WaitReady(ctx, m.cfg.ReadyTimeout); {
+	case ctx.Err() != nil:
+		return nil
+	case err != nil:
+		return fmt.Errorf("waiting for a leader: %w", err)
+	}
+	m.cfg.Ready(Ready{NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr()})
+	return nil
+}
+
+// makeBackups makes backups of what this manager has, until ctx ends.
+func (m *Manager) makeBackups(ctx context.Context) error {
+	s := m.cfg.Backups
+	if s == nil {
+		return nil
+	}
+	s.Clock, s.Logger, s.Write = m.cfg.clock, m.cfg.Logger, backupSender(m.member).Save
+	if err := m.member.Node.WaitFor(ctx, m.member.Node.Replayed); err != nil { // until then, this is an older state
+		return nil //nolint:nilerr // this manager stops
+	}
+	return s.Run(ctx)
+}

@@ -1,0 +1,67 @@
+package manager
+
+import (
+	"filippo.io/age"
+
+	"holdfast/api"
+	"holdfast/manager/internal/recovery"
+	"holdfast/manager/internal/statedir"
+)
+
+// What the functions for a manager that does not run take and return.
+type (
+	// Created describes a new cluster.
+	Created = recovery.Created
+	// Kept describes the state from which a cluster goes on with one manager, in a new incarnation.
+	Kept = recovery.Kept
+	// KeptService is a service, with the containers that engines keep.
+	KeptService = recovery.KeptService
+	// Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed.
+	Agree = recovery.Agree
+	// Verified describes the sound state of a stopped manager.
+	Verified = recovery.Verified
+	// MigrateOptions are the optional settings of Migrate.
+	MigrateOptions = recovery.MigrateOptions
+	// Migrated describes the cluster that Migrate has written.
+	Migrated = recovery.Migrated
+)
+
+// Init creates a cluster in an empty state folder. Its only member is the manager that is started there later. addr
+// is the HOST:PORT at which other managers will reach that one, and hostname its name for people; if either has
+// changed by then, the manager reports the new one. settings change the cluster object before it is created. Init fails with
+// errkind.Exists if the folder is not empty.
+func Init(stateDir, addr, hostname string, settings ...func(*api.Cluster)) (Created, error) {
+	return recovery.Init(stateDir, addr, hostname, settings...)
+}
+
+// Restore creates a new incarnation of a cluster from a backup, in an empty state folder. Its only member is the manager that is started
+// there later, at addr. It fails with errkind.Exists if the folder is not empty.
+func Restore(stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (Kept, error) {
+	return recovery.Restore(stateDir, addr, hostname, file, with, agree)
+}
+
+// ForceNewCluster makes a stopped manager the only one of its cluster, after a majority was lost. The cluster goes on with everything that
+// is in this manager's log. addr is the manager's new address, or "" if it has not changed. unlockKey is called if managers are locked. The
+// old log stays in the state folder.
+func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), agree Agree) (Kept, error) {
+	return recovery.ForceNewCluster(stateDir, addr, unlockKey, agree)
+}
+
+// Verify checks the log and the snapshot of a stopped manager, and changes nothing. unlockKey is called if managers are locked.
+func Verify(stateDir string, unlockKey func() ([]byte, error)) (Verified, error) {
+	return recovery.Verify(stateDir, unlockKey)
+}
+
+// Migrate reads the state directory of a stopped manager in log format 1, and writes a cluster of one manager to an empty directory, with
+// the same objects, earlier specs and releases. It never changes oldDir. If it fails or is interrupted, no manager starts on newDir, and
+// Migrate can be called again.
+func Migrate(oldDir, newDir string, o MigrateOptions) (Migrated, error) {
+	return recovery.Migrate(oldDir, newDir, o)
+}
+
+// CheckMigrated fails with errkind.Refused if a state directory is in log format 1, or is the target of an unfinished migration. It changes
+// nothing. All functions of this package that open a state directory call it first.
+func CheckMigrated(stateDir string) error { return statedir.CheckMigrated(stateDir) }
+
+// SwarmDir returns the folder, in a manager's state folder, of what it needs as a member of a Docker swarm.
+func SwarmDir(stateDir string) string { return statedir.Swarm(stateDir) }
