@@ -172,10 +172,9 @@ secrets: {key%[1]d: {file: key}}
 		s.wantUpdated(before, after, "service app_"+name)
 	}
 	for _, name := range []string{"network app_two", "config app_conf", "secret app_key"} {
-		// Secrets and configs of the first release are kept, because the release refers to them.
-		kept := name != "network app_two"
-		if _, left := after[name+"1"]; left != kept || after[name+"2"].ID == "" {
-			s.t.Errorf("%s1 was not replaced by %[1]s2: %v", name, after)
+		// The first release refers to its secrets and configs. Its network is kept for a rollback: no engine finishes the update.
+		if after[name+"1"].ID != before[name+"1"].ID || after[name+"2"].ID == "" {
+			s.t.Errorf("want %s1 as it was, and %[1]s2: %v", name, after)
 		}
 	}
 	s.wantSame("the next version", ofKind("network app_one", before), ofKind("network app_one", after))
@@ -207,7 +206,7 @@ secrets: {key: {file: key, labels: {of: '%[7]s'}}}
 	s.refused(1, "app", with(0, "global"), "service app_web", "mode", "from replicated to global", "hint: ")
 	s.refused(1, "app", with(1, "bridge"), "network app_net", `driver_config.name is "overlay", wanted "bridge"`, "hint: ")
 	s.refused(1, "app", with(2, "true"), "network app_net", "internal is false, wanted true", "hint: ")
-	s.refused(1, "app", with(3, "two"), "network app_net", `annotations.labels[tier] is "one", wanted "two"`, "hint: ")
+	s.says(s.deploy(0, "app", with(3, "two")).Out, "network app_net updated  ")
 
 	// Changed data creates a new object, which gets the name, and the service is updated to use it.
 	before := s.objects()
