@@ -25,7 +25,8 @@ type Caller struct {
 
 	// expires is when a person's certificate expires. Nodes renew theirs, and keep their connections.
 	expires time.Time
-	docker  bool // the caller uses Docker's API
+	docker  bool        // the caller uses Docker's API
+	via     ca.Identity // of the manager that forwards the call; empty if there is none
 }
 
 // String returns the caller's name for the history: that of a person or a node, else the address.

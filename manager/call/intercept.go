@@ -173,7 +173,7 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	if err != nil {
 		return err
 	}
-	if caller.Cluster != "" {
+	if caller.Cluster != "" || caller.via.Cluster != "" {
 		ctx := WithCaller(stream.Context(), caller)
 		if !caller.expires.IsZero() {
 			var cancel context.CancelFunc
@@ -203,7 +203,7 @@ func (i *Interceptor) reveal(srv any, stream grpc.ServerStream, e Event, handle 
 }
 
 // peerStream is a stream to somebody with a certificate. It ends when a person's certificate expires, and sends nothing more
-// to a node that was removed.
+// to or through a node that was removed.
 type peerStream struct {
 	grpc.ServerStream
 	ctx    context.Context
@@ -219,7 +219,7 @@ func (s *peerStream) Context() context.Context { return s.ctx }
 // SendMsg implements grpc.ServerStream.
 func (s *peerStream) SendMsg(reply any) (err error) {
 	if _, at := s.i.Position(); at != s.at { // a watch sends many messages for one revision
-		if err := s.i.accept(s.caller.Identity, s.class); err != nil {
+		if err := s.i.accept(s.caller, s.class); err != nil {
 			return err
 		}
 		s.at = at
@@ -258,26 +258,37 @@ func (i *Interceptor) admit(ctx context.Context, method string) (Class, Caller, 
 // fails if the certificate of either is not accepted here.
 func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error) {
 	c, err := peerOf(ctx)
+	if err == nil && c.Role == ca.Manager && wire.Incoming(ctx, wire.Forwarded) != "" {
+		if err = i.valid(c.Identity); err != nil {
+			return c, err // the audit log names who has called, not whom it claims to call for
+		}
+		via := c.Identity
+		c, err = forwardedCaller(ctx)
+		c.via = via
+	}
 	if err == nil {
-		err = i.accept(c.Identity, class)
-	}
-	if err != nil || c.Role != ca.Manager || wire.Incoming(ctx, wire.Forwarded) == "" {
-		return c, err
-	}
-	if c, err = forwardedCaller(ctx); err == nil {
-		err = i.accept(c.Identity, class)
+		err = i.accept(c, class)
 	}
 	return c, err
 }
 
-// accept fails for a certificate of another cluster, and for one that is blocked.
-func (i *Interceptor) accept(c ca.Identity, class Class) error {
-	switch {
-	case c.Cluster == "": // no certificate
+// accept fails if the certificate of a caller is not accepted, or that of the manager which forwards its call.
+func (i *Interceptor) accept(c Caller, class Class) error {
+	if err := i.valid(c.via); err != nil {
+		return err
+	}
+	if c.Cluster == i.Cluster && (class == Internal || class == Serving) { // raft's transport and the dispatcher refuse removed nodes
 		return nil
-	case c.Cluster == i.Cluster && (class == Internal || class == Serving): // raft's transport and the dispatcher refuse removed nodes themselves
+	}
+	return i.valid(c.Identity)
+}
+
+// valid fails for a certificate of another cluster, and for one that is blocked.
+func (i *Interceptor) valid(c ca.Identity) error {
+	switch c.Cluster {
+	case "": // no certificate
 		return nil
-	case c.Cluster == i.Cluster:
+	case i.Cluster:
 		return i.Blocked(c)
 	}
 	return errkind.New(errkind.NotAllowed, "the certificate of %s is for cluster %s, and this is cluster %s", c.Name, c.Cluster, i.Cluster)

@@ -211,3 +211,40 @@ func TestRemovedDuringStream(t *testing.T) {
 }
 
 func (stream) SendMsg(any) error { return nil }
+
+// The dispatcher serves removed workers, and raft refuses removed peers itself. Neither lets a removed manager speak for others.
+func TestRemovedManagerForwardsNothing(t *testing.T) {
+	manager := ca.Identity{Name: "m", Role: ca.Manager, Cluster: "c"}
+	for _, class := range []call.Class{call.Local, call.Reading, call.Revealing, call.Internal, call.Serving} {
+		for _, claimed := range []ca.Identity{
+			{Name: "w", Role: ca.Worker, Cluster: "c"}, {Name: "other", Role: ca.Manager, Cluster: "c"}, {Name: "root", Role: call.LocalUser},
+		} {
+			removed, revision := false, uint64(1)
+			i := call.Interceptor{
+				Methods: map[string]call.Method{"m": {Class: class, Callers: call.Anyone}}, Cluster: "c",
+				Blocked: func(who ca.Identity) error {
+					if removed && who == manager {
+						return errkind.New(errkind.NotAllowed, "was removed")
+					}
+					return nil
+				},
+				Position: func() (uint64, uint64) { return 1, revision }, Calls: &call.Drain{},
+			}
+			ctx := grpc.NewContextWithServerTransportStream(with(t.Context(), manager, forwarded(claimed)...), transport{})
+			open := i.Stream(nil, stream{ctx: ctx}, &grpc.StreamServerInfo{FullMethod: "m"}, func(_ any, s grpc.ServerStream) error {
+				if err := s.SendMsg("before"); err != nil {
+					t.Errorf("class %d, for %s, before the removal: %v", class, claimed.Name, err)
+				}
+				removed, revision = true, 2
+				return s.SendMsg("after")
+			})
+			later := i.Stream(nil, stream{ctx: ctx}, &grpc.StreamServerInfo{FullMethod: "m"}, func(any, grpc.ServerStream) error { return nil })
+			_, unary := i.Unary(ctx, nil, &grpc.UnaryServerInfo{FullMethod: "m"}, func(context.Context, any) (any, error) { return nil, nil })
+			for what, err := range map[string]error{"an open stream": open, "a new stream": later, "a call": unary} {
+				if !errkind.Is(errkind.FromStatus(err), errkind.NotAllowed) {
+					t.Errorf("class %d, for %s: %s got %v, want a refusal", class, claimed.Name, what, err)
+				}
+			}
+		}
+	}
+}
