@@ -23,6 +23,7 @@ import (
 	"holdfast/manager/internal/access"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/viewer"
 	"holdfast/manager/internal/workers"
 	"holdfast/manager/metrics"
 	"holdfast/manager/objectapi"
@@ -62,7 +63,7 @@ func (m *Manager) serve(s *services) (err error) {
 		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() },
 		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(member.Store.Root(), who) },
 		Position: member.Store.Position,
-		Audit:    m.audit.Handled, ForViewer: access.ForViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
+		Audit:    m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
 	s.watches = watchapi.New(watchapi.Config{

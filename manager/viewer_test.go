@@ -100,3 +100,78 @@ func TestViewer(t *testing.T) {
 		t.Errorf("a viewer creates a config: %v", err)
 	}
 }
+
+// A release has the Compose file, and that has the data of configs which are written inline, with their variables filled in.
+func TestViewerReadsReleases(t *testing.T) {
+	m := start(t, filepath.Join(t.TempDir(), "m"), manager.Config{})
+	admin := m.control(t)
+	b, err := m.Issue("jane", ca.Viewer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	viewer := m.as(t, b)
+	const services = "services:\n  web:\n    environment:\n      content: 9007199254740993\n    image: web:1\n"
+	for i, compose := range []string{
+		services + "configs:\n  conf:\n    content: password=" + canary + "\n    name: app_conf\n",
+		"configs: {conf: {content: " + canary + "}\n", // not YAML
+		"configs: [" + canary + "]",
+	} {
+		if _, err := holdfast.NewStacksClient(admin).Deploy(t.Context(), &holdfast.DeployRequest{
+			Name: "app", Compose: compose,
+			Configs: []api.ConfigSpec{{Annotations: api.Annotations{Name: "app_conf"}, Data: []byte(canary + compose)}},
+		}); err != nil {
+			t.Fatal(err)
+		}
+		got, err := holdfast.NewStacksClient(viewer).GetRelease(t.Context(), &holdfast.GetReleaseRequest{Name: "app"})
+		if err != nil || strings.Contains(got.String(), canary) {
+			t.Errorf("a viewer got %v, %v", got, err)
+		}
+		if want := "configs:\n  conf:\n    name: app_conf\n" + services; i == 0 && got.GetCompose() != want {
+			t.Errorf("a viewer got\n%swant\n%s", got.GetCompose(), want)
+		}
+		got, err = holdfast.NewStacksClient(admin).GetRelease(t.Context(), &holdfast.GetReleaseRequest{Name: "app"})
+		if err != nil || got.Compose != compose {
+			t.Errorf("an admin got %v, %v", got, err)
+		}
+	}
+	for conn, shown := range map[*grpc.ClientConn]bool{admin: true, viewer: false} {
+		list, err := holdfast.NewObjectsClient(conn).List(t.Context(), &holdfast.ListRequest{Kind: holdfast.Kind_KIND_RELEASE})
+		if err != nil || len(list.Objects) != 3 {
+			t.Fatalf("got %v, %v", list, err)
+		}
+		for _, o := range list.Objects {
+			if r := o.GetRelease(); len(r.Request) > 0 != shown || len(r.Digest) > 0 != shown {
+				t.Errorf("shown: %v, got %v", shown, r)
+			}
+		}
+	}
+}
+
+// What is hidden depends on the field, not on the words in it.
+func TestViewerSeesOtherChanges(t *testing.T) {
+	m := start(t, filepath.Join(t.TempDir(), "m"), manager.Config{})
+	control := api.NewControlClient(m.control(t))
+	spec := &api.ConfigSpec{Annotations: api.Annotations{Name: "conf"}, Data: []byte(canary)}
+	made, err := control.CreateConfig(t.Context(), &api.CreateConfigRequest{Spec: spec})
+	if err != nil {
+		t.Fatal(err)
+	}
+	spec.Annotations.Labels = map[string]string{"database": "tokens"}
+	id := made.Config.ID
+	_, err = control.UpdateConfig(t.Context(), &api.UpdateConfigRequest{ConfigID: id, ConfigVersion: &made.Config.Meta.Version, Spec: spec})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := m.Issue("jane", ca.Viewer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	diff, err := holdfast.NewObjectsClient(m.as(t, b)).Diff(t.Context(), &holdfast.DiffRequest{Kind: holdfast.Kind_KIND_CONFIG, ID: id})
+	if err != nil || len(diff.Objects) != 1 {
+		t.Fatalf("got %v, %v", diff, err)
+	}
+	want := holdfast.FieldDiff{Path: "spec.annotations.labels[database]", New: `"tokens"`}
+	if got := diff.Objects[0].Fields; len(got) != 1 || !got[0].Equal(&want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

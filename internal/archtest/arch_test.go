@@ -31,6 +31,7 @@ func layers() [][]string {
 		{"manager/leader"},
 		{"manager/rules"},
 		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/caclient"},
+		{"manager/internal/viewer"},
 		{"manager/query"},
 		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},
 		{"manager/socket"},

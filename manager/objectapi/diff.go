@@ -199,7 +199,7 @@ func (d *diff) add(ctx context.Context, n netChange) error {
 	}
 	if described.Action == holdfast.Action_ACTION_UPDATE {
 		var err error
-		if described.Fields, err = d.server.changedFields(n.kind, n.before, n.after); err != nil {
+		if described.Fields, err = d.server.changedFields(ctx, n.kind, n.before, n.after); err != nil {
 			return err
 		}
 	}

@@ -3,12 +3,16 @@ package objectapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 
 	"holdfast/api/holdfast"
+	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/manager/call"
+	"holdfast/manager/internal/viewer"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -204,7 +208,7 @@ func (h history) page(ctx context.Context, versions []version, limit int) (*hold
 		var described *holdfast.Version
 		if i < limit {
 			var err error
-			if described, err = h.describe(v); err != nil {
+			if described, err = h.describe(ctx, v); err != nil {
 				return nil, err
 			}
 			bytes += described.Size()
@@ -222,10 +226,10 @@ func (h history) page(ctx context.Context, versions []version, limit int) (*hold
 }
 
 // describe returns the description of one version.
-func (h history) describe(v version) (*holdfast.Version, error) {
+func (h history) describe(ctx context.Context, v version) (*holdfast.Version, error) {
 	switch {
 	case v.spec != nil:
-		return h.describeSpec(v)
+		return h.describeSpec(ctx, v)
 	case v.revision <= h.floor:
 		return h.describeCompacted(v)
 	}
@@ -240,7 +244,7 @@ func (h history) describe(v version) (*holdfast.Version, error) {
 	}
 	if h.fields && described.Action == holdfast.Action_ACTION_UPDATE {
 		var err error
-		if described.Fields, err = h.server.changedFields(h.kind, c.Old, c.New); err != nil {
+		if described.Fields, err = h.server.changedFields(ctx, h.kind, c.Old, c.New); err != nil {
 			return nil, err
 		}
 	}
@@ -257,7 +261,7 @@ func (h history) number(o state.Object) uint64 {
 }
 
 // describeSpec returns the description of a version of a spec from below the floor, or of the object's removal after it.
-func (h history) describeSpec(v version) (*holdfast.Version, error) {
+func (h history) describeSpec(ctx context.Context, v version) (*holdfast.Version, error) {
 	o, removal := v.spec.Object, v.spec.Removal
 	meta := o.GetMeta()
 	described := &holdfast.Version{
@@ -275,7 +279,7 @@ func (h history) describeSpec(v version) (*holdfast.Version, error) {
 			break
 		}
 		var err error
-		if described.Fields, err = h.server.changedFields(h.kind, before.Object, o); err != nil {
+		if described.Fields, err = h.server.changedFields(ctx, h.kind, before.Object, o); err != nil {
 			return nil, err
 		}
 	}
@@ -310,9 +314,14 @@ func actionOf(before, after state.Object) holdfast.Action {
 	return holdfast.Action_ACTION_UPDATE
 }
 
-// changedFields returns the fields in which two versions of an object differ. Their values are redacted for clients.
-func (s *Server) changedFields(k *store.AnyTable, before, after state.Object) ([]holdfast.FieldDiff, error) {
-	fields, err := s.differ.Diff(before, after, query.Redact(before), query.Redact(after))
+// changedFields returns the fields in which two versions of an object differ. Their values are redacted for the caller.
+func (s *Server) changedFields(ctx context.Context, k *store.AnyTable, before, after state.Object) ([]holdfast.FieldDiff, error) {
+	shownBefore, errBefore := shownTo(ctx, before)
+	shownAfter, errAfter := shownTo(ctx, after)
+	if err := errors.Join(errBefore, errAfter); err != nil {
+		return nil, err
+	}
+	fields, err := s.differ.Diff(before, after, shownBefore, shownAfter)
 	if err != nil {
 		return nil, errkind.New(errkind.Internal, "its versions cannot be compared: %v", err).On(k.Noun(), after.GetID())
 	}
@@ -321,4 +330,14 @@ func (s *Server) changedFields(k *store.AnyTable, before, after state.Object) ([
 		out[i] = holdfast.FieldDiff{Path: f.Path, Old: f.Old, New: f.New, Secret: f.Secret}
 	}
 	return out, nil
+}
+
+// shownTo returns an object without what the caller may not see.
+func shownTo(ctx context.Context, o state.Object) (state.Object, error) {
+	if o = query.Redact(o); call.CallerFrom(ctx).Role != ca.Viewer {
+		return o, nil
+	}
+	redacted, err := viewer.Redact(o)
+	o, _ = redacted.(state.Object)
+	return o, err
 }

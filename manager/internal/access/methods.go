@@ -1,4 +1,4 @@
-// Package access says who may call and see what, and writes the audit log.
+// Package access says who may call what, and writes the audit log.
 package access
 
 import (

@@ -1,0 +1,98 @@
+// Package viewer removes from replies what people who may only read must not see.
+package viewer
+
+import (
+	"encoding/json"
+	"reflect"
+
+	"sigs.k8s.io/yaml"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+)
+
+// message is a reply that can be copied.
+type message interface {
+	Marshal() ([]byte, error)
+	Unmarshal(data []byte) error
+}
+
+// Redact returns a copy of a reply without what viewers may not see: the data of configs, and join tokens. It goes
+// through the whole reply, so that no service has to think of it. Only who renders an object as text must redact it first.
+func Redact(reply any) (any, error) {
+	m, ok := reply.(message)
+	if !ok { // of gRPC's own services, or from the leader, which has removed it
+		return reply, nil
+	}
+	data, err := m.Marshal()
+	if err != nil {
+		return nil, err
+	}
+	out := reflect.New(reflect.TypeOf(reply).Elem())
+	if err := out.Interface().(message).Unmarshal(data); err != nil { //nolint:errcheck // it has the type of m
+		return nil, err
+	}
+	hide(out)
+	return out.Interface(), nil
+}
+
+// hide clears everything below v that viewers may not see.
+func hide(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		if !v.IsNil() {
+			hide(v.Elem())
+		}
+	case reflect.Slice:
+		if v.Type().Elem().Kind() == reflect.Uint8 {
+			return
+		}
+		for i := range v.Len() {
+			hide(v.Index(i))
+		}
+	case reflect.Struct:
+		if !v.CanAddr() {
+			return
+		}
+		switch m := v.Addr().Interface().(type) {
+		case *api.ConfigSpec:
+			m.Data = nil
+		case *api.JoinTokens:
+			*m = api.JoinTokens{}
+		case *api.Release: // the request has the Compose file, and the digest would confirm a guess
+			m.Request, m.Digest = nil, nil
+		case *holdfast.GetReleaseResponse:
+			m.Compose = withoutContent(m.Compose)
+		}
+		for i := range v.NumField() {
+			hide(v.Field(i))
+		}
+	}
+}
+
+// withoutContent returns a Compose file without the data that is written in it. Of a file that it cannot read, it returns nothing.
+func withoutContent(compose string) string {
+	var file map[string]json.RawMessage
+	var configs map[string]map[string]json.RawMessage
+	if yaml.Unmarshal([]byte(compose), &file) != nil {
+		return ""
+	}
+	if file["configs"] == nil {
+		return compose
+	}
+	if json.Unmarshal(file["configs"], &configs) != nil {
+		return ""
+	}
+	for _, config := range configs {
+		delete(config, "content")
+	}
+	var err error
+	if file["configs"], err = json.Marshal(configs); err != nil {
+		return ""
+	}
+	text, err := yaml.Marshal(file)
+	if err != nil {
+		return ""
+	}
+	return string(text)
+}
