@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 )
 
@@ -33,6 +34,18 @@ func Write(path string, fill func(*os.File) error) error {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
 	return SyncDir(filepath.Dir(path))
+}
+
+// RemoveUnfinished removes what a crash during Write has left in a folder. Nobody may be writing there.
+func RemoveUnfinished(dir string) error {
+	entries, err := os.ReadDir(dir)
+	unfinished := regexp.MustCompile(`^\..+\.[0-9]+\.tmp$`)
+	for _, e := range entries {
+		if unfinished.MatchString(e.Name()) {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())), SyncDir(dir))
+		}
+	}
+	return err
 }
 
 // SyncDir makes the names of new and removed files in a folder survive a crash.

@@ -127,7 +127,7 @@ func lock(path string) (*Dir, error) {
 		return nil, fmt.Errorf("lock state folder %s: %w", path, err)
 	}
 	d := &Dir{path: path, lock: file}
-	if err := d.finishReplacing(); err != nil {
+	if err := errors.Join(durable.RemoveUnfinished(path), d.finishReplacing()); err != nil { // such a file may have keys in the clear
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil

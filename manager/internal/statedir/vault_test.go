@@ -2,7 +2,10 @@ package statedir
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
+
+	"holdfast/internal/durable"
 )
 
 // With an unlock key of a wrong length, the data keys could not be encrypted. The file must stay as it is.
@@ -21,5 +24,39 @@ func TestWrongUnlockKey(t *testing.T) {
 	}
 	if after, err := os.ReadFile(path); err != nil || string(after) != string(before) {
 		t.Errorf("the keys were written: %s, %v", after, err)
+	}
+}
+
+// A crash while the lock is taken off leaves the data keys in the clear, in a file that locking again does not replace.
+func TestUnfinishedFilesAreRemoved(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state[1]")
+	d, err := Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var unfinished string
+	if err := durable.Write(d.file(keysFile), func(f *os.File) error {
+		unfinished = f.Name()
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	kept := map[string]bool{unfinished: false, d.file(keysFile): true, d.file(keysFile + ".20261225"): true, d.file(".notes.tmp"): true}
+	for name := range kept {
+		if err := os.WriteFile(name, []byte("keys"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if d, err = Open(path); err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	for name, want := range kept {
+		if _, err := os.Stat(name); (err == nil) != want {
+			t.Errorf("%s: %v, want it kept: %v", name, err, want)
+		}
 	}
 }
