@@ -44,6 +44,9 @@ func (w *world) rewire(s *api.Service) {
 				TargetPort: []uint32{80, 81}[w.pick(2)], PublishedPort: []uint32{0, 0, 8080, 30000}[w.pick(4)],
 			})
 		}
+	case n == 5 && len(next.Task.Networks) > 0:
+		w.redeploy(s)
+		return
 	case n < 6 && len(next.Task.Networks) == 0:
 		next.Task.Networks = []*api.NetworkAttachmentConfig{{Target: tiny}}
 	case n < 6:
@@ -60,6 +63,21 @@ func (w *world) rewire(s *api.Service) {
 	}
 	w.try(fmt.Sprintf("give %s %v and %v", next.Annotations.Name, next.Endpoint, next.Task.Networks), func(tx *store.Tx) error {
 		_, err := rules.UpdateService(tx, s.ID, &s.Meta.Version, next)
+		return err
+	})
+}
+
+// redeploy removes a service and its network, and creates both again while the old containers may still be stopping.
+func (w *world) redeploy(s *api.Service) {
+	w.try("remove "+s.Spec.Annotations.Name, func(tx *store.Tx) error {
+		_, err := rules.RemoveService(tx, s.ID)
+		return err
+	})
+	w.try("replace the network", replaceTiny)
+	again := s.Spec.Copy()
+	again.Task.Networks = []*api.NetworkAttachmentConfig{{Target: tiny}}
+	w.try("create "+again.Annotations.Name+" again", func(tx *store.Tx) error {
+		_, err := rules.CreateService(tx, again)
 		return err
 	})
 }

@@ -101,7 +101,9 @@ func leavesLate(before, after store.ReadTx) string {
 		}
 		empty, tasks := map[string]bool{}, find(after, store.ByServiceID(s.ID))
 		for _, o := range tasks {
-			if leaves(after, o) && onNode(o) && o.DesiredState == api.TaskState_SHUTDOWN && o.Spec.Equal(&s.Spec.Task) {
+			// One that has not started is replaced at once. If no node takes its successor, the drain does not wait for that slot.
+			if leaves(after, o) && o.Status.State == api.TaskState_RUNNING && o.DesiredState == api.TaskState_SHUTDOWN &&
+				o.Spec.Equal(&s.Spec.Task) {
 				empty[place(o)] = true
 			}
 		}
