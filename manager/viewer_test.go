@@ -147,7 +147,7 @@ func TestViewerReadsReleases(t *testing.T) {
 	}
 }
 
-// What is hidden depends on the field, not on the words in it.
+// A viewer sees a changed label, even if it contains "data" or "token".
 func TestViewerSeesOtherChanges(t *testing.T) {
 	m := start(t, filepath.Join(t.TempDir(), "m"), manager.Config{})
 	control := api.NewControlClient(m.control(t))

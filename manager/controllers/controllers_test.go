@@ -27,7 +27,7 @@ type world struct {
 	exit  map[string]api.TaskState // what the containers of an image end with, instead of running
 	// rejects has the nodes that cannot pull images.
 	rejects map[string]bool
-	// lingers means that containers are in their grace period: those that are told to stop run on.
+	// If lingers is set, containers keep running after they are told to stop, as during a grace period.
 	lingers bool
 }
 

@@ -13,8 +13,8 @@ import (
 // read independently. Swarm has the same margin, since it gathers assignments for that long.
 const headStart = 100 * time.Millisecond
 
-// announced is what a session has told an engine of its node. Assignments wait for it, so that no task overtakes the address that its
-// node needs in the same network.
+// announced records what a session has sent to an engine about its node. An engine needs the node's address in a network before it
+// can start a task there, so assignments wait until that address was sent.
 type announced struct {
 	mu          sync.Mutex
 	revision    uint64 // the engine was sent its node as of this revision

@@ -27,7 +27,8 @@ func (r *reconciler) yieldHostPort(s *slot) {
 	if !waits || !r.blocksSuccessor(incumbent) || !r.Balancer.FitsInstead(r.Service, successor.Task, incumbent.Task, r.Now) {
 		return
 	}
-	r.remove(successor) // it was told to start, and the next one must wait for the grace period
+	// This successor was already told to start. Replace it with one that waits until the incumbent has stopped.
+	r.remove(successor)
 	s.current = incumbent
 	r.replace(s, "the service was updated")
 	r.stoppedFirst = api.UpdateProgress_HOST_PORT
