@@ -57,7 +57,11 @@ func joinError(addr string, err error) error {
 // persist tries a step of joining until it succeeds, or fails for a reason that will not pass.
 func (s *Self) persist(ctx context.Context, try func() error) (last error) {
 	_, err := backoff.Retry(ctx, func() (any, error) {
-		if last = try(); last == nil || !errkind.Is(last, errkind.NoLeader) && !errkind.Is(last, errkind.UnknownOutcome) {
+		err := try()
+		if last != nil && err != nil && isOver(ctx) { // this attempt was cut short, and the one before knows what is wrong
+			return nil, backoff.Permanent(last)
+		}
+		if last = err; last == nil || !errkind.Is(last, errkind.NoLeader) && !errkind.Is(last, errkind.UnknownOutcome) {
 			return nil, backoff.Permanent(last)
 		}
 		s.Logger.Debug("joining failed, will retry", "err", last)
@@ -67,6 +71,12 @@ func (s *Self) persist(ctx context.Context, try func() error) (last error) {
 		return nil
 	}
 	return last // it says more than the end of ctx
+}
+
+// isOver reports whether ctx has ended. gRPC may notice the deadline a moment before ctx does.
+func isOver(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	return ctx.Err() != nil || limited && !time.Now().Before(deadline)
 }
 
 // callJoin calls Join once. clusterID is the cluster of this manager's log, or "" if it has no log.
