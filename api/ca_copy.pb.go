@@ -105,6 +105,7 @@ func (m *GetRootCACertificateResponse) Copy() *GetRootCACertificateResponse {
 func (m *GetRootCACertificateResponse) CopyInto(c *GetRootCACertificateResponse) {
 	*c = *m
 	c.Certificate = bytes.Clone(m.Certificate)
+	c.Lineage = bytes.Clone(m.Lineage)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -461,6 +461,14 @@ func (m *Cluster) CopyInto(c *Cluster) {
 	if m.NetworkKeysAt != nil {
 		c.NetworkKeysAt = &types.Timestamp{Seconds: m.NetworkKeysAt.Seconds, Nanos: m.NetworkKeysAt.Nanos, XXX_unrecognized: bytes.Clone(m.NetworkKeysAt.XXX_unrecognized)}
 	}
+	if m.ClientCertificates != nil {
+		c.ClientCertificates = make([]*ClientCertificate, len(m.ClientCertificates))
+		for i := range m.ClientCertificates {
+			c.ClientCertificates[i] = m.ClientCertificates[i].Copy()
+		}
+	}
+	c.Refounding = m.Refounding.Copy()
+	c.UnshownUnlockKey = m.UnshownUnlockKey.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -484,6 +492,62 @@ func (m *Cluster) TakeSpec(from any) {
 	if o, ok := from.(*Cluster); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Refounding) Copy() *Refounding {
+	if m == nil {
+		return nil
+	}
+	c := new(Refounding)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Refounding) CopyInto(c *Refounding) {
+	*c = *m
+	if m.At != nil {
+		c.At = &types.Timestamp{Seconds: m.At.Seconds, Nanos: m.At.Nanos, XXX_unrecognized: bytes.Clone(m.At.XXX_unrecognized)}
+	}
+	c.FormerAddrs = slices.Clone(m.FormerAddrs)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *UnshownUnlockKey) Copy() *UnshownUnlockKey {
+	if m == nil {
+		return nil
+	}
+	c := new(UnshownUnlockKey)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *UnshownUnlockKey) CopyInto(c *UnshownUnlockKey) {
+	*c = *m
+	c.Former = bytes.Clone(m.Former)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ClientCertificate) Copy() *ClientCertificate {
+	if m == nil {
+		return nil
+	}
+	c := new(ClientCertificate)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ClientCertificate) CopyInto(c *ClientCertificate) {
+	*c = *m
+	if m.Expiry != nil {
+		c.Expiry = &types.Timestamp{Seconds: m.Expiry.Seconds, Nanos: m.Expiry.Nanos, XXX_unrecognized: bytes.Clone(m.Expiry.XXX_unrecognized)}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

@@ -968,6 +968,11 @@ func (m *RootCA) CopyInto(c *RootCA) {
 	m.JoinTokens.CopyInto(&c.JoinTokens)
 	c.RootRotation = m.RootRotation.Copy()
 	c.CrossSignedCACerts = bytes.Clone(m.CrossSignedCACerts)
+	c.Lineage = bytes.Clone(m.Lineage)
+	if m.RotatedAt != nil {
+		c.RotatedAt = &types.Timestamp{Seconds: m.RotatedAt.Seconds, Nanos: m.RotatedAt.Nanos, XXX_unrecognized: bytes.Clone(m.RotatedAt.XXX_unrecognized)}
+	}
+	c.KeyIDs = slices.Clone(m.KeyIDs)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

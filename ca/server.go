@@ -39,10 +39,14 @@ func (r *Root) Serving(now time.Time, hosts ...string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sign a certificate for %q: %w", hosts, err)
 	}
+	chain := [][]byte{der}
+	if cross, err := parse(r.Cross); err == nil { // for clients that got their files during the rotation
+		chain = append(chain, cross[0].Raw)
+	}
 	clients := x509.NewCertPool()
 	clients.AddCert(root)
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{{Certificate: chain, PrivateKey: key}},
 		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: clients,
 		SessionTicketsDisabled: true, // a session must not outlast its root
 	}, nil

@@ -58,6 +58,7 @@ type attempt struct {
 	times    int
 	err      error // of the last attempt
 	sent     bool  // whether the last attempt was sent
+	refused  bool  // an attempt since the last one that was sent has failed because of a certificate
 }
 
 func newCall(c *Client, write bool, requestID string) *call {
@@ -148,10 +149,7 @@ func (l *call) withHeaders(ctx context.Context) context.Context {
 	if l.write {
 		ctx = metadata.AppendToOutgoingContext(ctx, wire.RequestID, l.requestID)
 	}
-	if id := l.c.cluster.Load(); id != nil { // so that a manager of another cluster refuses the call
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.Cluster, *id)
-	}
-	return ctx
+	return l.c.expecting(ctx)
 }
 
 // canRetry records a failed attempt, and reports whether the call may be retried.
@@ -206,10 +204,11 @@ func (l *call) note(endpoint string, err error, sent bool) {
 	for i := range l.tried {
 		if a := &l.tried[i]; a.endpoint == endpoint {
 			a.times, a.err, a.sent = a.times+1, err, sent
+			a.refused = !sent && (a.refused || isRefusal(err)) // a refusal may also arrive as a broken connection
 			return
 		}
 	}
-	l.tried = append(l.tried, attempt{endpoint: endpoint, times: 1, err: err, sent: sent})
+	l.tried = append(l.tried, attempt{endpoint: endpoint, times: 1, err: err, sent: sent, refused: isRefusal(err)})
 }
 
 // noteAborted records an attempt that the end of our own context interrupted. An earlier answer
@@ -233,10 +232,10 @@ func (l *call) earlierError(endpoint string, err error) error {
 
 // gaveUp reports, after a round through all endpoints, whether the call must end.
 func (l *call) gaveUp() bool {
-	if l.endless {
-		return false
-	}
 	now := time.Now()
+	if l.endless {
+		return l.refused() && now.Sub(l.contact) >= l.c.opts.ConnectWait
+	}
 	if r := l.c.opts.RetryFor; r != 0 && now.Sub(l.start) >= r {
 		return true
 	}

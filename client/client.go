@@ -30,9 +30,11 @@ package client
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"net"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -95,11 +97,12 @@ type Client struct {
 	opts      Options
 	endpoints []*endpoint
 
-	preferred atomic.Int64           // index of the endpoint that answered last
-	seen      atomic.Uint64          // newest revision in any reply
-	cluster   atomic.Pointer[string] // ID of the cluster, from the first reply
-	asked     atomic.Bool            // a manager was asked for its revision
-	closed    atomic.Bool
+	preferred   atomic.Int64           // index of the endpoint that answered last
+	seen        atomic.Uint64          // newest revision in any reply
+	incarnation atomic.Uint64          // newest in any reply
+	cluster     atomic.Pointer[string] // ID of the cluster, from the first reply
+	asked       atomic.Bool            // a manager was asked for its revision
+	closed      atomic.Bool
 }
 
 // New returns a Client. It connects when the first call is made.
@@ -135,7 +138,11 @@ func credentialsOf(certificate []byte) (credentials.TransportCredentials, error)
 		err = keys.Replace(b)
 	}
 	if err != nil {
-		return nil, errkind.Field("certificate", "%v", err).WithHint("make a new one on a manager: ctl cluster client-cert NAME")
+		e := errkind.Field("certificate", "%v", err).WithHint(hintNewCertificate)
+		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+			e.Kind = errkind.NotAllowed
+		}
+		return nil, e
 	}
 	return keys.Client(), nil
 }
@@ -174,6 +181,9 @@ func (c *Client) Placement() holdfast.PlacementClient { return holdfast.NewPlace
 // Cluster returns the service that shows and changes the managers themselves.
 func (c *Client) Cluster() holdfast.ClusterClient { return holdfast.NewClusterClient(conn{c}) }
 
+// Access returns the service that revokes certificates.
+func (c *Client) Access() holdfast.AccessClient { return holdfast.NewAccessClient(conn{c}) }
+
 // Support returns the service for the log levels of managers, and for reports about them.
 func (c *Client) Support() holdfast.SupportClient { return holdfast.NewSupportClient(conn{c}) }
 
@@ -184,7 +194,8 @@ func (c *Client) Revision() uint64 { return c.seen.Load() }
 // fails if an earlier reply came from another cluster.
 func (c *Client) readTrailer(trailer metadata.MD) error {
 	for _, v := range trailer.Get(wire.Revision) {
-		if _, revision, err := wire.ParseRevision(v); err == nil { // a newer manager may use another format
+		if incarnation, revision, err := wire.ParseRevision(v); err == nil { // a newer manager may use another format
+			raise(&c.incarnation, incarnation)
 			c.sawRevision(revision)
 		}
 	}
@@ -197,13 +208,26 @@ func (c *Client) readTrailer(trailer metadata.MD) error {
 	return nil
 }
 
-func (c *Client) sawRevision(revision uint64) {
+func (c *Client) sawRevision(revision uint64) { raise(&c.seen, revision) }
+
+func raise(highest *atomic.Uint64, to uint64) {
 	for {
-		old := c.seen.Load()
-		if revision <= old || c.seen.CompareAndSwap(old, revision) {
+		old := highest.Load()
+		if to <= old || highest.CompareAndSwap(old, to) {
 			return
 		}
 	}
+}
+
+// expecting returns a context with which managers of another cluster, or from before a restore, refuse a call.
+func (c *Client) expecting(ctx context.Context) context.Context {
+	if id := c.cluster.Load(); id != nil {
+		ctx = metadata.AppendToOutgoingContext(ctx, wire.Cluster, *id)
+	}
+	if seen := c.incarnation.Load(); seen > 1 { // none is before the first
+		ctx = metadata.AppendToOutgoingContext(ctx, wire.Incarnation, strconv.FormatUint(seen, 10))
+	}
+	return ctx
 }
 
 // prefer makes e the endpoint that calls try first.

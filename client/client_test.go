@@ -417,7 +417,8 @@ func TestEndpoints(t *testing.T) {
 	}
 	for name, bad := range map[string][]byte{"none": nil, "nonsense": []byte("x"), "expired": newCertificate(t, -24*time.Hour)} {
 		_, err := client.New(client.Options{Endpoints: []string{"10.0.0.1:2377"}, Certificate: bad})
-		if !errkind.Is(err, errkind.Invalid) || !strings.Contains(errkind.Hint(err), "client-cert") {
+		want := map[bool]errkind.Kind{false: errkind.Invalid, true: errkind.NotAllowed}[name == "expired"]
+		if !errkind.Is(err, want) || !strings.Contains(errkind.Hint(err), "client-cert") {
 			t.Errorf("certificate %s: %v, %s", name, err, errkind.Hint(err))
 		}
 	}

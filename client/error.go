@@ -11,6 +11,21 @@ import (
 	"holdfast/errkind"
 )
 
+const hintNewCertificate = "make a new one on a manager: ctl cluster client-cert NAME"
+
+// isRefusal reports whether a connection has failed because of a certificate. gRPC keeps nothing of that but the text.
+func isRefusal(err error) bool {
+	return isUnavailable(err) && slices.ContainsFunc([]string{
+		"remote error: tls: bad certificate", "remote error: tls: unknown certificate", "remote error: tls: expired certificate",
+		"tls: failed to verify certificate",
+	}, func(text string) bool { return strings.Contains(err.Error(), text) })
+}
+
+// refused reports whether a manager has refused the certificate, and no other one was reached.
+func (l *call) refused() bool {
+	return !l.reached() && slices.ContainsFunc(l.tried, func(a attempt) bool { return a.refused })
+}
+
 // finalError returns the error of a call that ended without another retry.
 func (l *call) finalError(ctx context.Context, err error, sent bool) error {
 	if ctx.Err() != nil {
@@ -60,6 +75,9 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 		}
 	case ctx.Err() == context.Canceled:
 		e.Kind, e.Msg = errkind.Canceled, "canceled"
+	case l.refused():
+		e.Kind, e.Msg = errkind.NotAllowed, "the certificate is refused: it has expired, or is not of the cluster's present authority"
+		e.Hint = hintNewCertificate
 	case len(l.tried) > 0 && !l.reached():
 		e.Kind, e.Msg = errkind.NoLeader, "cannot connect to any manager"
 		e.Hint = "is managerd running, and is this its address?"

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/id"
+	"holdfast/internal/kinds"
 )
 
 // maxListed is the number of candidates that an error about an ambiguous name lists.
@@ -40,6 +41,9 @@ func (c *Client) Resolve(ctx context.Context, kind holdfast.Kind, arg string) (*
 		if engines := slices.DeleteFunc(slices.Clone(found), isManager); len(s.Names) > 0 && len(engines) == 1 {
 			found = engines
 		}
+		if present := slices.DeleteFunc(slices.Clone(found), isFormer); len(s.Names) > 0 && len(present) == 1 {
+			found = present
+		}
 		switch len(found) {
 		case 0:
 		case 1:
@@ -51,7 +55,32 @@ func (c *Client) Resolve(ctx context.Context, kind holdfast.Kind, arg string) (*
 	return nil, errkind.New(errkind.NotFound, "not found").On(noun, arg)
 }
 
-func isManager(o *holdfast.Object) bool { return o.GetNode().GetManagerStatus() != nil }
+// ResolveToRemove is Resolve for a removal. A hostname stands for what is left of a former manager, if there is one: nobody who removes
+// that means the engine on the same machine.
+func (c *Client) ResolveToRemove(ctx context.Context, kind holdfast.Kind, arg string) (*holdfast.Object, error) {
+	if kind != holdfast.Kind_KIND_NODE || arg == "" || id.Valid(arg) {
+		return c.Resolve(ctx, kind, arg)
+	}
+	nodes, err := Collect(c.List(ctx, kind, holdfast.Selector{Names: []string{arg}}))
+	if err != nil {
+		return nil, err
+	}
+	members, err := c.Cluster().Members(ctx, &holdfast.MembersRequest{})
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range nodes { // the leader changes the node only a moment after the membership
+		if isManager(o) && !slices.ContainsFunc(members.Members, func(m *holdfast.Member) bool { return m.NodeID == objectID(o) }) {
+			return o, nil
+		}
+	}
+	return c.Resolve(ctx, kind, arg)
+}
+
+// isManager reports whether an object is the node of a manager, or of a former one.
+func isManager(o *holdfast.Object) bool { return o.GetNode().GetManagerStatus() != nil || isFormer(o) }
+
+func isFormer(o *holdfast.Object) bool { return kinds.IsFormerManager(o.GetNode()) }
 
 func ambiguous(found []*holdfast.Object) *errkind.Error {
 	var ids []string

@@ -161,9 +161,7 @@ func (g *gatherer) next(landed int) *flight {
 // send makes the call of a flight, and passes the results on to the callers of its writes.
 func (g *gatherer) send(f *flight) {
 	ctx, sent := withSent(f.ctx)
-	if id := g.client.cluster.Load(); id != nil {
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.Cluster, *id)
-	}
+	ctx = g.client.expecting(ctx)
 	request := &holdfast.SendRequest{Writes: make([]holdfast.Write, len(f.writes))}
 	for i, w := range f.writes {
 		request.Writes[i] = w.Write

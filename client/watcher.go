@@ -60,6 +60,10 @@ func (w *watcher) run(parent context.Context, e *endpoint) error {
 	if err == nil {
 		err = w.receive(s, w.handleCreated)
 	}
+	if err == nil {
+		header, _ := s.Header() //nolint:errcheck // it has come before the message
+		err = w.c.readTrailer(header)
+	}
 	if !slow.Stop() && err != nil && parent.Err() == nil {
 		return status.Errorf(codes.DeadlineExceeded, "the watch was not confirmed within %v", createWait)
 	}

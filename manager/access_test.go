@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/id"
@@ -50,7 +51,8 @@ func TestAccess(t *testing.T) {
 		}
 		callers = append(callers, caller{string(role[strings.IndexByte(string(role), '-')+1:]), m.as(t, b)})
 	}
-	callers = append(callers, caller{"stranger", dial(t, m.ready.Remote, ca.FirstContact())})
+	callers = append(callers, caller{name: "stranger"})
+	stranger := &callers[len(callers)-1]
 
 	var methods []string
 	served := make([]map[string]bool, 2) // by the control socket, and by the remote listener
@@ -70,7 +72,10 @@ func TestAccess(t *testing.T) {
 		header = append(header, c.name)
 	}
 	lines := []string{strings.Join(header, "\t")}
-	for _, method := range slices.Compact(methods) {
+	for n, method := range slices.Compact(methods) {
+		if n%50 == 0 { // a stranger's connection is closed after many refusals
+			stranger.conn = dial(t, m.ready.Remote, ca.FirstContact())
+		}
 		line := method
 		for i, c := range callers {
 			answer := "\t-"
@@ -99,9 +104,9 @@ func TestAccess(t *testing.T) {
 }
 
 // mayCall reports whether a method may be called. It expects another cluster, so that nothing is done.
-func mayCall(t *testing.T, conn *grpc.ClientConn, method string) bool {
+func mayCall(t *testing.T, conn *grpc.ClientConn, method string, headers ...string) bool {
 	t.Helper()
-	ctx, cancel := context.WithCancel(metadata.AppendToOutgoingContext(t.Context(), wire.Cluster, "another"))
+	ctx, cancel := context.WithCancel(metadata.AppendToOutgoingContext(t.Context(), append(headers, wire.Cluster, "another")...))
 	defer cancel()
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/"+method)
 	if err == nil {
@@ -116,4 +121,66 @@ func mayCall(t *testing.T, conn *grpc.ClientConn, method string) bool {
 		t.Errorf("%s: got %v", method, err)
 	}
 	return false
+}
+
+// TestAccessTakenAway calls every method with certificates that are no longer accepted: directly, through a manager, and for others.
+func TestAccessTakenAway(t *testing.T) {
+	t.Parallel()
+	managers := startThree(t, manager.Config{})
+	m, ctx := managers[0], t.Context()
+	local := m.control(t)
+	control, cluster := api.NewControlClient(local), holdfast.NewClusterClient(local)
+	demoted, removed := managers[1].ready.NodeID, managers[2].ready.NodeID
+	for _, p := range must(cluster.Members(ctx, &holdfast.MembersRequest{})).Members {
+		if p.NodeID != m.ready.NodeID {
+			must(cluster.RemoveMember(ctx, &holdfast.RemoveMemberRequest{RaftID: p.RaftID}))
+		}
+	}
+	worker := must(api.NewNodeCAClient(local).IssueNodeCertificate(ctx, &api.IssueNodeCertificateRequest{
+		Token: m.Cluster().RootCA.JoinTokens.Worker, CSR: must(ca.Request(must(m.Issue("w", ca.Worker)).Key)),
+	})).NodeID
+	for _, node := range []string{removed, worker} {
+		must(control.RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: node, Force: true}))
+	}
+	must(holdfast.NewAccessClient(local).RevokeCertificate(ctx, &holdfast.RevokeCertificateRequest{NameOrSerial: "eve", Unlisted: true}))
+	eventually(t, func() bool { return m.Cluster().BlacklistedCertificates[demoted] != nil })
+
+	as := func(name string, role ca.Role) *grpc.ClientConn { return m.as(t, must(m.Issue(name, role))) }
+	inNameOf := func(name string, role ca.Role, life time.Duration) []string {
+		return []string{
+			wire.Forwarded, "7", wire.CallerName, name, wire.CallerRole, string(role), wire.CallerCluster, m.Cluster().ID,
+			wire.CallerProof, fmt.Sprintf("01/%d//", time.Now().Add(life).Unix()),
+		}
+	}
+	// Raft tells a manager that it was removed, and the dispatcher tells an engine to stop its containers. Both refuse all else themselves.
+	raft, dispatcher := []string{"holdfast.v1.Raft/"}, []string{"docker.swarmkit.v1.Dispatcher/", "docker.swarmkit.v1.LogBroker/Listen"}
+	member := as(m.ready.NodeID, ca.Manager)
+	for name, c := range map[string]struct {
+		conn    *grpc.ClientConn
+		headers []string
+		passes  []string // beginnings of methods
+	}{
+		"removed manager":               {as(removed, ca.Manager), nil, raft},
+		"demoted manager":               {as(demoted, ca.Manager), nil, raft},
+		"removed worker":                {as(worker, ca.Worker), nil, dispatcher},
+		"revoked admin":                 {as("eve", ca.Admin), nil, nil},
+		"revoked viewer":                {as("eve", ca.Viewer), nil, nil},
+		"removed manager, for a worker": {as(removed, ca.Manager), inNameOf(id.New(), ca.Worker, time.Hour), nil},
+		"demoted manager, for a worker": {as(demoted, ca.Manager), inNameOf(id.New(), ca.Worker, time.Hour), nil},
+		"demoted manager, for an admin": {as(demoted, ca.Manager), inNameOf("jane", ca.Admin, time.Hour), nil},
+		"for a removed manager":         {member, inNameOf(removed, ca.Manager, time.Hour), raft},
+		"for a removed worker":          {member, inNameOf(worker, ca.Worker, time.Hour), dispatcher},
+		"for a revoked admin":           {member, inNameOf("eve", ca.Admin, time.Hour), nil},
+		"for an expired admin":          {member, inNameOf("jane", ca.Admin, -time.Hour), nil},
+		"for an expired worker":         {member, inNameOf(id.New(), ca.Worker, -time.Hour), nil},
+		"for an expired manager":        {member, inNameOf(m.ready.NodeID, ca.Manager, -time.Hour), nil},
+	} {
+		for method := range manager.Methods() {
+			method = method[1:]
+			want := slices.ContainsFunc(c.passes, func(prefix string) bool { return strings.HasPrefix(method, prefix) })
+			if got := mayCall(t, c.conn, method, c.headers...); got != want {
+				t.Errorf("%s may call %s: %v", name, method, got)
+			}
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/access"
@@ -51,3 +52,6 @@ func (m *Manager) Close() error { return m.close() }
 
 // TakeSnapshot starts a snapshot.
 func (m *Manager) TakeSnapshot() { m.member.Node.TakeSnapshot() }
+
+// Cluster returns the cluster object with its secrets.
+func (m *Manager) Cluster() *api.Cluster { return m.member.Cluster() }

@@ -85,10 +85,13 @@ func (g *group) change(through int, rotation *api.KeyRotation, edit func(*api.Cl
 	}
 }
 
-// update locks managers or unlocks them.
+// update locks managers and gets the key, or unlocks them.
 func (g *group) update(through int, lock bool, rotation *api.KeyRotation) {
 	g.t.Helper()
 	g.change(through, rotation, func(c *api.Cluster) { c.Spec.EncryptionConfig.AutoLockManagers = lock })
+	if lock {
+		g.key(through)
+	}
 }
 
 func (g *group) key(through int) string {
@@ -242,5 +245,51 @@ func TestStateIsEncrypted(t *testing.T) {
 	})
 	if err != nil || files < 5 {
 		t.Errorf("%d files, %v", files, err)
+	}
+}
+
+// If all managers stop before anybody has got a new unlock key, they start as they did before it.
+func TestUnshownKeyLocksNobodyOut(t *testing.T) {
+	t.Parallel()
+	cfg := manager.Config{StateDir: t.TempDir()}
+	g := &group{t: t, configs: []manager.Config{cfg}, running: make([]*manager.Running, 1)}
+	defer g.stop(0)
+	opensWith := func(key string) bool {
+		_, err := manager.Verify(cfg.StateDir, func() ([]byte, error) { return ca.ParseUnlockKey(key) })
+		return err == nil
+	}
+	startWith := func(key string) {
+		started := make(chan struct{})
+		go func() {
+			defer close(started)
+			g.start(0)
+		}()
+		eventually(t, func() bool {
+			socket := dial(t, "unix://"+devdir.Socket(cfg.StateDir), insecure.NewCredentials())
+			_, err := holdfast.NewClusterClient(socket).Unlock(t.Context(), &holdfast.UnlockRequest{Key: key})
+			return err == nil
+		})
+		<-started
+	}
+	g.start(0)
+	g.change(0, nil, func(c *api.Cluster) { c.Spec.EncryptionConfig.AutoLockManagers = true })
+	if g.stop(0); !opensWith("") {
+		t.Fatal("it is locked with a key that nobody has")
+	}
+	g.start(0)
+	first := g.key(0)
+	g.waitLocked(true, 0)
+	for range 2 {
+		g.change(0, &api.KeyRotation{ManagerUnlockKey: true}, func(*api.Cluster) {})
+		eventually(t, func() bool { return strings.Contains(g.keysOnDisk(0), `"former"`) })
+		if g.stop(0); opensWith("") || !opensWith(first) {
+			t.Fatal("it is not locked with the last key that was shown")
+		}
+		startWith(first)
+	}
+	last := g.key(0)
+	eventually(t, func() bool { return !strings.Contains(g.keysOnDisk(0), `"former"`) })
+	if g.stop(0); opensWith(first) || !opensWith(last) {
+		t.Error("it is not locked with the new key alone")
 	}
 }

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"slices"
+
+	"google.golang.org/grpc/credentials"
 
 	"holdfast/ca"
 	"holdfast/errkind"
@@ -14,6 +15,7 @@ import (
 	"holdfast/manager/internal/access"
 	"holdfast/manager/internal/dockerserver"
 	"holdfast/manager/internal/identity"
+	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
@@ -34,6 +36,7 @@ type Manager struct {
 	dir       *statedir.Dir
 	identity  *identity.Identity
 	listeners *listen.Listeners
+	open      listen.Connections
 	docker    *dockerserver.Server
 	member    *peers.Member
 	servers   *listen.Servers // made by Run
@@ -77,16 +80,24 @@ func (m *Manager) openDir(_ context.Context, self *peers.Self) (err error) {
 		return err
 	}
 	m.onClose(m.dir.Close)
+	if err := incarnation.CheckDisplaced(m.dir); err != nil {
+		return err
+	}
 	m.identity, err = identity.Load(m.dir, self)
 	return err
 }
 
-func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
+// guard adds the limits for strangers to the credentials of a TCP port, and tracks its connections.
+func (m *Manager) guard(creds credentials.TransportCredentials) *receive.Strangers {
 	known := access.Methods()
-	if m.listeners, err = listen.Open(m.cfg.Control, m.cfg.Remote, &receive.Strangers{
-		TransportCredentials: self.Keys.Server(), Logger: m.cfg.Logger, Limits: m.cfg.Anonymous, Limited: m.metrics.Counter(metrics.Anonymous),
+	return &receive.Strangers{
+		TransportCredentials: m.open.Track(creds), Logger: m.cfg.Logger, Limits: m.cfg.Anonymous, Limited: m.metrics.Counter(metrics.Anonymous),
 		Refused: m.audit.Refused, Allowed: func(method string) bool { return known[method].Callers&call.Strangers != 0 },
-	}); err != nil {
+	}
+}
+
+func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
+	if m.listeners, err = listen.Open(m.cfg.Control, m.cfg.Remote, m.guard(self.Keys.Server())); err != nil {
 		return err
 	}
 	m.onClose(m.listeners.Close)
@@ -140,7 +151,10 @@ func (m *Manager) answerEarly(_ context.Context, self *peers.Self) (err error) {
 	}
 	m.onClose(m.started)
 	cfg := m.cfg.Docker
-	m.docker = &dockerserver.Server{Addrs: cfg.Listen, Group: cfg.Group, Engine: cfg.Engine, Self: self, Vault: m.dir.Vault}
+	m.docker = &dockerserver.Server{
+		Addrs: cfg.Listen, Group: cfg.Group, Engine: cfg.Engine, Self: self, Vault: m.dir.Vault,
+		Guard: func(creds credentials.TransportCredentials) credentials.TransportCredentials { return m.guard(creds) },
+	}
 	stop, err := m.docker.Serve(m.listeners.Inner, dockerapi.Config{Audit: m.audit.Record, Full: m.metrics.Counter(metrics.DockerStreams)})
 	m.onClose(stop)
 	return err
@@ -160,8 +174,8 @@ func (m *Manager) openMember(ctx context.Context, self *peers.Self) (err error) 
 	}
 	m.onClose(m.member.Close)
 	m.audit.Store = m.member.Store
-	if _, err := os.Stat(SwarmDir(m.cfg.StateDir)); err == nil { // the log there needs data keys, too
-		return nil
+	if needed, err := m.dir.HasOtherLogs(); err != nil || needed {
+		return err
 	}
 	return m.dir.Vault.Prune()
 }

@@ -145,9 +145,10 @@ func eventually(t *testing.T, ok func() bool) {
 // An idle cluster writes nothing.
 func TestIdleClusterIsStill(t *testing.T) {
 	managers := startThree(t, manager.Config{})
-	cluster := holdfast.NewClusterClient(managers[0].remote(t))
+	conn := managers[0].remote(t)
+	cluster := holdfast.NewClusterClient(conn)
 	settled := func() uint64 {
-		nodes, err := api.NewControlClient(managers[0].remote(t)).ListNodes(t.Context(), &api.ListNodesRequest{})
+		nodes, err := api.NewControlClient(conn).ListNodes(t.Context(), &api.ListNodesRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,17 +1,20 @@
 package manager_test
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"filippo.io/age"
 	"google.golang.org/grpc"
 
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/manager"
+	"holdfast/manager/backup"
 )
 
 // rotate replaces the certificate authority through a manager.
@@ -149,4 +152,35 @@ func TestRotationWaitsForWorkers(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.waitRotated(c.RootCA.CACert, 1, 2)
+}
+
+// Certificates stay as long as they are, however often the authority is replaced. A manager that has missed all of that is one of a quorum.
+func TestQuorumAfterRotations(t *testing.T) {
+	g := newGroup(t)
+	g.stop(2)
+	root := g.cluster(0).RootCA.CACert
+	for range 3 {
+		g.rotate(0)
+		root = g.waitRotated(root, 0, 1)
+		b := must(ca.ParseBundle(must(os.ReadFile(filepath.Join(g.configs[0].StateDir, "certificate.pem")))))
+		if n := bytes.Count(b.Chain, []byte("BEGIN")); n != 2 {
+			t.Errorf("the chain has %d certificates", n)
+		}
+	}
+	g.stop(0)
+	g.start(2)
+	g.waitRotated(nil, 2)
+}
+
+// The end of a rotation makes the scheduled backup due.
+func TestBackupAfterRotation(t *testing.T) {
+	t.Parallel()
+	backups := &backup.Schedule{Dir: t.TempDir(), To: []age.Recipient{must(age.GenerateX25519Identity()).Recipient()}, Every: day, Keep: 5}
+	m := start(t, filepath.Join(t.TempDir(), "m"), manager.Config{Backups: backups})
+	eventually(t, func() bool { return !backups.Last().IsZero() })
+	changeCluster(t, m.control(t), nil, func(s *api.ClusterSpec) { s.CAConfig.ForceRotate = 1 })
+	eventually(t, func() bool {
+		at := m.Cluster().RootCA.RotatedAt
+		return at != nil && backups.Last().Unix() > at.Seconds
+	})
 }

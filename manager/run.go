@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"runtime/pprof"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
 	"holdfast/manager/internal/identity"
+	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/workers"
+	"holdfast/manager/state/store"
 	"holdfast/manager/support"
 )
 
@@ -65,7 +68,9 @@ func (m *Manager) build() (map[string]component, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &services{member: member, mode: m.chooseMode(), workers: engines}
+	s := &services{member: member, mode: m.chooseMode(), workers: engines, guard: incarnation.NewGuard(member, m.dir)}
+	keeper := &identity.Keeper{Identity: m.identity, Member: member, Alone: s.mode.follows}
+	s.keeper = keeper
 	s.support = support.New(support.Config{
 		RaftID: member.RaftID, Log: m.log, Store: member.Store, Metrics: m.metrics, WaitFor: member.Node.WaitFor,
 		Connect: func(raftID uint64) (grpc.ClientConnInterface, error) {
@@ -75,12 +80,14 @@ func (m *Manager) build() (map[string]component, error) {
 	if err := m.serve(s); err != nil {
 		return nil, err
 	}
-	keeper := &identity.Keeper{Identity: m.identity, Member: member, Alone: s.mode.follows}
 	return map[string]component{
 		"servers":      m.servers.Run,
-		"ready":        m.ready,
+		"ready":        func(ctx context.Context) error { return m.ready(ctx, s.guard.Settled()) },
+		"incarnation":  s.guard.Run,
+		"unlock key":   keeper.ConfirmShown,
 		"announce":     member.Announce,
 		"locate":       member.Locate,
+		"connections":  func(ctx context.Context) error { return member.Evict(ctx, m.open.Sweep) },
 		"monitor":      member.Monitor,
 		"state hashes": member.CompareHashes,
 		"certificate":  keeper.KeepCertificate,
@@ -90,6 +97,7 @@ func (m *Manager) build() (map[string]component, error) {
 		"gossip":       engines.Gossip,
 		"trace":        s.support.Trace,
 		"backups":      m.makeBackups,
+		"rotations":    m.noteRotations,
 		"mode":         s.mode.run,
 		"leader":       func(ctx context.Context) error { return member.Lead(ctx, s.leaderTasks) },
 		"guard":        func(ctx context.Context) error { return m.metrics.Guard(ctx, member.StepDown) },
@@ -107,15 +115,19 @@ func (m *Manager) stop() {
 	m.member.Transport.Stop()
 }
 
-// ready calls Config.Ready once this manager has caught up with a leader.
-func (m *Manager) ready(ctx context.Context) error {
+// ready calls Config.Ready once this manager has caught up with a leader, and settled is closed.
+func (m *Manager) ready(ctx context.Context, settled <-chan struct{}) error {
 	switch err := m.member.WaitReady(ctx, m.cfg.ReadyTimeout); {
 	case ctx.Err() != nil:
 		return nil
 	case err != nil:
 		return fmt.Errorf("waiting for a leader: %w", err)
 	}
-	m.cfg.Ready(Ready{NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr()})
+	select {
+	case <-settled:
+		m.cfg.Ready(Ready{NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr()})
+	case <-ctx.Done():
+	}
 	return nil
 }
 
@@ -130,4 +142,20 @@ func (m *Manager) makeBackups(ctx context.Context) error {
 		return nil //nolint:nilerr // this manager stops
 	}
 	return s.Run(ctx)
+}
+
+// noteRotations asks for a new backup whenever the authority was replaced, until ctx ends. Engines do not trust a cluster that is restored
+// from an earlier one.
+func (m *Manager) noteRotations(ctx context.Context) error {
+	began, seen := m.cfg.clock(), time.Time{}
+	rotatedAt := func() time.Time { return store.Time(m.member.Cluster().GetRootCA().RotatedAt) }
+	for m.member.Node.WaitFor(ctx, func() bool { return rotatedAt().After(seen) }) == nil {
+		if seen = rotatedAt(); seen.After(began) {
+			m.cfg.Logger.Warn("the certificate authority was replaced: engines do not trust earlier backups, so make a new one")
+		}
+		if m.cfg.Backups != nil {
+			m.cfg.Backups.Outdate(seen)
+		}
+	}
+	return nil
 }

@@ -21,6 +21,8 @@ import (
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/access"
+	"holdfast/manager/internal/identity"
+	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/viewer"
@@ -43,6 +45,8 @@ type services struct {
 	member  *peers.Member
 	mode    *mode
 	workers *workers.Workers
+	guard   *incarnation.Guard
+	keeper  *identity.Keeper
 	support *support.Server
 	stacks  *stackapi.Server
 	watches *watchapi.Server
@@ -60,8 +64,9 @@ func (m *Manager) serve(s *services) (err error) {
 	rand.Read(key)
 	s.calls = &call.Interceptor{
 		Methods: access.Methods(), Cluster: member.ClusterID, Forward: member.Proxy, Calls: &call.Drain{}, Logger: m.cfg.Logger,
-		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() },
+		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() && s.guard.Clear() },
 		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(member.Store.Root(), who) },
+		Outdated: member.CheckProof, WithLeader: member.Node.WithLeader,
 		Position: member.Store.Position,
 		Audit:    m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
@@ -90,6 +95,7 @@ func (m *Manager) serve(s *services) (err error) {
 		s.files.RegisterReflection(requests.Registrar(server))
 	}
 	holdfast.RegisterRaftServer(batches.Registrar(m.servers.Remote), transport.NewServer(member.Transport))
+	holdfast.RegisterIncarnationsServer(requests.Registrar(m.servers.Remote), s.guard)
 	api.RegisterLogBrokerServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
 	holdfast.RegisterWorkerLogsServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
 	return nil
@@ -111,7 +117,8 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	}
 	api.RegisterRaftMembershipServer(r, clusterapi.NewMembership(cluster))
 	holdfast.RegisterClusterServer(r, clusterServer{clusterapi.New(cluster), backupSender(m)})
-	certificates := caapi.New(caapi.Config{Store: writes, Reader: reads, ClusterID: m.ClusterID, Clock: m.Clock})
+	holdfast.RegisterAccessServer(r, clusterapi.NewAccess(cluster))
+	certificates := caapi.New(caapi.Config{Store: writes, Reader: reads, ClusterID: m.ClusterID, Clock: m.Clock, Showing: s.keeper.Showing})
 	api.RegisterCAServer(r, certificates)
 	api.RegisterNodeCAServer(r, certificates)
 	api.RegisterDispatcherServer(r, s.workers.Dispatcher)

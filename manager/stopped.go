@@ -18,6 +18,8 @@ type (
 	KeptService = recovery.KeptService
 	// Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed.
 	Agree = recovery.Agree
+	// Refounding says how a new incarnation stands towards the earlier ones.
+	Refounding = recovery.Options
 	// Verified describes the sound state of a stopped manager.
 	Verified = recovery.Verified
 	// MigrateOptions are the optional settings of Migrate.
@@ -35,17 +37,31 @@ func Init(stateDir, addr, hostname string, settings ...func(*api.Cluster)) (Crea
 }
 
 // Restore creates a new incarnation of a cluster from a backup, in an empty state folder. Its only member is the manager that is started
-// there later, at addr. It fails with errkind.Exists if the folder is not empty.
+// there later, at addr. It fails with errkind.Exists if the folder is not empty, and with errkind.Refused while managers that the backup
+// names have a quorum. If it is interrupted, it can be called again.
 func Restore(stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (Kept, error) {
-	return recovery.Restore(stateDir, addr, hostname, file, with, agree)
+	return RestoreWith(Refounding{}, stateDir, addr, hostname, file, with, agree)
+}
+
+// RestoreWith is Restore with options.
+func RestoreWith(o Refounding, stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (Kept, error) {
+	return recovery.Restore(stateDir, addr, hostname, file, with, o, agree)
 }
 
 // ForceNewCluster makes a stopped manager the only one of its cluster, after a majority was lost. The cluster goes on with everything that
 // is in this manager's log. addr is the manager's new address, or "" if it has not changed. unlockKey is called if managers are locked. The
-// old log stays in the state folder.
+// old log stays in the state folder. It fails with errkind.Refused while the other managers have a quorum.
 func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), agree Agree) (Kept, error) {
-	return recovery.ForceNewCluster(stateDir, addr, unlockKey, agree)
+	return ForceNewClusterWith(Refounding{}, stateDir, addr, unlockKey, agree)
 }
+
+// ForceNewClusterWith is ForceNewCluster with options.
+func ForceNewClusterWith(o Refounding, stateDir, addr string, unlockKey func() ([]byte, error), agree Agree) (Kept, error) {
+	return recovery.ForceNewCluster(stateDir, addr, unlockKey, o, agree)
+}
+
+// Reinstate lets a manager start again that has stopped in favour of another incarnation of its cluster. It returns why it had stopped.
+func Reinstate(stateDir string) (reason string, err error) { return recovery.Reinstate(stateDir) }
 
 // Verify checks the log and the snapshot of a stopped manager, and changes nothing. unlockKey is called if managers are locked.
 func Verify(stateDir string, unlockKey func() ([]byte, error)) (Verified, error) {

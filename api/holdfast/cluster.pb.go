@@ -1049,7 +1049,7 @@ type IssueCertificateRequest struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Certificate request in PEM. Its subject is ignored.
 	CSR []byte `protobuf:"bytes,2,opt,name=csr,proto3" json:"csr,omitempty"`
-	// How long the certificate is valid; at most a year.
+	// How long the certificate is valid; at most a year. It ends no later than the certificate of a person who asks for it.
 	TTL *types.Duration `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// Its owner may only read, and sees neither the data of configs nor join tokens.
 	ReadOnly         bool   `protobuf:"varint,4,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`

@@ -5,6 +5,7 @@
 //	managerd --state-dir DIR        run a manager
 //	managerd restore FILE           restore a cluster from a backup
 //	managerd force-new-cluster      go on with one manager, after a majority was lost
+//	managerd reinstate              let a manager start again that a restore has displaced
 //	managerd verify                 check the state of a stopped manager
 //	managerd migrate OLD NEW        convert a state directory in log format 1
 //	managerd follow HOST:PORT       show the history of a Docker swarm
@@ -54,7 +55,7 @@ func (p *program) rootCommand() *cobra.Command {
 	root.Version = version.Read().Version
 	root.PersistentPreRunE = fromEnvironment
 	root.AddCommand(p.initCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(), p.exportCommand(),
-		p.restoreCommand(), p.forceCommand(), p.verifyCommand(), p.migrateCommand())
+		p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand())
 	return root
 }
 

@@ -15,6 +15,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/devdir"
 	"holdfast/internal/kinds"
 	"holdfast/manager"
 	"holdfast/manager/backup"
@@ -24,17 +25,22 @@ import (
 type refounding struct {
 	stateDir, advertise string
 	yes                 bool
+	manager.Refounding
 }
 
 func (r *refounding) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.stateDir, "state-dir", defaultStateDir, "folder for the state of this manager")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do it without asking")
+	cmd.Flags().BoolVar(&r.Force, "force", false, "make the other managers stop, even if they have a quorum")
 }
 
 const restoreHelp = `Restore a cluster from a backup that "ctl cluster snapshot save" has made, on any machine, at any address. The folder must be empty.
 
-The cluster is as it was when the backup was made, with its services, secrets, keys and join tokens, and has this one manager. Stop all others
-first: they cannot come back, and join again with empty folders.
+The cluster is as it was when the backup was made, with its services, secrets, keys and join tokens, and has this one manager. It is refused
+while the managers that the backup names have a quorum, unless --force is given. Earlier managers stop when they meet this one, and keep their
+state. But if they had a quorum now and could only not be reached, this one stops instead, unless --force is given.
+
+--trial tests a backup beside the running cluster. The copy gets a new certificate authority, so no manager, engine or client mistakes it.
 
 Docker Engines find the new manager if it has the address of one that they know. They keep the containers that the backup has, and remove those
 that were started later.`
@@ -71,13 +77,19 @@ func (p *program) restoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			kept, err := manager.Restore(o.stateDir, addr, hostname, args[0], with, func(k manager.Kept) error {
+			kept, err := manager.RestoreWith(o.Refounding, o.stateDir, addr, hostname, args[0], with, func(k manager.Kept) error {
 				p.printf("%s has %s.\n", args[0], describe(k, time.Now()))
-				p.printUndone(k)
-				return p.confirm("Restore it?", o.yes)
+				if !o.Trial {
+					p.printUndone(k)
+				}
+				return p.agree(k, "Restore it?", o.yes)
 			})
 			if err != nil {
 				return err
+			}
+			if o.Trial {
+				p.printTrial(o.stateDir, o.advertise)
+				return nil
 			}
 			p.printf("\nRestored cluster %s in %s. ", kept.ClusterID, o.stateDir)
 			p.printNext(o.stateDir, o.advertise, addr, kept.Tokens.Manager)
@@ -92,6 +104,7 @@ Docker Engines that know none of this manager's addresses have to join again:
 	}
 	o.addFlags(cmd)
 	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "", "HOST:PORT at which others will reach this manager (default: the address that this machine uses to reach others)")
+	cmd.Flags().BoolVar(&o.Trial, "trial", false, "restore a copy that displaces nobody, and that no engine connects to")
 	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of a recipient of the backup")
 	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the passphrase of the backup (default: ask for it)")
 	return cmd
@@ -101,7 +114,8 @@ const forceHelp = `Let a cluster go on with one manager, after a majority of its
 
 Run it on the machine of a manager that is left, while that is stopped. If several are left, choose the one with the newest revision, which
 "managerd verify" shows. Everything that is in its log is kept: each change that was acknowledged, but those of the last moments that only the lost
-managers had. The other managers cannot come back, and join again with empty folders.`
+managers had. The other managers stop when they meet this one, and keep their state. It is refused while they have a quorum, unless
+--force is given.`
 
 // forceCommand returns the command that makes a manager the only one of its cluster.
 func (p *program) forceCommand() *cobra.Command {
@@ -114,7 +128,7 @@ func (p *program) forceCommand() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
-			kept, err := manager.ForceNewCluster(o.stateDir, o.advertise, askUnlockKey, func(k manager.Kept) error {
+			kept, err := manager.ForceNewClusterWith(o.Refounding, o.stateDir, o.advertise, askUnlockKey, func(k manager.Kept) error {
 				p.printf("%s has %s.\n", o.stateDir, describe(k, time.Now()))
 				for _, other := range k.Others {
 					p.printf("Manager %s at %s will not be able to come back.\n", other.Hostname, other.Addr)
@@ -122,14 +136,14 @@ func (p *program) forceCommand() *cobra.Command {
 				if len(k.Others) > 0 {
 					p.printf("What only they have is lost. If a majority of all managers can still be started, do that instead.\n")
 				}
-				return p.confirm("Go on with this manager alone?", o.yes)
+				return p.agree(k, "Go on with this manager alone?", o.yes)
 			})
 			if err != nil {
 				return err
 			}
 			p.printf("\nThis manager is now the only one of cluster %s. ", kept.ClusterID)
 			p.printNext(o.stateDir, o.advertise, "HOST:PORT", kept.Tokens.Manager)
-			p.printf("\nThe old log is in %s/raft.old. Remove it when all is well.\n", o.stateDir)
+			p.printf("\nThe old log is in %s/raft.old. It is the way back: keep it until all is well.\n", o.stateDir)
 			p.printLock(kept)
 			return nil
 		},
@@ -137,6 +151,30 @@ func (p *program) forceCommand() *cobra.Command {
 	o.addFlags(cmd)
 	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "", "HOST:PORT at which others reach this manager (default: as before)")
 	return cmd
+}
+
+// agree asks whether to go on. After a yes it shows the unlock key, before anything is written that needs it.
+func (p *program) agree(k manager.Kept, question string, yes bool) error {
+	if len(k.Serving) > 0 {
+		p.printf("The managers at %s have a quorum. They will stop, and what only they have will be lost to the cluster.\n",
+			cli.Clean(strings.Join(k.Serving, ", ")))
+	}
+	if err := p.confirm(question, yes); err != nil {
+		return err
+	}
+	if k.UnlockKey != nil {
+		p.printf("\nManagers are locked with this key, which may not be the last one that you have. Keep it:\n\n    %s\n", ca.FormatUnlockKey(k.UnlockKey))
+	}
+	return nil
+}
+
+func (p *program) printTrial(stateDir, advertise string) {
+	p.printf(`
+Restored a trial copy in %[1]s. It has a certificate authority of its own, so use ctl through its socket:
+
+    managerd --state-dir %[1]s%[2]s --listen-gossip none --listen-control-api unix://%[3]s
+    ctl --socket unix://%[3]s service ls
+`, stateDir, addressFlags(advertise), devdir.Socket(stateDir))
 }
 
 // askUnlockKey asks for the key that unlocks the managers.
@@ -154,6 +192,7 @@ func askUnlockKey() ([]byte, error) {
 // printUndone says what a restore undoes. A backup cannot name what came after it, so this lists what stays.
 func (p *program) printUndone(k manager.Kept) {
 	p.printf("\nWhat was changed later is lost. Later services are removed, and nodes that joined later must join again.\n")
+	p.printf("Certificates and join tokens that were taken back later are valid again.\n")
 	if len(k.Services) == 0 {
 		p.printf("The backup has no services: engines remove the containers of all services.\n\n")
 		return
@@ -172,7 +211,7 @@ func (p *program) printUndone(k manager.Kept) {
 // printLock reminds of the unlock key, without which the only manager would not start again.
 func (p *program) printLock(k manager.Kept) {
 	if k.Locked {
-		p.printf("\nManagers stay locked with the same key, which the lost ones had, too. Once this one runs, replace it: ctl cluster unlock-key --rotate\n")
+		p.printf("\nThe lost managers had the unlock key, too. Once this one runs, replace it: ctl cluster unlock-key --rotate\n")
 	}
 }
 

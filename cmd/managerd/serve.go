@@ -204,9 +204,9 @@ func serve(ctx context.Context, cfg manager.Config) (err error) {
 	}
 	loaded()
 	if err := m.Run(ctx); err != nil {
-		if errors.Is(err, raft.ErrRemoved) {
+		if errors.Is(err, raft.ErrRemoved) && errkind.Hint(err) == "" {
 			return (&errkind.Error{Kind: errkind.Refused, Msg: err.Error(), Err: err}).
-				WithHint("empty its state folder to let the machine join again")
+				WithHint("to let the machine join again, move its state folder aside")
 		}
 		return err
 	}

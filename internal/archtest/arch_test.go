@@ -23,7 +23,7 @@ func layers() [][]string {
 		{"cmd/managerd", "cmd/ctl"},
 		{"manager"},
 		{"manager/internal/recovery", "manager/internal/workers", "manager/internal/following", "manager/internal/dockerserver"},
-		{"manager/internal/identity", "manager/internal/listen"},
+		{"manager/internal/identity", "manager/internal/listen", "manager/internal/incarnation"},
 		{"manager/internal/peers", "manager/internal/statedir"},
 		{"manager/internal/access"},
 		{"manager/follow", "manager/dockerapi", "manager/internal/migrate"},

@@ -25,7 +25,7 @@ func Commands(cmd *cobra.Command) []string {
 		}
 	}
 	cmd.LocalFlags().VisitAll(describe)
-	if !cmd.HasSubCommands() { // a new local flag could shadow a global one
+	if cmd.Runnable() || !cmd.HasSubCommands() { // a new local flag could shadow a global one
 		cmd.InheritedFlags().VisitAll(describe)
 	}
 	for _, sub := range cmd.Commands() {

@@ -26,5 +26,8 @@ func redactCluster(o *api.Cluster) *api.Cluster {
 	}
 	c.NetworkBootstrapKeys = nil
 	c.UnlockKeys = nil
+	if c.UnshownUnlockKey != nil {
+		c.UnshownUnlockKey = &api.UnshownUnlockKey{}
+	}
 	return &c
 }

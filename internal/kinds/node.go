@@ -50,4 +50,14 @@ func managerStatus(n *api.Node) string {
 
 // IsWorker reports whether a node is an engine's. A manager's node gets its ManagerStatus a moment after it was created, so the role
 // counts, too.
-func IsWorker(n *api.Node) bool { return n.ManagerStatus == nil && n.Role != api.NodeRole_MANAGER }
+func IsWorker(n *api.Node) bool {
+	return n.ManagerStatus == nil && n.Role != api.NodeRole_MANAGER && !IsFormerManager(n)
+}
+
+// Dismissed is the status message of a node whose manager was removed from the members.
+const Dismissed = "removed from the managers"
+
+// IsFormerManager reports whether a node is what is left of a manager. It has the role of a worker, but no engine.
+func IsFormerManager(n *api.Node) bool {
+	return n != nil && n.ManagerStatus == nil && n.Status.Message == Dismissed
+}

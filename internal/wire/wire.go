@@ -36,9 +36,12 @@ const (
 	CallerCluster   = "forwarded_cert_org"
 	CallerAddr      = "remote_addr"     // IP address; empty for a user of the manager's machine
 	CallerDocker    = "holdfast-docker" // "true" if the caller uses Docker's API
+	CallerProof     = "holdfast-proof"  // "SERIAL/EXPIRY/ISSUER/ROOT" of the caller's certificate
 	// Revision is a trailer of every reply: "INCARNATION/REV", where REV is at least the
-	// revision that the reply shows.
+	// revision that the reply shows. Streams have it as a header, too.
 	Revision = "holdfast-revision"
+	// Incarnation is the newest one that the client has seen. Managers of an earlier one refuse the call.
+	Incarnation = "holdfast-incarnation"
 	// Cluster is the ID of the manager's cluster, a trailer of every reply. A client may also
 	// send it as a header; then managers of other clusters refuse the call.
 	Cluster = "holdfast-cluster"

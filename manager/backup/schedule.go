@@ -37,7 +37,20 @@ type Schedule struct {
 	Clock  func() time.Time
 	Logger *slog.Logger
 
-	last atomic.Int64 // see Last
+	last    atomic.Int64 // see Last
+	outdate atomic.Int64 // see Outdate
+	wake    atomic.Pointer[chan struct{}]
+}
+
+// Outdate says that backups from before a time are of little use, so that a new one is due.
+func (s *Schedule) Outdate(before time.Time) {
+	s.outdate.Store(before.Unix() + 1) // the names of files have whole seconds
+	if wake := s.wake.Load(); wake != nil {
+		select {
+		case *wake <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // Last returns when the last good backup was made, or zero if there is none.
@@ -53,6 +66,8 @@ func (s *Schedule) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	defer group.Wait()
 	group.Go(func() { s.warn(ctx) })
+	wake := make(chan struct{}, 1)
+	s.wake.Store(&wake)
 	for {
 		wait, err := s.next()
 		if err == nil && wait <= 0 {
@@ -65,6 +80,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 		}
 		select {
 		case <-time.After(wait):
+		case <-wake:
 		case <-ctx.Done():
 			return nil
 		}
@@ -101,7 +117,11 @@ func (s *Schedule) next() (time.Duration, error) {
 		return 0, err
 	}
 	s.last.Store(at.Unix())
-	return at.Add(s.Every).Sub(s.Clock()), nil
+	due := at.Add(s.Every)
+	if outdated := time.Unix(s.outdate.Load(), 0); at.Before(outdated) && outdated.Before(due) {
+		due = outdated
+	}
+	return due.Sub(s.Clock()), nil
 }
 
 // files returns the names of the backups in the folder, the oldest first.

@@ -29,12 +29,14 @@ type Store interface {
 	Root() store.ReadTx
 }
 
-// Config is what a Server needs. All fields must be set.
+// Config is what a Server needs. All fields but Showing must be set.
 type Config struct {
 	Store     Store
 	Reader    query.Reader
 	ClusterID string
 	Clock     func() time.Time
+	// Showing is called before a person gets the unlock key.
+	Showing func(ctx context.Context, key []byte)
 }
 
 // Server implements api.CAServer and api.NodeCAServer.
@@ -60,7 +62,7 @@ func (s *Server) GetRootCACertificate(context.Context, *api.GetRootCACertificate
 	if err != nil {
 		return nil, err
 	}
-	return &api.GetRootCACertificateResponse{Certificate: c.RootCA.CACert}, nil
+	return &api.GetRootCACertificateResponse{Certificate: c.RootCA.CACert, Lineage: rules.Lineage(c)}, nil
 }
 
 // leaderTimeout limits how long a manager looks for a leader before it answers from its own state.
@@ -79,13 +81,17 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 	if err != nil {
 		return nil, err
 	}
-	if caller := call.CallerFrom(ctx); caller.Role == ca.Manager {
+	caller := call.CallerFrom(ctx)
+	if caller.Role == ca.Manager {
 		if n := store.Nodes.Get(s.cfg.Store.Root(), caller.Name); n == nil || n.Role != api.NodeRole_MANAGER {
 			return nil, errkind.New(errkind.NotAllowed, "is not a manager of this cluster").On(store.Nodes.Noun(), caller.Name)
 		}
 	}
 	r := &api.GetUnlockKeyResponse{Version: c.Meta.Version}
 	r.UnlockKey, r.OlderKeys = rules.UnlockKeys(c)
+	if caller.Role != ca.Manager && c.UnshownUnlockKey != nil && s.cfg.Showing != nil {
+		s.cfg.Showing(ctx, r.UnlockKey)
+	}
 	return r, nil
 }
 
@@ -110,6 +116,9 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 		}
 		return keep(tx, owner.Name, r, rules.Issued(owner, r.CSR, chain))
 	})
+	if errkind.Is(err, errkind.NoLeader) && isReturning(call.CallerFrom(ctx), r) {
+		return s.issueWithoutLeader(r)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -117,6 +126,25 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 		resp.NodeID = result.IDs[0]
 	}
 	return resp, nil
+}
+
+// issueWithoutLeader signs the certificate of a returning manager from this manager's own state. There may be no quorum without that one.
+// It has the certificate recorded once there is a leader.
+func (s *Server) issueWithoutLeader(r *api.IssueNodeCertificateRequest) (*api.IssueNodeCertificateResponse, error) {
+	c, err := s.cluster()
+	if err == nil {
+		err = checkReturning(s.cfg.Store.Root(), c, r, s.cfg.Clock())
+	}
+	if err != nil {
+		return nil, err
+	}
+	chain, err := rules.SignNode(c, r.CSR, ca.Identity{Name: r.NodeID, Role: ca.Manager, Cluster: c.ID}, s.cfg.Clock())
+	return &api.IssueNodeCertificateResponse{NodeID: r.NodeID, NodeMembership: api.NodeSpec_ACCEPTED, Certificate: chain}, err
+}
+
+// isReturning reports whether a request claims to be of a manager whose certificate is no longer accepted.
+func isReturning(caller call.Caller, r *api.IssueNodeCertificateRequest) bool {
+	return caller.Role == "" && r.Token == "" && r.NodeID != ""
 }
 
 // ownerOf returns whose certificate is asked for: that of a new node by its join token, or the caller's own, which the caller
@@ -141,7 +169,7 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 	case r.Token != "":
 		return owner, errkind.Field("token", "is not a valid join token of this cluster").
 			WithHint("ctl cluster token prints the current tokens")
-	case caller.Role == "" && r.NodeID != "":
+	case isReturning(caller, r):
 		owner.Name, owner.Role = r.NodeID, ca.Manager
 		return owner, checkReturning(tx, c, r, now)
 	case caller.Role != ca.Manager && caller.Role != ca.Worker:
@@ -153,7 +181,7 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 // checkReturning fails unless a request comes from a manager that was off while the authority was replaced. Nobody accepts
 // its certificate anymore, but it has the key. If managers are locked, the certificate must not have expired: else whoever
 // finds its disk later could unlock it.
-func checkReturning(tx *store.Tx, c *api.Cluster, r *api.IssueNodeCertificateRequest, now time.Time) error {
+func checkReturning(tx store.ReadTx, c *api.Cluster, r *api.IssueNodeCertificateRequest, now time.Time) error {
 	refused := errkind.New(errkind.NotAllowed, "a certificate needs a join token, or the certificate or the key that it replaces").
 		WithHint("let the manager join again with an empty state folder")
 	n := store.Nodes.Get(tx, r.NodeID)

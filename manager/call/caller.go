@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -23,10 +24,20 @@ type Caller struct {
 	ca.Identity        // empty without a certificate
 	Addr        string // IP address; empty for a local user
 
-	// expires is when a person's certificate expires. Nodes renew theirs, and keep their connections.
-	expires time.Time
-	docker  bool        // the caller uses Docker's API
-	via     ca.Identity // of the manager that forwards the call; empty if there is none
+	// Proof is empty without a certificate, and if a manager of an earlier release forwards the call.
+	Proof ca.Proof
+
+	docker   bool        // the caller uses Docker's API
+	via      ca.Identity // of the manager that forwards the call; empty if there is none
+	viaProof ca.Proof
+}
+
+// expires returns when a person's certificate expires, or zero for all others.
+func (c Caller) expires() time.Time {
+	if c.Role == ca.Admin || c.Role == ca.Viewer {
+		return c.Proof.Expires
+	}
+	return time.Time{}
 }
 
 // String returns the caller's name for the history: that of a person or a node, else the address.
@@ -51,7 +62,7 @@ func peerOf(ctx context.Context) (Caller, error) {
 		}
 		return Caller{Identity: ca.Identity{Name: local.User, Role: LocalUser}}, nil
 	}
-	identity, expires, err := ca.PeerOf(ctx)
+	identity, _, err := ca.PeerOf(ctx)
 	if err != nil {
 		return Caller{}, err
 	}
@@ -59,11 +70,7 @@ func peerOf(ctx context.Context) (Caller, error) {
 	if err != nil {
 		return Caller{}, errkind.New(errkind.Internal, "address of the caller: %v", err)
 	}
-	c := Caller{Identity: identity, Addr: host}
-	if identity.Role == ca.Admin || identity.Role == ca.Viewer {
-		c.expires = expires
-	}
-	return c, nil
+	return Caller{Identity: identity, Addr: host, Proof: ca.PeerProof(ctx)}, nil
 }
 
 // forwardedCaller returns who called the manager that forwards this call.
@@ -74,8 +81,30 @@ func forwardedCaller(ctx context.Context) (Caller, error) {
 			Cluster: wire.Incoming(ctx, wire.CallerCluster),
 		},
 		Addr: wire.Incoming(ctx, wire.CallerAddr), docker: wire.Incoming(ctx, wire.CallerDocker) == "true",
+		Proof: parseProof(wire.Incoming(ctx, wire.CallerProof)),
 	}
 	return c, wire.CheckCaller(c.String())
+}
+
+func formatProof(p ca.Proof) string {
+	if p.Expires.IsZero() {
+		return ""
+	}
+	return strings.Join([]string{p.Serial, strconv.FormatInt(p.Expires.Unix(), 10), p.IssuerKeyID, p.RootKeyID}, "/")
+}
+
+// parseProof is the inverse of formatProof. Other text is no proof.
+func parseProof(header string) ca.Proof {
+	const fields = 4
+	parts := strings.Split(header, "/")
+	if len(parts) != fields {
+		return ca.Proof{}
+	}
+	expires, err := strconv.ParseInt(parts[1], 10, 64)
+	if err != nil {
+		return ca.Proof{}
+	}
+	return ca.Proof{Serial: parts[0], Expires: time.Unix(expires, 0), IssuerKeyID: parts[2], RootKeyID: parts[3]}
 }
 
 // metadata returns the headers that name the caller to the leader.
@@ -83,6 +112,7 @@ func (c Caller) metadata() metadata.MD {
 	return metadata.Pairs(
 		wire.CallerForwarded, "true", wire.CallerName, wire.EscapeText(c.Name), wire.CallerRole, string(c.Role),
 		wire.CallerCluster, c.Cluster, wire.CallerAddr, c.Addr, wire.CallerDocker, strconv.FormatBool(c.docker),
+		wire.CallerProof, formatProof(c.Proof),
 	)
 }
 

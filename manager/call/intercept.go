@@ -29,14 +29,18 @@ type Forwarder interface {
 // Interceptor handles every call before its service does. It checks who may call the method, forwards calls to the
 // leader, turns errors into statuses, and sets the trailers.
 type Interceptor struct {
-	Methods  map[string]Method       // by full name; methods that are not listed are denied
-	Cluster  string                  // ID of this cluster, sent as the Cluster trailer
-	Blocked  func(ca.Identity) error // returns why a certificate is refused although it is valid, or nil
-	Leads    func() bool             // reports whether this manager is the leader
-	Forward  Forwarder
-	Position func() (incarnation, revision uint64) // of the state that Blocked looks at, and for the Revision trailer
-	Calls    *Drain
-	Logger   *slog.Logger
+	Methods map[string]Method       // by full name; methods that are not listed are denied
+	Cluster string                  // ID of this cluster, sent as the Cluster trailer
+	Blocked func(ca.Identity) error // returns why a certificate is refused although it is valid, or nil
+	// Outdated returns why a certificate is refused that was accepted when its connection was made, or nil. It may be nil itself.
+	Outdated func(ca.Identity, ca.Proof) error
+	Leads    func() bool // reports whether this manager is the leader
+	// WithLeader returns a child of ctx that ends soon after the present leader is lost. It may be nil.
+	WithLeader func(context.Context) (context.Context, context.CancelFunc)
+	Forward    Forwarder
+	Position   func() (incarnation, revision uint64) // of the state that Blocked looks at, and for the Revision trailer
+	Calls      *Drain
+	Logger     *slog.Logger
 	// ForViewer returns a reply without what viewers may not see.
 	ForViewer func(reply any) (any, error)
 	Handled   func(method string, err error, took time.Duration) // called after each call that is no stream; may be nil
@@ -52,6 +56,7 @@ type Event struct {
 	Message  string // the caller's reason
 	Revision uint64 // of the change; 0 if there was none
 	Err      error  // the outcome
+	Reply    any    // of a write that has succeeded; it may have secrets
 }
 
 // Unary is a grpc.UnaryServerInterceptor.
@@ -79,19 +84,16 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 		return nil, err
 	}
 	ctx = WithCaller(ctx, caller)
-	if (class == Writing || class == LeaderOnly) && !i.Leads() {
-		return i.Forward.Forward(ctx, caller.metadata(), info.FullMethod, request)
-	}
-	if class == LeaderFirst && !i.Leads() && !readsLocal(ctx) {
-		reply, err := i.Forward.Forward(ctx, caller.metadata(), info.FullMethod, request)
-		if !errkind.Is(err, errkind.NoLeader) && !errkind.Is(err, errkind.UnknownOutcome) {
-			return reply, err
+	var noLeader error
+	if class.forwarded(ctx) && !i.Leads() {
+		reply, noLeader = i.Forward.Forward(ctx, caller.metadata(), info.FullMethod, request)
+		if !class.fallsBack(noLeader) {
+			return reply, noLeader
 		}
 	}
-	if class == Writing || class == Revealing {
-		reply, err = i.write(ctx, Event{Caller: caller, Method: info.FullMethod}, request, handle)
-	} else {
-		reply, err = handle(ctx, request)
+	reply, err = i.handleHere(ctx, class, Event{Caller: caller, Method: info.FullMethod}, request, handle)
+	if noLeader != nil && errkind.Is(err, errkind.NoLeader) {
+		err = noLeader // it names the managers that are missing
 	}
 	if err == nil && caller.Role == ca.Viewer {
 		reply, err = i.ForViewer(reply)
@@ -104,6 +106,20 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 	return reply, err
 }
 
+// handleHere handles a call that is not forwarded.
+func (i *Interceptor) handleHere(ctx context.Context, class Class, e Event, request any, handle grpc.UnaryHandler) (any, error) {
+	// A leader that is cut off learns no outcome. Once it has stepped down, the caller had better ask the next one.
+	if needsLead := class == Writing || class == WritingFirst || class == LeaderOnly; needsLead && i.WithLeader != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = i.WithLeader(ctx)
+		defer cancel()
+	}
+	if class == Writing || class == WritingFirst || class == Revealing {
+		return i.write(ctx, e, request, handle)
+	}
+	return handle(ctx, request)
+}
+
 // write handles a call that changes something or reveals a secret, and reports it to the audit log.
 func (i *Interceptor) write(ctx context.Context, e Event, request any, handle grpc.UnaryHandler) (reply any, err error) {
 	e.Err = errkind.New(errkind.Internal, "panic")
@@ -111,7 +127,9 @@ func (i *Interceptor) write(ctx context.Context, e Event, request any, handle gr
 	if ctx, err = withRequest(ctx, &e, request); err == nil {
 		reply, err = handle(ctx, request)
 	}
-	e.Err = err
+	if e.Err = err; err == nil {
+		e.Reply = reply
+	}
 	return reply, err
 }
 
@@ -147,12 +165,6 @@ func (i *Interceptor) panicked(method string, p any) error {
 	return errkind.New(errkind.Internal, "internal error of this manager; its log has the details")
 }
 
-// readsLocal reports whether the caller asks for the state of this manager, however old it is.
-func readsLocal(ctx context.Context) bool {
-	fresh, err := wire.ParseFreshness(wire.Incoming(ctx, wire.Read))
-	return err == nil && fresh.Mode == wire.Local
-}
-
 // Stream is a grpc.StreamServerInterceptor.
 func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) (err error) {
@@ -175,14 +187,17 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	}
 	if caller.Cluster != "" || caller.via.Cluster != "" {
 		ctx := WithCaller(stream.Context(), caller)
-		if !caller.expires.IsZero() {
+		if !caller.expires().IsZero() {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithDeadline(ctx, caller.expires)
+			ctx, cancel = context.WithDeadline(ctx, caller.expires())
 			defer cancel()
 		}
 		stream = &peerStream{stream, ctx, i, caller, class, 0}
 	}
 	if class != Internal {
+		if err := stream.SetHeader(metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))); err != nil {
+			return err
+		}
 		defer func() { stream.SetTrailer(metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))) }()
 	}
 	if class == Revealing {
@@ -203,7 +218,7 @@ func (i *Interceptor) reveal(srv any, stream grpc.ServerStream, e Event, handle 
 }
 
 // peerStream is a stream to somebody with a certificate. It ends when a person's certificate expires, and sends nothing more
-// to or through a node that was removed.
+// to or through somebody whose certificate is no longer accepted.
 type peerStream struct {
 	grpc.ServerStream
 	ctx    context.Context
@@ -230,83 +245,6 @@ func (s *peerStream) SendMsg(reply any) (err error) {
 		}
 	}
 	return s.ServerStream.SendMsg(reply)
-}
-
-// admit returns the class of a method, and who calls it. It fails if the caller may not call the method, or expects
-// another cluster.
-func (i *Interceptor) admit(ctx context.Context, method string) (Class, Caller, error) {
-	m := i.Methods[method]
-	if m.Class == Denied {
-		return m.Class, Caller{}, errkind.New(errkind.NotAllowed, "%s may not be called", method)
-	}
-	caller, err := i.callerOf(ctx, m.Class)
-	if err == nil {
-		err = authorize(caller, method, m.Callers)
-	}
-	if err != nil {
-		i.audit(Event{Caller: caller, Method: method, Err: err})
-		return m.Class, caller, err
-	}
-	if expected := wire.Incoming(ctx, wire.Cluster); expected != "" && expected != i.Cluster {
-		return m.Class, caller, errkind.New(errkind.Refused, "this manager belongs to cluster %s, and the caller expects cluster %s", i.Cluster, expected).
-			WithHint("use only the addresses of managers of one cluster")
-	}
-	return m.Class, caller, nil
-}
-
-// callerOf returns who makes a call. If another manager forwards the call, that is who called the other manager. It
-// fails if the certificate of either is not accepted here.
-func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error) {
-	c, err := peerOf(ctx)
-	if err == nil && c.Role == ca.Manager && wire.Incoming(ctx, wire.Forwarded) != "" {
-		if err = i.valid(c.Identity); err != nil {
-			return c, err // the audit log names who has called, not whom it claims to call for
-		}
-		via := c.Identity
-		c, err = forwardedCaller(ctx)
-		c.via = via
-	}
-	if err == nil {
-		err = i.accept(c, class)
-	}
-	return c, err
-}
-
-// accept fails if the certificate of a caller is not accepted, or that of the manager which forwards its call.
-func (i *Interceptor) accept(c Caller, class Class) error {
-	if err := i.valid(c.via); err != nil {
-		return err
-	}
-	if c.Cluster == i.Cluster && (class == Internal || class == Serving) { // raft's transport and the dispatcher refuse removed nodes
-		return nil
-	}
-	return i.valid(c.Identity)
-}
-
-// valid fails for a certificate of another cluster, and for one that is blocked.
-func (i *Interceptor) valid(c ca.Identity) error {
-	switch c.Cluster {
-	case "": // no certificate
-		return nil
-	case i.Cluster:
-		return i.Blocked(c)
-	}
-	return errkind.New(errkind.NotAllowed, "the certificate of %s is for cluster %s, and this is cluster %s", c.Name, c.Cluster, i.Cluster)
-}
-
-// authorize fails unless a caller may call a method.
-func authorize(c Caller, method string, allowed Callers) error {
-	switch {
-	case !c.expires.IsZero() && !time.Now().Before(c.expires):
-		return errkind.New(errkind.NotAllowed, "the certificate of %s has expired", c.Name).
-			WithHint("make a new one on a manager: ctl cluster client-cert %s", c.Name)
-	case allowed&setOf(c.Role) != 0:
-		return nil
-	case c.Role == "":
-		return errkind.New(errkind.NotAllowed, "%s may not be called without a certificate", method).
-			WithHint("make one on a manager: ctl cluster client-cert NAME")
-	}
-	return errkind.New(errkind.NotAllowed, "%s may not be called by %s, whose role is %s", method, c.Name, c.Role)
 }
 
 // withRequest adds the request's ID, digest, caller and message to the context. The store keeps them with the

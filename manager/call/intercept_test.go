@@ -181,8 +181,9 @@ type stream struct {
 	ctx context.Context
 }
 
-func (s stream) Context() context.Context { return s.ctx }
-func (stream) SetTrailer(metadata.MD)     {}
+func (s stream) Context() context.Context  { return s.ctx }
+func (stream) SetHeader(metadata.MD) error { return nil }
+func (stream) SetTrailer(metadata.MD)      {}
 
 // A stream that a node opened before it was removed sends it nothing more.
 func TestRemovedDuringStream(t *testing.T) {

@@ -1,7 +1,11 @@
 package call
 
 import (
+	"context"
+
 	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/internal/wire"
 )
 
 // Method describes one method of a service.
@@ -15,16 +19,34 @@ type Class int
 
 // The classes.
 const (
-	Denied      Class = iota // nobody may call it; the zero value, for methods that are not listed
-	Local                    // this manager answers, about itself
-	Reading                  // any manager answers, as fresh as the caller asks for
-	Writing                  // the leader makes the change
-	LeaderOnly               // the leader answers, and changes nothing
-	Revealing                // this manager answers with a secret, or changes a setting of its own; the audit log has the call, like a write
-	LeaderFirst              // the leader answers; this manager does if there is no leader, or for a local read
-	Internal                 // for calls between managers
-	Serving                  // this manager serves a worker, also one that was removed: it has to remove its containers
+	Denied       Class = iota // nobody may call it; the zero value, for methods that are not listed
+	Local                     // this manager answers, about itself
+	Reading                   // any manager answers, as fresh as the caller asks for
+	Writing                   // the leader makes the change
+	LeaderOnly                // the leader answers, and changes nothing
+	Revealing                 // this manager answers with a secret, or changes a setting of its own; the audit log has the call, like a write
+	LeaderFirst               // the leader answers; this manager does if there is no leader, or for a local read
+	Internal                  // for calls between managers
+	Serving                   // this manager serves a worker, also one that was removed: it has to remove its containers
+	WritingFirst              // like Writing, but without a leader this manager may answer, and changes nothing
 )
+
+// forwarded reports whether a follower passes a call on to the leader.
+func (c Class) forwarded(ctx context.Context) bool {
+	return c == Writing || c == WritingFirst || c == LeaderOnly || c == LeaderFirst && !readsLocal(ctx)
+}
+
+// fallsBack reports whether a follower handles a call itself after forwarding it has ended with err.
+func (c Class) fallsBack(err error) bool {
+	noLeader := errkind.Is(err, errkind.NoLeader)
+	return c == WritingFirst && noLeader || c == LeaderFirst && (noLeader || errkind.Is(err, errkind.UnknownOutcome))
+}
+
+// readsLocal reports whether the caller asks for the state of this manager, however old it is.
+func readsLocal(ctx context.Context) bool {
+	fresh, err := wire.ParseFreshness(wire.Incoming(ctx, wire.Read))
+	return err == nil && fresh.Mode == wire.Local
+}
 
 // Callers is a set of those who may call a method.
 type Callers int

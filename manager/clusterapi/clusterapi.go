@@ -15,13 +15,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gogo/protobuf/types"
-
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/rules"
@@ -259,31 +255,7 @@ func (s *Server) Compact(ctx context.Context, r *holdfast.CompactRequest) (*hold
 	return &holdfast.CompactResponse{Floor: floor}, nil
 }
 
-// maxCertificate is the longest time for which a person's certificate can be valid. It cannot be taken back.
-const maxCertificate = 366 * 24 * time.Hour
-
 // Unlock implements holdfast.ClusterServer. A manager that serves is unlocked.
 func (*Server) Unlock(context.Context, *holdfast.UnlockRequest) (*holdfast.UnlockResponse, error) {
 	return nil, errkind.New(errkind.Refused, "this manager is not locked")
-}
-
-// IssueCertificate implements holdfast.ClusterServer.
-func (s *Server) IssueCertificate(_ context.Context, r *holdfast.IssueCertificateRequest) (*holdfast.IssueCertificateResponse, error) {
-	ttl, err := types.DurationFromProto(r.TTL)
-	switch {
-	case err != nil || ttl <= 0 || ttl > maxCertificate:
-		return nil, errkind.Field("ttl", "must be more than 0, and at most %v", maxCertificate)
-	case wire.CheckCaller(r.Name) != nil:
-		return nil, errkind.Field("name", "is empty, too long or not printable")
-	}
-	tx := s.cfg.Store.Root()
-	if store.Nodes.Get(tx, r.Name) != nil {
-		return nil, errkind.Field("name", "is the ID of a node")
-	}
-	c := store.Clusters.Get(tx, s.cfg.ClusterID)
-	chain, err := rules.SignPerson(c, r.CSR, r.Name, r.ReadOnly, ca.Life(s.cfg.Clock(), ttl))
-	if err != nil {
-		return nil, err
-	}
-	return &holdfast.IssueCertificateResponse{Certificate: chain, Roots: c.RootCA.CACert}, nil
 }

@@ -84,8 +84,12 @@ func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest)
 	if err := m.cfg.Node.Change(ctx, state.AddLearner, peer); err != nil {
 		return peer, err
 	}
-	// Otherwise two nodes would have the same name.
-	_, err := m.cfg.Store.Update(ctx, func(tx *store.Tx) error { return rules.RemoveFormerManagers(tx, r.Hostname, r.Replaces) })
+	_, err := m.cfg.Store.Update(ctx, func(tx *store.Tx) error {
+		if err := rules.RemoveFormerManagers(tx, r.Hostname, r.Replaces); err != nil { // otherwise two nodes would have the same name
+			return err
+		}
+		return recordReplaced(tx, nodeID, r)
+	})
 	return peer, err
 }
 
@@ -105,7 +109,7 @@ func (m *Membership) response(raftID uint64) *api.JoinResponse {
 func (m *Membership) checkJoin(r *api.JoinRequest) error {
 	if r.ClusterID != "" && r.ClusterID != m.cfg.ClusterID {
 		return errkind.Field("cluster_id", "the node's state belongs to cluster %s, and this is cluster %s", r.ClusterID, m.cfg.ClusterID).
-			WithHint("to let it join this cluster, empty its state folder")
+			WithHint("to let it join this cluster, use another state folder")
 	}
 	if len(r.Hostname) > maxHostname {
 		return errkind.Field("hostname", "is longer than %d characters", maxHostname)

@@ -7,7 +7,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/leader"
 	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
 )
 
 // makeRoom removes the member that a new manager replaces, if there is one. It comes first, so that a lost voter never counts for a larger quorum.
@@ -16,14 +18,20 @@ func (m *Membership) makeRoom(ctx context.Context, nodeID string, r *api.JoinReq
 	if slices.ContainsFunc(peers, func(p holdfast.Peer) bool { return p.NodeID == nodeID }) {
 		return nil // an earlier attempt has come further
 	}
-	spec := m.cfg.spec()
+	spec, usedBy := m.cfg.spec(), m.joinedWith(r, peers)
 	old := slices.DeleteFunc(slices.Clone(peers), func(p holdfast.Peer) bool {
-		return r.Replaces == "" || p.Hostname != r.Replaces && p.NodeID != r.Replaces
+		return r.Replaces == "" || usedBy != nil || p.Hostname != r.Replaces && p.NodeID != r.Replaces
 	})
 	if len(old) == 0 && spec.AutoReplace { // --replace may be left from this machine's first start
 		old = slices.DeleteFunc(slices.Clone(peers), func(p holdfast.Peer) bool { return p.Hostname != r.Hostname || p.Addr != r.Addr })
 	}
+	inTheWay := slices.IndexFunc(peers, func(p holdfast.Peer) bool { return p.Addr == r.Addr })
 	switch {
+	case len(old) == 0 && usedBy != nil:
+		return errkind.New(errkind.Refused, "has joined with --replace %s before, and its disk may only not be mounted", r.Replaces).
+			On("member", usedBy.Hostname).WithHint("if its state is lost for good, too, use: --replace %s", usedBy.NodeID)
+	case len(old) == 1 && inTheWay >= 0 && peers[inTheWay].RaftID != old[0].RaftID:
+		return nil // the join is refused for its address, so nobody may be removed for it
 	case len(old) == 0:
 		return m.checkRemoved(r.Replaces, peers)
 	case len(old) > 1:
@@ -38,6 +46,31 @@ func (m *Membership) makeRoom(ctx context.Context, nodeID string, r *api.JoinReq
 		return err
 	}
 	return m.cfg.Node.Remove(ctx, old[0].RaftID)
+}
+
+// joinedWith returns the member on the machine of a new manager, if that has joined with the same --replace. Then the flag is a leftover.
+func (m *Membership) joinedWith(r *api.JoinRequest, peers []holdfast.Peer) *holdfast.Peer {
+	for _, p := range peers {
+		sameMachine := p.Hostname == r.Hostname || p.Addr == r.Addr
+		if sameMachine && r.Replaces != "" && store.Nodes.Get(m.cfg.Store.Root(), p.NodeID).GetReplaced() == r.Replaces {
+			return &p
+		}
+	}
+	return nil
+}
+
+// recordReplaced notes on the node of a new manager with which --replace it has joined.
+func recordReplaced(tx *store.Tx, nodeID string, r *api.JoinRequest) (err error) {
+	if r.Replaces == "" {
+		return nil
+	}
+	n, write := leader.NewMember(nodeID, r.Hostname), store.Nodes.Create
+	if old := store.Nodes.Get(tx, nodeID); old != nil {
+		n, write = old.Copy(), store.Nodes.Update
+	}
+	n.Replaced = r.Replaces
+	_, err = write(tx, n)
+	return err
 }
 
 // checkRemoved fails unless the name of a manager to replace is empty, or that of one that was removed. A typing error must not add a voter.

@@ -1,6 +1,7 @@
 package dispatcher_test
 
 import (
+	"errors"
 	"io"
 	"log/slog"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -323,6 +325,40 @@ func TestSessionWaitsForLeader(t *testing.T) {
 		began = time.Now()
 		if _, err := receive(w); err == nil || time.Since(began) > 5*time.Second {
 			t.Errorf("without a leader, it ended after %v with %v", time.Since(began), err)
+		}
+	})
+}
+
+// After a restore, an engine that may have later network keys is led back to the cluster's, once.
+func TestKeysAfterRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		w := f.join("a")
+		w.begin()
+		before := w.session.SessionID
+		var keys []*api.EncryptionKey
+		f.update(func(tx *store.Tx) error {
+			all, err := store.Clusters.FindAll(tx, store.All())
+			c := all[0].Copy()
+			c.Refounding = &api.Refounding{FirstKeyNumber: 1000, KeysBehind: true}
+			err = errors.Join(err, rules.RenewEngineKeys(c, time.Now()))
+			keys = c.NetworkBootstrapKeys
+			_, failed := store.Clusters.Update(tx, c)
+			return errors.Join(err, failed)
+		})
+		steps := func(previous string) (n int) {
+			w.previous = previous
+			for s := w.begin(); !w.session.NetworkBootstrapKeys[0].Equal(keys[0]); n++ {
+				var err error
+				if w.session, err = s.Recv(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			return n
+		}
+		old := steps(before)
+		if again, started := steps(w.session.SessionID), steps(""); old != 2 || again != 0 || started != 0 {
+			t.Errorf("steps: %d at first, %d in the next session, %d after a start", old, again, started)
 		}
 	})
 }

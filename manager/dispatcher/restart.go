@@ -33,7 +33,8 @@ const exitKilled, exitTerminated = 137, 143
 
 // restart is what a session knows of the last start of its engine.
 type restart struct {
-	at time.Time // of the engine's first session
+	at   time.Time // of the engine's first session
+	keys string    // see keysMark
 
 	mu       sync.Mutex
 	suspects map[string]time.Time // tasks that ran before it, with the time of their first report in this session
@@ -64,9 +65,9 @@ func findRestart(tx store.ReadTx, node, previous string) (*restart, error) {
 // begins its next session, which may be at another manager.
 func (r *restart) newSessionID() string {
 	if len(r.suspects) == 0 {
-		return id.New()
+		return id.New() + r.keys
 	}
-	return id.New() + "-" + strconv.FormatInt(r.at.UnixNano(), 10)
+	return id.New() + r.keys + "-" + strconv.FormatInt(r.at.UnixNano(), 10)
 }
 
 // restartIn returns the time in a session ID, or the zero time.

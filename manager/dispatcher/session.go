@@ -2,6 +2,7 @@ package dispatcher
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -43,6 +44,7 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 	if err != nil {
 		return err
 	}
+	restarted.keys = keysMark(s.cluster(tx))
 	own := s.begin(ctx, caller.Name, restarted)
 	defer s.close(own)
 	description := r.Description
@@ -69,6 +71,9 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 	var last *api.SessionMessage
 	return s.watch(ctx, own, s.cfg.Store.Root(), interest, func(tx store.ReadTx) error {
 		next, err := s.sessionMessage(tx, own)
+		if hasOtherKeys := r.SessionID != "" && !strings.Contains(r.SessionID, restarted.keys); err == nil && last == nil && hasOtherKeys {
+			err = leadBack(stream, next, s.cluster(tx))
+		}
 		if err == nil && !next.Equal(last) {
 			last, err = next, stream.Send(next)
 		}

@@ -19,6 +19,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/manager"
+	"holdfast/manager/receive"
 	"holdfast/test/testcluster"
 )
 
@@ -137,5 +138,45 @@ func TestRights(t *testing.T) {
 		if reply, err := f.as(addr, b).open("GET /_ping", ""); err == nil {
 			t.Errorf("a stranger gets %s, %v", reply.Status, reply.Body.Close())
 		}
+	}
+}
+
+// A revocation ends what is open, and refuses what the manager answers without the cluster's state, too.
+func TestRevoked(t *testing.T) {
+	t.Parallel()
+	addr := testcluster.ReservePort(t)
+	_, engine := newEngine(t)
+	f := start(t, manager.Config{Docker: manager.Docker{Listen: []string{"tcp://" + addr}, Engine: engine}})
+	jane := f.person("jane", false)
+	events := must(f.as(addr, jane).open("GET /events?"+filter(`{"type":["secret"]}`), ""))
+	defer events.Body.Close()
+	must(f.client.Access().RevokeCertificate(t.Context(), &holdfast.RevokeCertificateRequest{NameOrSerial: "jane"}))
+	for _, line := range []string{"GET /_ping", "GET /services", "GET /containers/json"} {
+		f.as(addr, jane).want(line, "", 403, "was revoked")
+	}
+	io.Copy(io.Discard, events.Body) //nolint:errcheck // it must only end
+}
+
+// Strangers at one address cannot take the port from others.
+func TestHandshakesAreLimited(t *testing.T) {
+	t.Parallel()
+	addr := testcluster.ReservePort(t)
+	f := start(t, manager.Config{
+		Docker: manager.Docker{Listen: []string{"tcp://" + addr}}, Anonymous: receive.StrangerLimits{PerAddress: 3, Handshake: time.Hour},
+	})
+	closed, stranger := make(chan struct{}, 5), net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	for range cap(closed) {
+		conn := must(stranger.Dial("tcp", addr))
+		defer conn.Close()
+		go func() {
+			io.Copy(io.Discard, conn) //nolint:errcheck // it must only end
+			closed <- struct{}{}
+		}()
+	}
+	<-closed
+	<-closed
+	f.as(addr, f.person("jane", false)).want("GET /_ping", "", 200)
+	if len(closed) > 0 {
+		t.Error("a connection within the limit was closed")
 	}
 }

@@ -39,6 +39,7 @@ func (q *request) admit(viewers bool) (expires time.Time, err error) {
 	if q.caller.Identity, err = ca.IdentityOf(certificate); err != nil {
 		return expires, err
 	}
+	q.caller.Proof = ca.ProofOf(q.TLS.VerifiedChains[0])
 	switch who := q.caller; {
 	case who.Cluster != q.state.ClusterID || who.Role != ca.Admin && who.Role != ca.Viewer:
 		err = errkind.New(errkind.NotAllowed, "the certificate of %s is not that of a person in this cluster", who.Name).WithHint(hint)

@@ -135,9 +135,9 @@ func repeat(was, now, other *api.NodeSpec) {
 }
 
 func (s *Server) removeNode(ctx context.Context, q *request) error {
-	o, err := resolve[*api.Node](ctx, s, q.name)
+	o, err := s.client.ResolveToRemove(ctx, holdfast.Kind_KIND_NODE, q.name)
 	if err == nil {
-		_, err = s.client.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: o.ID, Force: q.flag("force")})
+		_, err = s.client.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: o.GetNode().GetID(), Force: q.flag("force")})
 	}
 	return q.done(http.StatusOK, err)
 }

@@ -47,7 +47,7 @@ type State struct {
 	HasLeader         bool
 }
 
-// Config configures a Server. All fields but Engine are required.
+// Config configures a Server. All fields but Engine and Outdated are required.
 type Config struct {
 	Client *client.Client // of this manager, through a connection on which it may name other callers
 	State  func() State
@@ -56,6 +56,8 @@ type Config struct {
 	Audit  func(call.Event) // called for requests that are refused here, and for changes that are passed to the engine
 	Full   func()           // called when there are too many streams
 	Logger *slog.Logger
+	// Outdated returns why a certificate is refused that TLS has accepted, or nil.
+	Outdated func(ca.Identity, ca.Proof) error
 }
 
 // Server serves the API.
@@ -201,6 +203,9 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 // handle does what a route's traits say, and calls it.
 func (s *Server) handle(ctx context.Context, r route, q *request) error {
 	expires, err := q.admit(r.traits&viewers != 0)
+	if err == nil && q.TLS != nil && s.cfg.Outdated != nil {
+		err = s.cfg.Outdated(q.caller.Identity, q.caller.Proof)
+	}
 	if err != nil {
 		s.cfg.Audit(call.Event{Caller: q.caller, Method: q.Method + " " + q.path, Err: err})
 		return err

@@ -1,19 +1,22 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/ca"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
 const (
-	renewalBatch = 30              // number of workers that renew their certificates at the same time
-	renewalPause = 3 * time.Second // before the next batch of workers
+	renewalBatch = 30               // number of workers that renew their certificates at the same time
+	renewalPause = 3 * time.Second  // before the next batch of workers
+	renewalRetry = 30 * time.Second // until a worker is told again, which has got its certificate and does not use it
 )
 
 // Rotation replaces the cluster's certificate authority, once somebody has asked for that. Managers renew their
@@ -64,6 +67,12 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 		if n.Role == api.NodeRole_MANAGER || n.Certificate.Status.State == api.IssuanceStatus_ROTATE {
 			continue
 		}
+		if issued, err := ca.Describe(n.Certificate.Certificate); err == nil && rules.SignedNow(c, issued) {
+			if wait := issued.IssuedAt().Add(renewalRetry).Sub(tx.Now()); wait > 0 {
+				again = min(cmp.Or(again, wait), wait)
+				continue
+			}
+		}
 		if told++; told > renewalBatch {
 			return renewalPause, nil
 		}
@@ -73,5 +82,5 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 			return 0, err
 		}
 	}
-	return 0, nil
+	return again, nil
 }

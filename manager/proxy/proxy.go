@@ -65,9 +65,10 @@ func (p *Proxy) Forward(ctx context.Context, caller metadata.MD, method string, 
 	if now, forgotten := wire.IsForgottenID(err); forgotten && wire.Incoming(ctx, wire.RequestID) == "" {
 		return p.forward(ctx, caller, method, request, now) // this manager is far behind, and nothing was done
 	}
-	// A manager serves for a moment after it was removed. The leader refuses it then, and not its caller, who can use another manager.
+	// A manager serves for a moment after it was removed, or after the certificate of its connection was replaced. The leader refuses it
+	// then, and not its caller, who can use another manager.
 	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.NotAllowed && e.Object == "node" && e.ID == p.cfg.NodeID {
-		return nil, errkind.New(errkind.NoLeader, "this manager was removed from its cluster").WithHint("nothing was done: use another manager")
+		return nil, errkind.New(errkind.NoLeader, "the leader refuses this manager: %v", e).WithHint("nothing was done: use another manager")
 	}
 	return reply, err
 }

@@ -85,12 +85,12 @@ func CheckOwner(tx store.ReadTx, who ca.Identity) error {
 
 // BlockManager blocks the certificate of a manager that was removed. Only the manager knows when it expires, so the
 // latest time is assumed that is possible unless the setting was lowered. The unlock key is replaced, since the manager had
-// it. But it stays for managers that were left behind by a restore or a forced new cluster: the only manager would lock itself with a key that
-// nobody has seen.
+// it. But it stays for managers that were left behind by a restore or a forced new cluster: that command has just shown the
+// key.
 func BlockManager(tx *store.Tx, n *api.Node) error {
 	return blockCertificate(tx, n.ID, func(c *api.Cluster) time.Time {
-		if c.Spec.EncryptionConfig.AutoLockManagers && store.SameIncarnation(n.Meta.Version.Index, tx.Revision()) {
-			renewUnlockKey(c)
+		if c.Spec.EncryptionConfig.AutoLockManagers && !tx.Inherited(n.Meta.Version.Index) {
+			renewUnlockKey(tx, c, true)
 		}
 		return tx.Now().Add(max(certExpiry(c), defaultCertExpiry))
 	})

@@ -80,12 +80,17 @@ func UpdateCluster(
 	if err := rotate(&c, rotation); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}
-	if err := lock(&c, old.Spec.EncryptionConfig.AutoLockManagers, rotation.GetManagerUnlockKey()); err != nil {
+	if err := lock(tx, &c, old.Spec.EncryptionConfig.AutoLockManagers, rotation.GetManagerUnlockKey()); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}
 	// Clients that send only a part of the settings have 0 here.
 	if c.Spec.CAConfig.ForceRotate = max(spec.CAConfig.ForceRotate, c.RootCA.LastForcedRotation); c.Spec.CAConfig.ForceRotate > c.RootCA.LastForcedRotation {
-		if err := beginRotation(&c, tx.Now()); err != nil {
+		if err := beginRotation(tx, &c); err != nil {
+			return nil, errkind.Naming(err, noun, name)
+		}
+	}
+	if rotation.GetForceRootRotation() {
+		if err := forceRotation(tx, &c); err != nil {
 			return nil, errkind.Naming(err, noun, name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
 
@@ -53,7 +54,7 @@ func RemoveNode(tx *store.Tx, id string, force bool) (*api.Node, error) {
 }
 
 // Dismissed is the status message of a node whose manager was removed from the members.
-const Dismissed = "removed from the managers"
+const Dismissed = kinds.Dismissed
 
 // FormerManagers returns the nodes of managers that are no longer among the members, and have one of the hostnames or IDs.
 func FormerManagers(tx store.ReadTx, members []holdfast.Peer, names ...string) ([]*api.Node, error) {
@@ -61,7 +62,7 @@ func FormerManagers(tx store.ReadTx, members []holdfast.Peer, names ...string) (
 	return slices.DeleteFunc(nodes, func(n *api.Node) bool {
 		named := slices.Contains(names, n.ID) || slices.Contains(names, n.Description.GetHostname())
 		member := slices.ContainsFunc(members, func(p holdfast.Peer) bool { return p.NodeID == n.ID })
-		return !named || member || n.ManagerStatus == nil && n.Status.Message != Dismissed
+		return !named || member || n.ManagerStatus == nil && !kinds.IsFormerManager(n)
 	}), err
 }
 

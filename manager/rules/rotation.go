@@ -1,12 +1,16 @@
 package rules
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
+	"slices"
 	"time"
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/errkind"
 	"holdfast/manager/state/store"
 )
 
@@ -27,13 +31,26 @@ func authority(root *ca.Root) api.RootCA {
 	}
 }
 
+// maxLineage is how many rotations a manager may miss, and still come back.
+const maxLineage = 20
+
 // beginRotation makes the next root. From now on it signs all certificates.
-func beginRotation(c *api.Cluster, now time.Time) error {
-	next, err := ca.NewRoot(now)
+func beginRotation(tx *store.Tx, c *api.Cluster) error {
+	next, err := ca.NewRoot(tx.Now())
 	if err != nil {
 		return err
 	}
-	if err := present(c).CrossSign(next); err != nil {
+	nodes, err := store.Nodes.FindAll(tx, store.All())
+	if err != nil {
+		return err
+	}
+	// Certificates carry the signature of the root before theirs. They need one more for an engine that was off when the last rotation ended.
+	parent := present(c)
+	parent.Cross = nil
+	if slices.ContainsFunc(nodes, func(n *api.Node) bool { return missedRoot(c, n) }) {
+		parent.Cross = ca.Newest(c.RootCA.CrossSignedCACerts, 1)
+	}
+	if err := parent.CrossSign(next); err != nil {
 		return err
 	}
 	c.RootCA.RootRotation = &api.RootRotation{CACert: next.Certificate, CAKey: next.Key, CrossSignedCACert: next.Cross}
@@ -41,33 +58,80 @@ func beginRotation(c *api.Cluster, now time.Time) error {
 	return nil
 }
 
+// missedRoot reports whether an engine is off, and trusts an earlier root.
+func missedRoot(c *api.Cluster, n *api.Node) bool {
+	info := n.Description.GetTLSInfo()
+	return info != nil && n.Status.State != api.NodeStatus_READY && !bytes.Equal(info.TrustRoot, c.RootCA.CACert)
+}
+
+// forceRotation lets the rotation that is under way end without the engines that it waits for.
+func forceRotation(tx *store.Tx, c *api.Cluster) error {
+	if c.RootCA.RootRotation == nil {
+		return errkind.New(errkind.Refused, "the certificate authority is not being replaced").WithHint("begin with: ctl cluster ca --rotate")
+	}
+	forced := *c.RootCA.RootRotation
+	forced.Forced = true
+	c.RootCA.RootRotation = &forced
+	return tx.Needs(store.FormatSlots, "forced rotations")
+}
+
+// Lineage returns the last roots, each signed by the one before it, the newest first.
+func Lineage(c *api.Cluster) []byte {
+	if len(c.RootCA.Lineage) == 0 { // earlier releases kept all of it there
+		return c.RootCA.CrossSignedCACerts
+	}
+	return c.RootCA.Lineage
+}
+
 // FinishRotation replaces the root by the next one, and the join tokens. Call it when no node is outdated.
 func FinishRotation(tx *store.Tx, c *api.Cluster) error {
 	next := authority(signer(c))
-	next.LastForcedRotation = c.RootCA.LastForcedRotation
+	was, errWas := ca.KeyID(c.RootCA.CACert)
+	now, errNow := ca.KeyID(next.CACert)
+	if err := errors.Join(errWas, errNow); err != nil {
+		return err
+	}
+	earlier := c.RootCA.KeyIDs
+	if len(earlier) == 0 {
+		earlier = []string{was}
+	}
+	next.KeyIDs = append([]string{now}, earlier[:min(len(earlier), maxLineage)]...)
+	next.Lineage = ca.Newest(slices.Concat(ca.Newest(next.CrossSignedCACerts, 1), Lineage(c)), maxLineage)
+	next.LastForcedRotation, next.RotatedAt = c.RootCA.LastForcedRotation, store.Timestamp(tx.Now())
 	c = c.Copy()
 	c.RootCA = next
+	c.ClientCertificates = slices.DeleteFunc(c.ClientCertificates, func(r *api.ClientCertificate) bool {
+		return r.Serial != "" && r.RootKeyID != now
+	})
 	_, err := store.Clusters.Update(tx, c)
 	return err
 }
 
-// Outdated returns the nodes whose certificates are not signed by the next root during a rotation. It leaves out managers
+// Outdated returns the nodes that a rotation waits for, since they have no certificate of the next root. It leaves out managers
 // that are down: they get theirs when they come back.
 func Outdated(c *api.Cluster, nodes []*api.Node) []*api.Node {
-	if c.RootCA.RootRotation == nil {
+	rotation := c.RootCA.RootRotation
+	if rotation == nil {
 		return nil
 	}
 	var outdated []*api.Node
 	for _, n := range nodes {
-		if n.Role == api.NodeRole_MANAGER && n.Status.State == api.NodeStatus_DOWN {
-			continue
-		}
-		if len(n.Certificate.Certificate) == 0 && n.Role != api.NodeRole_MANAGER {
-			continue // it has never joined
-		}
-		if d, err := ca.Describe(n.Certificate.Certificate); err != nil || !d.IssuedBy(c.RootCA.RootRotation.CACert) {
+		isManager := n.Role == api.NodeRole_MANAGER
+		switch {
+		case isManager && n.Status.State == api.NodeStatus_DOWN:
+		case !isManager && (rotation.Forced || len(n.Certificate.Certificate) == 0): // without one, it has never joined
+		case !usesRoot(n, rotation.CACert):
 			outdated = append(outdated, n)
 		}
 	}
 	return outdated
+}
+
+// usesRoot reports whether a node's certificate is signed by a root. An engine may fail to store what was issued, so its own report counts.
+func usesRoot(n *api.Node, root []byte) bool {
+	if info := n.Description.GetTLSInfo(); info != nil {
+		return ca.HasPublicKey(root, info.CertIssuerPublicKey)
+	}
+	issued, err := ca.Describe(n.Certificate.Certificate)
+	return err == nil && issued.IssuedBy(root)
 }

@@ -76,16 +76,33 @@ func TestOutdated(t *testing.T) {
 		node("renewed worker", api.NodeRole_WORKER, api.NodeStatus_READY, next),
 		node("removed manager", api.NodeRole_WORKER, api.NodeStatus_DOWN, nil),
 	}
+	for name, uses := range map[string]*ca.Root{"engine that has not stored it": old, "renewed engine": next} {
+		n := node(name, api.NodeRole_WORKER, api.NodeStatus_READY, next)
+		b, err := uses.NewBundle(ca.Identity{Name: name, Role: ca.Worker, Cluster: "c"}, ca.Life(time.Now(), time.Hour))
+		n.Description = &api.NodeDescription{TLSInfo: &api.NodeTLSInfo{}}
+		if err == nil {
+			_, n.Description.TLSInfo.CertIssuerPublicKey, err = b.Issuer()
+		}
+		if nodes = append(nodes, n); err != nil {
+			t.Fatal(err)
+		}
+	}
 	c := &api.Cluster{}
 	if got := rules.Outdated(c, nodes); got != nil {
 		t.Errorf("without a rotation: %v", got)
 	}
 	c.RootCA.RootRotation = &api.RootRotation{CACert: next.Certificate}
-	var got []string
-	for _, n := range rules.Outdated(c, nodes) {
-		got = append(got, n.ID)
-	}
-	if want := []string{"manager", "new manager", "worker", "worker that is off"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	for forced, want := range map[bool][]string{
+		false: {"manager", "new manager", "worker", "worker that is off", "engine that has not stored it"},
+		true:  {"manager", "new manager"},
+	} {
+		c.RootCA.RootRotation.Forced = forced
+		var got []string
+		for _, n := range rules.Outdated(c, nodes) {
+			got = append(got, n.ID)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("forced: %v, got %q, want %q", forced, got, want)
+		}
 	}
 }

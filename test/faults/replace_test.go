@@ -1,10 +1,17 @@
 package faults
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/id"
 	"holdfast/test/testcluster"
 )
 
@@ -57,5 +64,56 @@ func TestReplaceIsRefused(t *testing.T) {
 	}
 	if must(t, c, "cluster", "unlock-key", "-q") == key {
 		t.Error("the lost disk can be unlocked with the present key")
+	}
+}
+
+// --replace that is left on the command line does not replace the member again when its disk is not mounted.
+func TestReplaceIsUsedOnce(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 3)
+	m, disk := c.Members[2], filepath.Join(t.TempDir(), "disk")
+	wipe(t, m)
+	m.Args = []string{"--replace", m.Name}
+	m.Start()
+	m.Kill()
+	if err := errors.Join(os.CopyFS(disk, os.DirFS(m.StateDir)), os.RemoveAll(m.StateDir)); err != nil {
+		t.Fatal(err)
+	}
+	m.Launch()
+	checkEnds(t, m, "--replace "+m.NodeID)
+	if err := errors.Join(os.Chmod(disk, 0o700), os.RemoveAll(m.StateDir)); err != nil {
+		t.Fatal(err)
+	}
+	mountPoint := m.StateDir
+	m.StateDir = disk
+	m.Start()
+	m.Kill()
+	m.StateDir, m.Args = mountPoint, []string{"--replace", m.NodeID}
+	m.Start()
+}
+
+// What is left of a manager is no engine. Its hostname means it for node rm, and the engine on its machine for other commands.
+func TestFormerManagersNode(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 2)
+	former, ctx := c.Members[1], testcluster.Context(t, testcluster.Timeout)
+	must(t, c, "member", "rm", former.Name)
+	must(t, c, "service", "create", "--detach", "--name", "web", "app:1")
+	testcluster.Wait(t, "the reason", func(context.Context) error {
+		if got := c.Ctl("service", "why", "web"); !strings.Contains(got.Out, "no Docker Engine") {
+			return fmt.Errorf("%+v", got)
+		}
+		return nil
+	})
+	engine := &api.Node{ID: id.New(), Description: &api.NodeDescription{Hostname: former.Name}, Status: api.NodeStatus{State: api.NodeStatus_DOWN}}
+	if _, err := c.Members[0].Client().Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{
+		Op: &holdfast.Operation_Create{Create: &holdfast.Object{Target: &holdfast.Object_Node{Node: engine}}},
+	}}}); err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{engine.ID: {"update", "--label-add", "a=b"}, former.NodeID: {"rm"}} {
+		if got := must(t, c, append(append([]string{"node"}, args...), "-q", former.Name)...); strings.TrimSpace(got) != want {
+			t.Errorf("node %s means %s, want %s", args[0], got, want)
+		}
 	}
 }

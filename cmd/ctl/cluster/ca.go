@@ -12,34 +12,46 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
 )
 
 const rotationPoll = 500 * time.Millisecond
 
 func newCA(env *command.Env) *cobra.Command {
-	var rotate, detach bool
+	var rotate, force, detach bool
 	cmd := &cobra.Command{
 		Use:   "ca [flags]",
 		Short: "Show or replace the cluster's certificate authority",
 		Long: `Print the certificate of the cluster's authority. With --rotate there will be a new one: nodes get new certificates while
 they run, and when all have theirs, the old authority is not trusted anymore. Then there are new join tokens, and people need new
 certificates. The command waits for that. It can be interrupted: the managers go on, and "ctl cluster status" shows which nodes
-they wait for.`,
+they wait for. Make a new backup afterwards: engines do not trust a cluster that is restored from an earlier one.
+
+With --force, a rotation that is under way ends without the engines that it waits for. These must leave and join again.`,
 		Example: "  ctl cluster ca --rotate",
 		Args:    command.NoArgs,
 	}
 	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the authority")
 	cmd.Flags().BoolVar(&detach, "detach", false, "do not wait until all nodes have new certificates")
+	cmd.Flags().BoolVar(&force, "force", false, "end the rotation that is under way, without the engines that it waits for")
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
 		found, err := find(ctx, c)
-		if err == nil && rotate {
+		switch {
+		case err != nil:
+		case force: // never together with a new rotation, which would lock all engines out
+			found, err = forceRotation(ctx, env, c)
+		case rotate:
 			next := found.RootCA.LastForcedRotation + 1
 			found, err = update(ctx, c, func(s *api.ClusterSpec) { s.CAConfig.ForceRotate = next }, nil)
 		}
-		if err == nil && rotate && !detach {
+		changes := rotate || force
+		if err == nil && changes && !detach {
 			if err = waitRotated(ctx, env, c); err == nil {
 				found, err = find(ctx, c)
 			}
+		}
+		if err == nil && changes {
+			env.Notef("engines will not trust backups from before the end of the rotation; make a new one: ctl cluster snapshot save FILE")
 		}
 		if err != nil {
 			return err
@@ -47,6 +59,20 @@ they wait for.`,
 		return env.Printf("%s", strings.TrimSpace(string(found.RootCA.CACert)))
 	})
 	return cmd
+}
+
+// forceRotation ends a rotation, and says who is left out.
+func forceRotation(ctx context.Context, env *command.Env, c *client.Client) (*api.Cluster, error) {
+	st, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	found, err := update(ctx, c, nil, &api.KeyRotation{ForceRootRotation: true})
+	if err == nil && len(st.OutdatedNodes) > 0 {
+		env.Notef("no longer waiting for the engines among %s; they must leave and join again: ctl cluster token worker",
+			cli.Clean(strings.Join(st.OutdatedNodes, ", ")))
+	}
+	return found, err
 }
 
 // waitRotated waits until the authority is replaced, and says which nodes it waits for.

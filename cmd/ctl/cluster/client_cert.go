@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/cli"
 )
 
-// defaultTTL is short, because a certificate cannot be taken back.
+// defaultTTL is short, because a lost certificate can be used until somebody notices.
 const defaultTTL = 24 * time.Hour
 
 func newClientCert(env *command.Env) *cobra.Command {
@@ -28,12 +28,14 @@ func newClientCert(env *command.Env) *cobra.Command {
 		Use:   "client-cert [flags] NAME",
 		Short: "Make a certificate for a person who uses ctl on another machine",
 		Long: `Make a certificate with which a person can use ctl on another machine. Unless it is --read-only, its owner
-may do everything that a user of a manager's control socket may do, until it expires. It cannot be taken back. The history shows NAME.
+may do everything that a user of a manager's control socket may do, until it expires or is revoked. The history shows NAME.
+If you use a certificate yourself, the new one expires with yours at the latest, and is revoked with it.
 
 The file also has the private key, so pass it on like a password.`,
 		Example: "  ctl cluster client-cert jane\n  ctl --addr 10.0.0.1:2377 --cert jane.pem service ls",
 		Args:    command.ExactArgs(1),
 	}
+	cmd.AddCommand(newClientCertLs(env), newClientCertRevoke(env))
 	cmd.Flags().StringVar(&file, "file", "", "`FILE` to write, which must not exist (default: NAME.pem)")
 	cmd.Flags().StringVar(&dockerDir, "docker-dir", "", "write ca.pem, cert.pem and key.pem for docker into this `FOLDER` instead")
 	cmd.Flags().DurationVar(&ttl, "ttl", defaultTTL, "how long the certificate is valid")
@@ -63,6 +65,7 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 		return err
 	}
 	b := ca.Bundle{Chain: resp.Certificate, Key: key, Roots: resp.Roots}
+	noteCutShort(env, b, r.TTL)
 	if dockerDir != "" {
 		return writeForDocker(env, dockerDir, b)
 	}
@@ -73,6 +76,15 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 		return env.Printf("Wrote %s. Use it with --cert, or in $CTL_CERT.", file)
 	}
 	return env.Printf("%s", file)
+}
+
+// noteCutShort says so if a certificate is not valid for as long as was asked for.
+func noteCutShort(env *command.Env, b ca.Bundle, ttl *types.Duration) {
+	const rounding = 2 * time.Second // certificates have whole seconds
+	issued, err := ca.Describe(b.Chain)
+	if err == nil && issued.Valid.Until.Sub(issued.IssuedAt()) < time.Duration(ttl.Seconds)*time.Second-rounding {
+		env.Notef("the certificate expires with the one that has issued it, at %s", issued.Valid.Until.Format(time.RFC3339))
+	}
 }
 
 // writeForDocker writes a certificate as the three files that docker reads.

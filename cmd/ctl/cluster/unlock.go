@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"crypto/sha256"
 
 	"github.com/spf13/cobra"
 
@@ -65,7 +66,19 @@ func printUnlockKey(ctx context.Context, env *command.Env, c *client.Client) err
 		return errkind.New(errkind.Refused, "managers are not locked, so there is no unlock key").
 			WithHint("lock them with: ctl cluster update --autolock")
 	}
-	key := ca.FormatUnlockKey(r.UnlockKey)
+	if err := showUnlockKey(env, ca.FormatUnlockKey(r.UnlockKey)); err != nil {
+		return err
+	}
+	// The manager confirms the key, too, but only a moment after this command has ended.
+	digest := sha256.Sum256(r.UnlockKey)
+	if found, err := find(client.ReadLocal(ctx), c); err == nil && found.UnshownUnlockKey != nil {
+		_, err = c.Access().ConfirmUnlockKey(ctx, &holdfast.ConfirmUnlockKeyRequest{Digest: digest[:]})
+		return err
+	}
+	return nil
+}
+
+func showUnlockKey(env *command.Env, key string) error {
 	if !env.HumanOutput() {
 		return env.Printf("%s", key)
 	}

@@ -97,10 +97,16 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
-	if err := command.PrintCreated(env, kinds.Cluster(), updated); err != nil || !o.autolock || !env.HumanOutput() {
+	if err := command.PrintCreated(env, kinds.Cluster(), updated); err != nil || !o.autolock {
 		return err
 	}
-	return printUnlockKey(ctx, env, c)
+	if env.HumanOutput() {
+		return printUnlockKey(ctx, env, c)
+	}
+	if updated.UnshownUnlockKey != nil {
+		env.Notef("managers lock themselves once you have got the key: ctl cluster unlock-key")
+	}
+	return nil
 }
 
 func (o *updateOptions) parse() (edit, error) {

@@ -40,7 +40,7 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, args []strin
 			return err
 		}
 		if r.NewUnlockKey {
-			env.Notef("%s had the unlock key, so it is replaced. Get the new one, and keep it: ctl cluster unlock-key", m.Hostname)
+			env.Notef("%s had the unlock key, so it is replaced. The old one works until you get the new one: ctl cluster unlock-key", m.Hostname)
 		}
 		if env.Quiet() {
 			return env.Printf("%d", m.RaftID)

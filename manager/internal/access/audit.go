@@ -12,6 +12,8 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"holdfast/api/holdfast"
+	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
@@ -77,6 +79,12 @@ func (a *Audit) Record(e call.Event) {
 			attrs = append(attrs, "dropped", dropped)
 		}
 	}
+	if serial := e.Caller.Proof.Serial; serial != "" {
+		attrs = append(attrs, "serial", serial)
+	}
+	if all := certificatesIn(e.Reply); len(all) > 0 {
+		attrs = append(attrs, "certificates", all)
+	}
 	if e.Request != "" {
 		attrs = append(attrs, "request", e.Request)
 	}
@@ -87,6 +95,33 @@ func (a *Audit) Record(e call.Event) {
 		attrs = append(attrs, "message", e.Message)
 	}
 	a.log.Info("call", attrs...)
+}
+
+// certificate is a person's certificate in the audit log.
+type certificate struct {
+	Name    string    `json:"name"`
+	Role    ca.Role   `json:"role"`
+	Serial  string    `json:"serial"`
+	Expires time.Time `json:"expires"`
+}
+
+// certificatesIn returns the certificates that a call has issued or revoked.
+func certificatesIn(reply any) (all []certificate) {
+	switch r := reply.(type) {
+	case *holdfast.IssueCertificateResponse:
+		if c, err := ca.Describe(r.Certificate); err == nil {
+			all = append(all, certificate{c.Owner.Name, c.Owner.Role, c.Serial(), c.Valid.Until.UTC()})
+		}
+	case *holdfast.RevokeCertificateResponse:
+		for _, c := range r.Revoked {
+			role := ca.Admin
+			if c.ReadOnly {
+				role = ca.Viewer
+			}
+			all = append(all, certificate{c.Name, role, c.Serial, store.Time(c.Expiry).UTC()})
+		}
+	}
+	return all
 }
 
 // refuse reports whether another refusal may be recorded, and how many were dropped since the last one.

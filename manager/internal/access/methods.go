@@ -20,11 +20,12 @@ func Methods() map[string]call.Method {
 	}{
 		{"docker.swarmkit.v1.CA", "GetRootCACertificate", call.Local, call.Anyone},
 		{"docker.swarmkit.v1.CA", "GetUnlockKey", call.Revealing, call.Operators},
-		{"docker.swarmkit.v1.NodeCA", "IssueNodeCertificate", call.Writing, call.Anyone}, // with a join token
+		{"docker.swarmkit.v1.NodeCA", "IssueNodeCertificate", call.WritingFirst, call.Anyone}, // with a join token
 		{"docker.swarmkit.v1.NodeCA", "NodeCertificateStatus", call.Reading, call.Anyone},
 
 		{"docker.swarmkit.v1.RaftMembership", "Join Leave", call.Writing, call.Managers},
 		{"holdfast.v1.Raft", "Messages Snapshot Hello", call.Internal, call.Managers},
+		{"holdfast.v1.Incarnations", "Meet", call.Local, call.Anyone}, // only what the root has signed is believed
 
 		{"docker.swarmkit.v1.Dispatcher", "Session Heartbeat UpdateTaskStatus UpdateVolumeStatus Tasks Assignments", call.Serving, call.Workers},
 		{"docker.swarmkit.v1.ResourceAllocator", "AttachNetwork DetachNetwork", call.Writing, call.Workers},
@@ -55,6 +56,7 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.Stacks", "List History GetRelease", call.Reading, call.Readers},
 		{"holdfast.v1.Cluster", "Status", call.LeaderOnly, call.Readers},
 		{"holdfast.v1.Cluster", "IssueCertificate", call.Writing, call.Operators},
+		{"holdfast.v1.Access", "RevokeCertificate ConfirmUnlockKey", call.Writing, call.Operators},
 		{"holdfast.v1.Cluster", "Members", call.LeaderFirst, call.Readers},
 		{"holdfast.v1.Cluster", "RemoveMember MoveLeader Compact", call.Writing, call.Operators},
 		{"holdfast.v1.Cluster", "UpdateMember", call.Revealing, call.Operators}, // there may be no leader before it

@@ -45,6 +45,19 @@ func (m Manager) Root(ctx context.Context, as credentials.TransportCredentials) 
 	return root, err
 }
 
+// LaterRoot asks for the cluster's root, and fails unless that is a trusted one, or has replaced one.
+func (m Manager) LaterRoot(ctx context.Context, trusted []byte) (root []byte, err error) {
+	err = m(ca.FirstContact(), func(conn grpc.ClientConnInterface) error {
+		resp, err := api.NewCAClient(conn).GetRootCACertificate(ctx, &api.GetRootCACertificateRequest{})
+		if err != nil {
+			return errkind.FromStatus(err)
+		}
+		root = resp.Certificate
+		return ca.CheckDescent(root, resp.Lineage, trusted)
+	})
+	return root, err
+}
+
 // Enroll gets a node's first certificate, for a new key. It trusts nobody but the owner of the root whose digest is in the token, and
 // gives that root to keys.
 func (m Manager) Enroll(ctx context.Context, keys *ca.Keychain, r api.IssueNodeCertificateRequest) (b ca.Bundle, err error) {

@@ -12,12 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/netutil"
+	"google.golang.org/grpc/credentials"
 
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/manager/dockerapi"
+	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/socket"
@@ -25,9 +26,6 @@ import (
 
 const (
 	dockerFlag = "--listen-docker-api"
-	// maxDockerConnections is the number of connections to one TCP address. More wait, so that strangers cannot take this manager's file
-	// descriptors.
-	maxDockerConnections = 1024
 	// dockerPatience is how long a request waits for a leader. An election takes less.
 	dockerPatience = 5 * time.Second
 )
@@ -38,6 +36,9 @@ type Server struct {
 	Group, Engine string
 	Self          *peers.Self
 	Vault         *statedir.Vault // a manager that joins gets one later, which is not locked
+
+	// Guard adds the limits for strangers to the credentials of a TCP address, and tracks its connections.
+	Guard func(credentials.TransportCredentials) credentials.TransportCredentials
 
 	member atomic.Pointer[peers.Member] // nil until the manager runs
 }
@@ -63,6 +64,7 @@ func (s *Server) Serve(inner socket.Inner, cfg dockerapi.Config) (stop func() er
 		return stop, err
 	}
 	cfg.Client, cfg.State, cfg.Unlock, cfg.Engine, cfg.Logger = c, s.state, s.Vault.Unlock, engine, s.Self.Logger
+	cfg.Outdated = s.outdated
 	server := dockerapi.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
@@ -105,7 +107,7 @@ func (s *Server) listen(addr string) (net.Listener, error) {
 		if err != nil {
 			return nil, errkind.Field(dockerFlag, "%v", err)
 		}
-		return tls.NewListener(netutil.LimitListener(l, maxDockerConnections), &tls.Config{GetConfigForClient: s.dockerTLS}), nil
+		return listen.Secured(l, s.Guard(listen.HTTPS(&tls.Config{GetConfigForClient: s.dockerTLS}))), nil
 	}
 	return nil, errkind.Field(dockerFlag, "%q is neither unix://PATH nor tcp://HOST:PORT", addr)
 }
@@ -126,7 +128,12 @@ func (s *Server) dockerTLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		return nil, err
 	}
 	root := m.Cluster().RootCA
-	return (&ca.Root{Certificate: root.CACert, Key: root.CAKey}).Serving(m.Clock(), hello.ServerName, local, advertised)
+	return (&ca.Root{Certificate: root.CACert, Key: root.CAKey, Cross: root.CrossSignedCACerts}).
+		Serving(m.Clock(), hello.ServerName, local, advertised)
+}
+
+func (s *Server) outdated(who ca.Identity, p ca.Proof) error {
+	return s.member.Load().CheckProof(who, p) // there is a member, since there was a handshake
 }
 
 func (s *Server) state() dockerapi.State {

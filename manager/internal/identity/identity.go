@@ -4,6 +4,8 @@ package identity
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"sync/atomic"
 	"time"
 
 	"holdfast/api"
@@ -27,6 +29,8 @@ type Keeper struct {
 	Member *peers.Member
 	// Alone is set if the manager has no node in the store and no peers, so that it signs its own certificate.
 	Alone bool
+
+	shown atomic.Pointer[[sha256.Size]byte] // digest of an unlock key that a person has got, until the leader knows that
 }
 
 // Load gives the certificate in a state directory to the manager's keys. Without a valid one the manager goes on: a
@@ -111,12 +115,19 @@ func (i *Identity) returnToCluster(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	root, err := caclient.At(addr).Root(ctx, i.self.Keys.Anonymous())
+	root, err := caclient.At(addr).LaterRoot(ctx, b.Roots)
+	if err != nil { // a manager of an earlier release has the proof in its certificate
+		root, err = caclient.At(addr).Root(ctx, i.self.Keys.Anonymous())
+	}
 	if err != nil || bytes.Equal(root, b.Roots) {
 		return err
 	}
 	b.Roots = root
-	b.Chain, err = caclient.At(addr).Certificate(ctx, i.self.Keys.Anonymous(), b.Key, api.IssueNodeCertificateRequest{NodeID: i.self.NodeID})
+	next := ca.NewKeychain(i.self.Clock)
+	if err := next.Replace(ca.Bundle{Roots: root}); err != nil {
+		return err
+	}
+	b.Chain, err = caclient.At(addr).Certificate(ctx, next.Anonymous(), b.Key, api.IssueNodeCertificateRequest{NodeID: i.self.NodeID})
 	if err == nil {
 		err = i.use(b)
 	}

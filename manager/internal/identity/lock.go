@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/connection"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/statedir"
 	"holdfast/manager/rules"
 )
 
@@ -72,22 +73,26 @@ func (i *Identity) unlockThrough(ctx context.Context, addr string) error {
 	return err
 }
 
+// wantedLock returns how the data keys must be locked, and who can unlock them. ok is false while the state is not loaded.
+func (k *Keeper) wantedLock() (lock statedir.Lock, others []string, ok bool) {
+	c := k.Member.Cluster()
+	if c == nil {
+		return lock, nil, false
+	}
+	if lock.Key, lock.Former = rules.Locks(c); lock.Key != nil {
+		others = k.Member.Peers()
+	}
+	return lock, others, true
+}
+
 // KeepLocked encrypts the data keys as the cluster's settings say, until ctx ends.
 func (k *Keeper) KeepLocked(ctx context.Context) error {
 	for {
-		var key []byte
+		var lock statedir.Lock
 		var others []string
-		err := k.Member.Node.WaitFor(ctx, func() bool {
-			c := k.Member.Cluster()
-			if c == nil {
-				return false
-			}
-			key, others = nil, nil
-			if c.Spec.EncryptionConfig.AutoLockManagers {
-				key, _ = rules.UnlockKeys(c)
-				others = k.Member.Peers()
-			}
-			return k.dir.Vault.Differs(key, others)
+		err := k.Member.Node.WaitFor(ctx, func() (loaded bool) {
+			lock, others, loaded = k.wantedLock()
+			return loaded && k.dir.Vault.Differs(lock, others)
 		})
 		if ctx.Err() != nil {
 			return nil
@@ -95,7 +100,7 @@ func (k *Keeper) KeepLocked(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		renewed, err := k.dir.Vault.Seal(key, others)
+		renewed, err := k.dir.Vault.Seal(lock, others)
 		switch {
 		case err != nil:
 			k.self.Logger.Error("could not change the lock of this manager's state", "err", err)
@@ -104,7 +109,7 @@ func (k *Keeper) KeepLocked(ctx context.Context) error {
 			case <-ctx.Done():
 			}
 		case renewed:
-			k.self.Logger.Info("changed the lock of this manager's state", "locked", key != nil)
+			k.self.Logger.Info("changed the lock of this manager's state", "locked", lock.Key != nil)
 			k.Member.Node.TakeSnapshot() // with the new data key, so that what was written with the old one is soon gone
 		}
 	}

@@ -45,6 +45,9 @@ func (h *hashComparison) statusOf(raftID uint64) string {
 func (m *Member) position() transport.Position {
 	at := m.Store.Applied()
 	p := transport.Position{Revision: at.Revision, Hash: at.Hash, Format: m.Store.ClusterFormat()}
+	if incarnation, revision := m.Store.Position(); revision > 0 {
+		p.Incarnation = incarnation
+	}
 	p.Checkpoint, p.CheckpointHash = m.Store.Checkpoint()
 	return p
 }
@@ -69,7 +72,7 @@ func (m *Member) CompareHashes(ctx context.Context) error {
 			return errStateDiffers(self, f)
 		case f.Split:
 			m.Logger.Error("the managers' states differ, and no majority agrees: "+
-				"stop all managers but one, and let the others join again with empty state folders",
+				"make a backup on each, go on with one (managerd force-new-cluster), and let the others join again with new state folders",
 				"revision", f.Revision, "differ", f.Differ)
 		case len(f.Differ) > 0:
 			m.Logger.Warn("the state of a manager differs from this one's", "revision", f.Revision, "differ", f.Differ)
@@ -109,7 +112,7 @@ func errStateDiffers(self uint64, f agreement.Finding) error {
 	return errkind.New(errkind.Internal,
 		"its state differs from that of most managers at revision %d, because of a fault in its memory, disk or program", f.Revision).
 		On("member", fmt.Sprint(self)).
-		WithHint("remove it with: ctl member rm %d, empty its state folder, and let it join again", self)
+		WithHint("remove it with: ctl member rm %d, move its state folder aside, and let it join again", self)
 }
 
 // StateHash returns how a peer's state hash compares with this manager's: "equal", "differs", or "" if unknown.

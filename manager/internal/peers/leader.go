@@ -94,7 +94,8 @@ func (m *Member) newProxy() *proxy.Proxy {
 func (m *Member) traceForwarded() func(ctx context.Context, method, id string, request any) {
 	known := access.Methods()
 	line := func(method, id string) {
-		if _, err := wire.ParseRequestID(id); err == nil && known[method].Class == call.Writing { // the leader refuses other IDs
+		writes := known[method].Class == call.Writing || known[method].Class == call.WritingFirst
+		if _, err := wire.ParseRequestID(id); err == nil && writes { // the leader refuses other IDs
 			m.Logger.Debug("forwards a write", "request", id, "method", strings.TrimPrefix(method, "/"), "leader", m.leaderAddr())
 		}
 	}

@@ -2,6 +2,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -155,6 +156,17 @@ func (m *Member) Peers() (all []string) {
 	for _, p := range m.Store.Applied().Peers {
 		if p.RaftID != m.RaftID {
 			all = append(all, m.Transport.Addr(p.RaftID))
+		}
+	}
+	return all
+}
+
+// SilentPeers returns the addresses of the other managers that were not heard from for some time.
+func (m *Member) SilentPeers() (all []string) {
+	const silence = 2 * time.Second // peers report once a second at least
+	for _, p := range m.Store.Applied().Peers {
+		if h, _ := m.Transport.Heard(p.RaftID); p.RaftID != m.RaftID && time.Since(h.At) > silence {
+			all = append(all, cmp.Or(m.Transport.Addr(p.RaftID), p.Addr))
 		}
 	}
 	return all

@@ -36,7 +36,7 @@ func Init(stateDir, addr, hostname string, settings ...func(*api.Cluster)) (made
 		return made, err
 	}
 	made.ClusterID, made.NodeID = id.New(), id.New()
-	err = statedir.Create(stateDir, func(dir *statedir.Dir) error {
+	err = statedir.Create(stateDir, statedir.Init, func(dir *statedir.Dir) error {
 		cluster, err := newCluster(made.ClusterID)
 		if err != nil {
 			return err

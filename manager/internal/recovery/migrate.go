@@ -15,6 +15,7 @@ import (
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/migrate"
 	"holdfast/manager/internal/statedir"
+	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
 )
 
@@ -72,7 +73,9 @@ func Migrate(oldDir, newDir string, o MigrateOptions) (done Migrated, err error)
 		if _, err := furnish(dir, cluster, done.NodeID); err != nil {
 			return err
 		}
-		if err := refound(dir.Raft(), s, done.Kept, done.Addr, self.Hostname); err != nil {
+		ident := newIdentity(done.Created)
+		member := holdfast.Peer{RaftID: ident.RaftID, NodeID: ident.NodeID, Addr: done.Addr, Hostname: self.Hostname}
+		if err := raft.Refound(dir.Raft(), ident, s.Refound(member)); err != nil {
 			return err
 		}
 		_, _, err := Replay(dir.Raft()) // read it back before anybody relies on it

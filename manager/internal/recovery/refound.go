@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/task"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
@@ -22,6 +23,18 @@ type Kept struct {
 	Services []KeptService   // by name; only Restore sets it
 	Locked   bool            // managers need the unlock key
 	Others   []holdfast.Peer // the managers that can no longer take part
+	// UnlockKey is set if managers are locked with a key that the operator may not have. It must be shown.
+	UnlockKey []byte
+	// Serving has the addresses of managers that have a quorum. With any, only a forced attempt gets as far as Agree.
+	Serving []string
+}
+
+// Options say how a new incarnation stands towards the earlier ones.
+type Options struct {
+	// Force makes managers of earlier incarnations stop, even if they have a quorum.
+	Force bool
+	// Trial makes a restore a copy with keys of its own. No manager, engine or certificate of the cluster works with it.
+	Trial bool
 }
 
 // KeptService is a service, with the containers that engines keep.
@@ -71,8 +84,61 @@ func keeps(s *store.MemoryStore, c *api.Cluster) Kept {
 	return k
 }
 
-// refound writes the log of a new incarnation. The leader then removes the other managers' nodes, and no longer accepts their certificates.
-func refound(dir storage.Dir, s *store.MemoryStore, kept Kept, addr, hostname string) error {
-	ident := newIdentity(kept.Created)
-	return raft.Refound(dir, ident, s.Refound(holdfast.Peer{RaftID: ident.RaftID, NodeID: ident.NodeID, Addr: addr, Hostname: hostname}))
+// refounding is a new incarnation that is not written yet.
+type refounding struct {
+	Kept
+	store       *store.MemoryStore
+	cluster     *api.Cluster
+	how         api.Refounding
+	newest      uint64 // highest revision that is known to be used
+	incarnation uint64 // set by begin
+}
+
+// plan prepares a new incarnation from a state. It first asks the managers that the state knows, and those at more addresses, and fails if
+// they serve. self is the raft ID of the manager that goes on, if it is a member.
+func plan(s *store.MemoryStore, c *api.Cluster, o Options, self uint64, more ...string) (*refounding, error) {
+	r := &refounding{Kept: keeps(s, c), store: s, cluster: c}
+	r.Others = slices.DeleteFunc(slices.Clone(r.Others), func(p holdfast.Peer) bool { return p.RaftID == self })
+	var addrs []string
+	for _, p := range r.Others {
+		addrs = append(addrs, p.Addr)
+	}
+	for _, addr := range slices.Concat(more, c.Refounding.GetFormerAddrs()) {
+		if !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+		}
+	}
+	newest := r.Revision
+	if !o.Trial {
+		var heard uint64
+		r.Serving, heard = survey(c.ID, addrs)
+		newest = max(newest, heard)
+	}
+	if len(r.Serving) > 0 && !o.Force {
+		return nil, errServing(r.Serving)
+	}
+	r.UnlockKey, _ = rules.UnlockKeys(c)
+	r.newest, r.how = newest, api.Refounding{Forced: o.Force, Trial: o.Trial, FormerAddrs: addrs}
+	return r, nil
+}
+
+// begin fixes the time and the number of the incarnation, and changes the cluster object for it.
+func (r *refounding) begin() (err error) {
+	now := time.Now()
+	r.incarnation, r.how.At = store.NextIncarnation(now, r.newest), store.Timestamp(now)
+	if r.cluster, err = rules.Refound(r.cluster, r.incarnation, r.how); err == nil {
+		r.Tokens = r.cluster.RootCA.JoinTokens
+	}
+	return err
+}
+
+// write writes the log of the incarnation. Its leader then removes the other managers' nodes, and no longer accepts their certificates.
+func (r *refounding) write(dir storage.Dir, addr, hostname string) error {
+	ident := newIdentity(r.Created)
+	member := holdfast.Peer{RaftID: ident.RaftID, NodeID: ident.NodeID, Addr: addr, Hostname: hostname}
+	image, err := r.store.RefoundAs(r.incarnation, member, r.cluster)
+	if err != nil {
+		return err
+	}
+	return raft.Refound(dir, ident, image)
 }

@@ -17,11 +17,14 @@ import (
 )
 
 // Restore creates a new incarnation of a cluster from a backup.
-func Restore(stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (kept Kept, err error) {
+func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Options, agree Agree) (kept Kept, err error) {
+	if o.Force && o.Trial {
+		return kept, errkind.Field("--trial", "displaces nobody, and cannot be used with --force")
+	}
 	if err := listen.CheckAddress("--advertise-remote-api", addr); err != nil {
 		return kept, err
 	}
-	err = statedir.Create(stateDir, func(dir *statedir.Dir) error {
+	err = statedir.Create(stateDir, statedir.Restore, func(dir *statedir.Dir) error {
 		s, at, err := ReadBackup(file, with)
 		if err != nil {
 			return err
@@ -30,19 +33,26 @@ func Restore(stateDir, addr, hostname, file string, with []age.Identity, agree A
 		if err != nil {
 			return err
 		}
-		kept = keeps(s, cluster)
-		kept.At = at
-		if kept.Services, err = keptServices(s.Root()); err != nil {
+		r, err := plan(s, cluster, o, 0)
+		if err != nil {
 			return err
 		}
-		if err := agree(kept); err != nil {
+		defer func() { kept = r.Kept }()
+		r.At = at
+		if r.Services, err = keptServices(s.Root()); err != nil {
 			return err
 		}
-		kept.NodeID = id.New()
-		if _, err := furnish(dir, cluster, kept.NodeID); err != nil {
+		if err := agree(r.Kept); err != nil {
 			return err
 		}
-		return refound(dir.Raft(), s, kept, addr, hostname)
+		r.NodeID = id.New()
+		if err := r.begin(); err != nil {
+			return err
+		}
+		if _, err := furnish(dir, r.cluster, r.NodeID); err != nil {
+			return err
+		}
+		return r.write(dir.Raft(), addr, hostname)
 	})
 	return kept, err
 }

@@ -46,24 +46,6 @@ type Dir struct {
 // Swarm returns the directory, in a state directory, of what a manager needs as a member of a Docker swarm.
 func Swarm(path string) string { return filepath.Join(path, swarmFolder) }
 
-// Create lets fill write the state of a new member to an empty directory. After an error it is empty again, for another try.
-func Create(path string, fill func(*Dir) error) (err error) {
-	d, err := Open(path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, d.Close()) }()
-	if err := d.checkEmpty(); err != nil {
-		return err
-	}
-	if err = fill(d); err != nil {
-		for _, name := range []string{nodeIDFile, certificateFile, keysFile, raftFolder} {
-			err = errors.Join(err, os.RemoveAll(d.file(name)))
-		}
-	}
-	return err
-}
-
 // OpenStopped opens the directory of a manager that does not run, with its data keys. It calls unlockKey if they are locked.
 func OpenStopped(path string, unlockKey func() ([]byte, error)) (*Dir, error) {
 	if _, err := os.Stat(path); err != nil { // Open would create it
@@ -102,10 +84,17 @@ func Open(path string) (*Dir, error) {
 	if err := CheckMigrated(path); err != nil {
 		return nil, err
 	}
-	return lock(path)
+	d, err := lock(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.checkCreated(Init, Restore); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
 }
 
-// lock is Open for Migrate, which may open the target of an unfinished migration.
+// lock is Open for a folder that may be unfinished.
 func lock(path string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, errkind.Field("--state-dir", "%v", err).
@@ -158,6 +147,9 @@ func checkPrivate(path string) error {
 		WithHint("find out who has read it, and close it with: chmod 700 %s", path)
 }
 
+// Path returns where the directory is.
+func (d *Dir) Path() string { return d.path }
+
 // Close releases the lock.
 func (d *Dir) Close() error { return d.lock.Close() }
 
@@ -203,21 +195,6 @@ func (d *Dir) HasLog(joining bool) (bool, error) {
 func errMissing(path string) error {
 	return errkind.Field("--state-dir", "%s is missing, but other parts of the state exist", path).
 		WithHint("check that all disks are mounted. If the file is lost, remove this member from the cluster, and let it join again with an empty folder")
-}
-
-// checkEmpty fails with errkind.Exists if the folder holds anything but the files of a new file system.
-func (d *Dir) checkEmpty() error {
-	entries, err := os.ReadDir(d.path)
-	if err != nil {
-		return fmt.Errorf("state folder: %w", err)
-	}
-	for _, e := range entries {
-		if e.Name() != lockFile && e.Name() != "lost+found" && e.Name() != swarmFolder {
-			return errkind.New(errkind.Exists, "state folder %s is not empty: it holds %s", d.path, e.Name()).
-				WithHint("a new cluster needs an empty folder. To start the manager whose state is there, run: managerd --state-dir %s", d.path)
-		}
-	}
-	return nil
 }
 
 // NodeID returns this node's ID. The first call makes the ID and writes it to disk, before any other node learns it.

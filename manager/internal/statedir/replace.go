@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
+	"time"
 
 	"holdfast/internal/durable"
 	"holdfast/manager/state/raft/storage"
@@ -25,8 +28,8 @@ func (d *Dir) ReplaceLog(write func(storage.Dir) error) error {
 	if err := write(next); err != nil {
 		return err
 	}
-	err := os.RemoveAll(d.file(oldRaftFolder))
-	if err == nil {
+	err := os.Rename(d.file(oldRaftFolder), d.file(oldRaftFolder+time.Now().UTC().Format(".20060102T150405.000Z"))) // it may be the way back
+	if err == nil || errors.Is(err, os.ErrNotExist) {
 		err = os.Rename(d.file(raftFolder), d.file(oldRaftFolder))
 	}
 	if err == nil {
@@ -51,4 +54,12 @@ func (d *Dir) finishReplacing() error {
 		return fmt.Errorf("state folder: %w", err)
 	}
 	return nil
+}
+
+// HasOtherLogs reports whether there are logs beside the present one, which need data keys, too.
+func (d *Dir) HasOtherLogs() (bool, error) {
+	entries, err := os.ReadDir(d.path)
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return e.Name() == swarmFolder || strings.HasPrefix(e.Name(), oldRaftFolder)
+	}), err
 }

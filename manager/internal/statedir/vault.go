@@ -24,6 +24,8 @@ type vaultFile struct {
 	// Locked says that the keys are encrypted with the cluster's unlock key, which is not on this machine.
 	Locked bool   `json:"locked"`
 	Keys   []byte `json:"keys"`
+	// Former has the same keys, encrypted with the unlock key before, until a person has got the present one.
+	Former []byte `json:"former,omitempty"`
 	// Peers are the addresses of the other managers, which can unlock this one.
 	Peers []string `json:"peers,omitempty"`
 }
@@ -37,7 +39,14 @@ type Vault struct {
 	mu   sync.Mutex
 	file vaultFile
 	keys *storage.Keys
-	lock []byte // the unlock key that the file is encrypted with; nil: none
+	lock Lock // of the file, as far as it is known
+}
+
+// Lock has the unlock keys of a vault. Each of them opens it, and without Key it is open.
+type Lock struct{ Key, Former []byte }
+
+func (l Lock) equal(other Lock) bool {
+	return bytes.Equal(l.Key, other.Key) && bytes.Equal(l.Former, other.Former)
 }
 
 // NewVault makes the data key of a new log.
@@ -45,7 +54,7 @@ func (d *Dir) NewVault() error {
 	v := &Vault{path: d.file(keysFile), opened: make(chan struct{}), keys: storage.NewKeys(storage.NewKey())}
 	close(v.opened)
 	d.Vault = v
-	return v.write(v.keys, nil, nil)
+	return v.write(v.keys, Lock{}, nil)
 }
 
 // OpenVault reads the data keys of the log. If they are locked, Unlock must be called.
@@ -88,10 +97,13 @@ func (v *Vault) Opened() <-chan struct{} { return v.opened }
 // open decodes the keys with an unlock key, which is nil if they are not locked.
 func (v *Vault) open(key []byte) error {
 	keys, err := storage.DecodeKeys(v.file.Keys, lockKey(key))
+	if err != nil && len(v.file.Former) > 0 {
+		keys, err = storage.DecodeKeys(v.file.Former, lockKey(key))
+	}
 	if err != nil {
 		return err
 	}
-	v.keys, v.lock = keys, key
+	v.keys, v.lock = keys, Lock{Key: key}
 	close(v.opened)
 	return nil
 }
@@ -141,29 +153,34 @@ func (v *Vault) Peers() []string {
 	return slices.Clone(v.file.Peers)
 }
 
-// Differs reports whether seal would change something.
-func (v *Vault) Differs(key []byte, peers []string) bool {
+// isLockedWith reports whether the file has this lock. After a start, only the key that has opened it is known.
+func (v *Vault) isLockedWith(lock Lock) bool { return lock.equal(v.lock) && v.knowsLock() }
+
+func (v *Vault) knowsLock() bool { return len(v.file.Former) == 0 || v.lock.Former != nil }
+
+// Differs reports whether Seal would change something.
+func (v *Vault) Differs(lock Lock, peers []string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return !bytes.Equal(key, v.lock) || !slices.Equal(peers, v.file.Peers)
+	return !v.isLockedWith(lock) || !slices.Equal(peers, v.file.Peers)
 }
 
-// Seal changes the unlock key, or removes it if it is nil, and records who can unlock this manager. With another unlock key
-// there is a new data key, because the old one may have been read. It reports whether there is one.
-func (v *Vault) Seal(key []byte, peers []string) (renewed bool, err error) {
+// Seal changes the lock, and records who can unlock this manager. With another lock there is a new data key, because the old one may have
+// been read. It reports whether there is one.
+func (v *Vault) Seal(lock Lock, peers []string) (renewed bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
-	case !bytes.Equal(key, v.lock):
+	case !v.isLockedWith(lock):
 		// Nothing may be encrypted with a key that is not on disk.
 		data := storage.NewKey()
-		if err := v.write(storage.NewKeys(append([]storage.Key{data}, v.keys.All()...)...), key, peers); err != nil {
+		if err := v.write(storage.NewKeys(append([]storage.Key{data}, v.keys.All()...)...), lock, peers); err != nil {
 			return false, err
 		}
 		v.keys.Renew(data)
 		return true, nil
 	case !slices.Equal(peers, v.file.Peers):
-		return false, v.write(v.keys, key, peers)
+		return false, v.write(v.keys, lock, peers)
 	}
 	return false, nil
 }
@@ -172,18 +189,23 @@ func (v *Vault) Seal(key []byte, peers []string) (renewed bool, err error) {
 func (v *Vault) Prune() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !v.keys.Forget() {
+	if !v.knowsLock() || !v.keys.Forget() { // writing would shut out the key that is not known
 		return nil
 	}
 	return v.write(v.keys, v.lock, v.file.Peers)
 }
 
-func (v *Vault) write(keys *storage.Keys, lock []byte, peers []string) error {
-	if lock != nil && len(lock) != ca.UnlockKeySize { // Encode would leave the data keys open
-		return fmt.Errorf("state folder: the cluster's unlock key has %d bytes, and must have %d: replace it with: ctl cluster unlock-key --rotate",
-			len(lock), ca.UnlockKeySize)
+func (v *Vault) write(keys *storage.Keys, lock Lock, peers []string) error {
+	for _, key := range [][]byte{lock.Key, lock.Former} {
+		if key != nil && len(key) != ca.UnlockKeySize { // Encode would leave the data keys open
+			return fmt.Errorf("state folder: the cluster's unlock key has %d bytes, and must have %d: replace it with: ctl cluster unlock-key --rotate",
+				len(key), ca.UnlockKeySize)
+		}
 	}
-	f := vaultFile{Format: vaultFormat, Locked: lock != nil, Keys: keys.Encode(lockKey(lock)), Peers: peers}
+	f := vaultFile{Format: vaultFormat, Locked: lock.Key != nil, Keys: keys.Encode(lockKey(lock.Key)), Peers: peers}
+	if lock.Former != nil {
+		f.Former = keys.Encode(lockKey(lock.Former))
+	}
 	data, err := json.MarshalIndent(f, "", "  ")
 	if err == nil {
 		err = durable.WriteFile(v.path, append(data, '\n'))

@@ -19,7 +19,7 @@ func TestWrongUnlockKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := v.Seal([]byte("short"), nil); err == nil {
+	if _, err := v.Seal(Lock{Key: []byte("short")}, nil); err == nil {
 		t.Error("a short unlock key was accepted")
 	}
 	if after, err := os.ReadFile(path); err != nil || string(after) != string(before) {

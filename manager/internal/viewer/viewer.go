@@ -3,7 +3,9 @@ package viewer
 
 import (
 	"encoding/json"
+	"maps"
 	"reflect"
+	"strings"
 
 	"sigs.k8s.io/yaml"
 
@@ -59,6 +61,8 @@ func hide(v reflect.Value) {
 			m.Data = nil
 		case *api.JoinTokens:
 			*m = api.JoinTokens{}
+		case *api.AcceptancePolicy_RoleAdmissionPolicy_Secret: // the hash of a password
+			m.Data = nil
 		case *api.Release: // the request has the Compose file, and the digest would confirm a guess
 			m.Request, m.Digest = nil, nil
 		case *holdfast.GetReleaseResponse:
@@ -83,8 +87,11 @@ func withoutContent(compose string) string {
 	if json.Unmarshal(file["configs"], &configs) != nil {
 		return ""
 	}
+	isExtension := func(key string, _ json.RawMessage) bool { return strings.HasPrefix(key, "x-") } // an anchor there may have the data
+	maps.DeleteFunc(file, isExtension)
 	for _, config := range configs {
 		delete(config, "content")
+		maps.DeleteFunc(config, isExtension)
 	}
 	var err error
 	if file["configs"], err = json.Marshal(configs); err != nil {

@@ -2,19 +2,57 @@ package store
 
 import (
 	"slices"
+	"time"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
 )
 
-// incarnationBits is the number of low bits of a revision that one incarnation of a cluster has for itself.
+// The number of an incarnation is its first revision, which is the time of its beginning in microseconds. No cluster makes a million
+// revisions a second, so a later incarnation begins above all revisions of every earlier one, also of one that it knows nothing of. The
+// numbers stay below 2^53, which JavaScript needs to read them.
+//
+// Earlier releases counted incarnations from 1, and gave each 2^32 revisions. A migration still does.
 const incarnationBits = 32
 
+// NextIncarnation returns the number of an incarnation that begins now. newest is the highest revision that is known to be used.
+func NextIncarnation(now time.Time, newest uint64) uint64 {
+	micros := uint64(max(now.UnixMicro(), 0)) //nolint:gosec // not negative
+	if micros > newest {
+		return micros
+	}
+	const spread = 1 << 40 // a clock is wrong; two attempts must still differ
+	return newest + 1<<incarnationBits + micros%spread
+}
+
 // Refound returns the present state as the beginning of a new incarnation of the cluster, which has one member. Its revisions begin at the next
-// multiple of 2^32, so that one from before is never taken for one from after it. The change log and the requests are gone, since they refer to
+// multiple of 2^32, so it must be the only one that is ever made from this state. The change log and the requests are gone, since they refer to
 // earlier revisions; the versions of specs stay. The other members can never come back.
 func (s *MemoryStore) Refound(member holdfast.Peer) state.Image {
-	next := *s.root.Load()
+	now := s.root.Load()
+	return &image{root: now.refounded(member, now.incarnation+1, (now.revision>>incarnationBits+1)<<incarnationBits), clusterID: s.opts.ClusterID}
+}
+
+// RefoundAs is like Refound, for an incarnation from NextIncarnation that begins with a changed cluster object. That keeps its version.
+func (s *MemoryStore) RefoundAs(incarnation uint64, member holdfast.Peer, c *api.Cluster) (state.Image, error) {
+	next := s.root.Load().refounded(member, incarnation, incarnation)
+	t, b, version := Clusters.AnyTable, newBatch(next, 1), c.Meta.Version.Index
+	encoded, err := t.newer(c, version)
+	if err != nil {
+		return nil, err
+	}
+	changed := state.Change{Kind: t.Kind(), Old: Clusters.Get(s.Root(), c.ID), New: c}
+	if _, err := b.apply(new(t.storeAction(changed, encoded)), version); err != nil {
+		return nil, err
+	}
+	next.keys = b.keys
+	next.db, err = b.commit()
+	return &image{root: next, clusterID: s.opts.ClusterID}, err
+}
+
+func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *root {
+	next := *r
 	traces := newBatch(&next, 0)
 	traces.forget(next.log.entries)
 	next.keys = traces.keys
@@ -23,13 +61,23 @@ func (s *MemoryStore) Refound(member holdfast.Peer) state.Image {
 		next.removed = append(next.removed, p.RaftID)
 	}
 	next.peers = []holdfast.Peer{member}
-	next.incarnation++
+	next.incarnation, next.revision = incarnation, revision
 	next.index++
 	next.term++
-	next.revision = (next.revision>>incarnationBits + 1) << incarnationBits
 	next.log, next.requests = changeLog{floor: next.revision}, requestTable{floor: next.revision}
-	return &image{root: &next, clusterID: s.opts.ClusterID}
+	return &next
 }
 
-// SameIncarnation reports whether two revisions are of one incarnation.
+// Inherited reports whether a revision is of an earlier incarnation.
+func (tx *Tx) Inherited(revision uint64) bool {
+	first := tx.root.incarnation
+	if counted := first < 1<<incarnationBits; counted {
+		first = (first - 1) << incarnationBits
+	}
+	return revision < first
+}
+
+// SameIncarnation reports whether two revisions are of one incarnation, if incarnations are counted.
+//
+// Deprecated: Revisions alone no longer tell. Use Tx.Inherited.
 func SameIncarnation(a, b uint64) bool { return a>>incarnationBits == b>>incarnationBits }

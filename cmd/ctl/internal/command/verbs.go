@@ -92,7 +92,11 @@ func NewRmBy(env *Env, k *kinds.Kind, remove func(ctx context.Context, c *client
 		Args:    MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return Each(args, func(arg string) error {
-				o, err := Resolve(ctx, c, k, arg)
+				found, err := c.ResolveToRemove(ctx, k.Number, arg)
+				if err != nil {
+					return err
+				}
+				o, err := unwrap(k, found)
 				if err != nil {
 					return err
 				}

@@ -29,7 +29,7 @@ func CheckChange(change state.ChangeType, peer holdfast.Peer, peers []holdfast.P
 	case gone:
 		return false, errkind.New(errkind.Refused, "was removed, and its ID is never used again").
 			On("member", fmt.Sprint(peer.RaftID)).
-			WithHint("empty its state folder to let the machine join again")
+			WithHint("to let the machine join again, move its state folder aside")
 	case i >= 0 && peers[i].NodeID != peer.NodeID:
 		return false, errkind.New(errkind.Refused, "is node %s, not %s", peers[i].NodeID, peer.NodeID).
 			On("member", fmt.Sprint(peer.RaftID))

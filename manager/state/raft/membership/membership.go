@@ -63,7 +63,7 @@ func CheckJoin(j Join, peers []holdfast.Peer) (Plan, holdfast.Peer, error) {
 	}
 	if j.HasState {
 		return 0, holdfast.Peer{}, errkind.New(errkind.Refused, "node %s is not a member any more", j.NodeID).
-			WithHint("empty its state folder to let the machine join again")
+			WithHint("to let the machine join again, move its state folder aside")
 	}
 	return Add, holdfast.Peer{}, nil
 }

@@ -278,5 +278,6 @@ func (p *peer) send(stream grpc.ClientStreamingClient[holdfast.Batch, holdfast.B
 		ClusterID: p.transport.cfg.ClusterID, From: p.transport.cfg.RaftID, To: p.id,
 		Revision: at.Revision, Hash: at.Hash, Checkpoint: at.Checkpoint, CheckpointHash: at.CheckpointHash, Process: p.transport.cfg.Process,
 		Format: p.transport.cfg.Format, ClusterFormat: at.Format, Addr: *p.transport.addr.Load(), Version: p.transport.cfg.Version,
+		Incarnation: at.Incarnation,
 	}})
 }

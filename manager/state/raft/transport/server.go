@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/codec"
 )
 
-// hintRemoved is the hint by which a removed member recognizes that it was removed.
+// hintRemoved is the hint by which a removed member recognizes that it was removed, also in earlier releases. People never see it.
 const hintRemoved = "empty its state folder to let the machine join again"
 
 var errRemoved = errors.New("the sender was removed from the cluster")
@@ -58,6 +58,10 @@ func (s *Server) Messages(stream grpc.ClientStreamingServer[holdfast.Batch, hold
 			return err
 		}
 		b := &in.header
+		// Members of an earlier incarnation count as removed, but must not be told so: it may be this one that has to stop.
+		if own := s.t.cfg.Position().Incarnation; own != 0 && b.Incarnation != 0 && b.Incarnation != own {
+			return errkind.New(errkind.Invalid, "message of incarnation %d, this is %d", b.Incarnation, own)
+		}
 		if err := s.check(b.ClusterID, b.From, b.To); err != nil {
 			return err
 		}

@@ -18,6 +18,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc"
@@ -58,6 +59,7 @@ type Position struct {
 	Checkpoint     uint64
 	CheckpointHash []byte
 	Format         uint32 // of the cluster, at Revision
+	Incarnation    uint64 // 0 without a state
 }
 
 // Config configures a transport.
@@ -243,6 +245,7 @@ type Heard struct {
 	Process uint64
 	Reads   uint32 // newest format that its build reads
 	Version string // of its build
+	At      time.Time
 }
 
 func (h *heard) note(b *holdfast.Batch) {
@@ -256,7 +259,7 @@ func (h *heard) note(b *holdfast.Batch) {
 			Revision: b.Revision, Hash: b.Hash, Checkpoint: b.Checkpoint, CheckpointHash: b.CheckpointHash,
 			Format: b.ClusterFormat,
 		},
-		Process: b.Process, Reads: b.Format, Version: b.Version,
+		Process: b.Process, Reads: b.Format, Version: b.Version, At: time.Now(),
 	}
 }
 

@@ -1,0 +1,105 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+)
+
+func newClientCertLs(env *command.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "ls [flags]",
+		Short: "List the certificates of people that have not expired",
+		Args:  command.NoArgs,
+		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
+			found, err := find(ctx, c)
+			if err != nil {
+				return err
+			}
+			return printCertificates(env, found.ClientCertificates)
+		}),
+	}
+}
+
+func newClientCertRevoke(env *command.Env) *cobra.Command {
+	var unlisted bool
+	cmd := &cobra.Command{
+		Use:   "revoke [flags] NAME|SERIAL…",
+		Short: "Take certificates back, and close their connections",
+		Long: `Take back one certificate by its serial, or all that have a name now. Certificates that were made with them are revoked, too.
+Managers refuse them at once, and close their connections.
+
+An admin may have made a backup, which has the authority's key. To take that away, too: ctl cluster ca --rotate`,
+		Example: "  ctl cluster client-cert revoke jane",
+		Args:    command.MinArgs(1),
+	}
+	cmd.Flags().BoolVar(&unlisted, "unlisted", false, "accept a NAME that is not listed, since an earlier release has made its certificate")
+	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+		var revoked []*api.ClientCertificate
+		err := command.Each(args, func(arg string) error {
+			r, err := c.Access().RevokeCertificate(ctx, &holdfast.RevokeCertificateRequest{NameOrSerial: arg, Unlisted: unlisted})
+			revoked = append(revoked, r.GetRevoked()...)
+			return err
+		})
+		if len(revoked) == 0 {
+			return err
+		}
+		return cmp.Or(err, printCertificates(env, revoked))
+	})
+	return cmd
+}
+
+// certificateJSON is a person's certificate, as -o json prints it.
+type certificateJSON struct {
+	Serial   string    `json:"serial"` // empty: all of this name that are not listed
+	Name     string    `json:"name"`
+	Role     string    `json:"role"`
+	Expires  time.Time `json:"expires"`
+	IssuedBy string    `json:"issuedBy"`
+	Status   string    `json:"status"`
+}
+
+func printCertificates(env *command.Env, records []*api.ClientCertificate) error {
+	all := []certificateJSON{}
+	for _, r := range records {
+		c := certificateJSON{
+			Serial: r.Serial, Name: r.Name, Role: "admin", Expires: time.Unix(r.Expiry.GetSeconds(), 0).UTC(), IssuedBy: r.IssuedBy, Status: "valid",
+		}
+		switch {
+		case r.Serial == "":
+			c.Role = "any"
+		case r.ReadOnly:
+			c.Role = "viewer"
+		}
+		if r.Revoked {
+			c.Status = "revoked"
+		}
+		if c.Expires.After(time.Now()) {
+			all = append(all, c)
+		}
+	}
+	p := env.Printer()
+	if p.Format == cli.JSON {
+		return p.JSON(all)
+	}
+	return cli.PrintList(p, cli.View[certificateJSON]{
+		ID:   func(c certificateJSON) string { return cmp.Or(c.Serial, c.Name) },
+		Name: func(c certificateJSON) string { return c.Name },
+		Columns: []cli.Column[certificateJSON]{
+			{Title: "SERIAL", Value: func(c certificateJSON) string { return cmp.Or(c.Serial, "(all that are not listed)") }},
+			{Title: "NAME", Value: func(c certificateJSON) string { return c.Name }},
+			{Title: "ROLE", Value: func(c certificateJSON) string { return c.Role }},
+			{Title: "EXPIRES", Value: func(c certificateJSON) string { return c.Expires.Format(time.RFC3339) }},
+			{Title: "ISSUED BY", Value: func(c certificateJSON) string { return c.IssuedBy }},
+			{Title: "STATUS", Value: func(c certificateJSON) string { return c.Status }},
+		},
+	}, all)
+}

@@ -1,0 +1,114 @@
+package call
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"time"
+
+	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/internal/wire"
+)
+
+// admit returns the class of a method, and who calls it. It fails if the caller may not call the method, or expects
+// another cluster.
+func (i *Interceptor) admit(ctx context.Context, method string) (Class, Caller, error) {
+	m := i.Methods[method]
+	if m.Class == Denied {
+		return m.Class, Caller{}, errkind.New(errkind.NotAllowed, "%s may not be called", method)
+	}
+	caller, err := i.callerOf(ctx, m.Class)
+	if err == nil {
+		err = authorize(caller, method, m.Callers)
+	}
+	if err != nil {
+		i.audit(Event{Caller: caller, Method: method, Err: err})
+		return m.Class, caller, err
+	}
+	if expected := wire.Incoming(ctx, wire.Cluster); expected != "" && expected != i.Cluster {
+		return m.Class, caller, errkind.New(errkind.Refused, "this manager belongs to cluster %s, and the caller expects cluster %s", i.Cluster, expected).
+			WithHint("use only the addresses of managers of one cluster")
+	}
+	return m.Class, caller, i.checkIncarnation(ctx)
+}
+
+// checkIncarnation fails if the caller has been served by a later incarnation of the cluster.
+func (i *Interceptor) checkIncarnation(ctx context.Context) error {
+	header := wire.Incoming(ctx, wire.Incarnation)
+	if header == "" {
+		return nil
+	}
+	seen, err := strconv.ParseUint(header, 10, 64)
+	if err != nil {
+		return errkind.Field(wire.Incarnation, "is not a number")
+	}
+	if own, _ := i.Position(); own < seen {
+		return errkind.New(errkind.NoLeader, "this manager is from before a restore that the caller has seen").On("cluster", i.Cluster).
+			WithHint("use the managers of the restored cluster; if the restore was taken back, start the client again")
+	}
+	return nil
+}
+
+// callerOf returns who makes a call. If another manager forwards the call, that is who called the other manager. It
+// fails if the certificate of either is not accepted here.
+func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error) {
+	c, err := peerOf(ctx)
+	if err == nil && c.Role == ca.Manager && wire.Incoming(ctx, wire.Forwarded) != "" {
+		if err = i.valid(c.Identity, c.Proof); err != nil {
+			return c, err // the audit log names who has called, not whom it claims to call for
+		}
+		via := c
+		c, err = forwardedCaller(ctx)
+		c.via, c.viaProof = via.Identity, via.Proof
+	}
+	if err == nil {
+		err = i.accept(c, class)
+	}
+	return c, err
+}
+
+// accept fails if the certificate of a caller is not accepted, or that of the manager which forwards its call.
+func (i *Interceptor) accept(c Caller, class Class) error {
+	if err := i.valid(c.via, c.viaProof); err != nil {
+		return err
+	}
+	if c.Cluster == i.Cluster && (class == Internal || class == Serving) { // raft's transport and the dispatcher refuse removed nodes
+		return i.current(c.Identity, c.Proof)
+	}
+	return i.valid(c.Identity, c.Proof)
+}
+
+// valid fails for a certificate of another cluster, and for one that is blocked or outdated.
+func (i *Interceptor) valid(c ca.Identity, p ca.Proof) error {
+	switch c.Cluster {
+	case "": // no certificate
+		return nil
+	case i.Cluster:
+		return cmp.Or(i.Blocked(c), i.current(c, p))
+	}
+	return errkind.New(errkind.NotAllowed, "the certificate of %s is for cluster %s, and this is cluster %s", c.Name, c.Cluster, i.Cluster)
+}
+
+// current fails for an outdated certificate.
+func (i *Interceptor) current(c ca.Identity, p ca.Proof) error {
+	if i.Outdated == nil {
+		return nil
+	}
+	return i.Outdated(c, p)
+}
+
+// authorize fails unless a caller may call a method.
+func authorize(c Caller, method string, allowed Callers) error {
+	switch {
+	case !c.expires().IsZero() && !time.Now().Before(c.expires()):
+		return errkind.New(errkind.NotAllowed, "the certificate of %s has expired", c.Name).
+			WithHint("make a new one on a manager: ctl cluster client-cert %s", c.Name)
+	case allowed&setOf(c.Role) != 0:
+		return nil
+	case c.Role == "":
+		return errkind.New(errkind.NotAllowed, "%s may not be called without a certificate", method).
+			WithHint("make one on a manager: ctl cluster client-cert NAME")
+	}
+	return errkind.New(errkind.NotAllowed, "%s may not be called by %s, whose role is %s", method, c.Name, c.Role)
+}

@@ -1,0 +1,104 @@
+// Package incarnation keeps two incarnations of a cluster from serving side by side.
+//
+// A restore or a forced new cluster begins a new incarnation. Managers show their standing to members that are silent, and to the managers
+// of earlier incarnations. When two incarnations meet, both apply the same rule, and the one that yields stops until a person reinstates it.
+package incarnation
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/ca"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+const (
+	// maxSkew is how far the time of a standing may be from this manager's. An old one must not stop managers that were reinstated since.
+	maxSkew = time.Hour
+	// maxLineage keeps a standing within the size that callers without a certificate may send.
+	maxLineage = 20
+)
+
+// met is the standing of another manager, whose signature was checked.
+type met struct {
+	*holdfast.Standing
+	// laterRoot is set if the other has replaced this manager's root, and so believes nothing that this one says.
+	laterRoot bool
+}
+
+func sign(c *api.Cluster, s *holdfast.Standing) (*holdfast.SignedStanding, error) {
+	data, err := s.Marshal()
+	if err != nil {
+		return nil, err
+	}
+	signature, err := (&ca.Root{Certificate: c.RootCA.CACert, Key: c.RootCA.CAKey}).Sign(data)
+	return &holdfast.SignedStanding{
+		Standing: data, Signature: signature, Root: c.RootCA.CACert, Lineage: ca.Newest(rules.Lineage(c), maxLineage),
+	}, err
+}
+
+// open returns a standing that a manager of this cluster has signed. The certificate of a manager is not enough for that: it can be read
+// from the disk of one that was removed.
+func open(c *api.Cluster, signed *holdfast.SignedStanding, now time.Time) (met, error) {
+	if err := ca.CheckDescent(signed.Root, signed.Lineage, c.RootCA.CACert); err != nil {
+		return met{}, err
+	}
+	if err := ca.CheckSigned(signed.Root, signed.Standing, signed.Signature); err != nil {
+		return met{}, err
+	}
+	other := met{Standing: &holdfast.Standing{}}
+	if err := other.Unmarshal(signed.Standing); err != nil {
+		return met{}, err
+	}
+	if other.ClusterID != c.ID || now.Sub(store.Time(other.At)).Abs() > maxSkew {
+		return met{}, errors.New("the standing is of another cluster, or too old")
+	}
+	other.laterRoot = ca.CheckSigned(c.RootCA.CACert, signed.Standing, signed.Signature) != nil
+	return other, nil
+}
+
+// yields returns why a manager must stop after it has met another, or "" if it goes on.
+func yields(own *holdfast.Standing, other met) string {
+	switch {
+	case own.Incarnation == other.Incarnation:
+	case other.laterRoot:
+		if other.Serving {
+			return fmt.Sprintf("another incarnation of the cluster serves at %s, and has replaced this one's certificate authority", other.Addr)
+		}
+	case own.Incarnation < other.Incarnation:
+		if !outlasts(own, other.Standing) {
+			return fmt.Sprintf("a restore or a forced new cluster%s has gone on without it, at %s", since(other.Standing), other.Addr)
+		}
+	case outlasts(other.Standing, own):
+		return fmt.Sprintf("the manager at %s had a quorum when this one was restored or made the only one%s, and that was not forced",
+			other.Addr, since(own))
+	}
+	return ""
+}
+
+// outlasts reports whether an earlier incarnation goes on in spite of a later one.
+func outlasts(earlier, later *holdfast.Standing) bool {
+	return !later.Forced && servedAt(earlier, store.Time(later.RefoundedAt))
+}
+
+// servedAt reports whether a manager had a quorum at a time.
+func servedAt(s *holdfast.Standing, at time.Time) bool {
+	for i, p := range s.Served {
+		lasts := s.Serving && i == len(s.Served)-1 // the time may be from a clock that is ahead
+		if t := at.UnixMicro(); p.GetFrom() <= t && (t <= p.GetUntil() || lasts) {
+			return true
+		}
+	}
+	return false
+}
+
+func since(s *holdfast.Standing) string {
+	if s.RefoundedAt == nil {
+		return ""
+	}
+	return " (" + store.Time(s.RefoundedAt).UTC().Format(time.RFC3339) + ")"
+}

@@ -1,0 +1,100 @@
+package listen
+
+import (
+	"net"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/credentials"
+
+	"holdfast/ca"
+)
+
+// lastWords is how long a connection stays open after its calls are refused, so that those under way get their error.
+const lastWords = time.Second
+
+// Connections knows the open connections that were made with a certificate, and closes those whose certificate is no longer accepted.
+// That also ends streams on which nothing is sent, and what is passed on to a Docker Engine.
+type Connections struct {
+	mu    sync.Mutex
+	check func(ca.Identity, ca.Proof) error // nil until the first Sweep
+	open  map[*trackedConn]struct{}
+}
+
+// trackedConn is the connection below TLS.
+type trackedConn struct {
+	net.Conn
+	all       *Connections
+	who       ca.Identity
+	proof     ca.Proof
+	refusedAt time.Time // when a sweep first found it refused
+}
+
+// Close implements net.Conn.
+func (t *trackedConn) Close() error {
+	t.all.mu.Lock()
+	delete(t.all.open, t)
+	t.all.mu.Unlock()
+	return t.Conn.Close()
+}
+
+// Track returns a server's credentials whose connections are tracked.
+func (c *Connections) Track(creds credentials.TransportCredentials) credentials.TransportCredentials {
+	return tracking{creds, c}
+}
+
+type tracking struct {
+	credentials.TransportCredentials
+	all *Connections
+}
+
+// Clone implements credentials.TransportCredentials.
+func (t tracking) Clone() credentials.TransportCredentials { return t }
+
+// ServerHandshake implements credentials.TransportCredentials.
+func (t tracking) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn := &trackedConn{Conn: raw, all: t.all}
+	secured, info, err := t.TransportCredentials.ServerHandshake(conn)
+	if tls, _ := info.(credentials.TLSInfo); err == nil && len(tls.State.VerifiedChains) > 0 {
+		chain := tls.State.VerifiedChains[0]
+		if who, err := ca.IdentityOf(chain[0]); err == nil { // else every call is refused
+			conn.who, conn.proof = who, ca.ProofOf(chain)
+			t.all.add(conn)
+		}
+	}
+	return secured, info, err
+}
+
+// add tracks a connection, unless it is refused from the start. Then its owner must learn why, and a removed engine is told to stop its
+// containers.
+func (c *Connections) add(conn *trackedConn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.check != nil && c.check(conn.who, conn.proof) != nil {
+		return
+	}
+	if c.open == nil {
+		c.open = map[*trackedConn]struct{}{}
+	}
+	c.open[conn] = struct{}{}
+}
+
+// Sweep closes the connections for which check fails, and returns its errors.
+func (c *Connections) Sweep(check func(ca.Identity, ca.Proof) error) (reasons []error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.check = check
+	for conn := range c.open {
+		err := check(conn.who, conn.proof)
+		switch {
+		case err == nil:
+		case conn.refusedAt.IsZero() && conn.who.Role != ca.Manager: // a manager must connect again at once, with its new certificate
+			conn.refusedAt = time.Now()
+		case time.Since(conn.refusedAt) >= lastWords:
+			reasons = append(reasons, err)
+			delete(c.open, conn)
+			conn.Conn.Close() //nolint:errcheck,gosec // its server notices, and cleans up
+		}
+	}
+	return reasons
+}
