@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -235,6 +236,9 @@ func (l *call) gaveUp() bool {
 	now := time.Now()
 	if l.endless {
 		return l.refused() && now.Sub(l.contact) >= l.c.opts.ConnectWait
+	}
+	if !slices.ContainsFunc(l.tried, func(a attempt) bool { return !a.refused }) && !l.uncertain {
+		return true
 	}
 	if r := l.c.opts.RetryFor; r != 0 && now.Sub(l.start) >= r {
 		return true

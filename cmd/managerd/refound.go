@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -88,8 +89,7 @@ func (p *program) restoreCommand() *cobra.Command {
 				return err
 			}
 			if o.Trial {
-				p.printTrial(o.stateDir, o.advertise)
-				return nil
+				return p.printTrial(o.stateDir, o.advertise)
 			}
 			p.printf("\nRestored cluster %s in %s. ", kept.ClusterID, o.stateDir)
 			p.printNext(o.stateDir, o.advertise, addr, kept.Tokens.Manager)
@@ -168,13 +168,18 @@ func (p *program) agree(k manager.Kept, question string, yes bool) error {
 	return nil
 }
 
-func (p *program) printTrial(stateDir, advertise string) {
+func (p *program) printTrial(stateDir, advertise string) error {
+	socket, err := filepath.Abs(devdir.Socket(stateDir))
+	if err != nil {
+		return err
+	}
 	p.printf(`
 Restored a trial copy in %[1]s. It has a certificate authority of its own, so use ctl through its socket:
 
     managerd --state-dir %[1]s%[2]s --listen-gossip none --listen-control-api unix://%[3]s
     ctl --socket unix://%[3]s service ls
-`, stateDir, addressFlags(advertise), devdir.Socket(stateDir))
+`, stateDir, addressFlags(advertise), socket)
+	return nil
 }
 
 // askUnlockKey asks for the key that unlocks the managers.

@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
 	"holdfast/internal/cli"
 )
 
@@ -92,7 +93,8 @@ func waitRotated(ctx context.Context, env *command.Env, c *client.Client) error 
 		select {
 		case <-time.After(rotationPoll):
 		case <-ctx.Done():
-			return ctx.Err()
+			return errkind.New(errkind.DeadlineReached, "gave up waiting; the managers go on %s", last).
+				WithHint("to end the rotation without the engines among these: ctl cluster ca --force")
 		}
 	}
 }
