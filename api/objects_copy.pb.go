@@ -83,6 +83,7 @@ func (m *Node) CopyInto(c *Node) {
 			c.Attachments[i] = m.Attachments[i].Copy()
 		}
 	}
+	c.ManagerEngine = m.ManagerEngine.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -106,6 +107,25 @@ func (m *Node) TakeSpec(from any) {
 	if o, ok := from.(*Node); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ManagerEngine) Copy() *ManagerEngine {
+	if m == nil {
+		return nil
+	}
+	c := new(ManagerEngine)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ManagerEngine) CopyInto(c *ManagerEngine) {
+	*c = *m
+	if m.CertifiedUntil != nil {
+		c.CertifiedUntil = &types.Timestamp{Seconds: m.CertifiedUntil.Seconds, Nanos: m.CertifiedUntil.Nanos, XXX_unrecognized: bytes.Clone(m.CertifiedUntil.XXX_unrecognized)}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

@@ -61,7 +61,7 @@ func (w *watcher) run(parent context.Context, e *endpoint) error {
 		err = w.receive(s, w.handleCreated)
 	}
 	if err == nil {
-		header, _ := s.Header() //nolint:errcheck // it has come before the message
+		header, _ := s.Header() // it has come before the message
 		err = w.c.readTrailer(header)
 	}
 	if !slow.Stop() && err != nil && parent.Err() == nil {

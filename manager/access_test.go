@@ -23,6 +23,8 @@ import (
 	"holdfast/internal/id"
 	"holdfast/internal/wire"
 	"holdfast/manager"
+	"holdfast/manager/call"
+	"holdfast/manager/state/store"
 )
 
 // as returns a connection through the network with a certificate.
@@ -33,6 +35,15 @@ func (r running) as(t testing.TB, b ca.Bundle) *grpc.ClientConn {
 		t.Fatal(err)
 	}
 	return dial(t, r.ready.Remote, keys.Client())
+}
+
+// managerEngine returns the ID of a new node of an engine that has joined with the token for managers.
+func (r running) managerEngine(t *testing.T) string {
+	t.Helper()
+	eventually(t, func() bool { return r.Cluster().Format >= store.FormatSlots })
+	return must(api.NewNodeCAClient(r.control(t)).IssueNodeCertificate(t.Context(), &api.IssueNodeCertificateRequest{
+		Token: r.Cluster().RootCA.JoinTokens.Manager, CSR: must(ca.Request(must(r.Issue("e", ca.Worker)).Key)),
+	})).NodeID
 }
 
 // TestAccess calls every method of both listeners as everybody, and compares who may call it with testdata/access.txt.
@@ -51,7 +62,7 @@ func TestAccess(t *testing.T) {
 		}
 		callers = append(callers, caller{string(role[strings.IndexByte(string(role), '-')+1:]), m.as(t, b)})
 	}
-	callers = append(callers, caller{name: "stranger"})
+	callers = append(callers, caller{"engine", m.as(t, must(m.Issue(m.managerEngine(t), ca.Manager)))}, caller{name: "stranger"})
 	stranger := &callers[len(callers)-1]
 
 	var methods []string
@@ -139,7 +150,13 @@ func TestAccessTakenAway(t *testing.T) {
 	worker := must(api.NewNodeCAClient(local).IssueNodeCertificate(ctx, &api.IssueNodeCertificateRequest{
 		Token: m.Cluster().RootCA.JoinTokens.Worker, CSR: must(ca.Request(must(m.Issue("w", ca.Worker)).Key)),
 	})).NodeID
-	for _, node := range []string{removed, worker} {
+	engine, formerEngine, removedEngine := m.managerEngine(t), m.managerEngine(t), m.managerEngine(t)
+	for _, node := range []string{formerEngine, removedEngine} {
+		n := must(control.GetNode(ctx, &api.GetNodeRequest{NodeID: node})).Node
+		n.Spec.DesiredRole = api.NodeRole_WORKER
+		must(control.UpdateNode(ctx, &api.UpdateNodeRequest{NodeID: node, NodeVersion: &n.Meta.Version, Spec: &n.Spec}))
+	}
+	for _, node := range []string{removed, worker, removedEngine} {
 		must(control.RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: node, Force: true}))
 	}
 	must(holdfast.NewAccessClient(local).RevokeCertificate(ctx, &holdfast.RevokeCertificateRequest{NameOrSerial: "eve", Unlisted: true}))
@@ -154,6 +171,15 @@ func TestAccessTakenAway(t *testing.T) {
 	}
 	// Raft tells a manager that it was removed, and the dispatcher tells an engine to stop its containers. Both refuse all else themselves.
 	raft, dispatcher := []string{"holdfast.v1.Raft/"}, []string{"docker.swarmkit.v1.Dispatcher/", "docker.swarmkit.v1.LogBroker/Listen"}
+	var forWorkers []string
+	for name, method := range manager.Methods() {
+		if method.Callers&call.Workers != 0 {
+			forWorkers = append(forWorkers, name[1:])
+		}
+	}
+	passedOn := func(name string, role ca.Role) []string { // as an engine says it
+		return []string{wire.CallerForwarded, "true", wire.CallerName, name, wire.CallerRole, string(role), wire.CallerCluster, m.Cluster().ID}
+	}
 	member := as(m.ready.NodeID, ca.Manager)
 	for name, c := range map[string]struct {
 		conn    *grpc.ClientConn
@@ -163,6 +189,13 @@ func TestAccessTakenAway(t *testing.T) {
 		"removed manager":               {as(removed, ca.Manager), nil, raft},
 		"demoted manager":               {as(demoted, ca.Manager), nil, raft},
 		"removed worker":                {as(worker, ca.Worker), nil, dispatcher},
+		"demoted engine":                {as(formerEngine, ca.Manager), nil, forWorkers},
+		"demoted engine, for an admin":  {as(formerEngine, ca.Manager), inNameOf("jane", ca.Admin, time.Hour), forWorkers},
+		"for a demoted engine":          {member, inNameOf(formerEngine, ca.Manager, time.Hour), forWorkers},
+		"removed engine":                {as(removedEngine, ca.Manager), nil, raft},
+		"engine, for an admin":          {as(engine, ca.Manager), passedOn("jane", ca.Admin), nil},
+		"engine, for a manager":         {as(engine, ca.Manager), passedOn(m.ready.NodeID, ca.Manager), nil},
+		"engine, for a removed worker":  {as(engine, ca.Manager), passedOn(worker, ca.Worker), dispatcher},
 		"revoked admin":                 {as("eve", ca.Admin), nil, nil},
 		"revoked viewer":                {as("eve", ca.Viewer), nil, nil},
 		"removed manager, for a worker": {as(removed, ca.Manager), inNameOf(id.New(), ca.Worker, time.Hour), nil},

@@ -78,6 +78,20 @@ func (m *mode) run(ctx context.Context) error {
 	return nil
 }
 
+// lead runs the leader's tasks whenever this manager leads, until ctx ends.
+func (s *services) lead(ctx context.Context) error {
+	defer s.feeder.Wait()
+	return s.member.Lead(ctx, s.leaderTasks)
+}
+
+// confirmLead fails unless this manager leads with a quorum, and no other incarnation is in its way.
+func (s *services) confirmLead(ctx context.Context) error {
+	if err := s.member.Node.ReadIndex(ctx); err != nil || s.calls.Leads() {
+		return err
+	}
+	return errkind.New(errkind.NoLeader, "this manager does not lead")
+}
+
 // leaderTasks returns the tasks for one term.
 func (s *services) leaderTasks() []leader.Task {
 	m := s.member
@@ -94,6 +108,7 @@ func (s *services) leaderTasks() []leader.Task {
 		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID},
 		leader.EngineKeys{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		s.workers.Leader,
+		s.feeder,
 		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},

@@ -57,12 +57,16 @@ func TestCertificateEndsWithItsIssuer(t *testing.T) {
 	for name, c := range map[string]struct {
 		ca.Bundle
 		accepted bool
-	}{"jane": {jane, false}, "bob": {bob, false}, "carl": {carl, false}, "joe": {joe, true}, "a new carl": {issue(t, local, "carl", day), true}} {
+	}{
+		"jane": {jane, false}, "bob": {bob, false}, "carl": {carl, false}, "joe": {joe, true},
+		"a new carl": {issue(t, local, "carl", day), true},
+	} {
 		if got := mayCall(t, managers[0].as(t, c.Bundle), "holdfast.v1.Objects/List"); got != c.accepted {
 			t.Errorf("%s is accepted: %v", name, got)
 		}
 	}
-	entry := fmt.Sprintf(`{"name":"bob","role":"holdfast-admin","serial":%q,"expires":%q}`, bobs.Serial(), bobs.Valid.Until.Format(time.RFC3339))
+	entry := fmt.Sprintf(`{"name":"bob","role":"holdfast-admin","serial":%q,"expires":%q}`,
+		bobs.Serial(), bobs.Valid.Until.Format(time.RFC3339))
 	if strings.Count(log.String(), entry) != 2 {
 		t.Errorf("the audit log does not have %s twice:\n%s", entry, log)
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
+	"holdfast/manager/internal/engines"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"
@@ -64,13 +65,17 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 // build makes the components of a manager that runs, by their names.
 func (m *Manager) build() (map[string]component, error) {
 	member := m.member
-	engines, err := workers.New(member, m.cfg.Gossip, m.metrics.Started)
+	serving, err := workers.New(member, m.cfg.Gossip, m.metrics.Started)
 	if err != nil {
 		return nil, err
 	}
-	s := &services{member: member, mode: m.chooseMode(), workers: engines, guard: incarnation.NewGuard(member, m.dir)}
+	s := &services{member: member, mode: m.chooseMode(), workers: serving, guard: incarnation.NewGuard(member, m.dir)}
 	keeper := &identity.Keeper{Identity: m.identity, Member: member, Alone: s.mode.follows}
 	s.keeper = keeper
+	s.feeder = &engines.Feeder{
+		Store: member.Store, ClusterID: member.ClusterID, RaftID: member.RaftID, Keys: member.Keys, Metrics: m.metrics, Logger: member.Logger,
+		Confirm: s.confirmLead,
+	}
 	s.support = support.New(support.Config{
 		RaftID: member.RaftID, Log: m.log, Store: member.Store, Metrics: m.metrics, WaitFor: member.Node.WaitFor,
 		Connect: func(raftID uint64) (grpc.ClientConnInterface, error) {
@@ -93,13 +98,13 @@ func (m *Manager) build() (map[string]component, error) {
 		"certificate":  keeper.KeepCertificate,
 		"authority":    keeper.FollowAuthority,
 		"autolock":     keeper.KeepLocked,
-		"dispatcher":   engines.Dispatcher.Run,
-		"gossip":       engines.Gossip,
+		"dispatcher":   serving.Dispatcher.Run,
+		"gossip":       serving.Gossip,
 		"trace":        s.support.Trace,
 		"backups":      m.makeBackups,
 		"rotations":    m.noteRotations,
 		"mode":         s.mode.run,
-		"leader":       func(ctx context.Context) error { return member.Lead(ctx, s.leaderTasks) },
+		"leader":       s.lead,
 		"guard":        func(ctx context.Context) error { return m.metrics.Guard(ctx, member.StepDown) },
 	}, nil
 }

@@ -38,8 +38,12 @@ func plantMarkers(t *testing.T, m running) map[string][]byte {
 		return markers[field]
 	}
 	control := api.NewControlClient(conn)
-	must(control.CreateSecret(ctx, &api.CreateSecretRequest{Spec: &api.SecretSpec{Annotations: api.Annotations{Name: "s"}, Data: mark("secret")}}))
-	must(control.CreateConfig(ctx, &api.CreateConfigRequest{Spec: &api.ConfigSpec{Annotations: api.Annotations{Name: "c"}, Data: mark("config")}}))
+	must(control.CreateSecret(ctx, &api.CreateSecretRequest{
+		Spec: &api.SecretSpec{Annotations: api.Annotations{Name: "s"}, Data: mark("secret")},
+	}))
+	must(control.CreateConfig(ctx, &api.CreateConfigRequest{
+		Spec: &api.ConfigSpec{Annotations: api.Annotations{Name: "c"}, Data: mark("config")},
+	}))
 	spec := serviceSpec("web")
 	spec.Task.GetContainer().PullOptions = &api.ContainerSpec_PullOptions{RegistryAuth: string(mark("earlier-login"))}
 	s := must(control.CreateService(ctx, &api.CreateServiceRequest{Spec: spec})).Service
@@ -113,7 +117,7 @@ func readEverything(t *testing.T, conn *grpc.ClientConn) map[string]encodable {
 			Operations: []*holdfast.ReadOperation{{Op: &holdfast.ReadOperation_List{List: &list}}},
 		}))
 		for _, o := range all.Objects {
-			id := o.Value().(kinds.Object).GetID()
+			id := o.Value().GetID()
 			got["get "+id] = must(objects.Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: id}))
 			got["history "+id] = must(objects.History(ctx, &holdfast.HistoryRequest{Kind: k.Number, ID: id, Fields: true}))
 		}

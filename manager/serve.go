@@ -21,6 +21,7 @@ import (
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/access"
+	"holdfast/manager/internal/engines"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/listen"
@@ -47,6 +48,7 @@ type services struct {
 	workers *workers.Workers
 	guard   *incarnation.Guard
 	keeper  *identity.Keeper
+	feeder  *engines.Feeder
 	support *support.Server
 	stacks  *stackapi.Server
 	watches *watchapi.Server
@@ -66,9 +68,10 @@ func (m *Manager) serve(s *services) (err error) {
 		Methods: access.Methods(), Cluster: member.ClusterID, Forward: member.Proxy, Calls: &call.Drain{}, Logger: m.cfg.Logger,
 		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() && s.guard.Clear() },
 		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(member.Store.Root(), who) },
-		Outdated: member.CheckProof, WithLeader: member.Node.WithLeader,
-		Position: member.Store.Position,
-		Audit:    m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
+		Outdated: member.CheckProof, EngineRole: member.EngineRole, WithLeader: member.Node.WithLeader,
+		HasLeader: func() bool { return member.HasLeader() && s.guard.Clear() },
+		Position:  member.Store.Position,
+		Audit:     m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
 	s.watches = watchapi.New(watchapi.Config{
@@ -89,13 +92,14 @@ func (m *Manager) serve(s *services) (err error) {
 	// Messages between managers have their own limits, so that they never wait for clients. Logs wait for slow readers, and must not take
 	// the memory of other requests.
 	requests, batches, lines := receiver(receive.Limits{}), receiver(receive.Limits{Message: listen.MaxMessage}), receiver(receive.Limits{})
-	m.servers = m.listeners.Servers(s.calls)
+	m.servers = m.listeners.Servers(s.calls, engines.Calls{Store: member.Store, ClusterID: member.ClusterID}.Unary)
 	for _, server := range []*grpc.Server{m.servers.Control, m.servers.Remote} {
 		s.register(requests.Registrar(server))
 		s.files.RegisterReflection(requests.Registrar(server))
 	}
 	holdfast.RegisterRaftServer(batches.Registrar(m.servers.Remote), transport.NewServer(member.Transport))
 	holdfast.RegisterIncarnationsServer(requests.Registrar(m.servers.Remote), s.guard)
+	api.RegisterRaftServer(requests.Registrar(m.servers.Remote), s.feeder)
 	api.RegisterLogBrokerServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
 	holdfast.RegisterWorkerLogsServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
 	return nil

@@ -38,8 +38,8 @@ func (r *refounding) addFlags(cmd *cobra.Command) {
 const restoreHelp = `Restore a cluster from a backup that "ctl cluster snapshot save" has made, on any machine, at any address. The folder must be empty.
 
 The cluster is as it was when the backup was made, with its services, secrets, keys and join tokens, and has this one manager. It is refused
-while the managers that the backup names have a quorum, unless --force is given. Earlier managers stop when they meet this one, and keep their
-state. But if they had a quorum now and could only not be reached, this one stops instead, unless --force is given.
+while the managers that the backup names have a quorum, unless --force is given. Earlier managers stop when they meet this one, and
+keep their state. But if they had a quorum now and could only not be reached, this one stops instead, unless --force is given.
 
 --trial tests a backup beside the running cluster. The copy gets a new certificate authority, so no manager, engine or client mistakes it.
 
@@ -163,7 +163,8 @@ func (p *program) agree(k manager.Kept, question string, yes bool) error {
 		return err
 	}
 	if k.UnlockKey != nil {
-		p.printf("\nManagers are locked with this key, which may not be the last one that you have. Keep it:\n\n    %s\n", ca.FormatUnlockKey(k.UnlockKey))
+		p.printf("\nManagers are locked with this key, which may not be the last one that you have. Keep it:\n\n    %s\n",
+			ca.FormatUnlockKey(k.UnlockKey))
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ func (p *program) reinstateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reinstate",
 		Short: "Let a manager start again that a restore has displaced",
-		Long: `When managers from before and after a restore or a forced new cluster meet, one side stops, and does not start again. Its state stays
-as it was. To go on with that side after all, stop the other managers for good, and run this on each of its managers.
+		Long: `When managers from before and after a restore or a forced new cluster meet, one side stops, and does not start again.
+Its state stays as it was. To go on with that side after all, stop the other managers for good, and run this on each of its managers.
 
 If they meet again, the same side stops again. To make it prevail instead, use: managerd force-new-cluster --force`,
 		Args: cobra.NoArgs,

@@ -22,7 +22,10 @@ func layers() [][]string {
 		{"test", "scripts"}, // may import all
 		{"cmd/managerd", "cmd/ctl"},
 		{"manager"},
-		{"manager/internal/recovery", "manager/internal/workers", "manager/internal/following", "manager/internal/dockerserver"},
+		{
+			"manager/internal/engines", "manager/internal/recovery", "manager/internal/workers", "manager/internal/following",
+			"manager/internal/dockerserver",
+		},
 		{"manager/internal/identity", "manager/internal/listen", "manager/internal/incarnation"},
 		{"manager/internal/peers", "manager/internal/statedir"},
 		{"manager/internal/access"},
@@ -30,7 +33,7 @@ func layers() [][]string {
 		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
 		{"manager/leader"},
 		{"manager/rules"},
-		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/caclient"},
+		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/machines", "manager/internal/caclient"},
 		{"manager/internal/viewer"},
 		{"manager/query"},
 		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},

@@ -38,6 +38,8 @@ func nodeName(n *api.Node) string {
 
 func managerStatus(n *api.Node) string {
 	switch {
+	case IsManagerEngine(n):
+		return "engine"
 	case n.ManagerStatus == nil && n.Role == api.NodeRole_MANAGER: // of a Docker swarm, which does not store more
 		return "manager"
 	case n.ManagerStatus == nil:
@@ -48,10 +50,15 @@ func managerStatus(n *api.Node) string {
 	return Word(n.ManagerStatus.Reachability)
 }
 
-// IsWorker reports whether a node is an engine's. A manager's node gets its ManagerStatus a moment after it was created, so the role
-// counts, too.
+// IsWorker reports whether a node is an engine's, also a manager engine's. A manager's node gets its ManagerStatus a moment after it was
+// created, so the role counts, too.
 func IsWorker(n *api.Node) bool {
-	return n.ManagerStatus == nil && n.Role != api.NodeRole_MANAGER && !IsFormerManager(n)
+	return n.ManagerStatus == nil && (n.Role != api.NodeRole_MANAGER || n.ManagerEngine != nil) && !IsFormerManager(n)
+}
+
+// IsManagerEngine reports whether a node is an engine that is a manager in name, so that its socket serves the swarm's API.
+func IsManagerEngine(n *api.Node) bool {
+	return n.GetManagerEngine() != nil && n.Role == api.NodeRole_MANAGER
 }
 
 // Dismissed is the status message of a node whose manager was removed from the members.

@@ -15,6 +15,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/id"
+	"holdfast/internal/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
@@ -89,10 +90,24 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 	}
 	r := &api.GetUnlockKeyResponse{Version: c.Meta.Version}
 	r.UnlockKey, r.OlderKeys = rules.UnlockKeys(c)
-	if caller.Role != ca.Manager && c.UnshownUnlockKey != nil && s.cfg.Showing != nil {
+	switch {
+	case caller.Role == ca.Manager:
+	case caller.Role == call.ManagerEngine && s.asksForItself(caller.Name, c):
+		r.UnlockKey = rules.KeyInForce(c)
+	case c.UnshownUnlockKey != nil && s.cfg.Showing != nil:
 		s.cfg.Showing(ctx, r.UnlockKey)
 	}
+	if caller.Role == call.ManagerEngine {
+		r.OlderKeys = nil
+	}
 	return r, nil
+}
+
+// asksForItself reports whether a manager engine needs the unlock key for a certificate that it has just got, and not for a person.
+func (s *Server) asksForItself(nodeID string, c *api.Cluster) bool {
+	const moment = 5 * time.Second
+	issued, err := ca.Describe(store.Nodes.Get(s.cfg.Store.Root(), nodeID).GetCertificate().Certificate)
+	return err == nil && s.cfg.Clock().Sub(issued.IssuedAt()) < moment && issued.IssuedAt().After(store.Time(c.Meta.UpdatedAt))
 }
 
 // IssueNodeCertificate implements api.NodeCAServer. The transaction sees the present join tokens, whatever state the
@@ -109,7 +124,8 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 		if err != nil {
 			return err
 		}
-		if resp.NodeID = owner.Name; owner.Role == ca.Manager {
+		isEngine := r.Token != "" && r.NodeID == "" || store.Nodes.Get(tx, owner.Name).GetManagerEngine() != nil
+		if resp.NodeID = owner.Name; owner.Role == ca.Manager && !isEngine {
 			if resp.Certificate = chain; store.Nodes.Get(tx, owner.Name) == nil {
 				return nil // the node comes with the member
 			}
@@ -153,12 +169,13 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 	tokens := &c.RootCA.JoinTokens
 	owner := ca.Identity{Name: caller.Name, Role: caller.Role, Cluster: c.ID}
 	switch {
+	case ca.SameToken(tokens.Manager, r.Token) && r.NodeID == "": // a Docker Engine
+		owner.Name, owner.Role = tx.NewID(), ca.Manager
+		return owner, rules.NeedsManagerEngines(tx)
 	case ca.SameToken(tokens.Manager, r.Token):
 		owner.Name, owner.Role = r.NodeID, ca.Manager
 		if !id.Valid(r.NodeID) {
-			// An engine shows the message, but not the hint.
-			return owner, errkind.Field("node_id", "a new manager makes its own ID; a Docker Engine can join only with the token for workers").
-				WithHint("get that with: ctl cluster token worker")
+			return owner, errkind.Field("node_id", "is not the ID of a node")
 		}
 		if store.Nodes.Get(tx, r.NodeID) != nil {
 			return owner, errkind.New(errkind.Refused, "has a certificate already").On(store.Nodes.Noun(), r.NodeID).
@@ -172,7 +189,11 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 	case isReturning(caller, r):
 		owner.Name, owner.Role = r.NodeID, ca.Manager
 		return owner, checkReturning(tx, c, r, now)
-	case caller.Role != ca.Manager && caller.Role != ca.Worker:
+	case caller.Role == ca.Worker || caller.Role == call.ManagerEngine: // its role may have been changed
+		if owner.Role = ca.Worker; kinds.IsManagerEngine(store.Nodes.Get(tx, caller.Name)) {
+			owner.Role = ca.Manager
+		}
+	case caller.Role != ca.Manager:
 		return owner, errkind.New(errkind.NotAllowed, "a certificate needs a join token, or the certificate that it replaces")
 	}
 	return owner, nil
@@ -185,7 +206,7 @@ func checkReturning(tx store.ReadTx, c *api.Cluster, r *api.IssueNodeCertificate
 	refused := errkind.New(errkind.NotAllowed, "a certificate needs a join token, or the certificate or the key that it replaces").
 		WithHint("let the manager join again with an empty state folder")
 	n := store.Nodes.Get(tx, r.NodeID)
-	if n == nil || n.Role != api.NodeRole_MANAGER {
+	if n == nil || n.Role != api.NodeRole_MANAGER || kinds.IsManagerEngine(n) {
 		return refused
 	}
 	had, err := ca.Describe(n.Certificate.Certificate)
@@ -195,22 +216,24 @@ func checkReturning(tx store.ReadTx, c *api.Cluster, r *api.IssueNodeCertificate
 	return nil
 }
 
-// keep stores the certificate of a node. A worker's node may be new.
+// keep stores the certificate of a node. An engine's node may be new.
 func keep(tx *store.Tx, nodeID string, r *api.IssueNodeCertificateRequest, issued api.Certificate) error {
-	if old := store.Nodes.Get(tx, nodeID); old != nil {
-		n := old.Copy()
-		n.Certificate = issued
-		_, err := store.Nodes.Update(tx, n)
-		return err
-	}
-	if r.Token == "" {
+	n, write := store.Nodes.Get(tx, nodeID).Copy(), store.Nodes.Update
+	switch {
+	case n != nil:
+	case r.Token == "":
 		return errkind.New(errkind.NotFound, "was removed from the cluster").On(store.Nodes.Noun(), nodeID).
 			WithHint("let it join again with a token")
+	default:
+		spec := api.NodeSpec{DesiredRole: issued.Role, Membership: api.NodeSpec_ACCEPTED, Availability: r.Availability}
+		if n, write = (&api.Node{ID: nodeID, Role: issued.Role, Spec: spec}), store.Nodes.Create; issued.Role == api.NodeRole_MANAGER {
+			n.ManagerEngine = &api.ManagerEngine{}
+		}
 	}
-	_, err := store.Nodes.Create(tx, &api.Node{
-		ID: nodeID, Certificate: issued,
-		Spec: api.NodeSpec{Membership: api.NodeSpec_ACCEPTED, Availability: r.Availability},
-	})
+	if err := rules.KeepCertificate(n, issued); err != nil {
+		return err
+	}
+	_, err := write(tx, n)
 	return err
 }
 

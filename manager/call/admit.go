@@ -27,7 +27,8 @@ func (i *Interceptor) admit(ctx context.Context, method string) (Class, Caller, 
 		return m.Class, caller, err
 	}
 	if expected := wire.Incoming(ctx, wire.Cluster); expected != "" && expected != i.Cluster {
-		return m.Class, caller, errkind.New(errkind.Refused, "this manager belongs to cluster %s, and the caller expects cluster %s", i.Cluster, expected).
+		return m.Class, caller, errkind.New(errkind.Refused, "this manager belongs to cluster %s, and the caller expects cluster %s",
+			i.Cluster, expected).
 			WithHint("use only the addresses of managers of one cluster")
 	}
 	return m.Class, caller, i.checkIncarnation(ctx)
@@ -54,18 +55,45 @@ func (i *Interceptor) checkIncarnation(ctx context.Context) error {
 // fails if the certificate of either is not accepted here.
 func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error) {
 	c, err := peerOf(ctx)
-	if err == nil && c.Role == ca.Manager && wire.Incoming(ctx, wire.Forwarded) != "" {
-		if err = i.valid(c.Identity, c.Proof); err != nil {
-			return c, err // the audit log names who has called, not whom it claims to call for
+	if err != nil {
+		return c, err
+	}
+	c = i.withRole(c)
+	byManager := c.Role == ca.Manager && wire.Incoming(ctx, wire.Forwarded) != ""
+	byEngine := c.Role == ManagerEngine && !c.docker && wire.Incoming(ctx, wire.CallerForwarded) == "true"
+	if !byManager && !byEngine {
+		c.docker = c.docker || c.Role == ManagerEngine
+		return c, i.accept(c, class)
+	}
+	via, behind := c, forwardedCaller
+	if err := i.valid(via.Identity, via.Proof); err != nil {
+		return via, err // the audit log names who has called, not whom it claims to call for
+	}
+	if byEngine {
+		behind = passedOnCaller
+	}
+	if c, err = behind(ctx); err != nil {
+		return c, err
+	}
+	c = i.withRole(c)
+	c.via, c.viaProof = via.Identity, via.Proof
+	isEngine := c.Cluster != "" && (c.Role == ca.Worker || c.Role == ManagerEngine)
+	if byEngine && !isEngine && c.Identity != (ca.Identity{}) {
+		return via, errkind.New(errkind.NotAllowed, "a manager engine passes on only the calls of engines").WithHint("call managerd itself")
+	}
+	return c, i.accept(c, class)
+}
+
+// withRole returns a caller with the role that its node has now. The certificate of an engine does not tell.
+func (i *Interceptor) withRole(c Caller) Caller {
+	if i.EngineRole != nil && (c.Role == ca.Manager || c.Role == ManagerEngine) {
+		if role := i.EngineRole(c.Name); role != "" {
+			c.Role = role
+		} else if c.Role == ManagerEngine { // it was removed
+			c.Role = ca.Worker
 		}
-		via := c
-		c, err = forwardedCaller(ctx)
-		c.via, c.viaProof = via.Identity, via.Proof
 	}
-	if err == nil {
-		err = i.accept(c, class)
-	}
-	return c, err
+	return c
 }
 
 // accept fails if the certificate of a caller is not accepted, or that of the manager which forwards its call.

@@ -19,6 +19,9 @@ import (
 // LocalUser is the role of a user of this machine, who calls through the control socket. No certificate has it.
 const LocalUser ca.Role = "holdfast-local"
 
+// ManagerEngine is the role of a Docker Engine that is a manager in name. Its certificate says ca.Manager.
+const ManagerEngine ca.Role = "holdfast-manager-engine"
+
 // Caller is who makes a call.
 type Caller struct {
 	ca.Identity        // empty without a certificate
@@ -83,6 +86,16 @@ func forwardedCaller(ctx context.Context) (Caller, error) {
 		Addr: wire.Incoming(ctx, wire.CallerAddr), docker: wire.Incoming(ctx, wire.CallerDocker) == "true",
 		Proof: parseProof(wire.Incoming(ctx, wire.CallerProof)),
 	}
+	return c, wire.CheckCaller(c.String())
+}
+
+// passedOnCaller returns who called the manager engine that passes this call on. The engine copies all other headers from that caller.
+func passedOnCaller(ctx context.Context) (Caller, error) {
+	host, _, _ := net.SplitHostPort(wire.Incoming(ctx, wire.CallerAddr))
+	c := Caller{Addr: host, Identity: ca.Identity{
+		Name: wire.Incoming(ctx, wire.CallerName), Role: ca.Role(wire.Incoming(ctx, wire.CallerRole)),
+		Cluster: wire.Incoming(ctx, wire.CallerCluster),
+	}}
 	return c, wire.CheckCaller(c.String())
 }
 

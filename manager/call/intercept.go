@@ -1,6 +1,7 @@
 package call
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -32,9 +33,13 @@ type Interceptor struct {
 	Methods map[string]Method       // by full name; methods that are not listed are denied
 	Cluster string                  // ID of this cluster, sent as the Cluster trailer
 	Blocked func(ca.Identity) error // returns why a certificate is refused although it is valid, or nil
+	// EngineRole returns ManagerEngine or ca.Worker for a node that is or was a manager engine, and else "". It may be nil.
+	EngineRole func(nodeID string) ca.Role
 	// Outdated returns why a certificate is refused that was accepted when its connection was made, or nil. It may be nil itself.
 	Outdated func(ca.Identity, ca.Proof) error
 	Leads    func() bool // reports whether this manager is the leader
+	// HasLeader reports whether some manager leads. It may be nil.
+	HasLeader func() bool
 	// WithLeader returns a child of ctx that ends soon after the present leader is lost. It may be nil.
 	WithLeader func(context.Context) (context.Context, context.CancelFunc)
 	Forward    Forwarder
@@ -84,6 +89,9 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 		return nil, err
 	}
 	ctx = WithCaller(ctx, caller)
+	if caller.Role == ManagerEngine || caller.via.Role == ManagerEngine {
+		i.awaitLeader(ctx)
+	}
 	var noLeader error
 	if class.forwarded(ctx) && !i.Leads() {
 		reply, noLeader = i.Forward.Forward(ctx, caller.metadata(), info.FullMethod, request)
@@ -104,6 +112,15 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 		}
 	}
 	return reply, err
+}
+
+// awaitLeader waits a moment while an election is under way. A manager engine repeats no call, and after a failed Join it reports an
+// error until it is restarted.
+func (i *Interceptor) awaitLeader(ctx context.Context) {
+	const patience, pause = 4 * time.Second, 20 * time.Millisecond
+	for end := time.Now().Add(patience); i.HasLeader != nil && !i.HasLeader() && ctx.Err() == nil && time.Now().Before(end); {
+		time.Sleep(pause)
+	}
 }
 
 // handleHere handles a call that is not forwarded.
@@ -192,7 +209,7 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 			ctx, cancel = context.WithDeadline(ctx, caller.expires())
 			defer cancel()
 		}
-		stream = &peerStream{stream, ctx, i, caller, class, 0}
+		stream = &peerStream{stream, ctx, i, caller, info.FullMethod, 0}
 	}
 	if class != Internal {
 		if err := stream.SetHeader(metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))); err != nil {
@@ -224,7 +241,7 @@ type peerStream struct {
 	ctx    context.Context
 	i      *Interceptor
 	caller Caller
-	class  Class
+	method string
 	at     uint64 // revision at which the caller was accepted for a message
 }
 
@@ -234,7 +251,8 @@ func (s *peerStream) Context() context.Context { return s.ctx }
 // SendMsg implements grpc.ServerStream.
 func (s *peerStream) SendMsg(reply any) (err error) {
 	if _, at := s.i.Position(); at != s.at { // a watch sends many messages for one revision
-		if err := s.i.accept(s.caller, s.class); err != nil {
+		m, now := s.i.Methods[s.method], s.i.withRole(s.caller)
+		if err := cmp.Or(s.i.accept(now, m.Class), authorize(now, s.method, m.Callers)); err != nil {
 			return err
 		}
 		s.at = at

@@ -59,6 +59,8 @@ const (
 	Viewers // people who may only read; ForViewer removes what they may not see
 	Admins  // people with an admin's certificate, and users of the control socket
 
+	ManagerEngines // they get SwarmKit's services, and none of Holdfast's own
+
 	Operators = Admins | Managers // a manager can sign an admin's certificate, so nothing is gained by denying it
 	Readers   = Operators | Viewers
 	Anyone    = Readers | Workers | Strangers
@@ -73,6 +75,8 @@ func setOf(r ca.Role) Callers {
 		return Workers
 	case ca.Manager:
 		return Managers
+	case ManagerEngine:
+		return ManagerEngines
 	case ca.Viewer:
 		return Viewers
 	case ca.Admin, LocalUser:

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/manager/call"
 	"holdfast/manager/rules"
@@ -32,6 +33,9 @@ func NewMembership(cfg Config) *Membership { return &Membership{cfg: cfg} }
 // fails. A new node joins as a learner, and becomes a voter once it has caught up. For a member that still has its
 // state, Join only updates the address and the hostname.
 func (m *Membership) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinResponse, error) {
+	if caller := call.CallerFrom(ctx); caller.Role == call.ManagerEngine || caller.Role == ca.Worker {
+		return m.joinEngine(ctx, caller, r.Addr)
+	}
 	if err := m.checkJoin(r); err != nil {
 		return nil, err
 	}
@@ -69,6 +73,27 @@ func (m *Membership) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinRes
 		return nil, fmt.Errorf("join: %w", err)
 	}
 	return m.response(peer.RaftID), nil
+}
+
+// joinEngine gives a manager engine a Raft group of its own, with the managers as its other members. It gets no vote among these.
+func (m *Membership) joinEngine(ctx context.Context, caller call.Caller, addr string) (*api.JoinResponse, error) {
+	if host, port, err := net.SplitHostPort(addr); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		addr = net.JoinHostPort(caller.Addr, port)
+	}
+	if err := checkAddr(addr); err != nil {
+		return nil, err
+	}
+	at := m.cfg.Store.Applied()
+	var n *api.Node
+	if err := m.cfg.updateAnew(ctx, func(tx *store.Tx) (err error) {
+		n, err = rules.JoinEngine(tx, caller.Name, addr, membership.NewRaftID(m.cfg.RandomID, at.Peers, at.Removed))
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	resp := m.response(n.ManagerEngine.RaftID)
+	resp.Members, resp.RemovedMembers = append(resp.Members, &api.RaftMember{RaftID: resp.RaftID, NodeID: n.ID, Addr: addr}), nil
+	return resp, nil
 }
 
 func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest) (holdfast.Peer, error) {

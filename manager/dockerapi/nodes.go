@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/manager/dockerapi/convert"
+	"holdfast/manager/internal/machines"
 )
 
 func (s *Server) listNodes(ctx context.Context, q *request) error {
@@ -28,52 +29,75 @@ func (s *Server) listNodes(ctx context.Context, q *request) error {
 	if asked.Memberships, err = enums[api.NodeSpec_Membership](f, "membership", api.NodeSpec_Membership_value); err != nil {
 		return err
 	}
-	show, err := s.showNode(ctx, q)
+	show, view, err := s.showNode(ctx, q)
 	if err != nil {
 		return err
 	}
-	return replyList(q, s.client.Nodes(client.ReadLocal(ctx), asked), show)
+	return replyList(q, only(s.client.Nodes(client.ReadLocal(ctx), asked), func(n *api.Node) bool { return !view.Hides(n) }), show)
 }
 
 func (s *Server) inspectNode(ctx context.Context, q *request) error {
-	show, err := s.showNode(ctx, q)
+	show, _, err := s.showNode(ctx, q)
 	if err != nil {
 		return err
 	}
 	return inspect(s, show)(client.ReadLocal(ctx), q)
 }
 
-// showNode returns the function that converts nodes. Tools ask the node "self" about its machine, so a manager shows what the engine with its hostname reports.
-func (s *Server) showNode(ctx context.Context, q *request) (func(*api.Node) swarm.Node, error) {
+// machineView returns which managers are shown as the manager engine on their machine, and the nodes of all managers.
+func (s *Server) machineView(ctx context.Context) (machines.View, []*api.Node, error) {
+	managers, err := client.Collect(s.client.Nodes(ctx, &api.ListNodesRequest_Filters{Roles: []api.NodeRole{api.NodeRole_MANAGER}}))
+	return machines.Of(managers), managers, err
+}
+
+// showNode returns the function that converts nodes. Tools ask the node "self" about its machine, so a manager beside a plain worker shows
+// what that reports.
+func (s *Server) showNode(ctx context.Context, q *request) (func(*api.Node) swarm.Node, machines.View, error) {
 	c, err := s.cluster(ctx, q)
 	if err != nil {
-		return nil, err
+		return nil, machines.View{}, err
 	}
 	ctx = client.ReadLocal(ctx)
-	members, err := s.client.Cluster().Members(ctx, &holdfast.MembersRequest{})
+	view, managers, err := s.machineView(ctx)
 	if err != nil {
-		return nil, err
+		return nil, view, err
 	}
 	var hostnames []string
-	machines := map[string]swarm.NodeDescription{}
-	for _, m := range members.Members {
-		hostnames = append(hostnames, m.Hostname)
+	workers := map[string]swarm.NodeDescription{}
+	for _, n := range managers {
+		if n.ManagerStatus != nil {
+			hostnames = append(hostnames, n.Description.GetHostname())
+		}
 	}
 	for n, err := range s.engines(ctx, hostnames...) {
 		if err != nil {
-			return nil, err
+			return nil, view, err
 		}
 		if n.Status.State != api.NodeStatus_DOWN {
-			machines[n.Description.Hostname] = convert.Node(n, c).Description
+			workers[n.Description.Hostname] = convert.Node(n, c).Description
 		}
 	}
 	return func(n *api.Node) swarm.Node {
+		n = view.Show(n)
 		out := convert.Node(n, c)
-		if machine, ok := machines[out.Description.Hostname]; ok && n.ManagerStatus != nil {
-			out.Description = machine
+		if worker, ok := workers[out.Description.Hostname]; ok && n.ManagerStatus != nil && n.ManagerEngine == nil {
+			out.Description = worker
 		}
 		return out
-	}, nil
+	}, view, nil
+}
+
+// resolveMachine returns the node that a name means to Docker's clients.
+func (s *Server) resolveMachine(ctx context.Context, name string) (*api.Node, error) {
+	n, err := resolve[*api.Node](ctx, s, name)
+	if err != nil || n.ManagerStatus == nil {
+		return n, err
+	}
+	view, _, err := s.machineView(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return resolve[*api.Node](ctx, s, view.ID(n.ID))
 }
 
 func (s *Server) updateNode(ctx context.Context, q *request) error {
@@ -82,7 +106,7 @@ func (s *Server) updateNode(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	old, err := resolve[*api.Node](ctx, s, q.name)
+	old, err := s.resolveMachine(ctx, q.name)
 	if err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ func (s *Server) unlock(ctx context.Context, q *request) error {
 
 func refuseJoin(context.Context, *request) error {
 	return failure(http.StatusServiceUnavailable, "This node is already part of a swarm. It is a Holdfast manager: "+
-		"managerd init creates a cluster, managerd --join-addr adds a manager, and a Docker Engine joins as a worker through its own socket.")
+		"managerd init creates a cluster, managerd --join-addr adds a manager, and a Docker Engine joins through its own socket.")
 }
 
 // refuseLeave does not answer with Docker's status 503, which docker-py takes for success.

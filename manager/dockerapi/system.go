@@ -109,8 +109,29 @@ func (s *Server) swarmInfo(ctx context.Context, q *request) (info swarm.Info, ho
 			hostname = m.Hostname
 		}
 	}
+	if err := s.countMachines(ctx, &info); err != nil {
+		return info, "", err
+	}
 	if !q.state.HasLeader {
 		info.Error = "The swarm does not have a leader. Nothing can be changed, and this manager's state may be out of date."
 	}
 	return info, hostname, nil
+}
+
+// countMachines makes a manager and the manager engine beside it one node: the engine's.
+func (s *Server) countMachines(ctx context.Context, info *swarm.Info) error {
+	view, managers, err := s.machineView(ctx)
+	for _, n := range managers {
+		switch {
+		case view.Hides(n):
+			info.Nodes, info.Managers = info.Nodes-1, info.Managers-1
+		case n.ManagerStatus == nil && view.Show(n).ManagerStatus != nil:
+			info.Managers++
+		}
+	}
+	info.NodeID = view.ID(info.NodeID)
+	for i, m := range info.RemoteManagers {
+		info.RemoteManagers[i].NodeID = view.ID(m.NodeID)
+	}
+	return err
 }

@@ -26,8 +26,12 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 	if asked.ServiceIDs, err = idsOf[*api.Service](ctx, s, f["service"]); err != nil {
 		return err
 	}
-	if asked.NodeIDs, err = idsOf[*api.Node](ctx, s, f["node"]); err != nil {
-		return err
+	for _, name := range f["node"] {
+		n, err := s.resolveMachine(ctx, name)
+		if err != nil {
+			return err
+		}
+		asked.NodeIDs = append(asked.NodeIDs, n.ID)
 	}
 	tasks := s.client.Tasks(ctx, asked)
 	if _, ofStack := asked.Labels[kinds.StackLabel]; ofStack {

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
+	"holdfast/internal/kinds"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -64,7 +65,7 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 	}
 	told := 0
 	for _, n := range outdated {
-		if n.Role == api.NodeRole_MANAGER || n.Certificate.Status.State == api.IssuanceStatus_ROTATE {
+		if !kinds.IsWorker(n) || n.Certificate.Status.State == api.IssuanceStatus_ROTATE {
 			continue
 		}
 		if issued, err := ca.Describe(n.Certificate.Certificate); err == nil && rules.SignedNow(c, issued) {

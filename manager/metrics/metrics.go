@@ -58,6 +58,8 @@ type Metrics struct {
 	snapshots   prometheus.Histogram
 	replication prometheus.Histogram
 	started     prometheus.Histogram
+	fed         *prometheus.GaugeVec
+	feed        *prometheus.CounterVec
 	checks      checks
 }
 
@@ -80,6 +82,12 @@ func New() *Metrics {
 		bounds: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_bound_reached_total", Help: "Number of times that a bound has refused or delayed something.",
 		}, []string{"bound"}),
+		fed: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "holdfast_manager_engine_fed", Help: "On the leader: whether a manager engine takes its feed.",
+		}, []string{"node"}),
+		feed: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "holdfast_manager_engine_feed_bytes_total", Help: "Bytes that were sent to manager engines, as entries or as snapshots.",
+		}, []string{"form"}),
 		waited:      seconds("holdfast_write_wait_seconds", "How long writes waited for their turn.", tiny),
 		locked:      seconds("swarm_store_memory_store_lock_duration_seconds", "How long writes held the write lock.", tiny),
 		snapshots:   seconds("swarm_raft_snapshot_latency_seconds", "How long it took to write snapshots, with the pauses that leave the disk to writes.", prometheus.ExponentialBuckets(0.01, 2, 15)),
@@ -88,7 +96,7 @@ func New() *Metrics {
 		started:     seconds("swarm_dispatcher_scheduling_delay_seconds", "How long it took from the creation of a task until it ran.", long),
 	}
 	m.registry.MustRegister(
-		m.handled, m.streams, m.ended, m.bounds, m.writes, m.waited, m.locked, m.replication, m.snapshots, m.started,
+		m.handled, m.streams, m.ended, m.bounds, m.writes, m.waited, m.locked, m.replication, m.snapshots, m.started, m.fed, m.feed,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
 	return m
@@ -119,7 +127,23 @@ const (
 	Watchers      Bound = "watchers"
 	Anonymous     Bound = "anonymous"
 	DockerStreams Bound = "docker_streams"
+	EngineFeed    Bound = "engine_feed"
 )
+
+// Feeding records whether a manager engine takes its feed, until ended is called.
+func (m *Metrics) Feeding(nodeID string) (takes func(bool), ended func()) {
+	gauge := m.fed.WithLabelValues(nodeID)
+	return func(ok bool) {
+		if ok {
+			gauge.Set(1)
+		} else {
+			gauge.Set(0)
+		}
+	}, func() { m.fed.DeleteLabelValues(nodeID) }
+}
+
+// Fed records bytes that were sent to a manager engine. form is "entry" or "snapshot".
+func (m *Metrics) Fed(form string, bytes int) { m.feed.WithLabelValues(form).Add(float64(bytes)) }
 
 // Counter returns the function to call whenever a bound is reached. The count shows as 0 until then, so that Prometheus sees the first increase.
 func (m *Metrics) Counter(b Bound) (reached func()) { return m.bounds.WithLabelValues(string(b)).Inc }

@@ -73,7 +73,7 @@ func CheckOwner(tx store.ReadTx, who ca.Identity) error {
 	blocked := c != nil && c.BlacklistedCertificates[who.Name] != nil
 	if who.Role == ca.Manager {
 		if n := store.Nodes.Get(tx, who.Name); n != nil { // a new manager has joined before its node is created
-			blocked = n.Role != api.NodeRole_MANAGER
+			blocked = n.Role != api.NodeRole_MANAGER && n.ManagerEngine == nil // an engine that was demoted is a worker
 		}
 	}
 	if blocked {
@@ -107,7 +107,12 @@ func blockWorker(tx *store.Tx, n *api.Node) error {
 	if err != nil {
 		return nil //nolint:nilerr // nobody can use it
 	}
-	return blockCertificate(tx, n.ID, func(*api.Cluster) time.Time { return certificate.NotAfter })
+	return blockCertificate(tx, n.ID, func(*api.Cluster) time.Time {
+		if asManager := store.Time(n.ManagerEngine.GetCertifiedUntil()); asManager.After(certificate.NotAfter) {
+			return asManager
+		}
+		return certificate.NotAfter
+	})
 }
 
 // blockCertificate records in the cluster object that a node's certificate must be refused until it expires.

@@ -108,7 +108,8 @@ func CheckProof(c *api.Cluster, who ca.Identity, p ca.Proof, now time.Time) erro
 		return errkind.New(errkind.NotAllowed, "the certificate of %s %s", who.Name, why).
 			WithHint("make a new one on a manager: ctl cluster client-cert %s", who.Name)
 	}
-	return errkind.New(errkind.NotAllowed, "the certificate of its connection %s", why).On(store.Nodes.Noun(), who.Name).
+	// A manager engine repeats a call that fails with the words "connection error".
+	return errkind.New(errkind.NotAllowed, "connection error: its certificate %s", why).On(store.Nodes.Noun(), who.Name).
 		WithHint("connect again with the renewed certificate")
 }
 

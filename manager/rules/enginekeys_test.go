@@ -104,7 +104,9 @@ func checkFollows(t *testing.T, name string, engine *keyring, c *api.Cluster, la
 		if i >= late {
 			engine.take(c.NetworkBootstrapKeys)
 			keys := rules.GossipKeys(c)
-			missing := slices.ContainsFunc(keys, func(k []byte) bool { return !slices.Contains(slices.Collect(maps.Values(engine.usable)), string(k)) })
+			missing := slices.ContainsFunc(keys, func(k []byte) bool {
+				return !slices.Contains(slices.Collect(maps.Values(engine.usable)), string(k))
+			})
 			if missing || engine.usable[engine.primary] != string(keys[0]) {
 				t.Errorf("%s: after %d renewals, a key is missing (%v), or it encrypts with the wrong one", name, i, missing)
 			}

@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"math"
+
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/manager/state/store"
@@ -13,7 +15,7 @@ func CreateNode(tx *store.Tx, n *api.Node) (*api.Node, error) {
 	}
 	err := first(
 		func() error {
-			if n.Role != api.NodeRole_WORKER || n.Spec.DesiredRole != api.NodeRole_WORKER || n.ManagerStatus != nil {
+			if n.Role != api.NodeRole_WORKER || n.Spec.DesiredRole != api.NodeRole_WORKER || n.ManagerStatus != nil || n.ManagerEngine != nil {
 				return errkind.New(errkind.Refused, "the node of a manager cannot be created: managers create their own nodes").
 					WithHint("start a manager that joins the cluster")
 			}
@@ -57,6 +59,8 @@ func updateNode(tx *store.Tx, n *api.Node) (*api.Node, error) {
 		field = "manager_status"
 	case !n.Certificate.Equal(&old.Certificate):
 		field = "certificate"
+	case !n.ManagerEngine.Equal(old.ManagerEngine):
+		field = "manager_engine"
 	default:
 		return replaceNode(tx, old, n)
 	}
@@ -66,14 +70,14 @@ func updateNode(tx *store.Tx, n *api.Node) (*api.Node, error) {
 
 func replaceNode(tx *store.Tx, old, n *api.Node) (*api.Node, error) {
 	err := first(
-		func() error { return checkRole(old, &n.Spec) },
+		func() error { return checkRole(tx, old, &n.Spec) },
 		func() error { return checkNode(n) },
 		func() error { return checkDrain(tx, &old.Spec, &n.Spec) },
 	)
 	if err != nil {
 		return nil, errkind.Naming(err, store.Nodes.Noun(), nodeName(old))
 	}
-	return store.Nodes.Update(tx, maintained(tx, old, n))
+	return store.Nodes.Update(tx, withRole(old, maintained(tx, old, n)))
 }
 
 // maintained returns the next version of a node, with the fields from which the managers' timers count. Clients cannot move these.
@@ -87,19 +91,6 @@ func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
 	return &next
 }
 
-// checkRole refuses to change a node's role: managers and workers are different programs.
-func checkRole(old *api.Node, spec *api.NodeSpec) error {
-	if spec.DesiredRole == old.Spec.DesiredRole {
-		return nil
-	}
-	e := errkind.New(errkind.Refused, "cannot be changed: a manager is a managerd, and a worker is a Docker Engine")
-	e.Field = "spec.desired_role"
-	if old.Spec.DesiredRole == api.NodeRole_MANAGER {
-		return e.WithHint("to remove this manager: ctl member rm %s", nodeName(old))
-	}
-	return e.WithHint("to add a manager, also beside this engine, run the managerd command that this prints: ctl cluster token manager")
-}
-
 func checkNode(n *api.Node) error {
 	return first(
 		func() error { return checkLabels("spec.annotations", &n.Spec.Annotations) },
@@ -107,6 +98,12 @@ func checkNode(n *api.Node) error {
 		func() error { return checkEnum("spec.membership", n.Spec.Membership, api.NodeSpec_Membership_name) },
 		func() error {
 			return checkEnum("spec.availability", n.Spec.Availability, api.NodeSpec_Availability_name)
+		},
+		func() error {
+			if n.Spec.ListenPort > math.MaxUint16 {
+				return errkind.Field("spec.listen_port", "%d is no port", n.Spec.ListenPort)
+			}
+			return nil
 		},
 		func() error { return checkEnum("status.state", n.Status.State, api.NodeStatus_State_name) },
 	)

@@ -116,6 +116,10 @@ func removable(tx *store.Tx, id string, force bool) (*api.Node, error) {
 		return nil, errkind.New(errkind.Refused, "is a manager and still a member of the cluster").
 			On(store.Nodes.Noun(), name).WithHint("remove the manager from the cluster first: ctl member rm %s", name)
 	}
+	if kinds.IsManagerEngine(n) && n.Status.State == api.NodeStatus_READY { // only a worker is told to stop its containers
+		return nil, errkind.New(errkind.Refused, "is a cluster manager, and must be demoted to worker before removal").
+			On(store.Nodes.Noun(), name).WithHint("ctl node demote %s", name)
+	}
 	// A manager's node may still be READY although the manager was just removed.
 	if n.Status.State == api.NodeStatus_READY && n.ManagerStatus == nil && !force {
 		return nil, errkind.New(errkind.Refused, "is not down").

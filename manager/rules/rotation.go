@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
 
@@ -116,7 +117,7 @@ func Outdated(c *api.Cluster, nodes []*api.Node) []*api.Node {
 	}
 	var outdated []*api.Node
 	for _, n := range nodes {
-		isManager := n.Role == api.NodeRole_MANAGER
+		isManager := n.Role == api.NodeRole_MANAGER && !kinds.IsManagerEngine(n)
 		switch {
 		case isManager && n.Status.State == api.NodeStatus_DOWN:
 		case !isManager && (rotation.Forced || len(n.Certificate.Certificate) == 0): // without one, it has never joined

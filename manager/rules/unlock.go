@@ -40,6 +40,15 @@ func Locks(c *api.Cluster) (key, former []byte) {
 	}
 }
 
+// KeyInForce returns the one unlock key that a person is known to have, or nil if managers are not locked. Manager engines take only one.
+func KeyInForce(c *api.Cluster) []byte {
+	key, former := Locks(c)
+	if former != nil {
+		return former
+	}
+	return key
+}
+
 // ConfirmUnlockKey records that a person has got the key with a SHA-256, unless that was replaced since.
 func ConfirmUnlockKey(tx *store.Tx, c *api.Cluster, digest []byte) error {
 	key, _ := UnlockKeys(c)

@@ -23,8 +23,10 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if !strings.Contains(string(out), "This page comes from a container") || !strings.Contains(string(out), "The same 4 containers run") {
-		t.Errorf("the demo says\n%s", out)
+	for _, want := range []string{"ENGINE VERSION", "This page comes from a container", "The same 4 containers run"} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("the demo does not say %q:\n%s", want, out)
+		}
 	}
 	if state := e.must("info", "--format", "{{.Swarm.LocalNodeState}}"); state != "inactive" || e.containers() != "" || e.must("images", "--quiet") != images {
 		t.Errorf("the engine is %s in a swarm, with the containers %q and other images", state, e.containers())

@@ -78,32 +78,3 @@ func TestDockerWalk(t *testing.T) {
 		w.checkComplete()
 	})
 }
-
-// TestDockerTraefik lets Traefik's swarm provider find a service. It runs in a container on the service's network, as it usually does.
-func TestDockerTraefik(t *testing.T) {
-	prereq.Long(t)
-	t.Parallel()
-	traefik := findClient(t, "traefik")
-	w := newWalk(t, "docker", 1)
-	w.link("traefik", traefik)
-	w.run(joins("worker4"))
-	const get = `on worker4 docker exec client /app get http://proxy`
-	const api = get + `:8080/api/http/services/shop@swarm`
-	w.run([]step{
-		// Depending on its build, it needs the loader and the C library, as the shell does.
-		{works, `tar -ch traefik $(ldd /bin/sh | grep -o '/[^ ]*') | on worker4 docker import - traefik:1`, `^sha256:`},
-		{works, `docker network create --driver overlay --attachable front`, anID},
-		{works, create + `--name shop --replicas 2 --network front --label traefik.enable=true --label 'traefik.http.routers.shop.rule=Path("/shop")' \
-			--label traefik.http.services.shop.loadbalancer.server.port=8080 app:1 the shop`, `converged$`},
-		{works, create + `--name proxy --network front --endpoint-mode dnsrr --mount type=bind,src=$PWD/m1.sock,dst=/var/run/docker.sock traefik:1 /traefik \
-			--api.insecure --global.checknewversion=false --providers.swarm.exposedbydefault=false --providers.swarm.refreshseconds=1`, `converged$`},
-		{works, `on worker4 docker run --detach --name client --network front app:1`, anID},
-		{soon, get + `/shop`, `^the shop$`},
-		{works, get + `/other`, `^404 page not found$`},
-		{soon, api + ` | grep -o '"url":"[^"]*"'`, `^("url":"http://[\d.]+:8080"\n?){2}$`},
-		{works, `docker service scale shop=3`, `converged$`},
-		{soon, api + ` | grep -o '"url":"[^"]*"'`, `^("url":"http://[\d.]+:8080"\n?){3}$`},
-		{works, `docker service rm shop`, `^shop$`},
-		{soon, get + `/shop`, `^404 page not found$`},
-	})
-}

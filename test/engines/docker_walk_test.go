@@ -35,7 +35,7 @@ type step struct {
 // engine, and after "as PERSON" to m1 over TLS. tasks lists the IDs of a service's tasks, and running the commands of its containers.
 const prelude = `set -eo pipefail
 unset "${!DOCKER_@}"
-export PATH=$PWD:$PATH DOCKER_CONFIG=$PWD/config DOCKER_HOST=unix://$PWD/m1.sock CTL_SOCKET=$(cat sockets)
+export PATH=$PWD:$PATH DOCKER_CONFIG=$PWD/config DOCKER_HOST=unix://$PWD/$socket.sock CTL_SOCKET=$(cat sockets)
 docker() { timeout 50 docker "$@"; }
 on() { DOCKER_HOST=unix://$PWD/$1.sock "${@:2}"; }
 as() { DOCKER_HOST=tcp://$(cat m1.ip):2376 DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=$PWD/$1 "${@:2}"; }
@@ -48,13 +48,14 @@ type walk struct {
 	t        *testing.T
 	dir      string
 	managers *managers
+	socket   string          // name of the socket that docker talks to by default
 	seen     map[string]bool // such as "node ls works"
 }
 
 // newWalk starts the managers, and engines that have the images app:1 and app:2 and have not joined.
 func newWalk(t *testing.T, cli string, workers int) *walk {
 	t.Helper()
-	w := &walk{t: t, dir: testcluster.ShortDir(t), seen: map[string]bool{}}
+	w := &walk{t: t, socket: "m1", dir: testcluster.ShortDir(t), seen: map[string]bool{}}
 	machines := testcluster.NewMachines(t, 3+workers)
 	w.link("docker", findClient(t, cli))
 	socket := func(name string) string { return "unix://" + filepath.Join(w.dir, name+".sock") }
@@ -63,17 +64,24 @@ func newWalk(t *testing.T, cli string, workers int) *walk {
 		2: {"--listen-docker-api", socket("m2"), "--docker-engine", socket("worker4")},
 	}
 	for i, machine := range machines[3:] {
-		e := newEngine(t, machine)
-		image := e.image()
-		e.must("tag", image, "app:1")
-		e.must("tag", image, "app:2")
-		w.link(fmt.Sprintf("worker%d.sock", 4+i), filepath.Join(e.dir, "docker.sock"))
+		w.addEngine(4+i, machine, defaultEngine())
 	}
 	w.managers = newManagersWith(t, machines[:3], flags)
 	w.write("sockets", strings.Join(w.managers.sockets, ","))
 	w.write("m1.ip", machines[1].IP)
 	w.run([]step{{soon, `docker info --format '{{.Swarm.LocalNodeState}} {{.Swarm.Managers}}'`, `^active 3$`}})
 	return w
+}
+
+// addEngine starts the engine workerN, with the images app:1 and app:2.
+func (w *walk) addEngine(n int, machine *testcluster.Machine, program string) *engine {
+	w.t.Helper()
+	e := newEngineOf(w.t, machine, program)
+	image := e.image()
+	e.must("tag", image, "app:1")
+	e.must("tag", image, "app:2")
+	w.link(fmt.Sprintf("worker%d.sock", n), filepath.Join(e.dir, "docker.sock"))
+	return e
 }
 
 // findClient returns the path of a program that the test needs.
@@ -96,9 +104,11 @@ func (w *walk) write(name, text string) {
 	}
 }
 
+func (w *walk) script(command string) string { return "socket=" + w.socket + "\n" + prelude + command }
+
 func (w *walk) shell(command string) testcluster.Result {
 	w.t.Helper()
-	return w.managers.machines[0].Shell(w.dir, prelude+command)
+	return w.managers.machines[0].Shell(w.dir, w.script(command))
 }
 
 var (
@@ -114,7 +124,7 @@ func (w *walk) run(steps []step) {
 		switch s.outcome {
 		case starts:
 			testcluster.StartProgram(w.t, "ip", s.command, "netns", "exec", w.managers.machines[0].Namespace(),
-				"bash", "-c", `cd "$1"; `+prelude+s.command, "bash", w.dir)
+				"bash", "-c", `cd "$1"; `+w.script(s.command), "bash", w.dir)
 		case soon:
 			testcluster.Wait(w.t, "a step", func(context.Context) error { return w.try(s) })
 		default:
@@ -145,8 +155,13 @@ func (w *walk) try(s step) error {
 // restartManagers ends all managers before it starts any, so that none can unlock another.
 func (w *walk) restartManagers() {
 	w.t.Helper()
-	m := w.managers
-	for _, p := range m.processes {
+	w.stopManagers()
+	w.startManagers()
+}
+
+func (w *walk) stopManagers() {
+	w.t.Helper()
+	for _, p := range w.managers.processes {
 		if err := p.Signal(syscall.SIGTERM); err != nil {
 			w.t.Fatal(err)
 		}
@@ -154,6 +169,10 @@ func (w *walk) restartManagers() {
 			w.t.Fatalf("a manager ends with %d, %v", code, err)
 		}
 	}
+}
+
+func (w *walk) startManagers() {
+	m := w.managers
 	for i, machine := range m.machines {
 		m.processes[i] = machine.Start(m.flags[i]...)
 	}
@@ -162,7 +181,7 @@ func (w *walk) restartManagers() {
 // checkComplete checks that the walk has seen each subcommand that the CLI's help lists both work and fail.
 func (w *walk) checkComplete() {
 	w.t.Helper()
-	never := map[string]bool{"node promote works": true, "swarm init works": true} // engines do not become managers
+	never := map[string]bool{"swarm init works": true}
 	n := 0
 	for _, noun := range []string{"swarm", "node", "service", "stack", "secret", "config", "network"} {
 		for _, m := range helpLine.FindAllStringSubmatch(w.shell("docker "+noun+" --help").Out, -1) {

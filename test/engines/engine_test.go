@@ -33,7 +33,17 @@ const engineRemedy = "make test unpacks one where there is apt-get; elsewhere, i
 // newEngine starts an engine, and stops it when the test ends.
 func newEngine(t *testing.T, machine *testcluster.Machine) *engine {
 	t.Helper()
-	dockerd := prereq.Program(t, cmp.Or(os.Getenv("HOLDFAST_DOCKERD"), "dockerd"), engineRemedy)
+	return newEngineOf(t, machine, defaultEngine())
+}
+
+// oldestEngine is the program of the oldest engine that is tested.
+const oldestEngine = "dockerd-20.10"
+
+func defaultEngine() string { return cmp.Or(os.Getenv("HOLDFAST_DOCKERD"), "dockerd") }
+
+func newEngineOf(t *testing.T, machine *testcluster.Machine, program string) *engine {
+	t.Helper()
+	dockerd := prereq.Program(t, program, engineRemedy)
 	prereq.Program(t, "docker", engineRemedy)
 	e := &engine{t: t, machine: machine, dir: testcluster.ShortDir(t), dockerd: dockerd}
 	e.start()
@@ -43,12 +53,22 @@ func newEngine(t *testing.T, machine *testcluster.Machine) *engine {
 // start starts the engine with a hostname such as worker1, also after it was stopped.
 func (e *engine) start() {
 	e.t.Helper()
+	e.launch()
+	e.await()
+}
+
+func (e *engine) launch() {
+	e.t.Helper()
 	hostname := "worker" + e.machine.IP[strings.LastIndex(e.machine.IP, ".")+1:]
 	e.process = testcluster.StartProgram(e.t, "nsenter", "dockerd", "--net=/run/netns/"+e.machine.Namespace(),
 		"unshare", "--mount", "--uts", "../../scripts/engine", e.dir, hostname, e.dockerd)
 	e.stopped = false
 	// After each start, so that it runs before StartProgram's clean-up kills the process, which would leave the containers running.
 	e.t.Cleanup(e.shutDown)
+}
+
+func (e *engine) await() {
+	e.t.Helper()
 	testcluster.Wait(e.t, "the engine", func(context.Context) error {
 		e.checkAlive()
 		_, err := e.docker("version")

@@ -2,6 +2,7 @@ package engines
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -82,27 +83,36 @@ func (m *managers) ctl(args ...string) string {
 	return m.machines[0].Ctl(append([]string{"--socket", strings.Join(m.sockets, ",")}, args...)...).Out
 }
 
-// killLeader kills the leader, and starts it again.
-func (m *managers) killLeader() {
+// leader returns the index of the leader.
+func (m *managers) leader() (i int) {
 	m.t.Helper()
-	ctx := testcluster.Context(m.t, testcluster.Timeout)
-	r, err := m.client.Cluster().Members(ctx, &holdfast.MembersRequest{})
-	if err != nil {
+	testcluster.Wait(m.t, "a leader", func(ctx context.Context) error {
+		r, err := m.client.Cluster().Members(ctx, &holdfast.MembersRequest{})
+		for _, member := range r.GetMembers() {
+			if member.Leader {
+				i = slices.IndexFunc(m.machines, func(o *testcluster.Machine) bool { return strings.HasPrefix(member.Addr, o.IP+":") })
+				return nil
+			}
+		}
+		return errors.Join(err, errors.New("none leads"))
+	})
+	return i
+}
+
+// killLeader kills the leader, calls the functions, and starts it again.
+func (m *managers) killLeader(meanwhile ...func()) {
+	m.t.Helper()
+	i := m.leader()
+	if err := m.processes[i].Signal(syscall.SIGKILL); err != nil {
 		m.t.Fatal(err)
 	}
-	for _, member := range r.Members {
-		if !member.Leader {
-			continue
-		}
-		i := slices.IndexFunc(m.machines, func(o *testcluster.Machine) bool { return strings.HasPrefix(member.Addr, o.IP+":") })
-		if err := m.processes[i].Signal(syscall.SIGKILL); err != nil {
-			m.t.Fatal(err)
-		}
-		if _, err := m.processes[i].WaitExit(within); err != nil {
-			m.t.Fatal(err)
-		}
-		m.processes[i] = m.machines[i].Start(m.flags[i]...)
+	if _, err := m.processes[i].WaitExit(within); err != nil {
+		m.t.Fatal(err)
 	}
+	for _, f := range meanwhile {
+		f()
+	}
+	m.processes[i] = m.machines[i].Start(m.flags[i]...)
 }
 
 // assign gives a node a task of a service, as a controller does, and returns the task's ID.

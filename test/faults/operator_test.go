@@ -20,8 +20,8 @@ type operator struct {
 	rotations int
 }
 
-// TestOperator draws backups, restores, forced new clusters, replacements and rotations, with kills, partitions and old managers that return.
-// Managers that reach each other must come to acknowledge writes of one incarnation only. No incarnation may lose what it has
+// TestOperator draws backups, restores, forced new clusters, replacements and rotations, with kills, partitions and old managers that
+// return. Managers that reach each other must come to acknowledge writes of one incarnation only. No incarnation may lose what it has
 // acknowledged, or what its backup or its first manager had. No manager may be locked with a key that was not shown.
 func TestOperator(t *testing.T) {
 	t.Parallel()
@@ -146,7 +146,8 @@ func TestLeaderIsCutOff(t *testing.T) {
 	}
 	s.cut(0, true)
 	began := time.Now()
-	got := testcluster.Ctl(t, "--socket", strings.Join(sockets, ","), "--timeout", "25s", "service", "create", "--detach", "--name", "web", "app:1")
+	got := testcluster.Ctl(t, "--socket", strings.Join(sockets, ","), "--timeout", "25s",
+		"service", "create", "--detach", "--name", "web", "app:1")
 	if t.Logf("the write took %v", time.Since(began)); status.Code != 0 || got.Code != 0 {
 		t.Errorf("%+v, %+v", status, got)
 	}

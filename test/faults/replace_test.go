@@ -105,7 +105,9 @@ func TestFormerManagersNode(t *testing.T) {
 		}
 		return nil
 	})
-	engine := &api.Node{ID: id.New(), Description: &api.NodeDescription{Hostname: former.Name}, Status: api.NodeStatus{State: api.NodeStatus_DOWN}}
+	engine := &api.Node{
+		ID: id.New(), Description: &api.NodeDescription{Hostname: former.Name}, Status: api.NodeStatus{State: api.NodeStatus_DOWN},
+	}
 	if _, err := c.Members[0].Client().Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{
 		Op: &holdfast.Operation_Create{Create: &holdfast.Object{Target: &holdfast.Object_Node{Node: engine}}},
 	}}}); err != nil {

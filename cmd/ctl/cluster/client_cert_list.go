@@ -71,7 +71,8 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 	all := []certificateJSON{}
 	for _, r := range records {
 		c := certificateJSON{
-			Serial: r.Serial, Name: r.Name, Role: "admin", Expires: time.Unix(r.Expiry.GetSeconds(), 0).UTC(), IssuedBy: r.IssuedBy, Status: "valid",
+			Serial: r.Serial, Name: r.Name, Role: "admin", Expires: time.Unix(r.Expiry.GetSeconds(), 0).UTC(),
+			IssuedBy: r.IssuedBy, Status: "valid",
 		}
 		switch {
 		case r.Serial == "":

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -10,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 )
@@ -86,13 +88,21 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 	if err != nil {
 		return err
 	}
+	var addrs []string
+	var through string
 	for _, m := range r.Members {
-		if m.Leader {
-			if t.Role == "worker" {
-				return env.Printf("\nTo add a worker, run this on a machine with a Docker Engine:\n\n    docker swarm join --token %s %s", t.Token, m.Addr)
-			}
-			return env.Printf("\nTo add a manager, run this on its machine:\n\n    managerd --join-addr %s --join-token %s", m.Addr, t.Token)
+		if addrs = append(addrs, m.Addr); m.Leader {
+			through = m.Addr
 		}
 	}
-	return nil
+	if through == "" {
+		return nil
+	}
+	// The port matters only on a manager's machine, but the command does not know where it is run.
+	join := fmt.Sprintf("docker swarm join --token %s %s --listen-addr 0.0.0.0:%d", t.Token, through, engine.Port(addrs))
+	if t.Role == "worker" {
+		return env.Printf("\nTo add a worker, run this on a machine with a Docker Engine:\n\n    %s", join)
+	}
+	return env.Printf("\nTo make a Docker Engine a manager engine, whose own socket serves the swarm:\n\n    %s\n\n"+
+		"To add a manager, run this on its machine:\n\n    managerd --join-addr %s --join-token %s", join, through, t.Token)
 }

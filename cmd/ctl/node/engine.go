@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -29,22 +30,25 @@ func addHost(env *command.Env, fs *pflag.FlagSet, host *string) {
 
 func newJoinEngine(env *command.Env) *cobra.Command {
 	var host string
+	var asManager bool
 	cmd := &cobra.Command{
 		Use:   "join-engine [flags]",
 		Short: "Let the Docker Engine of this machine join the cluster",
 		Long: "Let the Docker Engine of this machine join the cluster, and wait until it is ready to run tasks.\n" +
-			"It does the same as \"docker swarm join\" with the token of \"ctl cluster token worker\".",
-		Example: "  ctl node join-engine\n  ctl --context prod node join-engine",
+			"It does the same as \"docker swarm join\" with the token of \"ctl cluster token worker\".\n\n" +
+			"With --manager it becomes a manager engine, also if it has joined already: see \"ctl node promote --help\".",
+		Example: "  ctl node join-engine --manager\n  ctl --context prod node join-engine",
 		Args:    command.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
-			return runJoinEngine(ctx, env, c, host)
+			return runJoinEngine(ctx, env, c, host, asManager)
 		}),
 	}
+	cmd.Flags().BoolVar(&asManager, "manager", false, "let the engine's own socket serve docker service, stack and node")
 	addHost(env, cmd.Flags(), &host)
 	return cmd
 }
 
-func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host string) error {
+func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host string, asManager bool) error {
 	e, err := engine.New(host)
 	if err != nil {
 		return err
@@ -53,8 +57,9 @@ func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host
 	if err != nil {
 		return err
 	}
+	var change edit
 	if id == "" {
-		if err := join(ctx, c, e); err != nil {
+		if change.listenPort, err = join(ctx, c, e, asManager); err != nil {
 			return err
 		}
 		s, err := e.Swarm(ctx)
@@ -64,10 +69,30 @@ func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host
 		id = s.NodeID
 	}
 	n, err := untilReady(ctx, c, id)
+	if asManager {
+		change.role = new(api.NodeRole_MANAGER)
+	}
+	if err == nil && (asManager || change.listenPort != 0) { // a later promotion must know the port
+		n, err = setOne(ctx, c, id, change)
+	}
+	if err == nil && asManager {
+		err = untilManager(ctx, e)
+	}
 	if err != nil {
 		return err
 	}
 	return command.PrintCreated(env, kinds.Node(), n)
+}
+
+// untilManager waits until an engine's socket serves the swarm.
+func untilManager(ctx context.Context, e *engine.Engine) error {
+	const pause = 100 * time.Millisecond
+	for {
+		if s, err := e.Swarm(ctx); err != nil || s.ControlAvailable && s.Error == "" {
+			return err
+		}
+		time.Sleep(pause)
+	}
 }
 
 // memberOf returns the ID of the engine's node in this cluster, or "" if it is in no swarm. It returns an error if it is in another one.
@@ -90,30 +115,34 @@ func memberOf(ctx context.Context, c *client.Client, e *engine.Engine, host stri
 		WithHint("to leave that one, which ends what it runs for it: %s", leave)
 }
 
-// join lets an engine join through any of the managers.
-func join(ctx context.Context, c *client.Client, e *engine.Engine) error {
-	clusters, err := client.Collect(command.Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}))
+// join lets an engine join through any of the managers. It returns the port that the engine listens on as a manager.
+func join(ctx context.Context, c *client.Client, e *engine.Engine, asManager bool) (port uint16, err error) {
+	clusters, err := client.Collect(c.Clusters(ctx, nil))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	r, err := c.Cluster().Members(ctx, &holdfast.MembersRequest{})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if len(clusters) == 0 || len(r.Members) == 0 {
-		return errkind.New(errkind.Internal, "the managers did not say how to join the cluster")
+		return 0, errkind.New(errkind.Internal, "the managers did not say how to join the cluster")
 	}
-	token := clusters[0].(*api.Cluster).RootCA.JoinTokens.Worker //nolint:errcheck // Find has checked the kind
+	token := clusters[0].RootCA.JoinTokens.Worker
+	if asManager {
+		token = clusters[0].RootCA.JoinTokens.Manager
+	}
 	var addrs []string
 	for _, m := range r.Members {
 		addrs = append(addrs, m.Addr)
 	}
-	err = e.Join(ctx, token, addrs)
+	port = engine.Port(addrs)
+	err = e.Join(ctx, token, port, addrs)
 	if errkind.Is(err, errkind.Refused) && !slices.ContainsFunc(addrs, reachableFromElsewhere) {
-		return errkind.New(errkind.Refused, "%v", err).
+		err = errkind.New(errkind.Refused, "%v", err).
 			WithHint("the managers listen only on loopback, so only engines on their own machine can join; see --advertise-remote-api of managerd")
 	}
-	return err
+	return port, err
 }
 
 // reachableFromElsewhere reports whether other machines may reach an address.
@@ -167,6 +196,9 @@ func runLeaveEngine(ctx context.Context, env *command.Env, c *client.Client, hos
 		return errkind.New(errkind.Refused, "is in no swarm").On("engine", host)
 	}
 	if err := e.Leave(ctx); err != nil {
+		return err
+	}
+	if _, err := setOne(ctx, c, id, edit{role: new(api.NodeRole_WORKER)}); err != nil {
 		return err
 	}
 	if _, err := c.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: id, Force: true}); err != nil {

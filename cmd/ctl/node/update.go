@@ -24,6 +24,7 @@ type edit struct {
 	availability *api.NodeSpec_Availability
 	drain        *api.Drain
 	role         *api.NodeRole
+	listenPort   uint16
 	add          map[string]string
 	remove       []string
 }
@@ -38,7 +39,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.availability, "availability", "", "availability of the node: active|pause|drain")
-	fs.StringVar(&o.role, "role", "", "role of the node, which managers refuse to change: worker|manager")
+	fs.StringVar(&o.role, "role", "", "role of an engine, see promote: worker|manager")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
@@ -96,6 +97,9 @@ func (o *updateOptions) parse() (edit, error) {
 func (e edit) apply(spec *api.NodeSpec) {
 	if e.role != nil {
 		spec.DesiredRole = *e.role
+	}
+	if e.listenPort != 0 {
+		spec.ListenPort = uint32(e.listenPort)
 	}
 	if e.availability != nil {
 		spec.Availability = *e.availability

@@ -23,7 +23,10 @@ func Methods() map[string]call.Method {
 		{"docker.swarmkit.v1.NodeCA", "IssueNodeCertificate", call.WritingFirst, call.Anyone}, // with a join token
 		{"docker.swarmkit.v1.NodeCA", "NodeCertificateStatus", call.Reading, call.Anyone},
 
-		{"docker.swarmkit.v1.RaftMembership", "Join Leave", call.Writing, call.Managers},
+		{"docker.swarmkit.v1.RaftMembership", "Join", call.Writing, call.Managers | call.Workers}, // only an engine that was a manager
+		{"docker.swarmkit.v1.RaftMembership", "Leave", call.Writing, call.Managers},
+		// A worker is told that it is no member.
+		{"docker.swarmkit.v1.Raft", "ProcessRaftMessage StreamRaftMessage ResolveAddress", call.Local, call.Workers},
 		{"holdfast.v1.Raft", "Messages Snapshot Hello", call.Internal, call.Managers},
 		{"holdfast.v1.Incarnations", "Meet", call.Local, call.Anyone}, // only what the root has signed is believed
 
@@ -64,7 +67,12 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.Cluster", "GetBackup", call.Revealing, call.Admins},
 	} {
 		for _, name := range strings.Fields(m.names) {
-			all["/"+m.service+"/"+name] = call.Method{Class: m.class, Callers: m.callers}
+			callers := m.callers
+			// A manager engine is a worker, and an operator of what Docker's API reaches.
+			if strings.HasPrefix(m.service, "docker.swarmkit.") && callers&(call.Workers|call.Admins) != 0 {
+				callers |= call.ManagerEngines
+			}
+			all["/"+m.service+"/"+name] = call.Method{Class: m.class, Callers: callers}
 		}
 	}
 	return all

@@ -1,7 +1,8 @@
 // Package incarnation keeps two incarnations of a cluster from serving side by side.
 //
 // A restore or a forced new cluster begins a new incarnation. Managers show their standing to members that are silent, and to the managers
-// of earlier incarnations. When two incarnations meet, both apply the same rule, and the one that yields stops until a person reinstates it.
+// of earlier incarnations. When two incarnations meet, both apply the same rule, and the one that yields stops until a person reinstates
+// it.
 package incarnation
 
 import (

@@ -108,7 +108,8 @@ func FuzzOpen(f *testing.F) {
 	}
 	f.Add(signed.Standing, signed.Signature, own.RootCA.CACert, signed.Root)
 	f.Fuzz(func(t *testing.T, standing, signature, root, lineage []byte) {
-		if got, err := open(own, &holdfast.SignedStanding{Standing: standing, Signature: signature, Root: root, Lineage: lineage}, at(0)); err == nil {
+		signed := &holdfast.SignedStanding{Standing: standing, Signature: signature, Root: root, Lineage: lineage}
+		if got, err := open(own, signed, at(0)); err == nil {
 			t.Errorf("it is believed: %v", got)
 		}
 	})

@@ -1,6 +1,7 @@
 package listen
 
 import (
+	"cmp"
 	"net"
 	"sync"
 	"time"
@@ -10,8 +11,12 @@ import (
 	"holdfast/ca"
 )
 
-// lastWords is how long a connection stays open after its calls are refused, so that those under way get their error.
-const lastWords = time.Second
+// How long a connection stays open after its calls are refused, so that those under way get their answer. Managers and manager engines
+// must soon connect again, with their new certificate.
+const (
+	lastWords         = time.Second
+	managersLastWords = 100 * time.Millisecond
+)
 
 // Connections knows the open connections that were made with a certificate, and closes those whose certificate is no longer accepted.
 // That also ends streams on which nothing is sent, and what is passed on to a Docker Engine.
@@ -24,10 +29,10 @@ type Connections struct {
 // trackedConn is the connection below TLS.
 type trackedConn struct {
 	net.Conn
-	all       *Connections
-	who       ca.Identity
-	proof     ca.Proof
-	refusedAt time.Time // when a sweep first found it refused
+	all     *Connections
+	who     ca.Identity
+	proof   ca.Proof
+	closeAt time.Time // set when a sweep first finds it refused
 }
 
 // Close implements net.Conn.
@@ -79,22 +84,27 @@ func (c *Connections) add(conn *trackedConn) {
 	c.open[conn] = struct{}{}
 }
 
-// Sweep closes the connections for which check fails, and returns its errors.
-func (c *Connections) Sweep(check func(ca.Identity, ca.Proof) error) (reasons []error) {
+// Sweep closes the connections for which check fails, and returns its errors. If some are not due yet, it says when to call it again.
+func (c *Connections) Sweep(check func(ca.Identity, ca.Proof) error) (reasons []error, again time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.check = check
 	for conn := range c.open {
 		err := check(conn.who, conn.proof)
-		switch {
+		if err != nil && conn.closeAt.IsZero() {
+			if conn.closeAt = time.Now().Add(lastWords); conn.who.Role == ca.Manager {
+				conn.closeAt = time.Now().Add(managersLastWords)
+			}
+		}
+		switch left := time.Until(conn.closeAt); {
 		case err == nil:
-		case conn.refusedAt.IsZero() && conn.who.Role != ca.Manager: // a manager must connect again at once, with its new certificate
-			conn.refusedAt = time.Now()
-		case time.Since(conn.refusedAt) >= lastWords:
+		case left > 0:
+			again = min(cmp.Or(again, left), left)
+		default:
 			reasons = append(reasons, err)
 			delete(c.open, conn)
 			conn.Conn.Close() //nolint:errcheck,gosec // its server notices, and cleans up
 		}
 	}
-	return reasons
+	return reasons, again
 }

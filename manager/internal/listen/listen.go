@@ -98,9 +98,9 @@ type Servers struct {
 	calls           *call.Drain
 }
 
-// Servers returns servers without services. All calls pass the interceptor.
-func (l *Listeners) Servers(i *call.Interceptor) *Servers {
-	unary, stream := grpc.ChainUnaryInterceptor(i.Unary), grpc.ChainStreamInterceptor(i.Stream)
+// Servers returns servers without services. All calls pass the interceptor, and unary ones that are handled here then pass inner.
+func (l *Listeners) Servers(i *call.Interceptor, inner grpc.UnaryServerInterceptor) *Servers {
+	unary, stream := grpc.ChainUnaryInterceptor(i.Unary, inner), grpc.ChainStreamInterceptor(i.Stream)
 	return &Servers{Control: l.control.server(unary, stream), Remote: l.remote.server(unary, stream), listeners: l, calls: i.Calls}
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"holdfast/ca"
+	"holdfast/internal/kinds"
+	"holdfast/manager/call"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -18,18 +20,31 @@ func (m *Member) CheckProof(who ca.Identity, p ca.Proof) error {
 	return rules.CheckProof(store.Clusters.Get(m.Store.Root(), m.ClusterID), who, p, m.Clock())
 }
 
+// EngineRole returns the role of a node that is or was a manager engine, and else "".
+func (m *Member) EngineRole(nodeID string) ca.Role {
+	switch n := store.Nodes.Get(m.Store.Root(), nodeID); {
+	case kinds.IsManagerEngine(n):
+		return call.ManagerEngine
+	case n.GetManagerEngine() != nil:
+		return ca.Worker
+	}
+	return ""
+}
+
 // Evict calls sweep to close the connections whose certificates are no longer accepted, until ctx ends.
-func (m *Member) Evict(ctx context.Context, sweep func(func(ca.Identity, ca.Proof) error) []error) error {
+// sweep returns why it has closed some, and when it must be called again at the latest, or 0.
+func (m *Member) Evict(ctx context.Context, sweep func(func(ca.Identity, ca.Proof) error) ([]error, time.Duration)) error {
 	check := func(who ca.Identity, p ca.Proof) error {
 		return cmp.Or(rules.CheckOwner(m.Store.Root(), who), m.CheckProof(who, p))
 	}
 	version := func() uint64 { return store.Clusters.Version(m.Store.Root(), m.ClusterID) }
 	for {
 		seen := version()
-		if reasons := sweep(check); len(reasons) > 0 {
+		reasons, again := sweep(check)
+		if len(reasons) > 0 {
 			m.Logger.Info("closed connections whose certificates are no longer accepted", "count", len(reasons), "first", reasons[0])
 		}
-		pause, cancel := context.WithTimeout(ctx, evictInterval)
+		pause, cancel := context.WithTimeout(ctx, cmp.Or(again, evictInterval))
 		err := m.Node.WaitFor(pause, func() bool { return version() != seen })
 		stopped := ctx.Err() != nil || err != nil && pause.Err() == nil
 		cancel()

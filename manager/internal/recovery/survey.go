@@ -46,7 +46,8 @@ func survey(clusterID string, addrs []string) (serving []string, newest uint64) 
 }
 
 // ask finds out whether a manager of a cluster has a quorum. It asks for a node that does not exist, which takes a quorum and no
-// certificate. So it works with earlier releases, and after the authority was replaced. Nobody is trusted: a lie only makes a person decide.
+// certificate. So it works with earlier releases, and after the authority was replaced. Nobody is trusted: a lie only makes a person
+// decide.
 func ask(ctx context.Context, clusterID, addr string) (serves bool, revision uint64) {
 	conn, err := grpc.NewClient(addr, connection.Options(ca.FirstContact(), time.Second)...)
 	if err != nil {
@@ -55,7 +56,8 @@ func ask(ctx context.Context, clusterID, addr string) (serves bool, revision uin
 	defer conn.Close() //nolint:errcheck // nothing was changed
 	for {
 		var trailer metadata.MD
-		_, err := api.NewNodeCAClient(conn).NodeCertificateStatus(ctx, &api.NodeCertificateStatusRequest{NodeID: id.New()}, grpc.Trailer(&trailer))
+		_, err := api.NewNodeCAClient(conn).NodeCertificateStatus(ctx, &api.NodeCertificateStatusRequest{NodeID: id.New()},
+			grpc.Trailer(&trailer))
 		if !slices.Contains(trailer.Get(wire.Cluster), clusterID) {
 			return false, revision
 		}

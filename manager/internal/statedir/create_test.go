@@ -40,7 +40,8 @@ func TestInterruptedRestore(t *testing.T) {
 func TestServed(t *testing.T) {
 	d, began := &Dir{path: t.TempDir()}, time.Now().Add(-time.Hour).Truncate(time.Second)
 	written := time.Now().Truncate(time.Second).Add(1234 * time.Microsecond)
-	err := errors.Join(d.SetServed(Served{Incarnation: 1, Periods: []Period{{began, began}}}), os.Chtimes(d.file(servedFile), written, written))
+	err := errors.Join(d.SetServed(Served{Incarnation: 1, Periods: []Period{{began, began}}}),
+		os.Chtimes(d.file(servedFile), written, written))
 	for _, until := range []time.Time{began, began.Add(time.Minute)} {
 		if until != began {
 			err = d.ExtendServed(until)

@@ -198,7 +198,8 @@ func (v *Vault) Prune() error {
 func (v *Vault) write(keys *storage.Keys, lock Lock, peers []string) error {
 	for _, key := range [][]byte{lock.Key, lock.Former} {
 		if key != nil && len(key) != ca.UnlockKeySize { // Encode would leave the data keys open
-			return fmt.Errorf("state folder: the cluster's unlock key has %d bytes, and must have %d: replace it with: ctl cluster unlock-key --rotate",
+			return fmt.Errorf("state folder: the cluster's unlock key has %d bytes, and must have %d: replace it with: "+
+				"ctl cluster unlock-key --rotate",
 				len(key), ca.UnlockKeySize)
 		}
 	}

@@ -27,11 +27,12 @@ func NextIncarnation(now time.Time, newest uint64) uint64 {
 }
 
 // Refound returns the present state as the beginning of a new incarnation of the cluster, which has one member. Its revisions begin at the next
-// multiple of 2^32, so it must be the only one that is ever made from this state. The change log and the requests are gone, since they refer to
-// earlier revisions; the versions of specs stay. The other members can never come back.
+// multiple of 2^32, so it must be the only one that is ever made from this state. The change log and the requests are gone, since they
+// refer to earlier revisions; the versions of specs stay. The other members can never come back.
 func (s *MemoryStore) Refound(member holdfast.Peer) state.Image {
 	now := s.root.Load()
-	return &image{root: now.refounded(member, now.incarnation+1, (now.revision>>incarnationBits+1)<<incarnationBits), clusterID: s.opts.ClusterID}
+	revision := (now.revision>>incarnationBits + 1) << incarnationBits
+	return &image{root: now.refounded(member, now.incarnation+1, revision), clusterID: s.opts.ClusterID}
 }
 
 // RefoundAs is like Refound, for an incarnation from NextIncarnation that begins with a changed cluster object. That keeps its version.

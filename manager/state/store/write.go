@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
@@ -35,7 +36,7 @@ func (t *AnyTable) Create(tx *Tx, o state.Object) (state.Object, error) {
 }
 
 func (t *AnyTable) newID(tx *Tx) string {
-	if t.config.Kind.RandomIDs {
+	if t.config.Kind.RandomIDs || tx.request.Origin == holdfast.Origin_ORIGIN_DOCKER { // users of docker name objects by the first characters
 		return id.Scatter(tx.newID())
 	}
 	return tx.newID()

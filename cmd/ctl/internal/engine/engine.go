@@ -2,7 +2,7 @@
 //
 //	e, err := engine.New("unix:///var/run/docker.sock")
 //	…
-//	err = e.Join(ctx, token, []string{"10.0.0.1:2377"})
+//	err = e.Join(ctx, token, 2377, []string{"10.0.0.1:2377"})
 package engine
 
 import (
@@ -15,6 +15,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -24,6 +25,8 @@ import (
 
 // Default is the socket of an engine that was installed as usual.
 const Default = "unix:///var/run/docker.sock"
+
+const defaultPort = 2377
 
 // Engine is a Docker Engine.
 type Engine struct {
@@ -64,14 +67,25 @@ func (e *Engine) Swarm(ctx context.Context) (Swarm, error) {
 	return info.Swarm, err
 }
 
-// Join lets the engine join as a worker, through one of the managers at the given addresses.
-func (e *Engine) Join(ctx context.Context, token string, managers []string) error {
-	return e.call(ctx, http.MethodPost, "/swarm/join", map[string]any{"ListenAddr": "0.0.0.0:2377", "RemoteAddrs": managers, "JoinToken": token}, nil)
+// Join lets the engine join through one of the managers at the given addresses. It listens on port whenever it is a manager.
+func (e *Engine) Join(ctx context.Context, token string, port uint16, managers []string) error {
+	return e.call(ctx, http.MethodPost, "/swarm/join", map[string]any{
+		"ListenAddr": fmt.Sprint("0.0.0.0:", port), "RemoteAddrs": managers, "JoinToken": token,
+	}, nil)
 }
 
 // Leave lets the engine leave its swarm. It ends the containers that it runs for it.
 func (e *Engine) Leave(ctx context.Context) error {
-	return e.call(ctx, http.MethodPost, "/swarm/leave", nil, nil)
+	return e.call(ctx, http.MethodPost, "/swarm/leave?force=true", nil, nil) // a manager engine has no vote that could be missed
+}
+
+// Port returns a port for an engine to listen on that no manager has: engines and managerd have the same default.
+func Port(managers []string) uint16 {
+	port := uint16(defaultPort)
+	for slices.ContainsFunc(managers, func(addr string) bool { return strings.HasSuffix(addr, fmt.Sprint(":", port)) }) {
+		port++
+	}
+	return port
 }
 
 // call makes a request, and decodes the reply into result.

@@ -66,10 +66,10 @@ func TestJoin(t *testing.T) {
 			answer(t, w, `{"Name":"x","Swarm":{"NodeID":"n1","LocalNodeState":"active","RemoteManagers":[{"NodeID":"m"}]}}`)
 		}
 	})
-	if err := e.Join(t.Context(), "token", []string{"a:1", "b:2"}); err != nil {
+	if err := e.Join(t.Context(), "token", engine.Port([]string{"a:2377", "b:2"}), []string{"a:1", "b:2"}); err != nil {
 		t.Fatal(err)
 	}
-	if want := `POST /swarm/join {"JoinToken":"token","ListenAddr":"0.0.0.0:2377","RemoteAddrs":["a:1","b:2"]}<nil>`; got != want {
+	if want := `POST /swarm/join {"JoinToken":"token","ListenAddr":"0.0.0.0:2378","RemoteAddrs":["a:1","b:2"]}<nil>`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if s, err := e.Swarm(t.Context()); err != nil || s.NodeID != "n1" || s.LocalNodeState != "active" {

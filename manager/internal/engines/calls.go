@@ -1,0 +1,168 @@
+package engines
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"holdfast/api"
+	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/manager/call"
+	"holdfast/manager/internal/machines"
+	"holdfast/manager/state/store"
+)
+
+// Calls adapts the calls of manager engines, so that an engine's socket behaves like Holdfast's own Docker API.
+type Calls struct {
+	Store     *store.MemoryStore
+	ClusterID string
+}
+
+// Unary is a grpc.UnaryServerInterceptor. It must come after the one that finds out who calls.
+func (c Calls) Unary(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (reply any, err error) {
+	caller := call.CallerFrom(ctx)
+	if caller.Role != call.ManagerEngine {
+		return handle(ctx, request)
+	}
+	if err = c.adaptRequest(caller.Name, request); err == nil {
+		reply, err = handle(ctx, request)
+	}
+	if err == nil {
+		err = c.adaptReply(request, reply)
+	}
+	return reply, reworded(err)
+}
+
+// reworded puts the hint into an error's message, which is all that an engine shows, and adds the words that scripts look for.
+func reworded(err error) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok {
+		return err
+	}
+	text := err.Error()
+	if e.Kind == errkind.Exists {
+		text = fmt.Sprintf("%s %s already exists: %s", e.Object, e.ID, e.Msg)
+	}
+	if e.Hint != "" {
+		text += "; " + e.Hint
+	}
+	return status.Error(errkind.Status(err).Code(), text)
+}
+
+// adaptRequest changes a request. The version in an update makes sure that it is refused if the stored spec changes meanwhile.
+func (c Calls) adaptRequest(engineID string, request any) (err error) {
+	tx := c.Store.Root()
+	switch r := request.(type) {
+	case *api.UpdateServiceRequest:
+		if old := store.Services.Get(tx, r.ServiceID); old != nil && r.Spec != nil && r.Rollback == api.UpdateServiceRequest_NONE {
+			version := store.Nodes.Get(tx, engineID).GetDescription().GetEngine().GetEngineVersion()
+			r.Spec, err = mergeService(r.Spec, &old.Spec, apiVersion(version))
+		}
+		r.EvenIfEqual = true
+	case *api.UpdateClusterRequest:
+		if old := store.Clusters.Get(tx, r.ClusterID); old != nil && r.Spec != nil {
+			r.Spec, err = mergeCluster(r.Spec, &old.Spec)
+		}
+	case *api.UpdateNodeRequest:
+		if old := store.Nodes.Get(tx, r.NodeID); old != nil && r.Spec != nil {
+			r.Spec = mergeNode(r.Spec, &old.Spec)
+			err = checkLastEngine(tx, old, r.Spec)
+		}
+	}
+	return err
+}
+
+// checkLastEngine refuses a demotion after which no engine's socket would serve the swarm, as Docker does.
+func checkLastEngine(tx store.ReadTx, old *api.Node, spec *api.NodeSpec) error {
+	if !kinds.IsManagerEngine(old) || spec.DesiredRole == api.NodeRole_MANAGER {
+		return nil
+	}
+	managers, err := store.Nodes.FindAll(tx, store.ByRole(api.NodeRole_MANAGER))
+	if err != nil || slices.ContainsFunc(managers, func(n *api.Node) bool { return n.ID != old.ID && kinds.IsManagerEngine(n) }) {
+		return err
+	}
+	return errkind.New(errkind.Refused, "attempting to demote the last manager of the swarm").
+		WithHint("to go on without a manager engine: ctl node demote %s", store.Nodes.Name(old))
+}
+
+// adaptReply changes a reply.
+func (c Calls) adaptReply(request, reply any) error {
+	switch r := reply.(type) {
+	case *api.GetNodeResponse:
+		show, _, err := c.nodeView()
+		if err == nil {
+			r.Node = show(r.Node)
+		}
+		return err
+	case *api.ListNodesResponse:
+		show, view, err := c.nodeView()
+		if err != nil {
+			return err
+		}
+		asked, _ := request.(*api.ListNodesRequest)
+		r.Nodes = meant(asked.GetFilters(), slices.DeleteFunc(r.Nodes, view.Hides))
+		for i, n := range r.Nodes {
+			r.Nodes[i] = show(n)
+		}
+	case *api.ListServiceStatusesResponse:
+		for _, s := range r.Statuses { // Docker shows this also when nothing is left to do
+			if job := store.Services.Get(c.Store.Root(), s.ServiceID); job != nil && job.Spec.GetReplicatedJob() != nil {
+				s.DesiredTasks = job.Spec.GetReplicatedJob().MaxConcurrent
+			}
+		}
+	case *api.ListTasksResponse:
+		if asked, _ := request.(*api.ListTasksRequest); asked.GetFilters().GetUpToDate() {
+			countFromZero(r.Tasks)
+		}
+	}
+	return nil
+}
+
+// nodeView returns the function that shows a node to Docker's clients.
+func (c Calls) nodeView() (func(*api.Node) *api.Node, machines.View, error) {
+	tx := c.Store.Root()
+	managers, err := store.Nodes.FindAll(tx, store.ByRole(api.NodeRole_MANAGER))
+	view, root := machines.Of(managers), store.Clusters.Get(tx, c.ClusterID).GetRootCA()
+	return func(n *api.Node) *api.Node {
+		if n = view.Show(n); kinds.IsWorker(n) {
+			return n
+		}
+		n = n.Copy()
+		if host, _, err := net.SplitHostPort(n.Status.Addr); err == nil {
+			n.Status.Addr = host
+		}
+		// Managers do not report whom they trust, and "docker swarm ca --rotate" waits until all nodes show the same as the cluster.
+		subject, key, err := ca.Bundle{Chain: root.CACert, Roots: root.CACert}.Issuer()
+		if n.Description != nil && root.RootRotation == nil && err == nil {
+			n.Description.TLSInfo = &api.NodeTLSInfo{TrustRoot: root.CACert, CertIssuerSubject: subject, CertIssuerPublicKey: key}
+		}
+		return n
+	}, view, err
+}
+
+// meant narrows a list by name to the engine, if a manager has its hostname, too. The caller would call the name ambiguous.
+func meant(filters *api.ListNodesRequest_Filters, nodes []*api.Node) []*api.Node {
+	engines := slices.DeleteFunc(slices.Clone(nodes), func(n *api.Node) bool { return !kinds.IsWorker(n) })
+	if len(filters.GetNames()) == 1 && len(engines) == 1 {
+		return engines
+	}
+	return nodes
+}
+
+// countFromZero numbers the slots of jobs as a docker CLI expects them that waits for its service.
+func countFromZero(tasks []*api.Task) {
+	for i, t := range tasks {
+		if t.JobIteration != nil && t.Slot > 0 {
+			shown := *t
+			shown.Slot--
+			tasks[i] = &shown
+		}
+	}
+}

@@ -1,0 +1,208 @@
+package engines
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/ca"
+	"holdfast/internal/kinds"
+	"holdfast/manager/leader"
+	"holdfast/manager/metrics"
+	"holdfast/manager/state/store"
+	"holdfast/watch"
+)
+
+const (
+	retryPause   = 200 * time.Millisecond
+	dismissPause = 2 * time.Second
+	// warnAfter is how long an engine may take no feed before the log says so. One that starts needs a moment.
+	warnAfter = 10 * time.Second
+)
+
+// Feeder feeds the manager engines while this manager leads. It is a leader.Task, and implements api.RaftServer for their answers.
+type Feeder struct {
+	api.UnimplementedRaftServer
+	Store     *store.MemoryStore
+	ClusterID string
+	RaftID    uint64
+	Keys      *ca.Keychain
+	// Confirm fails unless this manager leads with a quorum.
+	Confirm func(context.Context) error
+	Metrics *metrics.Metrics
+	Logger  *slog.Logger
+
+	dial    func(nodeID, addr string) (link, error) // nil: through gRPC
+	mu      sync.Mutex
+	running map[string]*running // by the ID of the node
+	group   sync.WaitGroup
+}
+
+// running is the goroutine for one engine.
+type running struct {
+	target
+	box   *mailbox
+	stop  context.CancelFunc
+	ended chan struct{}
+}
+
+// target is an engine that needs messages.
+type target struct {
+	member
+	demoted bool
+}
+
+// targetOf returns what a node needs. An engine that was demoted needs to hear of it until it has a worker's certificate.
+func targetOf(n *api.Node) (t target, ok bool) {
+	e := n.GetManagerEngine()
+	if e.GetRaftID() == 0 {
+		return t, false
+	}
+	t = target{member{e.RaftID, n.ID, e.Addr}, !kinds.IsManagerEngine(n)}
+	return t, !t.demoted || n.Certificate.Role == api.NodeRole_MANAGER
+}
+
+// Name implements leader.Task.
+func (*Feeder) Name() string { return "feed the manager engines" }
+
+// Kinds implements leader.Task.
+func (*Feeder) Kinds() []holdfast.Kind { return []holdfast.Kind{holdfast.Kind_KIND_NODE} }
+
+// Signal implements leader.Task.
+func (*Feeder) Signal() <-chan struct{} { return nil }
+
+// Run implements leader.Task. What it starts ends with ctx.
+func (f *Feeder) Run(ctx context.Context, changes leader.Changes) (time.Duration, error) {
+	tx := f.Store.Root()
+	for _, c := range changes.Objects {
+		if n, _ := c.Object().(*api.Node); n.GetManagerEngine() != nil {
+			f.follow(ctx, n.ID, store.Nodes.Get(tx, n.ID))
+		}
+	}
+	if !changes.All {
+		return 0, nil
+	}
+	nodes, err := store.Nodes.FindAll(tx, store.All())
+	if err != nil {
+		return 0, err
+	}
+	for _, id := range f.fed() { // of an earlier term, or of a node that was removed unseen
+		f.follow(ctx, id, nil)
+	}
+	for _, n := range nodes {
+		f.follow(ctx, n.ID, n)
+	}
+	return 0, nil
+}
+
+func (f *Feeder) fed() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Collect(maps.Keys(f.running))
+}
+
+// follow starts or stops the goroutine for a node, which is nil if it is gone.
+func (f *Feeder) follow(ctx context.Context, id string, n *api.Node) {
+	t, needed := targetOf(n)
+	f.mu.Lock()
+	old := f.running[id]
+	f.mu.Unlock()
+	if old != nil && needed && old.target == t {
+		return
+	}
+	if old != nil {
+		old.stop()
+		<-old.ended
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if delete(f.running, id); !needed {
+		return
+	}
+	ctx, stop := context.WithCancel(ctx)
+	r := &running{target: t, box: newMailbox(), stop: stop, ended: make(chan struct{})}
+	if f.running == nil {
+		f.running = map[string]*running{}
+	}
+	f.running[id] = r
+	f.group.Go(func() {
+		defer close(r.ended)
+		if err := f.serve(ctx, r); err != nil {
+			f.Logger.Error("cannot feed a manager engine", "node", id, "err", err)
+		}
+	})
+}
+
+// Wait returns when the feeds of all terms have ended.
+func (f *Feeder) Wait() { f.group.Wait() }
+
+func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
+	connect := f.dial
+	if connect == nil {
+		connect = func(nodeID, addr string) (link, error) { return dial(f.Keys, nodeID, addr) }
+	}
+	l, err := connect(r.NodeID, r.Addr)
+	if err != nil {
+		return err
+	}
+	log := raftLog{link: l, box: r.box, from: f.RaftID, to: r.RaftID, sent: f.Metrics.Fed}
+	if r.demoted {
+		dismiss(ctx, &log)
+	} else {
+		f.keepFeeding(ctx, &feed{Feeder: f, engine: r.member, log: log})
+	}
+	return l.Close()
+}
+
+// keepFeeding runs a feed again whenever it fails, until ctx ends.
+func (f *Feeder) keepFeeding(ctx context.Context, one *feed) {
+	takes, ended := f.Metrics.Feeding(one.engine.NodeID)
+	defer ended()
+	log, overflowed := f.Logger.With("node", one.engine.NodeID, "addr", one.engine.Addr), f.Metrics.Counter(metrics.EngineFeed)
+	var failingSince time.Time
+	warned := false
+	one.takes = func() {
+		if takes(true); warned {
+			log.Info("a manager engine takes its feed again")
+		}
+		failingSince, warned = time.Time{}, false
+	}
+	for {
+		err := one.run(ctx)
+		if takes(false); errors.Is(err, watch.ErrSlow) {
+			overflowed()
+		}
+		if failingSince.IsZero() {
+			failingSince = time.Now()
+		}
+		if !warned && ctx.Err() == nil && time.Since(failingSince) >= warnAfter {
+			warned = true
+			log.Warn("a manager engine takes no feed, so its socket does not serve the swarm", "err", err)
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// dismiss makes an engine that was demoted send a message, whose answer tells it that it is no member. Then it empties its Raft folder.
+func dismiss(ctx context.Context, l *raftLog) {
+	for {
+		l.send(ctx, &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &l.from, To: &l.to, Term: new(uint64(1))}) //nolint:errcheck,gosec // repeated
+		select {
+		case <-time.After(dismissPause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}

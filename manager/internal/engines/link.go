@@ -1,0 +1,127 @@
+package engines
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/protobuf/proto"
+
+	"holdfast/api"
+	"holdfast/ca"
+	"holdfast/internal/connection"
+	"holdfast/manager/state"
+)
+
+const (
+	// partBytes is the size of an entry, and of a part of a snapshot. Engines accept messages of 4 MiB, and an object has 1 MiB at most.
+	partBytes   = 1 << 20
+	callTimeout = 5 * time.Second  // for one part
+	listTimeout = 30 * time.Second // for all objects
+)
+
+// link reaches a manager engine. Its answers to messages come back as calls of its own.
+type link interface {
+	send(ctx context.Context, m *pb.Message) error
+	// cluster and objects read the engine's own store. The cluster is nil if that is empty.
+	cluster(ctx context.Context) (*api.Cluster, error)
+	objects(ctx context.Context) ([]state.Object, error)
+	Close() error
+}
+
+type grpcLink struct{ *grpc.ClientConn }
+
+// dial returns the link to the engine of a node.
+func dial(keys *ca.Keychain, nodeID, addr string) (link, error) {
+	conn, err := grpc.NewClient(addr, connection.Options(onlyNode{ca.OfDocker(keys.Client()), nodeID}, time.Second)...)
+	return grpcLink{conn}, err
+}
+
+// onlyNode accepts one node as the server. An engine that was demoted still has a manager's certificate, and must not get another's feed.
+type onlyNode struct {
+	credentials.TransportCredentials
+	id string
+}
+
+// Clone implements credentials.TransportCredentials.
+func (o onlyNode) Clone() credentials.TransportCredentials { return o }
+
+// ClientHandshake implements credentials.TransportCredentials.
+func (o onlyNode) ClientHandshake(ctx context.Context, name string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn, info, err := o.TransportCredentials.ClientHandshake(ctx, name, raw)
+	if err != nil {
+		return nil, nil, err
+	}
+	tls, _ := info.(credentials.TLSInfo)
+	if found := tls.State.PeerCertificates[0].Subject.CommonName; found != o.id {
+		return nil, nil, errors.Join(fmt.Errorf("node %s answers at the address", found), conn.Close())
+	}
+	return conn, info, nil
+}
+
+func (l grpcLink) send(ctx context.Context, m *pb.Message) error {
+	data := m.GetSnapshot().GetData()
+	ctx, cancel := context.WithTimeout(ctx, callTimeout*time.Duration(1+len(data)/partBytes))
+	defer cancel()
+	stream, err := api.NewRaftClient(l).StreamRaftMessage(ctx)
+	if err != nil {
+		return err
+	}
+	parts := [][]byte{nil}
+	if len(data) > 0 {
+		parts = slices.Collect(slices.Chunk(data, partBytes))
+	}
+	for _, part := range parts {
+		if part != nil {
+			m.Snapshot.Data = part
+		}
+		encoded, err := proto.Marshal(m)
+		if err != nil {
+			return err
+		}
+		if stream.Send(&api.StreamRaftMessageRequest{Message: encoded}) != nil {
+			break // the reason comes below
+		}
+	}
+	_, err = stream.CloseAndRecv()
+	return err
+}
+
+func (l grpcLink) cluster(ctx context.Context) (*api.Cluster, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	r, err := api.NewControlClient(l).ListClusters(ctx, &api.ListClustersRequest{})
+	if err != nil || len(r.Clusters) == 0 {
+		return nil, err
+	}
+	return r.Clusters[0], nil
+}
+
+func (l grpcLink) objects(ctx context.Context) ([]state.Object, error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	c := api.NewControlClient(l)
+	nodes, errNodes := c.ListNodes(ctx, &api.ListNodesRequest{})
+	services, errServices := c.ListServices(ctx, &api.ListServicesRequest{})
+	networks, errNetworks := c.ListNetworks(ctx, &api.ListNetworksRequest{})
+	secrets, errSecrets := c.ListSecrets(ctx, &api.ListSecretsRequest{})
+	configs, errConfigs := c.ListConfigs(ctx, &api.ListConfigsRequest{})
+	return slices.Concat(
+		asObjects(nodes.GetNodes()), asObjects(services.GetServices()), asObjects(networks.GetNetworks()),
+		asObjects(secrets.GetSecrets()), asObjects(configs.GetConfigs()),
+	), errors.Join(errNodes, errServices, errNetworks, errSecrets, errConfigs)
+}
+
+func asObjects[T state.Object](list []T) []state.Object {
+	all := make([]state.Object, len(list))
+	for i, o := range list {
+		all[i] = o
+	}
+	return all
+}

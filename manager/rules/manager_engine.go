@@ -1,0 +1,88 @@
+package rules
+
+import (
+	"cmp"
+	"net"
+	"strconv"
+
+	"holdfast/api"
+	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/manager/internal/machines"
+	"holdfast/manager/state/store"
+)
+
+// defaultEnginePort is where a manager engine listens unless it has joined with --listen-addr.
+const defaultEnginePort = "2377"
+
+// NeedsManagerEngines fails unless all managers know manager engines. Earlier ones would take them for members.
+func NeedsManagerEngines(tx *store.Tx) error { return tx.Needs(store.FormatSlots, "manager engines") }
+
+// checkRole refuses a change of a node's role that cannot work.
+func checkRole(tx *store.Tx, old *api.Node, spec *api.NodeSpec) error {
+	var e *errkind.Error
+	switch name := nodeName(old); {
+	case spec.DesiredRole == old.Spec.DesiredRole, kinds.IsManagerEngine(old):
+		return nil
+	case Follows(tx) != "":
+		e = errkind.New(errkind.Refused, "is for the swarm's own managers to change").WithHint("use docker node promote or demote there")
+	case !kinds.IsWorker(old):
+		e = errkind.New(errkind.Refused, "cannot be changed: this node is no Docker Engine").
+			WithHint("to remove a manager: ctl member rm %s; to add one: ctl cluster token manager", name)
+	default:
+		if e = checkListenPort(tx, old, spec); e == nil {
+			return NeedsManagerEngines(tx)
+		}
+	}
+	e.Field = "spec.desired_role"
+	return e
+}
+
+// checkListenPort refuses to promote an engine that may listen on the port of a manager on its machine. It would lose its session for good.
+func checkListenPort(tx *store.Tx, n *api.Node, spec *api.NodeSpec) *errkind.Error {
+	_, port, _ := net.SplitHostPort(n.ManagerEngine.GetAddr()) // from an earlier time as a manager
+	if spec.ListenPort != 0 {
+		port = strconv.FormatUint(uint64(spec.ListenPort), 10)
+	}
+	for _, p := range tx.Peers() {
+		if _, taken, _ := net.SplitHostPort(p.Addr); taken == cmp.Or(port, defaultEnginePort) && machines.Same(n, p.Hostname, p.Addr) {
+			return errkind.New(errkind.Refused, "cannot be manager: the engine would need port %s, which managerd has on its machine", taken).
+				WithHint("if it has joined with another --listen-addr, say so: ctl node promote --listen-port PORT %s. "+
+					"Else restart managerd there with --listen-remote-api :4242, which restarts no container", nodeName(n))
+		}
+	}
+	return nil
+}
+
+// withRole gives an engine the role that its spec asks for. n must be a copy.
+func withRole(old, n *api.Node) *api.Node {
+	if n.Spec.DesiredRole != old.Spec.DesiredRole {
+		n.Role, n.ManagerEngine = n.Spec.DesiredRole, cmp.Or(old.ManagerEngine, &api.ManagerEngine{})
+	}
+	return n
+}
+
+// KeepCertificate gives a node its new certificate. It changes n.
+func KeepCertificate(n *api.Node, issued api.Certificate) error {
+	n.Certificate = issued
+	if !kinds.IsManagerEngine(n) {
+		return nil
+	}
+	described, err := ca.Describe(issued.Certificate)
+	if err == nil && described.Valid.Until.After(store.Time(n.ManagerEngine.CertifiedUntil)) {
+		n.ManagerEngine.CertifiedUntil = store.Timestamp(described.Valid.Until)
+	}
+	return err
+}
+
+// JoinEngine records where a manager engine listens, and returns its node. One that was demoted may ask, too: a refusal would stop it
+// before it has renewed its certificate. raftID is used if it has none yet.
+func JoinEngine(tx *store.Tx, nodeID, addr string, raftID uint64) (*api.Node, error) {
+	n := store.Nodes.Get(tx, nodeID).Copy()
+	if n.GetManagerEngine() == nil {
+		return nil, errkind.New(errkind.NotAllowed, "is no manager").On(store.Nodes.Noun(), nodeID)
+	}
+	n.ManagerEngine.RaftID, n.ManagerEngine.Addr = cmp.Or(n.ManagerEngine.RaftID, raftID), addr
+	return store.Nodes.Update(tx, n)
+}
