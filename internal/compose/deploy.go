@@ -18,6 +18,9 @@ func (c *converter) deploy(path, key string, s types.ServiceConfig, d types.Depl
 	path += ".deploy"
 	setMode(&f, path, d, spec)
 	spec.Update = rollout(&f, path+".update_config", d.UpdateConfig)
+	if r := spec.Update.GetMaxFailureRatio(); !(r >= 0 && r <= 1) { // Swarm does not check that of a rollback
+		f.fail("%s.update_config.max_failure_ratio: %v is not between 0 and 1", path, r)
+	}
 	spec.Rollback = rollout(&f, path+".rollback_config", d.RollbackConfig)
 	c.schedule(&f, path, d, spec)
 	spec.Task.Restart = c.restart(&f, key, s.Restart, d.RestartPolicy)
@@ -86,9 +89,6 @@ func rollout(f *firstError, path string, u *types.UpdateConfig) *api.UpdateConfi
 	}
 	if u.Parallelism != nil {
 		spec.Parallelism = *u.Parallelism
-	}
-	if r := u.MaxFailureRatio; !(r >= 0 && r <= 1) {
-		f.fail("%s.max_failure_ratio: %v is not between 0 and 1", path, r)
 	}
 	return spec
 }

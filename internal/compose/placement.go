@@ -1,8 +1,6 @@
 package compose
 
 import (
-	"strings"
-
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holdfast/api"
@@ -20,10 +18,7 @@ func placement(f *firstError, path string, p types.Placement) *api.Placement {
 			f.fail("%s.constraints[%d]: %s; %s", path, i, err.Msg, err.Hint)
 		}
 	}
-	for i, preference := range p.Preferences {
-		if strings.TrimSpace(preference.Spread) == "" {
-			f.fail("%s.preferences[%d].spread: is empty; set it to what to spread over, such as node.labels.zone", path, i)
-		}
+	for _, preference := range p.Preferences {
 		spec.Preferences = append(spec.Preferences, &api.PlacementPreference{
 			Preference: &api.PlacementPreference_Spread{
 				Spread: &api.SpreadOver{SpreadDescriptor: preference.Spread},

@@ -28,13 +28,17 @@ func (c *converter) schedule(f *firstError, path string, d types.DeployConfig, s
 	at := func(label string) string { return path + ".labels." + label }
 	replicas := uint64(1)
 	if _, own := d.Labels[servicelabel.Schedule]; !own {
-		if enabled := f.boolean(at(cronjobEnable), d.Labels[cronjobEnable]); !enabled {
+		var untranslatable firstError
+		spec.Schedule, replicas = c.cronjob(&untranslatable, at, d.Labels, spec)
+		if untranslatable.err != nil {
+			c.report.warn(untranslatable.err.Error() + "; the labels are left to swarm-cronjob")
+		}
+		if spec.Schedule == nil {
 			if d.Labels[servicelabel.TimeZone] != "" || d.Labels[servicelabel.Overlap] != "" {
 				f.fail("%s: is missing; the other labels say more about it", at(servicelabel.Schedule))
 			}
 			return
 		}
-		spec.Schedule, replicas = c.cronjob(f, at, d.Labels)
 	}
 	if r := spec.GetReplicated(); r != nil && r.Replicas == 0 {
 		kinds.SetServiceMode(spec, "replicated-job", replicas)
@@ -45,13 +49,16 @@ func (c *converter) schedule(f *firstError, path string, d types.DeployConfig, s
 			}
 		}
 	}
-	if spec.Schedule != nil && !kinds.IsJob(spec) {
-		f.fail("%s: only jobs have a schedule; set %s.mode to replicated-job or global-job", at(cronjobSchedule), path)
-	}
 }
 
-// cronjob reads the labels of swarm-cronjob. It returns the schedule and the number of tasks.
-func (c *converter) cronjob(f *firstError, at func(string) string, labels types.Labels) (*api.Schedule, uint64) {
+// cronjob reads the labels of swarm-cronjob. It returns the schedule and the number of tasks, or nil if they are off or f has an error.
+func (c *converter) cronjob(f *firstError, at func(string) string, labels types.Labels, spec *api.ServiceSpec) (*api.Schedule, uint64) {
+	if enabled := f.boolean(at(cronjobEnable), labels[cronjobEnable]); !enabled {
+		return nil, 0
+	}
+	if r := spec.GetReplicated(); !kinds.IsJob(spec) && (r == nil || r.Replicas > 0) {
+		f.fail("%s: only jobs and services without replicas get a schedule", at(cronjobSchedule))
+	}
 	cron, replicas := labels[cronjobSchedule], uint64(1)
 	const withSeconds = 6
 	if fields := strings.Fields(cron); len(fields) == withSeconds {
@@ -73,6 +80,9 @@ func (c *converter) cronjob(f *firstError, at func(string) string, labels types.
 	s := &api.Schedule{Cron: cron}
 	if skip := f.boolean(at(cronjobSkipRunning), labels[cronjobSkipRunning]); !skip && labels[servicelabel.Overlap] == "" {
 		s.Overlap = api.Schedule_REPLACE
+	}
+	if f.err != nil {
+		return nil, 0
 	}
 	if labels[servicelabel.TimeZone] == "" {
 		c.report.warn(fmt.Sprintf("%s: the time is in UTC; for another time zone, set the label %s", at(cronjobSchedule), servicelabel.TimeZone))

@@ -11,8 +11,27 @@ import (
 // Node is a node as constraints see it.
 type Node struct {
 	*api.Node
-	// Role is the value of node.role. Every engine is a worker to the cluster, but some count as managers.
+	// Role is the value of node.role. Some workers count as managers.
 	Role string
+}
+
+// The values of node.role, and the label that sets it.
+const (
+	Manager   = "manager"
+	Worker    = "worker"
+	RoleLabel = "role"
+)
+
+// WithRole returns an engine's node as constraints see it. managers has the IP addresses of the managers. Labels such as role=db are
+// common, and say nothing about node.role.
+func WithRole(n *api.Node, managers map[string]bool) Node {
+	if label := strings.ToLower(n.Spec.Annotations.Labels[RoleLabel]); label == Manager || label == Worker {
+		return Node{n, label}
+	}
+	if ip, err := netip.ParseAddr(n.Status.Addr); n.Role == api.NodeRole_MANAGER || managers[n.Status.Addr] || err == nil && ip.IsLoopback() {
+		return Node{n, Manager}
+	}
+	return Node{n, Worker}
 }
 
 // Property returns what constraints and preferences call "node.hostname" or "node.labels.zone", and whether there is such a property.

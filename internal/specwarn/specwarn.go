@@ -43,5 +43,5 @@ func Fields(s *api.ServiceSpec) (all []string) {
 	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetType() == api.Mount_CLUSTER }),
 		"no task will start: cluster volumes cannot be mounted yet")
 	warn(len(s.Task.ResourceReferences) > 0, "resource_references have no effect: engines get only the secrets and configs of the container")
-	return all
+	return append(all, senseless(s)...)
 }

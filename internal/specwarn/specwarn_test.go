@@ -24,7 +24,15 @@ func TestService(t *testing.T) {
 		"sticky wins":              {Mode: replicated, Sticky: true, Rebalance: true},
 		"no task will start":       {Task: running(&api.ContainerSpec{Mounts: []*api.Mount{{Type: api.Mount_CLUSTER}}})},
 		"container label":          {Task: running(&api.ContainerSpec{Labels: map[string]string{"holdfast.sticky": "true"}})},
-		"resource_references":      {Task: api.TaskSpec{ResourceReferences: []*api.ResourceReference{{}}}},
+		"the rollback config":      {Mode: &api.ServiceSpec_GlobalJob{GlobalJob: &api.GlobalJob{}}, Rollback: &api.UpdateConfig{}},
+		"a rollback is not":        {Rollback: &api.UpdateConfig{FailureAction: api.UpdateConfig_ROLLBACK}},
+		"the max failure ratio":    {Rollback: &api.UpdateConfig{MaxFailureRatio: 30}},
+		"an empty placement":       {Task: api.TaskSpec{Placement: &api.Placement{Preferences: []*api.PlacementPreference{{}}}}},
+		"a network is listed":      {Networks: []*api.NetworkAttachmentConfig{{Target: "a"}, {Target: "a"}}},
+		"no task will start: a generic": {Task: api.TaskSpec{Resources: &api.ResourceRequirements{Reservations: &api.Resources{
+			Generic: []*api.GenericResource{{Resource: &api.GenericResource_NamedResourceSpec{NamedResourceSpec: &api.NamedGenericResource{}}}},
+		}}}},
+		"resource_references": {Task: api.TaskSpec{ResourceReferences: []*api.ResourceReference{{}}}},
 	} {
 		if got := Service(nil, spec); len(got) != 1 || !strings.HasPrefix(got[0], want) {
 			t.Errorf("got %q, want %q", got, want)

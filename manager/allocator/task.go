@@ -171,10 +171,18 @@ func (a *Allocator) Node(id string, networks []string) error {
 	return err
 }
 
-// networksOf returns the networks of a service. Those of the spec itself are an older form.
-func networksOf(s *api.ServiceSpec) []*api.NetworkAttachmentConfig {
-	if len(s.Task.Networks) > 0 {
-		return s.Task.Networks
+// networksOf returns the networks of a service. Those of the spec itself are an older form. Of a network that is listed twice, the first
+// entry counts: a container cannot join it again.
+func networksOf(s *api.ServiceSpec) (once []*api.NetworkAttachmentConfig) {
+	listed := s.Task.Networks
+	if len(listed) == 0 {
+		listed = s.Networks
 	}
-	return s.Networks
+	seen := map[string]bool{}
+	for _, a := range listed {
+		if !seen[a.GetTarget()] {
+			seen[a.GetTarget()], once = true, append(once, a)
+		}
+	}
+	return once
 }

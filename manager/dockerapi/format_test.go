@@ -12,12 +12,17 @@ import (
 func TestCredentials(t *testing.T) {
 	login := []byte(`{"username":"u","password":"???>>>?"}`) // the kinds of base64 differ in these
 	for _, e := range []*base64.Encoding{base64.StdEncoding, base64.RawStdEncoding, base64.URLEncoding, base64.RawURLEncoding} {
-		if got, want := credentials(e.EncodeToString(login)), base64.URLEncoding.EncodeToString(login); got != want {
-			t.Errorf("got %s, want %s", got, want)
+		if got, empty := credentials(e.EncodeToString(login)); got != base64.URLEncoding.EncodeToString(login) || empty {
+			t.Errorf("got %s, %v", got, empty)
 		}
-		for _, none := range []string{"", "{}", "null", "text", `{"Name":"web","TaskTemplate":{}}`} {
-			if got := credentials(e.EncodeToString([]byte(none))); got != "" {
+		for _, none := range []string{"", "text", `{"Name":"web","TaskTemplate":{}}`} {
+			if got, _ := credentials(e.EncodeToString([]byte(none))); got != "" {
 				t.Errorf("%s is taken for credentials", none)
+			}
+		}
+		for _, blank := range []string{"{}", `{"username":"","password":"","email":""}`} {
+			if got, empty := credentials(e.EncodeToString([]byte(blank))); got == "" || !empty {
+				t.Errorf("%s does not clear credentials", blank)
 			}
 		}
 	}

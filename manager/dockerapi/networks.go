@@ -11,6 +11,7 @@ import (
 	"github.com/moby/moby/api/types/network"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/filter"
 	"holdfast/manager/dockerapi/convert"
@@ -21,6 +22,8 @@ const (
 	swarmScope = "swarm"
 	// sincePatterns is the first version in which the filter by name takes regular expressions.
 	sincePatterns convert.Version = 52
+	// sinceAddressUse is the first version in which a network has a status.
+	sinceAddressUse convert.Version = 52
 )
 
 // engineNetwork is a network as the engine shows it, with whatever fields its version has.
@@ -129,11 +132,38 @@ func (s *Server) inspectNetwork(ctx context.Context, q *request) error {
 	if n == nil {
 		return s.passOn(ctx, q)
 	}
-	var inUse engineNetwork // has the containers
-	if _, err := q.ask(ctx, "/networks/"+n.ID, &inUse); err == nil {
-		return q.reply(http.StatusOK, inUse)
+	shown := convert.Network(n)
+	if q.version >= sinceAddressUse {
+		if shown.Status, err = s.addressUse(ctx, &shown.Network); err != nil {
+			return err
+		}
 	}
-	return q.reply(http.StatusOK, convert.Network(n))
+	var inUse engineNetwork // has the containers
+	if _, err := q.ask(ctx, "/networks/"+n.ID, &inUse); err != nil || inUse == nil {
+		return q.reply(http.StatusOK, shown)
+	}
+	if shown.Status != nil {
+		inUse["Status"] = shown.Status
+	}
+	return q.reply(http.StatusOK, inUse)
+}
+
+// addressUse returns the status of a network. The managers count for a whole network, so it lists a subnet only if that is the only one.
+func (s *Server) addressUse(ctx context.Context, n *network.Network) (*network.Status, error) {
+	r, err := s.client.Cluster().Status(ctx, &holdfast.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	const ends = 2 // Docker counts the first and the last address as used
+	status := &network.Status{}
+	for _, use := range r.Networks {
+		if use.ID == n.ID && len(n.IPAM.Config) == 1 {
+			status.IPAM.Subnets = network.SubnetStatuses{
+				n.IPAM.Config[0].Subnet: {IPsInUse: use.Used + ends, DynamicIPsAvailable: use.Total - min(use.Used, use.Total)},
+			}
+		}
+	}
+	return status, nil
 }
 
 func (s *Server) createNetwork(ctx context.Context, q *request) error {

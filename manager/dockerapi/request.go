@@ -25,16 +25,17 @@ const jsonType = "application/json"
 // request is a request, with the way to answer it.
 type request struct {
 	*http.Request
-	w       http.ResponseWriter
-	version convert.Version
-	path    string // without the version
-	name    string // the object in the path
-	query   url.Values
-	state   State
-	caller  call.Caller
-	engine  *engine // nil if there is none, or the caller may not use it
-	body    []byte  // once it was decoded
-	status  int     // once the headers are sent
+	w         http.ResponseWriter
+	version   convert.Version
+	versioned bool   // the path has the version
+	path      string // without the version
+	name      string // the object in the path
+	query     url.Values
+	state     State
+	caller    call.Caller
+	engine    *engine // nil if there is none, or the caller may not use it
+	body      []byte  // once it was decoded
+	status    int     // once the headers are sent
 }
 
 // checkVersion answers, and returns false, if the version in the path is not served.

@@ -189,7 +189,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Docker-Experimental", "false")
 	if first, rest, ok := strings.Cut(strings.TrimPrefix(q.path, "/v"), "/"); ok {
 		if v, ok := convert.ParseVersion(first); ok {
-			q.version, q.path = v, "/"+rest
+			q.version, q.versioned, q.path = v, true, "/"+rest
 			if !q.checkVersion(first) {
 				return
 			}

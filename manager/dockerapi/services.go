@@ -2,13 +2,10 @@ package dockerapi
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/moby/moby/api/types/registry"
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
@@ -87,7 +84,7 @@ func (s *Server) createService(ctx context.Context, q *request) error {
 	if in.Name == "" {
 		in.Name = id.NewName("service")
 	}
-	spec, err := q.serviceSpec(&in, nil)
+	spec, err := q.serviceSpec(ctx, &in, nil)
 	if err != nil {
 		return err
 	}
@@ -96,7 +93,7 @@ func (s *Server) createService(ctx context.Context, q *request) error {
 		return err
 	}
 	servicelabel.Apply(nil, spec) // as the leader has done
-	return q.reply(http.StatusCreated, swarm.ServiceCreateResponse{ID: o.ID, Warnings: specwarn.Service(nil, spec)})
+	return q.reply(http.StatusCreated, swarm.ServiceCreateResponse{ID: o.ID, Warnings: s.warnings(ctx, nil, spec)})
 }
 
 func (s *Server) updateService(ctx context.Context, q *request) error {
@@ -121,7 +118,7 @@ func (s *Server) updateService(ctx context.Context, q *request) error {
 		if in.Name == "" {
 			in.Name = old.Spec.Annotations.Name
 		}
-		if r.Spec, err = q.serviceSpec(&in, &old.Spec); err != nil {
+		if r.Spec, err = q.serviceSpec(ctx, &in, &old.Spec); err != nil {
 			return err
 		}
 	default:
@@ -132,30 +129,11 @@ func (s *Server) updateService(ctx context.Context, q *request) error {
 		err = reworded(err, "spec.annotations.name", http.StatusNotImplemented, "renaming services is not supported")
 		return reworded(err, "spec.mode", http.StatusNotImplemented, "service mode change is not allowed")
 	}
-	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{Warnings: specwarn.Service(&old.Spec, &updated.Service.Spec)})
+	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{Warnings: s.warnings(ctx, &old.Spec, &updated.Service.Spec)})
 }
 
-// serviceSpec converts a spec, and adds the request's credentials for the registry.
-func (q *request) serviceSpec(in *convert.DockerServiceSpec, stored *api.ServiceSpec) (*api.ServiceSpec, error) {
-	spec, err := convert.ServiceSpec(in, stored, q.version)
-	if err != nil {
-		return nil, err
-	}
-	if auth, c := credentials(q.Header.Get(registry.AuthHeader)), spec.Task.GetContainer(); auth != "" && c != nil {
-		c.PullOptions = &api.ContainerSpec_PullOptions{RegistryAuth: auth}
-	}
-	return spec, nil
-}
-
-// credentials returns those in a header, in the one encoding that engines read, or "" if it has none. Clients use every kind of base64, and dockerode
-// sends the whole spec if it has no credentials.
-func credentials(header string) string {
-	var auth registry.AuthConfig
-	data, err := base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(header))
-	if err != nil || json.Unmarshal(data, &auth) != nil || auth.Password+auth.Auth+auth.IdentityToken+auth.RegistryToken == "" {
-		return ""
-	}
-	return base64.URLEncoding.EncodeToString(data)
+func (s *Server) warnings(ctx context.Context, old, spec *api.ServiceSpec) []string {
+	return append(specwarn.Service(old, spec), specwarn.Socket(spec, s.client.Nodes(ctx, nil))...)
 }
 
 func (s *Server) removeService(ctx context.Context, q *request) error {

@@ -16,21 +16,16 @@ func resolveNetworks(
 	tx store.ReadTx, path string, attachments []*api.NetworkAttachmentConfig,
 ) ([]*api.NetworkAttachmentConfig, error) {
 	resolved := attachments
-	seen := map[string]bool{}
 	for i, a := range attachments {
 		at := fmt.Sprintf("%s[%d].target", path, i)
 		n, err := targetNetwork(tx, at, a.GetTarget())
 		if err != nil {
 			return nil, err
 		}
-		switch {
-		case n.Spec.Ingress:
+		if n.Spec.Ingress {
 			return nil, errkind.Field(at, "%s is the ingress network, which services cannot be attached to",
 				n.Spec.Annotations.Name).WithHint("publish a port instead")
-		case seen[n.ID]:
-			return nil, errkind.Field(at, "network %s is listed twice", n.Spec.Annotations.Name)
 		}
-		seen[n.ID] = true
 		if n.ID == a.Target {
 			continue
 		}

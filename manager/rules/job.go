@@ -20,9 +20,6 @@ func checkJob(spec *api.ServiceSpec) error {
 	if spec.Update != nil {
 		return errkind.Field("spec.update", "a job cannot have an update config")
 	}
-	if spec.Rollback != nil {
-		return errkind.Field("spec.rollback", "a job cannot have a rollback config")
-	}
 	return nil
 }
 

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"fmt"
-	"strings"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -20,13 +19,8 @@ func checkPlacement(path string, p *api.Placement) error {
 		}
 	}
 	for i, pref := range p.Preferences {
-		at := fmt.Sprintf("%s.preferences[%d]", path, i)
 		if pref.GetSpread() == nil {
-			return errkind.Field(at, "is empty").WithHint("set spread.spread_descriptor")
-		}
-		if strings.TrimSpace(pref.GetSpread().SpreadDescriptor) == "" {
-			return errkind.Field(at+".spread.spread_descriptor", "is empty").
-				WithHint("set it to what tasks are spread over, such as node.labels.zone")
+			return errkind.Field(fmt.Sprintf("%s.preferences[%d]", path, i), "is empty").WithHint("set spread.spread_descriptor")
 		}
 	}
 	return nil

@@ -50,27 +50,12 @@ func checkAmounts(path string, r *api.Resources) error {
 	return checkGeneric(path+".generic", r.Generic)
 }
 
-// checkGeneric checks reserved generic resources. A spec can reserve only a number of each kind. Named resources are
-// chosen when a task is assigned.
+// checkGeneric checks reserved generic resources. What a stock swarm accepts gets a warning from package specwarn instead.
 func checkGeneric(path string, resources []*api.GenericResource) error {
-	seen := map[string]bool{}
 	for i, r := range resources {
-		at := fmt.Sprintf("%s[%d]", path, i)
-		d := r.GetDiscreteResourceSpec()
-		switch {
-		case r.GetNamedResourceSpec() != nil:
-			return errkind.Field(at+".named_resource_spec", "is not supported").
-				WithHint("reserve a number of resources with discrete_resource_spec")
-		case d == nil:
-			return errkind.Field(at, "is empty")
-		case d.Kind == "":
-			return errkind.Field(at+".discrete_resource_spec.kind", "is empty")
-		case d.Value < 0:
-			return errkind.Field(at+".discrete_resource_spec.value", "is %d, must not be negative", d.Value)
-		case seen[d.Kind]:
-			return errkind.Field(at+".discrete_resource_spec.kind", "%q is listed twice", d.Kind)
+		if r.GetResource() == nil {
+			return errkind.Field(fmt.Sprintf("%s[%d]", path, i), "is empty")
 		}
-		seen[d.Kind] = true
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 
 	"holdfast/api"
@@ -348,12 +349,9 @@ func checkRollout(at string, u *api.UpdateConfig, rollback bool) error {
 	if u == nil {
 		return nil
 	}
-	if !(u.MaxFailureRatio >= 0 && u.MaxFailureRatio <= 1) { // this form also refuses NaN
+	ratio := float64(u.MaxFailureRatio)
+	if anyNumber := rollback && !math.IsNaN(ratio) && !math.IsInf(ratio, 0); !anyNumber && !(ratio >= 0 && ratio <= 1) { // as in Swarm
 		return errkind.Field(at+".max_failure_ratio", "is %g, must be from 0 to 1", u.MaxFailureRatio)
-	}
-	if rollback && u.FailureAction == api.UpdateConfig_ROLLBACK {
-		return errkind.Field(at+".failure_action", "a rollback cannot be rolled back").
-			WithHint("use pause or continue")
 	}
 	return first(
 		func() error { return checkDuration(at+".delay", u.Delay) },

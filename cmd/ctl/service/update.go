@@ -135,14 +135,14 @@ func change(
 		if err != nil {
 			return nil, err
 		}
-		warn(env, old, &r.Service.Spec)
+		warn(ctx, env, c, old, &r.Service.Spec)
 		return r.Service, nil
 	})
 }
 
 // warn prints what has no effect in a stored spec. old is the spec that it has replaced, or nil.
-func warn(env *command.Env, old, spec *api.ServiceSpec) {
-	for _, warning := range specwarn.Service(old, spec) {
+func warn(ctx context.Context, env *command.Env, c *client.Client, old, spec *api.ServiceSpec) {
+	for _, warning := range append(specwarn.Service(old, spec), specwarn.Socket(spec, c.Nodes(ctx, nil))...) {
 		env.Notef("warning: service %s: %s", spec.Annotations.Name, warning)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/specwarn"
 )
 
 type deployOptions struct {
@@ -71,6 +72,9 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	var containers []*api.ContainerSpec
 	for i := range r.Services {
 		containers = append(containers, r.Services[i].Task.GetContainer())
+		for _, warning := range specwarn.Socket(&r.Services[i], c.Nodes(ctx, nil)) {
+			env.Notef("warning: service %s: %s", r.Services[i].Annotations.Name, warning)
+		}
 	}
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {
 		return err

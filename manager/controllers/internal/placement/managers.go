@@ -3,17 +3,12 @@ package placement
 import (
 	"cmp"
 	"net"
-	"net/netip"
 	"slices"
-	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/constraint"
 	"holdfast/manager/state/store"
 )
-
-// The values of node.role, and the label with which an operator chooses between them.
-const roleLabel, manager, worker = "role", "manager", "worker"
 
 // Managers has the IP addresses of the managers. Engines on the same machines are managers for the constraint node.role, since that is what
 // most stacks mean that use it.
@@ -43,18 +38,10 @@ func (m Managers) Evicts(n *api.Node, p *api.Placement) bool {
 		return false
 	}
 	earlier := m.withRole(n)
-	earlier.Role = cmp.Or(n.Spec.Annotations.Labels[roleLabel], earlier.Role)
+	earlier.Role = cmp.Or(n.Spec.Annotations.Labels[constraint.RoleLabel], earlier.Role)
 	return !constraint.RunsOn(p.GetPlatforms(), n) ||
 		slices.ContainsFunc(constraint.ParseSet(p.GetConstraints()), func(c constraint.Constraint) bool { return !c.Matches(earlier) })
 }
 
-// withRole returns a node as constraints see it. Labels such as role=db are common, and say nothing about node.role.
-func (m Managers) withRole(n *api.Node) constraint.Node {
-	role := worker
-	if label := strings.ToLower(n.Spec.Annotations.Labels[roleLabel]); label == manager || label == worker {
-		role = label
-	} else if ip, err := netip.ParseAddr(n.Status.Addr); n.Role == api.NodeRole_MANAGER || m[n.Status.Addr] || err == nil && ip.IsLoopback() {
-		role = manager
-	}
-	return constraint.Node{Node: n, Role: role}
-}
+// withRole returns a node as constraints see it.
+func (m Managers) withRole(n *api.Node) constraint.Node { return constraint.WithRole(n, m) }

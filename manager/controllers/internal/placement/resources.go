@@ -1,6 +1,8 @@
 package placement
 
 import (
+	"slices"
+
 	"holdfast/api"
 	"holdfast/internal/kinds"
 )
@@ -31,7 +33,9 @@ type amount struct {
 // amountsOf returns what a task with a spec and some ports takes of its node.
 func amountsOf(spec *api.TaskSpec, ports []*api.PortConfig) (all []amount) {
 	add := func(r resource, n int64) {
-		if n > 0 {
+		if i := slices.IndexFunc(all, func(a amount) bool { return a.resource == r }); i >= 0 { // it is listed twice
+			all[i].n = max(all[i].n, n)
+		} else if n > 0 {
 			all = append(all, amount{r, n})
 		}
 	}
@@ -40,6 +44,9 @@ func amountsOf(spec *api.TaskSpec, ports []*api.PortConfig) (all []amount) {
 	add(resource{class: memory}, r.GetMemoryBytes())
 	for _, g := range r.GetGeneric() {
 		add(resource{class: generic, name: g.GetDiscreteResourceSpec().GetKind()}, g.GetDiscreteResourceSpec().GetValue())
+		if u := g.GetNamedResourceSpec(); u != nil { // no node offers this, so the task waits, as in Swarm
+			add(resource{class: generic, name: u.Kind + "=" + u.Value}, 1)
+		}
 	}
 	for _, p := range ports {
 		if p.GetPublishMode() == api.PortConfig_HOST && p.PublishedPort != 0 {
