@@ -15,7 +15,7 @@ import (
 // apiVersion returns the version of Docker's API whose fields an engine passes on. An engine that does not say counts as 20.10.
 func apiVersion(engine string) convert.Version {
 	text, _, _ := strings.Cut(strings.TrimPrefix(engine, "v"), ".")
-	major, _ := strconv.Atoi(text) //nolint:errcheck // 0
+	major, _ := strconv.Atoi(text)
 	for _, since := range []struct {
 		major   int
 		version convert.Version
