@@ -58,7 +58,7 @@ type Metrics struct {
 	snapshots   prometheus.Histogram
 	replication prometheus.Histogram
 	started     prometheus.Histogram
-	fed         *prometheus.GaugeVec
+	unfed       prometheus.Gauge
 	feed        *prometheus.CounterVec
 	checks      checks
 }
@@ -82,9 +82,9 @@ func New() *Metrics {
 		bounds: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_bound_reached_total", Help: "Number of times that a bound has refused or delayed something.",
 		}, []string{"bound"}),
-		fed: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "holdfast_manager_engine_fed", Help: "On the leader: whether a manager engine takes its feed.",
-		}, []string{"node"}),
+		unfed: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "holdfast_manager_engines_unfed", Help: "On the leader: the number of manager engines that take no feed.",
+		}),
 		feed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_manager_engine_feed_bytes_total", Help: "Bytes that were sent to manager engines, as entries or as snapshots.",
 		}, []string{"form"}),
@@ -96,9 +96,11 @@ func New() *Metrics {
 		started:     seconds("swarm_dispatcher_scheduling_delay_seconds", "How long it took from the creation of a task until it ran.", long),
 	}
 	m.registry.MustRegister(
-		m.handled, m.streams, m.ended, m.bounds, m.writes, m.waited, m.locked, m.replication, m.snapshots, m.started, m.fed, m.feed,
+		m.handled, m.streams, m.ended, m.bounds, m.writes, m.waited, m.locked, m.replication, m.snapshots, m.started, m.unfed, m.feed,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
+	m.Fed("entry", 0)
+	m.Fed("snapshot", 0)
 	return m
 }
 
@@ -130,16 +132,18 @@ const (
 	EngineFeed    Bound = "engine_feed"
 )
 
-// Feeding records whether a manager engine takes its feed, until ended is called.
-func (m *Metrics) Feeding(nodeID string) (takes func(bool), ended func()) {
-	gauge := m.fed.WithLabelValues(nodeID)
+// Feeding returns the function that records whether one manager engine takes its feed. Call it with true when that needs none any more.
+func (m *Metrics) Feeding() (takes func(bool)) {
+	m.unfed.Inc()
+	took := false
 	return func(ok bool) {
-		if ok {
-			gauge.Set(1)
-		} else {
-			gauge.Set(0)
+		if ok && !took {
+			m.unfed.Dec()
+		} else if took && !ok {
+			m.unfed.Inc()
 		}
-	}, func() { m.fed.DeleteLabelValues(nodeID) }
+		took = ok
+	}
 }
 
 // Fed records bytes that were sent to a manager engine. form is "entry" or "snapshot".

@@ -111,8 +111,8 @@ func (y *year) replace() {
 	lost.Kill()
 	y.alerts("ManagerUnreachable")
 	y.ctl("ctl cluster support support.tar.gz")
-	if got := y.Ctl("node", "promote", y.workers[0].ID); got.Code != 6 || !strings.Contains(got.Err, "ctl cluster token manager") {
-		y.t.Errorf("ctl node promote: %+v", got)
+	if got := y.Ctl("node", "demote", lost.Name); got.Code != 6 || !strings.Contains(got.Err, "ctl member rm") {
+		y.t.Errorf("ctl node demote: %+v", got)
 	}
 	printed := regexp.MustCompile(`--join-addr (\S+) --join-token (\S+)`).FindStringSubmatch(y.ctl("ctl cluster token manager"))
 	m := y.add()

@@ -164,8 +164,8 @@ func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
 
 // keepFeeding runs a feed again whenever it fails, until ctx ends.
 func (f *Feeder) keepFeeding(ctx context.Context, one *feed) {
-	takes, ended := f.Metrics.Feeding(one.engine.NodeID)
-	defer ended()
+	takes := f.Metrics.Feeding()
+	defer takes(true)
 	log, overflowed := f.Logger.With("node", one.engine.NodeID, "addr", one.engine.Addr), f.Metrics.Counter(metrics.EngineFeed)
 	var failingSince time.Time
 	warned := false
