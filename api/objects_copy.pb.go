@@ -489,6 +489,7 @@ func (m *Cluster) CopyInto(c *Cluster) {
 	}
 	c.Refounding = m.Refounding.Copy()
 	c.UnshownUnlockKey = m.UnshownUnlockKey.Copy()
+	c.HandBack = m.HandBack.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -512,6 +513,22 @@ func (m *Cluster) TakeSpec(from any) {
 	if o, ok := from.(*Cluster); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *HandBack) Copy() *HandBack {
+	if m == nil {
+		return nil
+	}
+	c := new(HandBack)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *HandBack) CopyInto(c *HandBack) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

@@ -184,6 +184,9 @@ func (c *Client) Cluster() holdfast.ClusterClient { return holdfast.NewClusterCl
 // Access returns the service that revokes certificates.
 func (c *Client) Access() holdfast.AccessClient { return holdfast.NewAccessClient(conn{c}) }
 
+// Migration returns the service that hands the cluster back to Docker.
+func (c *Client) Migration() holdfast.MigrationClient { return holdfast.NewMigrationClient(conn{c}) }
+
 // Support returns the service for the log levels of managers, and for reports about them.
 func (c *Client) Support() holdfast.SupportClient { return holdfast.NewSupportClient(conn{c}) }
 

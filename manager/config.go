@@ -32,6 +32,9 @@ type Config struct {
 	// Follow is set if the cluster follows a Docker swarm.
 	Follow *Follow
 
+	// UnlockKey opens the state folder if that is locked. Without it, the manager asks the others, and waits for a person.
+	UnlockKey []byte
+
 	// Backups makes backups again and again, if it is not nil. It needs no Write, Clock and Logger.
 	Backups *backup.Schedule
 
@@ -50,7 +53,8 @@ type Config struct {
 	// Deprecated: Use Start, whose context limits the whole start.
 	ReadyTimeout time.Duration
 
-	clock func() time.Time // default: time.Now
+	handsBack bool             // it only serves sessions, so that workers learn where to go
+	clock     func() time.Time // default: time.Now
 }
 
 // Docker says where a manager serves Docker's API.
@@ -60,7 +64,8 @@ type Docker struct {
 	Engine string   // unix://PATH of a Docker Engine, which answers what is not about the swarm; default: none
 }
 
-// Follow says how a manager is a member of a Docker swarm that its cluster follows.
+// Follow says how a manager reaches a Docker swarm that its cluster follows. It listens only while it gives up the vote that an earlier
+// release had.
 type Follow struct {
 	Listen    string // HOST:PORT to listen on for the swarm's managers and engines
 	Advertise string // HOST:PORT at which they reach this manager

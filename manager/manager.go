@@ -141,7 +141,10 @@ func (m *Manager) openLog(ctx context.Context, self *peers.Self) error {
 	if self.NodeID, err = m.dir.NodeID(); err != nil || !hasLog {
 		return err
 	}
-	return m.dir.OpenVault()
+	if err := m.dir.OpenVault(); err != nil || !m.dir.Vault.Locked() || m.cfg.UnlockKey == nil {
+		return err
+	}
+	return m.dir.Vault.Unlock(m.cfg.UnlockKey)
 }
 
 // answerEarly starts the servers through which this manager is unlocked, and called back when it joins.

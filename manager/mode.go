@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/caapi"
@@ -78,10 +80,18 @@ func (m *mode) run(ctx context.Context) error {
 	return nil
 }
 
-// lead runs the leader's tasks whenever this manager leads, until ctx ends.
+// lead runs the leader's tasks whenever this manager leads, until ctx ends or the cluster is handed back.
 func (s *services) lead(ctx context.Context) error {
+	defer close(s.leadEnded)
 	defer s.feeder.Wait()
-	return s.member.Lead(ctx, s.leaderTasks)
+	group, ctx := errgroup.WithContext(ctx)
+	leading, stop := context.WithCancel(ctx)
+	group.Go(func() error { return s.member.Lead(leading, s.leaderTasks) })
+	if s.member.Node.WaitFor(ctx, func() bool { return store.HandedBack(s.member.Cluster()) }) == nil {
+		s.member.Logger.Warn("the cluster is handed back to Docker; this manager only serves its history")
+	}
+	stop()
+	return group.Wait()
 }
 
 // confirmLead fails unless this manager leads with a quorum, and no other incarnation is in its way.
@@ -102,6 +112,9 @@ func (s *services) leaderTasks() []leader.Task {
 	}
 	if s.mode.follows || !s.mode.fits() { // the swarm's managers do the rest
 		return always
+	}
+	if s.handsBack {
+		return []leader.Task{leader.Nodes{Raft: m.Node, Store: m.Store}}
 	}
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},

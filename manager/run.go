@@ -70,6 +70,7 @@ func (m *Manager) build() (map[string]component, error) {
 		return nil, err
 	}
 	s := &services{member: member, mode: m.chooseMode(), workers: serving, guard: incarnation.NewGuard(member, m.dir)}
+	s.handsBack, s.leadEnded = m.cfg.handsBack, make(chan struct{})
 	keeper := &identity.Keeper{Identity: m.identity, Member: member, Alone: s.mode.follows}
 	s.keeper = keeper
 	s.feeder = &engines.Feeder{

@@ -22,6 +22,7 @@ import (
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/access"
 	"holdfast/manager/internal/engines"
+	"holdfast/manager/internal/handback"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/listen"
@@ -54,6 +55,9 @@ type services struct {
 	watches *watchapi.Server
 	files   *descriptors.Files
 	calls   *call.Interceptor
+
+	handsBack bool
+	leadEnded chan struct{} // closed when this manager runs no leader's task ever again
 }
 
 // serve makes the two gRPC servers, one for each listener. Both have the same services, but only the remote one has
@@ -130,6 +134,11 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	holdfast.RegisterWorkersServer(r, s.workers)
 	api.RegisterLogsServer(r, s.workers.Logs)
 	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
+	back := &handback.Server{Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Keys: m.Keys, FeedsEnded: s.leadEnded}
+	if s.handsBack {
+		back.HasSession = s.workers.Dispatcher.HasSession
+	}
+	holdfast.RegisterMigrationServer(r, back)
 	holdfast.RegisterStacksServer(r, s.stacks)
 	holdfast.RegisterSupportServer(r, s.support)
 	holdfast.RegisterWatchServer(r, s.watches)

@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -25,14 +25,16 @@ const (
 // following are the flags of managerd follow.
 type following struct {
 	options
-	listen, advertise, token string
-	yes, leave               bool
+	swarmListen, swarmAdvertise, token string
+	engine                             manager.Engine
+	yes, leave                         bool
 }
 
 const followHelp = `Follow a Docker swarm: show its history, go back to earlier versions, and make backups, while the swarm's own managers lead.
 
-The first time, name a manager of the swarm, and give the token that docker swarm join-token -q manager prints. This manager becomes a
-member of the swarm's Raft group. It never leads, but it counts in the quorum. With --leave it leaves the swarm; its history stays.`
+On the machine of one of the swarm's managers, run it without arguments: it reads from that engine, and adds nothing to the swarm.
+Elsewhere, name a manager the first time, and give the token that docker swarm join-token -q manager prints. The follower has no vote,
+and the swarm never depends on it. With --leave it stops following; its history stays.`
 
 // followCommand returns the command that follows a swarm.
 func (p *program) followCommand() *cobra.Command {
@@ -55,95 +57,117 @@ func (p *program) followCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if o.advertise == "" {
-				if o.advertise, err = manager.Advertised(o.listen); err != nil {
+			if o.swarmAdvertise == "" {
+				if o.swarmAdvertise, err = manager.Advertised(o.swarmListen); err != nil {
 					return err
 				}
 			}
-			cfg.Follow = &manager.Follow{Listen: o.listen, Advertise: o.advertise}
+			cfg.Follow = &manager.Follow{Listen: o.swarmListen, Advertise: o.swarmAdvertise}
 			p.started = true
-			if len(args) == 1 {
-				cfg.Follow.Join, cfg.Follow.Token = args[0], o.token
-				if err := p.joinSwarm(cmd.Context(), &o, cfg); err != nil {
-					return err
-				}
+			if err := p.beginFollowing(cmd, &o, cfg, args); err != nil {
+				return err
 			}
 			cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
 			return serve(cmd.Context(), cfg)
 		},
 	}
-	o.addFlags(cmd.Flags())
-	for _, name := range []string{"join-addr", "join-token", "listen-gossip"} { // they are for clusters that run containers themselves
-		cmd.Flags().Lookup(name).Hidden = true
-	}
-	remote := cmd.Flags().Lookup("listen-remote-api")
-	remote.DefValue = defaultFollowRemote
+	o.addSwarmFlags(cmd.Flags())
+	cmd.Flags().Lookup("listen-gossip").Hidden = true // it is for clusters that run containers themselves
+	cmd.Flags().Lookup("listen-remote-api").DefValue = defaultFollowRemote
 	o.remote, o.gossip = defaultFollowRemote, noGossip
-	cmd.Flags().StringVar(&o.token, "token", "", "the swarm's join token for managers")
-	cmd.Flags().StringVar(&o.listen, "listen-swarm-api", defaultSwarm, "HOST:PORT to listen on for the managers and engines of the swarm")
-	cmd.Flags().StringVar(&o.advertise, "advertise-swarm-api", "", "HOST:PORT at which all of them reach this manager (default: the address that this machine uses to reach others)")
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "join without asking")
-	cmd.Flags().BoolVar(&o.leave, "leave", false, "leave the swarm")
+	cmd.Flags().BoolVar(&o.leave, "leave", false, "stop following, and remove the follower's node from the swarm")
 	return cmd
 }
 
-// joinSwarm prepares a folder to follow a swarm, after the user has agreed. The manager joins when it runs.
-func (p *program) joinSwarm(ctx context.Context, o *following, cfg manager.Config) error {
-	dir := manager.SwarmDir(o.stateDir)
-	if joined, err := member.Joined(dir); err != nil || joined {
-		return err
+func (o *following) addSwarmFlags(f *pflag.FlagSet) {
+	o.addFlags(f)
+	f.StringVar(&o.token, "token", "", "the swarm's join token for managers")
+	f.StringVar(&o.engine.DataRoot, "engine-data-root", "/var/lib/docker", "data-root of the Docker Engine on this machine")
+	f.StringVar(&o.engine.ExecRoot, "engine-exec-root", "/var/run/docker", "exec-root of the Docker Engine on this machine")
+	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm, "HOST:PORT at which a follower of an earlier release listens while it votes")
+	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "the same, as the swarm's managers see it")
+	f.BoolVarP(&o.yes, "yes", "y", false, "go on without asking")
+	for _, name := range []string{"join-addr", "join-token", "listen-swarm-api", "advertise-swarm-api"} {
+		f.Lookup(name).Hidden = true
 	}
-	if o.token == "" {
-		return errkind.Field("--token", "is required to join a swarm").WithHint("get it on a manager of the swarm: docker swarm join-token -q manager")
-	}
-	if err := os.MkdirAll(o.stateDir, 0o700); err != nil {
-		return errkind.Field("--state-dir", "%v", err)
-	}
-	swarm, err := member.Enroll(ctx, dir, cfg.Follow.Join, o.token)
-	if err != nil {
-		return err
-	}
-	p.printf("%s\n", consequences(swarm.Managers))
-	if err := p.confirm("Join the swarm?", o.yes); err != nil {
-		return fmt.Errorf("%w; the swarm already has a node for this manager, which this removes: docker node rm --force %s", err, swarm.NodeID)
-	}
-	if _, err := os.Stat(filepath.Join(o.stateDir, "raft")); !errors.Is(err, fs.ErrNotExist) {
-		return err // it has followed the swarm before, and its history goes on
-	}
-	hostname := cfg.Hostname
-	if hostname == "" {
-		if hostname, err = os.Hostname(); err != nil {
-			return err
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// beginFollowing prepares a folder to follow a swarm, unless it does so already, or has left and no swarm is named.
+func (p *program) beginFollowing(cmd *cobra.Command, o *following, cfg manager.Config, args []string) (err error) {
+	dir, hasHistory := manager.SwarmDir(o.stateDir), exists(filepath.Join(o.stateDir, "raft"))
+	namesEngine := cmd.Flags().Changed("engine-data-root") || cmd.Flags().Changed("engine-exec-root")
+	var swarmID string
+	switch {
+	case hasHistory && (exists(dir) || len(args) == 0 && !namesEngine):
+		return nil
+	case len(args) == 1:
+		swarmID, err = p.enroll(cmd.Context(), o, args[0])
+	default:
+		if swarmID, err = o.engine.SwarmID(); err == nil {
+			err = o.engine.Save(dir)
 		}
 	}
-	addr := cfg.Advertise
-	if addr == "" {
-		if addr, err = manager.Advertised(cfg.Remote); err != nil {
-			return err
-		}
+	if err != nil || hasHistory { // it has followed the swarm before, and its history goes on
+		return err
 	}
-	_, err = manager.Init(o.stateDir, addr, hostname, func(c *api.Cluster) { c.Follows = swarm.ID })
+	addr, hostname, err := whereAndWho(cfg)
+	if err == nil {
+		_, err = manager.Init(o.stateDir, addr, hostname, func(c *api.Cluster) { c.Follows = swarmID })
+	}
 	return err
 }
 
-// consequences says what one more manager means for a swarm.
-func consequences(managers int) string {
-	spare := func(n int) int { return (n - 1) / 2 }
-	text := fmt.Sprintf("The swarm has %d managers, of which %d may fail. ", managers, spare(managers))
-	if managers == 1 {
-		text = "The swarm has one manager. "
+// whereAndWho returns the address and the hostname that a manager will have.
+func whereAndWho(cfg manager.Config) (addr, hostname string, err error) {
+	if hostname = cfg.Hostname; hostname == "" {
+		hostname, err = os.Hostname()
 	}
-	if next := spare(managers + 1); next == 0 {
-		text += "With this follower, none of the two may fail: while one of them is off, nothing in the swarm can be changed."
-	} else {
-		text += fmt.Sprintf("With this follower, there are %d, and %d of them may fail, the follower included.", managers+1, next)
+	if addr = cfg.Advertise; addr == "" && err == nil {
+		addr, err = manager.Advertised(cfg.Remote)
 	}
-	return text + "\nContainers run on in any case. To leave the swarm later: managerd follow --leave"
+	return addr, hostname, err
+}
+
+const enrollNote = `This gets a manager's certificate from the swarm, which then has one more node, drained and without a vote.
+If the swarm's log does not reach back to its beginning, each secret and the swarm's settings get one update that changes nothing.
+Only so does a manager hand out their data. On a manager's machine, neither is necessary: leave out the address and the token.
+`
+
+// enroll gets a certificate from a manager of the swarm, after the user has agreed. It returns the swarm's ID.
+func (p *program) enroll(ctx context.Context, o *following, addr string) (string, error) {
+	if o.token == "" {
+		return "", errkind.Field("--token", "is required on another machine").
+			WithHint("get it on a manager of the swarm: docker swarm join-token -q manager")
+	}
+	p.printf("%s", enrollNote)
+	if err := p.confirm("Go on?", o.yes); err != nil {
+		return "", err
+	}
+	swarm, err := member.Enroll(ctx, manager.SwarmDir(o.stateDir), addr, o.token)
+	if err != nil && swarm.NodeID == "" { // a folder without a certificate must not look like a follower's
+		os.Remove(manager.SwarmDir(o.stateDir)) //nolint:errcheck,gosec // it fails unless the folder is empty
+	}
+	return swarm.ID, err
 }
 
 func (p *program) leaveSwarm(ctx context.Context, stateDir string) error {
-	if err := member.Leave(ctx, manager.SwarmDir(stateDir)); err != nil {
+	dir := manager.SwarmDir(stateDir)
+	engine, err := manager.FollowedEngine(stateDir)
+	if err == nil && engine == nil {
+		err = member.Leave(ctx, dir)
+	}
+	if err != nil {
 		return err
+	}
+	if votes, err := member.Joined(dir); err != nil || !votes { // else a manager that runs is writing there, and removes it itself
+		if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
+			return err
+		}
 	}
 	p.printf("Left the swarm. Its history stays in %s; to read it: managerd follow --state-dir %[1]s\n", stateDir)
 	return nil

@@ -55,7 +55,8 @@ func (p *program) rootCommand() *cobra.Command {
 	root.Version = version.Read().Version
 	root.PersistentPreRunE = fromEnvironment
 	root.AddCommand(p.initCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(), p.exportCommand(),
-		p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand())
+		p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand(), p.takeOverCommand(),
+		p.handBackCommand())
 	return root
 }
 

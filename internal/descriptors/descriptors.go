@@ -52,6 +52,7 @@ func fileNames() []string {
 		"holdfast/api/types.proto",
 		"holdfast/api/watch.proto",
 		"holdfast/api/holdfast/access.proto",
+		"holdfast/api/holdfast/migration.proto",
 		"holdfast/api/holdfast/cluster.proto",
 		"holdfast/api/holdfast/entry.proto",
 		"holdfast/api/holdfast/incarnation.proto",

@@ -68,3 +68,7 @@ const Dismissed = "removed from the managers"
 func IsFormerManager(n *api.Node) bool {
 	return n != nil && n.ManagerStatus == nil && n.Status.Message == Dismissed
 }
+
+// FeedLabel is the label that the cluster object has in a manager engine's own store, and never in a real swarm. Labels are the one place
+// that an engine shows as it got it.
+const FeedLabel = "holdfast.feed"

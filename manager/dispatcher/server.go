@@ -219,3 +219,10 @@ func (s *Server) wait(ctx context.Context, own *session, woken <-chan struct{}) 
 		}
 	}
 }
+
+// HasSession reports whether a node has a session with this manager.
+func (s *Server) HasSession(nodeID string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sessions[nodeID] != nil
+}

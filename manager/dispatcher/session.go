@@ -137,6 +137,9 @@ func (s *Server) sessionMessage(tx store.ReadTx, own *session) (*api.SessionMess
 		return nil, errkind.New(errkind.NotFound, "node not registered").On(store.Nodes.Noun(), own.node)
 	}
 	c := s.cluster(tx)
+	if store.HandedBack(c) { // the worker goes to one of the engines
+		return nil, store.ErrHandedBack()
+	}
 	m := &api.SessionMessage{
 		SessionID: own.id, Node: outgoingNode(n, c), NetworkBootstrapKeys: c.NetworkBootstrapKeys, RootCA: c.RootCA.CACert,
 	}
@@ -151,9 +154,15 @@ func (s *Server) managers(tx store.ReadTx) (all []*api.WeightedPeer, err error) 
 	if err != nil {
 		return nil, err
 	}
+	// Manager engines are listed only for a hand-back: one that was forced to lead a swarm of its own would take the workers with it.
+	handsBack := s.cluster(tx).GetHandBack() != nil
 	for _, n := range nodes {
-		if n.ManagerStatus.GetAddr() != "" {
-			all = append(all, &api.WeightedPeer{Peer: &api.Peer{NodeID: n.ID, Addr: n.ManagerStatus.Addr}, Weight: managerWeight})
+		addr := n.ManagerStatus.GetAddr()
+		if handsBack {
+			addr = n.ManagerEngine.GetAddr()
+		}
+		if addr != "" {
+			all = append(all, &api.WeightedPeer{Peer: &api.Peer{NodeID: n.ID, Addr: addr}, Weight: managerWeight})
 		}
 	}
 	if len(all) == 0 {

@@ -55,12 +55,18 @@ func apply(tx *store.Tx, a *api.StoreAction) error {
 	t := tableOf(o)
 	switch a.Action {
 	case api.StoreActionKind_STORE_ACTION_CREATE, api.StoreActionKind_STORE_ACTION_UPDATE:
+		// After a list, and when a watch resumes, a change may come that is stored already.
+		if old := t.Get(tx, o.GetID()); old != nil && (same(old, o) || isNewer(old.GetMeta(), o.GetMeta())) {
+			return nil
+		}
 		return t.Import(tx, o)
 	case api.StoreActionKind_STORE_ACTION_REMOVE:
 		return drop(tx, t, o.GetID())
 	}
 	return errkind.New(errkind.Invalid, "unknown action %v", a.Action)
 }
+
+func isNewer(stored, sent api.Meta) bool { return stored.SwarmVersion.GetIndex() > sent.Version.Index }
 
 // drop removes an object, unless that was done already: a transaction whose outcome is unknown is repeated.
 func drop(tx *store.Tx, t *store.AnyTable, id string) error {

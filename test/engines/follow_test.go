@@ -80,7 +80,7 @@ func TestFollow(t *testing.T) {
 	last := len(s.engines) - 1
 	s.engines[last].must("swarm", "leave")
 	s.must("node", "rm", "--force", s.nodes[last])
-	s.engines[last].must("swarm", "join", "--token", s.token("worker"), f.machine.IP+":2378") // the follower passes on what the engine asks
+	s.engines[last].must("swarm", "join", "--token", s.token("worker"), s.machines[0].IP+":2377")
 	f.same(s.engines[1])
 	f.leave()
 	if out := s.must("node", "ls", "--format", "{{.Hostname}} {{.ManagerStatus}}"); strings.Count(out, "\n") != len(s.engines)-1 {

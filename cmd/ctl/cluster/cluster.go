@@ -18,7 +18,7 @@ import (
 func New(env *command.Env) *cobra.Command {
 	return command.Group("cluster", "Manage the cluster",
 		newCA(env), newClientCert(env), newCompact(env), newInspect(env), newSnapshot(env), newStatus(env), newToken(env), newUnlock(env), newUnlockKey(env), newUpdate(env),
-		newSupport(env), command.NewHistory(env, kinds.Cluster()), command.NewDiff(env, kinds.Cluster()))
+		newHandBack(env), newSupport(env), command.NewHistory(env, kinds.Cluster()), command.NewDiff(env, kinds.Cluster()))
 }
 
 // update changes the settings and replaces keys. Both change and rotation may be nil.

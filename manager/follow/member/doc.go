@@ -1,4 +1,7 @@
-// Package member is a member of a Docker swarm's Raft group that never leads. It gives what the swarm's managers agree on to a Store.
+// Package member gives a manager a place in a Docker swarm. An Observer has a node and a certificate there, and no vote.
+//
+// A Member is in the swarm's Raft group, never leads, and gives what the swarm's managers agree on to a Store. Since a swarm can be left
+// without a leader by that, managerd runs one only until Resign has made an observer of it.
 //
 //	err := member.Join(ctx, cfg, "10.0.0.1:2377", token) // once
 //	...

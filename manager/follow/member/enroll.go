@@ -42,12 +42,19 @@ func Enroll(ctx context.Context, path, addr, token string) (s Swarm, err error) 
 	s.ID, s.NodeID = c.Owner.Cluster, c.Owner.Name
 	return s, explain(withConn(addr, keys.Client(), func(conn grpc.ClientConnInterface) error {
 		r, err := api.NewControlClient(conn).ListNodes(ctx, &api.ListNodesRequest{})
+		if err != nil {
+			return errkind.FromStatus(err)
+		}
 		for _, n := range r.GetNodes() {
 			if n.ManagerStatus != nil && n.ID != c.Owner.Name {
 				s.Managers++
 			}
 		}
-		return errkind.FromStatus(err)
+		known, err := openRoster(dir.rosterFile())
+		if err != nil {
+			return err
+		}
+		return known.note(r.Nodes, false)
 	}), addr)
 }
 

@@ -33,6 +33,10 @@ type forwarder struct {
 
 var _ grpc.ClientConnInterface = (*forwarder)(nil)
 
+func newForwarder(m *Member) *forwarder {
+	return &forwarder{lead: m.lead, roster: m.roster, conns: &conns{creds: ca.OfDocker(m.keys.Client()), all: map[string]*grpc.ClientConn{}}}
+}
+
 // leader returns a connection to the leader, and a child of ctx that ends with the leadership.
 func (f *forwarder) leader(ctx context.Context) (*grpc.ClientConn, context.Context, context.CancelFunc, error) {
 	id, ctx, cancel, err := f.lead.with(ctx)

@@ -81,7 +81,7 @@ func Open(cfg Config) (*Member, error) {
 	if m.core, err = newCore(m.identity.RaftID, m.journal.memory, raft.Logger(cfg.Logger)); err != nil {
 		return nil, errors.Join(err, m.journal.log.Close())
 	}
-	m.forward = &forwarder{lead: m.lead, roster: m.roster, conns: &conns{creds: ca.OfDocker(keys.Client()), all: map[string]*grpc.ClientConn{}}}
+	m.forward = newForwarder(m)
 	return m, nil
 }
 

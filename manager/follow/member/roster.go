@@ -80,6 +80,20 @@ func (r *roster) add(members []*api.RaftMember) error {
 	})
 }
 
+// note adds the members among a swarm's nodes. If the list is the leader's, it forgets all others.
+func (r *roster) note(nodes []*api.Node, complete bool) error {
+	return r.update(func(f *rosterFile) {
+		if complete {
+			clear(f.Members)
+		}
+		for _, n := range nodes {
+			if s := n.ManagerStatus; s.GetAddr() != "" {
+				f.Members[s.RaftID] = s.Addr
+			}
+		}
+	})
+}
+
 // change makes a committed change of membership.
 func (r *roster) change(c *pb.ConfChange) error {
 	if c.GetType() == pb.ConfChangeRemoveNode {

@@ -53,6 +53,9 @@ func (f *feed) run(ctx context.Context) error {
 		return err
 	}
 	defer w.Stop() //nolint:errcheck // it fails only if the store was closed
+	if store.HandedBack(store.Clusters.Get(tx, f.ClusterID)) {
+		return store.ErrHandedBack()
+	}
 	if err := f.catchUp(ctx, tx); err != nil {
 		return err
 	}

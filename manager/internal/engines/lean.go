@@ -54,8 +54,7 @@ func leanObjects(tx store.ReadTx) iter.Seq[state.Object] {
 	}
 }
 
-// markLabel is the label of the fed cluster object that has the mark. Labels are the one place that an engine shows as it got it.
-const markLabel = "holdfast.feed"
+const markLabel = kinds.FeedLabel
 
 // mark says who has last fed an engine. A store without one is a real swarm's, and must never be replaced.
 type mark struct {

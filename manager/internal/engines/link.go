@@ -38,7 +38,7 @@ type link interface {
 type grpcLink struct{ *grpc.ClientConn }
 
 // dial returns the link to the engine of a node.
-func dial(keys *ca.Keychain, nodeID, addr string) (link, error) {
+func dial(keys *ca.Keychain, nodeID, addr string) (grpcLink, error) {
 	conn, err := grpc.NewClient(addr, connection.Options(onlyNode{ca.OfDocker(keys.Client()), nodeID}, time.Second)...)
 	return grpcLink{conn}, err
 }
@@ -66,12 +66,25 @@ func (o onlyNode) ClientHandshake(ctx context.Context, name string, raw net.Conn
 }
 
 func (l grpcLink) send(ctx context.Context, m *pb.Message) error {
-	data := m.GetSnapshot().GetData()
-	ctx, cancel := context.WithTimeout(ctx, callTimeout*time.Duration(1+len(data)/partBytes))
+	ctx, cancel := context.WithTimeout(ctx, timeFor(m))
 	defer cancel()
+	stream, err := l.stage(ctx, m)
+	if err == nil {
+		_, err = stream.CloseAndRecv()
+	}
+	return err
+}
+
+func timeFor(m *pb.Message) time.Duration {
+	return callTimeout * time.Duration(1+len(m.GetSnapshot().GetData())/partBytes)
+}
+
+// stage sends a message, which the engine does not look at before the stream is closed.
+func (l grpcLink) stage(ctx context.Context, m *pb.Message) (api.Raft_StreamRaftMessageClient, error) {
+	data := m.GetSnapshot().GetData()
 	stream, err := api.NewRaftClient(l).StreamRaftMessage(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	parts := [][]byte{nil}
 	if len(data) > 0 {
@@ -83,14 +96,13 @@ func (l grpcLink) send(ctx context.Context, m *pb.Message) error {
 		}
 		encoded, err := proto.Marshal(m)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if stream.Send(&api.StreamRaftMessageRequest{Message: encoded}) != nil {
-			break // the reason comes below
+			break // the reason comes when it is closed
 		}
 	}
-	_, err = stream.CloseAndRecv()
-	return err
+	return stream, nil
 }
 
 func (l grpcLink) cluster(ctx context.Context) (*api.Cluster, error) {

@@ -146,22 +146,26 @@ func (l *raftLog) apply(ctx context.Context, actions []api.StoreAction) error {
 
 // replace sends a snapshot at an index above the engine's.
 func (l *raftLog) replace(ctx context.Context, index uint64, s *api.Snapshot) error {
-	data, err := s.Marshal()
+	snapshot, err := encode(s, l.term, index)
 	if err != nil {
 		return err
 	}
-	voters := &pb.ConfState{}
-	for _, m := range s.Membership.Members {
-		voters.Voters = append(voters.Voters, m.RaftID)
-	}
-	l.sent("snapshot", len(data))
-	snapshot := &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{ConfState: voters, Term: new(l.term), Index: &index}}
+	l.sent("snapshot", len(snapshot.Data))
 	at, err := l.exchange(ctx, &pb.Message{Type: pb.MsgSnap.Enum(), Snapshot: snapshot}, index)
 	if err == nil && at != index { // it has ignored the snapshot
 		err = errRejected
 	}
 	l.index, l.indexTerm = index, l.term
 	return err
+}
+
+func encode(s *api.Snapshot, term, index uint64) (*pb.Snapshot, error) {
+	voters := &pb.ConfState{}
+	for _, m := range s.Membership.Members {
+		voters.Voters = append(voters.Voters, m.RaftID)
+	}
+	data, err := s.Marshal()
+	return &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{ConfState: voters, Term: &term, Index: &index}}, err
 }
 
 func entryOf(actions ...api.StoreAction) (*pb.Entry, error) {

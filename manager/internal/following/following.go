@@ -8,16 +8,18 @@ import (
 	"os"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/member"
+	"holdfast/manager/internal/mirror"
 	"holdfast/manager/internal/peers"
 )
 
-// Follower is a manager's membership in the swarm.
+// Follower copies the swarm's objects into a manager's store.
 type Follower struct {
 	// Store is what the services write to.
 	Store *follow.Store
@@ -25,10 +27,10 @@ type Follower struct {
 	manager     *peers.Member
 	cfg         member.Config
 	join, token string
-	swarm       atomic.Pointer[member.Member] // nil while this manager is not in the swarm
+	swarm       atomic.Pointer[mirror.Source] // nil while this manager does not follow
 }
 
-// New returns a follower. It joins through a manager of the swarm with a token, unless join is empty. New completes cfg.
+// New returns a follower. It gets a certificate through a manager of the swarm with a token, unless join is empty. New completes cfg.
 func New(m *peers.Member, cfg member.Config, join, token string) *Follower {
 	f := &Follower{manager: m, cfg: cfg, join: join, token: token}
 	f.Store = &follow.Store{MemoryStore: m.Store, ClusterID: m.ClusterID, Leader: f.leader}
@@ -36,28 +38,37 @@ func New(m *peers.Member, cfg member.Config, join, token string) *Follower {
 	return f
 }
 
-// Run takes part in the swarm until ctx ends. After this manager has left the swarm, its history stays, and can still be read.
+// Run follows the swarm until ctx ends. After this manager has left the swarm, its history stays, and can still be read.
 func (f *Follower) Run(ctx context.Context) error {
 	m, cfg := f.manager, f.cfg
 	if m.Node.WaitFor(ctx, func() bool { return m.Cluster().GetFollows() != "" && m.Node.Leading() }) != nil {
 		return nil
 	}
 	if cfg.Swarm = m.Cluster().GetFollows(); f.join != "" {
-		if err := member.Join(ctx, cfg, f.join, f.token); err != nil {
-			return err
+		// With a certificate from earlier, it does not matter whether that manager answers.
+		if _, err := member.Observe(cfg); err != nil {
+			if _, err := member.Enroll(ctx, cfg.Dir, f.join, f.token); err != nil {
+				return err
+			}
 		}
 	}
 	if _, err := os.Stat(cfg.Dir); errors.Is(err, fs.ErrNotExist) {
 		m.Logger.Warn("has left the swarm, and only serves its history")
 		return nil
 	}
-	swarm, err := member.Open(cfg)
+	if err := member.Resign(ctx, cfg); err != nil {
+		return err
+	}
+	swarm, err := mirror.Open(cfg.Dir, m.Logger)
 	if err != nil {
 		return err
 	}
 	f.swarm.Store(swarm)
 	defer f.swarm.Store(nil)
-	if err = swarm.Run(ctx); errors.Is(err, member.ErrRemoved) {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return swarm.Run(ctx) })
+	(&mirror.Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger)
+	if err = group.Wait(); errors.Is(err, member.ErrRemoved) {
 		m.Logger.Warn("no longer follows the swarm, but still serves its history", "err", err)
 		return os.RemoveAll(cfg.Dir)
 	}
@@ -72,15 +83,14 @@ func (f *Follower) Status() *holdfast.Following {
 	}
 	status := &holdfast.Following{Swarm: id, Index: f.Store.Followed()}
 	if swarm := f.swarm.Load(); swarm != nil {
-		status.Member = true
-		status.Leader, _ = swarm.Leader()
+		status.Member, status.Leader = true, swarm.Leader(context.Background())
 	}
 	return status
 }
 
 func (f *Follower) leader(context.Context) (grpc.ClientConnInterface, error) {
 	if swarm := f.swarm.Load(); swarm != nil {
-		return swarm.Control(), nil
+		return swarm.Conn, nil
 	}
-	return nil, errkind.New(errkind.Refused, "this manager is not a member of the swarm now").WithHint("look at its log")
+	return nil, errkind.New(errkind.Refused, "this manager does not follow the swarm now").WithHint("look at its log")
 }

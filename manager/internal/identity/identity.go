@@ -10,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/internal/id"
 	"holdfast/manager/internal/caclient"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
@@ -62,6 +63,20 @@ func SignOwn(c *api.Cluster, nodeID string, key []byte, now time.Time) (ca.Bundl
 	}
 	chain, err := rules.SignNode(c, request, ca.Identity{Name: nodeID, Role: ca.Manager, Cluster: c.ID}, now)
 	return ca.Bundle{Chain: chain, Key: key, Roots: c.RootCA.CACert}, err
+}
+
+// Visitor returns a manager's certificate for a program that has the cluster's key and no node.
+func Visitor(c *api.Cluster) (*ca.Keychain, error) {
+	key, _, err := ca.NewRequest()
+	if err != nil {
+		return nil, err
+	}
+	b, err := SignOwn(c, id.New(), key, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	keys := ca.NewKeychain(time.Now)
+	return keys, keys.Replace(b)
 }
 
 // Join gets a certificate with a join token, joins the cluster, and creates an empty log.

@@ -11,6 +11,7 @@ import (
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
 )
 
 const (
@@ -78,6 +79,15 @@ func (k *Keeper) wantedLock() (lock statedir.Lock, others []string, ok bool) {
 	c := k.Member.Cluster()
 	if c == nil {
 		return lock, nil, false
+	}
+	if c.Follows != "" { // the copy of a locked swarm is locked with the same key
+		swarm := store.Swarms.Get(k.Member.Store.Root(), c.Follows)
+		if swarm == nil {
+			return lock, nil, false
+		}
+		if swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers {
+			c = &swarm.Cluster
+		}
 	}
 	if lock.Key, lock.Former = rules.Locks(c); lock.Key != nil {
 		others = k.Member.Peers()

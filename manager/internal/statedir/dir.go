@@ -55,13 +55,14 @@ func OpenStopped(path string, unlockKey func() ([]byte, error)) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := d.unlock(unlockKey); err != nil {
+	if err := d.Unlock(unlockKey); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
 }
 
-func (d *Dir) unlock(unlockKey func() ([]byte, error)) error {
+// Unlock opens the data keys of a directory that has a log. It calls unlockKey if they are locked.
+func (d *Dir) Unlock(unlockKey func() ([]byte, error)) error {
 	hasLog, err := d.HasLog(true)
 	if err == nil && !hasLog {
 		err = errkind.Field("--state-dir", "%s holds no manager's state", d.path).WithHint("check that its disk is mounted")
@@ -116,7 +117,8 @@ func lock(path string) (*Dir, error) {
 		return nil, fmt.Errorf("lock state folder %s: %w", path, err)
 	}
 	d := &Dir{path: path, lock: file}
-	if err := errors.Join(durable.RemoveUnfinished(path), d.finishReplacing()); err != nil { // such a file may have keys in the clear
+	// An unfinished file may have keys in the clear.
+	if err := errors.Join(durable.RemoveUnfinished(path), d.finishAdopting(), d.finishReplacing()); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil

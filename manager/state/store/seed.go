@@ -47,6 +47,28 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 	return s, nil
 }
 
+// Reseed is like Seed, with the earlier versions of specs that this store has.
+func (s *MemoryStore) Reseed(clusterID string, revision uint64, at time.Time, objects []state.Object) (*MemoryStore, error) {
+	next, err := Seed(clusterID, revision, at, objects, nil)
+	if err == nil {
+		next.root.Load().versions = s.root.Load().versions // nobody else has the new root yet
+	}
+	return next, err
+}
+
+// Fork returns a store that begins with this one's state, and goes its own way. It must not be called while this store is written to.
+func (s *MemoryStore) Fork(o Options) (*MemoryStore, error) {
+	o.ClusterID = s.opts.ClusterID
+	fork, err := New(o)
+	if err != nil {
+		return nil, err
+	}
+	next := *s.root.Load()
+	next.single, next.tallies = &fork.single, &rootTallies{}
+	fork.root.Store(&next)
+	return fork, nil
+}
+
 // DefaultVersionLimits returns how much is kept of earlier specs if the cluster's spec sets no limits.
 func DefaultVersionLimits() *holdfast.VersionLimits {
 	return &holdfast.VersionLimits{

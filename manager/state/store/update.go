@@ -33,12 +33,16 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 	}
 	for began := s.measured(); ; {
 		run, err := s.atHead(ctx, func(tx *Tx) (*pending, error) {
+			handedBack := HandedBack(Clusters.Get(tx, s.opts.ClusterID))
 			if err := fn(tx); err != nil {
 				return nil, err
 			}
 			changelist := tx.changelist()
 			if len(changelist) == 0 {
 				return nil, nil
+			}
+			if handedBack {
+				return nil, ErrHandedBack()
 			}
 			actions := tx.storeActions(changelist)
 			return s.propose(tx, changelist, actions)

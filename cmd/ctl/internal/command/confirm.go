@@ -77,6 +77,17 @@ func followsSwarm(ctx context.Context, c *client.Client) (bool, error) {
 	return false, nil
 }
 
+// Ask returns nil if the user agrees, or has done so with --yes.
+func (e *Env) Ask(ctx context.Context, question string, yes bool) error {
+	switch {
+	case yes:
+		return nil
+	case !e.Streams.InIsTerminal():
+		return &cli.UsageError{Msg: "there is no terminal to ask for confirmation", Hint: "to go on without a question, add --yes"}
+	}
+	return e.ask(ctx, question+" [y/N] ")
+}
+
 // errDeclined is the error of a command whose user did not want to change anything.
 var errDeclined = errors.New("nothing was changed")
 

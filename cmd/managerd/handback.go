@@ -1,0 +1,62 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/internal/cli"
+	"holdfast/internal/handbacktext"
+	"holdfast/manager"
+	"holdfast/manager/backup"
+)
+
+// handBackCommand returns the command that gives a cluster to Docker while no manager runs.
+func (p *program) handBackCommand() *cobra.Command {
+	o, keys, yes := manager.HandBackOptions{UnlockKey: askUnlockKey}, backup.Keys{}, false
+	cmd := &cobra.Command{
+		Use:   "hand-back [BACKUP]",
+		Short: "Give a cluster whose managers are stopped to Docker",
+		Long: `Do what "ctl cluster hand-back" does, from the state folder of a stopped manager or from a backup.
+Run it at the address of a former manager: workers look for one there, and learn where to go.
+It works on a copy beside --state-dir. If it is interrupted, run it again.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			p.started = true
+			if len(args) == 1 {
+				if in := cli.System(); in.InIsTerminal() {
+					keys.Ask = func() (string, error) { return in.ReadSecret("Passphrase of the backup: ") }
+				}
+				if o.Identities, err = keys.Identities(); err != nil {
+					return err
+				}
+				o.Backup = args[0]
+			}
+			logger, err := (&options{logLevel: "error", logFormat: "auto"}).logger(p.stderr)
+			if err != nil {
+				return err
+			}
+			done, err := manager.HandBack(cmd.Context(), o, logger, func(r *holdfast.HandBackResponse) error {
+				p.printLines(handbacktext.Plan(r))
+				return p.confirm(handbacktext.Question, yes)
+			})
+			if err == nil {
+				p.printLines(handbacktext.Done(done))
+			}
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.StateDir, "state-dir", defaultStateDir, "state folder of the stopped manager")
+	f.StringVar(&o.Addr, "advertise-remote-api", "", "HOST:PORT of a former manager that this machine has (default: as in the state)")
+	f.StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of a recipient of the backup")
+	f.StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the passphrase of the backup (default: ask for it)")
+	f.BoolVar(&o.Force, "force", false, "go on although the engines have seen a later state")
+	f.BoolVarP(&yes, "yes", "y", false, "go on without asking")
+	return cmd
+}
+
+func (p *program) printLines(lines []string) {
+	for _, line := range lines {
+		p.printf("%s\n", cli.Clean(line))
+	}
+}

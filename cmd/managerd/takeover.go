@@ -1,0 +1,212 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"github.com/spf13/cobra"
+
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/manager"
+	"holdfast/manager/backup"
+	"holdfast/manager/follow/member"
+)
+
+// takingOver are the flags of managerd take-over.
+type takingOver struct {
+	following
+	dryRun                 bool
+	accept                 []string
+	backup, passphraseFile string
+}
+
+const takeOverHelp = `Become the manager of a running Docker swarm. No container restarts, and the swarm's managers become
+manager engines, whose sockets go on working. It takes the arguments of managerd follow. Stop a follower first; its history stays.
+
+It shows what would change, asks, and saves a backup. Then it serves. If it is interrupted, either Docker goes on, or the same command
+finishes. To go back: ctl cluster hand-back`
+
+const tookOver = `
+Holdfast leads the swarm, with ONE manager: while it is off, containers run on, and nothing can be changed or repaired. From now on, start
+it with the same command, or with:
+
+    managerd --state-dir %s --listen-remote-api %s
+
+To add two more managers, run what this prints on two other machines; beside a manager engine, add --listen-remote-api %s:
+
+    ctl cluster token manager
+
+To go back to Docker:
+
+    ctl cluster hand-back
+
+`
+
+// takeOverCommand returns the command that takes a swarm over.
+func (p *program) takeOverCommand() *cobra.Command {
+	var o takingOver
+	cmd := &cobra.Command{
+		Use:   "take-over [HOST:PORT]",
+		Short: "Become the manager of a running Docker swarm",
+		Long:  takeOverHelp,
+		Args:  cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("listen-swarm-api") { // the address that a follower has had for the swarm
+				o.remote = o.swarmListen
+			}
+			o.advertise = cmp.Or(o.advertise, o.swarmAdvertise)
+			cfg, err := o.config(p.stderr)
+			if err != nil {
+				return err
+			}
+			p.started = true
+			if err := manager.CheckMigrated(o.stateDir); err != nil {
+				return err
+			}
+			cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
+			if o.dryRun || !manager.TookOver(o.stateDir) {
+				if cfg.UnlockKey, err = p.takeOver(cmd.Context(), &o, cfg, args); err != nil || o.dryRun {
+					return err
+				}
+				cfg.Ready = func(r manager.Ready) { p.printf(tookOver+"%s\n", o.stateDir, o.remote, defaultSwarm, r) }
+			}
+			return serve(cmd.Context(), cfg)
+		},
+	}
+	f := cmd.Flags()
+	o.addSwarmFlags(f)
+	f.Lookup("listen-remote-api").DefValue, o.remote = defaultSwarm, defaultSwarm
+	f.BoolVar(&o.dryRun, "dry-run", false, "only say what would change")
+	f.StringSliceVar(&o.accept, "accept", nil, "go on although the object with this `NAME` does not stay as it is; can be repeated")
+	f.StringVar(&o.backup, "backup", "", "`FILE` for the backup of the swarm (default: swarm-TIME.backup)")
+	f.StringVar(&o.passphraseFile, "passphrase-file", "", "`FILE` with the passphrase for it, if there is no --backup-key (default: ask)")
+	return cmd
+}
+
+func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Config, args []string) (unlockKey []byte, err error) {
+	t := manager.TakeOverOptions{
+		StateDir: o.stateDir, Addr: cfg.Advertise, Hostname: cfg.Hostname, Accept: o.accept, UnlockKey: askUnlockKey, Show: p.showPlan,
+		Step: func(text string) { p.printf("%s.\n", cli.Clean(text)) },
+		Agree: func() (string, []age.Recipient, error) {
+			if err := p.confirm("Take the swarm over?", o.yes); err != nil {
+				return "", nil, err
+			}
+			to, err := o.recipients()
+			return cmp.Or(o.backup, time.Now().UTC().Format("swarm-20060102T150405Z.backup")), to, err
+		},
+	}
+	if t.Addr, t.Hostname, err = whereAndWho(cfg); err != nil {
+		return nil, err
+	}
+	if err := checkFree(cfg.Remote); err != nil && !o.dryRun {
+		return nil, err
+	}
+	leave := func() error { return nil }
+	t.Open = func() (swarm *manager.Swarm, err error) {
+		swarm, leave, err = p.openSwarm(ctx, o, cfg, args)
+		return swarm, err
+	}
+	if o.dryRun {
+		err = manager.TryTakeOver(ctx, t)
+	} else if unlockKey, err = manager.TakeOver(ctx, t); err == nil {
+		return unlockKey, nil
+	}
+	return nil, errors.Join(err, leave())
+}
+
+// checkFree fails if the manager could not listen, which it would find out only after the swarm's managers have given up.
+func checkFree(addr string) error {
+	l, err := net.Listen("tcp", addr) //nolint:noctx // it does not wait
+	if err != nil {
+		return errkind.Field("--listen-remote-api", "%v", err).WithHint("if a follower runs here, stop it first")
+	}
+	return l.Close()
+}
+
+// openSwarm returns the way to the swarm, and the function that removes the node which it has had to make there.
+func (p *program) openSwarm(
+	ctx context.Context, o *takingOver, cfg manager.Config, args []string,
+) (_ *manager.Swarm, leave func() error, _ error) {
+	dir, leave := manager.SwarmDir(o.stateDir), func() error { return nil }
+	if votes, err := member.Joined(dir); err != nil || votes {
+		return nil, leave, cmp.Or[error](err, errkind.New(errkind.Refused, "this follower still has a vote").WithHint("run managerd follow once"))
+	}
+	switch {
+	case exists(dir):
+	case len(args) == 0:
+		if _, err := o.engine.SwarmID(); err != nil {
+			return nil, leave, err
+		}
+		swarm, err := o.engine.Open()
+		return swarm, leave, err
+	default:
+		asker := o.following
+		if o.dryRun {
+			temporary, err := os.MkdirTemp("", "holdfast")
+			if err != nil {
+				return nil, leave, err
+			}
+			asker.stateDir, dir = temporary, manager.SwarmDir(temporary)
+			leave = func() error { return os.RemoveAll(temporary) }
+		}
+		if _, err := p.enroll(ctx, &asker, args[0]); err != nil {
+			return nil, leave, err
+		}
+		removeTemporary := leave
+		leave = func() error {
+			if err := member.Leave(context.WithoutCancel(ctx), dir); err != nil {
+				return err
+			}
+			return errors.Join(os.RemoveAll(dir), removeTemporary())
+		}
+	}
+	swarm, err := manager.OpenSwarm(dir, cfg.Logger)
+	return swarm, leave, err
+}
+
+func (p *program) showPlan(plan manager.TakeOverPlan) {
+	lines := []string{fmt.Sprintf("Swarm %s has %d nodes, %d services and %d running tasks. These become manager engines: %s.",
+		plan.Swarm, plan.Nodes, plan.Services, plan.Running, strings.Join(plan.Managers, ", "))}
+	for _, f := range plan.Findings {
+		lines = append(lines, "  "+cmp.Or(f.Subject, "swarm")+": "+f.Text)
+	}
+	if len(plan.Findings) == 0 {
+		lines = append(lines, "No container would stop or start.")
+	}
+	p.printLines(lines)
+}
+
+// recipients returns who can decrypt the backup.
+func (o *takingOver) recipients() ([]age.Recipient, error) {
+	if len(o.backupKeys) > 0 {
+		return backup.Recipients(o.backupKeys, nil)
+	}
+	var passphrase, again string
+	var err error
+	switch in := cli.System(); {
+	case o.passphraseFile != "":
+		passphrase, err = backup.ReadPassphrase(o.passphraseFile)
+	case !in.InIsTerminal():
+		err = errkind.Field("--passphrase-file", "or --backup-key is required: a backup is always encrypted")
+	default:
+		if passphrase, err = in.ReadSecret("Passphrase for the backup: "); err == nil {
+			again, err = in.ReadSecret("The same again: ")
+		}
+		if err == nil && again != passphrase {
+			err = errkind.New(errkind.Invalid, "the passphrases differ")
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, err := age.NewScryptRecipient(passphrase)
+	return []age.Recipient{r}, err
+}

@@ -1,0 +1,92 @@
+package handback
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/constraint"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
+	"holdfast/manager/internal/engines"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+// check fails unless the engines can take a state now.
+func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
+	if rules.Follows(tx) != "" {
+		return errkind.New(errkind.Refused, "this cluster only follows a Docker swarm").WithHint("to stop that: managerd follow --leave")
+	}
+	if len(g) == 0 {
+		return errkind.New(errkind.Refused, "there is no manager engine to take the cluster").WithHint("make some: ctl node promote HOSTNAME")
+	}
+	if err := g.LookClosely(ctx); err != nil {
+		return errkind.New(errkind.Refused, "all manager engines must answer: %v", err).WithHint("start or demote those that do not")
+	}
+	if own := g.Only((*engines.Engine).IsDockers); len(own) > 0 {
+		return errkind.New(errkind.Refused, "%s: the engine has the state of a real swarm, which is left alone", strings.Join(own.Names(), ", "))
+	}
+	for o := range store.Clusters.After(tx, "") {
+		if c, _ := o.(*api.Cluster); c.RootCA.RootRotation != nil {
+			return errkind.New(errkind.Refused, "a rotation of the root is under way").WithHint("wait for its end")
+		}
+	}
+	return nil
+}
+
+// warnings returns what SwarmKit cannot hold, and what it would do to containers.
+func warnings(tx store.ReadTx) (all []string) {
+	for o := range store.Services.After(tx, "") {
+		s, _ := o.(*api.Service)
+		spec := &s.Spec
+		for text, applies := range map[string]bool{
+			"its schedule is lost":                       spec.Schedule != nil,
+			"it has not run yet, and would run now":      kinds.IsJob(spec) && len(s.JobRuns) == 0,
+			"its dependencies are lost":                  len(spec.DependsOn) > 0,
+			"its slots no longer stay on their nodes":    spec.Sticky,
+			"its tasks on lost nodes are replaced early": spec.NodeLoss != nil,
+			"its tasks are no longer rebalanced":         spec.Rebalance,
+			"its deadlines are lost":                     spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
+			"Docker goes on with its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
+		} {
+			if applies {
+				all = append(all, fmt.Sprintf("service %s: %s", spec.Annotations.Name, text))
+			}
+		}
+	}
+	for o := range store.Tasks.After(tx, "") {
+		t, _ := o.(*api.Task)
+		n, s := store.Nodes.Get(tx, t.NodeID), store.Services.Get(tx, t.ServiceID)
+		if n == nil || s == nil || !task.Live(t) {
+			continue
+		}
+		if why := evicts(n, s); why != "" {
+			all = append(all, fmt.Sprintf("service %s: its container on %s would stop: %s", s.Spec.Annotations.Name, store.Nodes.Name(n), why))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// evicts returns why SwarmKit would stop the tasks of a service on a node, or "". It knows neither other names of architectures, nor
+// workers that count as managers.
+func evicts(n *api.Node, s *api.Service) string {
+	if n.Spec.Availability == api.NodeSpec_DRAIN {
+		return "the node is being drained"
+	}
+	for _, c := range constraint.ParseSet(s.Spec.Task.Placement.GetConstraints()) {
+		matches := c.Matches(constraint.Node{Node: n, Role: kinds.Word(n.Role)})
+		if strings.EqualFold(c.Key, "node.platform.arch") {
+			matches = strings.EqualFold(c.Value, n.Description.GetPlatform().GetArchitecture()) != c.Negated
+		}
+		if !matches {
+			return "for Docker, the node does not meet the constraint on " + c.Key
+		}
+	}
+	return ""
+}

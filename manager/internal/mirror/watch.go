@@ -1,0 +1,167 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/manager/follow"
+)
+
+const (
+	callTimeout = 5 * time.Second
+	retryPause  = 500 * time.Millisecond
+	warnAfter   = 30 * time.Second // longer than an election
+)
+
+// Copy is a store that gets a swarm's objects.
+type Copy struct {
+	follow.Importer
+	Swarm string // ID of the only swarm whose objects it takes
+	// seen is the index of the last entry that has come. The store notes only those that change something.
+	seen uint64
+}
+
+func (c *Copy) position() uint64 { return max(c.seen, c.Followed()) }
+
+// Follow keeps the copy up to date until ctx ends. No error is final: the swarm may be back soon.
+func (c *Copy) Follow(ctx context.Context, from *Source, logger *slog.Logger) {
+	for worked, warned := time.Now(), false; ctx.Err() == nil; {
+		err := c.begin(ctx, from)
+		for err == nil {
+			err = c.watch(ctx, from.Conn, func() bool {
+				worked, warned = time.Now(), false
+				return true
+			})
+		}
+		if !warned && ctx.Err() == nil && time.Since(worked) > warnAfter {
+			warned = true
+			logger.Warn("gets no changes from the swarm", "err", err)
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// begin makes sure that a watch can resume where the copy is. If the swarm's log does not reach back that far, it takes the whole state.
+func (c *Copy) begin(ctx context.Context, from *Source) error {
+	switch cluster, err := from.Cluster(ctx); {
+	case err != nil:
+		return err
+	case cluster.Spec.Annotations.Labels[kinds.FeedLabel] != "":
+		return errkind.New(errkind.Refused, "this engine is a manager engine of Holdfast")
+	case cluster.ID != c.Swarm:
+		return errkind.New(errkind.Refused, "this is swarm %s, and the history here is that of swarm %s", cluster.ID, c.Swarm)
+	}
+	if c.position() > 0 || from.disk == "" {
+		if err := probe(ctx, from.Conn, c.position()); err == nil || !strings.Contains(err.Error(), "compaction") {
+			return err
+		}
+	}
+	read := from.readDisk
+	if from.disk == "" {
+		read = func(ctx context.Context) (uint64, *api.StoreSnapshot, error) { return c.readRemote(ctx, from.Conn) }
+	}
+	index, whole, err := read(ctx)
+	if err == nil {
+		err = c.Restore(ctx, index, whole)
+	}
+	if err == nil {
+		c.seen = index
+	}
+	return err
+}
+
+// open starts a watch of all objects, after an index or from now on.
+func open(ctx context.Context, conn grpc.ClientConnInterface, after *api.Version) (api.Watch_WatchClient, error) {
+	const anyAction = api.WatchActionKind_WATCH_ACTION_CREATE | api.WatchActionKind_WATCH_ACTION_UPDATE |
+		api.WatchActionKind_WATCH_ACTION_REMOVE
+	r := &api.WatchRequest{ResumeFrom: after}
+	for kind := range strings.FieldsSeq("cluster node network service task secret config volume extension resource") {
+		r.Entries = append(r.Entries, &api.WatchRequest_WatchEntry{Kind: kind, Action: anyAction})
+	}
+	stream, err := api.NewWatchClient(conn).Watch(ctx, r)
+	if err == nil {
+		_, err = stream.Recv() // it is empty, and says that the watch has begun
+	}
+	return stream, err
+}
+
+// probe returns why a watch cannot resume after an index, or nil.
+func probe(ctx context.Context, conn grpc.ClientConnInterface, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	_, err := open(ctx, conn, &api.Version{Index: index})
+	return err
+}
+
+// watch stores entries while more returns true. SwarmKit numbers only those that it replays from its log. So watch returns nil at a new
+// one, which the next watch gets with its number.
+func (c *Copy) watch(ctx context.Context, conn grpc.ClientConnInterface, more func() bool) error {
+	streamCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := open(streamCtx, conn, &api.Version{Index: c.position()})
+	for err == nil && more() {
+		var m *api.WatchMessage
+		if m, err = stream.Recv(); err != nil || m.Version.GetIndex() <= c.position() {
+			break
+		}
+		actions, err := actionsOf(m)
+		if err == nil {
+			err = c.Apply(ctx, m.Version.Index, actions)
+		}
+		if err != nil {
+			return fmt.Errorf("store entry %d of the swarm's log: %w", m.Version.Index, err)
+		}
+		c.seen = m.Version.Index
+	}
+	return err
+}
+
+// actionsOf returns the events of a message as an entry of the log has them.
+func actionsOf(m *api.WatchMessage) ([]api.StoreAction, error) {
+	actions := make([]api.StoreAction, len(m.Events))
+	for i, e := range m.Events {
+		a := &actions[i]
+		a.Action = map[api.WatchActionKind]api.StoreActionKind{
+			api.WatchActionKind_WATCH_ACTION_CREATE: api.StoreActionKind_STORE_ACTION_CREATE,
+			api.WatchActionKind_WATCH_ACTION_UPDATE: api.StoreActionKind_STORE_ACTION_UPDATE,
+			api.WatchActionKind_WATCH_ACTION_REMOVE: api.StoreActionKind_STORE_ACTION_REMOVE,
+		}[e.Action]
+		switch o := e.Object.GetObject().(type) {
+		case *api.Object_Cluster:
+			a.Target = &api.StoreAction_Cluster{Cluster: o.Cluster}
+		case *api.Object_Node:
+			a.Target = &api.StoreAction_Node{Node: o.Node}
+		case *api.Object_Network:
+			a.Target = &api.StoreAction_Network{Network: o.Network}
+		case *api.Object_Service:
+			a.Target = &api.StoreAction_Service{Service: o.Service}
+		case *api.Object_Task:
+			a.Target = &api.StoreAction_Task{Task: o.Task}
+		case *api.Object_Secret:
+			a.Target = &api.StoreAction_Secret{Secret: o.Secret}
+		case *api.Object_Config:
+			a.Target = &api.StoreAction_Config{Config: o.Config}
+		case *api.Object_Volume:
+			a.Target = &api.StoreAction_Volume{Volume: o.Volume}
+		case *api.Object_Extension:
+			a.Target = &api.StoreAction_Extension{Extension: o.Extension}
+		case *api.Object_Resource:
+			a.Target = &api.StoreAction_Resource{Resource: o.Resource}
+		default:
+			return nil, errors.New("an object is of an unknown kind")
+		}
+	}
+	return actions, nil
+}

@@ -1,0 +1,64 @@
+package statedir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"holdfast/internal/durable"
+)
+
+// Names in a state directory while its manager takes a swarm over, and afterwards.
+const (
+	preparedFolder = "take-over"  // a whole state directory, which no engine may know yet
+	acceptedFolder = "taken-over" // the same once the engines have accepted it, until its files are in their place
+	tookOverFile   = "took-over"
+)
+
+// Prepared returns the path of the state directory with which the manager goes on if it takes a swarm over.
+func Prepared(path string) string { return filepath.Join(path, preparedFolder) }
+
+// IsComplete reports whether Create has finished in a directory.
+func IsComplete(path string) bool {
+	d := Dir{path: path}
+	return d.has(raftFolder) && d.checkCreated(Init, Restore) == nil
+}
+
+// TookOver reports whether the engines of a swarm have accepted the manager with a state directory.
+func TookOver(path string) bool {
+	d := Dir{path: path}
+	return d.has(tookOverFile) || d.has(acceptedFolder)
+}
+
+func (d *Dir) has(name string) bool {
+	_, err := os.Stat(d.file(name))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// Adopt makes the prepared state the directory's own.
+func (d *Dir) Adopt() error {
+	if err := errors.Join(os.Rename(d.file(preparedFolder), d.file(acceptedFolder)), durable.SyncDir(d.path)); err != nil {
+		return fmt.Errorf("state folder: %w", err)
+	}
+	return d.finishAdopting()
+}
+
+// finishAdopting completes Adopt, also after a crash. Whoever opens the directory calls it.
+func (d *Dir) finishAdopting() error {
+	if !d.has(acceptedFolder) {
+		return nil
+	}
+	for _, name := range []string{nodeIDFile, certificateFile, keysFile, raftFolder} {
+		if next := filepath.Join(acceptedFolder, name); d.has(next) {
+			if err := errors.Join(d.remove(name), os.Rename(d.file(next), d.file(name))); err != nil {
+				return fmt.Errorf("state folder: %w", err)
+			}
+		}
+	}
+	if err := errors.Join(d.remove(swarmFolder, servedFile), d.write(tookOverFile, nil)); err != nil {
+		return err
+	}
+	return d.remove(acceptedFolder)
+}

@@ -1,0 +1,147 @@
+package takeover
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"holdfast/ca"
+	"holdfast/errkind"
+	"holdfast/manager/internal/engines"
+	"holdfast/manager/internal/recovery"
+	"holdfast/manager/internal/statedir"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+// Run takes the swarm over, or finishes that. Afterwards the state directory is an ordinary manager's. It returns the key that unlocks
+// that, if it has needed one.
+func Run(ctx context.Context, o Options) (unlockKey []byte, err error) {
+	dir, err := statedir.Open(o.StateDir)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	o.UnlockKey = sync.OnceValues(o.UnlockKey)
+	accepted := false
+	if statedir.IsComplete(statedir.Prepared(o.StateDir)) {
+		if err := o.withPrepared(func(p prepared) (err error) {
+			unlockKey = p.unlockKey
+			accepted, err = p.resume(ctx)
+			return err
+		}); err != nil {
+			return nil, err
+		}
+	}
+	if !accepted {
+		followed, err := history(dir, o.UnlockKey)
+		if err != nil {
+			return nil, err
+		}
+		if err := o.withCopy(ctx, followed, func(ctx context.Context, a *attempt) error {
+			err := a.run(ctx)
+			unlockKey = rules.KeyInForce(&store.Swarms.Get(a.mirror.Store.Root(), a.mirror.Swarm).Cluster)
+			return err
+		}); err != nil {
+			return nil, err
+		}
+	}
+	o.Step("Starting as the manager")
+	return unlockKey, dir.Adopt()
+}
+
+// history returns the state of the follower that has used a directory, or nil if there was none.
+func history(dir *statedir.Dir, unlockKey func() ([]byte, error)) (s *store.MemoryStore, err error) {
+	if hasLog, err := dir.HasLog(true); err != nil || !hasLog {
+		return s, err
+	}
+	if err := dir.Unlock(unlockKey); err != nil {
+		return nil, err
+	}
+	if s, _, err = recovery.Replay(dir.Raft()); err == nil && rules.Follows(s.Root()) == "" {
+		err = errkind.Field("--state-dir", "%s is of a cluster that does not follow a swarm", dir.Path()).WithHint("use another folder")
+	}
+	return s, err
+}
+
+// prepared is the state with which the manager goes on once the engines accept it.
+type prepared struct {
+	*store.MemoryStore
+	clusterID   string
+	incarnation uint64
+	keys        *ca.Keychain
+	unlockKey   []byte
+	step        func(string)
+}
+
+// withPrepared reads the prepared state back from the disk, so that no engine gets one that the manager could not start with.
+func (o Options) withPrepared(use func(prepared) error) (err error) {
+	dir, err := statedir.OpenStopped(statedir.Prepared(o.StateDir), o.UnlockKey)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	p := prepared{clusterID: dir.ClusterID(), keys: ca.NewKeychain(time.Now), step: o.Step}
+	if p.MemoryStore, _, err = recovery.Replay(dir.Raft()); err != nil {
+		return err
+	}
+	p.incarnation, _ = p.Position()
+	p.unlockKey = rules.KeyInForce(store.Clusters.Get(p.Root(), p.clusterID))
+	b, err := dir.Certificate()
+	if err == nil {
+		err = p.keys.Replace(b)
+	}
+	if err != nil {
+		return err
+	}
+	return use(p)
+}
+
+// resume finishes an attempt after which Docker can elect no leader. If it can, it may have gone on, and resume returns false.
+func (p prepared) resume(ctx context.Context) (accepted bool, err error) {
+	g, err := engines.GroupOf(p.Root(), p.keys)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, g.Close()) }()
+	unreachable := g.Look(ctx)
+	ours := g.Only(func(e *engines.Engine) bool { return e.Accepted(p.incarnation) })
+	switch {
+	case len(g.Only(func(e *engines.Engine) bool { return e.MovedOn(p.incarnation) })) > 0:
+		return false, errMovedOn()
+	case !hasQuorum(g) && len(ours) == 0:
+		return false, errMovedOn()
+	case !hasQuorum(g):
+		return true, p.convertRest(ctx, g)
+	case unreachable != nil: // the next attempt would need them, too
+		return false, errkind.New(errkind.Refused, "cannot tell how far the last attempt has come: %v", unreachable).WithHint("try again")
+	}
+	return false, nil
+}
+
+// convert sends the first snapshots, with the term of the freeze: an engine that has voted since then refuses it.
+func (p prepared) convert(ctx context.Context, g engines.Group, term uint64) error {
+	p.step("Making the swarm's managers manager engines")
+	err := g.Convert(ctx, p.MemoryStore, p.clusterID, term)
+	if hasQuorum(g) {
+		return errors.Join(errkind.New(errkind.Refused, "too few engines have accepted").WithHint("run the same command again"), err)
+	}
+	return p.convertRest(ctx, g)
+}
+
+// convertRest converts the engines that are left, which are too few to have written anything.
+func (p prepared) convertRest(ctx context.Context, g engines.Group) error {
+	const attempts = 3
+	isLeft := func(e *engines.Engine) bool { return !e.Accepted(p.incarnation) }
+	for attempt := range uint64(attempts) {
+		for _, e := range g.Only(isLeft) {
+			engines.Group{e}.Convert(ctx, p.MemoryStore, p.clusterID, engines.NewTerm(attempt)) //nolint:errcheck,gosec // named below
+		}
+	}
+	if left := g.Only(isLeft); len(left) > 0 && ctx.Err() == nil {
+		p.step("Not converted: " + strings.Join(left.Names(), ", ") + ". Run docker swarm leave --force there, and join again")
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,110 @@
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/api"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
+	"holdfast/manager/controllers"
+	"holdfast/manager/internal/scratch"
+	"holdfast/manager/leader"
+	"holdfast/manager/state/store"
+)
+
+// Finding is something that would not go on as it is.
+type Finding struct {
+	// Subject is the name of the object with which a person can accept it. Without one, the swarm cannot be taken over.
+	Subject string
+	Text    string
+}
+
+// examine returns what Holdfast cannot run, and what its controllers would do to containers.
+func examine(ctx context.Context, c converted) (all []Finding, err error) {
+	all = unsupported(c.Root(), c.cluster)
+	err = scratch.With(ctx, c.MemoryStore, func(ctx context.Context, s *store.MemoryStore) error {
+		if err := settle(ctx, s, c.cluster.ID); err != nil {
+			return err
+		}
+		all = append(all, changes(c.Root(), s.Root())...)
+		return nil
+	})
+	slices.SortFunc(all, func(a, b Finding) int { return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Text, b.Text)) })
+	return all, err
+}
+
+func unsupported(tx store.ReadTx, c *api.Cluster) (all []Finding) {
+	add := func(applies bool, subject, text string) {
+		if applies {
+			all = append(all, Finding{subject, text})
+		}
+	}
+	add(len(c.RootCA.CAKey) == 0 || len(c.Spec.CAConfig.ExternalCAs) > 0, "", "the swarm has an external certificate authority")
+	add(c.RootCA.RootRotation != nil, "", "a rotation of the root is under way; wait for its end")
+	add(c.FIPS, "", "the swarm is in FIPS mode")
+	for o := range store.Volumes.After(tx, "") {
+		add(true, o.Annotated().Name, "is a cluster volume, which Holdfast does not support")
+	}
+	for o := range store.Secrets.After(tx, "") {
+		s, _ := o.(*api.Secret)
+		add(s.Spec.Driver != nil, s.Spec.Annotations.Name, "is a secret from a driver, which new tasks would not get")
+	}
+	for o := range store.Services.After(tx, "") {
+		s, _ := o.(*api.Service)
+		add(s.Spec.Task.GetContainer() == nil, s.Spec.Annotations.Name, "runs a plugin, which Holdfast does not support")
+		add(progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus), s.Spec.Annotations.Name, "is being updated")
+	}
+	return all
+}
+
+// settle runs the controllers until they change nothing more.
+func settle(ctx context.Context, s *store.MemoryStore, clusterID string) error {
+	const rounds = 50
+	tasks := []leader.Task{
+		&controllers.Networks{Store: s, ClusterID: clusterID},
+		&controllers.Services{Store: s, ClusterID: clusterID, Clock: time.Now},
+		&controllers.Scheduler{Store: s, ClusterID: clusterID, Clock: time.Now},
+	}
+	for range rounds {
+		before := s.Root().Revision()
+		for _, t := range tasks {
+			if _, err := t.Run(ctx, leader.Changes{All: true}); err != nil {
+				return fmt.Errorf("%s, on a copy: %w", t.Name(), err)
+			}
+		}
+		if s.Root().Revision() == before {
+			return nil
+		}
+	}
+	return fmt.Errorf("the controllers do not come to rest on a copy in %d rounds", rounds)
+}
+
+// changes compares the tasks that engines are to run.
+func changes(before, after store.ReadTx) (all []Finding) {
+	isWanted := func(t *api.Task) bool {
+		return t != nil && t.NodeID != "" && !task.Ended(t) &&
+			(t.DesiredState == api.TaskState_RUNNING || t.DesiredState == api.TaskState_COMPLETE)
+	}
+	compare := func(from, to store.ReadTx, verb string) {
+		for o := range store.Tasks.After(from, "") {
+			if t, _ := o.(*api.Task); isWanted(t) && !isWanted(store.Tasks.Get(to, t.ID)) {
+				name, node := cmp.Or(t.ServiceAnnotations.Name, t.ID), t.NodeID
+				if n := store.Nodes.Get(from, node); n != nil {
+					node = store.Nodes.Name(n)
+				}
+				which := "a container"
+				if container := t.Status.GetContainer().GetContainerID(); container != "" {
+					which = fmt.Sprintf("container %.12s", container)
+				}
+				all = append(all, Finding{name, fmt.Sprintf("%s on %s would %s", which, node, verb)})
+			}
+		}
+	}
+	compare(before, after, "stop")
+	compare(after, before, "start")
+	return all
+}

@@ -1,0 +1,262 @@
+// Package takeover makes a manager the leader of a running Docker swarm, whose managers become manager engines.
+//
+// It never joins the swarm's Raft group. It freezes the managers with a heartbeat of a later term, reads what they have committed, writes
+// the converted state to a directory beside the follower's, and sends each of them a snapshot of that term. A crash before that leaves
+// Docker to elect a leader again. After it, the next run finds the engines' marks and finishes.
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"google.golang.org/grpc"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/id"
+	"holdfast/internal/task"
+	"holdfast/internal/version"
+	"holdfast/manager/backup"
+	"holdfast/manager/follow"
+	"holdfast/manager/internal/engines"
+	"holdfast/manager/internal/identity"
+	"holdfast/manager/internal/mirror"
+	"holdfast/manager/internal/recovery"
+	"holdfast/manager/internal/scratch"
+	"holdfast/manager/internal/statedir"
+	"holdfast/manager/rules"
+	"holdfast/manager/state"
+	"holdfast/manager/state/store"
+)
+
+// syncTimeout is how long the swarm may take to elect a leader and to hand out its state.
+const syncTimeout = 2 * time.Minute
+
+// Plan describes a swarm, and what would change in it.
+type Plan struct {
+	Swarm                    string
+	Managers                 []string
+	Nodes, Services, Running int
+	Findings                 []Finding
+}
+
+// Options say where the new manager is, and who agrees.
+type Options struct {
+	StateDir, Addr, Hostname string
+	// Open returns the way to the swarm. It is not called if the engines have accepted the manager in an earlier run.
+	Open func() (*mirror.Source, error)
+	// UnlockKey is called if the state directory is locked.
+	UnlockKey func() ([]byte, error)
+	// Accept has the subjects of the findings that do not count.
+	Accept []string
+	// Show is called with the plan, Agree after that if nothing stands in the way, and Step before each further step.
+	Show  func(Plan)
+	Agree func() (backupFile string, to []age.Recipient, err error)
+	Step  func(text string)
+}
+
+// attempt is one run against a swarm that Docker leads.
+type attempt struct {
+	Options
+	source  *mirror.Source
+	mirror  *mirror.Copy
+	members []*api.Node
+}
+
+// DryRun shows the plan, and fails if the real run would refuse it. It uses no state directory.
+func DryRun(ctx context.Context, o Options) error {
+	return o.withCopy(ctx, nil, func(ctx context.Context, a *attempt) error {
+		_, g, err := a.plan(ctx)
+		return errors.Join(err, g.Close())
+	})
+}
+
+// withCopy calls use with a copy of a follower's state that is up to date. followed may be nil.
+func (o Options) withCopy(ctx context.Context, followed *store.MemoryStore, use func(context.Context, *attempt) error) (err error) {
+	source, err := o.Open()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan error)
+	go func() { ended <- source.Run(ctx) }()
+	defer func() {
+		cancel()
+		err = errors.Join(err, <-ended)
+	}()
+	if followed == nil {
+		if followed, err = emptyFollower(source.Swarm); err != nil {
+			return err
+		}
+	}
+	return scratch.With(ctx, followed, func(ctx context.Context, s *store.MemoryStore) error {
+		a := &attempt{Options: o, source: source, mirror: &mirror.Copy{Importer: follow.Importer{Store: s}, Swarm: rules.Follows(s.Root())}}
+		if err := a.sync(ctx); err != nil {
+			return err
+		}
+		return use(ctx, a)
+	})
+}
+
+func emptyFollower(swarmID string) (*store.MemoryStore, error) {
+	c := &api.Cluster{ID: id.New(), Meta: api.Meta{Version: api.Version{Index: 1}}, Format: store.Format, Follows: swarmID}
+	c.Spec = rules.DefaultClusterSpec()
+	return store.Seed(c.ID, 1, time.Now(), []state.Object{c}, nil)
+}
+
+func (a *attempt) sync(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	if err = a.mirror.Sync(ctx, a.source); err == nil {
+		a.members, err = mirror.Members(ctx, a.source.Conn)
+	}
+	return err
+}
+
+// examine converts the copy as it is now.
+func (a *attempt) examine(ctx context.Context) (converted, []Finding, error) {
+	c, err := convert(a.mirror.Store, a.mirror.Swarm, a.members, a.source.NodeID, time.Now())
+	if err != nil {
+		return c, nil, err
+	}
+	findings, err := examine(ctx, c)
+	return c, findings, err
+}
+
+// plan shows what would change, and fails if something stands in the way. It returns the swarm's managers, which the caller closes.
+func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err error) {
+	c, findings, err := a.examine(ctx)
+	if err != nil {
+		return c, nil, err
+	}
+	tx := c.Root()
+	p := Plan{Swarm: c.cluster.ID, Findings: findings, Nodes: store.Nodes.Count(tx, ""), Services: store.Services.Count(tx, "")}
+	for _, n := range a.members {
+		p.Managers = append(p.Managers, store.Nodes.Name(n))
+	}
+	slices.Sort(p.Managers)
+	for o := range store.Tasks.After(tx, "") {
+		if t, _ := o.(*api.Task); task.Running(t) && task.Live(t) {
+			p.Running++
+		}
+	}
+	a.Show(p)
+	if err := a.checkAccepted(findings); err != nil {
+		return c, nil, err
+	}
+	keys, err := identity.Visitor(c.cluster)
+	if err == nil {
+		g, err = engines.GroupOf(tx, keys)
+	}
+	if err != nil {
+		return c, nil, err
+	}
+	if err := g.Look(ctx); err != nil {
+		return c, g, errkind.New(errkind.Refused, "all managers of the swarm must answer: %v", err).WithHint("start or demote those that do not")
+	}
+	if !hasQuorum(g) {
+		return c, g, errMovedOn()
+	}
+	return c, g, nil
+}
+
+// hasQuorum reports whether the engines that are Docker's may be enough to elect a leader.
+func hasQuorum(g engines.Group) bool { return 2*len(g.Only((*engines.Engine).IsDockers)) > len(g) }
+
+func errMovedOn() error {
+	return errkind.New(errkind.Refused, "the swarm was taken over from another state directory, or has gone on from this one").
+		WithHint("join its managers, with an empty directory")
+}
+
+func (o Options) checkAccepted(findings []Finding) error {
+	var open []string
+	for _, f := range findings {
+		if f.Subject == "" {
+			return errkind.New(errkind.Refused, "the swarm cannot be taken over: %s", f.Text)
+		}
+		if !slices.Contains(o.Accept, f.Subject) && !slices.Contains(open, f.Subject) {
+			open = append(open, f.Subject)
+		}
+	}
+	if len(open) == 0 {
+		return nil
+	}
+	return errkind.New(errkind.Refused, "not everything would go on as it is, and Docker still leads").
+		WithHint("change that, try again when the swarm is at rest, or add: --accept %s", strings.Join(open, ","))
+}
+
+// run goes as far as the engines' acceptance.
+func (a *attempt) run(ctx context.Context) (err error) {
+	_, g, err := a.plan(ctx)
+	defer func() { err = errors.Join(err, g.Close()) }()
+	if err != nil {
+		return err
+	}
+	if err := a.saveBackup(); err != nil {
+		return err
+	}
+	if err := a.sync(ctx); err != nil { // so that little is left for the pause
+		return err
+	}
+	a.Step("Pausing the swarm's writes")
+	dockers := g.Only((*engines.Engine).IsDockers)
+	frozen, err := dockers.Freeze(ctx, g)
+	if err != nil {
+		return err
+	}
+	defer frozen.Stop()
+	if err = a.prepare(ctx, dockers); err == nil {
+		err = a.withPrepared(func(p prepared) error { return p.convert(ctx, g, frozen.Term) })
+	}
+	if err != nil {
+		frozen.Thaw(ctx)
+	}
+	return err
+}
+
+func (a *attempt) saveBackup() error {
+	file, to, err := a.Agree()
+	if err != nil {
+		return err
+	}
+	a.Step("Saving a backup as " + file)
+	s := a.mirror.Store
+	own, err := store.Clusters.FindAll(s.Root(), store.All())
+	if err == nil {
+		sender := &backup.Sender{Store: s, ClusterID: own[0].ID, Version: version.Read().Version, Clock: time.Now}
+		_, err = backup.Create(file, to, func(w io.Writer) error { return sender.Save(w) })
+	}
+	return err
+}
+
+// prepare writes the state of a frozen swarm.
+func (a *attempt) prepare(ctx context.Context, dockers engines.Group) error {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	var conns []grpc.ClientConnInterface
+	for _, e := range dockers {
+		conns = append(conns, e.Conn())
+	}
+	if err := a.mirror.CatchUp(ctx, conns...); err != nil {
+		return err
+	}
+	a.Step("Converting the state")
+	c, findings, err := a.examine(ctx)
+	if err = cmp.Or(err, a.checkAccepted(findings)); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(statedir.Prepared(a.StateDir)); err != nil {
+		return err
+	}
+	if key := rules.KeyInForce(c.cluster); key != nil {
+		a.UnlockKey = func() ([]byte, error) { return key, nil }
+	}
+	return recovery.Found(statedir.Prepared(a.StateDir), a.Addr, a.Hostname, c.MemoryStore, c.cluster, c.incarnation)
+}

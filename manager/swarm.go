@@ -1,0 +1,108 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sync/errgroup"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/manager/internal/handback"
+	"holdfast/manager/internal/mirror"
+	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/takeover"
+)
+
+// What the functions for the way from a Docker swarm and back take.
+type (
+	// Engine says where a Docker Engine on this machine has its files. Its swarm can be followed without a token.
+	Engine = mirror.Engine
+	// Swarm is the way to a swarm.
+	Swarm = mirror.Source
+	// TakeOverOptions say where the new manager is, and who agrees.
+	TakeOverOptions = takeover.Options
+	// TakeOverPlan describes a swarm, and what would change in it.
+	TakeOverPlan = takeover.Plan
+	// HandBackOptions say which state is handed back.
+	HandBackOptions = handback.Offline
+)
+
+// FollowedEngine returns the engine that the follower with a state folder uses, or nil.
+func FollowedEngine(stateDir string) (*Engine, error) { return mirror.EngineOf(SwarmDir(stateDir)) }
+
+// OpenSwarm returns the way to the swarm that a folder such as SwarmDir describes.
+func OpenSwarm(dir string, logger *slog.Logger) (*Swarm, error) { return mirror.Open(dir, logger) }
+
+// TakeOver makes a state folder, which is empty or a follower's, that of the one manager of a running Docker swarm. Start it at once, with
+// the returned Config.UnlockKey. If TakeOver is interrupted, either Docker goes on or the next call finishes.
+func TakeOver(ctx context.Context, o TakeOverOptions) (unlockKey []byte, err error) {
+	return takeover.Run(ctx, o)
+}
+
+// TryTakeOver shows the plan of TakeOver and fails where that would refuse. It changes nothing.
+func TryTakeOver(ctx context.Context, o TakeOverOptions) error { return takeover.DryRun(ctx, o) }
+
+// TookOver reports whether TakeOver has come to its end in a state folder.
+func TookOver(stateDir string) bool { return statedir.TookOver(stateDir) }
+
+// HandBack gives the state of a stopped manager, or of a backup, to the manager engines. A manager runs on a copy for that long, so that
+// workers learn the engines' addresses. agree gets the answer of a dry run. If HandBack fails, it can be called again.
+func HandBack(
+	ctx context.Context, o HandBackOptions, logger *slog.Logger, agree func(*holdfast.HandBackResponse) error,
+) (done *holdfast.HandBackResponse, err error) {
+	c, err := o.Prepare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sockets, err := os.MkdirTemp("", "holdfast")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(sockets)) }()
+	_, port, _ := net.SplitHostPort(c.Addr)
+	ready := make(chan Ready, 1)
+	m, err := Open(ctx, Config{
+		StateDir: c.Dir, Control: filepath.Join(sockets, "s"), Remote: ":" + port, Advertise: c.Addr, UnlockKey: c.UnlockKey, Logger: logger,
+		Ready: func(r Ready) { ready <- r }, handsBack: true,
+	})
+	if err != nil {
+		return nil, err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	running, stop := context.WithCancel(ctx)
+	group.Go(func() error { return m.Run(running) })
+	group.Go(func() (err error) {
+		defer stop()
+		select {
+		case r := <-ready:
+			done, err = askToHandBack(ctx, r.Control, agree)
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return done, os.RemoveAll(c.Dir)
+}
+
+func askToHandBack(ctx context.Context, socket string, agree func(*holdfast.HandBackResponse) error) (*holdfast.HandBackResponse, error) {
+	c, err := client.New(client.Options{Endpoints: []string{"unix://" + socket}})
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.Migration().HandBack(ctx, &holdfast.HandBackRequest{DryRun: true})
+	if err == nil {
+		err = agree(r)
+	}
+	if err == nil {
+		r, err = c.Migration().HandBack(ctx, &holdfast.HandBackRequest{})
+	}
+	return r, errors.Join(err, c.Close())
+}

@@ -1,0 +1,163 @@
+package engines
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
+)
+
+const leads, handedBack = "managerd: ready", "Docker leads the swarm"
+
+func (m *migration) handBack() {
+	m.t.Helper()
+	m.run([]step{{works, m.documented("ctl cluster hand-back") + " --yes", handedBack}})
+}
+
+// TestMigrate does what docs/migrate.md says, with a swarm of three managers and a worker, under writes and requests.
+func TestMigrate(t *testing.T) {
+	t.Parallel()
+	m := newMigration(t, defaultEngine(), defaultEngine(), defaultEngine())
+	m.managerd("managerd follow")
+	m.run([]step{
+		{soon, `ctl service ls`, `idle`},
+		{works, `docker service update --detach --label-add followed=yes web; docker node ls -q | wc -l`, `^web\n4$`},
+		{soon, m.documented("ctl service history web") + ` -o json`, `followed`},
+		{works, `docker swarm join-token -q worker >token`, `^$`},
+	})
+	follower := m.process
+	m.managerd("managerd take-over --dry-run")
+	m.says("No container would stop or start")
+	m.process = follower
+	m.end(syscall.SIGINT)
+
+	m.underLoad("there", func() {
+		m.managerd("managerd take-over")
+		m.says(leads)
+	})
+	m.run([]step{
+		{works, `ctl service history web -o json`, `followed`},
+		{works, `managerd export-swarm --passphrase-file passphrase swarm.backup exported`, `4 services`},
+		{works, `ctl cluster token -q worker | cmp - token`, `^$`},
+		{works, `docker node ls --format '{{.Hostname}} {{.ManagerStatus}}'`, `^worker1 Leader\nworker2 Reachable\nworker3 Reachable\nworker4$`},
+		{works, m.documented("ctl cluster token manager"), `managerd --join-addr`},
+		{works, m.documented("ctl cluster hand-back --dry-run"), `will be worker1, worker2, worker3`},
+	})
+	m.underLoad("back", m.handBack)
+	if r := m.shell(`ctl service rm web`); r.Code == 0 || !strings.Contains(r.Err, "handed back") {
+		t.Errorf("a write after the hand-back: %+v", r)
+	}
+	m.end(syscall.SIGTERM)
+	m.unchanged()
+}
+
+// TestMigrateTwice takes a locked swarm of one old manager there and back twice, from another machine and with a state above 4 MiB. It goes
+// back from a directory, and from a backup.
+func TestMigrateTwice(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	m := newMigration(t, oldestEngine)
+	m.at = m.machines[2]
+	m.run([]step{
+		{works, `for i in {1..12}; do head -c 400000 /dev/urandom | docker config create big$i -; done`, ``},
+		{works, `docker swarm update --autolock | grep -o 'SWMKEY.*' >key`, `^$`},
+	})
+	takeOver := func() {
+		m.managerd("managerd take-over", m.machines[0].IP+":2377", "--token", m.engines[0].must("swarm", "join-token", "-q", "manager"))
+		m.says(leads)
+	}
+	m.underLoad("first", takeOver)
+	m.end(syscall.SIGKILL)
+	command := fmt.Sprintf(`ip netns exec %s %s --yes --state-dir %s`, m.at.Namespace(), m.documented("managerd hand-back"), m.stateDir)
+	m.run([]step{{fails, command + ` </dev/null`, `key`}})
+	m.underLoad("second", func() { m.run([]step{{works, command + ` <key`, handedBack + `[^\n]*$`}}) })
+
+	old := m.stateDir
+	m.stateDir += "2"
+	m.underLoad("third", takeOver)
+	save := `ctl cluster snapshot save --passphrase-file passphrase `
+	m.run([]step{{works, save + `early; docker service update --detach --label-add a=b idle; sleep 1; ` + save + `late`, ``}})
+	m.end(syscall.SIGKILL)
+	m.managerd("managerd hand-back", filepath.Join(m.dir, "early"))
+	m.says("--force")
+	m.underLoad("fourth", func() {
+		m.managerd("managerd hand-back", filepath.Join(m.dir, "late"))
+		m.says(handedBack)
+	})
+
+	// The directory of the first takeover starts, and leaves the swarm alone.
+	m.stateDir = old
+	m.managerd("managerd take-over")
+	m.run([]step{{soon, `ctl cluster unlock <key`, ``}})
+	m.says(leads)
+	m.unchanged()
+	m.run([]step{{works, `docker service inspect --format '{{.Spec.Labels.a}}' idle`, `^b$`}})
+}
+
+// TestMigrateKilled kills managerd at each step of a takeover, and when a hand-back is committed, in a swarm of mixed engines. make soak
+// gives that five managers.
+func TestMigrateKilled(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	programs := []string{defaultEngine(), oldestEngine, defaultEngine()}
+	if os.Getenv("HOLDFAST_SOAK") != "" {
+		programs = slices.Concat(programs, programs[:2])
+	}
+	m := newMigration(t, programs...)
+	m.underLoad("there", func() {
+		for _, step := range []string{"Saving", "Pausing", "Converting", "Making", "Starting"} {
+			if step == "Starting" && m.shell(`test -e state/took-over -o -e state/taken-over`).Code == 0 {
+				break // the last kill came too late
+			}
+			m.managerd("managerd take-over")
+			m.says(step)
+			m.end(syscall.SIGKILL)
+		}
+		m.managerd("managerd take-over")
+		m.says(leads)
+	})
+	m.underLoad("back", func() {
+		first := m.at.StartCtl("--socket", "unix://"+filepath.Join(m.dir, "control"), "cluster", "hand-back", "--yes")
+		m.says("is handed back")
+		m.end(syscall.SIGKILL)
+		first.Signal(syscall.SIGKILL) //nolint:errcheck,gosec // it may have ended
+		m.managerd("managerd take-over")
+		m.says(leads)
+		m.handBack()
+	})
+}
+
+// TestFollowerGivesUpItsVote upgrades a follower of the last release, without which a swarm of one manager has no quorum.
+func TestFollowerGivesUpItsVote(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	release, _, err := testcluster.BuildRelease(t)
+	prereq.Need(t, err, "use a clone of your own with the whole history (git fetch --unshallow)")
+	s := newSwarm(t, 1, 0)
+	s.machines[1].Program = release
+	f := s.follow()
+	s.must("config", "create", "before", s.dir+"/key")
+	f.same(s.engines[0])
+	f.kill()
+	s.machines[1].Program = filepath.Join(testcluster.Binaries(t), "managerd")
+	f.start()
+	testcluster.Wait(t, "the follower to resign", func(context.Context) error {
+		if !strings.Contains(f.process.Stderr(), "has given up its vote") {
+			return errors.New(f.process.Stderr())
+		}
+		return nil
+	})
+	s.must("config", "rm", "before")
+	f.same(s.engines[0])
+	f.says("removed", "config", "history", "before")
+	f.kill()
+	s.must("config", "create", "without", s.dir+"/key")
+}
