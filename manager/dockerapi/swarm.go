@@ -2,12 +2,14 @@ package dockerapi
 
 import (
 	"context"
+	"crypto/sha256"
 	"net/http"
 	"time"
 
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/manager/dockerapi/convert"
@@ -60,7 +62,17 @@ func (s *Server) unlockKey(ctx context.Context, q *request) error {
 	if len(r.UnlockKey) > 0 {
 		reply.UnlockKey = ca.FormatUnlockKey(r.UnlockKey)
 	}
-	return q.reply(http.StatusOK, reply)
+	if err := q.reply(http.StatusOK, reply); err != nil || len(r.UnlockKey) == 0 {
+		return err
+	}
+	// The key is in force once it has been sent. The manager would see to that, too, but only a moment after the command has ended.
+	if c, err := s.cluster(ctx, q); err == nil && c.UnshownUnlockKey != nil && q.send(nil) == nil {
+		digest := sha256.Sum256(r.UnlockKey)
+		if _, err := s.client.Access().ConfirmUnlockKey(ctx, &holdfast.ConfirmUnlockKeyRequest{Digest: digest[:]}); err != nil {
+			s.cfg.Logger.Debug("could not report that the unlock key was shown", "err", err)
+		}
+	}
+	return nil
 }
 
 // unlock answers once this manager serves, since scripts go on with their next command.

@@ -67,6 +67,9 @@ func certExpiry(c *api.Cluster) time.Duration {
 	return defaultCertExpiry
 }
 
+// LongestCertExpiry returns how long the certificate of a manager may still be valid. It may be from before a change of the settings.
+func LongestCertExpiry(c *api.Cluster) time.Duration { return max(certExpiry(c), defaultCertExpiry) }
+
 // CheckOwner fails with errkind.NotAllowed if the owner of a valid certificate was removed from the cluster.
 func CheckOwner(tx store.ReadTx, who ca.Identity) error {
 	c := store.Clusters.Get(tx, who.Cluster)
@@ -92,7 +95,7 @@ func BlockManager(tx *store.Tx, n *api.Node) error {
 		if c.Spec.EncryptionConfig.AutoLockManagers && !tx.Inherited(n.Meta.Version.Index) {
 			renewUnlockKey(tx, c, true)
 		}
-		return tx.Now().Add(max(certExpiry(c), defaultCertExpiry))
+		return tx.Now().Add(LongestCertExpiry(c))
 	})
 }
 

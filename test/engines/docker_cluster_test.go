@@ -96,6 +96,9 @@ var keySteps = []step{
 	{fails, `docker swarm unlock`, `swarm is not locked`},
 	{works, `docker swarm update --autolock | grep -o 'SWMKEY.*' | tee old-key`, `^SWMKEY-1-\S+$`},
 	{works, `docker swarm unlock-key --quiet --rotate | grep -vFf old-key | tee unlock-key`, `^SWMKEY-1-\S+$`},
+	// Each manager locks its directory with the new key alone once it has heard that the key was shown.
+	{soon, `cat $(sed 's|unix://||g; s|\.sock,\?|/data-keys.json |g' sockets) |
+		grep -io '"former"\|"locked": true'`, `^("locked": true\n?){3}$`},
 }
 
 var unlockSteps = []step{

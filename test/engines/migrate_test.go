@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,8 +60,7 @@ func TestMigrate(t *testing.T) {
 // TestMigrateTwice takes a locked swarm of one old manager there and back twice, from another machine and with a state above 4 MiB. It goes
 // back from a directory, and from a backup.
 func TestMigrateTwice(t *testing.T) {
-	prereq.Long(t)
-	t.Parallel()
+	onlyInSoak(t)
 	m := newMigration(t, oldestEngine)
 	m.at = m.machines[2]
 	m.run([]step{
@@ -102,16 +99,10 @@ func TestMigrateTwice(t *testing.T) {
 	m.run([]step{{works, `docker service inspect --format '{{.Spec.Labels.a}}' idle`, `^b$`}})
 }
 
-// TestMigrateKilled kills managerd at each step of a takeover, and when a hand-back is committed, in a swarm of mixed engines. make soak
-// gives that five managers.
+// TestMigrateKilled kills managerd at each step of a takeover, and when a hand-back is committed, in a swarm of five mixed managers.
 func TestMigrateKilled(t *testing.T) {
-	prereq.Long(t)
-	t.Parallel()
-	programs := []string{defaultEngine(), oldestEngine, defaultEngine()}
-	if os.Getenv("HOLDFAST_SOAK") != "" {
-		programs = slices.Concat(programs, programs[:2])
-	}
-	m := newMigration(t, programs...)
+	onlyInSoak(t)
+	m := newMigration(t, defaultEngine(), oldestEngine, defaultEngine(), oldestEngine, defaultEngine())
 	m.underLoad("there", func() {
 		for _, step := range []string{"Saving", "Pausing", "Converting", "Making", "Starting"} {
 			if step == "Starting" && m.shell(`test -e state/took-over -o -e state/taken-over`).Code == 0 {

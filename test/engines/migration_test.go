@@ -75,7 +75,7 @@ func (m *migration) started() (all string) {
 	m.t.Helper()
 	for _, e := range m.engines {
 		out, err := e.shell(`docker ps -aq | xargs -r docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}} {{.State.Running}}' |
-			sed /^.idle/d | sort`)
+			sed '/^.idle/d; / 0001-/d' | sort`)
 		if err != nil {
 			m.t.Fatal(err)
 		}

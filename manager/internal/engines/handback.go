@@ -57,7 +57,7 @@ func (g Group) elect(ctx context.Context, from, term uint64) error {
 	defer cancel()
 	filters := &api.ListNodesRequest_Filters{Roles: []api.NodeRole{api.NodeRole_MANAGER}}
 	for ; ctx.Err() == nil; time.Sleep(resendPause) {
-		r, _ := api.NewControlClient(g[0].link).ListNodes(ctx, &api.ListNodesRequest{Filters: filters}) //nolint:errcheck // repeated
+		r, _ := api.NewControlClient(g[0].link).ListNodes(ctx, &api.ListNodesRequest{Filters: filters}) // an error means no leader
 		for _, n := range r.GetNodes() {
 			if n.ManagerStatus.GetLeader() {
 				return nil

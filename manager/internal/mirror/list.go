@@ -23,7 +23,7 @@ func list(ctx context.Context, conn grpc.ClientConnInterface) (s *api.StoreSnaps
 	tasks, errTasks := c.ListTasks(ctx, &api.ListTasksRequest{})
 	secrets, errSecrets := c.ListSecrets(ctx, &api.ListSecretsRequest{})
 	configs, errConfigs := c.ListConfigs(ctx, &api.ListConfigsRequest{})
-	volumes, _ := c.ListVolumes(ctx, &api.ListVolumesRequest{}) //nolint:errcheck // Engine 20.10 has none
+	volumes, _ := c.ListVolumes(ctx, &api.ListVolumesRequest{}) // Engine 20.10 has none
 	s = &api.StoreSnapshot{
 		Clusters: clusters.GetClusters(), Nodes: nodes.GetNodes(), Networks: networks.GetNetworks(), Services: services.GetServices(),
 		Tasks: tasks.GetTasks(), Secrets: secrets.GetSecrets(), Configs: configs.GetConfigs(), Volumes: volumes.GetVolumes(),

@@ -116,9 +116,9 @@ func (e Engine) Open() (*Source, error) {
 		<-ctx.Done()
 		return conn.Close()
 	}}
-	s.Swarm, _ = e.SwarmID() //nolint:errcheck // a follower may start before the engine
+	s.Swarm, _ = e.SwarmID() // a follower may start before the engine
 	s.Leader = func(ctx context.Context) string {
-		members, _ := Members(ctx, conn) //nolint:errcheck // then none leads
+		members, _ := Members(ctx, conn) // then none leads
 		for _, n := range members {
 			if n.ManagerStatus.Leader {
 				return n.ManagerStatus.Addr

@@ -76,7 +76,7 @@ func convertCluster(swarm *api.Swarm, follower string, now time.Time) *api.Clust
 		if c.BlacklistedCertificates == nil {
 			c.BlacklistedCertificates = map[string]*api.BlacklistedCertificate{}
 		}
-		c.BlacklistedCertificates[follower] = &api.BlacklistedCertificate{}
+		c.BlacklistedCertificates[follower] = &api.BlacklistedCertificate{Expiry: store.Timestamp(now.Add(rules.LongestCertExpiry(c)))}
 	}
 	return c
 }
