@@ -143,7 +143,10 @@ func (n *Node) turn() error {
 		} else if err := n.core.appliedEntries(a.entries, a.responses); err != nil {
 			return err
 		}
-		n.applied.Store(n.core.applied)
+		wasReplayed := n.Replayed()
+		if n.applied.Store(n.core.applied); !wasReplayed && n.Replayed() {
+			n.watchers.notify() // the applier has woken them before this, and on a quiet cluster nothing else would
+		}
 		n.setPeers()
 	}
 	for _, call := range n.calls.take() {
