@@ -53,6 +53,7 @@ func TestMigrateRichSwarm(t *testing.T) {
 		{works, `for s in paused undone; do docker service update --detach --entrypoint /missing $s; done`, ``},
 		{works, `docker service update --detach --constraint-add node.platform.os==linux moved`, ``},
 		{soon, state + `paused undone`, `^paused\nrollback_completed$`},
+		{soon, current + `--filter desired-state=running undone`, `^Running[^\n]*$`},
 		{soon, current + `spent`, `^Failed[^\n]*\nFailed[^\n]*$`},
 		{soon, current + `delayed`, `^Ready`},
 		{works, service + `alias --constraint node.platform.arch==amd64 app:1`, ``},
