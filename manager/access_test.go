@@ -169,7 +169,8 @@ func TestAccessTakenAway(t *testing.T) {
 			wire.CallerProof, fmt.Sprintf("01/%d//", time.Now().Add(life).Unix()),
 		}
 	}
-	// Raft tells a manager that it was removed, and the dispatcher tells an engine to stop its containers. Both refuse all else themselves.
+	// Removed nodes still reach these services, which have their own checks: a manager must learn of its removal, and an engine must
+	// get an empty list of tasks.
 	raft, dispatcher := []string{"holdfast.v1.Raft/"}, []string{"docker.swarmkit.v1.Dispatcher/", "docker.swarmkit.v1.LogBroker/Listen"}
 	var forWorkers []string
 	for name, method := range manager.Methods() {

@@ -84,7 +84,7 @@ func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error)
 	return c, i.accept(c, class)
 }
 
-// withRole returns a caller with the role that its node has now. The certificate of an engine does not tell.
+// withRole takes an engine's role from its node. Its certificate looks like a managerd's, and stays valid after a demotion.
 func (i *Interceptor) withRole(c Caller) Caller {
 	if i.EngineRole != nil && (c.Role == ca.Manager || c.Role == ManagerEngine) {
 		if role := i.EngineRole(c.Name); role != "" {

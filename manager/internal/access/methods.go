@@ -25,7 +25,7 @@ func Methods() map[string]call.Method {
 
 		{"docker.swarmkit.v1.RaftMembership", "Join", call.Writing, call.Managers | call.Workers}, // only an engine that was a manager
 		{"docker.swarmkit.v1.RaftMembership", "Leave", call.Writing, call.Managers},
-		// A worker is told that it is no member.
+		// Workers may call these so that a demoted engine gets the error "member was removed".
 		{"docker.swarmkit.v1.Raft", "ProcessRaftMessage StreamRaftMessage ResolveAddress", call.Local, call.Workers},
 		{"holdfast.v1.Raft", "Messages Snapshot Hello", call.Internal, call.Managers},
 		{"holdfast.v1.Incarnations", "Meet", call.Local, call.Anyone}, // only what the root has signed is believed

@@ -26,7 +26,7 @@ type fakeEngine struct {
 	store   map[objectKey]state.Object
 	answer  func(*pb.Message) // to the manager that it knows as the leader
 	stuck   bool
-	// What it has got. A snapshot makes a real one report an event for every object.
+	// What the engine has received. Snapshots are counted because each makes a real engine report false events.
 	snapshots, actions int
 	bytes              []byte
 }

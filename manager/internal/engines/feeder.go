@@ -195,7 +195,7 @@ func (f *Feeder) keepFeeding(ctx context.Context, one *feed) {
 	}
 }
 
-// dismiss makes an engine that was demoted send a message, whose answer tells it that it is no member. Then it empties its Raft folder.
+// dismiss sends heartbeats to a demoted engine. Its replies get the error "member was removed", on which it empties its Raft folder.
 func dismiss(ctx context.Context, l *raftLog) {
 	for {
 		l.send(ctx, &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &l.from, To: &l.to, Term: new(uint64(1))}) //nolint:errcheck,gosec // repeated

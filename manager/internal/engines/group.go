@@ -132,7 +132,7 @@ func (g Group) await(ctx context.Context, changed func(*Engine) bool) {
 	}
 }
 
-// tell sends each engine a message without content, as the leader of a term.
+// tell sends each engine a Raft message that has only a type, a sender and a term, such as a heartbeat.
 func (g Group) tell(ctx context.Context, kind pb.MessageType, from, term uint64) error {
 	return g.each(func(_ int, e *Engine) error {
 		return e.link.send(ctx, &pb.Message{Type: &kind, From: &from, To: &e.RaftID, Term: &term})

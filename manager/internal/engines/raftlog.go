@@ -98,7 +98,7 @@ func (l *raftLog) exchange(ctx context.Context, m *pb.Message, want uint64) (uin
 
 // begin starts a term after the engine's, and finds its last committed entry: that is its answer to an append from before it.
 func (l *raftLog) begin(ctx context.Context, after uint64) (err error) {
-	const attempts = 3 // the first answer tells the term, and the engine may just have begun another election
+	const attempts = 3 // one to learn the engine's term, one to exceed it, and one in case an election has raised it meanwhile
 	for range attempts {
 		l.term = max(after, l.box.term.Load()) + 1
 		if l.index, err = l.exchange(ctx, &pb.Message{Type: pb.MsgApp.Enum()}, 0); !errors.Is(err, errRejected) {
