@@ -322,7 +322,7 @@ func TestHistoryNearTheTaskLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "a")
 		w.update(func(tx *store.Tx) error {
-			c := store.Clusters.Get(tx, "c")
+			c := store.Clusters.Get(tx, "c").Copy()
 			c.Spec.Orchestration.MaxTasks = 4
 			_, err := store.Clusters.Update(tx, c)
 			return err
