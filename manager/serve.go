@@ -134,7 +134,9 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	holdfast.RegisterWorkersServer(r, s.workers)
 	api.RegisterLogsServer(r, s.workers.Logs)
 	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
-	back := &handback.Server{Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Keys: m.Keys, FeedsEnded: s.leadEnded}
+	back := &handback.Server{
+		Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Keys: m.Keys, Logger: m.Logger, FeedsEnded: s.leadEnded,
+	}
 	if s.handsBack {
 		back.HasSession = s.workers.Dispatcher.HasSession
 	}

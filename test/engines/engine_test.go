@@ -88,10 +88,15 @@ func (e *engine) stop(signal syscall.Signal) {
 	e.t.Helper()
 	e.stopped = true
 	e.checkAlive()
-	if err := e.process.Signal(signal); err != nil {
+	e.signal(signal)
+	if _, err := e.process.WaitExit(within); err != nil {
 		e.t.Fatal(err)
 	}
-	if _, err := e.process.WaitExit(within); err != nil {
+}
+
+func (e *engine) signal(signal syscall.Signal) {
+	e.t.Helper()
+	if err := e.process.Signal(signal); err != nil {
 		e.t.Fatal(err)
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 
@@ -70,6 +72,71 @@ func TestMigrateRichSwarm(t *testing.T) {
 		m.says(leads)
 	})
 	m.underLoad("back", m.handBack)
+}
+
+// TestMigrateWithThreeManagers does a dry run from another machine, takes over, adds two managers, and loses the first one. Then
+// it hands the swarm back while one engine does not answer.
+func TestMigrateWithThreeManagers(t *testing.T) {
+	onlyInSoak(t)
+	m := newMigration(t, defaultEngine(), defaultEngine(), defaultEngine())
+	m.at = m.machines[4]
+	remote := []string{m.machines[0].IP + ":2377", "--token", m.engines[0].must("swarm", "join-token", "-q", "manager")}
+	m.managerd("managerd take-over --dry-run", remote...)
+	if m.says("No container would stop or start"); m.exits() != 0 {
+		t.Errorf("the dry run has failed: %s", m.process.Stderr())
+	}
+	m.run([]step{{works, `test ! -e state; docker node ls -q | wc -l`, `^4$`}})
+
+	m.at = m.machines[0]
+	var added []*testcluster.Process
+	m.underLoad("there", func() {
+		m.managerd("managerd take-over")
+		m.says(leads)
+		first := m.process
+		join := strings.Fields(m.shell(`ctl cluster token manager | grep -o 'managerd --join-addr.*'`).Out)[1:]
+		for i, name := range []string{"second", "third"} {
+			m.process = m.machines[1+i].Start(append(join, "--listen-remote-api", ":2378", "--state-dir", filepath.Join(m.dir, name),
+				"--listen-control-api", "unix://"+filepath.Join(m.dir, name+".control"))...)
+			m.says(leads)
+			added = append(added, m.process)
+		}
+		m.run([]step{{soon, `ctl member ls | grep -c voter`, `^3$`}})
+		m.process = first
+		m.end(syscall.SIGKILL)
+		m.write("sockets", "unix://"+filepath.Join(m.dir, "second.control"))
+	})
+	m.underLoad("back", func() {
+		ctl := m.at.StartCtl("--socket", "unix://"+filepath.Join(m.dir, "second.control"), "cluster", "hand-back", "--yes")
+		for !strings.Contains(added[0].Stderr()+added[1].Stderr(), "workers are told") {
+			if time.Sleep(time.Millisecond); ctl.Exited() {
+				t.Fatal(ctl.Stdout(), ctl.Stderr())
+			}
+		}
+		m.engines[2].signal(syscall.SIGSTOP)
+		code, err := ctl.WaitExit(within)
+		m.engines[2].signal(syscall.SIGCONT)
+		if code == 0 || err != nil || !strings.Contains(ctl.Stderr(), "worker3") {
+			t.Errorf("without an engine, the hand-back ends with %d, %v: %s", code, err, ctl.Stderr())
+		}
+		m.handBack()
+	})
+}
+
+// TestHandBackOfOwnCluster gives Docker a cluster that never was a swarm.
+func TestHandBackOfOwnCluster(t *testing.T) {
+	onlyInSoak(t)
+	m := newMachines(t)
+	m.run([]step{
+		{works, `printf hidden | docker secret create key -; docker service update --detach --secret-add key idle`, `idle$`},
+		{works, `ctl cluster hand-back --yes`, handedBack},
+	})
+	m.stopManagers()
+	m.run([]step{
+		{soon, `docker node ls --format '{{.Status}} {{.ManagerStatus}}' | sort`, `^Ready Leader\nReady Reachable\nReady Reachable$`},
+		{soon, `docker service update --detach --replicas 1 --args later idle`, `^idle$`},
+		{soon, `docker service logs --raw idle`, `^later hidden`},
+		{works, sameTasks, `^$`},
+	})
 }
 
 // TestMigrateWithIngress counts requests through the ingress network and a virtual IP while a swarm is taken over and handed back.

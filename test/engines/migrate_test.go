@@ -20,6 +20,10 @@ func (m *migration) handBack() {
 	m.run([]step{{works, m.documented("ctl cluster hand-back") + " --yes", handedBack}})
 }
 
+func (m *migration) startHandBack() *testcluster.Process {
+	return m.at.StartCtl("--socket", "unix://"+filepath.Join(m.dir, "control"), "cluster", "hand-back", "--yes")
+}
+
 // TestMigrate does what docs/migrate.md says, with a swarm of three managers and a worker, under writes and requests.
 func TestMigrate(t *testing.T) {
 	t.Parallel()
@@ -40,7 +44,7 @@ func TestMigrate(t *testing.T) {
 	m.underLoad("there", func() {
 		m.managerd("managerd take-over")
 		m.says(leads)
-	})
+	}).checkPause(t)
 	m.run([]step{
 		{works, `ctl service history web -o json`, `followed`},
 		{works, `managerd export-swarm --passphrase-file passphrase swarm.backup exported`, `4 services`},
@@ -49,7 +53,7 @@ func TestMigrate(t *testing.T) {
 		{works, m.documented("ctl cluster token manager"), `managerd --join-addr`},
 		{works, m.documented("ctl cluster hand-back --dry-run"), `will be worker1, worker2, worker3`},
 	})
-	m.underLoad("back", m.handBack)
+	m.underLoad("back", m.handBack).checkPause(t)
 	if r := m.shell(`ctl service rm web`); r.Code == 0 || !strings.Contains(r.Err, "handed back") {
 		t.Errorf("a write after the hand-back: %+v", r)
 	}
@@ -99,7 +103,7 @@ func TestMigrateTwice(t *testing.T) {
 	m.run([]step{{works, `docker service inspect --format '{{.Spec.Labels.a}}' idle`, `^b$`}})
 }
 
-// TestMigrateKilled kills managerd at each step of a takeover, and when a hand-back is committed, in a swarm of five mixed managers.
+// TestMigrateKilled kills managerd at each step of a takeover and of a hand-back, in a swarm of five mixed managers.
 func TestMigrateKilled(t *testing.T) {
 	onlyInSoak(t)
 	m := newMigration(t, defaultEngine(), oldestEngine, defaultEngine(), oldestEngine, defaultEngine())
@@ -116,12 +120,14 @@ func TestMigrateKilled(t *testing.T) {
 		m.says(leads)
 	})
 	m.underLoad("back", func() {
-		first := m.at.StartCtl("--socket", "unix://"+filepath.Join(m.dir, "control"), "cluster", "hand-back", "--yes")
-		m.says("is handed back")
-		m.end(syscall.SIGKILL)
-		first.Signal(syscall.SIGKILL) //nolint:errcheck,gosec // it may have ended
-		m.managerd("managerd take-over")
-		m.says(leads)
+		for _, step := range []string{"workers are told", "is handed back", "the engines have the state"} {
+			ctl := m.startHandBack()
+			m.says(step)
+			m.end(syscall.SIGKILL)
+			ctl.Signal(syscall.SIGKILL) //nolint:errcheck,gosec // it may have ended
+			m.managerd("managerd take-over")
+			m.says(leads)
+		}
 		m.handBack()
 	})
 }

@@ -158,9 +158,26 @@ func (m *migration) unchanged() {
 	}
 }
 
+// load is what clients have noticed of a step.
+type load struct {
+	name    string
+	pause   time.Duration // the longest time between two acknowledged writes
+	slowest time.Duration // of the requests between containers, which need no manager
+}
+
+// checkPause fails if writes have waited for one of SwarmKit's timeouts: an election begins after ten seconds at the earliest. The limit
+// grows with the slowest request, so that a busy machine does not decide.
+func (l load) checkPause(t *testing.T) {
+	t.Helper()
+	const promised, idleRequest = 5 * time.Second, 250 * time.Millisecond
+	if limit := time.Duration(float64(promised) * max(1, l.slowest.Seconds()/idleRequest.Seconds())); l.pause > limit {
+		t.Errorf("%s: writes were paused for %v, want at most %v", l.name, l.pause, limit)
+	}
+}
+
 // underLoad calls a function while a client writes through the first engine's socket, and a container sends requests to the others. No
-// request may fail, and no acknowledged write may be lost. It logs the longest time without one.
-func (m *migration) underLoad(name string, f func()) {
+// request may fail, and no acknowledged write may be lost.
+func (m *migration) underLoad(name string, f func()) load {
 	m.t.Helper()
 	e := m.engines[0]
 	client := &http.Client{Timeout: within, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -171,23 +188,25 @@ func (m *migration) underLoad(name string, f func()) {
 	defer group.Wait()
 	defer stop()
 	var acknowledged []string
-	requests, pause := 0, time.Duration(0)
+	requests, l := 0, load{name: name}
 	group.Go(func() {
 		for i, last := 0, time.Now(); ctx.Err() == nil; i++ {
 			config := fmt.Sprint(name, i)
 			body := fmt.Sprintf(`{"Name": %q, "Data": %q}`, config, base64.StdEncoding.EncodeToString([]byte(config)))
 			r, err := client.Post("http://docker/configs/create", "application/json", strings.NewReader(body)) //nolint:noctx // it has a timeout
 			if err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusCreated {
-				acknowledged, pause, last = append(acknowledged, config), max(pause, time.Since(last)), time.Now()
+				acknowledged, l.pause, last = append(acknowledged, config), max(l.pause, time.Since(last)), time.Now()
 			}
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
 	group.Go(func() {
 		for ; ctx.Err() == nil; requests++ {
+			began := time.Now()
 			if out, err := e.docker("exec", "client", "/app", "get", "http://web:8080"); out != "page" {
 				m.t.Errorf("%s: a request has got %q, %v", name, out, err)
 			}
+			l.slowest = max(l.slowest, time.Since(began))
 			time.Sleep(100 * time.Millisecond)
 		}
 	})
@@ -199,7 +218,9 @@ func (m *migration) underLoad(name string, f func()) {
 	if lost := slices.DeleteFunc(slices.Clone(acknowledged), func(c string) bool { return slices.Contains(stored, c) }); len(lost) > 0 {
 		m.t.Errorf("%s: acknowledged writes are lost: %v", name, lost)
 	}
-	if m.t.Logf("%s: %d writes with a pause of %v, and %d requests", name, len(acknowledged), pause, requests); len(acknowledged) == 0 {
+	m.t.Logf("%s: %d writes with a pause of %v, and %d requests of at most %v", name, len(acknowledged), l.pause, requests, l.slowest)
+	if len(acknowledged) == 0 {
 		m.t.Error("no write was acknowledged")
 	}
+	return l
 }

@@ -23,16 +23,16 @@ func (g Group) Position(revision uint64) *api.HandBack {
 	return at
 }
 
-// HandBack gives all engines the same whole state, with only themselves as members, and returns once one of them leads. Those that have
-// it already are left alone, since they may have gone on. from is the raft ID of the calling manager.
-func (g Group) HandBack(ctx context.Context, from uint64, at *api.HandBack, objects *api.StoreSnapshot) error {
+// HandBack gives all engines the same whole state, with only themselves as members, and returns the term for Elect. Those that have it
+// already are left alone, since they may have gone on. from is the raft ID of the calling manager.
+func (g Group) HandBack(ctx context.Context, from uint64, at *api.HandBack, objects *api.StoreSnapshot) (term uint64, err error) {
 	s := &api.Snapshot{Store: *objects}
 	for _, e := range g {
 		s.Membership.Members = append(s.Membership.Members, e.forEngine())
 	}
 	unreachable := g.Look(ctx)
 	const attempts = 3
-	term := at.Term
+	term = at.Term
 	for attempt := range uint64(attempts) {
 		rest := g.Only(func(e *Engine) bool { return e.IsFed() && e.Unreachable == nil })
 		if len(rest) == 0 {
@@ -45,13 +45,13 @@ func (g Group) HandBack(ctx context.Context, from uint64, at *api.HandBack, obje
 		rest.await(ctx, func(e *Engine) bool { return err != nil || e.IsDockers() })
 	}
 	if rest := g.Only((*Engine).IsFed); len(rest) > 0 || unreachable != nil {
-		return errors.Join(fmt.Errorf("not all engines have taken the state: %s", strings.Join(rest.Names(), ", ")), unreachable)
+		return 0, errors.Join(fmt.Errorf("not all engines have taken the state: %s", strings.Join(rest.Names(), ", ")), unreachable)
 	}
-	return g.elect(ctx, from, term)
+	return term, nil
 }
 
-// elect makes an engine begin an election, which it would only do after ten seconds, and waits for a leader.
-func (g Group) elect(ctx context.Context, from, term uint64) error {
+// Elect makes an engine begin an election, which it would only do after ten seconds, and waits for a leader.
+func (g Group) Elect(ctx context.Context, from, term uint64) error {
 	const patience = 40 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

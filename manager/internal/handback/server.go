@@ -4,6 +4,7 @@ package handback
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -33,6 +34,7 @@ type Server struct {
 	ClusterID string
 	RaftID    uint64
 	Keys      *ca.Keychain
+	Logger    *slog.Logger
 	// FeedsEnded is closed once this manager has stopped its feeds for good.
 	FeedsEnded <-chan struct{}
 	// HasSession is set if this is the only manager, and has just started. Otherwise a node that is ready has one with some manager.
@@ -70,12 +72,22 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	tx = s.Store.Root()
 	// A caller that gives up must not leave the swarm without a leader.
-	if err := g.HandBack(context.WithoutCancel(ctx), s.RaftID, store.Clusters.Get(tx, s.ClusterID).HandBack, export(tx)); err != nil {
+	if err := s.deliver(context.WithoutCancel(ctx), g); err != nil {
 		return nil, errkind.New(errkind.Refused, "%v", err).WithHint("run the same command again")
 	}
 	return reply, nil
+}
+
+// deliver gives the committed state to the engines, and returns once one of them leads.
+func (s *Server) deliver(ctx context.Context, g engines.Group) error {
+	tx := s.Store.Root()
+	term, err := g.HandBack(ctx, s.RaftID, store.Clusters.Get(tx, s.ClusterID).HandBack, export(tx))
+	if err != nil {
+		return err
+	}
+	s.Logger.Info("hand-back: the engines have the state, and elect a leader")
+	return g.Elect(ctx, s.RaftID, term)
 }
 
 // commit tells the workers where to go, and then ends all writes.
@@ -83,6 +95,7 @@ func (s *Server) commit(ctx context.Context, g engines.Group) (missed []string, 
 	if err := s.write(ctx, g, func(store.ReadTx) *api.HandBack { return &api.HandBack{} }); err != nil {
 		return nil, err
 	}
+	s.Logger.Info("hand-back: workers are told the addresses of the manager engines")
 	for end := time.Now().Add(returnTime); len(s.away(false)) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		time.Sleep(returnPoll)
 	}
