@@ -2,6 +2,7 @@ package ca
 
 import (
 	"crypto/x509"
+	"unicode/utf8"
 
 	"holdfast/errkind"
 )
@@ -43,7 +44,10 @@ func IdentityOf(c *x509.Certificate) (Identity, error) {
 
 // dnsNames returns the names that clients verify.
 func (i Identity) dnsNames() []string {
-	names := []string{string(i.Role), i.Name}
+	names := []string{string(i.Role)}
+	if isASCII := utf8.RuneCountInString(i.Name) == len(i.Name); isASCII { // a DNS name has nothing else, and nobody dials a person
+		names = append(names, i.Name)
+	}
 	if i.Role == Manager {
 		names = append(names, serverName)
 	}

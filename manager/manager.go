@@ -10,6 +10,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/shell"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi"
 	"holdfast/manager/internal/access"
@@ -63,6 +64,16 @@ func Open(ctx context.Context, cfg Config) (*Manager, error) {
 		}
 	}
 	return m, nil
+}
+
+// Join makes an empty state folder that of a new member of the cluster at cfg.Join, and releases it. The member is a learner until it runs.
+// A folder that has joined already stays as it is.
+func Join(ctx context.Context, cfg Config) error {
+	m, err := Open(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	return m.close()
 }
 
 // close releases what was opened, in reverse.
@@ -130,7 +141,8 @@ func (m *Manager) openLog(ctx context.Context, self *peers.Self) error {
 	case !hasLog && !joins:
 		return errkind.Field("--state-dir", "%s holds no manager's state", path).
 			WithHint("if this manager has run before, check that its disk is mounted. "+
-				"Create a new cluster with: managerd init --state-dir %s, or join one with --join-addr and --join-token", path)
+				"Create a new cluster with: managerd init --state-dir %s, or join one with managerd join, "+
+				"or with --join-addr and --join-token", shell.Quote(path))
 	case !hasLog && m.cfg.Token == "":
 		return errkind.Field("--join-token", "is required to join a cluster").WithHint("get it on a manager with: ctl cluster token manager -q")
 	case other:

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/shell"
 	"holdfast/manager/caapi"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
@@ -73,7 +74,7 @@ func (m *mode) run(ctx context.Context) error {
 		return errkind.Field("--state-dir", "%s is of a cluster that does not follow a swarm", m.stateDir).WithHint("use another folder")
 	case !m.fits():
 		return errkind.Field("--state-dir", "%s is of a cluster that follows a Docker swarm", m.stateDir).
-			WithHint("start it with: managerd follow --state-dir %s", m.stateDir)
+			WithHint("start it with: managerd follow --state-dir %s", shell.Quote(m.stateDir))
 	case m.follows:
 		return m.follower(ctx)
 	}

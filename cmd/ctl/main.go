@@ -18,6 +18,7 @@ import (
 )
 
 func main() {
+	exitOnInterrupt()
 	os.Exit(run(os.Args[1:], cli.System(), os.Environ(), time.Now))
 }
 

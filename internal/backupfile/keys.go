@@ -3,31 +3,34 @@ package backupfile
 import (
 	"errors"
 	"fmt"
-	"os"
+	"io"
+	"slices"
 	"strings"
+	"sync"
 
 	"filippo.io/age"
 
 	"holdfast/errkind"
+	"holdfast/internal/textfile"
 )
 
 // Recipients returns those who shall be able to read a backup: keys that begin with age1, and those in files, one a line.
 func Recipients(keys, files []string) ([]age.Recipient, error) {
 	var all []age.Recipient
 	for _, key := range keys {
-		found, err := age.ParseRecipients(strings.NewReader(key))
+		found, err := age.ParseRecipients(trimmedLines(key))
 		if err != nil {
 			return nil, errkind.Field("--recipient", "is not the key of a recipient, which begins with age1") // without the key: it may be a private one
 		}
 		all = append(all, found...)
 	}
 	for _, name := range files {
-		f, err := os.Open(name)
+		text, err := textfile.Read(name)
 		if err != nil {
 			return nil, errkind.Field("--recipients-file", "%v", err)
 		}
-		found, err := age.ParseRecipients(f)
-		if err = errors.Join(err, f.Close()); err != nil {
+		found, err := age.ParseRecipients(trimmedLines(text))
+		if err != nil {
 			return nil, errkind.Field("--recipients-file", "%s: %v", name, err)
 		}
 		all = append(all, found...)
@@ -35,17 +38,38 @@ func Recipients(keys, files []string) ([]age.Recipient, error) {
 	return all, nil
 }
 
+// trimmedLines returns the lines of a text without the space around them, which age does not accept.
+func trimmedLines(text string) io.Reader {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(strings.TrimSpace(line) + "\n")
+	}
+	return strings.NewReader(b.String())
+}
+
 // ReadPassphrase reads a passphrase from a file. Space around it does not count.
 func ReadPassphrase(file string) (string, error) {
-	data, err := os.ReadFile(file)
+	all, err := passphrasesIn(file)
 	if err != nil {
-		return "", errkind.Field("--passphrase-file", "%v", err)
+		return "", err
 	}
-	text := strings.TrimSpace(string(data))
-	if text == "" {
-		return "", errkind.Field("--passphrase-file", "%s is empty", file)
+	return all[0], nil
+}
+
+// passphrasesIn returns the text of a file. If its bytes are something else, they follow: release 0.2.0 has encrypted with those.
+func passphrasesIn(file string) ([]string, error) {
+	data, err := textfile.Raw(file)
+	if err != nil {
+		return nil, errkind.Field("--passphrase-file", "%v", err)
 	}
-	return text, nil
+	text, err := textfile.Decode(data)
+	if err != nil { // random bytes are a good passphrase
+		text = string(data)
+	}
+	if text = strings.TrimSpace(text); text == "" {
+		return nil, errkind.Field("--passphrase-file", "%s is empty", file)
+	}
+	return slices.Compact([]string{text, strings.TrimSpace(string(data))}), nil
 }
 
 // Keys say how to decrypt a backup.
@@ -60,24 +84,29 @@ type Keys struct {
 func (k Keys) Identities() ([]age.Identity, error) {
 	var all []age.Identity
 	if k.IdentityFile != "" {
-		f, err := os.Open(k.IdentityFile)
+		text, err := textfile.Read(k.IdentityFile)
 		if err != nil {
 			return nil, errkind.Field("--identity-file", "%v", err)
 		}
-		all, err = age.ParseIdentities(f)
-		if err = errors.Join(err, f.Close()); err != nil {
+		if all, err = age.ParseIdentities(trimmedLines(text)); err != nil {
 			return nil, errkind.Field("--identity-file", "%s: %v", k.IdentityFile, err)
 		}
 	}
-	ask := k.Ask
-	if k.PassphraseFile != "" {
-		ask = func() (string, error) { return ReadPassphrase(k.PassphraseFile) }
+	var p passphrase
+	switch {
+	case k.PassphraseFile != "":
+		p.ask = sync.OnceValues(func() ([]string, error) { return passphrasesIn(k.PassphraseFile) }) // it may be a pipe
+	case k.Ask != nil:
+		p.ask = func() ([]string, error) {
+			text, err := k.Ask()
+			return []string{text}, err
+		}
 	}
-	return append(all, passphrase{ask}), nil
+	return append(all, p), nil
 }
 
 // passphrase is an age.Identity that gets its passphrase when a backup needs one.
-type passphrase struct{ ask func() (string, error) }
+type passphrase struct{ ask func() ([]string, error) }
 
 // Unwrap implements age.Identity.
 func (p passphrase) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
@@ -87,13 +116,19 @@ func (p passphrase) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 	if p.ask == nil {
 		return nil, errkind.New(errkind.Invalid, "a passphrase is needed").WithHint("give the file that has it with --passphrase-file")
 	}
-	text, err := p.ask()
+	texts, err := p.ask()
 	if err != nil {
 		return nil, err
 	}
-	i, err := age.NewScryptIdentity(text)
-	if err != nil {
-		return nil, err
+	var key []byte
+	for _, text := range texts {
+		var i *age.ScryptIdentity
+		if i, err = age.NewScryptIdentity(text); err != nil {
+			break
+		}
+		if key, err = i.Unwrap(stanzas); !errors.Is(err, age.ErrIncorrectIdentity) {
+			break
+		}
 	}
-	return i.Unwrap(stanzas)
+	return key, err
 }

@@ -21,8 +21,8 @@ func view() cli.View[thing] {
 		ID:   func(t thing) string { return t.ID },
 		Name: func(t thing) string { return t.Name },
 		Columns: []cli.Column[thing]{
-			{"ID", func(t thing) string { return t.ID }},
-			{"NAME", func(t thing) string { return t.Name }},
+			{Title: "ID", Value: func(t thing) string { return t.ID }},
+			{Title: "NAME", Value: func(t thing) string { return t.Name }},
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -12,77 +13,177 @@ const (
 	ShortID = 12
 	// narrowest is the width below which no column is cut.
 	narrowest = 8
+	// tightGap is the space between columns where the usual one does not fit.
+	tightGap = 2
 )
 
-// printFitted prints a table for a terminal. If its last column explains something and would be cut, each explanation gets a line
-// below its row instead: it is what the user is looking for.
-func printFitted(out io.Writer, table [][]string, width int) error {
-	last := len(table[0]) - 1
-	cut, below := fit(table, width), make([]string, len(table))
-	explains := slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE"}, table[0][last])
-	if explains && !slices.EqualFunc(table, cut, func(a, b []string) bool { return Clean(a[last]) == b[last] }) {
-		for i, row := range table {
-			if cut[i] = row[:last]; i > 0 && row[last] != "" {
-				below[i] = "  " + Clean(row[last]) + "\n"
-			}
+// fitted is a table for a terminal, column by column.
+type fitted struct {
+	columns    []fittedColumn
+	width, gap int
+	now        time.Time
+	// explainsBelow says that the last column was left out, and that its cells go below their rows.
+	explainsBelow bool
+}
+
+type fittedColumn struct {
+	Fit
+	index int      // in the whole table
+	cells []string // the title, and then one for each row; they have gone through Clean
+}
+
+func (c fittedColumn) title() string { return c.cells[0] }
+
+func widest(cells []string) (width int) {
+	for _, cell := range cells {
+		width = max(width, utf8.RuneCountInString(cell))
+	}
+	return width
+}
+
+// excess returns by how much the table is too wide.
+func (t *fitted) excess() int {
+	total := t.gap * (len(t.columns) - 1)
+	for _, c := range t.columns {
+		total += widest(c.cells)
+	}
+	return total - t.width
+}
+
+// shrink makes the table no wider than the terminal. It gives up what matters least first.
+func (t *fitted) shrink() {
+	steps := []func(){t.shortenIDs, t.shortenTimes, t.shortenTitles, t.moveExplanations, func() { t.gap = tightGap }}
+	for range t.columns {
+		steps = append(steps, t.dropOptional)
+	}
+	for _, step := range append(steps, t.cut) {
+		if t.excess() > 0 {
+			step()
 		}
-		cut = fit(cut, width)
 	}
-	r := NewRows(out)
-	for _, row := range cut {
-		r.Widen(row...)
+}
+
+func (t *fitted) print(out io.Writer) error {
+	explanations := t.columns[len(t.columns)-1].cells
+	t.shrink()
+	r, rows := &Rows{out: out, gap: t.gap}, make([][]string, len(explanations))
+	for i := range rows {
+		for _, c := range t.columns {
+			rows[i] = append(rows[i], c.cells[i])
+		}
+		r.Widen(rows[i]...)
 	}
-	for i, row := range cut {
+	for i, row := range rows {
 		if err := r.Print(row); err != nil {
 			return err
 		}
-		if _, err := io.WriteString(out, below[i]); err != nil {
+		if !t.explainsBelow || i == 0 {
+			continue
+		}
+		if _, err := io.WriteString(out, wrap(explanations[i], "  ", t.width)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fit cuts the cells of a table, whose first row has the titles, so that no line is longer than width. IDs are shortened first, since
-// commands take their beginnings. Then the widest columns give way. A table that cannot fit is left alone: it wraps anyway.
-func fit(whole [][]string, width int) [][]string {
-	var r Rows
-	table := make([][]string, len(whole))
-	for i, row := range whole {
-		for _, cell := range row {
-			table[i] = append(table[i], Clean(cell))
-		}
-		r.Widen(table[i]...)
-	}
-	titles, widths := table[0], r.widths
-	excess := gap*(len(widths)-1) - width
-	for _, w := range widths {
-		excess += w
-	}
-	id := slices.Index(titles, "ID")
-	if excess > 0 && id >= 0 && widths[id] > ShortID {
-		excess, widths[id] = excess-widths[id]+ShortID, ShortID
-	}
-	for ; excess > 0; excess-- {
-		widest := -1
-		for i, w := range widths {
-			if w > narrowest && !strings.HasSuffix(titles[i], "ID") && (widest < 0 || w >= widths[widest]) {
-				widest = i
-			}
-		}
-		if widest < 0 {
-			return table
-		}
-		widths[widest]--
-	}
-	for _, row := range table {
-		for i, cell := range row {
-			if row[i] = Cut(cell, widths[i]); i == id {
-				row[i] = cell[:min(len(cell), widths[i])]
+// shortenIDs leaves the beginnings of IDs, which commands accept.
+func (t *fitted) shortenIDs() {
+	for _, c := range t.columns {
+		for i, cell := range c.cells {
+			if isID(c.title()) && !c.Whole {
+				c.cells[i] = string([]rune(cell)[:min(utf8.RuneCountInString(cell), ShortID)])
 			}
 		}
 	}
-	return table
+}
+
+func isID(title string) bool { return title == "ID" || strings.HasSuffix(title, " ID") }
+
+func (t *fitted) shortenTimes() {
+	for i, c := range t.columns {
+		for row, cell := range c.cells {
+			if at, err := time.Parse(time.RFC3339, cell); err == nil {
+				c.cells[row], t.columns[i].Whole = ShortTime(at, t.now), true
+			}
+		}
+	}
+}
+
+// ShortTime returns a time as the user's clock shows it. Within half a year of now, it has seconds in place of the year.
+func ShortTime(at, now time.Time) string {
+	const halfYear = 183 * 24 * time.Hour
+	if at = at.In(now.Location()); now.Sub(at).Abs() < halfYear {
+		return at.Format("Jan 02 15:04:05")
+	}
+	return at.Format("2006-01-02 15:04")
+}
+
+// shortenTitles leaves the first word of a title that is wider than its values.
+func (t *fitted) shortenTitles() {
+	for _, c := range t.columns {
+		if first, _, _ := strings.Cut(c.title(), " "); !isID(c.title()) && widest(c.cells[:1]) > widest(c.cells[1:]) {
+			c.cells[0] = first
+		}
+	}
+}
+
+// moveExplanations saves a last column that explains something from being cut: it is what the user is looking for.
+func (t *fitted) moveExplanations() {
+	last := len(t.columns) - 1
+	if t.explainsBelow = slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE"}, t.columns[last].title()); t.explainsBelow {
+		t.columns = t.columns[:last]
+	}
+}
+
+// wrap returns indented lines with the words of a text. A word is never split.
+func wrap(text, indent string, width int) string {
+	var lines []string
+	for _, word := range strings.Fields(text) {
+		if last := len(lines) - 1; last >= 0 && utf8.RuneCountInString(lines[last]+word) <= width {
+			lines[last] = strings.TrimSuffix(lines[last], "\n") + " " + word + "\n"
+		} else {
+			lines = append(lines, indent+word+"\n")
+		}
+	}
+	return strings.Join(lines, "")
+}
+
+// dropOptional leaves out the last column that is optional.
+func (t *fitted) dropOptional() {
+	for i, c := range slices.Backward(t.columns) {
+		if c.Optional {
+			t.columns = slices.Delete(t.columns, i, i+1)
+			return
+		}
+	}
+}
+
+// cut makes the widest columns give way. A table that cannot fit is left alone: it wraps anyway.
+func (t *fitted) cut() {
+	widths := make([]int, len(t.columns))
+	for i, c := range t.columns {
+		widths[i] = widest(c.cells)
+	}
+	for range t.excess() {
+		chosen := -1
+		for i, c := range t.columns {
+			if widths[i] > narrowest && !c.Whole && !isID(c.title()) && (chosen < 0 || widths[i] >= widths[chosen]) {
+				chosen = i
+			}
+		}
+		if chosen < 0 {
+			return
+		}
+		widths[chosen]--
+	}
+	for i, c := range t.columns {
+		for row, cell := range c.cells {
+			if c.cells[row] = cutCell(cell, widths[i]); row == 0 {
+				c.cells[row] = Cut(cell, widths[i])
+			}
+		}
+	}
 }
 
 // Cut returns at most width characters. If the text is longer, the last of them is "…".
@@ -91,4 +192,17 @@ func Cut(text string, width int) string {
 		return text
 	}
 	return string([]rune(text)[:width-1]) + "…"
+}
+
+// cutCell is Cut that keeps the end of a name, which tells it from its neighbours: a slot, a tag, or the number of a host.
+func cutCell(text string, width int) string {
+	name := []rune(text)
+	if len(name) <= width || strings.Contains(text, " ") {
+		return Cut(text, width)
+	}
+	head := (width - 1) / 3
+	if strings.ContainsAny(text, "/:") {
+		head = 0
+	}
+	return string(name[:head]) + "…" + string(name[len(name)-(width-1-head):])
 }

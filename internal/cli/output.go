@@ -99,12 +99,16 @@ func escapeControls(data []byte) (escaped []byte) {
 	return escaped
 }
 
-// Text prints what a template has made of untrusted data: to a pipe as it is, to a terminal without control characters.
+// Text prints what a template has made of untrusted data: to a pipe as it is, to a terminal with escapes as text.
 func (p Printer) Text(text string) error {
 	if p.Width > 0 {
 		lines := strings.Split(text, "\n")
 		for i, line := range lines {
-			lines[i] = CleanKeepingColours(line)
+			cells := strings.Split(line, "\t")
+			for j, cell := range cells {
+				cells[j] = Clean(cell)
+			}
+			lines[i] = strings.Join(cells, "\t")
 		}
 		text = strings.Join(lines, "\n")
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -31,6 +32,8 @@ type Printer struct {
 	// Width is that of the terminal, or 0 if Out is none. Tables are cut to it, unless Whole is set.
 	Width int
 	Whole bool
+	// Now is the present time in the user's time zone, for tables that are too wide for whole times.
+	Now time.Time
 	Style
 }
 
@@ -47,14 +50,45 @@ func (v View[T]) For(p Printer) View[T] {
 	if p.Wide {
 		v.Columns, v.Wide = slices.Concat(v.Columns, v.Wide), nil
 	}
+	v.Columns = slices.DeleteFunc(slices.Clone(v.Columns), func(c Column[T]) bool {
+		return c.Where == OnTerminal && p.Width == 0 && !p.Wide || c.Where == InFull && p.Fits()
+	})
+	for i, c := range v.Columns {
+		if c.Brief != nil && p.Fits() {
+			v.Columns[i].Value = c.Brief
+		}
+	}
 	return v
 }
+
+// Fits reports whether tables are made to fit a terminal.
+func (p Printer) Fits() bool { return p.Width > 0 && !p.Whole && !p.Wide }
 
 // Column is a column of a table.
 type Column[T any] struct {
 	Title string
 	Value func(T) string
+	// Brief, if set, is the value in a table that is made to fit a terminal.
+	Brief func(T) string
+	Fit
 }
+
+// Fit says how a column is treated on a terminal. In a pipe, nothing is left out or cut, since scripts rely on the columns.
+type Fit struct {
+	Where    Where
+	Whole    bool // it is never cut: a part would be of no use
+	Optional bool // it is left out before others are cut
+}
+
+// Where says in which tables a column is.
+type Where int
+
+// The tables that have a column.
+const (
+	Everywhere Where = iota
+	OnTerminal       // and with -o wide
+	InFull           // in a pipe, with -o wide and with --no-trunc
+)
 
 // PrintList prints the objects of a list, as a table by default. JSON output is always an array.
 func PrintList[T any](p Printer, v View[T], items []T) error {
@@ -98,6 +132,9 @@ func printLines[T any](p Printer, v View[T], items []T) error {
 		return err
 	}
 	v = v.For(p)
+	if p.Fits() {
+		return fit(p, v.Columns, items).print(p.Out)
+	}
 	titles := make([]string, len(v.Columns))
 	for i, c := range v.Columns {
 		titles[i] = c.Title
@@ -108,10 +145,29 @@ func printLines[T any](p Printer, v View[T], items []T) error {
 			rows[i] = append(rows[i], c.Value(item))
 		}
 	}
-	if p.Width > 0 && !p.Whole && !p.Wide {
-		return printFitted(p.Out, append([][]string{titles}, rows...), p.Width)
-	}
 	return PrintTable(p.Out, titles, rows)
+}
+
+func fit[T any](p Printer, columns []Column[T], items []T) *fitted {
+	t := &fitted{width: p.Width, gap: gap, now: p.Now}
+	for _, c := range columns {
+		cells := []string{c.Title}
+		for _, item := range items {
+			cells = append(cells, Clean(c.Value(item)))
+		}
+		t.columns = append(t.columns, fittedColumn{Fit: c.Fit, cells: cells})
+	}
+	return t
+}
+
+// Table prints rows with a header, and makes them fit a terminal.
+func (p Printer) Table(titles []string, rows ...[]string) error {
+	var v View[[]string]
+	for i, title := range titles {
+		v.Columns = append(v.Columns, Column[[]string]{Title: title, Value: func(row []string) string { return row[i] }})
+	}
+	p.Format = Table
+	return printLines(p, v, rows)
 }
 
 // PrintTable prints rows in aligned columns, with a header.

@@ -14,10 +14,11 @@ const gap = 3
 type Rows struct {
 	out    io.Writer
 	widths []int
+	gap    int
 }
 
 // NewRows returns a table that prints to out.
-func NewRows(out io.Writer) *Rows { return &Rows{out: out} }
+func NewRows(out io.Writer) *Rows { return &Rows{out: out, gap: gap} }
 
 // Widen makes the columns at least as wide as the given cells, for rows that will come later.
 func (r *Rows) Widen(row ...string) {
@@ -42,7 +43,7 @@ func (r *Rows) Print(rows ...[]string) error {
 		var b strings.Builder
 		for i, cell := range row {
 			b.WriteString(cell)
-			b.WriteString(strings.Repeat(" ", r.widths[i]-utf8.RuneCountInString(cell)+gap))
+			b.WriteString(strings.Repeat(" ", r.widths[i]-utf8.RuneCountInString(cell)+r.gap))
 		}
 		if _, err := io.WriteString(r.out, strings.TrimRight(b.String(), " ")+"\n"); err != nil {
 			return err

@@ -2,11 +2,14 @@ package cli
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"io"
 	"os"
 	"strings"
+
+	"holdfast/internal/textfile"
 
 	"golang.org/x/term"
 )
@@ -36,11 +39,7 @@ func IsTerminal(stream any) bool {
 func (s Streams) ReadSecret(prompt string) (string, error) {
 	f, ok := s.In.(*os.File)
 	if !ok || !s.InIsTerminal() {
-		line, err := bufio.NewReader(s.In).ReadString('\n')
-		if errors.Is(err, io.EOF) {
-			err = nil
-		}
-		return strings.TrimSpace(line), err
+		return firstLine(s.In)
 	}
 	if _, err := io.WriteString(s.Err, prompt); err != nil {
 		return "", err
@@ -48,6 +47,20 @@ func (s Streams) ReadSecret(prompt string) (string, error) {
 	line, err := term.ReadPassword(int(f.Fd()))
 	_, writeErr := io.WriteString(s.Err, "\n") // the one that the user typed is not shown, either
 	return strings.TrimSpace(string(line)), errors.Join(err, writeErr)
+}
+
+// firstLine returns the first line of a text without the space around it. It does not wait for more.
+func firstLine(in io.Reader) (string, error) {
+	data, err := bufio.NewReader(io.LimitReader(in, textfile.MaxSize)).ReadBytes('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return "", err
+	}
+	if bytes.HasSuffix(data, []byte("\x00\n")) && len(data)%2 != 0 { // the first half of a line end in UTF-16
+		data = data[:len(data)-1]
+	}
+	text, err := textfile.Decode(data)
+	line, _, _ := strings.Cut(text, "\n")
+	return strings.TrimSpace(line), err
 }
 
 // Width returns the width of Out in columns.

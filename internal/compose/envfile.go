@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"holdfast/internal/textfile"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
@@ -20,11 +21,11 @@ import (
 func (o Options) readEnvFiles(environment types.Mapping, dir string) error {
 	found := map[string]string{}
 	for _, name := range o.EnvFiles {
-		content, err := readLimited(under(dir, name), maxFile)
+		text, err := textfile.Read(under(dir, name))
 		if err != nil {
 			return fmt.Errorf("env file: %w", err)
 		}
-		err = dotenv.ParseWithFormat(bytes.NewReader(content), name, found, func(key string) (string, bool) {
+		err = dotenv.ParseWithFormat(strings.NewReader(text), name, found, func(key string) (string, bool) {
 			value, ok := environment[key]
 			if !ok {
 				value, ok = found[key]
@@ -95,16 +96,16 @@ func readServiceFiles(project *types.Project) error {
 // part of the value. A KEY without a value gets the value from the environment, or is left out.
 // Errors do not show the line, which may be a password.
 func readLines(name string, env func(string) (string, bool)) (map[string]string, error) {
-	content, err := readLimited(name, maxFile)
+	text, err := textfile.Read(name)
 	if err != nil {
 		return nil, err
 	}
 	found := map[string]string{}
-	for i, line := range strings.Split(strings.TrimPrefix(string(content), "\uFEFF"), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		if !utf8.ValidString(line) {
 			return nil, fmt.Errorf("%s: line %d: it is not UTF-8", name, i+1)
 		}
-		line = strings.TrimLeftFunc(strings.TrimSuffix(line, "\r"), unicode.IsSpace)
+		line = strings.TrimLeftFunc(line, unicode.IsSpace)
 		if line == "" || line[0] == '#' {
 			continue
 		}

@@ -22,7 +22,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -31,10 +30,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/textfile"
 )
-
-// maxFile is the size limit of a Compose file, which is also the limit of a request.
-const maxFile = 4 << 20
 
 // Options select what Load reads.
 type Options struct {
@@ -147,6 +144,11 @@ func (o Options) details(ctx context.Context) (types.ConfigDetails, error) {
 	if first := o.Files[0]; first != "-" {
 		d.WorkingDir = filepath.Dir(under(dir, first))
 	}
+	for _, f := range d.ConfigFiles {
+		if err := newBounds().check(f.Filename, d.WorkingDir, f.Content); err != nil {
+			return d, err
+		}
+	}
 	for _, entry := range o.Env {
 		if key, value, ok := strings.Cut(entry, "="); ok && key != "" {
 			d.Environment[key] = value
@@ -157,29 +159,22 @@ func (o Options) details(ctx context.Context) (types.ConfigDetails, error) {
 
 // read returns the content of a file or of the standard input.
 func (o Options) read(name, dir string) ([]byte, error) {
-	in := o.Stdin
-	if name == "-" {
-		if in == nil {
-			return nil, errors.New("-: there is no standard input")
-		}
-	} else {
-		f, err := os.Open(under(dir, name))
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		in = f
-	}
-	content, err := io.ReadAll(io.LimitReader(in, maxFile+1))
+	var text string
+	var err error
 	switch {
-	case err != nil:
-		return nil, fmt.Errorf("%s: %w", name, err)
-	case len(content) > maxFile:
-		return nil, fmt.Errorf("%s: larger than %d MiB", name, maxFile>>20)
-	case len(content) == 0:
-		return nil, fmt.Errorf("%s: the file is empty", name)
+	case name != "-":
+		text, err = textfile.Read(under(dir, name))
+	case o.Stdin == nil:
+		err = errors.New("-: there is no standard input")
+	default:
+		if text, err = textfile.ReadFrom(o.Stdin); err != nil {
+			err = fmt.Errorf("-: %w", err)
+		}
 	}
-	return content, nil
+	if err == nil && text == "" {
+		err = fmt.Errorf("%s: the file is empty", name)
+	}
+	return []byte(text), err
 }
 
 func under(dir, name string) string {

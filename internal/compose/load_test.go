@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/textfile"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -321,7 +323,7 @@ func TestBounded(t *testing.T) {
 func TestOptionErrors(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir, "a.yml", web())
-	writeFile(t, dir, "large.yml", "#"+strings.Repeat("x", maxFile))
+	writeFile(t, dir, "large.yml", "#"+strings.Repeat("x", textfile.MaxSize))
 	for _, test := range []struct {
 		name string
 		o    Options

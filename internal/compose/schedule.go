@@ -61,7 +61,7 @@ func (c *converter) cronjob(f *firstError, at func(string) string, labels types.
 	}
 	cron, replicas := labels[cronjobSchedule], uint64(1)
 	const withSeconds = 6
-	if fields := strings.Fields(cron); len(fields) == withSeconds {
+	if fields := strings.Fields(cron); len(fields) == withSeconds && !strings.Contains(fields[0], "=") {
 		if fields[0] != "0" {
 			f.fail("%s: %q has seconds; a job can run once a minute at most", at(cronjobSchedule), cron)
 		}
@@ -84,7 +84,7 @@ func (c *converter) cronjob(f *firstError, at func(string) string, labels types.
 	if f.err != nil {
 		return nil, 0
 	}
-	if labels[servicelabel.TimeZone] == "" {
+	if labels[servicelabel.TimeZone] == "" && !strings.Contains(cron, "TZ=") {
 		c.report.warn(fmt.Sprintf("%s: the time is in UTC; for another time zone, set the label %s", at(cronjobSchedule), servicelabel.TimeZone))
 	}
 	return s, replicas

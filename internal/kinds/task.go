@@ -1,8 +1,11 @@
 package kinds
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
+
+	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 )
@@ -131,4 +134,15 @@ func secretsOf(s *api.TaskSpec) []string {
 func configsOf(s *api.TaskSpec) []string {
 	refs := s.GetContainer().GetConfigs()
 	return unique(len(refs), func(i int) string { return refs[i].GetConfigID() })
+}
+
+// InStateSince returns when a task got its present state. The managers' record counts before the engine's, whose clock may be wrong.
+func InStateSince(t *api.Task) *types.Timestamp {
+	switch {
+	case t.Status.State == api.TaskState_RUNNING && t.RunningAt != nil:
+		return t.RunningAt
+	case t.Status.State > api.TaskState_RUNNING && t.EndedAt != nil:
+		return t.EndedAt
+	}
+	return cmp.Or(t.Status.AppliedAt, t.Status.Timestamp, t.Meta.UpdatedAt)
 }

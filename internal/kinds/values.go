@@ -42,13 +42,35 @@ func unique(n int, at func(int) string) []string {
 		return nil
 	}
 	out := make([]string, 0, n)
+	const few = 16 // for so many, searching is faster than a map
+	if n <= few {
+		for i := range n {
+			if v := at(i); v != "" && !slices.Contains(out, v) {
+				out = append(out, v)
+			}
+		}
+		return out
+	}
+	seen := map[string]bool{"": true}
 	for i := range n {
-		if v := at(i); v != "" && !slices.Contains(out, v) {
-			out = append(out, v)
+		if v := at(i); !seen[v] {
+			seen[v], out = true, append(out, v)
 		}
 	}
 	return out
 }
+
+// ShortImage returns an image without the digest after its tag, or with the beginning of the digest if it has no tag.
+func ShortImage(image string) string {
+	name, digest, pinned := strings.Cut(image, "@")
+	if hasTag := strings.LastIndex(name, ":") > strings.LastIndex(name, "/"); hasTag || !pinned {
+		return name
+	}
+	return name + "@" + digest[:min(len(digest), len("sha256:0123456"))]
+}
+
+// MaxPorts is the number of ports that a service can publish. The usual range of a TURN server, 49152-65535, fits.
+const MaxPorts = 20_000
 
 // Word returns the name of an enum value in lower case, with dashes: "running".
 func Word(value fmt.Stringer) string {

@@ -49,12 +49,24 @@ func Zone(name string) (*time.Location, error) {
 // Parse reads a schedule in cron's format: minute, hour, day of the month, month and day of the week, or a word such as "@daily".
 func Parse(text string, zone *time.Location) (*Schedule, error) {
 	bad := func(why error) (*Schedule, error) {
-		return nil, fmt.Errorf(`%q is not a schedule such as "0 3 * * *" (minute, hour, day, month, weekday from 0 for Sunday), "@daily" or "@every 90m": %w`, text, why)
+		return nil, fmt.Errorf(`%q is not a schedule such as "0 3 * * *" (minute, hour, day, month, weekday with 0 or 7 for Sunday), `+
+			`"@daily" or "@every 90m": %w`, text, why)
 	}
-	if strings.Contains(text, "=") { // the parser would take a time zone from it
-		return bad(errors.New("it has a =; the time zone stands on its own"))
+	named, fields := splitZone(text)
+	if strings.Contains(fields, "=") { // the parser would take a time zone from it
+		return bad(errors.New("it has a =, which belongs only in CRON_TZ=ZONE at its beginning"))
 	}
-	parsed, err := cron.ParseStandard(text)
+	if named != "" {
+		own, err := Zone(named)
+		if err != nil {
+			return bad(err)
+		}
+		if zone != time.UTC && zone.String() != own.String() {
+			return bad(fmt.Errorf("it names another time zone than %s", zone))
+		}
+		zone = own
+	}
+	parsed, err := cron.ParseStandard(withoutWeekday7(fields))
 	if err != nil {
 		return bad(err)
 	}

@@ -8,6 +8,9 @@ import (
 // number is the version of this source tree. Between two releases, it is that of the next one, with "-dev".
 const number = "0.3.0-dev"
 
+// commit is set by the linker in installed programs, which are built without Go's own record of the checkout.
+var commit string
+
 // Info describes a build. `ctl version -o json` prints it as JSON.
 type Info struct {
 	Version   string `json:"version"`
@@ -17,7 +20,7 @@ type Info struct {
 
 // Read returns the build information of the running program.
 func Read() Info {
-	v := Info{Version: number}
+	v := Info{Version: number, Revision: commit}
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v

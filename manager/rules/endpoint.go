@@ -2,10 +2,12 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
 
@@ -31,6 +33,10 @@ func checkEndpoint(at string, e *api.EndpointSpec) error {
 	}
 	if err := checkEnum(at+".mode", e.Mode, api.EndpointSpec_ResolutionMode_name); err != nil {
 		return err
+	}
+	if len(e.Ports) > kinds.MaxPorts {
+		return errkind.Field(at+".ports", "has %d ports, the limit is %d", len(e.Ports), kinds.MaxPorts).
+			WithHint("for more, use the network host")
 	}
 	seen := map[port]bool{}
 	for i, p := range e.Ports {
@@ -72,6 +78,7 @@ func checkPort(at string, p *api.PortConfig) error {
 // checkPortsFree checks that no service except the one with the given ID publishes the same ports. Two services may
 // publish the same port only if both publish it on hosts, since a port of the ingress network is taken on every node.
 func checkPortsFree(tx store.ReadTx, at, id string, ports []*api.PortConfig) error {
+	ingressOf := map[string]map[port]bool{} // by service
 	for i, p := range ports {
 		taken := publishedPort(p)
 		if taken.number == 0 {
@@ -82,7 +89,13 @@ func checkPortsFree(tx store.ReadTx, at, id string, ports []*api.PortConfig) err
 			return err
 		}
 		for s := range services {
-			if s.ID == id || !conflicts(p, s) {
+			if s.ID == id {
+				continue
+			}
+			if ingressOf[s.ID] == nil {
+				ingressOf[s.ID] = ingressPorts(s)
+			}
+			if p.PublishMode != api.PortConfig_INGRESS && !ingressOf[s.ID][taken] {
 				continue
 			}
 			e := errkind.New(errkind.Refused, "port %s is already in use by service %s (%s)",
@@ -94,14 +107,13 @@ func checkPortsFree(tx store.ReadTx, at, id string, ports []*api.PortConfig) err
 	return nil
 }
 
-func conflicts(p *api.PortConfig, s *api.Service) bool {
-	for _, ports := range [][]*api.PortConfig{s.Spec.Endpoint.GetPorts(), s.Endpoint.GetPorts()} {
-		for _, other := range ports {
-			byIngress := p.PublishMode == api.PortConfig_INGRESS || other.PublishMode == api.PortConfig_INGRESS
-			if byIngress && publishedPort(other) == publishedPort(p) {
-				return true
-			}
+// ingressPorts returns the ports that a service has, or asks for, on the ingress network.
+func ingressPorts(s *api.Service) map[port]bool {
+	found := map[port]bool{}
+	for _, p := range slices.Concat(s.Spec.Endpoint.GetPorts(), s.Endpoint.GetPorts()) {
+		if p.PublishMode == api.PortConfig_INGRESS {
+			found[publishedPort(p)] = true
 		}
 	}
-	return false
+	return found
 }

@@ -23,7 +23,7 @@ func checkJob(spec *api.ServiceSpec) error {
 	return nil
 }
 
-func checkSchedule(spec *api.ServiceSpec) error {
+func checkSchedule(tx store.ReadTx, spec *api.ServiceSpec) error {
 	s := spec.Schedule
 	if s == nil {
 		return nil
@@ -37,6 +37,10 @@ func checkSchedule(spec *api.ServiceSpec) error {
 	}
 	if _, err := schedule.Parse(s.Cron, zone); err != nil {
 		return errkind.Field("spec.schedule.cron", "%v", err)
+	}
+	if !schedule.IsPlain(s.Cron) && store.FormatOf(tx) < store.FormatSlots {
+		return errkind.Field("spec.schedule.cron", "cannot have weekday 7 or a time zone until all managers are upgraded").
+			WithHint("write 0 for Sunday, and use --time-zone")
 	}
 	return checkEnum("spec.schedule.overlap", s.Overlap, api.Schedule_Overlap_name)
 }

@@ -292,7 +292,7 @@ func checkServiceSpec(tx store.ReadTx, id string, spec *api.ServiceSpec) error {
 			return checkTemplates("spec.task.container", &spec.Annotations, spec.Task.GetContainer())
 		},
 		func() error { return checkMode(spec) },
-		func() error { return checkSchedule(spec) },
+		func() error { return checkSchedule(tx, spec) },
 		func() error { return checkRollout("spec.update", spec.Update, false) },
 		func() error { return checkRollout("spec.rollback", spec.Rollback, true) },
 		func() error { return checkDuration("spec.start_deadline", spec.StartDeadline) },

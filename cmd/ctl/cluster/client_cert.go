@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/shell"
 )
 
 // defaultTTL is short, because a lost certificate can be used until somebody notices.
@@ -101,7 +102,8 @@ func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
 		}
 	}
 	if env.HumanOutput() {
-		return env.Printf("Wrote %[1]s. Use it with: export DOCKER_CERT_PATH=%[1]s DOCKER_TLS_VERIFY=1 DOCKER_HOST=tcp://MANAGER:PORT", dir)
+		return env.Printf("Wrote %s. Use it with: export DOCKER_CERT_PATH=%s DOCKER_TLS_VERIFY=1 DOCKER_HOST=tcp://MANAGER:PORT",
+			dir, shell.Quote(dir))
 	}
 	return env.Printf("%s", dir)
 }

@@ -89,9 +89,9 @@ func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupH
 	case cli.ID, cli.Name:
 		return env.Printf("%s", file)
 	}
-	err = cli.PrintTable(env.Streams.Out, []string{"CLUSTER ID", "REVISION", "TIME", "VERSION", "SIZE", "FOLLOWS"}, [][]string{{
+	err = p.Table([]string{"CLUSTER ID", "REVISION", "TIME", "VERSION", "SIZE", "FOLLOWS"}, []string{
 		s.ClusterID, strconv.FormatUint(s.Revision, 10), at.Format(time.RFC3339), s.Version, bytesText(size), s.Follows,
-	}})
+	})
 	if err != nil {
 		return err
 	}

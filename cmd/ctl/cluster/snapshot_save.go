@@ -13,6 +13,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/backupfile"
 	"holdfast/internal/cli"
+	"holdfast/internal/shell"
 )
 
 // protection says how a backup is encrypted.
@@ -43,7 +44,7 @@ instead of an older one, only once it is complete. Whoever can decrypt it contro
 			return err
 		}
 		return env.RunLong(func(ctx context.Context, c *client.Client, args []string) error {
-			return runSnapshotSave(ctx, env, c, args[0], to)
+			return runSnapshotSave(ctx, env, c, args[0], to, p.keyFlag())
 		})(cmd, args)
 	}
 	return env.WithLocal(cmd)
@@ -93,6 +94,17 @@ func (p *protection) passphrase(s cli.Streams) (string, error) {
 	return text, nil
 }
 
+// keyFlag returns the flag with which other commands decrypt the backup, and a space. key.txt is the name that age's manual uses.
+func (p *protection) keyFlag() string {
+	switch {
+	case len(p.recipients)+len(p.recipientFiles) > 0:
+		return "--identity-file key.txt "
+	case p.passphraseFile != "":
+		return "--passphrase-file " + shell.Quote(p.passphraseFile) + " "
+	}
+	return ""
+}
+
 // usageError returns the error of a flag as one of the command line.
 func usageError(err error) error {
 	if err == nil {
@@ -101,7 +113,7 @@ func usageError(err error) error {
 	return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
 }
 
-func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, file string, to []age.Recipient) error {
+func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, file string, to []age.Recipient, keyFlag string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the stream if the file cannot be written
 	stream, err := c.Cluster().GetBackup(ctx, &holdfast.GetBackupRequest{})
@@ -123,12 +135,13 @@ func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, fi
 	if !env.HumanOutput() {
 		return printSnapshot(env, file, size, r.Header, contents)
 	}
-	if err := env.Printf("Saved revision %d to %s (%s, encrypted). To see what is in it:\n\n    ctl cluster snapshot inspect %[2]s\n",
-		r.Header.Revision, file, bytesText(size)); err != nil {
+	arguments := keyFlag + shell.QuoteFile(file)
+	if err := env.Printf("Saved revision %d to %s (%s, encrypted). To see what is in it:\n\n    ctl cluster snapshot inspect %s\n",
+		r.Header.Revision, cli.Clean(file), bytesText(size), arguments); err != nil {
 		return err
 	}
 	if contents.Follows == "" {
-		return env.Printf("To restore the cluster from it, on any machine:\n\n    managerd restore %s", file)
+		return env.Printf("To restore the cluster from it, on any machine:\n\n    managerd restore %s", arguments)
 	}
-	return env.Printf("To start the Docker swarm from it on a new machine:\n\n    managerd export-swarm %s DIR", file)
+	return env.Printf("To start the Docker swarm from it on a new machine:\n\n    managerd export-swarm %s /var/lib/docker/swarm", arguments)
 }

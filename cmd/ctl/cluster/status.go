@@ -85,8 +85,8 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 		return env.Printf("%s", cli.Clean(r.ClusterID))
 	}
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
-	err = cli.PrintTable(env.Streams.Out, []string{"CLUSTER ID", "LEADER", "TERM", "REVISION", "FLOOR", "FORMAT"},
-		[][]string{{r.ClusterID, number(r.Leader), number(r.Term), number(r.Revision), number(r.Floor), number(uint64(r.Format))}})
+	err = p.Table([]string{"CLUSTER ID", "LEADER", "TERM", "REVISION", "FLOOR", "FORMAT"},
+		[]string{r.ClusterID, leaderOf(r, p), number(r.Term), number(r.Revision), number(r.Floor), number(uint64(r.Format))})
 	if err != nil {
 		return err
 	}
@@ -113,19 +113,37 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 		return err
 	}
 	view := member.View()
+	for i, c := range view.Columns { // ctl member ls has these, and the first table names the leader
+		view.Columns[i].Optional = c.Title == "ADDRESS" || c.Title == "LEADER"
+	}
+	type column = cli.Column[*holdfast.Member]
+	optional := cli.Fit{Optional: true}
 	view.Columns = append(view.Columns,
-		cli.Column[*holdfast.Member]{Title: "MATCH", Value: func(m *holdfast.Member) string { return number(m.MatchIndex) }},
-		cli.Column[*holdfast.Member]{Title: "STATE", Value: (*holdfast.Member).GetState},
-		cli.Column[*holdfast.Member]{Title: "HASH", Value: (*holdfast.Member).GetStateHash},
-		cli.Column[*holdfast.Member]{Title: "FORMAT", Value: func(m *holdfast.Member) string { return number(uint64(m.Format)) }})
+		column{Title: "MATCH", Value: func(m *holdfast.Member) string { return number(m.MatchIndex) }, Fit: optional},
+		column{Title: "STATE", Value: (*holdfast.Member).GetState},
+		column{Title: "HASH", Value: (*holdfast.Member).GetStateHash},
+		column{Title: "FORMAT", Value: func(m *holdfast.Member) string { return number(uint64(m.Format)) }, Fit: optional})
 	return cli.PrintList(p, view, r.Members)
+}
+
+// leaderOf returns the leader's hostname for people, and its raft ID for scripts.
+func leaderOf(r *holdfast.StatusResponse, p cli.Printer) string {
+	if p.Width == 0 {
+		return strconv.FormatUint(r.Leader, 10)
+	}
+	for _, m := range r.Members {
+		if m.RaftID == r.Leader {
+			return m.Hostname
+		}
+	}
+	return "none"
 }
 
 func followingText(f *holdfast.Following) string {
 	text := fmt.Sprintf("follows the Docker swarm %s, and has everything up to entry %d of its log", cli.Clean(f.Swarm), f.Index)
 	switch {
 	case !f.Member:
-		return text + "; it is not a member of the swarm now, so nothing new arrives"
+		return text + "; it is not connected to the swarm now, so nothing new arrives"
 	case f.Leader == "":
 		return text + "; it hears from no leader of the swarm"
 	}

@@ -61,7 +61,9 @@ func runToken(ctx context.Context, env *command.Env, c *client.Client, args []st
 		}
 		all = []token{wanted}
 	}
-	err = cli.PrintList(env.Printer(), cli.View[token]{
+	p := env.Printer()
+	p.Whole = true // a part of a token is of no use
+	err = cli.PrintList(p, cli.View[token]{
 		ID:   func(t token) string { return t.Token },
 		Name: func(t token) string { return t.Token },
 		Columns: []cli.Column[token]{
@@ -104,5 +106,7 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 		return env.Printf("\nTo add a worker, run this on a machine with a Docker Engine:\n\n    %s", join)
 	}
 	return env.Printf("\nTo make a Docker Engine a manager engine, whose own socket serves the swarm:\n\n    %s\n\n"+
-		"To add a manager, run this on its machine:\n\n    managerd --join-addr %s --join-token %s", join, through, t.Token)
+		"To add a manager, run this on its machine:\n\n    managerd --join-addr %[2]s --join-token %[3]s\n\n"+
+		"Or, as root where the package is installed, and without the token in the list of processes:\n\n"+
+		"    echo %[3]s | managerd join %[2]s\n    systemctl enable --now holdfast\n    ctl node join-engine --manager", join, through, t.Token)
 }

@@ -15,6 +15,7 @@ import (
 type options struct {
 	from, to command.Point
 	kind     string
+	status   bool
 }
 
 // New returns the command "diff".
@@ -32,6 +33,7 @@ func New(env *command.Env) *cobra.Command {
 	env.AddPoint(fs, &o.from, "from", "older `REVISION` (required); 0 is the empty cluster")
 	env.AddPoint(fs, &o.to, "to", "newer `REVISION` (default: the current one)")
 	fs.StringVar(&o.kind, "kind", "", "only compare objects of this `KIND`, such as service")
+	command.AddStatusFlag(fs, &o.status)
 	cmd.RunE = env.RunDiff(func(ctx context.Context, c *client.Client, _ []string) error {
 		return run(ctx, env, c, o)
 	})
@@ -64,6 +66,9 @@ func run(ctx context.Context, env *command.Env, c *client.Client, o *options) er
 	found, err := c.Diff(ctx, r)
 	if err != nil {
 		return err
+	}
+	if !o.status {
+		command.DropStatus(r, found)
 	}
 	return command.PrintDiff(env, found)
 }

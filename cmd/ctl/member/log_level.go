@@ -88,7 +88,7 @@ func levelView() cli.View[logLevel] {
 	id := func(l logLevel) string { return strconv.FormatUint(l.RaftID, 10) }
 	name := func(l logLevel) string { return l.Hostname }
 	return cli.View[logLevel]{ID: id, Name: name, Columns: []cli.Column[logLevel]{
-		{Title: "RAFT ID", Value: id},
+		{Title: "RAFT ID", Value: id, Fit: cli.Fit{Where: cli.InFull}},
 		{Title: "HOSTNAME", Value: name},
 		{Title: "LEVEL", Value: func(l logLevel) string { return cmp.Or(l.Level, "unknown") }},
 	}}

@@ -25,18 +25,22 @@ func View() cli.View[*holdfast.Member] {
 	column := func(title string, value func(*holdfast.Member) string) cli.Column[*holdfast.Member] {
 		return cli.Column[*holdfast.Member]{Title: title, Value: value}
 	}
+	with := func(fit cli.Fit, c cli.Column[*holdfast.Member]) cli.Column[*holdfast.Member] {
+		c.Fit = fit
+		return c
+	}
 	return cli.View[*holdfast.Member]{
 		ID:   raftID,
 		Name: (*holdfast.Member).GetHostname,
 		Columns: []cli.Column[*holdfast.Member]{
-			column("RAFT ID", raftID),
-			column("NODE ID", (*holdfast.Member).GetNodeID),
+			with(cli.Fit{Where: cli.InFull}, column("RAFT ID", raftID)),
+			with(cli.Fit{Where: cli.InFull}, column("NODE ID", (*holdfast.Member).GetNodeID)),
 			column("HOSTNAME", (*holdfast.Member).GetHostname),
 			column("ADDRESS", (*holdfast.Member).GetAddr),
 			column("ROLE", (*holdfast.Member).GetRole),
 			column("LEADER", func(m *holdfast.Member) string { return yes(m.Leader) }),
 			column("REACHABLE", func(m *holdfast.Member) string { return yes(m.Reachable) }),
-			column("APPLIED", func(m *holdfast.Member) string { return strconv.FormatUint(m.AppliedRevision, 10) }),
+			with(cli.Fit{Optional: true}, column("APPLIED", func(m *holdfast.Member) string { return strconv.FormatUint(m.AppliedRevision, 10) })),
 			column("VERSION", (*holdfast.Member).GetVersion),
 		},
 	}

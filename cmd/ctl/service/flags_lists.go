@@ -3,7 +3,6 @@ package service
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -11,6 +10,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/internal/textfile"
 )
 
 // listEdit changes a spec by the values of a flag that may be repeated.
@@ -196,11 +197,11 @@ func addEnvFiles(env *command.Env) listEdit {
 	return func(s *api.ServiceSpec, names []string) error {
 		var all []string
 		for _, name := range names {
-			text, err := os.ReadFile(name)
+			text, err := textfile.Read(name)
 			if err != nil {
 				return err
 			}
-			list, err := values.ParseEnvFile(string(text), env.Lookup)
+			list, err := values.ParseEnvFile(text, env.Lookup)
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
@@ -282,29 +283,34 @@ func removePorts(s *api.ServiceSpec, list []string) error {
 	return nil
 }
 
+// addPorts adds ports. One replaces an earlier one with the same numbers and protocol.
 func addPorts(s *api.ServiceSpec, list []string) error {
+	var all []*api.PortConfig
 	for _, v := range list {
 		ports, err := values.ParsePorts(v)
 		if err != nil {
 			return err
 		}
-		e := ensure(&s.Endpoint)
-		for _, p := range ports {
-			e.Ports = append(withoutPort(e.Ports, p), p)
+		if all = append(all, ports...); len(all) > kinds.MaxPorts {
+			return fmt.Errorf("a service can publish at most %d ports; for more, use the network host", kinds.MaxPorts)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	e := ensure(&s.Endpoint)
+	all = slices.Concat(e.Ports, all)
+	last := map[values.PortKey]int{}
+	for i := len(e.Ports); i < len(all); i++ {
+		last[values.KeyOfPort(all[i])] = i
+	}
+	e.Ports = nil
+	for i, p := range all {
+		if replacement, ok := last[values.KeyOfPort(p)]; !ok || replacement == i {
+			e.Ports = append(e.Ports, p)
 		}
 	}
 	return nil
-}
-
-// withoutPort returns the ports except the one that p replaces.
-func withoutPort(ports []*api.PortConfig, p *api.PortConfig) []*api.PortConfig {
-	var rest []*api.PortConfig
-	for _, old := range ports {
-		if old.TargetPort != p.TargetPort || old.Protocol != p.Protocol || old.PublishedPort != p.PublishedPort {
-			rest = append(rest, old)
-		}
-	}
-	return rest
 }
 
 func addPreferences(s *api.ServiceSpec, list []string) error {

@@ -6,6 +6,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
+	"holdfast/internal/shell"
 )
 
 // printDeployed prints what a deployment changed, or would change in a dry run.
@@ -19,10 +20,36 @@ func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, d
 	if err := printChanges(env, r.Changes); err != nil || !env.HumanOutput() {
 		return err
 	}
+	noteRemoved(env, stack, r)
 	if err := env.Printf("release %d", r.Release); err != nil {
 		return err
 	}
 	return env.Printf("revision %d", r.Revision)
+}
+
+// noteRemoved names what a deployment has pruned, which docker would have left, and says how to get it back.
+func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse) {
+	var removed, restores []string
+	for _, ch := range r.Changes {
+		if ch.Action != holdfast.StackChange_REMOVED {
+			continue
+		}
+		noun := command.KindOf(ch.Kind).Noun
+		if removed = append(removed, noun+" "+ch.Name); ch.Kind == holdfast.Kind_KIND_SERVICE {
+			restores = append(restores, "ctl service restore "+shell.Quote(ch.Name))
+		}
+	}
+	if len(removed) == 0 {
+		return
+	}
+	env.Notef("removed, since this release does not have them: %s", strings.Join(removed, ", "))
+	if r.Release > 1 {
+		env.Notef("to get the release before back: ctl stack rollback %s", shell.Quote(stack))
+		return
+	}
+	for _, restore := range restores { // the stack was deployed by another tool, so there is no release to go back to
+		env.Notef("to get it back: %s", restore)
+	}
 }
 
 // printChanges prints a line for each object that was changed.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -65,11 +66,31 @@ func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client,
 	}
 	view := command.ViewOf(kinds.Task())
 	for i, column := range view.Columns {
-		if column.Title == "NODE" {
+		switch column.Title {
+		case "NODE":
 			view.Columns[i].Value = func(o kinds.Object) string { return p.node(asTask(o)) }
+		case "NAME":
+			view.Columns[i].Brief = func(o kinds.Object) string { return p.briefName(asTask(o)) }
 		}
 	}
+	since := cli.Column[kinds.Object]{
+		Title: "SINCE", Fit: cli.Fit{Where: cli.OnTerminal},
+		Value: func(o kinds.Object) string { return kinds.FormatAge(kinds.InStateSince(asTask(o)), env.Clock()) },
+	}
+	if env.Printer().Wide {
+		view.Wide = append(view.Wide, since)
+	} else {
+		view.Columns = slices.Insert(view.Columns, len(view.Columns)-1, since) // before ERROR
+	}
 	return cli.PrintList(env.Printer(), view, tasks)
+}
+
+// briefName returns SERVICE.SLOT, or SERVICE for a task without a slot, whose node has a column.
+func (p *printer) briefName(t *api.Task) string {
+	if t.Annotations.Name != "" || t.ServiceAnnotations.Name == "" {
+		return kinds.TaskName(t)
+	}
+	return strings.TrimSuffix(p.name(t), "."+t.NodeID)
 }
 
 // format prints tasks for --format. In a table, the earlier tasks of a slot hang below the newest.

@@ -21,7 +21,7 @@ type printer struct {
 	env      *command.Env
 	previous bool
 	initial  []client.Event
-	rows     *cli.Rows // nil until the table was begun
+	rows     *cli.Stream // nil until the table was begun
 }
 
 func (p *printer) handle(ev client.Event) error {
@@ -44,11 +44,12 @@ func (p *printer) handle(ev client.Event) error {
 func (p *printer) print(events ...client.Event) error {
 	out := p.env.Printer()
 	if p.rows == nil && (out.Format == "" || out.Format == cli.Table) {
-		p.rows = cli.NewRows(out.Out)
-		// Leave room for typical values, so that columns hardly ever move.
-		p.rows.Widen("", "127.0.0.1", "created", "service", strings.Repeat("x", id.Length), strings.Repeat("x", nameWidth),
-			"state, now running")
-		if err := p.rows.Print([]string{"REVISION", "WHO", "ACTION", "KIND", "ID", "NAME", "CHANGED", "MESSAGE"}); err != nil {
+		titles := []string{"REVISION", "WHO", "ACTION", "KIND", "ID", "NAME", "CHANGED", "MESSAGE"}
+		typical := []string{
+			"", "127.0.0.1", "created", "service", strings.Repeat("x", id.Length), strings.Repeat("x", nameWidth), "state, now running",
+		}
+		var err error
+		if p.rows, err = cli.NewStream(out, titles, typical); err != nil {
 			return err
 		}
 	}
@@ -76,6 +77,9 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 		return p.env.Printf("%s", cli.Clean(id))
 	case cli.ID:
 		return p.env.Printf("%s", cli.Clean(id))
+	}
+	if out.Fits() { // the name of a task ends with its ID, which would push the slot out
+		name = strings.TrimSuffix(name, "."+id)
 	}
 	return p.rows.Print([]string{
 		strconv.FormatUint(ev.Revision, 10), ev.Actor, command.ActionOf(ev), k.Noun, id, name, changed(k, o, ev), ev.Message,

@@ -13,6 +13,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/connection"
+	"holdfast/internal/shell"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/state/raft"
@@ -204,6 +205,7 @@ func errDisplaced(dir *statedir.Dir, why statedir.Displacement) error {
 	return &errkind.Error{
 		Kind: errkind.Refused, Msg: fmt.Sprintf("%v: %s", raft.ErrRemoved, why.Reason), Err: raft.ErrRemoved,
 		Hint: fmt.Sprintf("keep %[1]s: it may have changes that no other manager has. To join the others, use another state folder. "+
-			"To go on with this state instead, stop the others for good, and run: managerd reinstate --state-dir %[1]s", dir.Path()),
+			"To go on with this state instead, stop the others for good, and run: managerd reinstate --state-dir %[1]s",
+			shell.Quote(dir.Path())),
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/id"
+	"holdfast/internal/shell"
 	"holdfast/manager/backup"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/statedir"
@@ -67,7 +68,7 @@ func restorable(s *store.MemoryStore, file string) (*api.Cluster, error) {
 		return nil, errkind.New(errkind.Invalid, "%s has %d cluster objects, and not one", file, len(clusters)).WithHint("use another backup")
 	case clusters[0].Follows != "":
 		return nil, errkind.New(errkind.Refused, "%s is a backup of a cluster that follows a Docker swarm, which has the engines", file).
-			WithHint("start the swarm again with: managerd export-swarm %s /var/lib/docker/swarm", file)
+			WithHint("start the swarm again with: managerd export-swarm %s /var/lib/docker/swarm", shell.QuoteFile(file))
 	}
 	return clusters[0], nil
 }

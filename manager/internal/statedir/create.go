@@ -7,6 +7,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/durable"
+	"holdfast/internal/shell"
 )
 
 // Command is a command of managerd that fills an empty state directory.
@@ -89,7 +90,8 @@ func (d *Dir) checkEmpty() error {
 	for _, e := range entries {
 		if e.Name() != lockFile && e.Name() != "lost+found" && e.Name() != swarmFolder {
 			return errkind.New(errkind.Exists, "state folder %s is not empty: it holds %s", d.path, e.Name()).
-				WithHint("a new cluster needs an empty folder. To start the manager whose state is there, run: managerd --state-dir %s", d.path)
+				WithHint("a new cluster needs an empty folder. To start the manager whose state is there, run: managerd --state-dir %s",
+					shell.Quote(d.path))
 		}
 	}
 	return nil

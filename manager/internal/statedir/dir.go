@@ -16,6 +16,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/durable"
 	"holdfast/internal/id"
+	"holdfast/internal/shell"
 	"holdfast/manager/state/raft/storage"
 )
 
@@ -133,7 +134,7 @@ func checkPrivate(path string) error {
 	}
 	if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) != os.Geteuid() {
 		return errkind.Field("--state-dir", "%s belongs to the user with ID %d, and managerd runs as %d", path, s.Uid, os.Geteuid()).
-			WithHint("run managerd as the owner, or change it with: chown -R %d %s", os.Geteuid(), path)
+			WithHint("run managerd as the owner, or change it with: chown -R %d %s", os.Geteuid(), shell.QuoteFile(path))
 	}
 	const private = 0o700
 	if info.Mode().Perm()&^private == 0 {

@@ -11,6 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/durable"
 	"holdfast/internal/format1"
+	"holdfast/internal/shell"
 )
 
 // migratingFile is in a state directory from before Migrate's first write until after its last one.
@@ -21,11 +22,11 @@ const migratingFile = "migration-incomplete"
 func CheckMigrated(path string) error {
 	if format1.Holds(path) {
 		return errkind.New(errkind.Refused, "%s holds the state of an earlier release, in log format 1", path).
-			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW (see docs/upgrade.md)", path)
+			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW (see docs/upgrade.md)", shell.QuoteFile(path))
 	}
 	if isMigrating(path) {
 		return errkind.New(errkind.Refused, "the migration to %s has not finished", path).
-			WithHint("run it again: managerd migrate OLD %s", path)
+			WithHint("run it again: managerd migrate OLD %s", shell.QuoteFile(path))
 	}
 	return nil
 }

@@ -37,8 +37,9 @@ type core struct {
 	machine       state.Machine
 	peerProcess   func(raftID uint64) uint64
 
-	clock int            // ticks so far
-	heard map[uint64]int // tick at which each peer was last heard from; never iterated, since the order is random
+	clock   int             // ticks so far
+	refused map[uint64]bool // peers whose port has refused a connection since they were last heard from; never iterated
+	heard   map[uint64]int  // tick at which each peer was last heard from; never iterated, since the order is random
 
 	term          uint64 // current term
 	leader        uint64 // raft ID of the leader, or 0
@@ -131,7 +132,7 @@ func newCore(cfg coreConfig) (*core, error) {
 	}
 	c := &core{
 		id: cfg.id, electionTicks: cfg.electionTicks, raw: raw, log: view, machine: cfg.machine,
-		peerProcess: cfg.peerProcess, heard: map[uint64]int{},
+		peerProcess: cfg.peerProcess, heard: map[uint64]int{}, refused: map[uint64]bool{},
 		applied: cfg.applied, appliedTerm: cfg.appliedTerm, reads: reads{process: cfg.process},
 	}
 	st := raw.BasicStatus()

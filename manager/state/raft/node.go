@@ -256,7 +256,10 @@ func (n *Node) ReportUnreachable(raftID uint64) {
 
 // ReportGone must be called when the process of a peer has ended.
 func (n *Node) ReportGone(raftID uint64) {
-	n.calls.put(func(c *core) { c.gone(raftID) })
+	n.calls.put(func(c *core) {
+		c.refused[raftID] = true
+		c.gone(raftID)
+	})
 }
 
 // ReportSnapshot tells raft whether a snapshot was sent successfully. It must be called for every snapshot.

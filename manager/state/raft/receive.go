@@ -44,6 +44,7 @@ func (c *core) receive(m *pb.Message) error {
 		return nil
 	}
 	c.heard[m.GetFrom()] = c.clock
+	delete(c.refused, m.GetFrom())
 	if err := c.checkConflict(m); err != nil {
 		return err
 	}

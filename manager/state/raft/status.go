@@ -14,7 +14,7 @@ type Progress struct {
 	RaftID    uint64
 	Match     uint64 // newest entry that the peer has on disk
 	State     string // "probe", "replicate" or "snapshot"
-	Reachable bool   // heard from within an election timeout
+	Reachable bool   // heard from within an election timeout, and not known to have stopped since
 }
 
 // Status is the state of a node at one moment.
@@ -58,7 +58,7 @@ func (c *core) status() Status {
 		return s // a follower hears only from the leader
 	}
 	c.raw.WithProgress(func(id uint64, _ etcdraft.ProgressType, pr tracker.Progress) {
-		p := Progress{RaftID: id, Match: pr.Match, Reachable: c.reachable(id)}
+		p := Progress{RaftID: id, Match: pr.Match, Reachable: c.reachable(id) && !c.refused[id]}
 		switch pr.State {
 		case tracker.StateProbe:
 			p.State = "probe"

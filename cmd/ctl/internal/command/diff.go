@@ -22,6 +22,7 @@ const DiffExitCodes = "Exit codes: 0 no differences, 1 differences, 2 wrong usag
 
 type diffOptions struct {
 	from, to Point
+	status   bool
 }
 
 // NewDiff returns the command that compares an object at two revisions.
@@ -33,7 +34,7 @@ func NewDiff(env *Env, k *kinds.Kind) *cobra.Command {
 		Use:   "diff " + use,
 		Short: "Show " + k.Noun + " changes between two revisions",
 		Long: "Show " + k.Noun + " changes between two revisions, field by field.\n" +
-			"Without --from and --to, show the last change.\n\n" +
+			"Without --from and --to, show the last change of its spec.\n\n" +
 			"Removed objects are found by name or by full ID.\n" + PointHelp + "\n\n" + DiffExitCodes,
 		Example: "  ctl " + k.Noun + " diff " + example + "\n  ctl " + k.Noun + " diff --from yesterday " + example,
 		Args:    args,
@@ -46,6 +47,7 @@ func NewDiff(env *Env, k *kinds.Kind) *cobra.Command {
 	}
 	env.AddPoint(fs, &o.from, "from", "older "+what+" (default: the revision before the last change)")
 	env.AddPoint(fs, &o.to, "to", "newer "+what+" (default: the current revision)")
+	AddStatusFlag(fs, &o.status)
 	cmd.RunE = env.RunDiff(func(ctx context.Context, c *client.Client, args []string) error {
 		return runDiff(ctx, env, c, k, o, args)
 	})
@@ -73,11 +75,19 @@ func runDiff(
 	var found *holdfast.DiffResponse
 	err := locate(ctx, c, k, args, func(id, name string) (err error) {
 		r.ID, r.Name = id, name
+		if !o.from.Given() && !o.status && hasStatus(k) {
+			if r.From, err = beforeLastSpec(ctx, c, k, &r); err != nil {
+				return err
+			}
+		}
 		found, err = c.Diff(ctx, &r)
 		return err
 	})
 	if err != nil {
 		return err
+	}
+	if !o.status {
+		DropStatus(&r, found)
 	}
 	return PrintDiff(env, found)
 }

@@ -100,6 +100,9 @@ func (e *Env) Printer() cli.Printer {
 		Out: e.Streams.Out, Format: e.output.Format, Style: e.output.Style, Encode: encoder(), Colours: e.Streams.Colours(e.Lookup),
 		Width: cmp.Or(e.width, e.Streams.TerminalWidth()), Whole: e.noTrunc,
 	}
+	if e.Clock != nil {
+		p.Now = e.Clock()
+	}
 	if e.quiet {
 		p.Format = cli.ID
 	}

@@ -23,6 +23,7 @@ const maxChanged = 3
 
 type historyOptions struct {
 	newest uint64
+	status bool
 }
 
 // NewHistory returns the command that shows the versions of an object.
@@ -34,7 +35,7 @@ func NewHistory(env *Env, k *kinds.Kind) *cobra.Command {
 		Short: "Show " + k.Noun + " history",
 		Long: "Show " + k.Noun + " history: who changed what, when and why, as far back as it is kept.\n\n" +
 			"Removed objects are found by name or by full ID. A name covers every object that had it.\n" +
-			"With -q, only revisions are printed.",
+			"The table shows changes of the spec. JSON, and the revisions that -q prints, cover changes of the status, too.",
 		Example: "  ctl " + k.Noun + " history " + exampleOf(k) + "\n  ctl " + k.Noun + " history -n 5 " + exampleOf(k),
 		Args:    args,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
@@ -42,6 +43,8 @@ func NewHistory(env *Env, k *kinds.Kind) *cobra.Command {
 		}),
 	}
 	cmd.Flags().Uint64VarP(&o.newest, "newest", "n", 0, "only show the newest `N` versions; 0 for all")
+	AddStatusFlag(cmd.Flags(), &o.status)
+	env.AddNoTrunc(cmd.Flags())
 	return env.WithLocal(cmd)
 }
 
@@ -52,7 +55,7 @@ func runHistory(
 	err := locate(ctx, c, k, args, func(id, name string) (err error) {
 		found, err = versions(ctx, c, &holdfast.HistoryRequest{
 			Kind: k.Number, ID: id, Name: name, NewestFirst: o.newest > 0, Fields: true,
-		}, o.newest, env.HumanOutput())
+		}, o.newest, o.shown(env, k))
 		if err == nil && len(found) == 0 {
 			err = errkind.New(errkind.NotFound, "not found, and not in the history either").On(k.Noun, id+name)
 		}
@@ -64,17 +67,32 @@ func runHistory(
 	return printHistory(env, k, found)
 }
 
+// shown returns a function that reports whether a version is printed, and removes the fields that are not.
+func (o *historyOptions) shown(env *Env, k *kinds.Kind) func(*holdfast.Version) bool {
+	return func(v *holdfast.Version) bool {
+		switch {
+		case !env.HumanOutput():
+			return true
+		case o.status:
+			return !onlyBookkeeping(v.Fields)
+		case OnlyStatus(k, v.Fields):
+			return false
+		}
+		v.Fields = SpecFields(k, v.Fields)
+		return true
+	}
+}
+
 // versions returns the requested versions, the oldest first. It returns at most newest of them, or all if that is 0.
-// forPeople leaves out those that changed only the reconciler's bookkeeping.
 func versions(
-	ctx context.Context, c *client.Client, r *holdfast.HistoryRequest, newest uint64, forPeople bool,
+	ctx context.Context, c *client.Client, r *holdfast.HistoryRequest, newest uint64, shown func(*holdfast.Version) bool,
 ) ([]*holdfast.Version, error) {
 	var found []*holdfast.Version
 	for v, err := range c.History(ctx, r) {
 		if err != nil {
 			return nil, err
 		}
-		if forPeople && onlyBookkeeping(v.Fields) {
+		if !shown(v) {
 			continue
 		}
 		if found = append(found, v); uint64(len(found)) == newest {
@@ -126,7 +144,7 @@ func printHistory(env *Env, k *kinds.Kind, found []*holdfast.Version) error {
 // historyView returns the columns of a history, with the IDs if it covers several objects.
 func historyView(k *kinds.Kind, several bool) cli.View[version] {
 	revision := func(v version) string { return strconv.FormatUint(v.Revision, 10) }
-	columns := []cli.Column[version]{{Title: "REVISION", Value: revision}}
+	columns := []cli.Column[version]{{Title: "REVISION", Value: revision, Fit: cli.Fit{Whole: true}}}
 	if !k.Passing {
 		columns = append(columns, cli.Column[version]{Title: "VERSION", Value: func(v version) string { return strconv.FormatUint(v.Number, 10) }})
 	}

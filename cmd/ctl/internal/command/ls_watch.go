@@ -39,7 +39,7 @@ type follower struct {
 	filter  *Filter
 	initial []client.Event
 	listed  bool
-	rows    *cli.Rows // nil unless a table was begun
+	rows    *cli.Stream // nil unless a table was begun
 }
 
 func (f *follower) handle(ev client.Event) error {
@@ -82,13 +82,13 @@ func (f *follower) list() error {
 	for _, c := range f.view.Columns {
 		titles = append(titles, c.Title)
 	}
-	f.rows = cli.NewRows(f.env.Streams.Out)
 	widths := []string{"created", strings.Repeat("x", id.Length)}
 	if len(titles) > 2 && titles[2] == "NAME" {
 		widths = append(widths, strings.Repeat("x", nameWidth))
 	}
-	f.rows.Widen(widths...) // leave room for later rows, so that columns hardly ever move
-	return f.rows.Print(append([][]string{titles}, rows...)...)
+	var err error
+	f.rows, err = cli.NewStream(f.env.Printer(), titles, widths, rows...)
+	return err
 }
 
 // change prints a change. A removed object is shown as it was before.

@@ -45,7 +45,16 @@ func Nouns() []string {
 func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: k.Name, Wide: wideColumns(k)}
 	for _, c := range k.Columns {
-		v.Columns = append(v.Columns, cli.Column[kinds.Object]{Title: c.Title, Value: c.Value})
+		column := cli.Column[kinds.Object]{Title: c.Title, Value: c.Value}
+		switch {
+		case c.Title == "IMAGE":
+			column.Brief = func(o kinds.Object) string { return kinds.ShortImage(c.Value(o)) }
+		case c.Title == "NAME" && k.Number == holdfast.Kind_KIND_TASK: // it ends with the ID, which has a column of its own
+			column.Brief = func(o kinds.Object) string { return strings.TrimSuffix(c.Value(o), "."+o.GetID()) }
+		case c.Title == "ID":
+			column.Optional = k.UniqueNames // commands take the name as well
+		}
+		v.Columns = append(v.Columns, column)
 	}
 	return v
 }

@@ -25,7 +25,7 @@ type Point struct {
 }
 
 // PointHelp describes the values of the flags that are points.
-const PointHelp = "A revision can also be given as a time: yesterday, 2h (ago), 3d, 15:04, 2006-01-02 or \"2006-01-02 15:04\"."
+const PointHelp = "A revision can also be given as a time: today, yesterday, 2h (ago), 3d, 15:04, 2006-01-02, RFC 3339 or @UNIX."
 
 // AddPoint adds a flag for a point.
 func (e *Env) AddPoint(fs *pflag.FlagSet, p *Point, name, usage string) {
@@ -68,41 +68,6 @@ func (p *Point) Set(text string) error {
 	}
 	p.at = at
 	return nil
-}
-
-// ParseTime returns the time that an argument stands for: yesterday, 2h (ago), 3d, 15:04, 2006-01-02 or a full one.
-func (e *Env) ParseTime(text string) (time.Time, error) {
-	at, ok := parseTime(text, e.Clock())
-	if !ok {
-		return at, cli.Usagef("%q is not a time such as yesterday, 2h or 2006-01-02", text)
-	}
-	return at, nil
-}
-
-// parseTime returns the time that a text stands for, in the local time zone.
-func parseTime(text string, now time.Time) (at time.Time, ok bool) {
-	const day = 24 * time.Hour
-	if text == "yesterday" {
-		return now.Add(-day), true
-	}
-	for unit, length := range map[string]time.Duration{"d": day, "w": 7 * day} {
-		if n, err := strconv.ParseUint(strings.TrimSuffix(text, unit), 10, 16); err == nil && strings.HasSuffix(text, unit) {
-			return now.Add(-time.Duration(n) * length), true //nolint:gosec // at most 16 bits
-		}
-	}
-	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
-		return now.Add(-d), true
-	}
-	for _, layout := range []string{"2006-01-02", "2006-01-02 15:04", "2006-01-02T15:04", "2006-01-02 15:04:05", time.RFC3339} {
-		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return at, true
-		}
-	}
-	if clock, err := time.ParseInLocation("15:04", text, now.Location()); err == nil {
-		year, month, d := now.Date()
-		return time.Date(year, month, d, clock.Hour(), clock.Minute(), 0, 0, now.Location()), true
-	}
-	return at, false
 }
 
 // Revision returns the point's revision, or 0 if the flag was not given. k and args name the object for a version.

@@ -10,6 +10,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/devdir"
+	"holdfast/internal/textfile"
 )
 
 // DefaultSocket is the socket of the machine's manager, which ctl uses by default.
@@ -59,9 +60,11 @@ func (e *Env) Remote() (addrs []string, certificate []byte, err error) {
 		path, _ = e.Lookup(certificateVariable)
 	}
 	if path != "" {
-		if certificate, err = os.ReadFile(path); err != nil {
+		text, err := textfile.Read(path)
+		if err != nil {
 			return nil, nil, cli.Usagef("--cert: %v", err)
 		}
+		certificate = []byte(text)
 	}
 	addrs = strings.Split(e.addrs, ",")
 	for _, a := range addrs {

@@ -55,7 +55,7 @@ func (f Folder) path(name string) (string, error) {
 	switch {
 	case f == "":
 		return "", errkind.New(errkind.Invalid, "there is no place for contexts: neither HOME nor XDG_CONFIG_HOME is set")
-	case name == Local || !regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`).MatchString(name):
+	case name == Local || !regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_.-]{0,62}$`).MatchString(name):
 		return "", errkind.New(errkind.Invalid, "%q cannot be the name of a context", name).
 			WithHint("use letters, digits, and - _ . between them; %s is this machine's own cluster", Local)
 	}

@@ -67,7 +67,7 @@ func (l List[T]) Print(p cli.Printer, format string, items []T) error {
 	}
 	var lines strings.Builder
 	for _, item := range items {
-		line, err := t.Strict(true).Expand(l.row(item))
+		line, err := t.Strict(true).Expand(l.row(item, p.Width > 0 && IsTable(format)))
 		if err != nil {
 			return err
 		}
@@ -90,13 +90,23 @@ func (l List[T]) Print(p cli.Printer, format string, items []T) error {
 	return p.Text(aligned.String())
 }
 
-func (l List[T]) row(item T) row {
+// row returns the values of an item. If clean is set, their tabs and line ends become text, so that they cannot forge cells or rows.
+func (l List[T]) row(item T, clean bool) row {
+	shown := func(text string) string {
+		if clean {
+			return cli.Clean(text)
+		}
+		return text
+	}
 	r := row{}
 	for _, f := range l.fields {
 		r[f.name] = f.value(item)
+		if text, ok := r[f.name].(string); ok {
+			r[f.name] = shown(text)
+		}
 	}
 	if l.labels != nil {
-		r[labelKey] = func(key string) string { return l.labels(item)[key] }
+		r[labelKey] = func(key string) string { return shown(l.labels(item)[key]) }
 	}
 	return r
 }

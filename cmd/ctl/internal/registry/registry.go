@@ -24,7 +24,11 @@ import (
 	"github.com/distribution/reference"
 
 	"holdfast/errkind"
+	"holdfast/internal/textfile"
 )
+
+// authVariable has credentials in the form of the file, as CI systems give them. They count before those of the file and of helpers.
+const authVariable = "DOCKER_AUTH_CONFIG"
 
 // Config is the part of Docker's configuration file that is about credentials.
 type Config struct {
@@ -32,6 +36,7 @@ type Config struct {
 	Store   string            `json:"credsStore"`
 	Helpers map[string]string `json:"credHelpers"` // by registry
 
+	given       map[string]entry // in DOCKER_AUTH_CONFIG
 	path        string
 	environment []string
 }
@@ -62,15 +67,22 @@ func Load(environ []string, lookup func(name string) (string, bool)) (*Config, e
 		dir = filepath.Join(home, ".docker")
 	}
 	c := &Config{path: filepath.Join(dir, "config.json"), environment: environ}
+	if text, _ := lookup(authVariable); text != "" {
+		var given Config
+		if json.Unmarshal([]byte(text), &given) != nil { // the error would quote a part of the secret
+			return nil, errkind.Field(authVariable, `is not JSON such as {"auths": {"REGISTRY": {"auth": "BASE64"}}}`)
+		}
+		c.given = given.Auths
+	}
 	if dir == "" {
 		return c, nil
 	}
-	data, err := os.ReadFile(c.path)
+	text, err := textfile.Read(c.path)
 	if errors.Is(err, os.ErrNotExist) {
 		return c, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(data, c)
+		err = json.Unmarshal([]byte(text), c)
 	}
 	if err != nil {
 		return nil, errkind.New(errkind.Invalid, "cannot read the credentials for registries: %v", err).On("file", c.path)
@@ -101,14 +113,14 @@ func (c *Config) Auth(ctx context.Context, image string) (auth string, found boo
 }
 
 func (c *Config) find(ctx context.Context, server string) (credentials, error) {
-	if helper := cmp.Or(c.Helpers[server], c.Store); helper != "" {
-		return c.ask(ctx, helper, server)
-	}
-	e, ok := c.Auths[server]
-	for name, other := range c.Auths { // older versions of Docker stored URLs
-		if !ok && host(name) == host(server) {
-			e, ok = other, true
+	e, given := entryFor(c.given, server)
+	source := authVariable
+	if !given {
+		if helper := cmp.Or(c.Helpers[server], c.Store); helper != "" {
+			return c.ask(ctx, helper, server)
 		}
+		e, _ = entryFor(c.Auths, server)
+		source = c.path
 	}
 	found := credentials{Username: e.Username, Password: e.Password, IdentityToken: e.IdentityToken, RegistryToken: e.RegistryToken}
 	if e.Auth == "" {
@@ -117,11 +129,21 @@ func (c *Config) find(ctx context.Context, server string) (credentials, error) {
 	pair, err := base64.StdEncoding.DecodeString(e.Auth)
 	user, password, both := strings.Cut(string(pair), ":")
 	if err != nil || !both { // do not show the value
-		return credentials{}, errkind.New(errkind.Invalid, "the credentials for %s are damaged", server).On("file", c.path).
+		return credentials{}, errkind.New(errkind.Invalid, "the credentials for %s are damaged", server).On("file", source).
 			WithHint("store them again: docker login")
 	}
 	found.Username, found.Password = user, strings.Trim(password, "\x00")
 	return found, nil
+}
+
+func entryFor(auths map[string]entry, server string) (entry, bool) {
+	e, ok := auths[server]
+	for name, other := range auths { // older versions of Docker stored URLs
+		if !ok && host(name) == host(server) {
+			e, ok = other, true
+		}
+	}
+	return e, ok
 }
 
 // host returns the host in the URL of a registry.

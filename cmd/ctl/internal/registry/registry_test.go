@@ -100,3 +100,21 @@ func TestLoad(t *testing.T) {
 		t.Errorf("a damaged file: %v", err)
 	}
 }
+
+func TestAuthConfigVariable(t *testing.T) {
+	load := func(value string) (*registry.Config, error) {
+		return registry.Load(nil, func(name string) (string, bool) { return map[string]string{"DOCKER_AUTH_CONFIG": value}[name], true })
+	}
+	c, err := load(`{"auths": {"https://ci.example": {"auth": "amFuZTpoaWRkZW4="}}}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Store = "missing" // a helper is not asked
+	auth, found, err := c.Auth(t.Context(), "ci.example/app")
+	if text, _ := base64.URLEncoding.DecodeString(auth); !found || err != nil || !strings.Contains(string(text), `"password":"hidden"`) {
+		t.Errorf("got %s, %v", text, err)
+	}
+	if _, err := load(`{"auths": hidden}`); err == nil || strings.Contains(err.Error(), "hidden") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -17,8 +17,8 @@ import (
 // from lookup, and is left out if it has none there. Errors do not quote a line, since it may hold a password.
 func ParseEnvFile(text string, lookup func(string) (string, bool)) ([]string, error) {
 	var env []string
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
-		line = strings.TrimLeftFunc(strings.TrimSuffix(line, "\r"), unicode.IsSpace)
+	for i, line := range strings.Split(text, "\n") {
+		line = strings.TrimLeftFunc(line, unicode.IsSpace)
 		if line == "" || line[0] == '#' {
 			continue
 		}

@@ -100,16 +100,21 @@ func ParsePortMatcher(s string) (func(*api.PortConfig) bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func(p *api.PortConfig) bool {
-		for _, w := range wanted {
-			if w.TargetPort == p.TargetPort && w.Protocol == p.Protocol &&
-				(w.PublishedPort == 0 || w.PublishedPort == p.PublishedPort) {
-				return true
-			}
-		}
-		return false
-	}, nil
+	keys := map[PortKey]bool{}
+	for _, w := range wanted {
+		keys[KeyOfPort(w)] = true
+	}
+	return func(p *api.PortConfig) bool { return keys[KeyOfPort(p)] || keys[PortKey{p.Protocol, p.TargetPort, 0}] }, nil
 }
+
+// PortKey is what tells the ports of a service apart.
+type PortKey struct {
+	protocol          api.PortConfig_Protocol
+	target, published uint32
+}
+
+// KeyOfPort returns the key of a port.
+func KeyOfPort(p *api.PortConfig) PortKey { return PortKey{p.Protocol, p.TargetPort, p.PublishedPort} }
 
 func parseProtocol(s string) (api.PortConfig_Protocol, error) {
 	n, err := ParseChoice(strings.ToLower(s), "tcp", "udp", "sctp")

@@ -1,12 +1,14 @@
 package reconcile
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
 
@@ -94,7 +96,7 @@ func (r *reconciler) continueUpdate(slots []*slot) (failed *Result) {
 	found := r.survey(slots)
 	tooManyFailures := found.failures > 0 && float32(found.failures)/float32(found.slots) > u.config.MaxFailureRatio
 	if tooManyFailures && u.config.FailureAction != api.UpdateConfig_CONTINUE {
-		return r.failUpdate("due to failure or early termination of task " + found.failedTask)
+		return r.failUpdate("due to failure or early termination of task " + r.describeFailure(found.failedTask))
 	}
 	if r.Dependency.Why == "" { // a running task is not given up for one that would have to wait
 		r.updateSlots(found)
@@ -107,6 +109,26 @@ func (r *reconciler) continueUpdate(slots []*slot) (failed *Result) {
 		return nil
 	}
 	return r.watchProgress(found)
+}
+
+// describeFailure names a failed task as people know it, with its error. The ID is all that is left if the history no longer has the task.
+func (r *reconciler) describeFailure(id string) string {
+	i := slices.IndexFunc(r.Tasks, func(t *api.Task) bool { return t.ID == id })
+	if i < 0 {
+		return id
+	}
+	t := r.Tasks[i]
+	name := r.Service.Spec.Annotations.Name
+	if t.Slot != 0 {
+		name += fmt.Sprintf(".%d", t.Slot)
+	}
+	if n := r.Cluster.Node(t.NodeID); n.GetDescription().GetHostname() != "" {
+		name += " on " + n.Description.Hostname
+	}
+	if t.Status.Err == "" && t.Status.State <= api.TaskState_RUNNING {
+		return name + ": it did not start in time, or its node was lost"
+	}
+	return name + ": " + cmp.Or(t.Status.Err, "it has ended as "+kinds.Word(t.Status.State))
 }
 
 // updateSlots updates the slots whose turn it is.

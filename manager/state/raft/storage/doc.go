@@ -61,7 +61,7 @@
 //
 //	header      512 bytes
 //	0    8      "HOLDFLOG"
-//	8    4      format version, 5
+//	8    4      format version, 6
 //	12   4      1: the key is encrypted
 //	16   8      segment number, from 1
 //	24   8      sequence number of the first record
@@ -149,7 +149,7 @@
 //
 //	end         32 bytes
 //	0    8      "HOLDLEND"
-//	8    4      format version, 5
+//	8    4      format version, 6
 //	12   8      segment number, 0 while the log is being created
 //	20   8      offset
 //	28   4      checksum of the 28 bytes before
@@ -186,7 +186,7 @@
 //
 //	header      128 bytes
 //	0    8      "HOLDSNAP"
-//	8    4      format version, 5
+//	8    4      format version, 6
 //	12   4      1: the key is encrypted; 2: it is not, while the snapshot is sent to another member
 //	16   8      index
 //	24   8      term

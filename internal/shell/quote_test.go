@@ -1,0 +1,20 @@
+package shell_test
+
+import (
+	"os/exec"
+	"testing"
+
+	"holdfast/internal/shell"
+)
+
+func TestQuotedWordsSurviveTheShell(t *testing.T) {
+	for _, word := range []string{"", "plain/file.txt", "my prod.backup", "it's", "$HOME `id` *", "~", "a\nb", "Zoë"} {
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+shell.Quote(word)).Output()
+		if err != nil || string(out) != word {
+			t.Errorf("%q became %q, %v", word, out, err)
+		}
+	}
+	if got := shell.QuoteFile("-x"); got != "./-x" {
+		t.Errorf("got %s", got)
+	}
+}
