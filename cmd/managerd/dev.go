@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/devdir"
+	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/receive"
 )
@@ -74,7 +75,7 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 		}
 		export := ""
 		if !own {
-			export = fmt.Sprintf("    export CTL_SOCKET=unix://%s\n", r.Control)
+			export = fmt.Sprintf("    export CTL_SOCKET=%s\n", shell.Quote("unix://"+r.Control))
 		}
 		p.printf(`%s
 
@@ -88,7 +89,7 @@ Holdfast is running with one manager on this machine. In another terminal, try:
     docker -H %s service ls
 
 Press Ctrl-C to stop it. Its state is kept in %s; remove that folder to start over.
-`, r, export, docker, stateDir)
+`, r, export, shell.Quote(docker), stateDir)
 	}
 	return serve(cmd.Context(), cfg)
 }

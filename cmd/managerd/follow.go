@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/follow/member"
 )
@@ -26,6 +27,7 @@ const (
 type following struct {
 	options
 	swarmListen, swarmAdvertise, token string
+	swarmTokenFile                     string
 	engine                             manager.Engine
 	yes, leave                         bool
 }
@@ -82,12 +84,13 @@ func (p *program) followCommand() *cobra.Command {
 func (o *following) addSwarmFlags(f *pflag.FlagSet) {
 	o.addFlags(f)
 	f.StringVar(&o.token, "token", "", "the swarm's join token for managers")
+	f.StringVar(&o.swarmTokenFile, "token-file", "", "`FILE` with that token, or - for standard input")
 	f.StringVar(&o.engine.DataRoot, "engine-data-root", "/var/lib/docker", "data-root of the Docker Engine on this machine")
 	f.StringVar(&o.engine.ExecRoot, "engine-exec-root", "/var/run/docker", "exec-root of the Docker Engine on this machine")
 	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm, "HOST:PORT at which a follower of an earlier release listens while it votes")
 	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "the same, as the swarm's managers see it")
 	f.BoolVarP(&o.yes, "yes", "y", false, "go on without asking")
-	for _, name := range []string{"join-addr", "join-token", "listen-swarm-api", "advertise-swarm-api"} {
+	for _, name := range []string{"join-addr", "join-token", "join-token-file", "listen-swarm-api", "advertise-swarm-api"} {
 		f.Lookup(name).Hidden = true
 	}
 }
@@ -140,7 +143,11 @@ Only so does a manager hand out their data. On a manager's machine, neither is n
 
 // enroll gets a certificate from a manager of the swarm, after the user has agreed. It returns the swarm's ID.
 func (p *program) enroll(ctx context.Context, o *following, addr string) (string, error) {
-	if o.token == "" {
+	token, err := readToken("--token", o.token, o.swarmTokenFile)
+	if err != nil {
+		return "", err
+	}
+	if token == "" {
 		return "", errkind.Field("--token", "is required on another machine").
 			WithHint("get it on a manager of the swarm: docker swarm join-token -q manager")
 	}
@@ -148,7 +155,7 @@ func (p *program) enroll(ctx context.Context, o *following, addr string) (string
 	if err := p.confirm("Go on?", o.yes); err != nil {
 		return "", err
 	}
-	swarm, err := member.Enroll(ctx, manager.SwarmDir(o.stateDir), addr, o.token)
+	swarm, err := member.Enroll(ctx, manager.SwarmDir(o.stateDir), addr, token)
 	if err != nil && swarm.NodeID == "" { // a folder without a certificate must not look like a follower's
 		os.Remove(manager.SwarmDir(o.stateDir)) //nolint:errcheck,gosec // it fails unless the folder is empty
 	}
@@ -169,6 +176,6 @@ func (p *program) leaveSwarm(ctx context.Context, stateDir string) error {
 			return err
 		}
 	}
-	p.printf("Left the swarm. Its history stays in %s; to read it: managerd follow --state-dir %[1]s\n", stateDir)
+	p.printf("Left the swarm. Its history stays in %s; to read it: managerd follow --state-dir %[1]s\n", shell.Quote(stateDir))
 	return nil
 }

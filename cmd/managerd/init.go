@@ -1,12 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"net"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
+	"holdfast/internal/shell"
 	"holdfast/manager"
 )
 
@@ -61,12 +63,31 @@ may just not be mounted.`,
 func (p *program) printNext(stateDir, advertise, addr, token string) {
 	p.printf(`To start its first manager:
 
-    managerd --state-dir %s%s
-
+%s
 Once it is running, join other managers, each with an empty folder:
 
-    managerd --state-dir DIR --join-addr %s --join-token %s
-`, stateDir, addressFlags(advertise), addr, token)
+    managerd --state-dir DIR --join-addr %[2]s --join-token %[3]s
+
+Or, where the package is installed:
+
+    echo %[3]s | managerd join %[2]s
+    systemctl enable --now holdfast
+    ctl node join-engine --manager
+`, startCommands(stateDir, advertise), addr, token)
+}
+
+// startCommands returns the lines that start the manager of a folder, by hand and as the package's service.
+func startCommands(stateDir, advertise string) string {
+	byHand := fmt.Sprintf("    managerd --state-dir %s%s\n", shell.Quote(stateDir), addressFlags(advertise))
+	if stateDir != defaultStateDir {
+		return byHand
+	}
+	where := "where the package is installed"
+	if advertise != "" {
+		where += " and /etc/default/holdfast has these addresses"
+	}
+	return byHand + "\nOr, " + where + ", as a service that runs containers on this machine's Docker Engine:\n\n" +
+		"    systemctl enable --now holdfast\n    ctl node join-engine --manager\n"
 }
 
 // addressFlags returns the flags with which a manager is reached at an address that was chosen by hand.

@@ -2,6 +2,7 @@
 //
 //	managerd dev                    try Holdfast on this machine
 //	managerd init --state-dir DIR   create a cluster
+//	managerd join HOST:PORT         join a cluster
 //	managerd --state-dir DIR        run a manager
 //	managerd restore FILE           restore a cluster from a backup
 //	managerd force-new-cluster      go on with one manager, after a majority was lost
@@ -51,12 +52,15 @@ type program struct {
 func (p *program) rootCommand() *cobra.Command {
 	root := p.serveCommand("managerd")
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.CompletionOptions.DisableDefaultCmd = true
-	root.Version = version.Read().Version
+	root.CompletionOptions.HiddenDefaultCmd = true // packages install its output
+	build := version.Read()
+	if root.Version = build.Version; build.Revision != "" {
+		root.Version += "\ncommit " + build.Revision
+	}
 	root.PersistentPreRunE = fromEnvironment
-	root.AddCommand(p.initCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(), p.exportCommand(),
-		p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand(), p.takeOverCommand(),
-		p.handBackCommand())
+	root.AddCommand(p.initCommand(), p.joinCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(),
+		p.exportCommand(), p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand(),
+		p.takeOverCommand(), p.handBackCommand())
 	return root
 }
 

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/devdir"
 	"holdfast/internal/kinds"
+	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )
@@ -177,9 +178,9 @@ func (p *program) printTrial(stateDir, advertise string) error {
 	p.printf(`
 Restored a trial copy in %[1]s. It has a certificate authority of its own, so use ctl through its socket:
 
-    managerd --state-dir %[1]s%[2]s --listen-gossip none --listen-control-api unix://%[3]s
-    ctl --socket unix://%[3]s service ls
-`, stateDir, addressFlags(advertise), socket)
+    managerd --state-dir %[1]s%[2]s --listen-gossip none --listen-control-api %[3]s
+    ctl --socket %[3]s service ls
+`, shell.Quote(stateDir), addressFlags(advertise), shell.Quote("unix://"+socket))
 	return nil
 }
 

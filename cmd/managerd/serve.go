@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 	"time"
@@ -37,6 +38,7 @@ type options struct {
 	backupEvery                    time.Duration
 	backupKeep                     int
 	join, token, hostname, replace string
+	tokenFile                      string
 	logLevel, logFormat, auditLog  string
 	docker                         manager.Docker
 	anonymous                      receive.StrangerLimits
@@ -45,8 +47,8 @@ type options struct {
 const serveHelp = `Run one manager of a Holdfast cluster.
 
 A manager keeps its state in --state-dir. If that folder is empty, create a cluster with managerd init,
-or join one with --join-addr and --join-token (ctl cluster token manager -q prints the token). To try
-Holdfast, use managerd dev, which needs neither. Every flag can also be set with an environment
+or join one with managerd join, or with --join-addr and the token that ctl cluster token manager -q prints.
+To try Holdfast, use managerd dev, which needs neither. Every flag can also be set with an environment
 variable: MANAGERD_STATE_DIR sets --state-dir.
 
 managerd prints one line to stdout once there is a leader and it has caught up. On SIGTERM or SIGINT it
@@ -91,9 +93,10 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.docker.Engine, "docker-engine", "", "`unix://PATH` of a Docker Engine that answers what is not about the swarm: containers, images, volumes")
 	f.StringVar(&o.join, "join-addr", "", "HOST:PORT of any manager of the cluster to join")
 	f.StringVar(&o.token, "join-token", "", "that cluster's join token for managers")
+	f.StringVar(&o.tokenFile, "join-token-file", "", "`FILE` with that token, or - for standard input")
 	f.StringVar(&o.replace, "replace", "", "`HOSTNAME` or node ID of a manager that is lost for good; it is removed when this one joins")
 	f.StringVar(&o.hostname, "hostname", "", "name to show for this manager (default: the machine's hostname)")
-	f.StringVar(&o.backupDir, "backup-dir", "", "folder for backups that this manager makes by itself")
+	f.StringVar(&o.backupDir, "backup-dir", "", "folder for backups that this manager makes by itself; it is created if its parent exists")
 	f.StringArrayVar(&o.backupKeys, "backup-key", nil, "public key of somebody who can decrypt them, from age-keygen; can be repeated")
 	f.DurationVar(&o.backupEvery, "backup-every", 24*time.Hour, "time between two of them")
 	f.IntVar(&o.backupKeep, "backup-keep", 14, "number of them to keep")
@@ -143,10 +146,14 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 	if err != nil {
 		return manager.Config{}, err
 	}
+	token, err := readToken("--join-token", o.token, o.tokenFile)
+	if err != nil {
+		return manager.Config{}, err
+	}
 	return manager.Config{
 		AuditLog: audit, Backups: backups,
 		StateDir: o.stateDir, Control: path, Remote: o.remote, Advertise: o.advertise, Gossip: o.gossip, Metrics: o.metrics,
-		Join: o.join, Token: o.token, Replace: o.replace, Hostname: o.hostname, Logger: logger,
+		Join: o.join, Token: token, Replace: o.replace, Hostname: o.hostname, Logger: logger,
 		Anonymous: o.anonymous, Docker: o.docker,
 	}, nil
 }
@@ -165,7 +172,19 @@ func (o *options) backups() (*backup.Schedule, error) {
 	case o.backupEvery <= 0 || o.backupKeep <= 0:
 		return nil, errkind.Field("--backup-every", "and --backup-keep must be above 0")
 	}
+	if err := prepareBackupDir(o.backupDir); err != nil {
+		return nil, errkind.Field("--backup-dir", "%v", err).WithHint("check that its disk is mounted, and that managerd may write there")
+	}
 	return &backup.Schedule{Dir: o.backupDir, To: to, Every: o.backupEvery, Keep: o.backupKeep}, nil
+}
+
+// prepareBackupDir creates the folder, but not its parent: that may be a disk which is not mounted.
+func prepareBackupDir(dir string) error {
+	if err := os.Mkdir(dir, 0o700); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	_, err := os.ReadDir(dir)
+	return err
 }
 
 // openAuditLog opens the audit log, or returns nil if there is none. It is closed when the process ends.
@@ -194,6 +213,7 @@ func serve(ctx context.Context, cfg manager.Config) (err error) {
 			cfg.Logger.Info("managerd stops")
 		}
 	}()
+	defer tellSystemd(ctx, &cfg)()
 	loaded, err := tuneMemory(ctx)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 	"holdfast/manager/follow/member"
@@ -38,7 +39,11 @@ const tookOver = `
 Holdfast leads the swarm, with ONE manager: while it is off, containers run on, and nothing can be changed or repaired. From now on, start
 it with the same command, or with:
 
-    managerd --state-dir %s --listen-remote-api %s
+    managerd --state-dir %s --listen-remote-api %[2]s
+
+Where the package is installed, set MANAGERD_LISTEN_REMOTE_API=%[2]s in /etc/default/holdfast, end this process, and run:
+
+    systemctl disable holdfast-follow; systemctl enable --now holdfast
 
 To add two more managers, run what this prints on two other machines; beside a manager engine, add --listen-remote-api %s:
 
@@ -76,7 +81,7 @@ func (p *program) takeOverCommand() *cobra.Command {
 				if cfg.UnlockKey, err = p.takeOver(cmd.Context(), &o, cfg, args); err != nil || o.dryRun {
 					return err
 				}
-				cfg.Ready = func(r manager.Ready) { p.printf(tookOver+"%s\n", o.stateDir, o.remote, defaultSwarm, r) }
+				cfg.Ready = func(r manager.Ready) { p.printf(tookOver+"%s\n", shell.Quote(o.stateDir), o.remote, defaultSwarm, r) }
 			}
 			return serve(cmd.Context(), cfg)
 		},
