@@ -3,7 +3,7 @@
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
-.DEFAULT_GOAL := build
+.DEFAULT_GOAL := all
 .NOTPARALLEL:
 
 # Git refuses to describe a checkout that another user owns, which would make the build fail. With -trimpath, all targets and all
@@ -13,10 +13,17 @@ export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
 export GO ?= go
 SOAK ?= 10m
 SWARM2K ?= 2384 95000
+PREFIX ?= /usr/local
+DIST ?= dist
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
+
+# Empty without git, as in an unpacked archive. sudo make install reads a checkout that another user owns.
+COMMIT ?= $(shell git -c safe.directory='$(CURDIR)' describe --always --abbrev=40 --dirty --exclude '*' 2>/dev/null)
+STAMP = -X holdfast/internal/version.commit=$(COMMIT)
 
 # The tools are rebuilt, in a new folder, when their versions, our own generators or Go change.
-TOOLS_SOURCES := tools/go.mod tools/go.sum $(sort $(wildcard tools/*/*.go))
-TOOLS_HASH := $(shell { $(GO) env GOVERSION; cat $(TOOLS_SOURCES); } | sha256sum | cut -c1-16)
+TOOLS_SOURCES := tools/go.mod tools/go.sum tools/dist/go.sum $(sort $(wildcard tools/*/*.go))
+TOOLS_HASH := $(shell { $(GO) env GOVERSION 2>/dev/null; cat $(TOOLS_SOURCES); } | sha256sum | cut -c1-16)
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast
 TOOLS := $(CACHE)/tools/$(TOOLS_HASH)
 
@@ -31,11 +38,29 @@ UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
 .PHONY: build
 build: ## Build bin/managerd and bin/ctl.
 	@mkdir -p bin
-	$(GO) build -o bin/ ./cmd/managerd ./cmd/ctl
+	$(GO) build -ldflags '$(STAMP)' -o bin/ ./cmd/managerd ./cmd/ctl
+
+.PHONY: all
+all: bin/share ## Build the programs, their man pages and their completion.
+
+# Not phony, so that sudo make install needs no Go after make.
+bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum \) -print) \
+		$(wildcard docs/reference/* .git/logs/HEAD)
+	$(MAKE) --no-print-directory build $(TOOLS)/go-md2man
+	rm -rf $@ $@.tmp && ./scripts/share bin $(TOOLS)/go-md2man $@.tmp && mv $@.tmp $@
+
+.PHONY: install
+install: all ## Install the programs, systemd units, man pages and completion under DESTDIR and PREFIX (default /usr/local).
+	./scripts/install bin bin/share '$(DESTDIR)' '$(PREFIX)'
+
+.PHONY: dist
+dist: all $(TOOLS)/nfpm ## Make archives, packages and checksums in dist/. PLATFORMS=linux/amd64 makes fewer.
+	LDFLAGS='$(STAMP)' ./scripts/dist '$(DIST)' $(TOOLS)/nfpm bin/share $(PLATFORMS)
 
 .PHONY: generate
-generate: $(GENERATORS) ## Generate the code of api/ from its .proto files.
+generate: $(GENERATORS) ## Generate the code of api/ from its .proto files, and the references in docs/.
 	$(PROTOGEN)
+	HOLDFAST_UPDATE_REFERENCE=1 $(GO) test -count=1 -run '^TestReference$$' ./cmd/ctl ./cmd/managerd
 
 .PHONY: check-generate
 check-generate: $(GENERATORS) ## Fail if the generated code of api/ is out of date.
@@ -141,9 +166,13 @@ protoc-gen-gogofaster.path := github.com/gogo/protobuf/protoc-gen-gogofaster
 protoc-gen-go-grpc.path := google.golang.org/grpc/cmd/protoc-gen-go-grpc
 golangci-lint.path := github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 gofumpt.path := mvdan.cc/gofumpt
+go-md2man.path := github.com/cpuguy83/go-md2man/v2
+go-md2man.module := tools/dist
+nfpm.path := github.com/goreleaser/nfpm/v2/cmd/nfpm
+nfpm.module := tools/dist
 
 # Rename a tool only when it is complete, so that interrupted or concurrent builds do no harm.
 $(TOOLS)/%:
 	@echo "building $*"; mkdir -p $(TOOLS); tmp=$@.$$$$.tmp; trap 'rm -f $$tmp' EXIT; \
-	$(GO) build -C tools -o $$tmp $(or $($*.path),holdfast/tools/$*); \
+	$(GO) build -C $(or $($*.module),tools) -o $$tmp $(or $($*.path),holdfast/tools/$*); \
 	mv $$tmp $@

@@ -52,13 +52,18 @@ func generate(ctx context.Context, root, dir string, folders map[string][]string
 	if err := os.Symlink(root, filepath.Join(parent, module)); err != nil {
 		return nil, err
 	}
-	out := map[string]string{}
+	out := map[string]string{referenceFile: referenceHead}
 	for _, folder := range slices.Sorted(maps.Keys(folders)) {
 		names := folders[folder]
 		files, err := compile(ctx, parent, names)
 		if err != nil {
 			return nil, err
 		}
+		page, err := reference(names, files)
+		if err != nil {
+			return nil, err
+		}
+		out[referenceFile] += page
 		for name, parameter := range plugins() {
 			got, err := runPlugin(ctx, filepath.Join(dir, name), parameter, names, files)
 			if err != nil {
