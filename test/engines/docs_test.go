@@ -3,6 +3,8 @@ package engines
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,31 +18,15 @@ type example struct {
 	lines []string
 }
 
-// examplesOf returns the indented code blocks of a page. An empty line ends a block.
+// examplesOf returns the code blocks of a page.
 func examplesOf(t *testing.T, page string) (all []example) {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	inside := false
-	for line := range strings.Lines(string(text)) {
-		code, indented := strings.CutPrefix(line, "    ")
-		switch {
-		case !indented:
-			inside = false
-		case !inside:
-			inside = true
-			name, isFile := strings.CutPrefix(code, "# ")
-			if all = append(all, example{}); isFile {
-				all[len(all)-1].file = strings.TrimSpace(name)
-				continue
-			}
-			fallthrough
-		default:
-			last := &all[len(all)-1]
-			last.lines = append(last.lines, code)
-		}
+	for _, block := range regexp.MustCompile("(?s)```\\w+\n(?:# (\\S+)\n)?(.*?)```").FindAllStringSubmatch(string(text), -1) {
+		all = append(all, example{file: block[1], lines: slices.Collect(strings.Lines(block[2]))})
 	}
 	return all
 }

@@ -87,7 +87,7 @@ func (m *migration) started() (all string) {
 // documented returns a command, which the guide must have.
 func (m *migration) documented(command string) string {
 	m.t.Helper()
-	if !strings.Contains(m.guide, "    "+command) {
+	if !strings.Contains(m.guide, "\n"+command) {
 		m.t.Errorf("docs/migrate.md does not have the command %s", command)
 	}
 	return command

@@ -45,7 +45,7 @@ func newYear(t *testing.T) *year {
 	}
 	page, err := os.ReadFile("../../docs/operations.md")
 	y.check(err)
-	for _, line := range regexp.MustCompile(`(?m)^    ((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
+	for _, line := range regexp.MustCompile(`(?m)^((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
 		y.used[strings.TrimSpace(line[1])] = false
 	}
 	y.key, err = age.GenerateX25519Identity()

@@ -1,0 +1,80 @@
+// Package install tests what users do before they have a cluster: make install, and a program of their own with the Go client.
+package install
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
+)
+
+func TestMain(m *testing.M) { os.Exit(testcluster.Run(m)) }
+
+func shell(t *testing.T, dir, script string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return string(out)
+}
+
+func checkout(t *testing.T) string {
+	t.Helper()
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
+// TestMakeInstall installs the last commit from a clone.
+func TestMakeInstall(t *testing.T) {
+	prereq.Long(t)
+	root, dir := checkout(t), t.TempDir()
+	commit, err := exec.CommandContext(t.Context(), "git", "-C", root, "rev-parse", "HEAD").Output()
+	prereq.Need(t, err, "use a clone of your own")
+	out := shell(t, dir, `git clone -q --depth 1 'file://`+root+`' source
+		make -s -C source install DESTDIR="$PWD/staged root" PREFIX=/opt/hf >/dev/null
+		rm -rf source; cd 'staged root/opt/hf'
+		bin/ctl version; bin/managerd --version; grep ExecStart lib/systemd/system/*; zcat share/man/man1/*.gz | grep '^\.TH'
+		bash -n share/bash-completion/completions/ctl; find share -type f`)
+	for _, want := range []string{
+		"   " + string(commit), "commit " + string(commit), "ExecStart=/opt/hf/bin/managerd follow", ".TH CTL 1", ".TH MANAGERD 1",
+		"_ctl", "managerd.fish", "docs/install.md",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("%q is missing in:\n%s", want, out)
+		}
+	}
+}
+
+// TestClientProgram builds the program of docs/client.md in a module of its own, with that page's commands, and runs it.
+func TestClientProgram(t *testing.T) {
+	prereq.Long(t)
+	root, dir := checkout(t), t.TempDir()
+	page, err := os.ReadFile(filepath.Join(root, "docs", "client.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := func(language string) string {
+		return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(string(page))[1]
+	}
+	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(block("go")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	shell(t, dir, strings.ReplaceAll(block("sh"), "../holdfast", "'"+root+"'"))
+	c := testcluster.New(t, 1)
+	ctl, socket := filepath.Join(testcluster.Binaries(t), "ctl"), "unix://"+c.Members[0].Socket
+	out := shell(t, dir, ctl+" --socket "+socket+" service create -d --name web app; ./services "+socket)
+	if !strings.HasSuffix(out, "\nweb\n") {
+		t.Errorf("got %q", out)
+	}
+}
