@@ -6,6 +6,7 @@
 package contexts
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -42,8 +43,9 @@ type Folder string
 func Of(lookup func(name string) (string, bool)) Folder {
 	config, ok := lookup("XDG_CONFIG_HOME")
 	if !ok || config == "" {
-		home, ok := lookup("HOME")
-		if !ok || home == "" {
+		home, _ := lookup("HOME")
+		profile, _ := lookup("USERPROFILE") // on Windows
+		if home = cmp.Or(home, profile); home == "" {
 			return ""
 		}
 		config = filepath.Join(home, ".config")

@@ -63,7 +63,9 @@ type credentials struct {
 // environment of the credential helpers.
 func Load(environ []string, lookup func(name string) (string, bool)) (*Config, error) {
 	dir, _ := lookup("DOCKER_CONFIG")
-	if home, _ := lookup("HOME"); dir == "" && home != "" {
+	home, _ := lookup("HOME")
+	profile, _ := lookup("USERPROFILE") // on Windows
+	if home = cmp.Or(home, profile); dir == "" && home != "" {
 		dir = filepath.Join(home, ".docker")
 	}
 	c := &Config{path: filepath.Join(dir, "config.json"), environment: environ}
