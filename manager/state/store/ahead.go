@@ -73,10 +73,14 @@ func (a *ahead) put(t *AnyTable, key objectKey, next *newer) {
 	if was := a.at(key); was != nil {
 		for _, value := range was.values {
 			v := tableValue{t, value}
-			if ids := a.byValue[v]; len(ids) > 1 {
-				a.byValue[v] = slices.DeleteFunc(ids, func(id string) bool { return id == key.id })
-			} else {
+			switch ids := a.byValue[v]; {
+			case len(ids) == 1:
 				delete(a.byValue, v)
+			case ids[0] == key.id: // thousands of tasks can share a value, and they mostly leave in the order in which they came
+				a.byValue[v] = ids[1:]
+			default:
+				at := slices.Index(ids, key.id)
+				a.byValue[v] = slices.Delete(ids, at, at+1)
 			}
 		}
 	}

@@ -118,6 +118,7 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 	if next.db, err = a.batch.commit(); err != nil {
 		return err
 	}
+	next.directories = next.directories.after(&a.batch, next.db)
 	next.keys, next.versions = a.batch.keys, a.versions.versions
 	s.queue.mu.Lock()
 	s.publish(next, a.done...)

@@ -28,29 +28,27 @@ type changeLog struct {
 // times as much memory.
 const (
 	keepDecoded      = 256
-	keepDecodedBytes = 4 << 20
+	keepDecodedBytes = 2 << 20
 )
 
 // logEntry is one revision: a transaction and its changes.
 type logEntry struct {
 	revision uint64
 	term     uint64
-	txnID    []byte
-	parent   []byte
-	at       *types.Timestamp
-	request  state.Request
-	changes  []change
-	recent   atomic.Pointer[[]state.Change] // changes, decoded, if somebody needed them; nil once the entry is old
-	old      atomic.Bool
-	hash     []byte // state hash after the transaction
-	size     int    // encoded size of the proposed transaction, in bytes
+	provenance
+	at      *types.Timestamp
+	changes []change
+	recent  atomic.Pointer[[]state.Change] // changes, decoded, if somebody needed them; nil once the entry is old
+	old     atomic.Bool
+	hash    []byte // state hash after the transaction
+	size    int    // encoded size of the proposed transaction, in bytes
 }
 
 // entryOf returns the entry of a transaction, without its changes.
 func entryOf(t *holdfast.Transaction, size int) *logEntry {
+	request := state.Request{ID: t.RequestID, Digest: t.Digest, Caller: t.Caller, Message: t.Message, Origin: t.Origin}
 	return &logEntry{
-		revision: t.Revision, term: t.Term, txnID: t.ID, parent: t.Parent, at: t.At, size: size,
-		request: state.Request{ID: t.RequestID, Digest: t.Digest, Caller: t.Caller, Message: t.Message, Origin: t.Origin},
+		revision: t.Revision, term: t.Term, at: t.At, size: size, provenance: newProvenance(t.ID, t.Parent, request),
 	}
 }
 
@@ -58,7 +56,7 @@ func (e *logEntry) time() time.Time { return Time(e.at) }
 
 // position returns the position after the entry.
 func (e *logEntry) position() position {
-	return position{revision: e.revision, txnID: e.txnID, at: e.time()}
+	return position{revision: e.revision, txnID: e.bytes(partTxnID), at: e.time()}
 }
 
 // change is what a revision did to one object. Its records share their memory with the state.
@@ -148,11 +146,11 @@ func (e *logEntry) ids() []string {
 
 // record returns the record of the entry's request, or nil if it has none.
 func (e *logEntry) record() *holdfast.RequestRecord {
-	if e.request.ID == "" {
+	if e.part(partRequestID) == "" {
 		return nil
 	}
 	return &holdfast.RequestRecord{
-		ID: e.request.ID, Digest: e.request.Digest, Revision: e.revision, IDs: e.ids(),
+		ID: e.part(partRequestID), Digest: e.bytes(partDigest), Revision: e.revision, IDs: e.ids(),
 	}
 }
 

@@ -43,7 +43,7 @@ func (s *MemoryStore) Changes(after uint64, most int) ([]Revision, error) {
 
 func (e *logEntry) public() Revision {
 	return Revision{
-		Revision: e.revision, Term: e.term, TxnID: e.txnID, At: e.time(), Request: e.request,
+		Revision: e.revision, Term: e.term, TxnID: e.bytes(partTxnID), At: e.time(), Request: e.request(),
 		Changes: e.decoded(), Hash: e.hash,
 	}
 }

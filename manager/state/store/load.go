@@ -165,7 +165,7 @@ func (l *loader) loadLog(data []byte) error {
 		}
 		e := entryOf(r.Transaction, int(r.SizeBytes)) //nolint:gosec // at most a transaction's size
 		e.hash = r.Hash
-		n.revision, n.hash, n.txnID = e.revision, e.hash, e.txnID
+		n.revision, n.hash, n.txnID = e.revision, e.hash, e.bytes(partTxnID)
 		n.log = n.log.push(e)
 	}
 	if len(n.log.entries) == 0 {

@@ -94,7 +94,7 @@ func (l Log) ThroughDocker(after uint64) iter.Seq[Revision] {
 func (l Log) requested(after uint64, matches func(*state.Request) bool) iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
 		for _, e := range l.entries(after, l.revision) {
-			if matches(&e.request) && !yield(e.public()) {
+			if r := e.request(); matches(&r) && !yield(e.public()) {
 				return
 			}
 		}

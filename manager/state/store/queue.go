@@ -118,7 +118,7 @@ func (q *queue) byRequest(id string) *pending {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, p := range q.waiting {
-		if p.entry.request.ID == id {
+		if p.entry.part(partRequestID) == id {
 			return p
 		}
 	}
@@ -129,7 +129,7 @@ func (q *queue) byRequest(id string) *pending {
 func (q *queue) waitingAt(n int, txnID []byte) *pending {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if n >= len(q.waiting) || string(q.waiting[n].entry.txnID) != string(txnID) {
+	if n >= len(q.waiting) || q.waiting[n].entry.part(partTxnID) != string(txnID) {
 		return nil
 	}
 	return q.waiting[n]
@@ -137,7 +137,7 @@ func (q *queue) waitingAt(n int, txnID []byte) *pending {
 
 // firstLocked returns the first transaction in the queue if it has the given ID, or else nil.
 func (q *queue) firstLocked(txnID []byte) *pending {
-	if len(q.waiting) == 0 || string(q.waiting[0].entry.txnID) != string(txnID) {
+	if len(q.waiting) == 0 || q.waiting[0].entry.part(partTxnID) != string(txnID) {
 		return nil
 	}
 	return q.waiting[0]

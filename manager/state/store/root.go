@@ -22,6 +22,7 @@ type position struct {
 type root struct {
 	position
 	db          *memdb.MemDB // the objects
+	directories directories
 	keys        indexes
 	index       uint64
 	term        uint64 // of the entry at index

@@ -229,7 +229,7 @@ func (s *MemoryStore) settle(next *root) {
 		switch {
 		case p.entry.revision <= next.log.floor:
 			p.outcome.Set(errUnknown("the transaction's revision was compacted before this manager applied it", nil))
-		case e != nil && string(e.txnID) == string(p.entry.txnID):
+		case e != nil && e.part(partTxnID) == p.entry.part(partTxnID):
 			p.outcome.Set(nil)
 		case e != nil || next.term > p.entry.term:
 			p.outcome.Set(errNotLeading("another leader was elected before it was replicated"))

@@ -33,7 +33,7 @@ func (t *AnyTable) Noun() string { return t.config.Name }
 // Get returns the object with an ID, or nil.
 func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
 	v := tx.view()
-	r := t.objects.get(v.txn, id)
+	r := t.pageOf(v, id).get(id)
 	if v.over != nil {
 		if o, other := v.over.get(t, id, r); other {
 			return o
@@ -74,7 +74,7 @@ func (t *AnyTable) Data(tx *Tx, id string) []byte {
 // Version returns the revision of the last change to an object, or 0 if there is none. It does not decode the object.
 func (t *AnyTable) Version(tx ReadTx, id string) uint64 {
 	v := tx.view()
-	r := t.objects.get(v.txn, id)
+	r := t.pageOf(v, id).get(id)
 	if v.over != nil {
 		if o, other := v.over.get(t, id, r); other && o != nil {
 			return o.GetMeta().Version.Index
@@ -141,7 +141,7 @@ func (t *AnyTable) Encoded(tx ReadTx, by By, after string) (all iter.Seq[Encoded
 	}, v.over == nil && (by.op == opValue || by.All())
 }
 
-// CountBy returns the number of objects that have a value in an index, in the same short time for any number. It fails with errkind.Invalid if
+// CountBy returns the number of objects that have a value in an index, in a short time for any number. It fails with errkind.Invalid if
 // the selector is not one exact value in an index.
 func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 	v := tx.view()
@@ -154,7 +154,14 @@ func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 		return 0, err
 	}
 	value := indexValue(slices.Index(t.kept, x), by.value)
-	return v.root.keys.below(t, value+"\x01") - v.root.keys.below(t, value+"\x00"), nil
+	const few = 64 // counting these takes less time than finding both ends
+	n := 0
+	for range v.root.keys.from(t, value+"\x00") {
+		if n++; n > few {
+			return v.root.keys.below(t, value+"\x01") - v.root.keys.below(t, value+"\x00"), nil
+		}
+	}
+	return n, nil
 }
 
 // exact returns the index of a selector that is one exact value in an index.
@@ -279,7 +286,9 @@ func (t *AnyTable) byValue(v view, at int, value string, prefix bool) iter.Seq[r
 		var p *page
 		for key := range v.root.keys.from(t, begin) {
 			id := idIn(key)
-			p = t.objects.near(v.txn, p, id)
+			if !p.covers(id) {
+				p = t.pageOf(v, id)
+			}
 			if r := p.get(id); r.exists() && !yield(r) {
 				return
 			}

@@ -213,6 +213,15 @@ func (tx *Tx) discard() {
 	}
 }
 
+// keys returns the objects that the transaction has touched, in that order.
+func (tx *Tx) keys() []objectKey {
+	all := make([]objectKey, len(tx.changes))
+	for key, i := range tx.position {
+		all[i] = key
+	}
+	return all
+}
+
 // removed reports whether this transaction removed the object.
 func (tx *Tx) removed(kind holdfast.Kind, id string) bool {
 	i, ok := tx.position[objectKey{kind, id}]

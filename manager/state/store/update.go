@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -205,10 +204,7 @@ func (s *MemoryStore) checkRequest(req state.Request, head uint64) (newer, err e
 // propose encodes actions as a transaction, queues that for raft, and moves HEAD past it. The caller holds the write lock.
 func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAction) (*pending, error) {
 	h := s.head
-	e := &logEntry{
-		revision: h.revision + 1, term: h.term, txnID: s.opts.NewTxnID(), parent: h.txnID,
-		at: tx.at, request: tx.request,
-	}
+	e := &logEntry{revision: h.revision + 1, term: h.term, at: tx.at, provenance: newProvenance(s.opts.NewTxnID(), h.txnID, tx.request)}
 	e.recent.Store(&changes)
 	t := e.header()
 	t.Followed = tx.followed
@@ -234,15 +230,16 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 		return nil, errLost
 	}
 	h.position = e.position()
-	h.ahead.log = append(h.ahead.log, step{h.position, slices.Collect(maps.Keys(tx.position))})
+	h.ahead.log = append(h.ahead.log, step{h.position, tx.keys()})
 	return p, nil
 }
 
 // header returns the entry as a transaction without its changes.
 func (e *logEntry) header() *holdfast.Transaction {
+	r := e.request()
 	return &holdfast.Transaction{
-		ID: e.txnID, Parent: e.parent, Revision: e.revision, Term: e.term, At: e.at,
-		RequestID: e.request.ID, Digest: e.request.Digest, Caller: e.request.Caller, Message: e.request.Message, Origin: e.request.Origin,
+		ID: e.bytes(partTxnID), Parent: e.bytes(partParent), Revision: e.revision, Term: e.term, At: e.at,
+		RequestID: r.ID, Digest: r.Digest, Caller: r.Caller, Message: r.Message, Origin: r.Origin,
 	}
 }
 

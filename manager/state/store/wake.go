@@ -255,7 +255,7 @@ func (e Entry) Encoded(change int) []byte { return e.e.changes[change].now.data 
 func (e Entry) At() *types.Timestamp { return e.e.at }
 
 // Request returns the request that made the change.
-func (e Entry) Request() state.Request { return e.e.request }
+func (e Entry) Request() state.Request { return e.e.request() }
 
 // maxEntriesBytes is the size at which Entries stops, even if there is room in the buffer: a slow reader keeps the
 // entries in memory.
