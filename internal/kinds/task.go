@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/gogo/protobuf/types"
 
@@ -115,6 +116,9 @@ func runtime(s *api.TaskSpec) []string {
 	}
 	return nil
 }
+
+// Runtime returns the value of the field runtime, or "" if a spec has none.
+func Runtime(s *api.TaskSpec) string { return strings.Join(runtime(s), "") }
 
 func taskNetworks(t *api.Task) []string {
 	spec := t.Spec.Networks

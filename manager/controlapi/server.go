@@ -24,9 +24,10 @@ type Store interface {
 // Server serves the Control service.
 type Server struct {
 	api.UnimplementedControlServer
-	store  Store
-	reader query.Reader
-	down   downNodes
+	store    Store
+	reader   query.Reader
+	down     downNodes
+	replicas replicaCounts
 }
 
 var _ api.ControlServer = (*Server)(nil)

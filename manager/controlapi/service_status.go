@@ -36,11 +36,12 @@ func (s *Server) ListServiceStatuses(
 	if req.Notes {
 		counts.notes = maxNoted
 	}
+	wanted := s.replicas.of(tx, req.Services)
 	for i, id := range req.Services {
 		status := &api.ListServiceStatusesResponse_ServiceStatus{ServiceID: id}
 		resp.Statuses[i] = status
-		if service := store.Services.Get(tx, id); service != nil {
-			if err := counts.tasks(service, status); err != nil {
+		if count, exists := wanted[id]; exists {
+			if err := counts.tasks(id, count, status); err != nil {
 				return nil, err
 			}
 		}
@@ -119,26 +120,26 @@ func newCounter(tx store.ReadTx, nodes *downNodes) (*counter, error) {
 	return c, nil
 }
 
-func (c *counter) tasks(s *api.Service, status *api.ListServiceStatusesResponse_ServiceStatus) (err error) {
-	if s.JobStatus != nil || s.Spec.GetReplicated() == nil {
-		err = c.decoded(s, status)
-	} else { // the indexes give the same numbers as progress.ReplicasOf
-		status.DesiredTasks = s.Spec.GetReplicated().Replicas
-		status.RunningTasks, err = c.in(s, api.TaskState_RUNNING)
-		status.RunningTasks -= min(status.RunningTasks, c.lost[s.ID])
+func (c *counter) tasks(id string, wanted replicaCount, status *api.ListServiceStatusesResponse_ServiceStatus) (err error) {
+	if wanted.replicated { // the indexes give the same numbers as progress.ReplicasOf
+		status.DesiredTasks = wanted.replicas
+		status.RunningTasks, err = c.in(id, api.TaskState_RUNNING)
+		status.RunningTasks -= min(status.RunningTasks, c.lost[id])
 		if err == nil {
-			status.CompletedTasks, err = c.in(s, api.TaskState_COMPLETE)
+			status.CompletedTasks, err = c.in(id, api.TaskState_COMPLETE)
 		}
+	} else {
+		err = c.decoded(store.Services.Get(c.tx, id), status)
 	}
 	if err == nil && status.RunningTasks < status.DesiredTasks && c.notes > 0 {
-		status.Note, err = c.note(s)
+		status.Note, err = c.note(store.Services.Get(c.tx, id))
 	}
 	return err
 }
 
 // in returns the number of a service's tasks in a state.
-func (c *counter) in(s *api.Service, state api.TaskState) (uint64, error) {
-	n, err := store.Tasks.CountBy(c.tx, store.ByServiceState(s.ID, state))
+func (c *counter) in(serviceID string, state api.TaskState) (uint64, error) {
+	n, err := store.Tasks.CountBy(c.tx, store.ByServiceState(serviceID, state))
 	return uint64(n), err
 }
 
@@ -168,7 +169,7 @@ func (c *counter) note(s *api.Service) (string, error) {
 		if api.TaskState(state) == api.TaskState_RUNNING && c.lost[s.ID] == 0 {
 			continue
 		}
-		n, err := c.in(s, api.TaskState(state))
+		n, err := c.in(s.ID, api.TaskState(state))
 		if err != nil {
 			return "", err
 		}

@@ -3,9 +3,9 @@
 //	s := dockerapi.New(dockerapi.Config{Client: c, State: state, ...})
 //	err := s.Serve(ctx, listener)
 //
-// It keeps no state. Each request becomes calls of this manager's gRPC services in the name of its caller, so it passes the same rights, rules,
-// forwarding and audit log as a command of ctl. Package convert translates the objects. Requests that are not about the swarm go to a Docker Engine, if
-// there is one.
+// It keeps no state but a cache of JSON. Each request becomes calls of this manager's gRPC services in the name of its caller, so it passes
+// the same rights, rules, forwarding and audit log as a command of ctl. Package convert translates the objects. Requests that are not about
+// the swarm go to a Docker Engine, if there is one.
 //
 // Never log a URL or an error that has one: dockerode repeats the body of a request in its query, secrets included.
 package dockerapi
@@ -67,6 +67,7 @@ type Server struct {
 	engine  *engine // may be nil
 	mux     *http.ServeMux
 	streams chan struct{} // has a value for each one
+	listed  listedCache
 }
 
 // New returns a server.

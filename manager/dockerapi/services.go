@@ -1,7 +1,9 @@
 package dockerapi
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -30,30 +32,56 @@ func (s *Server) listServices(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	services, err := client.Collect(only(s.client.Services(ctx, &api.ListServicesRequest_Filters{
-		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label"), Runtimes: runtimes(f),
-	}), func(o *api.Service) bool { return f.Allows("mode", kinds.ServiceMode(&o.Spec)) }))
+	asked := &api.ListServicesRequest_Filters{NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label")}
+	all, err := s.list(ctx, q, listing{
+		method: api.Control_ListServices_FullMethodName, form: "service",
+		request: func(limit uint32, token string) any {
+			return &api.ListServicesRequest{Filters: asked, Limit: limit, Continue: token}
+		},
+		show: func(encoded []byte) (*listed, error) { return listedService(encoded, q.version) },
+	})
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(services, func(a, b *api.Service) int { return strings.Compare(a.Spec.Annotations.Name, b.Spec.Annotations.Name) })
-	all, count := make([]convert.DockerService, len(services)), &api.ListServiceStatusesRequest{}
-	for i, o := range services {
-		all[i], count.Services = convert.Service(o, q.version), append(count.Services, o.ID)
+	all = slices.DeleteFunc(withRuntimes(all, f), func(l *listed) bool { return !f.Allows("mode", l.mode) })
+	slices.SortFunc(all, func(a, b *listed) int { return strings.Compare(a.name, b.name) })
+	if !withStatus || q.version < sinceStatus {
+		return q.replyListed(all, nil)
 	}
-	if withStatus && q.version >= sinceStatus {
-		r, err := s.client.Control().ListServiceStatuses(client.ReadLocal(ctx), count) // the list has brought this manager up to date
-		if err != nil {
-			return err
-		}
-		for i, st := range r.Statuses {
-			all[i].ServiceStatus = &swarm.ServiceStatus{RunningTasks: st.RunningTasks, DesiredTasks: st.DesiredTasks, CompletedTasks: st.CompletedTasks}
-			if job := services[i].Spec.GetReplicatedJob(); job != nil { // Docker shows this also when nothing is left to do
-				all[i].ServiceStatus.DesiredTasks = job.MaxConcurrent
-			}
-		}
+	count := &api.ListServiceStatusesRequest{Services: make([]string, len(all))}
+	for i, l := range all {
+		count.Services[i] = l.id
 	}
-	return q.reply(http.StatusOK, all)
+	r, err := s.client.Control().ListServiceStatuses(client.ReadLocal(ctx), count) // the list has brought this manager up to date
+	if err != nil {
+		return err
+	}
+	var member []byte
+	return q.replyListed(all, func(i int) []byte {
+		st := r.Statuses[i]
+		desired := cmp.Or(all[i].maxConcurrent, &st.DesiredTasks) // Docker shows that of a job also when nothing is left to do
+		member = fmt.Appendf(member[:0], `,"ServiceStatus":{"RunningTasks":%d,"DesiredTasks":%d,"CompletedTasks":%d}`,
+			st.RunningTasks, *desired, st.CompletedTasks)
+		return member
+	})
+}
+
+func listedService(encoded []byte, version convert.Version) (*listed, error) {
+	var s api.Service
+	if err := s.Unmarshal(encoded); err != nil {
+		return nil, err
+	}
+	l := listed{id: s.ID, name: s.Spec.Annotations.Name, runtime: kinds.Runtime(&s.Spec.Task), mode: kinds.ServiceMode(&s.Spec)}
+	if job := s.Spec.GetReplicatedJob(); job != nil {
+		l.maxConcurrent = &job.MaxConcurrent
+	}
+	return l.withJSON(convert.Service(&s, version))
+}
+
+// withRuntimes leaves the objects that have one of the runtimes to list. The manager has no index for that, so each page would decode all.
+func withRuntimes(all []*listed, f filter.Args) []*listed {
+	wanted := runtimes(f)
+	return slices.DeleteFunc(all, func(l *listed) bool { return !slices.Contains(wanted, l.runtime) })
 }
 
 // runtimes returns the runtimes to list. Clients that name none expect only containers.

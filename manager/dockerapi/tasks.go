@@ -18,7 +18,7 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 		return err
 	}
 	asked := &api.ListTasksRequest_Filters{
-		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label"), Runtimes: runtimes(f), UpToDate: len(f["_up-to-date"]) > 0,
+		NamePrefixes: f["name"], IDPrefixes: f["id"], Labels: f.Labels("label"), UpToDate: len(f["_up-to-date"]) > 0,
 	}
 	if asked.DesiredStates, err = enums[api.TaskState](f, "desired-state", api.TaskState_value); err != nil {
 		return err
@@ -33,24 +33,41 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 		}
 		asked.NodeIDs = append(asked.NodeIDs, n.ID)
 	}
-	tasks := s.client.Tasks(ctx, asked)
-	if _, ofStack := asked.Labels[kinds.StackLabel]; ofStack {
-		shown, err := s.shownInStack(ctx)
-		if err != nil {
-			return err
-		}
-		tasks = only(tasks, shown)
-	}
+	form, to := "task", convert.Task
 	if asked.UpToDate {
 		c, err := s.cluster(ctx, q)
 		if err != nil {
 			return err
 		}
 		if c.Follows == "" { // otherwise Swarm has numbered the slots
-			return replyList(q, tasks, awaitedTask)
+			form, to = "awaited task", awaitedTask
 		}
 	}
-	return replyList(q, tasks, convert.Task)
+	if _, ofStack := asked.Labels[kinds.StackLabel]; ofStack {
+		shown, err := s.shownInStack(ctx)
+		if err != nil {
+			return err
+		}
+		asked.Runtimes = runtimes(f)
+		return replyList(q, only(s.client.Tasks(ctx, asked), shown), to)
+	}
+	all, err := s.list(ctx, q, listing{
+		method: api.Control_ListTasks_FullMethodName, form: form,
+		request: func(limit uint32, token string) any {
+			return &api.ListTasksRequest{Filters: asked, Limit: limit, Continue: token}
+		},
+		show: func(encoded []byte) (*listed, error) {
+			var t api.Task
+			if err := t.Unmarshal(encoded); err != nil {
+				return nil, err
+			}
+			return listed{id: t.ID, runtime: kinds.Runtime(&t.Spec)}.withJSON(to(&t))
+		},
+	})
+	if err != nil {
+		return err
+	}
+	return q.replyListed(withRuntimes(all, f), nil)
 }
 
 // shownInStack returns which tasks of a stack are listed. docker stack rm --detach=false miscounts tasks that have ended, and may then wait

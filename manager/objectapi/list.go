@@ -105,6 +105,7 @@ func page(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after str
 	if err != nil {
 		return nil, 0, err
 	}
+	m.objects = make([]*holdfast.Object, 0, min(total, maxPage))
 	for o := range all {
 		if !m.add(o) {
 			break

@@ -136,6 +136,12 @@ func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining u
 		}
 		return page, uint64(l.Table.Count(tx, l.After) - len(page)), nil //nolint:gosec // a count
 	}
+	if encoded, total, ok := l.Encoded(tx, limit); ok { // so that no page decodes the objects of the others
+		for e := range encoded {
+			page = append(page, l.Table.Get(tx, e.ID))
+		}
+		return page, total - uint64(len(page)), nil
+	}
 	items, err := l.items(tx)
 	if err != nil {
 		return nil, 0, err

@@ -106,7 +106,12 @@ func Public(o state.Object) *holdfast.Object { return Wrap(Redact(o)) }
 
 // Encoded returns an object whose encoded form is known, and which has nothing that clients may not see: see Kind.Public.
 func Encoded(kind holdfast.Kind, data []byte) *holdfast.Object {
-	return &holdfast.Object{Target: &holdfast.Encoded{Kind: kind, Data: data}}
+	both := &struct { // one allocation for each object of a list
+		object  holdfast.Object
+		encoded holdfast.Encoded
+	}{encoded: holdfast.Encoded{Kind: kind, Data: data}}
+	both.object.Target = &both.encoded
+	return &both.object
 }
 
 // Redact returns an object without the fields that clients may not see. The result shares the other fields with o.

@@ -1,0 +1,171 @@
+package dockerapi
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"net/http"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"holdfast/client"
+	"holdfast/errkind"
+	"holdfast/internal/codec"
+	"holdfast/internal/protofield"
+	"holdfast/manager/dockerapi/convert"
+)
+
+// Proxies and dashboards ask for the same lists every few seconds, and converting to JSON takes most of that time. So the JSON of
+// each object is kept for a while.
+const (
+	maxListedBytes = 16 << 20 // of the objects that were used in one period; further ones are converted each time
+	listedPeriod   = time.Minute
+	listedOverhead = 200 // bytes that an entry takes besides its JSON
+)
+
+// listed is an object in a list, with what filters and sorting need. Nobody may change it.
+type listed struct {
+	json                    []byte
+	id, name, runtime, mode string
+	maxConcurrent           *uint64 // of a replicated job
+}
+
+// listedKey is all that the JSON depends on. The digest is of the object as this caller got it, so nobody is shown another's view.
+type listedKey struct {
+	form    string
+	version convert.Version
+	digest  [sha256.Size]byte
+}
+
+// listedCache forgets an object that was in no list for one to two periods.
+type listedCache struct {
+	mu          sync.Mutex
+	now, before map[listedKey]*listed
+	bytes       int // in now
+	aging       bool
+}
+
+func (c *listedCache) get(key listedKey) *listed {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := c.now[key]
+	if l == nil && c.before[key] != nil {
+		l = c.before[key]
+		c.putLocked(key, l)
+	}
+	return l
+}
+
+func (c *listedCache) put(key listedKey, l *listed) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.putLocked(key, l)
+}
+
+func (c *listedCache) putLocked(key listedKey, l *listed) {
+	if c.bytes >= maxListedBytes {
+		return
+	}
+	if c.now == nil {
+		c.now = map[listedKey]*listed{}
+	}
+	c.now[key], c.bytes = l, c.bytes+len(l.json)+listedOverhead
+	if !c.aging {
+		c.aging = true
+		time.AfterFunc(listedPeriod, c.age)
+	}
+}
+
+func (c *listedCache) age() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.before, c.now, c.bytes = c.now, nil, 0
+	if c.aging = c.before != nil; c.aging {
+		time.AfterFunc(listedPeriod, c.age)
+	}
+}
+
+// listing is a List call of SwarmKit's Control service, whose objects are decoded only if they are not in the cache.
+type listing struct {
+	method  string
+	request func(limit uint32, token string) any
+	form    string // names what show does
+	show    func(encoded []byte) (*listed, error)
+}
+
+// list returns the objects of all pages.
+func (s *Server) list(ctx context.Context, q *request, l listing) ([]*listed, error) {
+	const fewest = 16 // objects of any size fit into a reply
+	limit := uint32(5000)
+	page := func(ctx context.Context, token string) (p client.Page[*listed], err error) {
+		var reply codec.Raw
+		for {
+			err = s.client.Conn().Invoke(ctx, l.method, l.request(limit, token), &reply)
+			if !errkind.Is(err, errkind.Limit) || limit <= fewest {
+				break
+			}
+			limit /= 4
+		}
+		if err != nil {
+			return p, err
+		}
+		return s.readPage(reply, l, q.version)
+	}
+	return client.Collect(client.Pages(ctx, func(l *listed) string { return l.id }, page))
+}
+
+func (s *Server) readPage(reply []byte, l listing, version convert.Version) (p client.Page[*listed], _ error) {
+	const objectsField, continueField = 1, 1000
+	for f, err := range protofield.All(reply) {
+		switch {
+		case err != nil:
+			return p, err
+		case f.Is(continueField, protowire.BytesType):
+			p.Continue = string(f.Bytes)
+		case f.Is(objectsField, protowire.BytesType):
+			key := listedKey{l.form, version, sha256.Sum256(f.Bytes)}
+			one := s.listed.get(key)
+			if one == nil {
+				if one, err = l.show(f.Bytes); err != nil {
+					return p, err
+				}
+				s.listed.put(key, one)
+			}
+			p.Items = append(p.Items, one)
+		}
+	}
+	return p, nil
+}
+
+// withJSON completes an entry.
+func (l listed) withJSON(object any) (_ *listed, err error) {
+	l.json, err = json.Marshal(object)
+	return &l, err
+}
+
+// replyListed answers with an array. more, if it is not nil, returns further members for an object, with a comma before each.
+func (q *request) replyListed(all []*listed, more func(i int) []byte) error {
+	const buffer = 256 << 10
+	q.begin(http.StatusOK, jsonType)
+	w := bufio.NewWriterSize(q.w, min(buffer, (1+len(all))<<10))
+	part := []byte("[")
+	for i, l := range all {
+		if i > 0 {
+			part = append(part, ',')
+		}
+		if part = append(part, l.json[:len(l.json)-len("}")]...); more != nil {
+			part = append(part, more(i)...)
+		}
+		if _, err := w.Write(append(part, '}')); err != nil {
+			return err
+		}
+		part = part[:0]
+	}
+	if _, err := w.Write(append(part, "]\n"...)); err != nil {
+		return err
+	}
+	return w.Flush()
+}
