@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/gogo/protobuf/types"
+	"golang.org/x/time/rate"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 )
 
@@ -23,6 +25,9 @@ const (
 type reports struct {
 	send func(context.Context, *holdfast.WorkersReport) error
 	wake chan struct{} // has a value if something cannot wait for gatherBeats
+	// awaited has a value if a task runs or has ended. People and controllers wait for that, so it is sent at once while prompt allows.
+	awaited chan struct{}
+	prompt  *rate.Limiter
 
 	mu      sync.Mutex
 	nodes   map[string]*holdfast.NodeReport
@@ -31,8 +36,9 @@ type reports struct {
 }
 
 func newReports(send func(context.Context, *holdfast.WorkersReport) error) *reports {
+	const perSecond, burst = 2, 5
 	return &reports{
-		send: send, wake: make(chan struct{}, 1),
+		send: send, wake: make(chan struct{}, 1), awaited: make(chan struct{}, 1), prompt: rate.NewLimiter(perSecond, burst),
 		nodes: map[string]*holdfast.NodeReport{}, tasks: map[string]*holdfast.TaskReport{},
 	}
 }
@@ -68,7 +74,9 @@ func (r *reports) task(t *holdfast.TaskReport) {
 	r.mu.Lock()
 	r.add(t)
 	r.mu.Unlock()
-	r.hurry()
+	if r.hurry(); t.Status.GetState() >= api.TaskState_RUNNING {
+		signal(r.awaited)
+	}
 }
 
 // add keeps a report, unless it is out of date.
@@ -78,10 +86,29 @@ func (r *reports) add(t *holdfast.TaskReport) {
 	}
 }
 
-func (r *reports) hurry() {
+func (r *reports) hurry() { signal(r.wake) }
+
+func signal(c chan struct{}) {
 	select {
-	case r.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
+	}
+}
+
+// gather waits for more reports.
+func (r *reports) gather(ctx context.Context, pause time.Duration) {
+	awaited := r.awaited
+	for over := time.After(pause); ; awaited = nil {
+		select {
+		case <-awaited:
+			if pause == gatherReports && r.prompt.Allow() {
+				return
+			}
+		case <-over:
+			return
+		case <-ctx.Done():
+			return
+		}
 	}
 }
 
@@ -93,9 +120,7 @@ func (r *reports) run(ctx context.Context, collect func()) {
 	for ctx.Err() == nil {
 		select {
 		case <-r.wake:
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
+			if r.gather(ctx, pause); ctx.Err() != nil {
 				return
 			}
 		case <-ticker.C:
@@ -152,6 +177,10 @@ func (r *reports) take() (*holdfast.WorkersReport, []chan error) {
 	defer r.mu.Unlock()
 	report, waiting := &holdfast.WorkersReport{}, r.waiting
 	r.waiting = nil
+	select {
+	case <-r.awaited: // it is about this report
+	default:
+	}
 	for node, n := range r.nodes {
 		report.Nodes = append(report.Nodes, n)
 		delete(r.nodes, node)

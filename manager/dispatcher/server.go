@@ -16,6 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -48,6 +50,8 @@ type Server struct {
 	api.UnimplementedDispatcherServer
 	cfg     Config
 	reports *reports
+	// prompt lets sessions pass on changes at once while there are few. Under load, they gather them.
+	prompt *rate.Limiter
 
 	mu       sync.Mutex
 	sessions map[string]*session // by node ID
@@ -56,7 +60,11 @@ type Server struct {
 
 // New returns a server, which needs Run.
 func New(c Config) *Server {
-	return &Server{cfg: c, reports: newReports(c.Report), sessions: map[string]*session{}, gone: map[string]struct{}{}}
+	const perSecond, burst = 20, 20
+	return &Server{
+		cfg: c, reports: newReports(c.Report), prompt: rate.NewLimiter(perSecond, burst),
+		sessions: map[string]*session{}, gone: map[string]struct{}{},
+	}
 }
 
 // Run sends reports to the leader until ctx ends.
@@ -192,7 +200,9 @@ func (s *Server) watch(ctx context.Context, own *session, tx store.ReadTx, inter
 				return err
 			}
 		}
-		time.Sleep(gather) // more changes usually follow at once
+		if !s.prompt.Allow() {
+			time.Sleep(gather)
+		}
 		tx = s.cfg.Store.Root()
 	}
 }

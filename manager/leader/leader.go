@@ -126,11 +126,11 @@ func (r *runner) follow(ctx context.Context) error {
 	}
 }
 
-// rest pauses after a run for twice the time that it took, but not longer than maxRest. So a task that has much to do leaves the processor to
+// rest pauses after a run for the time that it took, but not longer than maxRest. So a task that has much to do leaves the processor to
 // the callers, and more changes come together for its next run.
 func rest(ctx context.Context, took time.Duration) {
 	select {
-	case <-time.After(min(2*took, maxRest)):
+	case <-time.After(min(took, maxRest)):
 	case <-ctx.Done():
 	}
 }

@@ -18,6 +18,8 @@ const (
 	heartbeat = 500 * time.Millisecond // engines begin an election after ten seconds
 	// maxBehind is how many changes may wait for an engine. After more, it is compared with the state instead.
 	maxBehind = 4096
+	// gather is the pause after passing changes on. An engine syncs its disk for each message, and takes that time from the writers.
+	gather    = 50 * time.Millisecond
 	applyPoll = 20 * time.Millisecond
 	// maxLeap bounds how far a term or an index is guessed ahead of what is known, as a power of two.
 	maxLeap = 40
@@ -68,6 +70,7 @@ func (f *feed) run(ctx context.Context) error {
 		select {
 		case e := <-w.Events():
 			err = f.pass(ctx, w, e)
+			time.Sleep(gather)
 		case <-ticker.C:
 			if slices.Equal(f.members, f.managers()) {
 				err = cmp.Or(w.Err(), f.log.append(ctx))
