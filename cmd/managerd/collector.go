@@ -1,0 +1,77 @@
+package main
+
+import (
+	"context"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync/atomic"
+	"time"
+)
+
+// How much garbage may gather between two collections. Many swarms run on machines of 1 or 2 GB, which they need for their containers.
+const (
+	// Data that is loaded at the start stays in memory. Frequent collections keep it close together, so that garbage does not occupy pages
+	// for the lifetime of the process. With more than largeHeap of live data, that would take longer than the loading itself.
+	gcLoading = 20 // percent of the live data
+	largeHeap = 256 << 20
+
+	gcServing    = 50       // percent of the live data
+	leastGarbage = 32 << 20 // since a small heap would be collected all the time
+	gcMost       = 400
+)
+
+// Go keeps the memory of a burst of work for minutes. A manager that has come to rest returns it at once.
+const (
+	quietBytes   = 2 << 20 // allocated in a second
+	quietSeconds = 3
+	burstBytes   = 64 << 20 // allocated since memory was last returned
+)
+
+// paceCollector adjusts the garbage collector to the size of the live data every second, until ctx ends.
+func paceCollector(ctx context.Context, serving *atomic.Bool) {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	var work activity
+	for was := 0; ; {
+		metrics.Read(samples)
+		if now := gcPercent(samples[0].Value.Uint64(), serving.Load()); now != was {
+			debug.SetGCPercent(now)
+			was = now
+		}
+		if work.cameToRest(samples[1].Value.Uint64()) {
+			debug.FreeOSMemory()
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// gcPercent returns the value of GOGC for a number of live bytes.
+func gcPercent(live uint64, serving bool) int {
+	if !serving && live <= largeHeap {
+		return gcLoading
+	}
+	return int(min(gcMost, max(gcServing, leastGarbage*100/max(live, 1)))) //nolint:gosec // small
+}
+
+// activity follows how many bytes the process has allocated.
+type activity struct {
+	last, atRest uint64
+	quiet        int // seconds
+}
+
+// cameToRest is called each second. It reports, once, that a burst of work is over.
+func (a *activity) cameToRest(allocated uint64) bool {
+	if a.quiet++; allocated-a.last > quietBytes {
+		a.quiet = 0
+	}
+	if a.last = allocated; a.quiet < quietSeconds || allocated-a.atRest < burstBytes {
+		return false
+	}
+	a.atRest = allocated
+	return true
+}
