@@ -146,7 +146,18 @@ swarm2k: ## Run 95,000 tasks on 2,384 simulated engines, and print what that tak
 	HOLDFAST_SWARM2K="$(SWARM2K)" $(GO) test -count=1 -timeout 30m -run '^TestSwarm2K$$' -v ./test/workers | sed 's/^    |/|/'
 
 .PHONY: bench
-bench: ## Compare the performance with etcd's, for about three minutes. BENCH="-rounds 5 -time 10s" takes longer.
+bench: bench-etcd bench-swarm bench-memory ## Run the three benchmarks below.
+
+.PHONY: bench-swarm
+bench-swarm: docker ## As root, compare with a stock swarm on the same engines, for about three minutes.
+	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench BesideSwarm -benchtime 1x -v ./test/engines
+
+.PHONY: bench-memory
+bench-memory: ## Measure the memory of a small cluster after a long life, for about a minute.
+	$(GO) test -timeout 30m -run '^$$' -bench SmallMachine -benchtime 1x ./test/workers
+
+.PHONY: bench-etcd
+bench-etcd: ## Compare the store with etcd, for about three minutes. BENCH="-rounds 5 -time 10s" takes longer.
 	$(GO) -C bench run . $(or $(BENCH),-rounds 2 -time 2s)
 
 .PHONY: microbench

@@ -21,8 +21,9 @@ import (
 	"holdfast/internal/codec"
 )
 
-// holdfast is a cluster of managers. Nothing but the clients writes to it: controllers would start tasks for the services.
+// holdfast is a cluster of managers. Without controllers, nothing but the clients writes to it, as with etcd.
 type holdfast struct {
+	controllers        bool
 	program, dir, gogc string
 	ports              []int
 	running            []*exec.Cmd
@@ -32,7 +33,15 @@ type holdfast struct {
 	shared             *hfclient.Client // the clients are parts of one program
 }
 
-func (*holdfast) name() string { return "holdfast" }
+// withControllers names a cluster whose controllers also make a task for each service.
+const withControllers = "controllers"
+
+func (h *holdfast) name() string {
+	if h.controllers {
+		return withControllers
+	}
+	return "holdfast"
+}
 
 func (h *holdfast) processes() []*exec.Cmd { return h.running }
 func (h *holdfast) stop() error            { return kill(h.running) }
@@ -42,7 +51,8 @@ func (h *holdfast) start(ctx context.Context, dir, gogc string) (err error) {
 	if h.ports, err = ports(members); err != nil {
 		return err
 	}
-	if out, err := exec.CommandContext(ctx, h.program, "init", "--state-dir", h.state(0), "--advertise-remote-api", h.addr(0), "--no-controllers").CombinedOutput(); err != nil {
+	args := []string{"init", "--state-dir", h.state(0), "--advertise-remote-api", h.addr(0), fmt.Sprint("--no-controllers=", !h.controllers)}
+	if out, err := exec.CommandContext(ctx, h.program, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
 	if err := h.launch(0); err != nil {

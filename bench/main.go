@@ -1,6 +1,6 @@
 // Command bench measures Holdfast beside etcd: the same work with the same number of clients, in turn, in one run. Each
 // system has three members in processes of their own, with a real disk, mutual TLS and the same setting for the garbage
-// collector.
+// collector. Holdfast runs without controllers, except where the table says otherwise.
 //
 //	go run . -rounds 3 -time 5s            # all works
 //	go run . -works create -clients 1,256  # some
@@ -75,7 +75,7 @@ func run(ctx context.Context) error {
 	for round := range o.rounds {
 		systems := []system{&holdfast{program: managerd}, &etcd{}, &bare{}}
 		if swarm != "" {
-			systems = append(systems, &swarmkit{program: swarm})
+			systems = append(systems, &swarmkit{program: swarm}, &holdfast{program: managerd, controllers: true})
 		}
 		if round%2 == 1 {
 			slices.Reverse(systems)
@@ -84,7 +84,7 @@ func run(ctx context.Context) error {
 			at := filepath.Join(dir, fmt.Sprintf("%s%d", s.name(), round))
 			own := o
 			switch s.name() {
-			case "swarmkit":
+			case "swarmkit", withControllers:
 				own.works = []string{"create"}
 			case "bare":
 				own.works = slices.DeleteFunc(slices.Clone(o.works), func(w string) bool {

@@ -54,7 +54,11 @@ func (r results) report(o options) error {
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		r.compare(&b, other)
+		r.compare(&b, other, "holdfast")
+	}
+	if slices.ContainsFunc(r, func(m measured) bool { return m.System == withControllers }) {
+		b.WriteString("\nAbove, Holdfast has no controllers. With them, it also makes a task for each service:\n\n")
+		r.compare(&b, "etcd", withControllers)
 	}
 	fmt.Print("\n", b.String())
 	if o.out == "" {
@@ -76,23 +80,23 @@ func (r results) report(o options) error {
 }
 
 // compare writes a table of what another system does, too.
-func (r results) compare(b *strings.Builder, other string) {
+func (r results) compare(b *strings.Builder, other, own string) {
 	fmt.Fprintf(b, "| work | clients | %s, per second | Holdfast, per second | ratio | CPU-s per 100,000: %s, Holdfast | ratio | MiB: %s, Holdfast |\n",
 		other, other, other)
 	b.WriteString("|---|---:|---:|---:|---:|---:|---:|---:|\n")
 	for _, k := range r.keys() {
-		if len(r.of(other, k, func(m measured) float64 { return m.Rate })) == 0 {
+		rate := func(m measured) float64 { return m.Rate }
+		if len(r.of(other, k, rate)) == 0 || len(r.of(own, k, rate)) == 0 {
 			continue
 		}
 		values := func(system string, value func(measured) float64) spread { return spreadOf(r.of(system, k, value)) }
-		rate := func(m measured) float64 { return m.Rate }
 		cpu := func(m measured) float64 { return m.CPU }
 		memory := func(m measured) float64 { return m.Memory }
-		a, h := values(other, rate), values("holdfast", rate)
-		ac, hc := values(other, cpu), values("holdfast", cpu)
+		a, h := values(other, rate), values(own, rate)
+		ac, hc := values(other, cpu), values(own, cpu)
 		fmt.Fprintf(b, "| %s | %d | %s | %s | **%.2f** | %.1f, %.1f | %.2f | %.0f, %.0f |\n",
 			k.work, k.clients, a, h, h.median/a.median, ac.median, hc.median, hc.median/max(ac.median, 0.001),
-			values(other, memory).median, values("holdfast", memory).median)
+			values(other, memory).median, values(own, memory).median)
 	}
 }
 

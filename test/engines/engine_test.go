@@ -20,7 +20,7 @@ func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "app", "web", "rele
 
 // engine is a Docker Engine on a machine.
 type engine struct {
-	t       *testing.T
+	t       testing.TB
 	machine *testcluster.Machine
 	dir     string
 	dockerd string // path of the program
@@ -31,7 +31,7 @@ type engine struct {
 const engineRemedy = "make test unpacks one where there is apt-get; elsewhere, install Docker"
 
 // newEngine starts an engine, and stops it when the test ends.
-func newEngine(t *testing.T, machine *testcluster.Machine) *engine {
+func newEngine(t testing.TB, machine *testcluster.Machine) *engine {
 	t.Helper()
 	return newEngineOf(t, machine, defaultEngine())
 }
@@ -41,7 +41,7 @@ const oldestEngine = "dockerd-20.10"
 
 func defaultEngine() string { return cmp.Or(os.Getenv("HOLDFAST_DOCKERD"), "dockerd") }
 
-func newEngineOf(t *testing.T, machine *testcluster.Machine, program string) *engine {
+func newEngineOf(t testing.TB, machine *testcluster.Machine, program string) *engine {
 	t.Helper()
 	dockerd := prereq.Program(t, program, engineRemedy)
 	prereq.Program(t, "docker", engineRemedy)

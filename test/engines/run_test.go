@@ -19,7 +19,7 @@ import (
 
 // managers are three managers on machines of their own, and a client of all of them.
 type managers struct {
-	t         *testing.T
+	t         testing.TB
 	machines  []*testcluster.Machine
 	processes []*testcluster.Process
 	flags     [][]string // of each manager, to start it again
@@ -33,7 +33,7 @@ func newManagers(t *testing.T, machines []*testcluster.Machine, initFlags ...str
 }
 
 // newManagersWith gives some of the managers, by their index, more flags.
-func newManagersWith(t *testing.T, machines []*testcluster.Machine, more map[int][]string, initFlags ...string) *managers {
+func newManagersWith(t testing.TB, machines []*testcluster.Machine, more map[int][]string, initFlags ...string) *managers {
 	t.Helper()
 	m := &managers{t: t, machines: machines}
 	dir := testcluster.ShortDir(t)

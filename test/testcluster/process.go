@@ -83,6 +83,15 @@ func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 // PID returns the process ID.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
+// ResidentMiB returns the memory that the process has now, or 0 if it has ended.
+func (p *Process) ResidentMiB() float64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	_, rest, _ := strings.Cut(string(status), "VmRSS:")
+	var kib float64
+	fmt.Sscan(rest, &kib) //nolint:errcheck,gosec // it stays 0
+	return kib / (1 << 10)
+}
+
 // Exited reports whether the process has ended.
 func (p *Process) Exited() bool {
 	select {

@@ -3,8 +3,13 @@ package workers_test
 import (
 	"context"
 	"fmt"
+	"maps"
+	"net"
+	"net/http"
 	"os"
+	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +38,12 @@ func TestSwarm2K(t *testing.T) {
 	if err := goLast(); err != nil {
 		t.Fatal(err)
 	}
-	f := &fleet{Cluster: testcluster.New(t, 3), t: t}
+	f, socket := &fleet{Cluster: testcluster.Empty(t), t: t}, filepath.Join(testcluster.ShortDir(t), "docker.sock")
+	for _, args := range [][]string{nil, nil, {"--listen-docker-api", "unix://" + socket}} {
+		member := f.Add()
+		member.Args = args
+		member.Start()
+	}
 	m := newMeter(f)
 
 	m.step(fmt.Sprintf("%d engines join", engines), func() {
@@ -46,6 +56,14 @@ func TestSwarm2K(t *testing.T) {
 		}
 		f.await("containers", tasks, running)
 		m.settled(tasks/each, each)
+	})
+	m.step("`GET /nodes`, 10 times", func() {
+		docker := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+		}}}
+		for range 10 {
+			fetch(t, docker, "http://docker/nodes")
+		}
 	})
 	m.step("nothing happens for 30 s", func() { time.Sleep(30 * time.Second) })
 
@@ -83,8 +101,35 @@ func TestSwarm2K(t *testing.T) {
 			t.Errorf("ctl service update: %v\n%s", err, out)
 		}
 	})
+	m.shrink(tasks/each, each)
 	m.stop()
 	fmt.Fprint(t.Output(), m.table()) //nolint:errcheck // it is the output of a test
+}
+
+// shrink drains a node, loses a tenth of the nodes, and scales all services to 0.
+func (m *meter) shrink(services, each int) {
+	f := m.fleet
+	f.t.Helper()
+	node := slices.Min(slices.Collect(maps.Values(f.placed())))
+	m.step("a node is drained", func() {
+		if out, err := m.ctl("node", "drain", "--timeout", longest.String(), node); err != nil {
+			f.t.Errorf("ctl node drain: %v\n%s", err, out)
+		}
+	})
+	m.step("a tenth of the nodes is lost, until their tasks run elsewhere; 20 s of that are timeouts", func() {
+		lost := len(f.workers) / 10
+		for _, stop := range f.stops[:lost] {
+			stop()
+		}
+		f.workers = f.workers[lost:]
+		f.await("containers", services*each, running)
+	})
+	m.step("all services are scaled to 0", func() {
+		for i := range services {
+			f.change("service", "scale", "--detach", fmt.Sprintf("app%d=0", i))
+		}
+		f.await("containers", 0, running)
+	})
 }
 
 // longest is the time after which a step has failed.

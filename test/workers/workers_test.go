@@ -18,8 +18,9 @@ import (
 // fleet is a cluster with controllers, and many engines.
 type fleet struct {
 	*testcluster.Cluster
-	t       *testing.T
+	t       testing.TB
 	workers []*workers.Worker
+	stops   []context.CancelFunc // of each worker
 }
 
 func newFleet(t *testing.T, managers, n int) *fleet {
@@ -34,7 +35,7 @@ func newFleet(t *testing.T, managers, n int) *fleet {
 func (f *fleet) join(n int) {
 	t := f.t
 	t.Helper()
-	f.workers = make([]*workers.Worker, n)
+	f.workers, f.stops = make([]*workers.Worker, n), make([]context.CancelFunc, n)
 	token := strings.TrimSpace(f.Ctl("cluster", "token", "worker", "-q").Out)
 	ctx, cancel := context.WithCancel(context.Background())
 	running, ctx := errgroup.WithContext(ctx)
@@ -58,7 +59,9 @@ func (f *fleet) join(n int) {
 			if err != nil {
 				return err
 			}
-			running.Go(func() error { return f.workers[i].Run(ctx) })
+			own, stop := context.WithCancel(ctx)
+			f.stops[i] = stop
+			running.Go(func() error { return f.workers[i].Run(own) })
 			return nil
 		})
 	}
