@@ -57,6 +57,7 @@ func Open(ctx context.Context, cfg Config) (*Manager, error) {
 	m := &Manager{cfg: cfg, log: log, metrics: metrics.New(), audit: access.NewAudit(cfg.AuditLog, cfg.Logger, cfg.clock)}
 	self := &peers.Self{
 		Hostname: cfg.Hostname, JoinAddr: cfg.Join, Replace: cfg.Replace, Keys: ca.NewKeychain(cfg.clock), Logger: cfg.Logger, Clock: cfg.clock,
+		Backups: cfg.Backups,
 	}
 	for _, open := range []func(context.Context, *peers.Self) error{m.openDir, m.listen, m.openLog, m.answerEarly, m.openMember} {
 		if err := open(ctx, self); err != nil {

@@ -120,7 +120,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	holdfast.RegisterWritesServer(r, together)
 	cluster := clusterapi.Config{
 		Node: m.Node, Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Clock: m.Clock, RandomID: id.NewNumber,
-		AppliedRevision: m.RevisionOf, Format: m.FormatOf, Version: m.VersionOf, StateHash: m.StateHash,
+		AppliedRevision: m.RevisionOf, Format: m.FormatOf, Version: m.VersionOf, Upkeep: m.UpkeepOf, StateHash: m.StateHash,
 		Following: s.mode.status, Advertise: m.Advertise, MovePeer: m.MovePeer, Hello: m.Hello,
 	}
 	api.RegisterRaftMembershipServer(r, clusterapi.NewMembership(cluster))

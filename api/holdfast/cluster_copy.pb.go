@@ -106,6 +106,35 @@ func (m *Member) Copy() *Member {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *Member) CopyInto(c *Member) {
 	*c = *m
+	c.Upkeep = m.Upkeep.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Upkeep) Copy() *Upkeep {
+	if m == nil {
+		return nil
+	}
+	c := new(Upkeep)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Upkeep) CopyInto(c *Upkeep) {
+	*c = *m
+	if m.CertificateFrom != nil {
+		c.CertificateFrom = &types.Timestamp{Seconds: m.CertificateFrom.Seconds, Nanos: m.CertificateFrom.Nanos, XXX_unrecognized: bytes.Clone(m.CertificateFrom.XXX_unrecognized)}
+	}
+	if m.CertificateUntil != nil {
+		c.CertificateUntil = &types.Timestamp{Seconds: m.CertificateUntil.Seconds, Nanos: m.CertificateUntil.Nanos, XXX_unrecognized: bytes.Clone(m.CertificateUntil.XXX_unrecognized)}
+	}
+	if m.BackupEvery != nil {
+		c.BackupEvery = &types.Duration{Seconds: m.BackupEvery.Seconds, Nanos: m.BackupEvery.Nanos, XXX_unrecognized: bytes.Clone(m.BackupEvery.XXX_unrecognized)}
+	}
+	if m.LastBackup != nil {
+		c.LastBackup = &types.Timestamp{Seconds: m.LastBackup.Seconds, Nanos: m.LastBackup.Nanos, XXX_unrecognized: bytes.Clone(m.LastBackup.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -413,6 +413,23 @@ func (m *HistoryRequest) Copy() *HistoryRequest {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *HistoryRequest) CopyInto(c *HistoryRequest) {
 	*c = *m
+	c.Timeline = m.Timeline.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Timeline) Copy() *Timeline {
+	if m == nil {
+		return nil
+	}
+	c := new(Timeline)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Timeline) CopyInto(c *Timeline) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

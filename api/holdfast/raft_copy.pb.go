@@ -28,6 +28,7 @@ func (m *Batch) CopyInto(c *Batch) {
 	}
 	c.Hash = bytes.Clone(m.Hash)
 	c.CheckpointHash = bytes.Clone(m.CheckpointHash)
+	c.Upkeep = m.Upkeep.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

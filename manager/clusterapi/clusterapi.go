@@ -58,6 +58,8 @@ type Config struct {
 	Format func(raftID uint64) uint32
 	// Version returns the version of a member's build, or "" if the member has not reported it.
 	Version func(raftID uint64) string
+	// Upkeep returns how old the certificate and the backups of a member are. It may be nil, and may return nil.
+	Upkeep func(raftID uint64) *holdfast.Upkeep
 	// StateHash compares a peer's state hash with this manager's. It returns "equal", "differs", or "" if that is not
 	// known.
 	StateHash func(raftID uint64) string
@@ -169,6 +171,9 @@ func (s *Server) members(st raft.Status) []*holdfast.Member {
 		}
 		if p.Learner {
 			m.Role = "learner"
+		}
+		if s.cfg.Upkeep != nil {
+			m.Upkeep = s.cfg.Upkeep(p.RaftID)
 		}
 		if p.RaftID == s.cfg.RaftID {
 			m.AppliedRevision = at.Revision

@@ -18,8 +18,11 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// History returns the versions of one object, or of all objects that have or had a name.
+// History returns the versions of one object, of all objects that have or had a name, or of a timeline.
 func (s *Server) History(ctx context.Context, r *holdfast.HistoryRequest) (*holdfast.HistoryResponse, error) {
+	if r.Timeline != nil {
+		return s.timeline(ctx, r)
+	}
 	k, err := named(r.Kind, r.ID, r.Name)
 	if err != nil {
 		return nil, err

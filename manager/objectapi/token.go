@@ -11,8 +11,9 @@ import (
 
 // Forms of tokens. Form 1 is the token of a list, in package query.
 const (
-	tokenHistory = 2
-	tokenDiff    = 3
+	tokenHistory  = 2
+	tokenDiff     = 3
+	tokenTimeline = 4
 )
 
 // maxTokenBytes is the maximum size of a token's content: up to five numbers, and an ID.

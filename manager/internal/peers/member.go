@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/connection"
 	"holdfast/internal/id"
 	"holdfast/internal/version"
+	"holdfast/manager/backup"
 	"holdfast/manager/call"
 	"holdfast/manager/metrics"
 	"holdfast/manager/proxy"
@@ -41,6 +42,7 @@ type Self struct {
 	Keys             *ca.Keychain
 	Logger           *slog.Logger
 	Clock            func() time.Time
+	Backups          *backup.Schedule // may be nil
 
 	addr atomic.Pointer[string]
 }
@@ -121,7 +123,7 @@ func (m *Member) Close() (err error) {
 func (m *Member) newTransport(ident storage.Identity) *transport.Transport {
 	return transport.New(transport.Config{
 		ClusterID: ident.ClusterID, NodeID: ident.NodeID, RaftID: ident.RaftID, Addr: m.Addr(),
-		Process: id.NewNumber(), Dial: m.dial, Refuses: connection.Refuses, Logger: m.Logger, Position: m.position,
+		Process: id.NewNumber(), Dial: m.dial, Refuses: connection.Refuses, Logger: m.Logger, Position: m.position, Upkeep: m.upkeep,
 		Format: store.Format, CheckFormat: store.CheckFormat, Version: version.Read().Version,
 		IsRemoved: func(raftID uint64) bool { return slices.Contains(m.Store.Applied().Removed, raftID) },
 	})

@@ -44,8 +44,9 @@ type peer struct {
 	memberAddr string // its address in the membership; like discovered, it is guarded by the transport's lock
 	discovered bool   // known from its own messages, and not from the membership
 
-	ctx    context.Context //nolint:containedctx // of the peer's goroutine
-	cancel context.CancelFunc
+	ctx      context.Context //nolint:containedctx // of the peer's goroutine
+	cancel   context.CancelFunc
+	reported time.Time // when that goroutine last sent this member's upkeep
 
 	mu       sync.Mutex
 	queue    []*pb.Message
@@ -278,6 +279,15 @@ func (p *peer) send(stream grpc.ClientStreamingClient[holdfast.Batch, holdfast.B
 		ClusterID: p.transport.cfg.ClusterID, From: p.transport.cfg.RaftID, To: p.id,
 		Revision: at.Revision, Hash: at.Hash, Checkpoint: at.Checkpoint, CheckpointHash: at.CheckpointHash, Process: p.transport.cfg.Process,
 		Format: p.transport.cfg.Format, ClusterFormat: at.Format, Addr: *p.transport.addr.Load(), Version: p.transport.cfg.Version,
-		Incarnation: at.Incarnation,
+		Incarnation: at.Incarnation, Upkeep: p.upkeep(),
 	}})
+}
+
+// upkeep returns what to report of this member, or nil if it was reported in the last second.
+func (p *peer) upkeep() *holdfast.Upkeep {
+	if p.transport.cfg.Upkeep == nil || time.Since(p.reported) < time.Second {
+		return nil
+	}
+	p.reported = time.Now()
+	return p.transport.cfg.Upkeep()
 }

@@ -13,6 +13,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -73,8 +74,9 @@ type Config struct {
 	// Refuses reports whether a peer's process has ended: its machine answers, and says that nothing listens at the address.
 	Refuses  func(ctx context.Context, addr string) bool
 	Position func() Position
-	Format   uint32 // newest format that this build reads
-	Version  string // of this build
+	Upkeep   func() *holdfast.Upkeep // may be nil
+	Format   uint32                  // newest format that this build reads
+	Version  string                  // of this build
 	// CheckFormat returns an error if this build cannot read a cluster's format.
 	CheckFormat func(format uint32) error
 	// IsRemoved reports whether a raft ID belongs to a member that was removed.
@@ -245,6 +247,7 @@ type Heard struct {
 	Process uint64
 	Reads   uint32 // newest format that its build reads
 	Version string // of its build
+	Upkeep  *holdfast.Upkeep
 	At      time.Time
 }
 
@@ -259,7 +262,7 @@ func (h *heard) note(b *holdfast.Batch) {
 			Revision: b.Revision, Hash: b.Hash, Checkpoint: b.Checkpoint, CheckpointHash: b.CheckpointHash,
 			Format: b.ClusterFormat,
 		},
-		Process: b.Process, Reads: b.Format, Version: b.Version, At: time.Now(),
+		Process: b.Process, Reads: b.Format, Version: b.Version, Upkeep: cmp.Or(b.Upkeep, h.peers[b.From].Upkeep), At: time.Now(),
 	}
 }
 

@@ -1,0 +1,30 @@
+package peers
+
+import (
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api/holdfast"
+	"holdfast/manager/state/store"
+)
+
+// UpkeepOf returns how old the certificate and the backups of a member are, or nil if the member has not reported that.
+func (m *Member) UpkeepOf(raftID uint64) *holdfast.Upkeep {
+	if raftID == m.RaftID {
+		return m.upkeep()
+	}
+	h, _ := m.Transport.Heard(raftID)
+	return h.Upkeep
+}
+
+func (s *Self) upkeep() *holdfast.Upkeep {
+	valid := s.Keys.Valid()
+	u := &holdfast.Upkeep{CertificateFrom: store.Timestamp(valid.From), CertificateUntil: store.Timestamp(valid.Until)}
+	if s.Backups == nil {
+		return u
+	}
+	u.BackupEvery = types.DurationProto(s.Backups.Every)
+	if last := s.Backups.Last(); !last.IsZero() {
+		u.LastBackup = store.Timestamp(last)
+	}
+	return u
+}
