@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// UpdateVariable, if it is set in the environment, makes Check write the page.
+// UpdateVariable makes Check write the page, if it is set in the environment.
 const UpdateVariable = "HOLDFAST_UPDATE_REFERENCE"
 
 // Check fails if a file is not the page of a program.

@@ -9,7 +9,7 @@ import (
 const number = "0.3.0-dev"
 
 // commit is set by the linker in installed programs, which are built without Go's own record of the checkout.
-var commit string
+var commit string //nolint:gochecknoglobals // the linker sets only variables
 
 // Info describes a build. `ctl version -o json` prints it as JSON.
 type Info struct {

@@ -66,7 +66,7 @@ func BenchmarkBesideSwarm(b *testing.B) {
 		}
 		table += fmt.Sprintf("| %s | %.3g | %.3g | **%.2f** | %s |\n", row.name, stock[row.name], ours[row.name], ratio, goal)
 	}
-	fmt.Print(table) //nolint:forbidigo // go test cuts the log of a benchmark
+	fmt.Print(table) // go test cuts the log of a benchmark
 }
 
 func threeEngines(b *testing.B) (machines []*testcluster.Machine, engines []*engine) {
