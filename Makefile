@@ -44,7 +44,7 @@ build: ## Build bin/managerd and bin/ctl.
 all: bin/share ## Build the programs, their man pages and their completion.
 
 # Not phony, so that sudo make install needs no Go after make.
-bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum \) -print) \
+bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -path '*/internal/page/*' \) -print) \
 		$(wildcard docs/reference/* .git/logs/HEAD)
 	$(MAKE) --no-print-directory build $(TOOLS)/go-md2man
 	rm -rf $@ $@.tmp && ./scripts/share bin $(TOOLS)/go-md2man $@.tmp && mv $@.tmp $@
@@ -84,11 +84,18 @@ check-api: $(TOOLS)/apicheck ## Fail if an exported Go name of a release is gone
 	$(TOOLS)/apicheck . internal/compat/testdata/interfaces/go
 	$(TOOLS)/apicheck contrib internal/compat/testdata/interfaces/go-contrib
 
+.PHONY: check-script
+check-script: export DENO_NO_UPDATE_CHECK = 1
+check-script: ## Check the types of the script of ctl ui, and lint it. Needs micromamba.
+	@./scripts/programs $(PROGRAMS) deno
+	$(PROGRAMS)/bin/deno check --no-config --no-remote cmd/ctl/internal/page/static/*.js
+	$(PROGRAMS)/bin/deno lint --no-config cmd/ctl/internal/page/static
+
 # On a new machine, most of the time goes into compiling, which is faster with more memory.
 lint check-generate check-fmt check-api: export GOGC = 400
 
 .PHONY: lint
-lint: check-generate check-fmt check-api $(TOOLS)/golangci-lint ## Run the three checks, go vet and the linters.
+lint: check-generate check-fmt check-api check-script $(TOOLS)/golangci-lint ## Run the four checks, go vet and the linters.
 	./scripts/lint $(TOOLS)/golangci-lint $(MODULES)
 
 .PHONY: test
@@ -110,6 +117,10 @@ integration: ## Run only the tests in test/, in their short form.
 .PHONY: postgres
 postgres: ## Install Debian's PostgreSQL for the tests of contrib, if it is missing.
 	@./scripts/postgres
+
+.PHONY: chromium
+chromium: ## Install Debian's Chromium for the tests of ctl ui, if it is missing.
+	@command -v chromium >/dev/null || ./scripts/apt-install chromium
 
 .PHONY: docker
 docker: ## Unpack a Docker Engine and its CLI into the cache, as the tests do.
@@ -159,6 +170,10 @@ bench-memory: ## Measure the memory of a small cluster after a long life, for ab
 .PHONY: bench-etcd
 bench-etcd: ## Compare the store with etcd, for about three minutes. BENCH="-rounds 5 -time 10s" takes longer.
 	$(GO) -C bench run . $(or $(BENCH),-rounds 2 -time 2s)
+
+.PHONY: bench-ui
+bench-ui: ## Measure the views of ctl ui with 1,000 services and 95,000 tasks, for about three minutes.
+	$(GO) test -timeout 30m -run '^$$' -bench Page -benchtime 1x ./test/workers
 
 .PHONY: microbench
 microbench: ## Run the benchmarks of the packages.

@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/diff"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/complete"
+	"holdfast/cmd/ctl/internal/ui"
 	"holdfast/cmd/ctl/member"
 	"holdfast/cmd/ctl/network"
 	"holdfast/cmd/ctl/node"
@@ -53,6 +54,7 @@ func newRoot(env *command.Env) *cobra.Command {
 		stack.New(env),
 		watch.New(env),
 		diff.New(env),
+		ui.New(env),
 		version.New(env),
 		complete.New(env),
 	)

@@ -64,6 +64,9 @@ func TestFollow(t *testing.T) {
 	f.says("", "service", "rollback", "--yes", "--to", "1", "shop_web")
 	s.runs("one")
 	f.same(s.engines[1])
+	f.rollBackInPage("shop_web", "v2")
+	s.runs("two")
+	f.same(s.engines[1])
 	untouched = s.containers()
 
 	backup := filepath.Join(s.dir, "backup")

@@ -10,15 +10,13 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
-
-// drainFormat is the first cluster format that has NodeSpec.Drain.
-const drainFormat = 2
 
 type drainOptions struct {
 	detach, wait       bool
@@ -78,12 +76,12 @@ func (o *drainOptions) edit(ctx context.Context, c *client.Client) (edit, error)
 	}
 	// A manager that does not know the field would store it, and not act on it.
 	status, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})
-	if err != nil || status.Format >= drainFormat {
+	if err != nil || status.Format >= change.DrainFormat {
 		return e, err
 	}
 	if limited(e.drain) {
 		return e, errkind.New(errkind.Refused, "--deadline and --force need format %d, but the cluster uses format %d",
-			drainFormat, status.Format).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
+			change.DrainFormat, status.Format).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
 	}
 	e.drain = nil
 	return e, nil

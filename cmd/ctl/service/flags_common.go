@@ -6,6 +6,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -32,7 +33,7 @@ func (e *edits) common() {
 		ensure(&s.Task.Placement).MaxReplicas = n
 		return nil
 	})
-	e.uint("replicas", "number of tasks", setReplicas)
+	e.uint("replicas", "number of tasks", change.Replicas)
 	e.duration("start-deadline", "time after which a task goes to another node if its node does not get it ready; 0 for no limit (default 30m)",
 		func(s *api.ServiceSpec, d *types.Duration) { s.StartDeadline = d })
 	e.text("replace-after", "", "`TIME` that a node may be down before its tasks are replaced, or \"never\" to wait for it, so that no two tasks run at once",
@@ -211,24 +212,6 @@ func (e *edits) rollout(prefix string, field func(*api.ServiceSpec) **api.Update
 		config(s).MaxFailureRatio = *ratio
 		return nil
 	})
-}
-
-func setReplicas(s *api.ServiceSpec, n uint64) error {
-	switch mode := s.Mode.(type) {
-	case *api.ServiceSpec_Replicated:
-		s.Mode = &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: n}}
-	case *api.ServiceSpec_ReplicatedJob:
-		job := mode.ReplicatedJob
-		if job.MaxConcurrent == job.TotalCompletions { // no limit of its own, so it follows the number of tasks
-			job.MaxConcurrent = n
-		}
-		job.TotalCompletions = n
-	case nil:
-		s.Mode = &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: n}}
-	default:
-		return errkind.Field("replicas", "a global service has one task on each node and cannot be scaled")
-	}
-	return nil
 }
 
 func setMaxConcurrent(s *api.ServiceSpec, n uint64) error {

@@ -12,13 +12,11 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
+	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 )
-
-// statusPage is the number of services in one request for their status.
-const statusPage = 10_000
 
 func newLs(env *command.Env) *cobra.Command {
 	return command.Ls{Kind: kinds.Service(), Print: Print}.New(env)
@@ -30,7 +28,7 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 	if !env.HumanOutput() && env.Template() == "" {
 		return cli.PrintList(p, view, services)
 	}
-	statuses, err := statusesOf(ctx, c, services)
+	statuses, err := rollout.StatusesOf(ctx, c, services)
 	if err != nil {
 		return err
 	}
@@ -62,28 +60,6 @@ func replicas(o kinds.Object, status *docker.Status) string {
 		text += fmt.Sprintf(" (%d/%d completed)", status.GetCompletedTasks(), job.TotalCompletions)
 	}
 	return text
-}
-
-// statusesOf returns the numbers of each service's tasks, and why some are missing, by service ID.
-func statusesOf(ctx context.Context, c *client.Client, services []kinds.Object) (map[string]*docker.Status, error) {
-	statuses := map[string]*docker.Status{}
-	for page := range slices.Chunk(services, statusPage) {
-		req := &api.ListServiceStatusesRequest{Notes: true}
-		for _, s := range page {
-			req.Services = append(req.Services, s.GetID())
-		}
-		r, err := c.Control().ListServiceStatuses(ctx, req)
-		if err != nil {
-			return nil, err
-		}
-		if len(r.Statuses) != len(page) {
-			return nil, fmt.Errorf("the manager sent the status of %d services instead of %d", len(r.Statuses), len(page))
-		}
-		for _, status := range r.Statuses {
-			statuses[status.ServiceID] = status
-		}
-	}
-	return statuses, nil
 }
 
 // addRuns adds a note to jobs that have a schedule, or have failed: how the last run has ended, and when the next one is due.

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
@@ -44,8 +45,8 @@ func runScale(ctx context.Context, env *command.Env, c *client.Client, wait *rol
 	}
 	return command.Each(args, func(arg string) error {
 		name, _, _ := strings.Cut(arg, "=")
-		s, err := change(ctx, env, c, name, &api.UpdateServiceRequest{}, func(spec *api.ServiceSpec) error {
-			return setReplicas(spec, wanted[arg])
+		s, err := changeSpec(ctx, env, c, name, &api.UpdateServiceRequest{}, func(spec *api.ServiceSpec) error {
+			return change.Replicas(spec, wanted[arg])
 		})
 		if err != nil {
 			return err

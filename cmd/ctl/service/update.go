@@ -95,7 +95,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if o.rollback {
 		req.Rollback = api.UpdateServiceRequest_PREVIOUS
 	}
-	updated, err := change(ctx, env, c, name, req, func(spec *api.ServiceSpec) error {
+	updated, err := changeSpec(ctx, env, c, name, req, func(spec *api.ServiceSpec) error {
 		for _, edit := range []edit{removeRefs, o.edits.apply, add} {
 			if err := edit(spec); err != nil {
 				return err
@@ -117,8 +117,8 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	return noteMissing(ctx, env, c, &updated.Spec)
 }
 
-// change applies an edit to the spec of a service. req holds further options of the update.
-func change(
+// changeSpec applies an edit to the spec of a service. req holds further options of the update.
+func changeSpec(
 	ctx context.Context, env *command.Env, c *client.Client, name string, req *api.UpdateServiceRequest, edit edit,
 ) (*api.Service, error) {
 	return command.Edit(ctx, c, kinds.Service(), name, func(s *api.Service) (*api.Service, error) {

@@ -91,21 +91,7 @@ type dryRun struct {
 
 // printDryRun prints what a deployment would change, in the format of diff.
 func printDryRun(env *command.Env, stack string, r *holdfast.DeployResponse) error {
-	var objects []*holdfast.ObjectDiff
-	for _, ch := range r.Changes {
-		d := &holdfast.ObjectDiff{Kind: ch.Kind, ID: ch.ID, Name: ch.Name, Fields: ch.Fields}
-		switch ch.Action {
-		case holdfast.StackChange_UNCHANGED:
-			continue
-		case holdfast.StackChange_CREATED:
-			d.Action = holdfast.Action_ACTION_CREATE
-		case holdfast.StackChange_UPDATED:
-			d.Action = holdfast.Action_ACTION_UPDATE
-		case holdfast.StackChange_REMOVED:
-			d.Action = holdfast.Action_ACTION_REMOVE
-		}
-		objects = append(objects, d)
-	}
+	objects := command.PlannedDiffs(r)
 	err := command.PrintObjectDiffs(env, objects, func(all []command.ObjectDiff) any {
 		return dryRun{Stack: stack, Release: r.Release, Revision: r.Revision, Objects: all}
 	})

@@ -2,9 +2,7 @@ package stack
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -55,7 +53,7 @@ func historyView(shown []*holdfast.Release) cli.View[*holdfast.Release] {
 			{Title: "WHEN", Value: releaseTime},
 			{Title: "WHO", Value: (*holdfast.Release).GetActor},
 			{Title: "STATUS", Value: (*holdfast.Release).GetStatus},
-			{Title: "CHANGED", Value: releaseChanges},
+			{Title: "CHANGED", Value: command.ReleaseChanges},
 			{Title: "MESSAGE", Value: (*holdfast.Release).GetMessage},
 		},
 	}
@@ -66,24 +64,3 @@ func historyView(shown []*holdfast.Release) cli.View[*holdfast.Release] {
 }
 
 func hasFailed(r *holdfast.Release) bool { return r.GetFailure() != "" }
-
-// releaseChanges returns what a release changed, such as "2 created, 1 updated (rollback to 3)".
-func releaseChanges(r *holdfast.Release) string {
-	var done []string
-	for _, one := range []struct {
-		count uint32
-		word  string
-	}{{r.Created, "created"}, {r.Updated, "updated"}, {r.Removed, "removed"}} {
-		if one.count > 0 {
-			done = append(done, fmt.Sprintf("%d %s", one.count, one.word))
-		}
-	}
-	text := strings.Join(done, ", ")
-	if text == "" {
-		text = "none"
-	}
-	if r.RollbackOf != 0 {
-		text += fmt.Sprintf(" (rollback to %d)", r.RollbackOf)
-	}
-	return text
-}

@@ -159,7 +159,7 @@ func PrintObjectDiffs(env *Env, objects []*holdfast.ObjectDiff, document func([]
 	all := make([]ObjectDiff, len(objects))
 	for i, o := range objects {
 		all[i] = ObjectDiff{
-			Kind: KindOf(o.Kind).Noun, ID: o.ID, Name: o.Name, Action: diffWord(o.Action), Fields: fields(o.Fields),
+			Kind: KindOf(o.Kind).Noun, ID: o.ID, Name: o.Name, Action: DiffWord(o.Action), Fields: fields(o.Fields),
 		}
 	}
 	p := env.Printer()
@@ -192,8 +192,8 @@ func (o ObjectDiff) text(p cli.Printer) string {
 		width = max(width, utf8.RuneCountInString(cli.Clean(f.Path)))
 	}
 	for _, f := range shown {
-		action, values := f.text()
-		lines = append(lines, change(p, "  ", action, fmt.Sprintf("%-*s   %s", width, cli.Clean(f.Path), values)))
+		l := f.line()
+		lines = append(lines, change(p, "  ", l.Action, fmt.Sprintf("%-*s   %s", width, l.Path, l.values())))
 	}
 	return strings.Join(lines, "")
 }
@@ -210,8 +210,30 @@ func change(p cli.Printer, indent, action, text string) string {
 	return indent + p.Paint(colour, sign+text) + "\n"
 }
 
-// text returns what happened to the field, and its values.
-func (f field) text() (action, values string) {
+// FieldLine is a changed field, as people are shown it.
+type FieldLine struct {
+	Path     string
+	Action   string // added, changed or removed
+	Old, New string // both are empty if the values are secret
+}
+
+// FieldLines returns the lines that diff prints for the fields of an object.
+func FieldLines(changed []holdfast.FieldDiff) (all []FieldLine) {
+	for _, f := range folded(fields(changed)) {
+		all = append(all, f.line())
+	}
+	return all
+}
+
+// values returns the values in one text.
+func (l FieldLine) values() string {
+	if l.Old != "" && l.New != "" {
+		return l.Old + " → " + l.New
+	}
+	return cmp.Or(l.Old, l.New, wordChanged)
+}
+
+func (f field) line() FieldLine {
 	value := func(v json.RawMessage) string {
 		switch string(v) {
 		case "": // the digest of a secret that is gone
@@ -221,15 +243,17 @@ func (f field) text() (action, values string) {
 		}
 		return cli.Clean(string(v))
 	}
+	l := FieldLine{Path: cli.Clean(f.Path), Action: wordChanged}
 	switch {
 	case len(f.Old)+len(f.New) == 0: // the values are secret, or folded
-		return wordChanged, wordChanged
 	case len(f.Old) == 0 && !f.Secret:
-		return wordAdded, value(f.New)
+		l.Action, l.New = wordAdded, value(f.New)
 	case len(f.New) == 0 && !f.Secret:
-		return wordRemoved, value(f.Old)
+		l.Action, l.Old = wordRemoved, value(f.Old)
+	default:
+		l.Old, l.New = value(f.Old), value(f.New)
 	}
-	return wordChanged, value(f.Old) + " → " + value(f.New)
+	return l
 }
 
 // What happened to an object or a field.
@@ -239,13 +263,13 @@ const (
 	wordRemoved = "removed"
 )
 
-// diffWord returns the word for what happened to an object.
-func diffWord(a holdfast.Action) string {
+// DiffWord returns the word for what happened to an object.
+func DiffWord(a holdfast.Action) string {
 	switch a {
 	case holdfast.Action_ACTION_CREATE:
 		return wordAdded
 	case holdfast.Action_ACTION_UPDATE:
 		return wordChanged
 	}
-	return actionWord(a)
+	return ActionWord(a)
 }

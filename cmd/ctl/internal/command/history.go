@@ -130,7 +130,7 @@ func printHistory(env *Env, k *kinds.Kind, found []*holdfast.Version) error {
 			return err
 		}
 		all[i] = version{
-			Revision: v.Revision, Number: v.Number, Action: actionWord(v.Action), At: kinds.FormatTime(v.At), Actor: v.Actor,
+			Revision: v.Revision, Number: v.Number, Action: ActionWord(v.Action), At: kinds.FormatTime(v.At), Actor: v.Actor,
 			Message: v.Message, Compacted: v.Compacted, Fields: fields(v.Fields), id: o.GetID(),
 		}
 		if all[i].Object, err = p.Encode(o); err != nil {

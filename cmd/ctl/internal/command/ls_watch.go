@@ -116,10 +116,10 @@ func (f *follower) change(ev client.Event) error {
 	// Managers report an object that starts to match a selector as created, and one that no longer matches as removed.
 	// Do the same for the part of the filter that is applied here.
 	case is && !was && f.filter.clientSide():
-		action = actionWord(holdfast.Action_ACTION_CREATE)
+		action = ActionWord(holdfast.Action_ACTION_CREATE)
 	case !is:
 		ev.Left = ev.Left || !removed
-		action = actionWord(holdfast.Action_ACTION_REMOVE)
+		action = ActionWord(holdfast.Action_ACTION_REMOVE)
 	}
 	if f.table() {
 		return f.rows.Print(f.row(action, shown))

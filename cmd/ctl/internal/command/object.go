@@ -90,6 +90,17 @@ func Find(ctx context.Context, c *client.Client, k *kinds.Kind, r *holdfast.List
 	}
 }
 
+// FindAs returns all objects of a kind that match a selector, with their concrete type.
+func FindAs[T kinds.Object](ctx context.Context, c *client.Client, k *kinds.Kind, selector holdfast.Selector) (all []T, _ error) {
+	for o, err := range Find(ctx, c, k, &holdfast.ListRequest{Selector: selector}) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, o.(T)) //nolint:errcheck // Find has checked the kind
+	}
+	return all, nil
+}
+
 // Resolve returns the object that an argument names: see client.Client.Resolve.
 func Resolve(ctx context.Context, c *client.Client, k *kinds.Kind, arg string) (kinds.Object, error) {
 	o, err := c.Resolve(ctx, k.Number, arg)

@@ -50,6 +50,22 @@ func (e *Env) target() (endpoints []string, certificate []byte, err error) {
 	return all, nil, nil
 }
 
+// Certificate returns the user's certificate file, or nil if the managers are called at their sockets.
+func (e *Env) Certificate() ([]byte, error) {
+	_, certificate, err := e.target()
+	return certificate, err
+}
+
+// TargetFlags returns the flags that were given to choose the cluster.
+func (e *Env) TargetFlags() (args []string) {
+	for _, flag := range [][2]string{{"--context", e.context}, {"--socket", e.sockets}, {"--addr", e.addrs}, {"--cert", e.certificate}} {
+		if flag[1] != "" {
+			args = append(args, flag[:]...)
+		}
+	}
+	return args
+}
+
 // Remote returns what --addr and --cert say, and checks that it can be used.
 func (e *Env) Remote() (addrs []string, certificate []byte, err error) {
 	if e.addrs == "" {

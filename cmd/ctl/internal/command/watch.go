@@ -90,11 +90,11 @@ func ActionOf(ev client.Event) string {
 	if ev.Type == client.Present {
 		return present
 	}
-	return actionWord(ev.Action)
+	return ActionWord(ev.Action)
 }
 
-// actionWord returns the word for an action.
-func actionWord(a holdfast.Action) string {
+// ActionWord returns the word for an action.
+func ActionWord(a holdfast.Action) string {
 	switch a {
 	case holdfast.Action_ACTION_CREATE:
 		return "created"

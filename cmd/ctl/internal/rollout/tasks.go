@@ -13,13 +13,7 @@ import (
 
 // TasksOf returns the tasks that match a selector, in the order that progress.Explain needs.
 func TasksOf(ctx context.Context, c *client.Client, selector holdfast.Selector) ([]*api.Task, error) {
-	var tasks []*api.Task
-	for o, err := range command.Find(ctx, c, kinds.Task(), &holdfast.ListRequest{Selector: selector}) {
-		if err != nil {
-			return nil, err
-		}
-		tasks = append(tasks, o.(*api.Task)) //nolint:errcheck // Find has checked the kind
-	}
+	tasks, err := command.FindAs[*api.Task](ctx, c, kinds.Task(), selector)
 	task.Sort(tasks)
-	return tasks, nil
+	return tasks, err
 }

@@ -1,0 +1,65 @@
+// Package change has the changes to objects that both a command and "ctl ui" make. Its functions edit an object, and send nothing.
+package change
+
+import (
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/progress"
+)
+
+// DrainFormat is the first cluster format that has NodeSpec.Drain.
+const DrainFormat = 2
+
+// pausedByUserFormat is the first one that has UpdateStatus.PausedByUser.
+const pausedByUserFormat = 2
+
+// Replicas sets the number of tasks of a service or a job.
+func Replicas(s *api.ServiceSpec, n uint64) error {
+	switch mode := s.Mode.(type) {
+	case *api.ServiceSpec_Replicated, nil:
+		s.Mode = &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: n}}
+	case *api.ServiceSpec_ReplicatedJob:
+		job := mode.ReplicatedJob
+		if job.MaxConcurrent == job.TotalCompletions { // no limit of its own, so it follows the number of tasks
+			job.MaxConcurrent = n
+		}
+		job.TotalCompletions = n
+	default:
+		return errkind.Field("replicas", "a global service has one task on each node and cannot be scaled")
+	}
+	return nil
+}
+
+// Pause pauses the update or the rollback of a service, in a cluster with the given format.
+func Pause(s *api.Service, format uint32) error {
+	switch u := s.UpdateStatus; u.GetState() {
+	case api.UpdateStatus_UPDATING:
+		u.State, u.Message = api.UpdateStatus_PAUSED, progress.UpdatePausedByUser
+	case api.UpdateStatus_ROLLBACK_STARTED:
+		u.State, u.Message = api.UpdateStatus_ROLLBACK_PAUSED, progress.RollbackPausedByUser
+	default:
+		return refused(s, "is not being updated")
+	}
+	s.UpdateStatus.PausedByUser = format >= pausedByUserFormat
+	return nil
+}
+
+// Resume lets a paused update or rollback go on.
+func Resume(s *api.Service) error {
+	switch u := s.UpdateStatus; u.GetState() {
+	case api.UpdateStatus_PAUSED:
+		u.State, u.Message = api.UpdateStatus_UPDATING, "update in progress"
+	case api.UpdateStatus_ROLLBACK_PAUSED:
+		u.State, u.Message = api.UpdateStatus_ROLLBACK_STARTED, "rollback resumed by a user"
+	default:
+		return refused(s, "its update is not paused")
+	}
+	s.UpdateStatus.PausedByUser = false
+	s.UpdateStatus.StartedAt = nil // it begins anew: earlier failures do not count
+	return nil
+}
+
+func refused(s *api.Service, why string) error {
+	name := s.Spec.Annotations.Name
+	return errkind.New(errkind.Refused, "%s", why).On("service", name).WithHint("to see how it is: ctl service why %s", name)
+}

@@ -1,0 +1,98 @@
+package page
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/shell"
+)
+
+// plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if Seen is the same.
+type plan struct {
+	Title, Note string
+	Diffs       []diff // none if there is nothing to do
+	Seen        string // the state that the diffs start from
+	Back        string // the view of the object
+	args        []string
+	// run fails with errkind.OutOfSequence if anything in the object has changed since the plan was made.
+	run func(context.Context) error
+}
+
+type confirmView struct {
+	*plan
+	Address, Command, Reason string
+	Changed                  bool // since the user saw an earlier plan
+	Follows                  bool
+}
+
+func preview(ctx context.Context, q *request) (v confirmView, err error) {
+	q.Still = true // what the user confirms must be what the user has read
+	if v.plan, err = planOf(ctx, q); err != nil {
+		return v, err
+	}
+	q.Title, v.Follows, v.Reason = v.Title, q.Follows, q.form.Get("reason")
+	var pairs []string
+	for _, name := range []string{"action", "kind", "id", "name", "version", "release", "replicas"} {
+		pairs = append(pairs, name, q.form.Get(name))
+	}
+	v.Address, v.Command = address("do", pairs...), "ctl"
+	for _, arg := range slices.Concat(q.server.cfg.TargetFlags, v.args) {
+		v.Command += " " + shell.Quote(arg)
+	}
+	return v, nil
+}
+
+func perform(ctx context.Context, q *request) (confirmView, error) {
+	reason := strings.TrimSpace(q.form.Get("reason"))
+	if !utf8.ValidString(reason) {
+		return confirmView{}, errkind.Field("reason", "is not UTF-8")
+	}
+	// The managers change the status of an object all the time, which is no reason to ask the user again.
+	return command.Retry(func() (confirmView, error) {
+		v, err := preview(ctx, q)
+		if err != nil {
+			return v, err
+		}
+		if v.Changed = v.Seen != q.form.Get("seen"); v.Changed || len(v.Diffs) == 0 {
+			q.status = http.StatusConflict
+			return v, nil
+		}
+		write := ctx
+		if reason != "" {
+			write = client.WithMessage(ctx, reason)
+		}
+		if err = v.run(write); err == nil {
+			q.location = v.Back
+		}
+		return v, err
+	})
+}
+
+func planOf(ctx context.Context, q *request) (*plan, error) {
+	switch {
+	case q.Viewer:
+		return nil, errkind.New(errkind.NotAllowed, "your certificate only allows reading")
+	case q.Stale != "":
+		return nil, errkind.New(errkind.NoLeader, "nothing can be changed now").WithHint("try again when the warning is gone")
+	}
+	switch action := q.form.Get("action"); action {
+	case "scale":
+		return planScale(ctx, q)
+	case "pause", "resume":
+		return planPause(ctx, q, action)
+	case "drain", "activate":
+		return planAvailability(ctx, q, action)
+	case "rollback", "restore":
+		return planRestore(ctx, q, action)
+	case "release":
+		return planRelease(ctx, q)
+	default:
+		return nil, errkind.Field("action", "%q is unknown", action)
+	}
+}

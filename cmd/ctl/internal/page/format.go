@@ -1,0 +1,113 @@
+package page
+
+import (
+	"html/template"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+)
+
+// level says how something stands. Each has a sign and a colour in the style sheet.
+type level string
+
+const (
+	bad  level = "bad"
+	warn level = "warn"
+	busy level = "busy"
+	good level = "good"
+	idle level = "idle" // also what has failed in the past
+)
+
+// state is a level with a word for it.
+type state struct {
+	Level level
+	Word  string
+}
+
+// IsProblem reports whether somebody should look at it.
+func (s state) IsProblem() bool { return s.Level == bad || s.Level == warn }
+
+// link is a link, or a button that leads to the confirmation of an action.
+type link struct{ Text, URL string }
+
+// address returns the address of a view, with pairs of a parameter's name and its value. Empty values are left out.
+func address(view string, pairs ...string) string {
+	query := url.Values{}
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			query.Set(pairs[i], pairs[i+1])
+		}
+	}
+	if len(query) == 0 {
+		return view
+	}
+	return view + "?" + query.Encode()
+}
+
+func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
+
+// functions returns what the templates can call.
+func functions(clock func() time.Time) template.FuncMap {
+	return template.FuncMap{
+		"when":    func(t *types.Timestamp) string { return relative(t, clock()) },
+		"exactly": kinds.FormatTime,
+		"text":    cli.Clean, // shows control characters, also those that would turn the text around
+		"changed": command.ReleaseChanges,
+		"count":   count,
+	}
+}
+
+// imageOf returns the image of a spec, without most of its digest.
+func imageOf(spec *api.TaskSpec) string {
+	const id, digits = "sha256:", 12
+	image := spec.GetContainer().GetImage()
+	if strings.HasPrefix(image, id) {
+		return image[:min(len(image), len(id)+digits)]
+	}
+	return kinds.ShortImage(image)
+}
+
+// labelsOf returns labels as KEY=VALUE, without those that say which stack an object belongs to.
+func labelsOf(labels map[string]string) (all []string) {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		if !strings.HasPrefix(key, "com.docker.stack.") {
+			all = append(all, key+"="+labels[key])
+		}
+	}
+	return all
+}
+
+// count returns "1 task" or "2 tasks".
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return strconv.Itoa(n) + " " + noun
+}
+
+// relative returns a time as "5m ago" or "in 89d".
+func relative(t *types.Timestamp, now time.Time) string {
+	const skew = time.Minute // the managers' clocks may be ahead
+	const year = 365 * 24 * time.Hour
+	switch at := timeOf(t); {
+	case at.Sub(now) > 2*year:
+		return "in " + count(int(at.Sub(now)/year), "year")
+	case at.Sub(now) > skew:
+		return "in " + kinds.FormatAge(timestamp(now), at)
+	}
+	return kinds.FormatAge(t, now) + " ago"
+}
+
+func timeOf(t *types.Timestamp) time.Time { return time.Unix(t.GetSeconds(), int64(t.GetNanos())) }
+
+func timestamp(t time.Time) *types.Timestamp { return &types.Timestamp{Seconds: t.Unix()} }

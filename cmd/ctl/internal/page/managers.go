@@ -1,0 +1,106 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+)
+
+// nearlyFull is the part of a limit, in percent, from which its use is a problem. "ctl cluster status" has the same.
+const nearlyFull = 80
+
+// managers is how the managers are.
+type managers struct {
+	Rows   []managerRow
+	Quorum string
+
+	members  []*holdfast.Member
+	problems []problem
+}
+
+type managerRow struct {
+	Name, Addr, Version string
+	State               state
+}
+
+func readManagers(ctx context.Context, q *request) (m managers, _ error) {
+	if q.noLeader {
+		m.Quorum = "There is no leader."
+		m.problems = []problem{{state{bad, "no leader"}, link{Text: "Managers"}, []string{
+			"Containers run on, but nothing is changed or restarted until a majority of the managers is back.",
+		}}}
+		return m, m.readWithoutLeader(ctx, q.client)
+	}
+	status, err := q.client.Cluster().Status(ctx, &holdfast.StatusRequest{})
+	if err != nil {
+		return m, err
+	}
+	m.members = status.Members
+	voters, reachable := 0, 0
+	for _, member := range m.members {
+		row := managerRow{member.Hostname, member.Addr, member.Version, memberState(member)}
+		m.Rows = append(m.Rows, row)
+		if member.Role == "voter" {
+			if voters++; member.Reachable {
+				reachable++
+			}
+		}
+	}
+	majority := voters/2 + 1
+	m.Quorum = fmt.Sprintf("%d of %d voters are up, and a quorum needs %d.", reachable, voters, majority)
+	for _, row := range m.Rows {
+		if row.State.IsProblem() {
+			m.problems = append(m.problems, problem{row.State, link{Text: "Manager " + row.Name}, []string{m.Quorum}})
+		}
+	}
+	if f := status.Following; f != nil {
+		m.Quorum = "This is the follower, which has no vote. The swarm's leader is " + cmp.Or(f.Leader, "not known") + "."
+	}
+	m.problems = append(m.problems, limits(status)...)
+	return m, nil
+}
+
+// readWithoutLeader lists the members that one manager knows. Only a leader knows how they are.
+func (m *managers) readWithoutLeader(ctx context.Context, c *client.Client) error {
+	r, err := c.Cluster().Members(ctx, &holdfast.MembersRequest{})
+	m.members = r.GetMembers()
+	for _, member := range m.members {
+		row := managerRow{member.Hostname, member.Addr, member.Version, state{idle, "unknown"}}
+		if member.Reachable {
+			row.State = state{good, "answers"}
+		}
+		m.Rows = append(m.Rows, row)
+	}
+	return err
+}
+
+func memberState(m *holdfast.Member) state {
+	switch {
+	case m.Leader:
+		return state{good, "leader"}
+	case !m.Reachable:
+		return state{warn, "unreachable"}
+	case m.StateHash == "differs":
+		return state{bad, "state differs"}
+	case m.Role != "voter":
+		return state{busy, "joining"}
+	}
+	return state{good, "reachable"}
+}
+
+// limits returns a problem for each limit that is nearly reached.
+func limits(status *holdfast.StatusResponse) (all []problem) {
+	add := func(subject string, used, limit uint64, format string) {
+		if limit > 0 && 100*used >= nearlyFull*limit {
+			all = append(all, problem{state{warn, "nearly full"}, link{Text: subject}, []string{fmt.Sprintf(format, used, limit)}})
+		}
+	}
+	add("Task limit", status.WantedTasks, status.MaxTasks, "the services ask for %d tasks, and the limit is %d")
+	for _, n := range status.Networks {
+		add("Network "+n.Name, n.Used, n.Total, "%d of its %d addresses are used; tasks that get none will wait")
+	}
+	return all
+}

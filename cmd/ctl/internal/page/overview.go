@@ -1,0 +1,115 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
+)
+
+// The overview lists so many of each. The other views have the rest.
+const (
+	maxProblems = 20
+	maxServices = 40
+	maxStacks   = 12
+	maxNames    = 10
+)
+
+// problem is something that is wrong now.
+type problem struct {
+	State   state
+	Subject link
+	Why     []string
+}
+
+type overviewView struct {
+	Problems            some[problem]
+	UnderWay            some[*serviceRow]
+	Services            some[*serviceRow]
+	Stacks              some[stackRow]
+	Managers            managers
+	Upkeep              []upkeepRow
+	Tasks, Nodes, Ready int
+}
+
+// some is the beginning of a list.
+type some[T any] struct {
+	First     []T
+	All, More int
+}
+
+func first[T any](all []T, n int) some[T] {
+	n = min(n, len(all))
+	return some[T]{First: all[:n], All: len(all), More: len(all) - n}
+}
+
+func overview(ctx context.Context, q *request) (v overviewView, _ error) {
+	q.Title, q.Section = "Overview", "overview"
+	rows, nodes, err := serviceRows(ctx, q, holdfast.Selector{})
+	if err != nil {
+		return v, err
+	}
+	stacks, err := stackRows(ctx, q, rows)
+	if err != nil {
+		return v, err
+	}
+	if v.Managers, err = readManagers(ctx, q); err != nil {
+		return v, err
+	}
+	v.Upkeep = upkeepOf(q, v.Managers.members)
+	problems := append(v.Managers.problems, v.countNodes(nodes)...)
+	var underWay []*serviceRow
+	for _, row := range rows {
+		v.Tasks += int(row.Running) //nolint:gosec // limited by the managers
+		if row.State.IsProblem() {
+			problems = append(problems, problem{row.State, link{"Service " + row.Name, address("service", "name", row.Name)}, row.Why})
+		} else if row.State.Level == busy {
+			underWay = append(underWay, row)
+		}
+	}
+	for _, row := range v.Upkeep {
+		if row.State.IsProblem() {
+			problems = append(problems, problem{row.State, link{Text: row.What}, []string{row.Text}})
+		}
+	}
+	slices.SortStableFunc(problems, func(a, b problem) int { return cmp.Compare(a.State.Level, b.State.Level) }) // bad, then warn
+	v.Problems, v.UnderWay = first(problems, maxProblems), first(underWay, maxProblems)
+	v.Services, v.Stacks = first(rows, maxServices), first(stacks, maxStacks)
+	return v, nil
+}
+
+// countNodes counts the engines, and returns one problem for all that are down.
+func (v *overviewView) countNodes(nodes map[string]*api.Node) []problem {
+	var down []string
+	var last *api.Node
+	for _, n := range nodes {
+		if !kinds.IsWorker(n) {
+			continue
+		}
+		if v.Nodes++; n.Status.State == api.NodeStatus_READY {
+			v.Ready++
+		}
+		if nodeState(n).IsProblem() {
+			down, last = append(down, nodeName(n)), n
+		}
+	}
+	slices.Sort(down)
+	switch len(down) {
+	case 0:
+		return nil
+	case 1:
+		why := cmp.Or(last.Status.Message, "the managers do not hear from it")
+		return []problem{{nodeState(last), link{"Node " + down[0], address("node", "id", last.ID)}, []string{why}}}
+	}
+	shown := first(down, maxNames)
+	names := strings.Join(shown.First, ", ")
+	if shown.More > 0 {
+		names += fmt.Sprintf(" and %d more", shown.More)
+	}
+	return []problem{{nodeState(last), link{fmt.Sprintf("%d nodes", shown.All), "nodes"}, []string{names}}}
+}

@@ -1,0 +1,121 @@
+package page
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+)
+
+// planRestore plans to give an object an earlier version, or to bring it back.
+func planRestore(ctx context.Context, q *request, action string) (*plan, error) {
+	k, version, err := askedVersion(ctx, q, action)
+	if err != nil {
+		return nil, err
+	}
+	then := version.Object.Value()
+	id, name, number := then.GetID(), k.Name(then), decimal(version.Number)
+	p := &plan{Back: address("changes", "kind", k.Noun, "id", id)}
+	unchanged := &holdfast.Precondition{Kind: k.Number, ID: id, Test: &holdfast.Precondition_Exists{Exists: false}}
+	found, err := q.client.Objects().Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: id})
+	removed := errkind.Is(err, errkind.NotFound)
+	arg := id // another object may have had the name since
+	switch {
+	case removed:
+		action, p.Seen = "restore", "removed"
+		p.Diffs = diffsOf([]*holdfast.ObjectDiff{{Kind: k.Number, Name: name, Action: holdfast.Action_ACTION_CREATE}})
+	case err != nil:
+		return nil, err
+	default:
+		now := found.Object.Value()
+		meta := now.GetMeta()
+		name, arg, p.Seen = k.Name(now), k.Name(now), decimal(meta.SpecVersion.Index)
+		unchanged.Test = &holdfast.Precondition_Version{Version: meta.Version.Index}
+		r := &holdfast.DiffRequest{Kind: k.Number, ID: id, From: meta.Version.Index, To: then.GetMeta().SpecVersion.Index}
+		differences, err := q.client.Diff(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		command.DropStatus(r, differences)
+		p.Diffs = diffsOf(differences.Objects)
+	}
+	p.Title, p.args = fmt.Sprintf("Restore %s %s as in v%s", k.Noun, name, number), []string{k.Noun, "restore", arg, "--version", number}
+	if action == "rollback" {
+		p.Title, p.args = fmt.Sprintf("Roll %s back to v%s", name, number), []string{"service", "rollback", arg, "--to", number}
+	}
+	if k.Noun == "service" {
+		p.Back = address("service", "name", k.Name(then))
+	}
+	p.run = func(ctx context.Context) error {
+		r := &holdfast.Restore{Kind: k.Number, ID: id, Number: version.Number, Rollback: action == "rollback"}
+		return q.transact(ctx, []*holdfast.Precondition{unchanged}, &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: r}})
+	}
+	return p, nil
+}
+
+// askedVersion returns the version that the parameters kind, id and version name.
+func askedVersion(ctx context.Context, q *request, action string) (*kinds.Kind, *holdfast.Version, error) {
+	noun := q.form.Get("kind")
+	if action == "rollback" {
+		noun = "service"
+	}
+	k, err := command.KindNamed(noun)
+	if err != nil || !slices.Contains(restorable(), noun) {
+		return nil, nil, errkind.Field("kind", "%q cannot be restored", noun)
+	}
+	id, err := q.required("id")
+	if err != nil {
+		return nil, nil, err
+	}
+	number, err := q.number("version")
+	if err != nil {
+		return nil, nil, err
+	}
+	for v, err := range q.client.History(ctx, &holdfast.HistoryRequest{Kind: k.Number, ID: id, Timeline: &holdfast.Timeline{}}) {
+		if err != nil || v.Number == number {
+			return k, v, err
+		}
+	}
+	return nil, nil, errkind.New(errkind.NotFound, "has no version %d, or it is no longer kept", number).On(noun, id)
+}
+
+// planRelease plans to deploy an earlier release of a stack again.
+func planRelease(ctx context.Context, q *request) (*plan, error) {
+	name, err := q.required("name")
+	if err != nil {
+		return nil, err
+	}
+	number, err := q.number("release")
+	if err != nil || number == 0 {
+		return nil, errkind.Field("release", "must be a number from 1 up")
+	}
+	history, err := q.client.Stacks().History(ctx, &holdfast.StackHistoryRequest{Name: name})
+	if err != nil {
+		return nil, err
+	}
+	expect := &holdfast.RollbackRequest_ExpectRelease{}
+	if n := len(history.Releases); n > 0 && history.Releases[n-1].Status != uninstalled {
+		expect.ExpectRelease = history.Releases[n-1].Number
+	}
+	planned, err := q.client.Stacks().Rollback(ctx, &holdfast.RollbackRequest{Name: name, Number: number, Expect: expect, DryRun: true})
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{
+		Title: fmt.Sprintf("Roll %s back to release %d", name, number), Note: fmt.Sprintf("This becomes release %d.", planned.Release),
+		Diffs: diffsOf(command.PlannedDiffs(planned)), Back: address("stack", "name", name),
+		args: []string{"stack", "rollback", name, "--to", decimal(number)},
+		run: func(ctx context.Context) error {
+			_, err := q.client.Stacks().Rollback(ctx, &holdfast.RollbackRequest{Name: name, Number: number, Expect: expect})
+			return err
+		},
+	}
+	// A service of the stack can change without a new release, so the changes themselves are compared.
+	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
+	return p, nil
+}

@@ -1,0 +1,124 @@
+package page
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+)
+
+// shownVersions is the number of versions on the page of a service. The timeline has the others.
+const shownVersions = 10
+
+type serviceView struct {
+	*serviceRow
+	ID, Ports    string
+	Labels       []string
+	Version      uint64
+	Scale        *uint64 // the present number, if the user can change it
+	Actions      []link
+	Logs         bool
+	Picture      picture
+	Tasks        taskTable
+	Versions     []entry
+	MoreVersions bool
+	Runs         []runRow
+}
+
+type runRow struct {
+	*api.JobRun
+	State state
+}
+
+func service(ctx context.Context, q *request) (v serviceView, _ error) {
+	q.Section = "services"
+	s, err := resolve[*api.Service](ctx, q, kinds.Service(), "name")
+	if err != nil {
+		return v, err
+	}
+	v = serviceView{
+		serviceRow: rowOf(s), ID: s.ID, Version: s.Meta.Generation, Labels: labelsOf(s.Spec.Annotations.Labels),
+		Logs: q.mayReadLogs(), Runs: runsOf(s),
+	}
+	q.Title = v.Name
+	for _, column := range command.ViewOf(kinds.Service()).Columns {
+		if column.Title == "PORTS" {
+			v.Ports = column.Value(s)
+		}
+	}
+	nodes, err := rollout.NodesByID(ctx, q.client)
+	if err != nil {
+		return v, err
+	}
+	tasks, err := v.explain(ctx, q, nodes)
+	if err != nil {
+		return v, err
+	}
+	history, err := q.client.Objects().History(ctx, &holdfast.HistoryRequest{
+		Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Timeline: &holdfast.Timeline{}, Fields: true, Limit: shownVersions,
+	})
+	if err != nil {
+		return v, err
+	}
+	versions := &taskVersions{service: s, history: history.Versions, known: map[uint64]string{}}
+	states := taskStates(s, tasks, nodes)
+	v.Picture, v.Tasks = pictureOf(tasks, nodes, states, versions), tableOf(q, tasks, nodes, states, versions.of)
+	v.MoreVersions = history.Continue != ""
+	for _, one := range history.Versions {
+		e := entryOf(one)
+		if e.Present = one.Number == v.Version && one.Action != holdfast.Action_ACTION_REMOVE; !e.Present && q.mayGoBack() {
+			e.Action = new(rollbackLink(s.ID, one.Number))
+		}
+		v.Versions = append(v.Versions, e)
+	}
+	v.offer(q, history.Versions)
+	return v, nil
+}
+
+// offer adds what the user can do with the service.
+func (v *serviceView) offer(q *request, history []*holdfast.Version) {
+	s := v.service
+	// By default, back to the last version whose tasks differ: one that was only scaled has the same fault.
+	if i := slices.IndexFunc(history, func(earlier *holdfast.Version) bool {
+		spec := &earlier.Object.GetService().Spec
+		return earlier.Number < v.Version && !spec.Equal(&s.Spec) && !kinds.OnlyScales(spec, &s.Spec)
+	}); i >= 0 && q.mayGoBack() {
+		v.Actions = append(v.Actions, rollbackLink(s.ID, history[i].Number))
+	}
+	if !q.mayChange() {
+		return
+	}
+	if progress.IsPaused(s.UpdateStatus) {
+		v.Actions = append(v.Actions, link{"Resume…", address("do", "action", "resume", "id", s.ID)})
+	} else if v.Updating {
+		v.Actions = append(v.Actions, link{"Pause…", address("do", "action", "pause", "id", s.ID)})
+	}
+	if s.Spec.GetReplicated() != nil || s.Spec.GetReplicatedJob() != nil {
+		v.Scale = new(progress.WantedSlots(s))
+	}
+}
+
+func rollbackLink(id string, version uint64) link {
+	return link{"Roll back to v" + decimal(version) + "…", address("do", "action", "rollback", "id", id, "version", decimal(version))}
+}
+
+func runsOf(s *api.Service) (rows []runRow) {
+	for _, run := range s.JobRuns {
+		row := runRow{run, state{idle, kinds.Word(run.Outcome)}}
+		switch {
+		case run.Outcome == api.JobRun_RUNNING:
+			row.State.Level = busy
+		case run.Outcome == api.JobRun_COMPLETE:
+			row.State.Level = good
+		case run.Outcome == api.JobRun_FAILED && run == kinds.LastRun(s):
+			row.State.Level = bad
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}

@@ -1,0 +1,136 @@
+package page
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+)
+
+type stackRow struct {
+	*holdfast.Stack
+	State   state // of its services now
+	Outcome state // of its newest release
+}
+
+// stackRows returns all stacks. services are those of the whole cluster.
+func stackRows(ctx context.Context, q *request, services []*serviceRow) ([]stackRow, error) {
+	r, err := q.client.Stacks().List(ctx, &holdfast.ListStacksRequest{})
+	of := map[string][]*serviceRow{}
+	for _, s := range services {
+		of[s.Stack] = append(of[s.Stack], s)
+	}
+	var rows []stackRow
+	for _, s := range r.GetStacks() {
+		now := stackState(of[s.Name])
+		rows = append(rows, stackRow{s, now, outcomeOf(s.Release, now.IsProblem())})
+	}
+	return rows, err
+}
+
+func stackState(services []*serviceRow) state {
+	count := map[level]int{}
+	for _, s := range services {
+		count[s.State.Level]++
+	}
+	troubled := fmt.Sprintf("%d of %d in trouble", count[bad]+count[warn], len(services))
+	switch {
+	case count[bad] > 0:
+		return state{bad, troubled}
+	case count[warn] > 0:
+		return state{warn, troubled}
+	case count[busy] > 0:
+		return state{busy, "changing"}
+	case count[good] > 0:
+		return state{good, "running"}
+	}
+	return state{idle, "no tasks"}
+}
+
+// outcomeOf sums a release up. Its failure is history unless it still hurts.
+func outcomeOf(r *holdfast.Release, hurts bool) state {
+	switch status := r.GetStatus(); {
+	case status == "failed" && hurts:
+		return state{bad, status}
+	case status == "pending":
+		return state{busy, status}
+	case status == "deployed":
+		return state{good, status}
+	}
+	return state{idle, r.GetStatus()}
+}
+
+func stacks(ctx context.Context, q *request) ([]stackRow, error) {
+	q.Title, q.Section = "Stacks", "stacks"
+	services, _, err := serviceRows(ctx, q, holdfast.Selector{})
+	if err != nil {
+		return nil, err
+	}
+	return stackRows(ctx, q, services)
+}
+
+type stackView struct {
+	Name     string
+	State    state
+	Services []*serviceRow
+	Releases []releaseRow // the newest first
+}
+
+type releaseRow struct {
+	*holdfast.Release
+	Outcome  state
+	Action   *link
+	Compare  string // the address that shows Diffs
+	Compared uint64 // the release before, if Diffs is set
+	Diffs    []diff
+	NoDiffs  string // why there are none
+}
+
+func stack(ctx context.Context, q *request) (v stackView, err error) {
+	q.Section = "stacks"
+	if v.Name, err = q.required("name"); err != nil {
+		return v, err
+	}
+	q.Title = v.Name
+	selected, err := q.number("release")
+	if err != nil {
+		return v, err
+	}
+	if v.Services, _, err = serviceRows(ctx, q, holdfast.Selector{Labels: map[string]string{kinds.StackLabel: v.Name}}); err != nil {
+		return v, err
+	}
+	v.State = stackState(v.Services)
+	history, err := q.client.Stacks().History(ctx, &holdfast.StackHistoryRequest{Name: v.Name})
+	if errkind.Is(err, errkind.NotFound) && len(v.Services) > 0 { // another tool has deployed it
+		return v, nil
+	}
+	for i, r := range slices.Backward(history.GetReleases()) {
+		newest := len(v.Releases) == 0
+		row := releaseRow{Release: r, Outcome: outcomeOf(r, newest && v.State.IsProblem())}
+		if (!newest || r.Status == uninstalled) && q.mayGoBack() {
+			number := decimal(r.Number)
+			row.Action = &link{"Roll back to release " + number + "…", address("do", "action", "release", "name", v.Name, "release", number)}
+		}
+		if i > 0 && !q.Viewer && !q.noLeader { // only the leader compares, and not for viewers
+			row.Compare = address("stack", "name", v.Name, "release", decimal(r.Number))
+		}
+		if row.Compare != "" && (r.Number == selected || selected == 0 && newest) {
+			row.compare(ctx, q, v.Name, history.Releases[i-1].Number)
+		}
+		v.Releases = append(v.Releases, row)
+	}
+	return v, err
+}
+
+// uninstalled is the status of the last release of a stack that was removed.
+const uninstalled = "uninstalled"
+
+func (row *releaseRow) compare(ctx context.Context, q *request, stack string, before uint64) {
+	r, err := q.client.Stacks().Compare(ctx, &holdfast.CompareStackRequest{Name: stack, From: before, To: row.Number})
+	if row.Compared, row.Diffs = before, diffsOf(r.GetObjects()); err != nil {
+		row.NoDiffs = err.Error()
+	}
+}

@@ -1,0 +1,77 @@
+package page
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/internal/task"
+)
+
+// maxTasks is the number of rows in a table of tasks.
+const maxTasks = 100
+
+// taskTable lists the present tasks, those in trouble first, apart from those that are history.
+type taskTable struct{ Present, Past some[taskRow] }
+
+type taskRow struct {
+	ID, Service, Name, Version, Error string
+	Node                              link
+	State                             state
+	Since                             *types.Timestamp
+	Logs                              string // the address, if there are any
+}
+
+// tableOf returns the table of tasks. version names what a task runs.
+func tableOf(
+	q *request, tasks []*api.Task, nodes map[string]*api.Node, states func(*api.Task) state, version func(*api.Task) string,
+) taskTable {
+	var present, past []*api.Task
+	var trouble int
+	for _, t := range tasks {
+		switch s := states(t); {
+		case s.Level == idle:
+			past = append(past, t)
+		case s.Level != good && trouble < maxTasks:
+			present, trouble = slices.Insert(present, trouble, t), trouble+1
+		default:
+			present = append(present, t)
+		}
+	}
+	slices.SortStableFunc(past, func(a, b *api.Task) int { return timeOf(kinds.InStateSince(b)).Compare(timeOf(kinds.InStateSince(a))) })
+	rows := func(all []*api.Task) some[taskRow] {
+		shown := first(all, maxTasks)
+		table := some[taskRow]{All: shown.All, More: shown.More}
+		for _, t := range shown.First {
+			row := taskRow{
+				ID: t.ID, Service: t.ServiceAnnotations.Name, Name: taskName(t), Version: version(t), Error: t.Status.Err,
+				State: states(t), Since: kinds.InStateSince(t), Node: link{Text: t.NodeID},
+			}
+			if n := nodes[t.NodeID]; n != nil {
+				row.Node = link{nodeName(n), address("node", "id", n.ID)}
+			}
+			if q.mayReadLogs() && mayHaveLogs(t) {
+				row.Logs = address("logs", "service", t.ServiceID, "task", t.ID)
+			}
+			table.First = append(table.First, row)
+		}
+		return table
+	}
+	return taskTable{rows(present), rows(past)}
+}
+
+// taskName returns SERVICE.SLOT, or SERVICE for a task without a slot.
+func taskName(t *api.Task) string {
+	name := cmp.Or(t.ServiceAnnotations.Name, t.ID)
+	if t.Slot == 0 {
+		return name
+	}
+	return name + "." + decimal(t.Slot)
+}
+
+func mayHaveLogs(t *api.Task) bool {
+	return t.Status.GetContainer().GetContainerID() != "" || task.Running(t)
+}

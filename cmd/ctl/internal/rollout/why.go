@@ -1,0 +1,71 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+)
+
+// statusPage is the number of services in one request for their status.
+const statusPage = 10_000
+
+// Why returns the lines of "ctl service why". The tasks are those of TasksOf.
+func Why(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) ([]string, error) {
+	lines := progress.Explain(s, tasks, nodes)
+	if progress.LacksSlots(s, tasks) { // the note of "service ls" says if that is because of the task limit
+		statuses, err := StatusesOf(ctx, c, []kinds.Object{s})
+		if err != nil {
+			return nil, err
+		}
+		if note := statuses[s.ID].GetNote(); note != "" && !slices.Contains(lines, note) {
+			lines = append(lines, note)
+		}
+	}
+	if len(kinds.NetworksOf(&s.Spec)) == 0 {
+		return lines, nil
+	}
+	networks, err := command.FindAs[*api.Network](ctx, c, kinds.Network(), holdfast.Selector{})
+	return append(lines, progress.Collisions(s, networks)...), err
+}
+
+// NodesByID returns all nodes.
+func NodesByID(ctx context.Context, c *client.Client) (map[string]*api.Node, error) {
+	all, err := command.FindAs[*api.Node](ctx, c, kinds.Node(), holdfast.Selector{})
+	nodes := make(map[string]*api.Node, len(all))
+	for _, n := range all {
+		nodes[n.ID] = n
+	}
+	return nodes, err
+}
+
+// Status has the numbers of a service's tasks, and why some are missing.
+type Status = api.ListServiceStatusesResponse_ServiceStatus
+
+// StatusesOf returns the status of each service, by its ID.
+func StatusesOf[T kinds.Object](ctx context.Context, c *client.Client, services []T) (map[string]*Status, error) {
+	statuses := map[string]*Status{}
+	for page := range slices.Chunk(services, statusPage) {
+		req := &api.ListServiceStatusesRequest{Notes: true}
+		for _, s := range page {
+			req.Services = append(req.Services, s.GetID())
+		}
+		r, err := c.Control().ListServiceStatuses(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		if len(r.Statuses) != len(page) {
+			return nil, fmt.Errorf("the manager sent the status of %d services instead of %d", len(r.Statuses), len(page))
+		}
+		for _, status := range r.Statuses {
+			statuses[status.ServiceID] = status
+		}
+	}
+	return statuses, nil
+}

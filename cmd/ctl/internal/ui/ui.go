@@ -1,0 +1,80 @@
+// Package ui has the command "ctl ui". Package page is what it serves.
+package ui
+
+import (
+	"context"
+	"net"
+	"net/netip"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/ca"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/page"
+	"holdfast/internal/cli"
+)
+
+type options struct {
+	port      uint16
+	noBrowser bool
+}
+
+// New returns the command.
+func New(env *command.Env) *cobra.Command {
+	o := &options{}
+	cmd := &cobra.Command{
+		Use:   "ui [flags]",
+		Short: "Show the cluster in a browser",
+		Long: `Show the cluster in a browser: what is wrong and why, who changed what, and the way back.
+
+The page is served on 127.0.0.1 until ctl is interrupted. Whoever has its address has your rights, so keep it to yourself.`,
+		Example: "  ctl ui\n  ctl --context prod ui\n  ctl ui --no-browser --port 8377    # behind ssh -L 8377:127.0.0.1:8377",
+		Args:    command.NoArgs,
+		RunE:    env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error { return o.run(ctx, env, c) }),
+	}
+	cmd.Flags().Uint16Var(&o.port, "port", 0, "listen on this `PORT` (default: a free one)")
+	cmd.Flags().BoolVar(&o.noBrowser, "no-browser", false, "only print the address")
+	return cmd
+}
+
+func (o *options) run(ctx context.Context, env *command.Env, c *client.Client) error {
+	cfg := page.Config{Client: c, Clock: env.Clock, TargetFlags: env.TargetFlags()}
+	var err error
+	if cfg.User, err = userOf(env); err != nil {
+		return err
+	}
+	server, err := page.New(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), o.port)
+	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(addr))
+	if err != nil {
+		return &cli.UsageError{Msg: err.Error(), Hint: "choose another --port, or none"}
+	}
+	defer l.Close()
+	url := server.URL(l.Addr())
+	if err := env.Printf("%s", url); err != nil {
+		return err
+	}
+	env.Notef("this address has your rights, so keep it to yourself; Ctrl-C ends the page")
+	if !o.noBrowser {
+		defer openBrowser(env, url)()
+	}
+	return server.Serve(ctx, l)
+}
+
+// userOf describes the user's certificate. It returns nil if there is none.
+func userOf(env *command.Env) (*ca.Certificate, error) {
+	file, err := env.Certificate()
+	if err != nil || len(file) == 0 {
+		return nil, err
+	}
+	bundle, err := ca.ParseBundle(file)
+	if err != nil {
+		return nil, err
+	}
+	user, err := ca.Describe(bundle.Chain)
+	return &user, err
+}

@@ -1,0 +1,189 @@
+package engines
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"holdfast/api"
+	"holdfast/client"
+	"holdfast/test/testcluster"
+)
+
+// pageSite is a cluster with one engine, and its page in a browser.
+type pageSite struct {
+	*managers
+	*browser
+	page  *testcluster.Page
+	image string
+}
+
+func newPageSite(t *testing.T, managers int) pageSite {
+	t.Helper()
+	chromium := findChromium(t)
+	t.Parallel()
+	machines := testcluster.NewMachines(t, managers+1)
+	e := newEngine(t, machines[managers])
+	s := pageSite{managers: newManagers(t, machines[:managers]), image: "app:1"}
+	e.must("tag", e.image(), s.image)
+	e.must("swarm", "join", "--token", strings.TrimSpace(s.ctl("cluster", "token", "worker", "-q")), machines[0].IP+":2377")
+	s.page = testcluster.OpenPage(t, "--socket", strings.Join(s.sockets, ","))
+	s.browser = newBrowser(t, chromium)
+	return s
+}
+
+func (s pageSite) must(args ...string) {
+	s.browser.t.Helper()
+	if r := s.machines[0].Ctl(append([]string{"--socket", strings.Join(s.sockets, ",")}, args...)...); r.Code != 0 {
+		s.browser.t.Fatalf("ctl %s: %+v", strings.Join(args, " "), r)
+	}
+}
+
+// TestPageThroughFailures follows a failing update to its reason and rolls it back, with the keyboard alone. Then the page goes on through
+// a killed leader, and says when the managers have no quorum, when none answers, and when ctl has ended.
+func TestPageThroughFailures(t *testing.T) {
+	s := newPageSite(t, 3)
+	s.must("service", "create", "--name", "web", "--replicas", "2", "--update-monitor", "3s", "--rollback-monitor", "1s", s.image, "hello")
+	s.open(s.page.URL)
+	s.sees("main", "Nothing is wrong now", "3 of 3 voters are up")
+
+	s.must("service", "update", "--detach", "--update-monitor", "1m", "-m", "try another mode", "--args", "exit", "web")
+	s.sees("#problems", "update failed Service web", "non-zero exit (3)")
+	s.follow("Service web")
+	s.sees("#slots", "v2 1 failed", "v1 1 running")
+	s.sees("#versions", "try another mode", `"hello" → "exit"`)
+	s.follow("Logs")
+	s.sees("#lines", "exit open /run/secrets/key", "hello open /run/secrets/key")
+	s.follow("web")
+	s.sees("#actions")
+	s.follow("Roll back to v1…")
+	s.sees("main", `"exit" → "hello"`, "service rollback web --to 1")
+	s.until(`document.activeElement.id == "reason"`)
+	s.press("it exits\r")
+	s.sees("#slots", "v3 2 running")
+	s.sees("#versions", "it exits")
+
+	// What the user has typed and opened outlasts each refresh, and so does the variable, unless the page is loaded again.
+	s.until(`(window.same = true, past.open = true, document.querySelector("[name=replicas]").select(), true)`)
+	s.press("7")
+	s.killLeader(func() {
+		s.must("service", "scale", "--detach", "web=3")
+		s.sees("#slots", "v4 3 running")
+	})
+	s.until(`window.same && past.open && document.activeElement.value == "7" && lost.hidden && !document.querySelector("#stale")`)
+
+	s.do(chromedp.EmulateViewport(360, 640))
+	s.until(`document.documentElement.scrollWidth <= 360`)
+	s.open(s.page.URL)
+	s.sees("main", "Nothing is wrong now", "3 of 3 voters are up") // the failed tasks are still there
+	s.until(`document.documentElement.scrollWidth <= 360`)
+	s.follow("web")
+	s.sees("#actions", "Scale…")
+
+	kill := func(p *testcluster.Process) {
+		if err := p.Signal(syscall.SIGKILL); err != nil {
+			t.Fatal(err)
+		}
+	}
+	kill(s.processes[0])
+	kill(s.processes[1])
+	s.sees("#stale", "no leader", "may be out of date")
+	s.until(`!document.querySelector("main button, main .button")`)
+	kill(s.processes[2])
+	s.sees("#lost", "Not live")
+	s.sees("#slots", "v4 3 running")
+	for i := range 2 {
+		s.processes[i] = s.machines[i].Start(s.flags[i]...)
+	}
+	s.until(`lost.hidden && !document.querySelector("#stale") && document.querySelector("#scale")`)
+	kill(s.page.Process)
+	s.sees("#lost", "ctl ui has ended")
+}
+
+// TestPageShowsMarkupAsText puts markup into each field that takes it, and visits all views that links lead to.
+func TestPageShowsMarkupAsText(t *testing.T) {
+	s := newPageSite(t, 1)
+	markup := func(field string) string { return `"'></title><injected onclick=x>` + field }
+	file := filepath.Join(t.TempDir(), "stack.yml")
+	for _, value := range []string{"one", markup("compose")} {
+		text := fmt.Sprintf("services: {api: {image: %q, environment: {A: %q}, deploy: {update_config: {monitor: 1s}}}}", s.image, value)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.must("stack", "deploy", "-m", markup("release"), "-c", file, "shop")
+	}
+	s.must("service", "create", "--detach", "--name", "web", "--label", "com.docker.stack.namespace="+markup("stack"), s.image, markup("log"))
+	s.must("service", "create", "--detach", "--name", "job", "--mode", "replicated-job", "--restart-condition", "none",
+		"--entrypoint", "/"+strings.NewReplacer(" ", "-", `"`, "", "'", "").Replace(markup("error")), s.image)
+	label := strings.ReplaceAll(markup("key"), "=", "") + "=" + markup("label")
+	s.must("service", "update", "-d", "-m", markup("message"), "--label-add", label, "--container-label-add", "a="+markup("value"), "web")
+	s.must("node", "update", "--label-add", "a="+markup("node"), s.workerID())
+	s.page.Await("service?name=job", "run failed")
+	s.page.Await("logs?service=web", "log")
+
+	seen, texts := map[string]bool{}, ""
+	query := "?text=" + strings.ReplaceAll(markup("search"), " ", "+") + "&actor=<injected>&id=<injected>"
+	root := s.page.URL
+	open := []string{root, root + "changes" + query, root + "services" + query, root + "service?name=<injected>missing"}
+	for ; len(open) > 0; open = open[1:] {
+		if seen[open[0]] {
+			continue
+		}
+		seen[open[0]] = true
+		s.open(open[0])
+		found, err := chromedp.Run(s.tab, chromedp.Evaluate[struct {
+			Injected bool
+			Text     string
+			Links    []string
+		}](`({
+			Injected: Boolean(document.querySelector("injected, [onclick]")),
+			Text: document.body.textContent + [...document.querySelectorAll("input")].map(i => i.value).join(),
+			Links: [...document.links].map(a => a.href.split("#")[0]),
+		})`))
+		if err != nil || found.Injected {
+			t.Fatalf("%s: markup became an element: %v, %v", open[0], found.Injected, err)
+		}
+		texts, open = texts+found.Text, append(open, found.Links...)
+	}
+	for field := range strings.FieldsSeq("compose release stack log error message key label value node search missing") {
+		if !strings.Contains(texts, "x>"+field) && !strings.Contains(texts, "<injected>"+field) {
+			t.Errorf("none of %d views shows the markup in %s", len(seen), field)
+		}
+	}
+
+	// Even markup that got through could run no script.
+	s.until(`(document.body.append(Object.assign(document.createElement("script"), {text: "window.ran = true"})), !window.ran)`)
+}
+
+func (m *managers) workerID() (id string) {
+	m.t.Helper()
+	testcluster.Wait(m.t, "a worker", func(ctx context.Context) error {
+		all, err := client.Collect(m.client.Nodes(ctx, &api.ListNodesRequest_Filters{Roles: []api.NodeRole{api.NodeRole_WORKER}}))
+		if err != nil || len(all) == 0 {
+			return fmt.Errorf("there is none: %w", err)
+		}
+		id = all[0].ID
+		return nil
+	})
+	return id
+}
+
+// rollBackInPage rolls a service of the followed swarm back with "ctl ui", which offers no other change.
+func (f *follower) rollBackInPage(service, version string) {
+	f.t.Helper()
+	p := testcluster.OpenPage(f.t, "--socket", f.socket)
+	p.Await("", "follows a Docker swarm", service+" running", "The swarm's leader is")
+	view := p.Await("service?name="+service, "v3 2 running")
+	if strings.Contains(view.Text(), "Scale") {
+		f.t.Errorf("the page offers to scale a service of the swarm: %s", view.Text())
+	}
+	if done := p.Confirm(p.Follow(view, "Roll back to "+version+"…"), "from the page"); !strings.Contains(done.Text(), "from the page") {
+		f.t.Errorf("after the rollback, the page says: %s", done.Text())
+	}
+}
