@@ -53,6 +53,8 @@ func newManagers(t *testing.T) *managers {
 		Store: m.store, ClusterID: clusterID, HasLeader: func() bool { return true }, Starts: func(context.Context, string) {},
 		Read: func(context.Context) (store.ReadTx, error) { return m.store.Root(), nil },
 		Report: func(ctx context.Context, r *holdfast.WorkersReport) error {
+			// The way to the leader takes time. Without it, a delay that a report begins would end just before a tick, and Swarm's just after.
+			time.Sleep(10 * time.Millisecond)
 			_, err := m.workers.Load().Report(ctx, r)
 			return err
 		},

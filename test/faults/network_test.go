@@ -29,6 +29,7 @@ func TestNetwork(t *testing.T) {
 	testcluster.Wait(t, "a join command", func(context.Context) error {
 		r := machines[0].Ctl("--socket", socket, "cluster", "token", "manager")
 		_, command, found := strings.Cut(r.Out, "    managerd ")
+		command, _, _ = strings.Cut(command, "\n")
 		if join = strings.Fields(command); !found {
 			return fmt.Errorf("%+v", r)
 		}

@@ -183,7 +183,7 @@ func (y *year) fill() {
 	m.Start()
 }
 
-// expire plays that all managers were off for months. The first one comes back a day before its certificate ends, without its disk for backups.
+// expire plays that all managers were off for months. The first one comes back a day before its certificate ends, and cannot write backups.
 func (y *year) expire() {
 	y.ctl("ctl cluster snapshot save --recipient age1… prod.backup")
 	root, all := y.authority(), y.Running()
@@ -204,7 +204,7 @@ func (y *year) expire() {
 	}
 	y.alerts("NoLeader")
 	first, usual := all[0], all[0].Args
-	first.Args = append(first.Args, "--backup-dir", filepath.Join(y.dir, "key.txt", "not-mounted"))
+	first.Args = append(first.Args, "--backup-dir", "/proc") // not even root can create a file there
 	first.Launch()
 	y.alerts("NoLeader", "CertificateExpires", "BackupTooOld")
 	first.Stop()

@@ -1,0 +1,2 @@
+// Package install tests what users do before they have a cluster: make install, and a program of their own with the Go client.
+package install
