@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"filippo.io/age"
+
 	"holdfast/test/testcluster"
 )
 
@@ -186,5 +188,32 @@ func TestPageOpensBrowser(t *testing.T) {
 	}
 	if _, err := os.Stat(file); !os.IsNotExist(err) {
 		t.Errorf("%s is left: %v", file, err)
+	}
+}
+
+// The page learns of changes from its watch, and the leader of backups from the manager that makes them.
+func TestPageIsTold(t *testing.T) {
+	t.Parallel()
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fleet{Cluster: testcluster.New(t, 1), t: t}
+	second := f.Add()
+	second.Args = []string{"--backup-dir", t.TempDir(), "--backup-key", key.Recipient().String()}
+	second.Start()
+	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
+	p.Await("", "2 of 2 voters", "Backups up to date", "ago by m2")
+
+	count := func() string { return regexp.MustCompile(`data-count="\d+"`).FindString(p.Get("").HTML) }
+	for i := range 3 { // the start of the watch counts, too
+		before := count()
+		f.change("secret", "create", fmt.Sprint("key", i), f.write("key", "data"))
+		testcluster.Wait(t, "another count", func(context.Context) error {
+			if count() == before {
+				return fmt.Errorf("it is %s", before)
+			}
+			return nil
+		})
 	}
 }
