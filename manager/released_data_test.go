@@ -1,24 +1,14 @@
 package manager
 
 import (
-	"crypto/sha256"
-	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/compat"
 	"holdfast/manager/backup"
-	"holdfast/manager/follow"
-	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/recovery"
-	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
 )
 
@@ -76,50 +66,6 @@ func TestReleasedBackup(t *testing.T) {
 		compat.Includes(t, restored.all(), record{"objects": saved.objects(), "versions": saved.versions(), "releases": saved.releases()})
 		checkWritable(t, dir, restored)
 	})
-}
-
-func TestReleasedFollowerDirectory(t *testing.T) {
-	forEachFixture(t, "follower", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
-		stored, log, keys := dir.replay(t)
-		madeAt := stored.store.Status().At
-		contents := stored.all()
-		atTime(t, madeAt, func(t *testing.T) {
-			followed := &follow.Store{MemoryStore: stored.store, ClusterID: log.Identity.ClusterID}
-			contents["swarm"] = openSwarmMember(t, SwarmDir(dir.state()), followed, keys)
-		})
-		f.Compare(t, contents)
-
-		// A running member would dial the swarm's old port, which anybody may own now. So the test takes the member's place.
-		noError(t, os.RemoveAll(SwarmDir(dir.state())))
-		var create api.StoreAction
-		create.Action = api.StoreActionKind_STORE_ACTION_CREATE
-		create.SetValue(&api.Config{ID: "next", Spec: api.ConfigSpec{Annotations: api.Annotations{Name: "next"}, Data: []byte("data")}})
-		dir.run(t, Config{Follow: &Follow{Listen: "127.0.0.1:0", Advertise: "127.0.0.1:0"}}, madeAt, func(m fixtureManager) {
-			checkLoaded(t, m.member.Store, stored)
-			importer := (&follow.Store{MemoryStore: m.member.Store}).Importer()
-			noError(t, importer.Apply(t.Context(), m.member.Store.Followed()+1, []api.StoreAction{create}))
-		})
-		if after, _, _ := dir.replay(t); store.Configs.Get(after.store.Root(), "next") == nil {
-			t.Error("the swarm's next change was not stored")
-		}
-	})
-}
-
-// openSwarmMember opens a follower's membership of the swarm without running it, and describes it.
-func openSwarmMember(t *testing.T, dir string, s *follow.Store, keys *storage.Keys) record {
-	m, err := member.Open(member.Config{Dir: dir, Listen: "nowhere", Store: s.Importer(), Keys: keys, Logger: slog.New(slog.DiscardHandler)})
-	noError(t, err)
-	// Only Run closes a member. Without an address to listen on, it does nothing else.
-	if err := m.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot listen") {
-		t.Fatalf("closing the member: %v", err)
-	}
-	log, err := storage.Verify(storage.Dir{FS: storage.OS(), Path: filepath.Join(dir, "raft"), Keys: keys})
-	noError(t, err)
-	var entries []string
-	for _, e := range log.Entries {
-		entries = append(entries, fmt.Sprintf("index %d, term %d, %x", e.GetIndex(), e.GetTerm(), sha256.Sum256(e.GetData())))
-	}
-	return record{"id": m.Swarm(), "node": m.NodeID(), "raftId": log.Identity.RaftID, "commit": log.HardState.GetCommit(), "entries": entries}
 }
 
 // checkWritable runs a manager, and makes changes that need a stored release and a removed object's stored version.

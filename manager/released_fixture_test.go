@@ -28,6 +28,7 @@ type fixtureDir string
 type fixtureManager struct {
 	*Manager
 	client *client.Client
+	remote string // the address of its remote API
 }
 
 func forEachFixture(t *testing.T, name string, test func(*testing.T, compat.Fixture, fixtureDir)) {
@@ -58,15 +59,15 @@ func (d fixtureDir) replay(t *testing.T) (storeDump, *storage.State, *storage.Ke
 }
 
 // run starts a manager whose clock begins at now, unlocks it if necessary, calls use, and stops it. The manager is the only
-// member of its cluster, so it dials nothing but its own new port.
+// member of its cluster, so it dials nothing but its own new port and the unused loopback port of a manager engine.
 func (d fixtureDir) run(t *testing.T, cfg Config, now time.Time, use func(fixtureManager)) {
 	t.Helper()
-	started, ready := time.Now(), make(chan *Manager, 1)
+	started, ready := time.Now(), make(chan fixtureManager, 1)
 	var m *Manager
 	cfg.StateDir, cfg.Control, cfg.Remote, cfg.Hostname = d.state(), d.file("control.sock"), "127.0.0.1:0", "manager1"
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.clock = func() time.Time { return now.Add(time.Since(started)) }
-	cfg.Ready = func(Ready) { ready <- m }
+	cfg.Ready = func(r Ready) { ready <- fixtureManager{Manager: m, remote: r.Remote} }
 	locked := false
 	if dir, err := statedir.OpenStopped(d.state(), func() ([]byte, error) { locked = true; return nil, io.EOF }); !locked {
 		noError(t, err)
@@ -96,7 +97,8 @@ func (d fixtureDir) run(t *testing.T, cfg Config, now time.Time, use func(fixtur
 	}
 	select {
 	case m := <-ready:
-		use(fixtureManager{m, c})
+		m.client = c
+		use(m)
 		if err := m.member.Node.WaitFor(ctx, func() bool { return m.member.Store.ClusterFormat() == store.Format }); err != nil {
 			t.Errorf("the cluster stays in format %d: %v", m.member.Store.ClusterFormat(), err)
 		}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -20,24 +19,30 @@ type Fixture struct {
 	path    string // without the extension
 }
 
-// Fixtures returns each release's fixture with a name, such as "backup". It fails the test if any fixture is damaged or missing.
+// Fixtures returns the fixtures with a name, such as "backup", from each release that has one. It fails the test if no release has one, or
+// if any fixture is damaged or missing.
 func Fixtures(t testing.TB, name string) []Fixture {
 	t.Helper()
 	dir := filepath.Join(testdata(t), "stored")
-	releases, err := verifySums(dir)
+	files, err := verifySums(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var all []Fixture
-	for _, release := range releases {
-		all = append(all, Fixture{Release: release, path: filepath.Join(dir, release, name)})
+	for _, file := range files {
+		if release := filepath.Dir(file); filepath.Base(file) == name+".tar.gz" {
+			all = append(all, Fixture{Release: release, path: filepath.Join(dir, release, name)})
+		}
+	}
+	if len(all) == 0 {
+		t.Fatalf("no release has the fixture %s", name)
 	}
 	return all
 }
 
-// verifySums checks the files that SHA256SUMS lists, and returns their releases. Opening a fixture would not notice all damage:
+// verifySums checks the files that SHA256SUMS lists, and returns their names. Opening a fixture would not notice all damage:
 // a manager replaces a bad certificate, for example.
-func verifySums(dir string) (releases []string, err error) {
+func verifySums(dir string) (files []string, err error) {
 	lines, err := readLines(filepath.Join(dir, "SHA256SUMS"))
 	if err != nil {
 		return nil, err
@@ -51,9 +56,9 @@ func verifySums(dir string) (releases []string, err error) {
 		if fmt.Sprintf("%x", sha256.Sum256(data)) != sum {
 			return nil, fmt.Errorf("fixture %s differs from what was released; restore it from version control", name)
 		}
-		releases = append(releases, filepath.Dir(name))
+		files = append(files, name)
 	}
-	return slices.Compact(releases), nil
+	return files, nil
 }
 
 // Unpack returns a temporary directory with the fixture's files. Its path is short enough for a unix socket.
