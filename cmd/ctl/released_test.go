@@ -21,6 +21,16 @@ func TestReleasedCommands(t *testing.T) {
 	compat.Check(t, "ctl", compat.Commands(newRoot(&command.Env{Clock: time.Now})))
 }
 
+func TestHelpListsAllFlags(t *testing.T) {
+	compat.CheckHelp(t, newRoot(&command.Env{Clock: time.Now}), func(args ...string) string {
+		var stdout, stderr strings.Builder
+		if code := run(args, cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr}, nil, time.Now); code != 0 {
+			t.Errorf("ctl %s: exit code %d: %s", strings.Join(args, " "), code, &stderr)
+		}
+		return stdout.String()
+	})
+}
+
 // TestReleasedOutput checks which document each command prints. The fields of nested and omitted values are left to
 // TestReleasedJSONFields and TestReleasedProtos.
 func TestReleasedOutput(t *testing.T) {

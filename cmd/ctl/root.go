@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holdfast/cmd/ctl/cluster"
 	"holdfast/cmd/ctl/config"
@@ -90,21 +91,28 @@ begins with them.`
 func printUsage(env *command.Env, cmd *cobra.Command) error {
 	var b strings.Builder
 	group := cmd.HasAvailableSubCommands()
+	// A command with subcommands can also do something itself. It then has flags of its own.
+	runs := !group || cmd.HasParent() && hasOwnFlags(cmd)
+	if runs {
+		fmt.Fprintf(&b, "Usage: %s\n", cmd.UseLine())
+	}
 	if group {
-		fmt.Fprintf(&b, "Usage: %s COMMAND\n\nCommands:\n", cmd.CommandPath())
+		label := "Usage:"
+		if runs {
+			label = "      "
+		}
+		fmt.Fprintf(&b, "%s %s COMMAND\n\nCommands:\n", label, cmd.CommandPath())
 		for _, sub := range cmd.Commands() {
 			if sub.IsAvailableCommand() {
 				fmt.Fprintf(&b, "  %-*s  %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 			}
 		}
-	} else {
-		fmt.Fprintf(&b, "Usage: %s\n", cmd.UseLine())
 	}
 	if cmd.HasExample() {
 		fmt.Fprintf(&b, "\nExamples:\n%s\n", cmd.Example)
 	}
 	width := env.Streams.Width()
-	if !group || !cmd.HasParent() {
+	if runs || !cmd.HasParent() {
 		fmt.Fprintf(&b, "\nFlags:\n%s", cmd.LocalNonPersistentFlags().FlagUsagesWrapped(width))
 		fmt.Fprintf(&b, "\nGlobal flags:\n%s", cmd.Root().PersistentFlags().FlagUsagesWrapped(width))
 	}
@@ -116,4 +124,10 @@ func printUsage(env *command.Env, cmd *cobra.Command) error {
 	}
 	_, err := cmd.OutOrStdout().Write([]byte(b.String()))
 	return err
+}
+
+// hasOwnFlags reports whether a command has another local flag than --help.
+func hasOwnFlags(cmd *cobra.Command) (found bool) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { found = found || f.Name != "help" })
+	return found
 }

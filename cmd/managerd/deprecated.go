@@ -3,6 +3,7 @@ package main
 import (
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
@@ -39,4 +40,25 @@ func (d *deprecatedFlags) apply(cfg *manager.Config) error {
 		cfg.ReadyTimeout = d.readyTimeout
 	}
 	return nil
+}
+
+// advice is the annotation of a flag that deprecate has marked.
+const advice = "advice"
+
+// deprecate hides flags that a command still accepts, and makes warnOfDeprecated print some advice for them.
+func deprecate(f *pflag.FlagSet, text string, names ...string) {
+	for _, name := range names {
+		flag := f.Lookup(name)
+		flag.Hidden, flag.Usage, flag.Annotations = true, "deprecated: "+text, map[string][]string{advice: {text}}
+	}
+}
+
+// warnOfDeprecated prints a warning for each deprecated flag on the command line. Call it before the environment is read, since all
+// commands share the same variables.
+func warnOfDeprecated(cmd *cobra.Command) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		for _, text := range f.Annotations[advice] {
+			cmd.PrintErrf("warning: --%s is deprecated for %s: %s\n", f.Name, cmd.CommandPath(), text)
+		}
+	})
 }

@@ -74,7 +74,7 @@ func (p *program) followCommand() *cobra.Command {
 		},
 	}
 	o.addSwarmFlags(cmd.Flags())
-	cmd.Flags().Lookup("listen-gossip").Hidden = true // it is for clusters that run containers themselves
+	deprecate(cmd.Flags(), "a follower runs no containers, so it needs no gossip", "listen-gossip")
 	cmd.Flags().Lookup("listen-remote-api").DefValue = defaultFollowRemote
 	o.remote, o.gossip = defaultFollowRemote, noGossip
 	cmd.Flags().BoolVar(&o.leave, "leave", false, "stop following, and remove the follower's node from the swarm")
@@ -87,12 +87,10 @@ func (o *following) addSwarmFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.swarmTokenFile, "token-file", "", "`FILE` with that token, or - for standard input")
 	f.StringVar(&o.engine.DataRoot, "engine-data-root", "/var/lib/docker", "data-root of the Docker Engine on this machine")
 	f.StringVar(&o.engine.ExecRoot, "engine-exec-root", "/var/run/docker", "exec-root of the Docker Engine on this machine")
-	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm, "HOST:PORT at which a follower of an earlier release listens while it votes")
-	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "the same, as the swarm's managers see it")
+	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm, "HOST:PORT at which a follower of release 0.2.0 listens until it gives up its vote")
+	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "HOST:PORT at which the swarm's managers reach such a follower")
 	f.BoolVarP(&o.yes, "yes", "y", false, "go on without asking")
-	for _, name := range []string{"join-addr", "join-token", "join-token-file", "listen-swarm-api", "advertise-swarm-api"} {
-		f.Lookup(name).Hidden = true
-	}
+	deprecate(f, "name the swarm with the argument HOST:PORT, and with --token or --token-file", "join-addr", "join-token", "join-token-file")
 }
 
 func exists(path string) bool {

@@ -1,10 +1,7 @@
 package main
 
 import (
-	"slices"
-
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
 	"holdfast/manager"
@@ -44,11 +41,11 @@ func (p *program) joinCommand() *cobra.Command {
 		},
 	}
 	o.addFlags(cmd.Flags())
-	hideAllBut(cmd.Flags(), "state-dir", "listen-remote-api", "advertise-remote-api", "join-token-file", "replace", "hostname")
+	deprecate(cmd.Flags(), "the argument names the manager to join", "join-addr")
+	deprecate(cmd.Flags(), "pass it to managerd when you start the manager",
+		"listen-gossip", "listen-metrics", "listen-docker-api", "docker-api-group", "docker-engine", "audit-log",
+		"backup-dir", "backup-key", "backup-every", "backup-keep",
+		"handshake-timeout", "max-anonymous", "max-anonymous-per-address", "max-anonymous-streams", "max-anonymous-calls")
 	cmd.Flags().Lookup("log-level").DefValue, o.logLevel = "warn", "warn"
 	return cmd
-}
-
-func hideAllBut(f *pflag.FlagSet, names ...string) {
-	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = !slices.Contains(names, flag.Name) })
 }

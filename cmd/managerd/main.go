@@ -57,7 +57,10 @@ func (p *program) rootCommand() *cobra.Command {
 	if root.Version = build.Version; build.Revision != "" {
 		root.Version += "\ncommit " + build.Revision
 	}
-	root.PersistentPreRunE = fromEnvironment
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		warnOfDeprecated(cmd)
+		return fromEnvironment(cmd, args)
+	}
 	root.AddCommand(p.initCommand(), p.joinCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(),
 		p.exportCommand(), p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand(),
 		p.takeOverCommand(), p.handBackCommand())

@@ -22,4 +22,5 @@ func TestReleasedCommands(t *testing.T) {
 		}
 	}
 	compat.Check(t, "managerd", lines)
+	compat.CheckHelp(t, (&program{}).rootCommand(), output)
 }

@@ -88,6 +88,8 @@ func (p *program) takeOverCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	o.addSwarmFlags(f)
+	deprecate(f, "use --listen-remote-api", "listen-swarm-api")
+	deprecate(f, "use --advertise-remote-api", "advertise-swarm-api")
 	f.Lookup("listen-remote-api").DefValue, o.remote = defaultSwarm, defaultSwarm
 	f.BoolVar(&o.dryRun, "dry-run", false, "only say what would change")
 	f.StringSliceVar(&o.accept, "accept", nil, "go on although the object with this `NAME` does not stay as it is; can be repeated")

@@ -2,6 +2,9 @@ package compat
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
+	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -32,4 +35,27 @@ func Commands(cmd *cobra.Command) []string {
 		lines = append(lines, Commands(sub)...)
 	}
 	return lines
+}
+
+// CheckHelp fails the test for each flag that the help of its command does not list, unless the flag is deprecated. help runs the program
+// with some arguments, and returns what it prints.
+func CheckHelp(t testing.TB, cmd *cobra.Command, help func(args ...string) string) {
+	t.Helper()
+	if cmd.Hidden {
+		return
+	}
+	text := help(append(strings.Fields(cmd.CommandPath())[1:], "--help")...)
+	check := func(f *pflag.Flag) {
+		listed := regexp.MustCompile(`(?m)^ +(-\w, )?--` + regexp.QuoteMeta(f.Name) + `[ \[]`).MatchString(text)
+		if !listed && !strings.HasPrefix(f.Usage, "deprecated:") {
+			t.Errorf("%s --help does not list --%s", cmd.CommandPath(), f.Name)
+		}
+	}
+	cmd.LocalFlags().VisitAll(check)
+	if cmd.HasAvailableLocalFlags() || !cmd.HasSubCommands() { // a group only names its commands
+		cmd.InheritedFlags().VisitAll(check)
+	}
+	for _, sub := range cmd.Commands() {
+		CheckHelp(t, sub, help)
+	}
 }
