@@ -3,6 +3,7 @@ package ca
 import (
 	"bytes"
 	"crypto/x509"
+	"encoding/hex"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -47,6 +48,14 @@ func Describe(chain []byte) (Certificate, error) {
 func (c Certificate) IssuedBy(root []byte) bool {
 	all, err := parse(root)
 	return err == nil && c.leaf != nil && bytes.Equal(all[0].SubjectKeyId, c.leaf.AuthorityKeyId)
+}
+
+// IssuerKeyID returns the ID of the key that has signed the certificate, in the form of KeyID.
+func (c Certificate) IssuerKeyID() string {
+	if c.leaf == nil {
+		return ""
+	}
+	return hex.EncodeToString(c.leaf.AuthorityKeyId)
 }
 
 // Issuer returns the subject and the public key of the certificate that has signed this bundle's, both in DER. Engines report them, so that a

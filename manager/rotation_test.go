@@ -2,8 +2,11 @@ package manager_test
 
 import (
 	"bytes"
+	"context"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -57,20 +60,26 @@ func (g *group) waitRotated(old []byte, which ...int) []byte {
 		return c.RootCA.RootRotation == nil && string(root) != string(old)
 	})
 	for _, i := range which {
-		eventually(g.t, func() bool {
-			data, err := os.ReadFile(filepath.Join(g.configs[i].StateDir, "certificate.pem"))
-			if err != nil {
-				g.t.Fatal(err)
-			}
-			b, err := ca.ParseBundle(data)
-			if err != nil {
-				g.t.Fatal(err)
-			}
-			d, err := ca.Describe(b.Chain)
-			return err == nil && d.IssuedBy(root) && string(b.Roots) == string(root)
-		})
+		g.waitForCertificate(i, root)
 	}
 	return root
+}
+
+// waitForCertificate waits until a manager has stored a certificate of a root, and trusts only that root.
+func (g *group) waitForCertificate(i int, root []byte) {
+	g.t.Helper()
+	eventually(g.t, func() bool {
+		data, err := os.ReadFile(filepath.Join(g.configs[i].StateDir, "certificate.pem"))
+		if err != nil {
+			g.t.Fatal(err)
+		}
+		b, err := ca.ParseBundle(data)
+		if err != nil {
+			g.t.Fatal(err)
+		}
+		d, err := ca.Describe(b.Chain)
+		return err == nil && d.IssuedBy(root) && string(b.Roots) == string(root)
+	})
 }
 
 func TestRotation(t *testing.T) {
@@ -113,6 +122,43 @@ func TestReturnsAfterRotation(t *testing.T) {
 			g.waitRotated(nil, 2)
 		})
 	}
+}
+
+// A rotation can end before a manager has received the certificate that was issued to it. That manager must not need the others to get
+// one: after a restart they are locked, and wait for a manager whose certificate they accept.
+func TestLostCertificateOfRotation(t *testing.T) {
+	g := newGroup(t)
+	file := filepath.Join(g.configs[0].StateDir, "certificate.pem")
+	before, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := g.cluster(0).RootCA.CACert
+	g.rotate(0)
+	root := g.waitRotated(old, 0, 1, 2)
+	g.change(0, nil, func(c *api.Cluster) { c.Spec.Raft.SnapshotInterval++ }) // its log now says that the end is committed
+	for i := range g.running {
+		g.stop(i)
+	}
+	if err := os.WriteFile(file, before, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg := g.configs[0]
+	cfg.Control, cfg.Remote, cfg.Logger = filepath.Join(t.TempDir(), "s"), "127.0.0.1:0", slog.New(slog.DiscardHandler)
+	alone, err := manager.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	running.Go(func() {
+		if err := alone.Run(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	g.waitForCertificate(0, root)
 }
 
 // The old authority stays until all workers have certificates of the new one.

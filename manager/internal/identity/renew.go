@@ -3,6 +3,7 @@ package identity
 import (
 	"bytes"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -77,6 +78,11 @@ func (k *Keeper) updateCertificate(ctx context.Context, c *api.Cluster, due bool
 		// The others refuse the certificate. So managers that were all off for long depend on nobody to find each other.
 		return k.signAnew(c, b.Key)
 	}
+	if isOfRetiredRoot(c, b) {
+		// The rotation has ended because the leader had issued a certificate, but the reply was lost. The others refuse the old
+		// certificate now, and may all be locked, so that none of them could issue another one.
+		return k.signAnew(c, b.Key)
+	}
 	if ok, err := k.settled(b, due); err != nil || ok {
 		return false, err
 	}
@@ -99,6 +105,13 @@ func (k *Keeper) updateCertificate(ctx context.Context, c *api.Cluster, due bool
 		return false, k.use(b)
 	}
 	return true, k.renewThroughLeader(ctx, b)
+}
+
+// isOfRetiredRoot reports whether a certificate was signed by a root that the cluster has replaced. A root that the cluster does not know
+// is a later one, of which a manager that is catching up has not heard yet.
+func isOfRetiredRoot(c *api.Cluster, b ca.Bundle) bool {
+	described, err := ca.Describe(b.Chain)
+	return err == nil && slices.Index(c.RootCA.KeyIDs, described.IssuerKeyID()) > 0 // the first is the present root
 }
 
 func (k *Keeper) signAnew(c *api.Cluster, key []byte) (renewed bool, err error) {
