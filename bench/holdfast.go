@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -260,7 +261,8 @@ func (c managerClient) watch(ctx context.Context, prefix string, n int, seen fun
 	}
 	for range n {
 		create := &hf.CreateWatcher{Kinds: []hf.Kind{hf.Kind_KIND_SERVICE}, Selector: hf.Selector{NamePrefixes: []string{prefix}}}
-		if err := s.Send(&hf.WatchRequest{Request: &hf.WatchRequest_Create{Create: create}}); err != nil {
+		err := s.Send(&hf.WatchRequest{Request: &hf.WatchRequest_Create{Create: create}})
+		if err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and Recv says why
 			return err
 		}
 	}

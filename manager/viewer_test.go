@@ -1,6 +1,8 @@
 package manager_test
 
 import (
+	"errors"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -42,7 +44,7 @@ func reads(t *testing.T, config, cluster string) map[string]func(conn *grpc.Clie
 				return nil, err
 			}
 			err = stream.Send(&holdfast.WatchRequest{Request: &holdfast.WatchRequest_Create{Create: &holdfast.CreateWatcher{Initial: true}}})
-			if err != nil {
+			if err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and Recv says why
 				return nil, err
 			}
 			for {

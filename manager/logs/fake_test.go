@@ -2,7 +2,9 @@ package logs_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -31,6 +33,8 @@ import (
 
 // fixture is a cluster of managers, which share a store and reach each other through memory.
 type fixture struct {
+	relaysBreak bool // the connections between managers end just before a request is sent
+
 	t        *testing.T
 	store    *store.MemoryStore
 	managers map[string]*manager // by name, which is the address, too
@@ -66,7 +70,13 @@ func (f *fixture) serve(name string) *manager {
 	api.RegisterLogsServer(m.server, logs.New(logs.Config{
 		Store: f.store, Own: b, Self: name, Read: func(context.Context) (store.ReadTx, error) { return f.store.Root(), nil },
 		Dial: func(ctx context.Context, addr string) (logs.Relay, error) {
-			return holdfast.NewWorkerLogsClient(f.managers[addr].conn).Relay(ctx)
+			ctx, end := context.WithCancel(ctx)
+			f.t.Cleanup(end)
+			relay, err := holdfast.NewWorkerLogsClient(f.managers[addr].conn).Relay(ctx)
+			if f.relaysBreak {
+				return breakingRelay{relay, end}, err
+			}
+			return relay, err
 		},
 	}))
 	l := bufconn.Listen(1 << 16)
@@ -245,7 +255,7 @@ func (e *engine) publish(ctx context.Context, c api.LogBrokerClient, m *api.Subs
 			}
 			continue
 		}
-		if err = stream.Send(p); err == nil && over {
+		if err = stream.Send(p); err == nil && over || errors.Is(err, io.EOF) { // after EOF, CloseAndRecv says why the stream has ended
 			if _, err = stream.CloseAndRecv(); err == nil {
 				return
 			}
@@ -330,4 +340,15 @@ func text(m *api.SubscribeLogsMessage) (all []string) {
 		all = append(all, fmt.Sprintf("%s@%s %s", l.Context.TaskID, l.Context.NodeID, strings.TrimSpace(string(l.Data))))
 	}
 	return append(all, m.Notices...)
+}
+
+// breakingRelay behaves like a gRPC stream that has ended just before Send: only Recv returns the reason.
+type breakingRelay struct {
+	logs.Relay
+	end func()
+}
+
+func (r breakingRelay) Send(*holdfast.RelayRequest) error {
+	r.end()
+	return io.EOF
 }

@@ -53,6 +53,19 @@ func TestLogs(t *testing.T) {
 	})
 }
 
+func TestBrokenRelayIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, "m1", "m2")
+		f.relaysBreak = true
+		f.task("t1", "n1")
+		f.engine("n1").connect("m2")
+		synctest.Wait()
+		if _, err := f.read("m1", nil).all(); err == nil || !strings.Contains(err.Error(), "manager m2") || strings.Contains(err.Error(), "EOF") {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
 // A node whose logs are missing is named after the logs of the others.
 func TestMissing(t *testing.T) {
 	for _, c := range []struct {
@@ -250,7 +263,7 @@ func TestWorkerCannotLie(t *testing.T) {
 		if asked := n1.now().asked; err == nil {
 			err = s.Send(&api.PublishLogsMessage{SubscriptionID: asked[len(asked)-1].ID})
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and CloseAndRecv says why
 			t.Fatal(err)
 		}
 		if _, err := s.CloseAndRecv(); status.Code(err) != codes.NotFound {

@@ -3,7 +3,9 @@ package logs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -199,7 +201,8 @@ func (r *reader) ask() error {
 			continue
 		}
 		m := managers[len(managers)-1]
-		if err := m.relay.Send(p.request(r.selector, r.options, r.revision)); err != nil {
+		// EOF only says that the relay has ended. The reason follows as an event, and disconnected reports it.
+		if err := m.relay.Send(p.request(r.selector, r.options, r.revision)); err != nil && !errors.Is(err, io.EOF) {
 			r.lost(p, err.Error())
 			continue
 		}

@@ -161,7 +161,7 @@ func TestRefusedRequests(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := stream.SendMsg(c.request); err != nil {
+				if err := stream.SendMsg(c.request); err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and RecvMsg says why
 					t.Fatal(err)
 				}
 				for _, err := range []error{unary, stream.RecvMsg(&reply)} {
@@ -189,7 +189,7 @@ func TestUnfinishedRequests(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := stream.SendMsg(secret(1<<20 - 100)); err != nil {
+			if err := stream.SendMsg(secret(1<<20 - 100)); err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and RecvMsg says why
 				t.Fatal(i, err)
 			}
 			go func() { ended <- errkind.FromStatus(stream.RecvMsg(new(codec.Raw))) }()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -212,7 +213,7 @@ func (f *fixture) watchIn(ctx context.Context) *watching {
 
 func (w *watching) send(r *holdfast.WatchRequest) {
 	w.t.Helper()
-	if err := w.stream.Send(r); err != nil {
+	if err := w.stream.Send(r); err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and the next Recv says why
 		w.t.Fatal(err)
 	}
 }

@@ -185,7 +185,7 @@ func TestForwardStream(t *testing.T) {
 	}
 	say := func(s grpc.ClientStream, text string) error {
 		t.Helper()
-		if err := s.SendMsg(codec.Raw(text)); err != nil {
+		if err := s.SendMsg(codec.Raw(text)); err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and RecvMsg says why
 			t.Fatal(err)
 		}
 		var m codec.Raw

@@ -3,6 +3,7 @@ package transport
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -276,7 +277,7 @@ func TestServerRefuses(t *testing.T) {
 				}
 				batch := good()
 				c.change(batch)
-				if err := stream.Send(batch); err != nil {
+				if err := stream.Send(batch); err != nil && !errors.Is(err, io.EOF) { // the stream has ended, and waitEnd says why
 					t.Fatal(err)
 				}
 				if err := waitEnd(stream); err == nil || !strings.Contains(err.Error(), c.want) {
