@@ -12,6 +12,7 @@ export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
 
 export GO ?= go
 SOAK ?= 10m
+STRESS ?= 10m
 SWARM2K ?= 2384 95000
 PREFIX ?= /usr/local
 DIST ?= dist
@@ -113,6 +114,14 @@ unit: ## Run only the tests outside of test/, with the race detector.
 .PHONY: integration
 integration: ## Run only the tests in test/, in their short form.
 	@./scripts/test integration
+
+.PHONY: stress
+stress: ## Repeat the short package tests on a busy machine for STRESS (default 10m), and list those that fail.
+	@STRESS=$(STRESS) ./scripts/test stress
+
+.PHONY: stress-processes
+stress-processes: ## Do the same with the tests in test/.
+	@STRESS=$(STRESS) ./scripts/test stress-processes
 
 .PHONY: postgres
 postgres: ## Install Debian's PostgreSQL for the tests of contrib, if it is missing.

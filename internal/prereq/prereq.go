@@ -2,7 +2,7 @@
 //
 //	prereq.Need(t, err, "run the tests as root")
 //
-// Where the variable CI is set, the test fails. Elsewhere it is skipped, and scripts/test ends with a list of what was skipped and how to
+// Where the variable CI is set, the test fails. Elsewhere it is skipped, and scripts/test ends by saying what is missing and how to
 // get it. The linter allows no other way to skip a test.
 //
 // A prerequisite is something that is absent before the test starts. A program that is present and does not work is a failure.
@@ -18,8 +18,17 @@ import (
 	"testing"
 )
 
-// listVariable names the file that gets a line for each skipped test: the reason, a tab, and the test.
+// listVariable names the file that gets a line for each skipped test: the kind of skip, the reason and the test, with tabs
+// between them. scripts/test-report reads it.
 const listVariable = "HOLDFAST_SKIPPED"
+
+// skipKind says whether a user can do something about a skipped test.
+type skipKind string
+
+const (
+	skipMissing  skipKind = "missing"
+	skipOptional skipKind = "optional"
+)
 
 // Need ends the test if missing is not nil. remedy says how to get what is missing.
 func Need(t testing.TB, missing error, remedy string) {
@@ -39,7 +48,7 @@ func Have(t testing.TB, part string, missing error, remedy string) bool {
 	if os.Getenv("CI") != "" {
 		t.Fatalf("a prerequisite is missing, and CI is set: %s", reason)
 	}
-	record(t, part, reason)
+	record(t, skipMissing, part, reason)
 	return false
 }
 
@@ -54,7 +63,7 @@ func Program(t testing.TB, name, remedy string) string {
 // Optional skips a test that is not expected in every run, also where CI is set. reason says how to run it.
 func Optional(t testing.TB, reason string) {
 	t.Helper()
-	record(t, "", reason)
+	record(t, skipOptional, "", reason)
 	t.SkipNow()
 }
 
@@ -67,7 +76,7 @@ func Long(t testing.TB) {
 }
 
 // record adds the test to the list. The tests of several packages write to it at once, so each line is one append.
-func record(t testing.TB, part, reason string) {
+func record(t testing.TB, kind skipKind, part, reason string) {
 	t.Helper()
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".test") + "." + t.Name()
 	if part != "" {
@@ -80,7 +89,7 @@ func record(t testing.TB, part, reason string) {
 	}
 	list, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err == nil {
-		_, err = fmt.Fprintf(list, "%s\t%s\n", strings.Join(strings.Fields(reason), " "), name)
+		_, err = fmt.Fprintf(list, "%s\t%s\t%s\n", kind, strings.Join(strings.Fields(reason), " "), name)
 		err = errors.Join(err, list.Close())
 	}
 	if err != nil {

@@ -33,12 +33,12 @@ func TestOutcomes(t *testing.T) {
 		outcome, list string
 	}{
 		{"present", "true", present, "passed", ""},
-		{"missing", "", need, "skipped", "no disk; add one\tprereq.TestIt\n"},
+		{"missing", "", need, "skipped", "missing\tno disk; add one\tprereq.TestIt\n"},
 		{"missing in CI", "true", need, "failed", ""},
-		{"part", "", part, "passed", "no disk; add one\tprereq.TestIt (a part)\n"},
+		{"part", "", part, "passed", "missing\tno disk; add one\tprereq.TestIt (a part)\n"},
 		{"part in CI", "1", part, "failed", ""},
 		{"program in CI", "1", program, "failed", ""},
-		{"optional in CI", "1", optional, "skipped", "ask for it\tprereq.TestIt\n"},
+		{"optional in CI", "1", optional, "skipped", "optional\task for it\tprereq.TestIt\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "list")
