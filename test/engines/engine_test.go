@@ -16,7 +16,7 @@ import (
 	"holdfast/test/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "app", "web", "release")) }
+func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "app", "web", "releases")) }
 
 // engine is a Docker Engine on a machine.
 type engine struct {

@@ -132,12 +132,11 @@ func TestMigrateKilled(t *testing.T) {
 	})
 }
 
-// TestFollowerGivesUpItsVote upgrades a follower of the last release, without which a swarm of one manager has no quorum.
+// TestFollowerGivesUpItsVote upgrades a follower of release 0.2.0, without which a swarm of one manager has no quorum.
 func TestFollowerGivesUpItsVote(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	release, _, err := testcluster.BuildRelease(t)
-	prereq.Need(t, err, "use a clone of your own with the whole history (git fetch --unshallow)")
+	release := testcluster.Release{Number: "0.2.0"}.Program(t)
 	s := newSwarm(t, 1, 0)
 	s.machines[1].Program = release
 	f := s.follow()

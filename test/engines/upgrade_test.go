@@ -20,23 +20,27 @@ import (
 // upgrade is a cluster whose managers are replaced.
 type upgrade struct {
 	*site
+	from     testcluster.Release
 	managers *managers
 	probes   int
 }
 
-// TestUpgradeKeepsContainers goes from the last release to this tree, back, forward again, and to the new format. The services are in
+// TestUpgradeKeepsContainers goes from each release to this tree, back, forward again, and to the new format. The services are in
 // states that the two treat differently.
 func TestUpgradeKeepsContainers(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	release, _, err := testcluster.BuildRelease(t)
-	prereq.Need(t, err, "use a clone of your own with the whole history (git fetch --unshallow)")
+	testcluster.ForEachRelease(t, upgradeKeepsContainers)
+}
+
+func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
+	release := from.Program(t)
 	present := filepath.Join(testcluster.Binaries(t), "managerd")
 	machines := testcluster.NewMachines(t, 5)
 	for _, m := range machines[2:] {
 		m.Program = release
 	}
-	u := &upgrade{site: newSite(t, machines[:2])}
+	u := &upgrade{site: newSite(t, machines[:2]), from: from}
 	u.managers = newManagersWith(t, machines[2:], u.managerFlags())
 	u.join(machines[2], u.engines)
 	u.ctl("cluster update --hold-format")
@@ -54,13 +58,8 @@ func TestUpgradeKeepsContainers(t *testing.T) {
 			u.replace(i, program)
 		}
 		u.ctl("node drain --detach worker2")
-		if r := u.try("node drain --force worker2"); r.Code == 0 || !strings.Contains(r.Err, "need format 2") {
-			t.Fatalf("a forced drain in format 1: %+v", r)
-		}
 		unchanged("with " + filepath.Base(program))
-		if found := u.newFields(); len(found) > 0 {
-			t.Fatalf("while the format is held, these use format 2: %v", found)
-		}
+		u.checkFormatHeld()
 	}
 	u.ctl("cluster update --hold-format=false")
 	testcluster.Wait(t, "the new format", func(ctx context.Context) error {
@@ -75,7 +74,7 @@ func TestUpgradeKeepsContainers(t *testing.T) {
 	u.managers.killLeader()
 	u.awaitAPI()
 	unchanged("after an election in the new format")
-	if len(u.newFields()) == 0 {
+	if len(u.fieldsOfFormat2()) == 0 {
 		t.Error("nothing uses format 2")
 	}
 
@@ -85,6 +84,20 @@ func TestUpgradeKeepsContainers(t *testing.T) {
 		t.Errorf("after a forced drain, these run: %s", left)
 	}
 	u.await("rolling", observation{4, 2, "2 running/running, 2 shutdown/shutdown", "completed"})
+}
+
+// checkFormatHeld checks that nothing is stored which the release could not read.
+func (u *upgrade) checkFormatHeld() {
+	u.t.Helper()
+	if u.from.Format >= store.FormatSlots {
+		return
+	}
+	if r := u.try("node drain --force worker2"); r.Code == 0 || !strings.Contains(r.Err, "need format 2") {
+		u.t.Fatalf("a forced drain in format 1: %+v", r)
+	}
+	if found := u.fieldsOfFormat2(); len(found) > 0 {
+		u.t.Fatalf("while the format is held, these use format 2: %v", found)
+	}
 }
 
 // populate creates the services, and waits until they are at rest.
@@ -97,6 +110,14 @@ func (u *upgrade) populate() {
 		"by-role":  "--constraint node.role==db",
 		"labelled": onSteady + "--label holdfast.replace-after=never --label holdfast.start-deadline=1ms --label holdfast.sticky=true",
 	}
+	drain := func() { u.docker("node update --availability drain worker2") }
+	ended, done := "1 running/failed", "1 running/complete"
+	if u.from.Format >= store.FormatSlots {
+		// Such a release reads the labels, evicts after a drain through Docker's API, and gives ended tasks SwarmKit's desired states.
+		running["labelled"] = onSteady + "--label holdfast.replace-after=never --label holdfast.sticky=true"
+		drain = func() { u.ctl("node drain --detach worker2") }
+		ended, done = "1 shutdown/failed", "1 complete/complete"
+	}
 	for name, flags := range running {
 		u.create(name, kept+flags+" app:1")
 	}
@@ -107,11 +128,11 @@ func (u *upgrade) populate() {
 	for name := range running {
 		u.await(name, allRun(1))
 	}
-	u.docker("node update --availability drain worker2")
+	drain()
 	updated(2, "--args second")(u.site, "rolling")
 	u.await("rolling", observation{3, 2, "2 running/running, 1 shutdown/shutdown", "updating"})
-	u.await("ended", observation{1, 1, "1 running/failed", ""})
-	u.await("done-job", observation{1, 1, "1 running/complete", ""})
+	u.await("ended", observation{1, 1, ended, ""})
+	u.await("done-job", observation{1, 1, done, ""})
 	u.await("long-job", allRun(1))
 }
 
@@ -164,8 +185,8 @@ func (u *upgrade) ctl(args string) {
 	}
 }
 
-// newFields returns the objects that have something of format 2.
-func (u *upgrade) newFields() []any {
+// fieldsOfFormat2 returns the objects that have something of format 2.
+func (u *upgrade) fieldsOfFormat2() []any {
 	ctx, c := testcluster.Context(u.t, within), u.managers.client
 	return slices.Concat(
 		matching(u.t, c.Nodes(ctx, nil), func(n *api.Node) bool {

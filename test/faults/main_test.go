@@ -14,7 +14,7 @@ import (
 	"holdfast/test/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "release")) }
+func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "releases")) }
 
 // service returns a valid service spec.
 func service(name string) *api.ServiceSpec {

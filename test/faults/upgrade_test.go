@@ -98,23 +98,24 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// TestFormatWaitsForAll upgrades from the last release without holding the format. One old manager keeps it back, also while it is stopped.
+// TestFormatWaitsForAll upgrades from each release without holding the format. One old manager keeps it back, also while it is stopped.
 func TestFormatWaitsForAll(t *testing.T) {
 	t.Parallel()
-	release, _, err := testcluster.BuildRelease(t)
-	prereq.Need(t, err, "use a clone of your own with the whole history (git fetch --unshallow)")
+	testcluster.ForEachRelease(t, formatWaitsForAll)
+}
+
+func formatWaitsForAll(t *testing.T, release testcluster.Release) {
 	c := testcluster.Empty(t)
 	old := c.Add()
-	old.Program = release
+	old.Program = release.Program(t)
 	old.Start()
-	before, _ := formats(t, c)
 	c.Add().Start()
 	c.Add().Start()
 	for _, step := range []func(){old.Stop, old.Start, old.Stop} { // the first makes a new manager lead
 		step()
 		c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval++ }) // the leader looks at the format again
-		if format, _ := formats(t, c); format != before {
-			t.Fatalf("with an old manager, the format has changed from %d to %d", before, format)
+		if format, _ := formats(t, c); format != release.Format {
+			t.Fatalf("with an old manager, the format has changed from %d to %d", release.Format, format)
 		}
 	}
 	old.Program = ""

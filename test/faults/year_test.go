@@ -27,11 +27,11 @@ const replicas = 4
 // managers, no acknowledged write and no container is lost, the service has its address and its port, and no alert fires.
 func TestThirdYear(t *testing.T) {
 	t.Parallel()
-	y := newYear(t)
-	release, number, err := testcluster.BuildRelease(t)
-	if !prereq.Have(t, "the upgrade", err, "use a clone of your own with the whole history (git fetch --unshallow)") {
-		number = version.Read().Version
-	}
+	testcluster.ForEachRelease(t, thirdYear)
+}
+
+func thirdYear(t *testing.T, from testcluster.Release) {
+	release, y := from.Program(t), newYear(t)
 	for range 3 {
 		m := y.add()
 		m.Program = release
@@ -49,7 +49,7 @@ func TestThirdYear(t *testing.T) {
 		name string
 		play func(stopLoad func())
 	}{
-		{"an upgrade", func(func()) { y.upgrade(release, number) }},
+		{"an upgrade", func(func()) { y.upgrade(release, from.Number) }},
 		{"the task limit is raised", func(func()) { y.raiseLimit() }},
 		{"a manager is lost", func(func()) { y.replace() }},
 		{"a disk is wiped", func(func()) { y.heal() }},
@@ -93,7 +93,8 @@ func (y *year) upgrade(release, number string) {
 			m.Start()
 			y.check(y.write(testcluster.Context(y.t, testcluster.Timeout), m.Client()))
 		}
-		if got := y.ctl("ctl member ls"); strings.Count(got, " "+to.version+"\n") != 3 {
+		column := regexp.MustCompile(" " + regexp.QuoteMeta(to.version) + "(-dev)?\n") // some releases have that suffix
+		if got := y.ctl("ctl member ls"); len(column.FindAllString(got, -1)) != 3 {
 			y.t.Errorf("not all managers have version %s:\n%s", to.version, got)
 		}
 	}

@@ -1,23 +1,61 @@
 package testcluster
 
 import (
-	"errors"
-	"path/filepath"
+	"fmt"
+	"os"
 	"strings"
 	"testing"
+
+	"holdfast/internal/prereq"
 )
 
-// BuildRelease returns the path and the version of the newest release's managerd, which RunWith(m, "release") has built. It returns an
-// error if this copy of the source lacks the commit.
-func BuildRelease(t testing.TB) (path, version string, err error) {
+// Release is a release from which managers can be upgraded one at a time.
+type Release struct {
+	Number string
+	Format uint32 // its newest cluster format
+}
+
+// Releases returns the releases that docs/upgrade.md lists for a rolling upgrade, the newest first. The tests need RunWith(m, "releases").
+func Releases(t testing.TB) (all []Release) {
 	t.Helper()
-	prefix := program(t, "managerd-")
-	found, err := filepath.Glob(prefix + "*")
+	list, err := os.ReadFile(program(t, "releases.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(found) == 0 {
-		return "", "", errors.New("git cannot read the commit of the last release in CHANGELOG.md")
+	for line := range strings.Lines(string(list)) {
+		var r Release
+		if _, err := fmt.Sscan(line, &r.Number, new(string), &r.Format); err != nil {
+			t.Fatalf("the release %q: %v", line, err)
+		}
+		all = append(all, r)
 	}
-	return found[0], strings.TrimPrefix(found[0], prefix), nil
+	if len(all) == 0 {
+		t.Fatal("docs/upgrade.md lists no release for a rolling upgrade")
+	}
+	return all
+}
+
+// ForEachRelease runs a parallel subtest for each release. With -short it runs only that of the newest, since each release must be compiled.
+func ForEachRelease(t *testing.T, test func(*testing.T, Release)) {
+	t.Helper()
+	for i, r := range Releases(t) {
+		t.Run(r.Number, func(t *testing.T) {
+			if i > 0 {
+				prereq.Long(t)
+			}
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// Program returns the path of the release's managerd. The test needs a clone that has the release's commit.
+func (r Release) Program(t testing.TB) string {
+	t.Helper()
+	path, missing := program(t, "managerd-"+r.Number), error(nil)
+	if _, err := os.Stat(path); err != nil {
+		missing = fmt.Errorf("git cannot read the commit of release %s", r.Number)
+	}
+	prereq.Need(t, missing, "use a clone of your own with the whole history (git fetch --unshallow)")
+	return path
 }

@@ -12,12 +12,12 @@ import (
 	"holdfast/manager/state"
 )
 
-// Format is the newest format of log entries and snapshots that this build can read and write. Increase it by one with
-// each change that an older build could not apply, such as a new kind of object, or a new field that Apply depends on.
+// Format is the newest format of log entries and snapshots that this build can read and write. All changes that the last release
+// could not apply or keep, such as a new kind of object or a new stored field, belong to the format after that release's.
 //
 // The format in use is a field of the Cluster object. The leader raises it once all members can read the next one.
 // Until then, everything that needs the next format is refused: see Tx.Needs.
-const Format = 2
+const Format = 3
 
 // FormatSlots is the format that adds the stored state of slots, rolling updates and drains, and SwarmKit's desired states for jobs and for
 // tasks that have ended for good. A leader that knows only format 1 would let that state go stale, and run such tasks again. It also

@@ -96,7 +96,7 @@ func FuzzCheckEntry(f *testing.F) {
 
 // The keys of indexes are replicated, so members that do not have the same indexes must not have the same format.
 func TestIndexesOfFormat(t *testing.T) {
-	const format, want = 2, "node: name role membership held; service: name network secret config port depends-on stack held; " +
+	const format, want = 3, "node: name role membership held; service: name network secret config port depends-on stack held; " +
 		"task: name service node service-slot service-state state desired-state network secret config volume held endpoint; " +
 		"network: name stack held ingress; cluster: name; " +
 		"secret: name stack; resource: name kind; extension: name; config: name stack; volume: name group driver; release: name stack; swarm: name; "
@@ -111,7 +111,7 @@ func TestIndexesOfFormat(t *testing.T) {
 		got += "; "
 	}
 	if got != want || store.Format != format {
-		t.Errorf("the indexes of format %d are\n%s\nThose of format %d were\n%s\nAfter a change to the indexes, increase store.Format, and then change this test",
+		t.Errorf("the indexes of format %d are\n%s\nThose of format %d were\n%s\nChange this test only if no release has store.Format yet",
 			store.Format, got, format, want)
 	}
 }
