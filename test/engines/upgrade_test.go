@@ -12,7 +12,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/prereq"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )
@@ -28,7 +27,6 @@ type upgrade struct {
 // TestUpgradeKeepsContainers goes from each release to this tree, back, forward again, and to the new format. The services are in
 // states that the two treat differently.
 func TestUpgradeKeepsContainers(t *testing.T) {
-	prereq.Long(t)
 	t.Parallel()
 	testcluster.ForEachRelease(t, upgradeKeepsContainers)
 }

@@ -34,6 +34,7 @@ const mountRemedy = "run make test as root, who can mount a small file system"
 // TestDiskFull fills the disk of a manager with writes. The manager must exit, and everything that it had
 // acknowledged must be there once the disk has more space.
 func TestDiskFull(t *testing.T) {
+	t.Parallel()
 	c := testcluster.Empty(t)
 	m := c.Add()
 	if err := os.Mkdir(m.StateDir, 0o700); err != nil {
@@ -140,6 +141,7 @@ func fillDisk(t *testing.T, m *testcluster.Member) map[string]string {
 // TestBitRot flips a bit in the log of a stopped member. The member must refuse to start while the others go
 // on, and must start once the bit is restored.
 func TestBitRot(t *testing.T) {
+	t.Parallel()
 	c := testcluster.NewNetwork(t, 3)
 	w := newWriter(c)
 	stop := w.start(t, "s", 8)

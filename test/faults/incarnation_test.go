@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -89,6 +90,7 @@ func TestMajorityIsAsked(t *testing.T) {
 
 // The majority cannot be asked, since the restored manager is cut off. When they meet, the restored one stops.
 func TestUnreachableMajorityGoesOn(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel()
 	s := newSite(t)
 	s.backup(0)
@@ -110,6 +112,7 @@ func TestUnreachableMajorityGoesOn(t *testing.T) {
 
 // Managers that the backup does not know stop, too. A client that has seen the restored cluster is never served by them.
 func TestLaterManagersStop(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel()
 	c := testcluster.New(t, 1)
 	first := c.Members[0]
@@ -154,6 +157,7 @@ func TestLaterManagersStop(t *testing.T) {
 
 // A second restore of a backup uses no revision of the first, and shows the unlock key that the backup has.
 func TestRestoreTwice(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel()
 	c := testcluster.New(t, 1)
 	m := c.Members[0]

@@ -125,6 +125,7 @@ func badInputs(dir string) []badInput {
 
 // TestBadInput sends refused requests to the leader and to a follower, and checks that they change nothing.
 func TestBadInput(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 2)
 	waitNodesReady(t, c)
 	ctx := testcluster.Context(t, testcluster.Timeout)

@@ -44,6 +44,7 @@ func TestForwardedToPausedLeader(t *testing.T) {
 // TestCtlWithoutQuorum kills two of three managers: ctl must explain the problem while it retries, and a
 // local read must succeed.
 func TestCtlWithoutQuorum(t *testing.T) {
+	t.Parallel()
 	c := testcluster.NewNetwork(t, 3)
 	if r := c.Ctl("service", "create", "--name", "web", "nginx"); r.Code != 0 {
 		t.Fatalf("%+v", r)

@@ -15,6 +15,7 @@ import (
 // TestLogCutShort truncates the log of a stopped member. The member must refuse to start and must not delete
 // anything: once the log is restored, it starts.
 func TestLogCutShort(t *testing.T) {
+	t.Parallel()
 	c := testcluster.NewNetwork(t, 3)
 	for i := range 20 {
 		if _, err := create(testcluster.Context(t, testcluster.Timeout), c.Client(), fmt.Sprint("s", i), ""); err != nil {
@@ -55,6 +56,7 @@ func TestLogCutShort(t *testing.T) {
 // TestDamagedSnapshotIsReplaced flips a bit in the leader's snapshot while a member that needs it is down.
 // The leader must take another snapshot and send that.
 func TestDamagedSnapshotIsReplaced(t *testing.T) {
+	t.Parallel()
 	c := testcluster.NewNetwork(t, 3)
 	c.Configure(func(s *api.ClusterSpec) { s.Raft.LogEntriesForSlowFollowers = 1 })
 	down := c.Followers()[0]

@@ -16,6 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -68,6 +69,7 @@ func removeNode(t *testing.T, c *testcluster.Cluster, m *testcluster.Member) {
 }
 
 func TestMembersRemoved(t *testing.T) {
+	t.Parallel()
 	c := testcluster.NewNetwork(t, 3)
 	ctx := testcluster.Context(t, 3*testcluster.Timeout)
 	first, err := create(ctx, c.Client(), "kept", "")
@@ -169,6 +171,7 @@ const (
 // TestRejoinBySnapshot removes a member of a cluster whose log is compacted, and lets it join again: it must
 // receive one big snapshot.
 func TestRejoinBySnapshot(t *testing.T) {
+	prereq.Long(t)
 	c := testcluster.NewNetwork(t, 3)
 	c.Configure(func(s *api.ClusterSpec) {
 		s.Raft.SnapshotInterval, s.Raft.LogEntriesForSlowFollowers = 1<<20, 10

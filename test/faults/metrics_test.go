@@ -21,6 +21,7 @@ import (
 
 // The metrics that the documentation, the alerts and the dashboard name exist, and the health checks follow what happens.
 func TestMetrics(t *testing.T) {
+	t.Parallel()
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

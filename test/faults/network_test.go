@@ -14,6 +14,7 @@ import (
 // TestNetwork does what the README says for three machines: each has an address of its own, and nothing is configured
 // but a token. A person on a fourth machine works through a leader's death and a pulled cable.
 func TestNetwork(t *testing.T) {
+	t.Parallel()
 	machines := testcluster.NewMachines(t, 4)
 	dir := t.TempDir()
 	local := func(i int) []string {

@@ -65,6 +65,7 @@ func history(t *testing.T, c *testcluster.Cluster) {
 
 // After a majority was lost for good, the cluster goes on with the manager that is left, and the others cannot come back.
 func TestForceNewCluster(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	history(t, c)
 	left, gone := c.Members[2], c.Members[0]
@@ -127,6 +128,7 @@ func TestForceLockedCluster(t *testing.T) {
 
 // A backup is restored with other addresses, on a machine that has nothing but the file and its passphrase.
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	old, dir := testcluster.New(t, 3), t.TempDir()
 	history(t, old)
 	if got := old.CtlInput("hunter2", "secret", "create", "password", "-"); got.Code != 0 {

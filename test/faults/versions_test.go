@@ -18,6 +18,7 @@ import (
 // A removed service can be restored as it was, after thousands of new tasks have pushed it out of the change log, and after all
 // managers were restarted. A manager that joins later has its versions, too.
 func TestRestoredAfterRestart(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	c.Configure(func(s *api.ClusterSpec) { s.History.Revisions, s.History.Recent = 20, &types.Duration{} })
 	ctl := func(args ...string) string {

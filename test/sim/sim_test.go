@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"holdfast/internal/prereq"
 )
 
 // setting returns an integer setting from the environment, or def. The settings are:
@@ -113,6 +115,7 @@ func TestSeeds(t *testing.T) {
 
 // TestSeedReplays checks that two runs of a seed are identical.
 func TestSeedReplays(t *testing.T) {
+	prereq.Long(t)
 	for seed := uint64(1); seed <= 20; seed++ {
 		first := run(t, Options{Seed: seed})
 		second := run(t, Options{Seed: seed})

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -75,6 +76,7 @@ func (l *large) wantConfigs(want [largeConfigs][]byte, configs int) {
 // TestLargeRelease runs a stack of 6 MB through several releases and kills the leader in the middle of each.
 // ctl stores the configs with two requests before it deploys them.
 func TestLargeRelease(t *testing.T) {
+	prereq.Long(t)
 	t.Parallel()
 	c := testcluster.New(t, 3)
 	l := newLarge(newSession(t, c))

@@ -15,8 +15,8 @@ type Release struct {
 	Format uint32 // its newest cluster format
 }
 
-// Releases returns the releases that docs/upgrade.md lists for a rolling upgrade, the newest first. The tests need RunWith(m, "releases").
-func Releases(t testing.TB) (all []Release) {
+// releases returns the releases that docs/upgrade.md lists for a rolling upgrade, the newest first. The tests need RunWith(m, "releases").
+func releases(t testing.TB) (all []Release) {
 	t.Helper()
 	list, err := os.ReadFile(program(t, "releases.txt"))
 	if err != nil {
@@ -35,14 +35,12 @@ func Releases(t testing.TB) (all []Release) {
 	return all
 }
 
-// ForEachRelease runs a parallel subtest for each release. With -short it runs only that of the newest, since each release must be compiled.
+// ForEachRelease runs a parallel subtest for each release. It is a long test, since each release must be compiled.
 func ForEachRelease(t *testing.T, test func(*testing.T, Release)) {
 	t.Helper()
-	for i, r := range Releases(t) {
+	prereq.Long(t)
+	for _, r := range releases(t) {
 		t.Run(r.Number, func(t *testing.T) {
-			if i > 0 {
-				prereq.Long(t)
-			}
 			t.Parallel()
 			test(t, r)
 		})

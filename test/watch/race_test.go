@@ -14,6 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -28,6 +29,7 @@ const (
 // is compacted and leaders are killed. In the end, the events of each watcher must match the lists of every
 // revision.
 func TestRace(t *testing.T) {
+	prereq.Long(t)
 	long := testcluster.Soak(t)
 	began := time.Now()
 	for round := uint64(0); round == 0 || time.Since(began) < long && !t.Failed(); round++ {
