@@ -87,7 +87,8 @@ func (o *following) addSwarmFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.swarmTokenFile, "token-file", "", "`FILE` with that token, or - for standard input")
 	f.StringVar(&o.engine.DataRoot, "engine-data-root", "/var/lib/docker", "data-root of the Docker Engine on this machine")
 	f.StringVar(&o.engine.ExecRoot, "engine-exec-root", "/var/run/docker", "exec-root of the Docker Engine on this machine")
-	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm, "HOST:PORT at which a follower of release 0.2.0 listens until it gives up its vote")
+	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm,
+		"HOST:PORT at which a follower of release 0.2.0 listens until it gives up its vote")
 	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "HOST:PORT at which the swarm's managers reach such a follower")
 	f.BoolVarP(&o.yes, "yes", "y", false, "go on without asking")
 	deprecate(f, "name the swarm with the argument HOST:PORT, and with --token or --token-file", "join-addr", "join-token", "join-token-file")

@@ -37,7 +37,8 @@ func TestListsFailures(t *testing.T) {
 	if err != nil || len(logs) != 1 {
 		t.Fatalf("the logs are %v: %v", logs, err)
 	}
-	if log, err := os.ReadFile(logs[0]); err != nil || !strings.HasPrefix(string(log), "GOMAXPROCS=") || !strings.Contains(string(log), "oops") {
+	log, err := os.ReadFile(logs[0])
+	if err != nil || !strings.HasPrefix(string(log), "GOMAXPROCS=") || !strings.Contains(string(log), "oops") {
 		t.Errorf("the log lacks the command or the output: %s, %v", log, err)
 	}
 	if err := stress(t.Context(), o, packages[:1]); err != nil {
