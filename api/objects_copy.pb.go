@@ -164,6 +164,7 @@ func (m *Service) CopyInto(c *Service) {
 			c.Homes[i] = m.Homes[i].Copy()
 		}
 	}
+	c.RolledOut = m.RolledOut.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -187,6 +188,25 @@ func (m *Service) TakeSpec(from any) {
 	if o, ok := from.(*Service); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *RolledOut) Copy() *RolledOut {
+	if m == nil {
+		return nil
+	}
+	c := new(RolledOut)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *RolledOut) CopyInto(c *RolledOut) {
+	*c = *m
+	c.SpecVersion = m.SpecVersion.Copy()
+	c.Task = m.Task.Copy()
+	c.Endpoint = m.Endpoint.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

@@ -103,6 +103,9 @@ func (m *ServiceSpec) CopyInto(c *ServiceSpec) {
 	if m.StartDeadline != nil {
 		c.StartDeadline = &types.Duration{Seconds: m.StartDeadline.Seconds, Nanos: m.StartDeadline.Nanos, XXX_unrecognized: bytes.Clone(m.StartDeadline.XXX_unrecognized)}
 	}
+	if m.RestartMaxDelay != nil {
+		c.RestartMaxDelay = &types.Duration{Seconds: m.RestartMaxDelay.Seconds, Nanos: m.RestartMaxDelay.Nanos, XXX_unrecognized: bytes.Clone(m.RestartMaxDelay.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -437,6 +437,9 @@ func (m *UpdateConfig) CopyInto(c *UpdateConfig) {
 	if m.ProgressDeadline != nil {
 		c.ProgressDeadline = &types.Duration{Seconds: m.ProgressDeadline.Seconds, Nanos: m.ProgressDeadline.Nanos, XXX_unrecognized: bytes.Clone(m.ProgressDeadline.XXX_unrecognized)}
 	}
+	if m.PromoteAfter != nil {
+		c.PromoteAfter = &types.Duration{Seconds: m.PromoteAfter.Seconds, Nanos: m.PromoteAfter.Nanos, XXX_unrecognized: bytes.Clone(m.PromoteAfter.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -460,6 +463,29 @@ func (m *UpdateStatus) CopyInto(c *UpdateStatus) {
 		c.CompletedAt = &types.Timestamp{Seconds: m.CompletedAt.Seconds, Nanos: m.CompletedAt.Nanos, XXX_unrecognized: bytes.Clone(m.CompletedAt.XXX_unrecognized)}
 	}
 	c.Progress = m.Progress.Copy()
+	c.Canary = m.Canary.Copy()
+	if m.FirstStartedAt != nil {
+		c.FirstStartedAt = &types.Timestamp{Seconds: m.FirstStartedAt.Seconds, Nanos: m.FirstStartedAt.Nanos, XXX_unrecognized: bytes.Clone(m.FirstStartedAt.XXX_unrecognized)}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *CanaryStatus) Copy() *CanaryStatus {
+	if m == nil {
+		return nil
+	}
+	c := new(CanaryStatus)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *CanaryStatus) CopyInto(c *CanaryStatus) {
+	*c = *m
+	if m.HeldAt != nil {
+		c.HeldAt = &types.Timestamp{Seconds: m.HeldAt.Seconds, Nanos: m.HeldAt.Nanos, XXX_unrecognized: bytes.Clone(m.HeldAt.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -1347,6 +1373,7 @@ func (m *JobRun) CopyInto(c *JobRun) {
 	if m.EndedAt != nil {
 		c.EndedAt = &types.Timestamp{Seconds: m.EndedAt.Seconds, Nanos: m.EndedAt.Nanos, XXX_unrecognized: bytes.Clone(m.EndedAt.XXX_unrecognized)}
 	}
+	c.SpecDigest = bytes.Clone(m.SpecDigest)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
