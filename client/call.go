@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -148,7 +149,7 @@ func (l *call) try(ctx context.Context, e *endpoint, do func(context.Context, *e
 // withHeaders returns a context for one attempt, with the headers of the call.
 func (l *call) withHeaders(ctx context.Context) context.Context {
 	if l.write {
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.RequestID, l.requestID)
+		ctx = metadata.AppendToOutgoingContext(ctx, wire.RequestID, l.requestID, wire.Format, strconv.Itoa(wire.KnownFormat))
 	}
 	return l.c.expecting(ctx)
 }

@@ -71,7 +71,7 @@ func (l *call) gathered(ctx context.Context, method string, args any) *write {
 	if !ok || request.Size() > largeWrite {
 		return nil
 	}
-	w := &write{Write: holdfast.Write{Method: method, RequestID: l.requestID}}
+	w := &write{Write: holdfast.Write{Method: method, RequestID: l.requestID, Format: wire.KnownFormat}}
 	headers, _ := metadata.FromOutgoingContext(ctx)
 	for key, values := range headers {
 		if key != wire.Message || len(values) != 1 {

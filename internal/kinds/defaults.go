@@ -11,12 +11,13 @@ import (
 // The defaults for values that a spec does not set. They are the same as SwarmKit's. They are filled in when a client
 // asks for them, and never stored.
 const (
-	defaultStopGrace    = 10 * time.Second
-	defaultRestartDelay = 5 * time.Second
-	defaultMonitor      = 5 * time.Second
-	defaultParallelism  = 1
-	defaultProgress     = 10 * time.Minute // Holdfast's own: SwarmKit's updates wait for ever
+	defaultStopGrace   = 10 * time.Second
+	defaultMonitor     = 5 * time.Second
+	defaultParallelism = 1
 )
+
+// DefaultRestartDelay is the pause before a restart if the restart policy names none.
+const DefaultRestartDelay = 5 * time.Second
 
 // WithDefaults returns a copy of a service, with defaults for the values that its spec does not set.
 func WithDefaults(s *api.Service) *api.Service {
@@ -28,10 +29,10 @@ func WithDefaults(s *api.Service) *api.Service {
 	switch r := spec.Task.Restart; {
 	case r == nil:
 		spec.Task.Restart = &api.RestartPolicy{
-			Condition: api.RestartPolicy_ANY, Delay: types.DurationProto(defaultRestartDelay),
+			Condition: api.RestartPolicy_ANY, Delay: types.DurationProto(DefaultRestartDelay),
 		}
 	case r.Delay == nil:
-		r.Delay = types.DurationProto(defaultRestartDelay)
+		r.Delay = types.DurationProto(DefaultRestartDelay)
 	}
 	if IsJob(spec) { // a job has no rollout
 		return s
@@ -53,9 +54,6 @@ func rolloutWithDefaults(u *api.UpdateConfig) *api.UpdateConfig {
 	}
 	if u.Monitor == nil {
 		u.Monitor = types.DurationProto(defaultMonitor)
-	}
-	if u.ProgressDeadline == nil {
-		u.ProgressDeadline = types.DurationProto(defaultProgress)
 	}
 	return u
 }

@@ -1,6 +1,10 @@
 package kinds
 
-import "holdfast/api"
+import (
+	"crypto/sha256"
+
+	"holdfast/api"
+)
 
 // SameWork reports whether tasks with two specs run the same. Constraints matter only when a task gets its node, and credentials only when
 // its image is pulled.
@@ -13,6 +17,23 @@ func SameWork(a, b *api.TaskSpec) bool {
 // SameTasks reports whether tasks with two specs run the same, and on the same nodes.
 func SameTasks(a, b *api.TaskSpec) bool {
 	return SameWork(a, b) && unlessEmpty(a.Placement).Equal(unlessEmpty(b.Placement))
+}
+
+// SameTasksAndPorts reports whether a change from one spec of a service to another replaces no task.
+func SameTasksAndPorts(a, b *api.ServiceSpec) bool {
+	return SameTasks(&a.Task, &b.Task) && unlessEmpty(a.Endpoint).Equal(unlessEmpty(b.Endpoint))
+}
+
+// WorkDigest identifies the work of a job. It leaves out what a forced run, another placement or a rotated secret changes.
+func WorkDigest(spec *api.TaskSpec) ([]byte, error) {
+	work := withoutEmpty(*WithoutCredentials(spec)).Copy()
+	work.Placement, work.ForceUpdate = nil, 0
+	if c := work.GetContainer(); c != nil {
+		c.Secrets, c.Configs = nil, nil
+	}
+	encoded, err := work.Marshal()
+	sum := sha256.Sum256(encoded)
+	return sum[:16], err
 }
 
 // OnlyScales reports whether two specs of a replicated service differ in the number of replicas, and mean the same otherwise.

@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api"
@@ -13,8 +14,8 @@ func service() Description[*api.Service] {
 		Fields: []Field[*api.Service]{
 			{Name: "runtime", Values: func(s *api.Service) []string { return runtime(&s.Spec.Task) }, Scan: true},
 			{Name: "network", Values: func(s *api.Service) []string { return NetworksOf(&s.Spec) }},
-			{Name: "secret", Values: func(s *api.Service) []string { return secretsOf(&s.Spec.Task) }},
-			{Name: "config", Values: func(s *api.Service) []string { return configsOf(&s.Spec.Task) }},
+			{Name: "secret", Values: func(s *api.Service) []string { return withRolledOut(s, secretsOf) }},
+			{Name: "config", Values: func(s *api.Service) []string { return withRolledOut(s, configsOf) }},
 			{Name: "port", Values: portsOf},
 			{Name: "depends-on", Values: func(s *api.Service) []string {
 				return unique(len(s.Spec.DependsOn), func(i int) string { return strings.ToLower(s.Spec.DependsOn[i].GetService()) })
@@ -46,7 +47,29 @@ func redactService(s *api.Service) *api.Service {
 			s = &c
 		}
 	}
+	if earlier := s.RolledOut.GetTask(); earlier != nil {
+		if public := WithoutCredentials(earlier); public != earlier {
+			c, rolledOut := *s, *s.RolledOut
+			rolledOut.Task, c.RolledOut = public, &rolledOut
+			s = &c
+		}
+	}
 	return s
+}
+
+// withRolledOut returns the IDs that a service's spec refers to, and those of the spec that it rolled out before its unfinished update.
+func withRolledOut(s *api.Service, references func(*api.TaskSpec) []string) []string {
+	ids := references(&s.Spec.Task)
+	if earlier := s.RolledOut.GetTask(); earlier != nil {
+		all := slices.Concat(ids, references(earlier))
+		return unique(len(all), func(i int) string { return all[i] })
+	}
+	return ids
+}
+
+// UsesData reports whether tasks with a spec get the secret or config with an ID.
+func UsesData(spec *api.TaskSpec, id string) bool {
+	return slices.Contains(secretsOf(spec), id) || slices.Contains(configsOf(spec), id)
 }
 
 // NetworksOf returns the networks of a service. If its tasks have none, it uses those of the

@@ -40,7 +40,18 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	if n := count(tasks, stops); n > 0 {
 		lines = append(lines, fmt.Sprintf("%d running: was told to stop", n))
 	}
-	return append(lines, Unmoved(tasks)...)
+	return slices.Concat(lines, Unmoved(tasks), leftVolumes(tasks, nodes))
+}
+
+// leftVolumes names the tasks that run on another node than the one that had their data.
+func leftVolumes(tasks []*api.Task, nodes map[string]*api.Node) (all []string) {
+	for _, t := range tasks {
+		former := t.SlotState.GetLeftVolumeOn()
+		if former != "" && task.Wanted(t) && task.Up(t, nodes[t.NodeID]) && len(all) < maxReasons {
+			all = append(all, fmt.Sprintf("task %d has left its volume on node %s, and runs without that data", t.Slot, former))
+		}
+	}
+	return all
 }
 
 // summary puts the numbers of tasks into words.

@@ -55,6 +55,9 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 	default:
 		c.Wanted = c.Good + c.Others
 	}
+	if kinds.LastRun(s).GetOutcome() == api.JobRun_COMPLETE { // it may have other tasks than that, after scaling or a rollback
+		c.Good, c.Others = c.Wanted, 0
+	}
 	return c
 }
 
@@ -109,7 +112,13 @@ func IsRollback(u *api.UpdateStatus) bool {
 	return u.GetState() == api.UpdateStatus_ROLLBACK_STARTED || u.GetState() == api.UpdateStatus_ROLLBACK_COMPLETED
 }
 
-// IsPaused reports whether an update or a rollback has stopped, since new tasks have failed.
+// WasRolledBack reports whether the last change of a service's spec was an automatic rollback. That removes the failed spec, as SwarmKit
+// does, and leaves its version.
+func WasRolledBack(s *api.Service) bool {
+	return s.GetPreviousSpec() == nil && s.GetPreviousSpecVersion() != nil
+}
+
+// IsPaused reports whether an update or a rollback has stopped: it has failed, or is held.
 func IsPaused(u *api.UpdateStatus) bool {
 	return u.GetState() == api.UpdateStatus_PAUSED || u.GetState() == api.UpdateStatus_ROLLBACK_PAUSED
 }
@@ -128,6 +137,29 @@ const (
 // IsPausedByUser reports whether a user wants the tasks to stay as they are. Of a pause in cluster format 1, only the message tells.
 func IsPausedByUser(u *api.UpdateStatus) bool {
 	return IsPaused(u) && (u.PausedByUser || u.Message == UpdatePausedByUser || u.Message == RollbackPausedByUser)
+}
+
+// AwaitsPromotion reports whether an update is held after its canaries.
+func AwaitsPromotion(u *api.UpdateStatus) bool {
+	return u.GetState() == api.UpdateStatus_PAUSED && u.Canary.GetHeldAt() != nil && !u.PausedByUser
+}
+
+// IsHeld reports whether an update is paused on purpose: by a user, or after its canaries.
+func IsHeld(u *api.UpdateStatus) bool { return IsPausedByUser(u) || AwaitsPromotion(u) }
+
+// HasFailed reports whether an update or a rollback is paused because it has failed.
+func HasFailed(u *api.UpdateStatus) bool { return IsPaused(u) && !IsHeld(u) }
+
+// Resumed returns the status of a paused update or rollback that continues. It has no start time, because it begins anew: earlier
+// failures do not count.
+func Resumed(paused *api.UpdateStatus) *api.UpdateStatus {
+	u := paused.Copy()
+	u.State, u.Message = api.UpdateStatus_UPDATING, "update in progress"
+	if paused.State == api.UpdateStatus_ROLLBACK_PAUSED {
+		u.State, u.Message = api.UpdateStatus_ROLLBACK_STARTED, "rollback resumed by a user"
+	}
+	u.PausedByUser, u.StartedAt = false, nil
+	return u
 }
 
 // Failures returns the most tasks with the present spec that have ended in one place, of those for which counts is true.

@@ -62,7 +62,7 @@ func Reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*api.Node) string {
 	switch node := nodes[t.NodeID]; {
 	case task.Lost(t, node) && waitsForNode(s, t):
-		return awaits(node)
+		return awaits(node, nodes)
 	case task.Lost(t, node):
 		return fmt.Sprintf("its node %s is down", kinds.Node().Name(node))
 	case task.Running(t):
@@ -73,7 +73,7 @@ func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 		return reported(t)
 	}
 	if home := nodes[t.SlotState.GetHome()]; s.Spec.Sticky && task.Unplaced(t) && home.GetStatus().State == api.NodeStatus_DOWN {
-		return awaits(home)
+		return awaits(home, nodes)
 	}
 	return whyNotStarted(t, older, nodes)
 }
@@ -91,7 +91,7 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) s
 	case api.SlotState_NODE_DOWN:
 		for _, o := range older {
 			if task.Lost(o, nodes[o.NodeID]) {
-				return awaits(nodes[o.NodeID])
+				return awaits(nodes[o.NodeID], nodes)
 			}
 		}
 		return cmp.Or(t.Status.Err, "waits for a node that is down, where an earlier task may still run; see: ctl node ls")
@@ -121,8 +121,16 @@ func waitsForNode(s *api.Service, t *api.Task) bool {
 	return task.Wanted(t) && (t.SlotState.GetWait() == api.SlotState_NODE_DOWN || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t))
 }
 
-func awaits(n *api.Node) string {
-	return fmt.Sprintf("waits for node %s, which is down (if it is gone for good: ctl node rm --force %[1]s)", kinds.Node().Name(n))
+// awaits says that a task waits for a node. The command names the node by its ID if another one has the same hostname.
+func awaits(n *api.Node, nodes map[string]*api.Node) string {
+	name := kinds.Node().Name(n)
+	argument := name
+	for _, other := range nodes {
+		if other.ID != n.ID && kinds.Node().Name(other) == name {
+			argument = n.ID
+		}
+	}
+	return fmt.Sprintf("waits for node %s, which is down (if it is gone for good: ctl node rm --force %s)", name, argument)
 }
 
 // whyFinal returns why a task that has ended gets no successor.

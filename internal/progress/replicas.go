@@ -35,7 +35,12 @@ func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api
 		r.Desired = mode.Replicated.GetReplicas()
 	case *api.ServiceSpec_ReplicatedJob:
 		total := mode.ReplicatedJob.GetTotalCompletions()
-		r.Desired = min(mode.ReplicatedJob.GetMaxConcurrent(), total-min(r.Completed, total))
+		// A job that was scaled down has more complete tasks than it asks for, and one that was rolled back may have none.
+		r.Completed = min(r.Completed, total)
+		if kinds.LastRun(s).GetOutcome() == api.JobRun_COMPLETE {
+			r.Completed = total
+		}
+		r.Desired = min(mode.ReplicatedJob.GetMaxConcurrent(), total-r.Completed)
 	}
 	if kinds.Waits(s) {
 		r.Desired = 0

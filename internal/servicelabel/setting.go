@@ -10,6 +10,7 @@ package servicelabel
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,6 +27,9 @@ const (
 	ReplaceAfter     = "holdfast.replace-after"
 	StartDeadline    = "holdfast.start-deadline"
 	ProgressDeadline = "holdfast.progress-deadline"
+	Canary           = "holdfast.canary"
+	PromoteAfter     = "holdfast.promote-after"
+	RestartMaxDelay  = "holdfast.restart-max-delay"
 	Rebalance        = "holdfast.rebalance"
 	Sticky           = "holdfast.sticky"
 	Schedule         = "holdfast.schedule"
@@ -48,6 +52,9 @@ func settings() []setting {
 		{ReplaceAfter, "replace-after", nodeLoss, setNodeLoss},
 		{StartDeadline, "start-deadline", func(s *api.ServiceSpec) string { return durationText(s.StartDeadline) }, setStartDeadline},
 		{ProgressDeadline, "update-progress-deadline", progressDeadline, setProgressDeadline},
+		{Canary, "update-canary", canary, setCanary},
+		{PromoteAfter, "update-promote-after", promoteAfter, setPromoteAfter},
+		{RestartMaxDelay, "restart-max-delay", restartMaxDelay, setRestartMaxDelay},
 		boolean(Rebalance, "rebalance", func(s *api.ServiceSpec) *bool { return &s.Rebalance }),
 		boolean(Sticky, "sticky", func(s *api.ServiceSpec) *bool { return &s.Sticky }),
 		{Schedule, "schedule", func(s *api.ServiceSpec) string { return s.Schedule.GetCron() }, setCron},
@@ -63,7 +70,7 @@ func (o setting) unfit(s *api.ServiceSpec) string {
 		return "only jobs have a schedule; use the mode replicated-job or global-job"
 	case (o.label == TimeZone || o.label == Overlap) && s.Schedule == nil:
 		return "the label " + Schedule + " is missing"
-	case o.label == ProgressDeadline && kinds.IsJob(s):
+	case slices.Contains([]string{ProgressDeadline, Canary, PromoteAfter}, o.label) && kinds.IsJob(s):
 		return "a job has no rolling updates"
 	}
 	return ""
@@ -108,8 +115,46 @@ func setProgressDeadline(s *api.ServiceSpec, text string) error {
 	if s.Update == nil && text == "" {
 		return nil
 	}
+	return setDuration(&OwnUpdate(s).ProgressDeadline, text)
+}
+
+func canary(s *api.ServiceSpec) string {
+	if s.Update.GetCanary() == 0 {
+		return ""
+	}
+	return strconv.FormatUint(s.Update.Canary, 10)
+}
+
+func setCanary(s *api.ServiceSpec, text string) error {
+	n, err := strconv.ParseUint(cmp.Or(text, "0"), 10, 64)
+	if err != nil {
+		return fmt.Errorf("%q is not a number of tasks", text)
+	}
+	if n != s.Update.GetCanary() {
+		OwnUpdate(s).Canary = n
+	}
+	return nil
+}
+
+func promoteAfter(s *api.ServiceSpec) string { return durationText(s.Update.GetPromoteAfter()) }
+
+func setPromoteAfter(s *api.ServiceSpec, text string) error {
+	if s.Update == nil && text == "" {
+		return nil
+	}
+	return setDuration(&OwnUpdate(s).PromoteAfter, text)
+}
+
+func restartMaxDelay(s *api.ServiceSpec) string { return durationText(s.RestartMaxDelay) }
+
+func setRestartMaxDelay(s *api.ServiceSpec, text string) error {
+	return setDuration(&s.RestartMaxDelay, text)
+}
+
+// OwnUpdate gives a spec an update config that it does not share, and returns it.
+func OwnUpdate(s *api.ServiceSpec) *api.UpdateConfig {
 	s.Update = cmp.Or(s.Update, &api.UpdateConfig{Parallelism: 1}).Copy()
-	return setDuration(&s.Update.ProgressDeadline, text)
+	return s.Update
 }
 
 func setCron(s *api.ServiceSpec, text string) error {

@@ -20,6 +20,14 @@ func Failed(t *api.Task) bool {
 	return t.Status.State == api.TaskState_FAILED || t.Status.State == api.TaskState_REJECTED
 }
 
+// PrunedMessage is the message of a task that is orphaned because its prepared container was removed, as by docker container prune.
+const PrunedMessage = "its container was removed before it started"
+
+// Pruned reports whether a task has lost its container before it started.
+func Pruned(t *api.Task) bool {
+	return t.Status.State == api.TaskState_ORPHANED && t.Status.Message == PrunedMessage
+}
+
 // Complete reports whether a task's container has exited with 0.
 func Complete(t *api.Task) bool { return t.Status.State == api.TaskState_COMPLETE }
 
@@ -60,15 +68,21 @@ func UpToDate(s *api.Service, t *api.Task) bool {
 	return kinds.SameWork(&t.Spec, &s.Spec.Task) && t.Endpoint.GetSpec().Equal(s.Spec.Endpoint)
 }
 
-// HasLocalVolume reports whether tasks with a spec keep data in a named volume that only their node has.
-func HasLocalVolume(spec *api.TaskSpec) bool {
-	return slices.ContainsFunc(spec.GetContainer().GetMounts(), func(m *api.Mount) bool {
-		driver := m.GetVolumeOptions().GetDriverConfig()
-		named := m.GetType() == api.Mount_VOLUME && m.GetSource() != ""
-		// The driver "local" also mounts file systems that all nodes share, or that keep nothing.
-		elsewhere := slices.Contains([]string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "tmpfs"}, driver.GetOptions()["type"])
-		return named && cmp.Or(driver.GetName(), "local") == "local" && !elsewhere
-	})
+// ServiceFor returns a service as an unassigned task needs it. A task that keeps an earlier spec needs the networks and ports of that spec,
+// and says in Endpoint.Spec which ports those are. The result is s itself unless they differ.
+func ServiceFor(s *api.Service, t *api.Task) *api.Service {
+	ports := s.Spec.Endpoint
+	if t.Endpoint != nil {
+		ports = t.Endpoint.Spec
+	}
+	sameNetwork := func(a, b *api.NetworkAttachmentConfig) bool { return a.Equal(b) }
+	hasNoSpec := t.Spec.Runtime == nil // callers of the allocator need not fill it in
+	if hasNoSpec || ports.Equal(s.Spec.Endpoint) && slices.EqualFunc(t.Spec.Networks, s.Spec.Task.Networks, sameNetwork) {
+		return s
+	}
+	earlier := *s
+	earlier.Spec.Task, earlier.Spec.Endpoint = t.Spec, ports
+	return &earlier
 }
 
 // Slot is where one task of a service runs at a time: a number, or a node for a global service.

@@ -14,6 +14,13 @@ import (
 // address of its own in the same networks. Neither gets any if one is missing.
 func (a *Allocator) Task(t *api.Task, s *api.Service) error {
 	endpoint, err := a.endpoint(s)
+	if earlier := task.ServiceFor(s, t); earlier != s && err == nil {
+		// The task gets the addresses and ports that the other tasks with its spec have. It holds them itself.
+		s, err = earlier, a.Service(earlier)
+		endpoint = s.Endpoint
+		delete(a.clear, s.ID)
+		defer delete(a.clear, s.ID) // it is about other ports
+	}
 	if err != nil {
 		return err
 	}

@@ -276,6 +276,9 @@ func withRequest(ctx context.Context, e *Event, request any) (context.Context, e
 		ID: wire.Incoming(ctx, wire.RequestID), Caller: e.Caller.String(), Message: e.Message, Origin: holdfast.Origin_ORIGIN_GRPC,
 		Done: func(revision uint64) { e.Revision = revision },
 	}
+	if r.KnownFormat, err = wire.IncomingFormat(ctx); err != nil {
+		return nil, err
+	}
 	if e.Caller.docker {
 		r.Origin = holdfast.Origin_ORIGIN_DOCKER
 	}

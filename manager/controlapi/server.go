@@ -171,6 +171,11 @@ func list[T kinds.Typed[T]](
 	if test != nil {
 		f = f.And(func(o kinds.Object) bool { return test(tx, o.(T)) }) //nolint:errcheck // the table's type
 	}
+	return listIn[T](tx, after, req, f)
+}
+
+// listIn returns the page that begins after an ID.
+func listIn[T kinds.Typed[T]](tx store.ReadTx, after string, req paging, f query.Filter) (page[T], error) {
 	found, remaining, err := query.List{Filter: f, After: after}.Page(tx, int(req.GetLimit()))
 	if err != nil {
 		return page[T]{}, err

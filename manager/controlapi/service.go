@@ -46,11 +46,10 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 		if req.Rollback == api.UpdateServiceRequest_PREVIOUS {
 			return rules.RollbackService(tx, req.ServiceID, req.ServiceVersion)
 		}
-		o, err := rules.UpdateService(tx, req.ServiceID, req.ServiceVersion, req.Spec)
-		if err == nil && req.EvenIfEqual {
-			return rules.RepeatSpec(tx, o)
+		if req.EvenIfEqual {
+			return rules.UpdateAsDocker(tx, req.ServiceID, req.ServiceVersion, req.Spec)
 		}
-		return o, err
+		return rules.UpdateService(tx, req.ServiceID, req.ServiceVersion, req.Spec)
 	})
 	if err != nil {
 		return nil, err

@@ -2,21 +2,43 @@ package controlapi
 
 import (
 	"context"
+	"slices"
 
 	"holdfast/api"
+	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
-// GetTask returns a task.
+// GetTask returns a task, as shown by asShown.
 func (s *Server) GetTask(ctx context.Context, req *api.GetTaskRequest) (*api.GetTaskResponse, error) {
-	o, err := get(ctx, s, store.Tasks, req.TaskID)
+	if req.TaskID == "" {
+		return nil, errkind.Field("task_id", "is empty")
+	}
+	tx, err := s.reader.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &api.GetTaskResponse{Task: o}, nil
+	o, err := query.ByID(tx, store.Tasks.AnyTable, req.TaskID)
+	if err != nil {
+		return nil, err
+	}
+	t := query.Redact(o.(*api.Task)) //nolint:errcheck // the table's type
+	return &api.GetTaskResponse{Task: asShown(t, store.Nodes.Get(tx, t.NodeID))}, nil
+}
+
+// asShown returns a task with the desired state SHUTDOWN if its node is down, as in Swarm. Proxies send requests to every task whose two
+// states are RUNNING. The stored task stays as it is, so that it can continue when its node returns. node may be nil.
+func asShown(t *api.Task, node *api.Node) *api.Task {
+	if t.DesiredState > api.TaskState_RUNNING || !task.Lost(t, node) {
+		return t
+	}
+	shown := *t
+	shown.DesiredState = api.TaskState_SHUTDOWN
+	return &shown
 }
 
 // RemoveTask removes a task.
@@ -27,28 +49,54 @@ func (s *Server) RemoveTask(ctx context.Context, req *api.RemoveTaskRequest) (*a
 	return &api.RemoveTaskResponse{}, nil
 }
 
-// ListTasks returns tasks in the order of their IDs. The labels filter matches the labels of a task and of its
+// ListTasks returns tasks in the order of their IDs, as shown by asShown. The labels filter matches the labels of a task and of its
 // service.
 func (s *Server) ListTasks(ctx context.Context, req *api.ListTasksRequest) (*api.ListTasksResponse, error) {
-	asked := selector(req.Filters)
-	asked.ServiceIDs, asked.NodeIDs = req.Filters.GetServiceIDs(), req.Filters.GetNodeIDs()
-	asked.DesiredStates = req.Filters.GetDesiredStates()
-	f, err := query.Select(store.Tasks.AnyTable, "filters", asked)
+	tx, after, err := query.Open(ctx, s.reader, s.store, req.GetContinue())
 	if err != nil {
 		return nil, err
 	}
-	if runtimes := req.Filters.GetRuntimes(); len(runtimes) > 0 {
-		f = f.AndBy(query.Any(runtimes, store.ByRuntime))
-	}
-	test := isUpToDate
-	if !req.Filters.GetUpToDate() {
-		test = nil
-	}
-	p, err := list(ctx, s, req, f, test)
+	down, err := s.down.in(tx)
 	if err != nil {
 		return nil, err
+	}
+	f, err := taskFilter(tx, req.Filters, down)
+	if err != nil {
+		return nil, err
+	}
+	p, err := listIn[*api.Task](tx, after, req, f)
+	if err != nil {
+		return nil, err
+	}
+	for i, t := range p.objects {
+		p.objects[i] = asShown(t, down[t.NodeID])
 	}
 	return &api.ListTasksResponse{Tasks: p.objects, Continue: p.next, Remaining: p.remaining}, nil
+}
+
+// taskFilter returns the filter of a list of tasks. It selects by the desired state that is shown.
+func taskFilter(tx store.ReadTx, filters *api.ListTasksRequest_Filters, down map[string]*api.Node) (query.Filter, error) {
+	asked, states := selector(filters), filters.GetDesiredStates()
+	asked.ServiceIDs, asked.NodeIDs, asked.DesiredStates = filters.GetServiceIDs(), filters.GetNodeIDs(), states
+	showsOtherStates := len(down) > 0 && len(states) > 0
+	if showsOtherStates && slices.Contains(states, api.TaskState_SHUTDOWN) {
+		asked.DesiredStates = slices.Concat(states, []api.TaskState{api.TaskState_READY, api.TaskState_RUNNING})
+	}
+	f, err := query.Select(store.Tasks.AnyTable, "filters", asked)
+	if err != nil {
+		return f, err
+	}
+	if runtimes := filters.GetRuntimes(); len(runtimes) > 0 {
+		f = f.AndBy(query.Any(runtimes, store.ByRuntime))
+	}
+	if !showsOtherStates && !filters.GetUpToDate() {
+		return f, nil
+	}
+	return f.And(func(o kinds.Object) bool {
+		t := o.(*api.Task) //nolint:errcheck // the table's type
+		inState := len(states) == 0 || slices.Contains(states, asShown(t, down[t.NodeID]).DesiredState)
+		return inState && (!filters.GetUpToDate() || isUpToDate(tx, t))
+	}), nil
 }
 
 // isUpToDate reports whether a task was made from its service's current spec, or from one that results in the same
@@ -58,7 +106,8 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	if s == nil {
 		return false
 	}
-	if t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {
+	ofLastRun := kinds.IsJob(&s.Spec) && s.JobStatus != nil && task.OfRun(s, t) // a new spec does not always begin a run
+	if ofLastRun || t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {
 		return true
 	}
 	return kinds.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || t.Endpoint.Spec.Equal(s.Spec.Endpoint))

@@ -280,6 +280,7 @@ func TestRestart(t *testing.T) {
 		w := newWorld(t, "a")
 		w.exit["crashes"] = api.TaskState_FAILED
 		w.exit["ends"] = api.TaskState_COMPLETE
+		w.service("crashing", func(s *api.ServiceSpec) { s.RestartMaxDelay = types.DurationProto(5 * time.Minute) })
 		w.service("crashing", image("crashes"))
 		w.service("done", func(s *api.ServiceSpec) {
 			image("ends")(s)
@@ -311,7 +312,7 @@ func TestRestart(t *testing.T) {
 		if n := len(w.tasks("done")); n != 1 {
 			t.Errorf("a task that is done was started %d times", n)
 		}
-		if tasks := w.tasks("tried"); len(tasks) != 3 || tasks[2].SlotState.Attempts != 3 || !tasks[2].SlotState.Final {
+		if tasks := w.tasks("tried"); len(tasks) != 4 || tasks[3].SlotState.Attempts != 3 || !tasks[3].SlotState.Final {
 			t.Errorf("with 3 attempts and a history of 3, there are %v", tasks)
 		}
 	})

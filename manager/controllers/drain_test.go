@@ -111,7 +111,7 @@ func TestDrainWithFailures(t *testing.T) {
 		w.node("a", availability(api.NodeSpec_ACTIVE))
 		w.node("b", availability(api.NodeSpec_DRAIN))
 		w.pass(10 * time.Minute)
-		if got := w.running("web"); got != "" && got != "2@b:app:1 3@b:app:1" {
+		if got := w.running("web"); got != "2@a:app:1 3@a:app:1" {
 			t.Errorf("with a paused update to an image that crashes: %s", got)
 		}
 	})

@@ -67,11 +67,15 @@ func networksConcerned(tx store.ReadTx, c leader.Changes) []string {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-func previousNetworks(s *api.Service) []string {
-	if s.GetPreviousSpec() == nil {
-		return nil
+// previousNetworks returns the networks that a service's tasks were in before its update. s may be nil.
+func previousNetworks(s *api.Service) (ids []string) {
+	if s.GetPreviousSpec() != nil {
+		ids = kinds.NetworksOf(s.PreviousSpec)
 	}
-	return kinds.NetworksOf(s.PreviousSpec)
+	for _, n := range s.GetRolledOut().GetTask().GetNetworks() {
+		ids = append(ids, n.GetTarget())
+	}
+	return ids
 }
 
 func usedAgain(tx store.ReadTx, id string) bool {

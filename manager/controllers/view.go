@@ -1,7 +1,6 @@
 package controllers
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -75,7 +74,7 @@ func (v *view) unmet(s *api.Service) (all reconcile.Unmet) {
 			}
 			v.dependencies[need.String()] = found
 		}
-		all = reconcile.Unmet{Why: cmp.Or(all.Why, found.Why), NeedsRoom: all.NeedsRoom || found.NeedsRoom}
+		all = all.And(found)
 	}
 	return all
 }
@@ -122,6 +121,26 @@ func (v *view) Unsupported(s *api.Service) string {
 		}
 	}
 	return ""
+}
+
+// CanStillRun implements reconcile.Cluster.
+func (v *view) CanStillRun(serviceID string, spec *api.TaskSpec, endpoint *api.EndpointSpec) bool {
+	c := spec.GetContainer()
+	lacksSecret := slices.ContainsFunc(c.GetSecrets(), func(r *api.SecretReference) bool {
+		return store.Secrets.Version(v.tx, r.GetSecretID()) == 0
+	})
+	lacksConfig := slices.ContainsFunc(c.GetConfigs(), func(r *api.ConfigReference) bool {
+		return store.Configs.Version(v.tx, r.GetConfigID()) == 0
+	})
+	lacksNetwork := slices.ContainsFunc(spec.Networks, func(n *api.NetworkAttachmentConfig) bool {
+		return store.Networks.Version(v.tx, n.GetTarget()) == 0
+	})
+	lacksPort := slices.ContainsFunc(endpoint.GetPorts(), func(p *api.PortConfig) bool {
+		publishers := find(v.tx, store.Services, store.ByPublishedPort(p.GetProtocol(), p.GetPublishedPort()))
+		isOther := func(s *api.Service) bool { return s.ID != serviceID }
+		return p.GetPublishedPort() != 0 && p.PublishMode == api.PortConfig_INGRESS && slices.ContainsFunc(publishers, isOther)
+	})
+	return !lacksSecret && !lacksConfig && !lacksNetwork && !lacksPort
 }
 
 // find is FindAll for an index that the table has.

@@ -110,7 +110,7 @@ func (p *plan) writeService(tx *store.Tx, s api.Service, rest *unstored) error {
 			s.UpdateStatus.Message += fmt.Sprintf("; it cannot be rolled back: %s", err)
 		} else {
 			s = *back.Copy()
-			s.UpdateStatus.Message = p.RollBack
+			s.UpdateStatus.Message, s.PreviousSpec = p.RollBack, nil // see progress.WasRolledBack
 		}
 	}
 	_, err := store.Services.Update(tx, &s)

@@ -98,11 +98,17 @@ func (r *restart) blame(t *api.Task, reported *api.TaskStatus) *api.TaskStatus {
 	missing := failed && strings.HasPrefix(reported.Err, "No such container") // engines have no code for it
 	// Servers exit with 0 when they are stopped. A job says so that its work is done, and that must not be done twice.
 	stopped := reported.State == api.TaskState_COMPLETE && t.JobIteration == nil
-	if missing || recovering && (failed || stopped) {
-		reported = reported.Copy()
-		reported.State, reported.Message = api.TaskState_ORPHANED, "ended with its engine"
+	if orphaned := missing || recovering && (failed || stopped); !orphaned {
+		return reported
 	}
-	return reported
+	// A failure has the message of the step that failed. An engine that has restarted repeats that step, so the container may have run.
+	neverStarted := !recovering && reported.Message == "starting" && t.Status.State < api.TaskState_RUNNING
+	blamed := reported.Copy()
+	blamed.State, blamed.Message = api.TaskState_ORPHANED, "ended with its engine"
+	if neverStarted {
+		blamed.Message = task.PrunedMessage
+	}
+	return blamed
 }
 
 // mayBeShutdown reports whether a task of a service has ended as it would when its machine shuts down, and its restart policy might not

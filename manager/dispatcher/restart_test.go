@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/task"
 )
 
 func exited(code int32) *api.TaskStatus {
@@ -23,6 +24,8 @@ func (f *fixture) play(steps []string) {
 	reports := map[string]*api.TaskStatus{
 		"ready": {State: api.TaskState_READY}, "running": {State: api.TaskState_RUNNING}, "shutdown": {State: api.TaskState_SHUTDOWN},
 		"0": exited(0), "1": exited(1), "143": exited(143), "missing": {State: api.TaskState_FAILED, Err: "No such container: web.1.t"},
+		"starting":     {State: api.TaskState_STARTING},
+		"cannot-start": {State: api.TaskState_FAILED, Message: "starting", Err: "No such container: web.1.t"},
 	}
 	for _, step := range steps {
 		switch pause, err := time.ParseDuration(step); {
@@ -83,6 +86,27 @@ func TestHowTasksEnd(t *testing.T) {
 					t.Errorf("it is %v since %v, want %v", got.Status.State, got.EndedAt, c.want)
 				}
 			})
+		})
+	}
+}
+
+// Only a task that has certainly not run counts as pruned, because a job that must not run twice is then started again.
+func TestPrunedContainers(t *testing.T) {
+	for steps, want := range map[string]bool{
+		"ready 1s cannot-start":                true,
+		"ready 1s start ready 1h cannot-start": true,
+		"starting 1s start cannot-start":       false,
+		"ready 1s missing":                     false,
+		"running 1s cannot-start":              false,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t)
+			f.join("n")
+			f.assign("t", "n")
+			f.play(strings.Fields("start " + steps + " 5s"))
+			if got := f.task("t"); got.Status.State != api.TaskState_ORPHANED || task.Pruned(got) != want {
+				t.Errorf("after %s, the status is %v", steps, got.Status)
+			}
 		})
 	}
 }

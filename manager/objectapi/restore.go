@@ -9,6 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -59,11 +61,25 @@ func (r restores) objects(tx *store.Tx, operations []*holdfast.Operation) map[in
 	return objects
 }
 
-// beforeUpdate returns what a service is rolled back to by default. That is its last version, unless it was scaled during an update: then
+// restore gives an object the version that an operation asks for.
+func restore(tx *store.Tx, t *store.AnyTable, r *holdfast.Restore, version state.Object) (state.Object, error) {
+	if r.Rollback && r.Number == 0 {
+		if err := rules.CheckPlainRollback(store.Services.Get(tx, r.ID)); err != nil {
+			return nil, err
+		}
+	}
+	return rules.Restore(tx, t, version, r.Rollback)
+}
+
+// beforeUpdate returns what a service is rolled back to by default. That is its last version, unless it was changed during an update: then
 // the last version has the spec that the user wants to get rid of. now is nil if the service was removed.
 func beforeUpdate(now, last *api.Service) *api.Service {
 	previous := now.GetPreviousSpec()
-	if previous == nil || !kinds.OnlyScales(&last.Spec, &now.Spec) || previous.Equal(&now.Spec) {
+	if previous == nil || previous.Equal(&now.Spec) {
+		return last
+	}
+	keptBehindLast := progress.IsUnfinished(now.UpdateStatus) && now.PreviousSpecVersion.GetIndex() < last.SpecVersion.GetIndex()
+	if !keptBehindLast && !kinds.OnlyScales(&last.Spec, &now.Spec) {
 		return last
 	}
 	before := *last

@@ -201,7 +201,7 @@ func run(tx *store.Tx, r *holdfast.TxnRequest, restored map[int]state.Object) ([
 			o, err = rules.Remove(tx, k, op.Remove.ID, op.Remove.Version)
 		case *holdfast.Operation_Restore:
 			path += ".restore"
-			o, err = rules.Restore(tx, k, restored[i], op.Restore.Rollback)
+			o, err = restore(tx, k, op.Restore, restored[i])
 		case *holdfast.Operation_Rotate:
 			path += ".rotate"
 			o, err = rules.Rotate(tx, k, op.Rotate.ID, op.Rotate.Data)

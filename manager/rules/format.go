@@ -1,15 +1,20 @@
 package rules
 
 import (
+	"slices"
+
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
 	"holdfast/manager/state/store"
 )
 
 // checkServiceFormat refuses the fields of a service that some managers could not read yet.
 func checkServiceFormat(tx *store.Tx, s *api.Service) (err error) {
 	switch u := s.UpdateStatus; {
+	case hasSettingsOfFormat3(&s.Spec), hasSettingsOfFormat3(s.PreviousSpec):
+		err = tx.Needs(store.FormatCanaries, "canaries and limits of the restart delay")
+	case hasStatusOfFormat3(s):
+		err = tx.Needs(store.FormatCanaries, "rolled_out and the newer fields of update_status, homes and job_runs")
 	case s.Spec.Sticky, s.PreviousSpec.GetSticky():
 		err = tx.Needs(store.FormatSlots, "sticky services")
 	case len(s.Homes) > 0, u.GetProgress() != nil, u.GetPausedByUser():
@@ -18,22 +23,24 @@ func checkServiceFormat(tx *store.Tx, s *api.Service) (err error) {
 	return errkind.Naming(err, store.Services.Noun(), s.Spec.Annotations.Name)
 }
 
+func hasSettingsOfFormat3(s *api.ServiceSpec) bool {
+	return s.GetUpdate().GetCanary() > 0 || s.GetUpdate().GetPromoteAfter() != nil || s.GetRestartMaxDelay() != nil
+}
+
+func hasStatusOfFormat3(s *api.Service) bool {
+	u := s.UpdateStatus
+	return s.RolledOut != nil || u.GetCanary() != nil || u.GetFirstStartedAt() != nil || u.GetRetrying() || u.GetProgress().GetStalled() ||
+		slices.ContainsFunc(s.Homes, func(h *api.SlotHome) bool { return h.GetHostname() != "" }) ||
+		slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return len(r.GetSpecDigest()) > 0 })
+}
+
 // checkTaskFormat refuses the fields of a task that some managers could not read yet.
 func checkTaskFormat(tx *store.Tx, t *api.Task) error {
 	if t.AssignedAt == nil && t.SlotState == nil {
 		return nil
 	}
+	if s := t.SlotState; s.GetHomeHostname() != "" || s.GetLeftVolumeOn() != "" || s.GetDataUntried() || s.GetLeavesHome() {
+		return tx.Needs(store.FormatCanaries, "the newer fields of slot_state")
+	}
 	return tx.Needs(store.FormatSlots, "the fields assigned_at and slot_state")
-}
-
-// mendForOlderClient corrects a service that was sent back by a client which does not know format 2. Such a client either drops the new
-// fields, or leaves paused_by_user set when it resumes an update.
-func mendForOlderClient(old, s *api.Service) {
-	if len(s.Homes) == 0 {
-		s.Homes = old.Homes
-	}
-	if old.UpdateStatus.GetPausedByUser() && s.UpdateStatus != nil && !progress.IsPaused(s.UpdateStatus) {
-		s.UpdateStatus = s.UpdateStatus.Copy()
-		s.UpdateStatus.PausedByUser = false
-	}
 }

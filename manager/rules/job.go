@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -45,29 +46,86 @@ func checkSchedule(tx store.ReadTx, spec *api.ServiceSpec) error {
 	return checkEnum("spec.schedule.overlap", s.Overlap, api.Schedule_Overlap_name)
 }
 
-// changeRuns completes a job whose spec replaces that of old, which is nil for a new one. A job runs when its tasks change. One with a
-// schedule runs only when it is due, or when that is forced.
-func changeRuns(tx *store.Tx, old, s *api.Service, forced bool) {
+// createRuns completes a new service. A job runs at once, unless it has a schedule.
+func createRuns(tx *store.Tx, s *api.Service) {
 	if !kinds.IsJob(&s.Spec) {
 		return
 	}
-	scheduled := s.Spec.Schedule != nil
-	if old == nil {
-		s.JobStatus, s.JobRuns, s.NextRun = &api.JobStatus{JobIteration: &api.Version{}}, nil, NextRun(&s.Spec, tx.Now())
-		if !scheduled {
-			BeginRun(s, nil, tx.Now())
-		}
-		return
+	s.JobStatus, s.JobRuns, s.NextRun = &api.JobStatus{JobIteration: &api.Version{}}, nil, NextRun(&s.Spec, tx.Now())
+	if s.Spec.Schedule == nil {
+		BeginRun(s, nil, tx.Now())
+	}
+}
+
+// changeRuns completes a job whose spec replaces that of old. A job runs when its tasks change. One with a schedule runs only when it is
+// due, or when that is forced.
+func (from Source) changeRuns(tx *store.Tx, old, s *api.Service, forced bool) error {
+	if !kinds.IsJob(&s.Spec) {
+		return nil
 	}
 	if !s.Spec.Schedule.Equal(old.Spec.Schedule) {
 		s.NextRun = NextRun(&s.Spec, tx.Now())
 	}
-	switch last := kinds.LastRun(s); {
-	case scheduled && forced, !scheduled && changesWork(old, &s.Spec.Task):
-		BeginRun(s, nil, tx.Now())
-	case !scheduled && last != nil && last.Outcome == api.JobRun_COMPLETE && completions(&s.Spec) > completions(&old.Spec):
+	if s.Spec.Schedule != nil {
+		if forced {
+			BeginRun(s, nil, tx.Now())
+		}
+		return nil
+	}
+	last := kinds.LastRun(s)
+	complete := last != nil && last.Outcome == api.JobRun_COMPLETE
+	switch {
+	case changesWork(old, &s.Spec.Task):
+		return from.changeWork(tx, old, s)
+	case complete && completions(&s.Spec) > completions(&old.Spec):
 		changeRun(s, last, &api.JobRun{Iteration: last.Iteration, DueAt: last.DueAt, StartedAt: last.StartedAt}) // it goes on with the rest
 	}
+	return nil
+}
+
+// changeWork begins a run with a new spec. Nobody who rotates a secret or goes back to an earlier version wants to repeat work that is
+// complete, such as a migration.
+func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
+	complete := kinds.LastRun(old).GetOutcome() == api.JobRun_COMPLETE
+	if complete {
+		if err := recordSpecDigest(tx, old, s); err != nil {
+			return err
+		}
+	}
+	if from == rotated || from == Earlier && complete {
+		return nil
+	}
+	digest, err := kinds.WorkDigest(&s.Spec.Task)
+	if err != nil {
+		return err
+	}
+	completedBefore := slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return bytes.Equal(r.SpecDigest, digest) })
+	BeginRun(s, nil, tx.Now()) // it ends the last run, and makes its tasks history
+	if from == Earlier && completedBefore {
+		EndRun(s, api.JobRun_COMPLETE, "not repeated: the job was rolled back to a spec that had completed", tx.Now())
+	}
+	return nil
+}
+
+// recordSpecDigest notes in the completed last run of a job with which spec it ran, before that spec is replaced.
+func recordSpecDigest(tx *store.Tx, old, s *api.Service) (err error) {
+	run := kinds.LastRun(s)
+	if store.FormatOf(tx) < store.FormatCanaries || len(run.SpecDigest) > 0 {
+		return nil
+	}
+	recorded := run.Copy()
+	recorded.SpecDigest, err = kinds.WorkDigest(&old.Spec.Task)
+	changeRun(s, run, recorded)
+	return err
+}
+
+// repeatsWithDocker reports whether an update through Docker's API must still begin a run. In Swarm every update does, and scripts rely
+// on that. The jobs of stacks are left out, since every deployment updates all services, and so are jobs with a schedule.
+func repeatsWithDocker(old, s *api.Service) bool {
+	_, inStack := s.Spec.Annotations.Labels[store.StackLabel]
+	hasBegun := !s.JobStatus.GetJobIteration().Equal(old.JobStatus.GetJobIteration())
+	scaled := completions(&s.Spec) != completions(&old.Spec)
+	return kinds.IsJob(&s.Spec) && s.Spec.Schedule == nil && !inStack && !hasBegun && !scaled
 }
 
 // changesWork reports whether a job must run with a new spec for its tasks. Deploying with another tool or with fresh registry credentials

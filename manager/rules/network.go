@@ -127,7 +127,7 @@ func RemoveNetwork(tx *store.Tx, id string) (*api.Network, error) {
 	if IsPredefined(n) {
 		return nil, errkind.New(errkind.Refused, "is predefined and cannot be removed").On(store.Networks.Noun(), name)
 	}
-	if err := notUsedByServices(tx, store.ByNetworkID(id)); err != nil {
+	if err := notUsedByServices(tx, store.ByNetworkID(id), func(*api.Service) bool { return true }); err != nil {
 		return nil, errkind.Naming(err, store.Networks.Noun(), name)
 	}
 	if err := notUsedByTasks(tx, store.ByNetworkID(id)); err != nil {
@@ -141,15 +141,17 @@ func RemoveNetwork(tx *store.Tx, id string) (*api.Network, error) {
 	return store.Networks.Delete(tx, id)
 }
 
-// notUsedByServices fails if the selector matches services, and names them.
-func notUsedByServices(tx store.ReadTx, users store.By) error {
+// notUsedByServices fails if the selector matches services that count, and names them.
+func notUsedByServices(tx store.ReadTx, users store.By, counts func(*api.Service) bool) error {
 	found, err := store.Services.Find(tx, users)
 	if err != nil {
 		return err
 	}
 	var names query.Names
 	for s := range found {
-		names.Add(s.Spec.Annotations.Name)
+		if counts(s) {
+			names.Add(s.Spec.Annotations.Name)
+		}
 	}
 	if names.Count() == 0 {
 		return nil

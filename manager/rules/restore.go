@@ -21,7 +21,7 @@ func Restore(tx *store.Tx, t *store.AnyTable, version state.Object, rollback boo
 	case rollback && old == nil:
 		return nil, errkind.New(errkind.NotFound, "was removed").On(t.Noun(), name).WithHint("restore it: ctl service restore %s", name)
 	case rollback:
-		return untyped(rollBack(tx, now, service.Spec, &api.Version{Index: service.Meta.SpecVersion.Index}))
+		return untyped(Earlier.rollBack(tx, now, service.Spec, &api.Version{Index: service.Meta.SpecVersion.Index}))
 	case isService && old == nil:
 		again := service.Copy()
 		again.Meta = api.Meta{}

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -52,6 +53,8 @@ func (k dataKind[T]) rotate(tx *store.Tx, id string, data []byte) (T, error) {
 	if err != nil {
 		return zero, err
 	}
+	// Services that use it only in an earlier spec are left alone.
+	users = slices.DeleteFunc(users, func(s *api.Service) bool { return !kinds.UsesData(&s.Spec.Task, id) })
 	const most = store.MaxOperations - 2 // the old and the new object change, too
 	if len(users) > most {
 		e := errkind.New(errkind.Limit, "%d services use it, and one transaction can change at most %d", len(users), most)
@@ -72,7 +75,7 @@ func (k dataKind[T]) rotate(tx *store.Tx, id string, data []byte) (T, error) {
 	for _, s := range users {
 		spec := s.Spec.Copy()
 		k.point(spec.Task.GetContainer(), id, next.GetID(), name)
-		if _, err := UpdateService(tx, s.ID, &s.Meta.Version, spec); err != nil {
+		if _, err := rotated.UpdateService(tx, s.ID, &s.Meta.Version, spec); err != nil {
 			return zero, err
 		}
 	}

@@ -7,9 +7,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/store"
@@ -47,11 +44,11 @@ func (from Source) createService(tx *store.Tx, given *api.Service) (*api.Service
 	}
 	version := next(tx)
 	s.SpecVersion = &version
-	s.PreviousSpec, s.PreviousSpecVersion = nil, nil
+	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut = nil, nil, nil
 	if err := checkServiceFormat(tx, &s); err != nil {
 		return nil, err
 	}
-	changeRuns(tx, nil, &s, false)
+	createRuns(tx, &s)
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
 	}
@@ -66,187 +63,12 @@ func allocate(tx *store.Tx, s *api.Service) error {
 	return errkind.Naming(allocator.New(tx).Service(s), store.Services.Noun(), s.Spec.Annotations.Name)
 }
 
-// UpdateService replaces the spec of a service. The current spec must not have changed since version. An equal spec
-// changes nothing, but a job that has failed runs again.
-func UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
-	return Edited.UpdateService(tx, id, version, spec)
-}
-
-// UpdateService replaces the spec of a service with one from this source.
-func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
-	old, err := typed[*api.Service](forUpdate(tx, store.Services.AnyTable, id, version))
-	if err != nil {
-		return nil, err
-	}
-	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Services.Noun(), id)
-	}
-	s := *old
-	s.Spec = *spec
-	keepCredentials(&s.Spec.Task, &old.Spec.Task)
-	if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
-		return old, err
-	}
-	changed, err := changeSpec(tx, old, &s)
-	if err != nil {
-		return old, err
-	}
-	if kinds.AwaitsRetry(old) && kinds.AwaitsRetry(&s) {
-		BeginRun(&s, nil, tx.Now())
-	} else if !changed {
-		return old, nil
-	}
-	if !keepsUpdate(tx, old, &s.Spec) {
-		s.UpdateStatus = nil
-	}
-	return storeService(tx, &s)
-}
-
-// RepeatSpec makes the spec of a service its previous one, too. It does nothing if this transaction has changed the spec, or if the previous one may
-// still be needed to take an update back.
-func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
-	if old.SpecVersion.GetIndex() == next(tx).Index || old.UpdateStatus != nil && old.UpdateStatus.CompletedAt == nil {
-		return old, nil
-	}
-	if done, err := rolledOut(tx, old); err != nil || !done {
-		return old, err
-	}
-	s := *old
-	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
-	return storeService(tx, &s)
-}
-
-// rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers have seen it.
-func rolledOut(tx store.ReadTx, s *api.Service) (bool, error) {
-	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
-	if err != nil {
-		return false, err
-	}
-	for t := range tasks {
-		if task.Live(t) && !task.UpToDate(s, t) {
-			return false, nil
-		}
-	}
-	return true, nil
-}
-
-// RollbackService swaps the current spec and the previous one. The current spec must not have changed since version.
-func RollbackService(tx *store.Tx, id string, version *api.Version) (*api.Service, error) {
-	old, err := typed[*api.Service](forUpdate(tx, store.Services.AnyTable, id, version))
-	if err != nil {
-		return nil, err
-	}
-	if old.PreviousSpec == nil {
-		return nil, errkind.New(errkind.Refused, "does not have a previous spec to roll back to").
-			On(store.Services.Noun(), old.Spec.Annotations.Name)
-	}
-	return rollBack(tx, old, *old.PreviousSpec, old.PreviousSpecVersion)
-}
-
-// rollBack gives a service a spec that it had before, as of the given version.
-func rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec, version *api.Version) (*api.Service, error) {
-	s := *old
-	s.Spec = spec
-	if err := Earlier.admit(tx, &old.Spec, &s.Spec); err != nil {
-		return nil, err
-	}
-	keepCredentials(&s.Spec.Task, &old.Spec.Task)
-	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
-		return nil, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
-	}
-	s.PreviousSpec = &old.Spec
-	s.SpecVersion, s.PreviousSpecVersion = version, old.SpecVersion
-	changeRuns(tx, old, &s, false)
-	s.UpdateStatus = &api.UpdateStatus{
-		State: api.UpdateStatus_ROLLBACK_STARTED, Message: "manually requested rollback", StartedAt: store.Timestamp(tx.Now()),
-	}
-	if kinds.IsJob(&s.Spec) { // it has no tasks to replace
-		s.UpdateStatus = nil
-	}
-	if err := allocate(tx, &s); err != nil {
-		return nil, err
-	}
-	return storeService(tx, &s)
-}
-
-// changeSpec checks s, which is to replace old, and completes it: the spec of old becomes the previous one. If the
-// specs are equal, it checks nothing, because objects that the spec refers to may have been removed.
-func changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, err error) {
-	if s.Spec.Equal(&old.Spec) {
-		return false, nil
-	}
-	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
-		return false, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
-	}
-	if s.Spec.Equal(&old.Spec) { // only the names of networks had been replaced with IDs
-		return false, nil
-	}
-	version := next(tx)
-	switch {
-	case keepsUpdate(tx, old, &s.Spec):
-		s.Spec.Endpoint = old.Spec.Endpoint // an empty one in place of none would make the updated tasks outdated
-		if old.PreviousSpec != nil {
-			previous := *old.PreviousSpec
-			previous.Mode = s.Spec.Mode // a rollback takes back the update, and not the scaling
-			s.PreviousSpec = &previous
-		}
-	case !version.Equal(old.SpecVersion): // otherwise this transaction has already changed the spec
-		s.PreviousSpec, s.PreviousSpecVersion = &old.Spec, old.SpecVersion
-	}
-	s.SpecVersion = &version
-	if s.JobStatus.Equal(old.JobStatus) {
-		changeRuns(tx, old, s, s.Spec.Task.ForceUpdate > old.Spec.Task.ForceUpdate)
-	}
-	return true, allocate(tx, s)
-}
-
-// keepsUpdate reports whether a new spec leaves an unfinished update as it is. Scaling does: otherwise an autoscaler would resume an update
-// that has failed, and make the bad spec the one to roll back to.
-func keepsUpdate(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) bool {
-	// If the managers do not run the services, a rollback may stay "started" for ever.
-	unfinished := progress.IsPaused(old.UpdateStatus) || progress.IsUnfinished(old.UpdateStatus) && allocator.Enabled(tx)
-	before := old.Spec // with its labels in effect: if they come into effect only now, the user has not changed them
-	return unfinished && Earlier.admit(tx, nil, &before) == nil && (kinds.OnlyScales(&before, spec) || before.Equal(spec))
-}
-
 // storeService stores a changed service, if the cluster's format has all of its fields.
 func storeService(tx *store.Tx, s *api.Service) (*api.Service, error) {
 	if err := checkServiceFormat(tx, s); err != nil {
 		return nil, err
 	}
 	return store.Services.Update(tx, s)
-}
-
-// updateService replaces a service, whose version must be the current one. If the caller leaves spec_version unchanged,
-// updateService sets the previous spec. With another spec_version, the caller sets it.
-func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
-	old, err := get(tx, store.Services, given.ID)
-	if err != nil {
-		return nil, err
-	}
-	s := *given
-	keepCredentials(&s.Spec.Task, &old.Spec.Task)
-	mendForOlderClient(old, &s)
-	if !s.Spec.Equal(&old.Spec) { // a write of the status must not bring stored labels into effect
-		from := Edited
-		if s.Spec.Equal(old.PreviousSpec) { // a controller rolls it back
-			from = Earlier
-		}
-		if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
-			return nil, err
-		}
-	}
-	if s.SpecVersion.Equal(old.SpecVersion) {
-		_, err = changeSpec(tx, old, &s)
-	} else if !s.Spec.Equal(&old.Spec) {
-		if err = errkind.Naming(checkChangedSpec(tx, old, &s.Spec), store.Services.Noun(), old.Spec.Annotations.Name); err == nil {
-			err = allocate(tx, &s)
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return storeService(tx, &s)
 }
 
 // RemoveService removes a service. Its tasks stay: the controllers that created them must remove them.
@@ -296,6 +118,7 @@ func checkServiceSpec(tx store.ReadTx, id string, spec *api.ServiceSpec) error {
 		func() error { return checkRollout("spec.update", spec.Update, false) },
 		func() error { return checkRollout("spec.rollback", spec.Rollback, true) },
 		func() error { return checkDuration("spec.start_deadline", spec.StartDeadline) },
+		func() error { return checkDuration("spec.restart_max_delay", spec.RestartMaxDelay) },
 		func() error { return checkDuration("spec.node_loss.delay", spec.NodeLoss.GetDelay()) },
 		func() error { return checkEndpoint("spec.endpoint", spec.Endpoint) },
 		func() (err error) {
@@ -353,7 +176,12 @@ func checkRollout(at string, u *api.UpdateConfig, rollback bool) error {
 	if anyNumber := rollback && !math.IsNaN(ratio) && !math.IsInf(ratio, 0); !anyNumber && !(ratio >= 0 && ratio <= 1) { // as in Swarm
 		return errkind.Field(at+".max_failure_ratio", "is %g, must be from 0 to 1", u.MaxFailureRatio)
 	}
+	if rollback && (u.Canary > 0 || u.PromoteAfter != nil) {
+		return errkind.Field(at+".canary", "is set, but a rollback has no canaries")
+	}
 	return first(
+		func() error { return checkCount(at+".canary", u.Canary) },
+		func() error { return checkDuration(at+".promote_after", u.PromoteAfter) },
 		func() error { return checkDuration(at+".delay", u.Delay) },
 		func() error { return checkDuration(at+".monitor", u.Monitor) },
 		func() error { return checkDuration(at+".progress_deadline", u.ProgressDeadline) },

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -19,6 +20,8 @@ const (
 	Declared
 	// Earlier is a spec that the service had before. Rules that are newer than the spec do not block the way back to it.
 	Earlier
+	// rotated is the spec that a service has, with the successor of a secret or config.
+	rotated
 )
 
 // admit applies the labels of a spec, and refuses what is not implemented. old is the spec that it replaces, or nil. spec must be a
@@ -44,14 +47,20 @@ func (from Source) admit(tx store.ReadTx, old, spec *api.ServiceSpec) error {
 }
 
 func applyLabels(tx store.ReadTx, old, spec *api.ServiceSpec) error {
-	sticky := spec.Sticky
+	before := *spec
 	if faults := servicelabel.Apply(old, spec); len(faults) > 0 {
 		return errkind.Field(fmt.Sprintf("spec.annotations.labels[%q]", faults[0].Label), "%s", faults[0].Why)
 	}
 	// A label that an earlier release has stored waits for the format. A new one is refused with the rest of the service.
-	stored := old.GetAnnotations().Labels[servicelabel.Sticky] == spec.Annotations.Labels[servicelabel.Sticky]
-	if spec.Sticky && stored && store.FormatOf(tx) < store.FormatSlots {
-		spec.Sticky = sticky
+	stored := func(labels ...string) bool {
+		return !slices.ContainsFunc(labels, func(l string) bool { return old.GetAnnotations().Labels[l] != spec.Annotations.Labels[l] })
+	}
+	format := store.FormatOf(tx)
+	if spec.Sticky && stored(servicelabel.Sticky) && format < store.FormatSlots {
+		spec.Sticky = before.Sticky
+	}
+	if format < store.FormatCanaries && stored(servicelabel.Canary, servicelabel.PromoteAfter, servicelabel.RestartMaxDelay) {
+		copySettingsOfFormat3(&before, spec, func(string) bool { return true })
 	}
 	return nil
 }

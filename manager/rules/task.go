@@ -45,7 +45,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	c := *t
 	keepCredentials(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
-	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), cmp.Or(c.SlotState, old.SlotState)
+	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), keptSlotState(tx, old.SlotState, c.SlotState)
 	if task.Ended(&c) && !task.Ended(old) && c.EndedAt == nil { // restart delays count from it
 		c.EndedAt = store.Timestamp(tx.Now())
 	}

@@ -63,11 +63,11 @@ func TestOutcome(t *testing.T) {
 		},
 		"a new service that keeps failing": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "missing", "db": "good"})},
-			takes:  37 * time.Second, status: "failed", failure: "service shop_web: its tasks keep ending: no such image",
+			takes:  17 * time.Second, status: "failed", failure: "service shop_web: its tasks keep ending: no such image",
 		},
 		"a new service that waits for another one": { // that comes up after 5 minutes
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "needs", "db": "late"})},
-			takes:  5*time.Minute + 21*time.Second, status: "deployed",
+			takes:  5*time.Minute + 8*time.Second, status: "deployed",
 		},
 		"an image that takes too long": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "pulls"})},
@@ -84,7 +84,7 @@ func TestOutcome(t *testing.T) {
 		},
 		"an update that gets nowhere": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "good"}), shop(set{"web": "pulls"})}, takes: 10 * time.Minute, status: "failed",
-			failure: "service shop_web: update paused after no progress for 10m0s: a task is ready",
+			failure: "service shop_web: no progress for 10m0s: a task is ",
 		},
 		"another try after a pause": { // it is restarted at once
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "good"}), shop(set{"web": "bad"}), shop(set{"web": "bad"})},

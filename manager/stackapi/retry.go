@@ -32,7 +32,10 @@ func (d *deployment) retry(want wanted[api.ServiceSpec]) error {
 		}
 		d.changes = slices.Delete(d.changes, i, i+1)
 		spec := s.Spec.Copy()
-		spec.Task.ForceUpdate++
+		// The same spec resumes a failed update. Only in format 3 does that give its failed slots a new attempt.
+		if !progress.HasFailed(s.UpdateStatus) || store.FormatOf(d.tx) < store.FormatCanaries {
+			spec.Task.ForceUpdate++
+		}
 		next, err := services().updateObject(d, "", s, spec, s)
 		if err != nil {
 			return err
@@ -46,12 +49,14 @@ func (d *deployment) retry(want wanted[api.ServiceSpec]) error {
 	return nil
 }
 
-// isDown reports whether the update of a service is paused, its run has failed, or none of its tasks have come up since the last
+// isDown reports whether the update of a service has failed, its run has failed, or none of its tasks have come up since the last
 // release, which has failed.
 func (d *deployment) isDown(s *api.Service) (bool, error) {
 	switch {
 	case progress.IsPaused(s.UpdateStatus):
-		return true, nil
+		return progress.HasFailed(s.UpdateStatus), nil
+	case s.RolledOut != nil && progress.IsUnfinished(s.UpdateStatus): // the update decides about its tasks
+		return false, nil
 	case kinds.Waits(s):
 		return kinds.AwaitsRetry(s), nil
 	case d.releases.deployed().GetFailure() == "", s.Spec.Schedule != nil, progress.IsRollback(s.UpdateStatus):

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// defaultDeadline is how long nothing more of a stack may come up before its release has failed. It is also the default of the progress
-	// deadline in the update config of a service, which takes its place.
+	// defaultDeadline is how long nothing more of a stack may come up before its release has failed. The progress deadline in the update
+	// config of a service takes its place.
 	defaultDeadline = 10 * time.Minute
 	// maxEnds is how many tasks may end in one place, while all other services run, before the release has failed.
 	maxEnds = 3
@@ -117,10 +117,12 @@ func (t *trial) verdict() verdict {
 		why, stuck := "", s.stuck(t.nodes)
 		switch {
 		case s.Spec.Schedule != nil: // its runs are not part of the deployment
-		case progress.IsPausedByUser(s.UpdateStatus): // who will resume it, or deploy something else
+		case progress.IsHeld(s.UpdateStatus): // somebody will resume or promote it, or deploy something else
 			settled = false
 		case t.isUndone(s):
 			why = t.undone(s)
+		case s.UpdateStatus.GetProgress().GetStalled():
+			why = s.UpdateStatus.Message
 		case stuck != nil:
 			since := latest(t.begins, store.Time(cmp.Or(stuck.EndedAt, stuck.Meta.CreatedAt)))
 			if settled = false; t.over(since.Add(restartTime)) {

@@ -65,6 +65,10 @@ type Request struct {
 	Message string // the caller's reason for the change
 	Origin  holdfast.Origin
 
+	// KnownFormat is the newest cluster format whose fields the caller can express. An update keeps the stored fields of later formats.
+	// It is 0 for the managers themselves, which know all fields.
+	KnownFormat uint32
+
 	// Verbatim is set if the changes go to other managers, which have rules of their own and none of Holdfast's fields and labels. Specs are
 	// then taken as they are, and secrets and configs are not kept for releases.
 	Verbatim bool

@@ -5,6 +5,7 @@ package writeapi
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -113,6 +114,9 @@ func (s *Server) begin(ctx context.Context, w *holdfast.Write, result *holdfast.
 		return reply, e.Err
 	}
 	headers := metadata.MD{wire.RequestID: {w.RequestID}, wire.Message: {w.Message}}
+	if w.Format != 0 {
+		headers.Set(wire.Format, strconv.FormatUint(uint64(w.Format), 10))
+	}
 	if _, err := m.handle(m.service, metadata.NewIncomingContext(ctx, headers), decode, handle); err != nil {
 		e.Err = err
 	}

@@ -52,6 +52,8 @@ func warnings(tx store.ReadTx) (all []string) {
 			"its tasks on lost nodes are replaced early": spec.NodeLoss != nil,
 			"its tasks are no longer rebalanced":         spec.Rebalance,
 			"its deadlines are lost":                     spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
+			"its updates no longer have canaries":        spec.Update.GetCanary() > 0,
+			"its restart delay no longer grows":          spec.RestartMaxDelay != nil,
 			"Docker goes on with its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 		} {
 			if applies {

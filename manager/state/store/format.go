@@ -24,6 +24,10 @@ const Format = 3
 // adds the index of tasks by endpoint.
 const FormatSlots = 2
 
+// FormatCanaries is the format that adds canaries, the spec that was rolled out before an update, the state of resumed updates, more state
+// of slots with volumes, and the limit of the restart delay.
+const FormatCanaries = 3
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	format := uint32(1) // if there is no cluster object
@@ -43,6 +47,11 @@ func (tx *Tx) Needs(format uint32, what string) error {
 	return errkind.New(errkind.Refused, "%s need format %d, but the cluster uses format %d: some managers cannot read a newer format, or it is held back",
 		what, format, now).
 		WithHint("upgrade all managers (ctl cluster status shows which formats each can read), then run ctl cluster update --hold-format=false")
+}
+
+// CallerKnows reports whether the caller can express the fields of a format.
+func (tx *Tx) CallerKnows(format uint32) bool {
+	return tx.request.KnownFormat == 0 || tx.request.KnownFormat >= format
 }
 
 // ClusterFormat returns the cluster's format at the last committed revision.

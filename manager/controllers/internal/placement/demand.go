@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/constraint"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -33,14 +34,16 @@ type demand struct {
 	amounts     []amount
 	networks    []string
 	attached    []*api.Network // those that its spec names
+	shuns       string         // the ID of a node that it gets only if no other will do
 	// shape is the same for demands that the same nodes refuse, also between services, apart from nodes with a leftover.
 	shape string
 }
 
 type plugin struct{ kind, name string }
 
-// demandOf returns the demand of a task. It gets the ports and the networks that its service has when it is assigned.
+// demandOf returns the demand of a task. It gets its ports and networks when it is assigned.
 func (v *view) demandOf(s *api.Service, t *api.Task) *demand {
+	s = task.ServiceFor(s, t)
 	p, ports := t.Spec.Placement, s.Spec.Endpoint.GetPorts()
 	d := &demand{version: versionOf(t), placement: p, constraints: constraint.ParseSet(p.GetConstraints()), amounts: amountsOf(&t.Spec, ports)}
 	needs := func(kind, name, builtIn string) {

@@ -12,9 +12,6 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// DefaultStartDeadline is how long a node may take to prepare a task, unless the service says otherwise.
-const DefaultStartDeadline = 30 * time.Minute
-
 const (
 	// failureWindow is how long a failure speaks against a node. It is short, since tasks fail for many reasons, and would otherwise gather
 	// on the nodes that are left.
@@ -69,11 +66,8 @@ func failureOf(s *api.Service, t *api.Task, now time.Time) failure {
 
 // missedDeadline reports whether a task was stopped because its node took too long to start it. Updates and drains stop tasks early, too.
 func missedDeadline(s *api.Service, t *api.Task, stopped time.Time) bool {
-	deadline := DefaultStartDeadline
-	if own, err := types.DurationFromProto(s.Spec.StartDeadline); err == nil {
-		deadline = own
-	}
-	if deadline == 0 || hasRun(t) {
+	deadline, err := types.DurationFromProto(s.Spec.StartDeadline)
+	if err != nil || deadline == 0 || hasRun(t) { // it has none
 		return false
 	}
 	since := store.Time(cmp.Or(t.AssignedAt, t.Meta.CreatedAt))
@@ -105,6 +99,9 @@ func (f failures) see(v *view, t *api.Task) {
 
 // avoid reports whether such tasks have failed on a node again and again, or could not start there.
 func (f failures) avoid(h *host, d *demand, now time.Time) bool {
+	if h.id == d.shuns {
+		return true
+	}
 	sum := 0
 	for _, one := range f[site{d.version, h.id}] {
 		if !one.counts(now) {

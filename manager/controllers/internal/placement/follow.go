@@ -52,7 +52,7 @@ func (n news) replaced(old, next claim) {
 
 func (n news) concern(g *group) bool {
 	among := func(nodes map[string]bool) bool {
-		return g.wait.forAnyNode && len(nodes) > 0 || nodes[cmp.Or(g.node, g.home)]
+		return g.wait.forAnyNode && len(nodes) > 0 || nodes[cmp.Or(g.node, g.home.id)]
 	}
 	return among(n.nodes) || g.wait.forRoom && (among(n.freed) || n.services[g.service])
 }

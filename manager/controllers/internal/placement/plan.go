@@ -55,7 +55,7 @@ func (p *planner) turn(g *group) lane {
 	switch why, lacks := p.unaddressed[g]; {
 	case lacks:
 		return p.explain(g, wait{message: waitsForAddress, reason: why.Error()})
-	case g.home != "":
+	case g.home.id != "":
 		return p.toHome(g)
 	case g.node != "":
 		return p.toNode(g)
@@ -65,14 +65,20 @@ func (p *planner) turn(g *group) lane {
 
 // toHome returns a task to the node that has its data. That counts for more than spread, preferences and failures there.
 func (p *planner) toHome(g *group) lane {
-	h, d := p.cluster.host(g.home), g.demand
+	h, d := p.cluster.hostOf(g.home), g.demand
 	p.cluster.count(g.promise, -1) // its own room is not in its way
 	now, later := h.refuses(d), h.willRefuse(d)
+	if later != accepted && g.home.incumbent != "" {
+		// The reconciler stops the task that this one replaces, if that makes room. Start-first must not push a slot from its data.
+		taken := p.cluster.setClaim(g.home.incumbent, claim{})
+		later = h.willRefuse(d)
+		p.cluster.setClaim(g.home.incumbent, taken)
+	}
 	p.cluster.count(g.promise, 1)
 	if now != accepted && later == accepted {
 		p.promise(g, d.on(h))
 		reason := fmt.Sprintf("its slot returns to node %s, which is %s until other tasks have stopped there", h.name(), now)
-		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true})
+		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true, forAnyNode: h.id != g.home.id})
 	}
 	p.promise(g, claim{})
 	switch {
@@ -81,7 +87,8 @@ func (p *planner) toHome(g *group) lane {
 		return blocked
 	case g.sticky && h.isEngine():
 		reason := fmt.Sprintf("its slot is sticky, and waits for node %s, which is %s", h.name(), now)
-		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true})
+		mayPassOn := now == down || h.id != g.home.id // any node that joins may be the same machine
+		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true, forAnyNode: mayPassOn})
 	case g.lane == returning: // it must not take the room of a task that can return
 		return free
 	}

@@ -32,7 +32,8 @@ type groupKey struct {
 	specRevision uint64                // of the last change to the spec of the service
 	asks         unique.Handle[string] // the placement and the reservations, since a task need not have a spec version
 	node         string                // the only one that may have them
-	home         string
+	shuns        string                // the home that they are to leave
+	home         origin
 	task         string // a task with a home is alone in its group
 }
 
@@ -78,18 +79,22 @@ func valueOf[T any](e *list.Element) *T {
 }
 
 // add puts a task at the end of its group, and wakes the group.
-func (q *queue) add(v *view, s *api.Service, t *api.Task, home string) error {
+func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 	asks, err := (&api.TaskSpec{Placement: t.Spec.Placement, Resources: t.Spec.Resources}).Marshal()
 	if err != nil {
 		return err
 	}
 	key := groupKey{specRevision: s.Meta.SpecVersion.Index, version: versionOf(t), asks: unique.Make(string(asks)), node: t.NodeID}
-	if home != "" {
-		key.home, key.task = home, t.ID
+	if at.id != "" {
+		key.home, key.task = at, t.ID
+	}
+	if t.SlotState.GetLeavesHome() {
+		key.shuns = t.SlotState.Home
 	}
 	g := q.groups[key]
 	if g == nil {
 		g = &group{groupKey: key, demand: v.demandOf(s, t), sticky: s.Spec.Sticky, lane: blocked}
+		g.demand.shuns = key.shuns
 		q.groups[key] = g
 	}
 	p := &pending{id: t.ID, version: t.Meta.Version.Index, size: t.Size(), says: unique.Make(t.Status.Err), group: g}
@@ -137,7 +142,7 @@ func (q *queue) move(g *group, to lane) {
 func (q *queue) wake(g *group) {
 	switch {
 	case g.lane != blocked:
-	case g.home != "":
+	case g.home.id != "":
 		q.move(g, returning)
 	case g.node != "":
 		q.move(g, pinned)

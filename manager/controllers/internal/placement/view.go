@@ -62,21 +62,33 @@ func (v *view) nodes() (*cluster, error) {
 	return c, nil
 }
 
-// homeOf returns the ID of the node to which a pending task should return, or "".
-func (v *view) homeOf(s *api.Service, t *api.Task) (string, error) {
+// origin is the home to which a pending task should return.
+type origin struct {
+	id, hostname string
+	// incumbent is the ID of the slot's task that runs there until this one takes over, or "".
+	incumbent string
+}
+
+// homeOf returns the home of a pending task. It is empty if the task has none.
+func (v *view) homeOf(s *api.Service, t *api.Task) (found origin, err error) {
 	returns := s.Spec.GetReplicated() != nil && (s.Spec.Sticky || task.HasLocalVolume(&t.Spec))
-	switch {
-	case !returns || t.NodeID != "":
-		return "", nil
-	case t.SlotState != nil:
-		return t.SlotState.Home, nil
+	if !returns || t.NodeID != "" || t.SlotState.GetLeavesHome() {
+		return found, nil
 	}
-	history, err := store.Tasks.FindAll(v.tx, store.BySlot(t.ServiceID, t.Slot)) // format 1 stores no home
+	history, err := store.Tasks.FindAll(v.tx, store.BySlot(t.ServiceID, t.Slot))
 	task.Sort(history)
-	if i := slices.IndexFunc(history, hasRun); i >= 0 {
-		return history[i].NodeID, nil
+	if t.SlotState != nil {
+		found.id, found.hostname = t.SlotState.Home, t.SlotState.HomeHostname
+	} else if i := slices.IndexFunc(history, hasRun); i >= 0 { // format 1 stores no home
+		found.id = history[i].NodeID
 	}
-	return "", err
+	for _, other := range history {
+		// Only an update lets its incumbent make room.
+		if other.NodeID == found.id && task.Wanted(other) && task.Running(other) && s.UpdateStatus != nil && !task.UpToDate(s, other) {
+			found.incumbent = other.ID
+		}
+	}
+	return found, err
 }
 
 // networkStamp changes whenever an address of a network is taken or given back, and when the network comes or goes.

@@ -9,13 +9,13 @@ import (
 )
 
 // create gives a slot a new current task, which starts as soon as it may. An empty nodeID leaves the choice to the scheduler.
-func (r *reconciler) create(s *slot, nodeID string, state api.SlotState) {
+func (r *reconciler) create(s *slot, nodeID string, from *template, state api.SlotState) {
 	state.Exclusive = r.exclusive()
 	now := store.Timestamp(r.Now)
-	t := &instance{node: r.Cluster.Node(nodeID), Task: &api.Task{
+	t := &instance{node: r.Cluster.Node(nodeID), outdated: from.earlier, Task: &api.Task{
 		Meta:      api.Meta{CreatedAt: now},
 		ServiceID: r.service.ID, ServiceAnnotations: r.service.Spec.Annotations, Slot: s.Number, NodeID: nodeID,
-		Spec: r.service.Spec.Task, SpecVersion: r.service.SpecVersion, SlotState: &state,
+		Spec: from.spec, SpecVersion: from.version, Endpoint: from.endpoint, SlotState: &state,
 		DesiredState: api.TaskState_READY, Status: api.TaskStatus{State: api.TaskState_NEW, Timestamp: now},
 	}}
 	if r.isJob() {
@@ -25,14 +25,21 @@ func (r *reconciler) create(s *slot, nodeID string, state api.SlotState) {
 	r.release(s)
 }
 
-// inheritance returns the state that a task hands on to its successor. A new spec gets a fresh start, on the same data.
-func (r *reconciler) inheritance(t *instance) api.SlotState {
-	state := api.SlotState{Home: r.homeOf(t)}
-	if t.outdated {
+// inheritance returns the state that a task hands on to a successor that is made from a template.
+func (r *reconciler) inheritance(t *instance, next *template) api.SlotState {
+	var state api.SlotState
+	r.setHome(&state, r.homeOf(t))
+	if t.outdated && !next.earlier {
+		// A new spec gets a fresh start, on the same data.
+		if r.isSpreadByForce(t) {
+			r.setHome(&state, home{})
+		}
+		state.DataUntried = state.Home != "" && r.storesFormat3()
 		return state
 	}
 	old := t.SlotState
 	state.Attempts, state.Restarts, state.NextStart, state.Verdict = old.Attempts, old.Restarts, old.NextStart, r.verdict(t)
+	state.DataUntried = old.DataUntried && !r.hasProvedItsHome(t)
 	if !r.provedStable(t) {
 		state.Crashes = old.Crashes
 	}
@@ -40,15 +47,17 @@ func (r *reconciler) inheritance(t *instance) api.SlotState {
 }
 
 // replace stops the current task of a slot, and creates its successor. That is no restart: it uses no attempt, and adds no delay.
-func (r *reconciler) replace(s *slot, why string) {
+func (r *reconciler) replace(s *slot, why string) { r.replaceWith(s, r.successorOf(s.current), why) }
+
+func (r *reconciler) replaceWith(s *slot, next *template, why string) {
 	t := s.current
 	if r.mustNotRepeat(t) {
 		r.abort(t, why)
 		return
 	}
-	state := r.inheritance(t)
+	state := r.inheritance(t, next)
 	r.stop(t, why)
-	r.create(s, s.NodeID, state)
+	r.create(s, s.NodeID, next, state)
 }
 
 // stop tells a task to stop, and makes it history.
@@ -67,7 +76,7 @@ func (r *reconciler) stop(t *instance, why string) {
 	}
 }
 
-// abort stops a task of a job, whose slot then gets no other in this run.
+// abort stops a task that must not run twice. Its slot gets no other until the next run or spec.
 func (r *reconciler) abort(t *instance, why string) {
 	r.stop(t, why)
 	t.SlotState.Final = true

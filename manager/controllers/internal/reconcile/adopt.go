@@ -20,7 +20,7 @@ func (r *reconciler) adopt(s *slot) {
 		return
 	}
 	if last := slices.IndexFunc(history, (*instance).hasRun); last >= 0 {
-		t.SlotState.Home = r.homeOf(history[last])
+		r.setHome(t.SlotState, r.homeOf(history[last]))
 	}
 	r.adoptAttempts(t, history)
 	if vacant {
@@ -33,6 +33,7 @@ func (r *reconciler) adoptAttempts(t *instance, history []*instance) {
 	state, crashLoop := t.SlotState, true
 	hasWindow := t.Spec.Restart.GetMaxAttempts() > 0 && duration(t.Spec.Restart.GetWindow()) > 0
 	for _, old := range history {
+		// Attempts count for one spec, and for one run of a job.
 		if !kinds.SameWork(&old.Spec, &t.Spec) || !old.JobIteration.Equal(t.JobIteration) {
 			break
 		}
@@ -44,14 +45,15 @@ func (r *reconciler) adoptAttempts(t *instance, history []*instance) {
 		if hasWindow && len(state.Restarts) < maxRestartTimes {
 			state.Restarts = append(state.Restarts, store.Timestamp(old.endedAt()))
 		}
-		if crashLoop = crashLoop && task.Failed(old.Task); crashLoop {
+		crashLoop = crashLoop && task.Failed(old.Task)
+		if crashLoop {
 			state.Crashes++
 			crashLoop = !r.provedStable(old)
 		}
 	}
 	slices.Reverse(state.Restarts)
 	if task.Held(t.Task) && state.Attempts > 0 && task.Exited(history[0].Task) {
-		pause := backoff(duration(r.spec.Task.Restart.Delay), state.Crashes)
+		pause := r.restartPause(t.Spec.Restart, state.Crashes)
 		state.NextStart = store.Timestamp(store.Time(t.Meta.CreatedAt).Add(pause))
 	}
 }

@@ -22,6 +22,19 @@ type Unmet struct {
 	Why string
 	// NeedsRoom means that a dependency still needs room on nodes. Tasks that wait for it must not take that.
 	NeedsRoom bool
+	// SparesRestarts means that the dependency only lacks its new spec. Tasks that have run before can do with what it has.
+	SparesRestarts bool
+}
+
+// And returns what tasks wait for that have both dependencies. The reason is that of the first one which is not met.
+func (u Unmet) And(other Unmet) Unmet {
+	switch {
+	case u.Why == "":
+		return other
+	case other.Why == "":
+		return u
+	}
+	return Unmet{Why: u.Why, NeedsRoom: u.NeedsRoom || other.NeedsRoom, SparesRestarts: u.SparesRestarts && other.SparesRestarts}
 }
 
 // Dependency checks a dependency on a service with the given tasks. s is nil if there is no such service.
@@ -37,13 +50,17 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 	}
 	met := isComplete(s, tasks)
 	if need.Condition != api.Dependency_COMPLETE {
-		met = met && !runsForEver(s) || isUp(s, tasks, need.Condition, c)
+		// A service that is not restarted has nothing more to offer once it is complete.
+		met = met && !runsForEver(s) || slices.ContainsFunc(tasks, func(t *api.Task) bool { return isPresent(s, t) && isUp(t, need, c) })
 	}
 	if met {
 		return Unmet{}
 	}
 	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && (!kinds.IsJob(&s.Spec) || task.OfRun(s, t)) })
-	found := Unmet{Why: why, NeedsRoom: !hasTasks}
+	found := Unmet{Why: why, NeedsRoom: !hasTasks, SparesRestarts: kinds.AwaitsRetry(s)} // nothing will run a failed job again
+	if need.Condition != api.Dependency_COMPLETE {
+		found.SparesRestarts = slices.ContainsFunc(tasks, func(t *api.Task) bool { return isUp(t, need, c) })
+	}
 	for _, t := range tasks {
 		if !task.Wanted(t) {
 			continue
@@ -56,23 +73,24 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 	return found
 }
 
-// isUp reports whether a service has a running task with its present spec. One is enough, so that a node that is down holds up nobody.
+// isUp reports whether a task meets a dependency on its service. One is enough, so that a node that is down holds up nobody.
 //
 // Engines report a container that has a health check as running once it is healthy. Before that, it is starting, which is enough for the
 // condition RUNNING: it may become healthy only with the help of those that wait for it, such as the other members of its own cluster.
-func isUp(s *api.Service, tasks []*api.Task, condition api.Dependency_Condition, c Cluster) bool {
+func isUp(t *api.Task, need *api.Dependency, c Cluster) bool {
 	enough := api.TaskState_RUNNING
-	if condition == api.Dependency_RUNNING {
+	if need.Condition == api.Dependency_RUNNING {
 		enough = api.TaskState_STARTING
 	}
-	return slices.ContainsFunc(tasks, func(t *api.Task) bool {
-		n := c.Node(t.NodeID)
-		return task.Live(t) && t.Status.State >= enough && n != nil && !isDown(n) && isPresent(s, t)
-	})
+	n := c.Node(t.NodeID)
+	return task.Live(t) && t.Status.State >= enough && n != nil && !isDown(n)
 }
 
 // isComplete reports whether tasks with the service's present spec have done their work in all of its slots, of which it may have none.
 func isComplete(s *api.Service, tasks []*api.Task) bool {
+	if kinds.LastRun(s).GetOutcome() == api.JobRun_COMPLETE { // after a rollback, such a run may have no tasks
+		return true
+	}
 	slots, complete := map[task.Slot]bool{}, map[task.Slot]bool{}
 	for _, t := range tasks {
 		if t.DesiredState == api.TaskState_REMOVE || !isPresent(s, t) {
@@ -113,15 +131,22 @@ func (r *reconciler) findStarted() bool {
 	return r.update().rollback || slices.ContainsFunc(r.Tasks, func(t *api.Task) bool { return t.RunningAt != nil && isPresent(r.Service, t) })
 }
 
-// awaitDependency reports whether a held task must wait for a dependency, and says so in its status, where Docker's tools show it. It
-// passes a NEW task on to the scheduler unless the dependency needs the room.
-func (r *reconciler) awaitDependency(t *instance) bool {
+// dependencyOf returns what a held task must wait for.
+func (r *reconciler) dependencyOf(t *instance) Unmet {
 	need := r.Dependency
-	if need.Why != "" && r.hasStarted() {
-		if need.NeedsRoom = false; r.reached(store.Time(t.Meta.CreatedAt).Add(dependencyPatience)) {
-			need.Why = ""
-		}
+	hasRunBefore := t.outdated || need.Why != "" && r.hasStarted()
+	switch {
+	case !hasRunBefore:
+		return need
+	case need.SparesRestarts, r.passed(store.Time(t.Meta.CreatedAt).Add(dependencyPatience)):
+		return Unmet{}
 	}
+	return Unmet{Why: need.Why} // it has had its room before
+}
+
+// showDependency says in the status of a held task what it waits for, where Docker's tools show it. It passes a NEW task on to the
+// scheduler unless the dependency needs the room.
+func showDependency(t *instance, need Unmet) {
 	isNew, prepared := t.Status.State == api.TaskState_NEW, t.Status.State == api.TaskState_READY
 	switch {
 	case isNew && !need.NeedsRoom:
@@ -132,5 +157,4 @@ func (r *reconciler) awaitDependency(t *instance) bool {
 	case t.Status.Err != "":
 		t.Status.Message, t.Status.Err = "prepared", ""
 	}
-	return need.Why != ""
 }

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"time"
 
+	"holdfast/api"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -22,8 +23,9 @@ func (r *reconciler) drain(slots []*slot) {
 		}
 	}
 	for _, s := range slots {
-		if isDrained(s.current.node) && r.phaseOf(s) == phaseRunning && (room > 0 || r.startsFirst()) {
-			r.beginHandover(s, "")
+		hasItsTurn := room > 0 || r.startsFirst() // with start-first, no slot is idle
+		if isDrained(s.current.node) && r.phaseOf(s) == phaseRunning && hasItsTurn {
+			r.beginHandover(s, r.successorOf(s.current), "")
 			room--
 		}
 	}
@@ -35,6 +37,7 @@ func (r *reconciler) inTransit(s *slot) bool {
 	if incumbent := s.incumbent(); incumbent != nil && isDrained(incumbent.node) {
 		return true
 	}
+	// Waiting for a slot that has no prospect of running would only keep the node from being emptied.
 	if task.Running(t.Task) || t.SlotState.Final || task.Unplaced(t.Task) || isDown(t.node) {
 		return false
 	}
@@ -45,12 +48,16 @@ func (r *reconciler) inTransit(s *slot) bool {
 // is done. Without a deadline, a job that can be repeated starts over elsewhere, since it may take hours.
 func (r *reconciler) outlastsDrain(t *instance) bool {
 	drain := t.node.Spec.Drain
-	awaitsSuccessor := t.runs() && r.spec.GetReplicated() != nil
+	awaitsSuccessor := t.runs() && r.spec.GetReplicated() != nil && !r.endsWhenDisplaced(t)
 	mayFinish := r.mustNotRepeat(t) || r.isJob() && t.runs() && drain.GetDeadline() != nil
 	if !awaitsSuccessor && !mayFinish {
 		return false
 	}
-	return drain.GetDeadline() == nil || !r.reached(store.Time(drain.Since).Add(duration(drain.Deadline)))
+	return drain.GetDeadline() == nil || !r.passed(drainDeadline(t.node))
+}
+
+func drainDeadline(n *api.Node) time.Time {
+	return store.Time(n.Spec.Drain.Since).Add(duration(n.Spec.Drain.Deadline))
 }
 
 func (r *reconciler) fateOnDrainedNode(incumbent, successor *instance) fate {

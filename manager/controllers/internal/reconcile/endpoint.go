@@ -19,19 +19,28 @@ func (r *reconciler) blocksSuccessor(t *instance) bool {
 	})
 }
 
-// yieldHostPort ends a start-first handover if only the incumbent's node can take the successor. It stops nothing for a successor that
-// would not fit there either.
-func (r *reconciler) yieldHostPort(s *slot) {
+// makeRoom ends a start-first handover if the successor needs the incumbent's node, and does not fit beside it: that node is the slot's
+// home, or the only one with the host port. It stops nothing for a successor that would not fit there either.
+func (r *reconciler) makeRoom(s *slot) {
 	incumbent, successor := s.incumbent(), s.current
 	waits := incumbent != nil && incumbent.outdated && incumbent.runs() && !successor.outdated && task.Unplaced(successor.Task)
-	if !waits || !r.blocksSuccessor(incumbent) || !r.Balancer.FitsInstead(r.Service, successor.Task, incumbent.Task, r.Now) {
+	if !waits {
+		return
+	}
+	needsHostPort, needsHome := r.blocksSuccessor(incumbent), r.hasHomes() && successor.SlotState.Home == incumbent.NodeID
+	if !needsHostPort && !needsHome || !r.Balancer.FitsInstead(r.Service, successor.Task, incumbent.Task, r.Now) {
 		return
 	}
 	// This successor was already told to start. Replace it with one that waits until the incumbent has stopped.
 	r.remove(successor)
 	s.current = incumbent
-	r.replace(s, "the service was updated")
-	r.stoppedFirst = api.UpdateProgress_HOST_PORT
+	r.replaceWith(s, r.present(), whyUpdated)
+	switch {
+	case needsHostPort:
+		r.stoppedFirst = api.UpdateProgress_HOST_PORT
+	case r.storesFormat3():
+		r.stoppedFirst = api.UpdateProgress_HOME
+	}
 }
 
 // hasOtherMode reports whether a task is in a network with another endpoint mode than its service asks for. An engine keeps the mode of a
@@ -58,7 +67,7 @@ func (r *reconciler) awaitsOtherMode() bool {
 		if task.Wanted(t.Task) {
 			return r.update().active && !r.isGlobal() // else it may stay for long: the update is paused, or the node is
 		}
-		return !r.reached(r.killedBy(t))
+		return !r.passed(r.killedBy(t))
 	})
 }
 
@@ -67,6 +76,8 @@ func stoppedFirstNote(why api.UpdateProgress_StoppedFirst) string {
 	switch why {
 	case api.UpdateProgress_HOST_PORT:
 		return "; it stopped tasks first, since no other node had their host port"
+	case api.UpdateProgress_HOME:
+		return "; it stopped tasks first, since the node with their data had no room for two"
 	case api.UpdateProgress_ENDPOINT_MODE:
 		return "; it stopped all tasks first, since engines cannot mix endpoint modes"
 	default:

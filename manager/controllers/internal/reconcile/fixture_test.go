@@ -24,6 +24,7 @@ type fixture struct {
 	created     uint64
 	maxSlots    uint64
 	unsupported string
+	lacksSecret bool // earlier specs cannot run any more
 	last        Result
 }
 
@@ -49,6 +50,8 @@ func newFixture(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 func (f *fixture) Node(id string) *api.Node        { return f.nodes[id] }
 func (f *fixture) MaxSlots(*api.Service) uint64    { return f.maxSlots }
 func (f *fixture) Unsupported(*api.Service) string { return f.unsupported }
+
+func (f *fixture) CanStillRun(string, *api.TaskSpec, *api.EndpointSpec) bool { return !f.lacksSecret }
 
 func (f *fixture) Workers() []*api.Node {
 	return slices.SortedFunc(maps.Values(f.nodes), func(a, b *api.Node) int { return cmp.Compare(a.ID, b.ID) })

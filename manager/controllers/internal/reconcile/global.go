@@ -27,7 +27,8 @@ func (r *reconciler) scaleGlobal() []*slot {
 	for _, n := range r.Cluster.Workers() {
 		s := known[n.ID]
 		joinedAfterRun := r.isJob() && store.Time(n.Meta.CreatedAt).After(store.Time(r.service.JobStatus.GetLastExecution()))
-		if s != nil && s.current != nil || joinedAfterRun || !takesTasks(n) || !r.Cluster.Matches(n, r.spec.Task.Placement) {
+		hasTask := s != nil && s.current != nil
+		if hasTask || joinedAfterRun || !r.fitsAddedSlot(n) {
 			continue
 		}
 		if s == nil {
@@ -36,6 +37,16 @@ func (r *reconciler) scaleGlobal() []*slot {
 		r.occupy(s)
 	}
 	return r.occupied()
+}
+
+// fitsAddedSlot reports whether a node gets a task of a global service.
+func (r *reconciler) fitsAddedSlot(n *api.Node) bool {
+	if !takesTasks(n) || !r.Cluster.Matches(n, r.spec.Task.Placement) {
+		return false
+	}
+	// A node that only the new spec allows waits until the update goes on.
+	next := r.forAddedSlot()
+	return !next.earlier || r.Cluster.Matches(n, next.spec.Placement)
 }
 
 func takesTasks(n *api.Node) bool {
@@ -59,7 +70,7 @@ func (r *reconciler) leave(s *slot) {
 	case t.SlotState.Final: // it stays ended if the node fits again
 	case task.Ended(t.Task) && (r.isJob() || !r.mayRestart(t)):
 		r.finish(t)
-	case r.isJob():
+	case r.isJob(): // the run must not wait for it
 		r.abort(t, leftNode)
 	default:
 		r.stop(t, leftNode)

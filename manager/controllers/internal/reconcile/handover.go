@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,13 +26,14 @@ const (
 )
 
 // beginHandover creates a successor for the running task of a slot. Only rebalancing names a target node.
-func (r *reconciler) beginHandover(s *slot, target string) {
+func (r *reconciler) beginHandover(s *slot, next *template, target string) {
 	t := s.current
 	t.Moves, t.SlotState.Wait = target != "", api.SlotState_NOTHING
-	if target == "" {
-		target = s.NodeID
+	state := r.inheritance(t, next)
+	if t.Moves { // it leaves its home on purpose
+		r.setHome(&state, home{})
 	}
-	r.create(s, target, r.inheritance(t))
+	r.create(s, cmp.Or(target, s.NodeID), next, state)
 }
 
 // settleHandover ends the handover in a slot if it is done, or no longer needed.
@@ -59,7 +61,8 @@ func (r *reconciler) fateOf(incumbent, successor *instance) fate {
 	switch {
 	case task.Ended(incumbent.Task):
 		// Work that is done is not done again, and a handover is no way around the restart policy.
-		endedForGood := !incumbent.outdated && !r.mayRestart(incumbent)
+		sameSpec := !incumbent.outdated || r.keepsSpec(successor)
+		endedForGood := sameSpec && !r.mayRestart(incumbent)
 		if endedForGood && (task.Complete(incumbent.Task) || task.Held(successor.Task)) {
 			return reinstated
 		}
@@ -87,7 +90,7 @@ func (r *reconciler) fateOnUsableNode(incumbent, successor *instance) fate {
 	case updating, incumbent.Moves && r.moveGoesOn(successor):
 		return stays
 	}
-	return reinstated
+	return reinstated // the reason for the handover has gone away
 }
 
 func tookOver(successor *instance) bool { return successor.runs() || task.Complete(successor.Task) }
@@ -96,7 +99,7 @@ func tookOver(successor *instance) bool { return successor.runs() || task.Comple
 func (r *reconciler) moveGoesOn(t *instance) bool {
 	failed := task.Ended(t.Task) || task.Unplaced(t.Task) || t.outdated
 	badTarget := t.node == nil || isDown(t.node) || r.displacement(t) != ""
-	return !failed && !badTarget && !r.wouldOverlap(t) && !r.reached(store.Time(t.Meta.CreatedAt).Add(moveDeadline))
+	return !failed && !badTarget && !r.wouldOverlap(t) && !r.passed(store.Time(t.Meta.CreatedAt).Add(moveDeadline))
 }
 
 // wouldOverlap reports whether a successor was told to start, though its slot does not allow it to run beside the incumbent.

@@ -10,7 +10,7 @@ import (
 // addresses, and its successor waits for it.
 func (r *reconciler) prune(s *slot) {
 	var history []*instance
-	room := r.HistoryLimit
+	room := r.historyLimit()
 	for _, t := range s.tasks {
 		r.orphan(t)
 		switch {
@@ -25,13 +25,30 @@ func (r *reconciler) prune(s *slot) {
 	if r.HistoryLimit < 0 {
 		return
 	}
-	for _, t := range history[min(len(history), max(room, r.neededHistory())):] {
+	for _, t := range history[min(len(history), max(room, r.neededHistory(s))):] {
 		t.deleted = true
 	}
 }
 
+// maxAttemptsKept bounds how far the restart policy raises the history limit.
+const maxAttemptsKept = 100
+
+// historyLimit returns how many tasks a slot keeps. As in Swarm, the logs of all attempts to restart it stay available.
+func (r *reconciler) historyLimit() int {
+	attempts := count(r.spec.Task.Restart.GetMaxAttempts())
+	if attempts == 0 || r.HistoryLimit <= 0 {
+		return r.HistoryLimit
+	}
+	return max(r.HistoryLimit, min(attempts, maxAttemptsKept)+1)
+}
+
 // neededHistory returns how many ended tasks a slot keeps whatever the limit is.
-func (r *reconciler) neededHistory() (n int) {
+func (r *reconciler) neededHistory(s *slot) (n int) {
+	awaitsNode := s.current != nil && !task.Assigned(s.current.Task)
+	// One task shows whether the slot has lost its node to a drain, which the progress deadline does not count.
+	if u := r.update(); awaitsNode && u.active && u.config.ProgressDeadline != nil {
+		n = 1
+	}
 	if len(r.spec.DependsOn) > 0 { // one task shows that the service has started before
 		n = 1
 	}
@@ -43,6 +60,7 @@ func (r *reconciler) neededHistory() (n int) {
 
 // orphan gives up a task that was told to stop, on a node that has been down for a day.
 func (r *reconciler) orphan(t *instance) {
+	// With replace-after never, nothing may start until the task has reported its end, so it must not look ended.
 	exclusive := r.exclusive() || r.Service == nil && t.SlotState.Exclusive
 	if task.Wanted(t.Task) || task.Ended(t.Task) || exclusive || !r.downFor(t.node, OrphanDelay) {
 		return

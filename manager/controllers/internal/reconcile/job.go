@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
@@ -14,7 +15,8 @@ import (
 
 // runJob reconciles the run that goes on, ends it when no task is left that may complete, and begins the next one when that is due.
 func (r *reconciler) runJob() {
-	switch cleared := r.clearEarlierRuns(); {
+	cleared := r.clearEarlierRuns()
+	switch {
 	case !kinds.Runs(&r.service):
 		r.closeRun()
 	case cleared:
@@ -23,6 +25,7 @@ func (r *reconciler) runJob() {
 		}
 		slots := r.scale()
 		for _, s := range slots {
+			r.settleHome(s)
 			r.advance(s)
 		}
 		if outcome, why := r.outcome(slots); outcome != api.JobRun_RUNNING {
@@ -45,7 +48,8 @@ func (r *reconciler) clearEarlierRuns() (cleared bool) {
 			if task.OfRun(r.Service, t.Task) {
 				continue
 			}
-			if r.stop(t, "another run has begun"); t.mayRun() && (!isDown(t.node) || r.exclusive()) {
+			r.stop(t, "another run has begun")
+			if t.mayRun() && (!isDown(t.node) || r.exclusive()) {
 				cleared = false
 			}
 		}
@@ -117,12 +121,18 @@ func (r *reconciler) mayComplete(s *slot) bool {
 		return false
 	case task.Ended(t.Task):
 		return !s.frozen
-	case !isDown(t.node), r.exclusive(), !r.boundToNode(t):
+	case !isDown(t.node), r.exclusive(), !r.boundToNode(t): // it runs, waits by choice, or gets a successor
 		return true
-	case r.isGlobal(), r.spec.NodeLoss.GetDelay() != nil:
-		return !r.downFor(t.node, max(r.lossDelay(), massOutageDelay))
 	}
-	return !r.downFor(t.node, OrphanDelay)
+	return !r.downFor(t.node, r.jobLossDelay())
+}
+
+// jobLossDelay returns how long a run waits for a task that is bound to a node which is down.
+func (r *reconciler) jobLossDelay() time.Duration {
+	if r.isGlobal() || r.spec.NodeLoss.GetDelay() != nil {
+		return max(r.lossDelay(), massOutageDelay)
+	}
+	return OrphanDelay
 }
 
 func describeFailure(t *instance) string {
@@ -147,7 +157,11 @@ func describeFailure(t *instance) string {
 // schedule begins a run if one is due. If several were due while there was no leader, it is one run.
 func (r *reconciler) schedule() {
 	s := &r.service
-	if s.Spec.Schedule == nil || s.Spec.Schedule.Suspended || !r.reached(store.Time(s.NextRun)) {
+	if s.Spec.Schedule == nil || s.Spec.Schedule.Suspended {
+		return
+	}
+	r.wakeAt(store.Time(s.NextRun))
+	if !r.passed(store.Time(s.NextRun)) {
 		return
 	}
 	switch due, overlap := s.NextRun, s.Spec.Schedule.Overlap; {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/task"
 )
 
 func TestJobNeverRunsTwice(t *testing.T) {
@@ -43,4 +44,14 @@ func TestUnstartedJobFollowsItsSpec(t *testing.T) {
 	f.report("t2@a running")
 	f.change(newImage)
 	f.want("t2 complete")
+}
+
+func TestPrunedContainerFailsNoJob(t *testing.T) {
+	f := newFixture(t, job, noRestart)
+	f.report("t1@a starting")
+	f.task("t1").Status = api.TaskStatus{State: api.TaskState_ORPHANED, Message: task.PrunedMessage}
+	f.settle()
+	f.want("t2 complete")
+	f.report("t2@a failed")
+	f.want("t2 shutdown final")
 }

@@ -24,13 +24,15 @@ const (
 // advanceUnreachable handles a slot whose node is down. Nobody knows whether its container runs.
 func (r *reconciler) advanceUnreachable(s *slot) {
 	t := s.current
+	bound, holdsAddresses := r.boundToNode(t), len(t.Networks) > 0
+	mayBeGivenUp := bound && holdsAddresses && !r.isJob() && !r.exclusive()
 	switch {
-	case r.boundToNode(t) && len(t.Networks) > 0 && !r.isJob() && !r.exclusive() && r.goneForGood(t.node):
+	case mayBeGivenUp && r.goneForGood(t.node):
 		r.giveUp(s)
-	case r.boundToNode(t), r.expectsNodesBack() && !r.isLost(t.node):
+	case bound, r.expectsNodesBack() && !r.isLost(t.node):
 		t.SlotState.Wait = api.SlotState_NODE_DOWN
-	case task.Running(t.Task):
-		r.beginHandover(s, "")
+	case task.Running(t.Task): // if the node is back before the successor runs, no container restarts
+		r.beginHandover(s, r.successorOf(t), "")
 	default:
 		r.replace(s, "its node is down")
 	}
@@ -42,7 +44,7 @@ func (r *reconciler) goneForGood(n *api.Node) bool { return r.downFor(n, OrphanD
 // giveUp stops a task that has waited for its node in vain. The slot goes on waiting, without an address.
 func (r *reconciler) giveUp(s *slot) {
 	const why = "its node is down"
-	if t := s.current; condition(t) == api.RestartPolicy_NONE && t.mayRun() && !t.outdated {
+	if t := s.current; r.runsOnce(t) && t.mayRun() {
 		r.abort(t, why)
 		return
 	}
@@ -56,9 +58,9 @@ func (r *reconciler) expectsNodesBack() bool {
 
 // boundToNode reports whether a task waits for its node, however long that is down.
 func (r *reconciler) boundToNode(t *instance) bool {
-	sticks := r.spec.Sticky && r.homeOf(t) == t.NodeID
-	runsOnce := condition(t) == api.RestartPolicy_NONE && !t.outdated
-	return r.isGlobal() || sticks || t.mayRun() && (r.exclusive() || runsOnce)
+	at := r.homeOf(t)
+	sticks := r.spec.Sticky && at.id == t.NodeID && r.heirOf(at) == nil
+	return r.isGlobal() || sticks || t.mayRun() && (r.exclusive() || r.runsOnce(t))
 }
 
 func (r *reconciler) fateOnLostNode(incumbent, successor *instance) fate {
@@ -66,7 +68,8 @@ func (r *reconciler) fateOnLostNode(incumbent, successor *instance) fate {
 	if !r.exclusive() && r.goneForGood(incumbent.node) && (task.Assigned(successor.Task) || len(incumbent.Networks) > 0) {
 		return stops
 	}
-	if tookOver(successor) && !r.hasTheData(incumbent) {
+	onSameMachine := r.hasHomes() && r.heirOf(r.homeOf(incumbent)).GetID() == successor.NodeID
+	if tookOver(successor) && (onSameMachine || !r.hasTheData(incumbent)) {
 		return stops // its engine stops it as soon as it is back
 	}
 	// A drain or a move had begun before the node fell silent.
@@ -80,7 +83,7 @@ func (r *reconciler) fateOnLostNode(incumbent, successor *instance) fate {
 func (r *reconciler) isLost(n *api.Node) bool { return isDrained(n) || r.downFor(n, r.lossDelay()) }
 
 func (r *reconciler) downFor(n *api.Node, d time.Duration) bool {
-	return isDown(n) && r.reached(store.Time(n.Status.Since).Add(d))
+	return isDown(n) && r.passed(store.Time(n.Status.Since).Add(d))
 }
 
 func (r *reconciler) lossDelay() time.Duration {
@@ -94,7 +97,12 @@ func (r *reconciler) lossDelay() time.Duration {
 }
 
 // findMassOutage reports whether most engines went down together, a short while ago. Nodes that fail one after another are no such case.
+// It does not count for a service that runs on none of the other nodes, and has no data to lose: waiting would only keep that down.
 func (r *reconciler) findMassOutage() bool {
+	serves := func(t *api.Task) bool { return task.Wanted(t) && task.Up(t, r.Cluster.Node(t.NodeID)) }
+	if !r.hasHomes() && !r.isJob() && !slices.ContainsFunc(r.Tasks, serves) {
+		return false
+	}
 	var gone []time.Time
 	left := 0
 	for _, n := range r.Cluster.Workers() {
@@ -106,10 +114,9 @@ func (r *reconciler) findMassOutage() bool {
 		}
 	}
 	slices.SortFunc(gone, time.Time.Compare)
-	most := max(left+1, 2)
+	most := max(left+1, 2) // a single node is no mass outage, even if it was the only one
 	for last := most - 1; last < len(gone); last++ {
 		if gone[last].Sub(gone[last-most+1]) <= massOutageSpread {
-			r.watchesNodes = true
 			return true
 		}
 	}

@@ -2,10 +2,10 @@ package reconcile
 
 import (
 	"cmp"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/task"
-	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/state/store"
 )
 
@@ -52,17 +52,39 @@ func (r *reconciler) advance(s *slot) {
 	case phaseUnreachable:
 		r.advanceUnreachable(s)
 	case phaseDisplaced:
-		r.replace(s, r.displacement(t))
+		r.advanceDisplaced(s)
 	case phaseEnded:
 		r.restart(s)
 	case phaseFinal:
-		if task.Ended(t.Task) {
-			r.finish(t) // format 1 has left its desired state as it was
-		}
-		// A slot that has given up gets a new spec at once. One that has done its work waits for its turn, as in Swarm.
-		if u := r.update(); s.needsUpdate() && !u.paused && (u.rollback || !task.Complete(t.Task)) {
-			r.replace(s, "")
-		}
+		r.advanceFinal(s)
+	}
+}
+
+func (r *reconciler) advanceDisplaced(s *slot) {
+	t := s.current
+	if r.endsWhenDisplaced(t) {
+		r.abort(t, r.displacement(t))
+		return
+	}
+	r.replace(s, r.displacement(t))
+}
+
+// endsWhenDisplaced reports whether a task that has to leave its node gets no successor. As in Swarm, a task with the restart condition
+// none does not run a second time. Only ctl's drain moves it, because that promises to stop nothing that has no successor.
+func (r *reconciler) endsWhenDisplaced(t *instance) bool {
+	drainMovesIt := isDrained(t.node) && t.node.Spec.Drain != nil && !t.node.Spec.Drain.Evict
+	return r.runsOnce(t) && t.mayHaveStarted() && !r.isGlobal() && !drainMovesIt && !r.oldFormat()
+}
+
+func (r *reconciler) advanceFinal(s *slot) {
+	t, u := s.current, r.update()
+	if task.Ended(t.Task) {
+		r.finish(t) // format 1 has left its desired state as it was
+	}
+	// A slot that has given up gets a new spec at once. One that has done its work waits for its turn, as in Swarm.
+	waitsForItsTurn := task.Complete(t.Task) && !u.rollback
+	if s.needsUpdate() && !u.paused && !r.withholdsSpec() && !waitsForItsTurn {
+		r.replace(s, "")
 	}
 }
 
@@ -71,8 +93,8 @@ func (r *reconciler) advanceUnstarted(s *slot) {
 	// A task that was to move has its node before it is assigned. If the one that it was to replace is gone, any node will do.
 	strandedMove := !r.isGlobal() && t.NodeID != "" && task.Unplaced(t.Task)
 	switch {
-	case t.outdated && !s.frozen:
-		r.replace(s, "the service was updated") // it serves nobody, so it need not wait for its turn
+	case s.needsUpdate() && !r.keepsSpec(t):
+		r.replace(s, whyUpdated) // it serves nobody, so it need not wait for its turn
 	case strandedMove:
 		r.replace(s, "its node has no room")
 	case r.missedStartDeadline(t):
@@ -107,16 +129,20 @@ func (r *reconciler) violatesConstraints(t *instance) bool {
 	return active && !finishesJob && r.Cluster.Evicts(t.node, t.placement()) && r.Cluster.Evicts(t.node, r.spec.Task.Placement)
 }
 
-// missedStartDeadline reports whether a node takes too long to prepare a task. A pull that hangs would hold the slot for ever.
+// missedStartDeadline reports whether a node takes longer to prepare a task than the service allows, as in a pull that hangs.
 func (r *reconciler) missedStartDeadline(t *instance) bool {
-	limit := placement.DefaultStartDeadline
-	if r.spec.StartDeadline != nil {
-		limit = duration(r.spec.StartDeadline)
-	}
-	preparing := task.Assigned(t.Task) && t.Status.State <= api.TaskState_PREPARING
+	deadline, applies := r.startDeadline(t)
+	return applies && r.passed(deadline)
+}
+
+// startDeadline returns when a task that is being prepared must be ready.
+func (r *reconciler) startDeadline(t *instance) (deadline time.Time, applies bool) {
+	limit := duration(r.spec.StartDeadline)
+	preparing := task.Assigned(t.Task) && t.Status.State <= api.TaskState_PREPARING && t.node != nil
 	if limit == 0 || !preparing {
-		return false
+		return deadline, false
 	}
 	assigned := store.Time(cmp.Or(t.AssignedAt, t.Meta.UpdatedAt)) // format 1 has no AssignedAt
-	return r.reached(latest(assigned.Add(limit), r.heardSince(t.node).Add(min(limit, reportMargin))))
+	// After an election or an outage of the node, its report may still be on the way.
+	return latest(assigned.Add(limit), r.heardSince(t.node).Add(min(limit, reportMargin))), true
 }

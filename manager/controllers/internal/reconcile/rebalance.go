@@ -30,13 +30,13 @@ type Mobility struct {
 	Temporary bool   // the obstacle goes away by itself
 }
 
-// Movable returns which tasks of a service rebalancing may move now.
+// Movable returns which tasks of a service may move now if somebody asks for that.
 func Movable(in Input) Mobility {
 	r := newReconciler(in)
 	for _, s := range r.slots {
 		r.settleHandover(s)
 	}
-	return r.mobility(r.occupied())
+	return r.mobility(r.occupied(), true)
 }
 
 // rebalance moves one task to another node, if that is wanted and all else is calm.
@@ -46,31 +46,40 @@ func (r *reconciler) rebalance(slots []*slot) {
 		return
 	}
 	r.watchesNodes = true
-	found := r.mobility(slots)
+	found := r.mobility(slots, asked)
 	if found.Obstacle != "" {
 		r.service.Rebalancing = asked && found.Temporary
 		return
 	}
-	switch t, to := r.Balancer.Next(r.Service, found.Tasks, r.Now); {
-	case t == nil && asked:
+	t, to := r.Balancer.Next(r.Service, found.Tasks, r.Now)
+	if t == nil {
 		r.service.Rebalancing = false
-	case t == nil:
-		r.reached(r.Now.Add(settleDelay)) // the tasks of other services count, too, and their changes do not lead here
-	case asked || r.reached(store.Time(r.Cluster.Node(to.ID).Status.Since).Add(settleDelay)):
-		r.Balancer.Begin(t, to)
-		r.beginHandover(slots[slices.IndexFunc(slots, func(s *slot) bool { return s.Number == t.Slot })], to.ID)
+		if !asked { // the tasks of other services count, too, and their changes do not lead here
+			r.wakeAt(r.Now.Add(settleDelay))
+		}
+		return
 	}
+	// A node that has just come up may be gone again soon.
+	settled := store.Time(r.Cluster.Node(to.ID).Status.Since).Add(settleDelay)
+	if !asked && !r.passed(settled) {
+		r.wakeAt(settled)
+		return
+	}
+	r.Balancer.Begin(t, to)
+	r.beginHandover(slots[slices.IndexFunc(slots, func(s *slot) bool { return s.Number == t.Slot })], r.present(), to.ID)
 }
 
-func (r *reconciler) mobility(slots []*slot) (found Mobility) {
+// mobility returns which tasks may move. Tasks leave their volumes only if somebody has asked for that, and if another slot stays there.
+func (r *reconciler) mobility(slots []*slot, asked bool) (found Mobility) {
+	mayMove := func(s *slot) bool { return !r.hasHomes() || asked && r.mayBeSpread(s.current) }
 	switch {
 	case r.spec.GetReplicated() == nil:
 		return Mobility{Obstacle: "only the tasks of replicated services can run elsewhere"}
 	case r.spec.Sticky:
 		return Mobility{Obstacle: "it is sticky"}
-	case r.hasHomes():
+	case r.hasHomes() && !slices.ContainsFunc(slots, mayMove):
 		return Mobility{Obstacle: "its tasks stay with their local volumes"}
-	case r.update().paused:
+	case r.update().paused, r.update().held:
 		return Mobility{Obstacle: "its update is paused"}
 	case r.update().active:
 		return Mobility{Obstacle: "waits until its update is completed", Temporary: true}
@@ -81,7 +90,7 @@ func (r *reconciler) mobility(slots []*slot) (found Mobility) {
 		if why, temporary := r.unrest(s); why != "" {
 			return Mobility{Obstacle: why, Temporary: temporary}
 		}
-		if s.current.runs() {
+		if s.current.runs() && mayMove(s) {
 			found.Tasks = append(found.Tasks, s.current.Task)
 		}
 	}

@@ -49,6 +49,8 @@ type Cluster interface {
 	MaxSlots(s *api.Service) uint64
 	// Unsupported returns what a service asks for that is not implemented, or "".
 	Unsupported(s *api.Service) string
+	// CanStillRun reports whether the secrets, configs and networks of an earlier spec still exist, and no other service has its ports.
+	CanStillRun(serviceID string, spec *api.TaskSpec, endpoint *api.EndpointSpec) bool
 }
 
 // reconciler is one pass over a service. It works on copies, which result compares with the input.
@@ -60,11 +62,14 @@ type reconciler struct {
 
 	// These are computed when they are first needed.
 	massOutage, hasStarted func() bool
+	keepers                func() map[string]uint64
+	rolledOut              func() *template
 	unsupported            func() string
 	namesakes              func() map[string][]*instance
 	otherMode              func() []*instance
 
 	stoppedFirst api.UpdateProgress_StoppedFirst
+	catchesUp    bool // tasks are replaced without an update status: see continueUpdate
 	next         time.Time
 	watchesNodes bool
 }
@@ -87,6 +92,7 @@ func Service(in Input) Result {
 	for _, s := range r.slots {
 		r.prune(s)
 	}
+	r.setTimers()
 	return r.result()
 }
 
@@ -98,6 +104,7 @@ func newReconciler(in Input) *reconciler {
 	r.massOutage, r.hasStarted = sync.OnceValue(r.findMassOutage), sync.OnceValue(r.findStarted)
 	r.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
 	r.namesakes = sync.OnceValue(r.findNamesakes)
+	r.keepers, r.rolledOut = sync.OnceValue(r.findKeepers), sync.OnceValue(r.findRolledOut)
 	r.otherMode = sync.OnceValue(r.findOtherMode)
 	r.stoppedFirst = in.Service.GetUpdateStatus().GetProgress().GetStoppedFirst()
 	r.loadSlots()
@@ -114,9 +121,13 @@ func (r *reconciler) runService() (transition *Result) {
 	if begun := r.beginUpdate(slots); begun != nil {
 		return begun
 	}
+	// First each slot makes the transitions that it can make alone.
 	for _, s := range slots {
+		r.settleHome(s)
+		r.retryFailed(s)
 		r.advance(s)
 	}
+	// Then those that take a working task away, which are paced over all slots. A drain is the most urgent.
 	r.drain(slots)
 	if failed := r.continueUpdate(slots); failed != nil {
 		return failed
@@ -137,16 +148,8 @@ func (r *reconciler) exclusive() bool { return r.spec.NodeLoss.GetWait() }
 // oldFormat reports whether the next leader may be one that knows nothing of SlotState.
 func (r *reconciler) oldFormat() bool { return r.Format < store.FormatSlots }
 
-// reached reports whether a time has come. If not, the service is reconciled again then.
-func (r *reconciler) reached(at time.Time) bool {
-	if !r.Now.Before(at) {
-		return true
-	}
-	if r.next.IsZero() || at.Before(r.next) {
-		r.next = at
-	}
-	return false
-}
+// storesFormat3 reports whether the fields of format 3 may be written. The rules that need them are off until then.
+func (r *reconciler) storesFormat3() bool { return r.Format >= store.FormatCanaries }
 
 func latest(first time.Time, others ...time.Time) time.Time {
 	for _, t := range others {

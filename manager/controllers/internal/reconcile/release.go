@@ -19,7 +19,17 @@ const (
 // release lets the held task of a slot start, or records what it waits for.
 func (r *reconciler) release(s *slot) {
 	t := s.current
-	if t.SlotState.Wait = r.obstacle(s); t.SlotState.Wait != api.SlotState_NOTHING {
+	if t.Status.State == api.TaskState_NEW && !t.outdated && r.unsupported() != "" {
+		t.Status.Message, t.Status.Err, t.SlotState.Wait = "waits", r.unsupported(), api.SlotState_UNSUPPORTED
+		return
+	}
+	need := r.dependencyOf(t)
+	showDependency(t, need)
+	t.SlotState.Wait = r.obstacle(s, need)
+	if t.SlotState.Wait == api.SlotState_NOTHING { // the incumbent comes last, since it is stopped to meet its condition
+		t.SlotState.Wait = r.relieveIncumbents(s)
+	}
+	if t.SlotState.Wait != api.SlotState_NOTHING {
 		return
 	}
 	t.SlotState.NextStart = store.Timestamp(r.Now)
@@ -29,20 +39,14 @@ func (r *reconciler) release(s *slot) {
 	}
 }
 
-// obstacle returns the first condition for a start that is not met. The incumbent comes last, since it is stopped to meet its condition.
-func (r *reconciler) obstacle(s *slot) api.SlotState_Wait {
-	t := s.current
-	if t.Status.State == api.TaskState_NEW && r.unsupported() != "" {
-		t.Status.Message, t.Status.Err = "waits", r.unsupported()
-		return api.SlotState_UNSUPPORTED
-	}
-	if r.awaitDependency(t) {
+// obstacle returns the first condition for a start that is not met, apart from the incumbent.
+func (r *reconciler) obstacle(s *slot, need Unmet) api.SlotState_Wait {
+	switch t := s.current; {
+	case need.Why != "":
 		return api.SlotState_DEPENDENCY
-	}
-	if !r.reached(store.Time(t.SlotState.NextStart)) {
+	case !r.passed(store.Time(t.SlotState.NextStart)):
 		return api.SlotState_RESTART_DELAY
-	}
-	if r.awaitsOtherMode() {
+	case !t.outdated && r.awaitsOtherMode():
 		return api.SlotState_PREDECESSOR
 	}
 	for _, others := range [][]*instance{s.tasks, r.namesakes()[s.NodeID]} {
@@ -52,7 +56,7 @@ func (r *reconciler) obstacle(s *slot) api.SlotState_Wait {
 			}
 		}
 	}
-	return r.relieveIncumbents(s)
+	return api.SlotState_NOTHING
 }
 
 // awaitCopy returns whether the held task of a slot must wait for another task that is stopping, or whose node is down.
@@ -63,7 +67,8 @@ func (r *reconciler) awaitCopy(s *slot, other *instance) api.SlotState_Wait {
 	case isDown(other.node):
 		// The usual short delay is there to spare a restart, and a task that was stopping anyway cannot be spared.
 		wasStopping := !task.Wanted(other.Task) && store.Time(other.SlotState.StopRequestedAt).Before(store.Time(other.node.Status.Since))
-		if r.exclusive() || (!wasStopping || r.expectsNodesBack()) && !r.isLost(other.node) {
+		worthWaiting := !wasStopping || r.expectsNodesBack()
+		if r.exclusive() || worthWaiting && !r.isLost(other.node) {
 			return api.SlotState_NODE_DOWN
 		}
 		// A task that may start and has no node could get the lost one when that is back, beside the copy that still runs there.
@@ -71,9 +76,9 @@ func (r *reconciler) awaitCopy(s *slot, other *instance) api.SlotState_Wait {
 			return api.SlotState_PLACEMENT
 		}
 		return api.SlotState_NOTHING
-	case task.Wanted(other.Task), r.startsFirst() && s.incumbent() != nil:
+	case task.Wanted(other.Task), r.startsFirst() && s.incumbent() != nil: // the slot runs two copies anyway, or relieveIncumbents decides
 		return api.SlotState_NOTHING
-	case r.exclusive() || !r.reached(r.killedBy(other)):
+	case r.exclusive() || !r.passed(r.killedBy(other)):
 		return api.SlotState_PREDECESSOR
 	}
 	return api.SlotState_NOTHING
@@ -117,7 +122,8 @@ func (r *reconciler) findNamesakes() map[string][]*instance {
 	found := map[string][]*instance{}
 	for _, stored := range r.Namesakes {
 		t := r.load(stored)
-		if r.remove(t); t.mayRun() { // their own pass may still have to do that
+		r.remove(t) // their own pass may still have to do that
+		if t.mayRun() {
 			found[""], found[t.NodeID] = append(found[""], t), append(found[t.NodeID], t)
 		}
 	}

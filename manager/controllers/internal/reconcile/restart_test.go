@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/internal/task"
 )
@@ -30,6 +32,7 @@ func (f *fixture) pauses(runs time.Duration, ends string) (seconds []int) {
 
 func TestRestartPolicy(t *testing.T) {
 	const delay, short = 5 * time.Second, time.Second
+	backsOff := func(s *api.ServiceSpec) { s.RestartMaxDelay = types.DurationProto(5 * time.Minute) }
 	even := slices.Repeat([]int{5}, 8)
 	for name, c := range map[string]struct {
 		policy func(*api.ServiceSpec)
@@ -37,9 +40,10 @@ func TestRestartPolicy(t *testing.T) {
 		ends   string
 		want   []int
 	}{
-		"crashes back off":           {restarts(delay, 0, 0), short, "failed", []int{5, 10, 20, 40, 80, 160, 300, 300}},
-		"rare failures do not":       {restarts(delay, 0, 0), stableAfter, "failed", even},
-		"nor does exit 0":            {restarts(delay, 0, 0), short, "complete", even},
+		"crashes":                    {restarts(delay, 0, 0), short, "failed", even},
+		"crashes back off":           {backsOff, short, "failed", []int{5, 10, 20, 40, 80, 160, 300, 300}},
+		"rare failures do not":       {backsOff, stableAfter, "failed", even},
+		"nor does exit 0":            {backsOff, short, "complete", even},
 		"a long delay holds":         {restarts(10*time.Minute, 2, 0), short, "failed", []int{600, 600}},
 		"attempts":                   {restarts(delay, 3, 0), time.Hour, "failed", []int{5, 5, 5}},
 		"attempts with exit 0":       {restarts(delay, 2, 0), short, "complete", []int{5, 5}},
@@ -47,7 +51,8 @@ func TestRestartPolicy(t *testing.T) {
 		"attempts within the window": {restarts(delay, 2, time.Hour), 20 * time.Minute, "failed", []int{5, 5}},
 		"attempts beyond the window": {restarts(delay, 2, time.Hour), 40 * time.Minute, "failed", even},
 		"none":                       {noRestart, short, "failed", nil},
-		"lost with the engine":       {noRestart, short, "orphaned", make([]int, 8)},
+		"lost with the engine":       {restarts(delay, 1, 0), short, "orphaned", make([]int, 8)},
+		"lost with condition none":   {noRestart, short, "orphaned", nil},
 	} {
 		for _, history := range []int{-1, 0, 2} {
 			t.Run(fmt.Sprint(name, "/history ", history), func(t *testing.T) {

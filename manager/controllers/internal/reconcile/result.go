@@ -56,7 +56,7 @@ func (s *slot) appendChanges(all []SlotChange) []SlotChange {
 			change.Nodes = append(change.Nodes, t.NodeID)
 		}
 		switch {
-		case t.deleted && t.stored == nil:
+		case t.stored == nil && !task.Current(t.Task): // it was replaced in the pass that created it
 		case t.deleted && !task.Current(t.stored):
 			// Nothing depends on history, and there may be more of it than fits in a transaction.
 			all = append(all, SlotChange{Slot: s.Slot, Tasks: []TaskChange{{Old: t.stored}}})

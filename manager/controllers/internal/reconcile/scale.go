@@ -7,7 +7,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/task"
-	"holdfast/manager/state/store"
 )
 
 // scale fills and vacates slots until the service has as many as it wants. It returns those that have a current task.
@@ -71,11 +70,14 @@ func (r *reconciler) addSlot(at task.Slot) *slot {
 }
 
 func (r *reconciler) occupy(s *slot) {
-	state := api.SlotState{Home: r.rememberedHome(s)}
-	if r.update().active { // a slot that is added takes no part in the update: it neither delays nor fails it
+	var state api.SlotState
+	r.setHome(&state, r.rememberedHome(s))
+	state.DataUntried = state.Home != "" && r.storesFormat3() // the spec may have changed since the slot was vacated
+	next := r.forAddedSlot()
+	if r.update().active && !next.earlier { // a slot that is added takes no part in the update: it neither delays nor fails it
 		state.Verdict = &api.UpdateVerdict{Update: r.service.UpdateStatus.StartedAt}
 	}
-	r.create(s, s.NodeID, state)
+	r.create(s, s.NodeID, next, state)
 }
 
 // worth says how much is lost with a slot.
@@ -95,8 +97,8 @@ func (r *reconciler) worthOf(s *slot) worth {
 	if serving := s.serving(); serving != nil {
 		crashLoop := serving.SlotState.Crashes > 0 && !r.provedStable(serving)
 		u := r.update()
-		monitored := r.Now.Sub(store.Time(serving.RunningAt)) < duration(u.config.GetMonitor())
-		if crashLoop || (u.active || u.paused) && !serving.outdated && monitored || isDrained(serving.node) {
+		monitored := (u.active || u.paused) && !serving.outdated && !r.outlasted(serving, u.monitor())
+		if crashLoop || monitored || isDrained(serving.node) {
 			return worthUnproven
 		}
 		return worthWorking

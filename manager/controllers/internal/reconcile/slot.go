@@ -103,6 +103,11 @@ func (t *instance) mayRun() bool {
 	return task.OnNode(t.Task) && t.node != nil && !task.Held(t.Task) && !t.SlotState.Withdrawn
 }
 
+// mayHaveStarted reports whether an engine was told to start a task, and may have done so.
+func (t *instance) mayHaveStarted() bool {
+	return task.Assigned(t.Task) && !task.Held(t.Task) && !task.Pruned(t.Task)
+}
+
 // hasRun reports whether a task's container has worked. A short one may be complete before it was reported as running.
 func (t *instance) hasRun() bool {
 	return t.RunningAt != nil || task.Running(t.Task) || task.Complete(t.Task)

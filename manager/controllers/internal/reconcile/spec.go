@@ -23,11 +23,13 @@ func (r *reconciler) compareSpec(t *instance) (outdated bool) {
 		return true
 	}
 	samePlacement := t.placement().Equal(want.Task.Placement) || t.placement().Size()+want.Task.Placement.Size() == 0
-	if !task.Assigned(t.Task) { // it gets its endpoint with its node
-		return !samePlacement
-	}
-	if !t.Endpoint.GetSpec().Equal(want.Endpoint) {
+	// A task gets the service's ports with its node, unless it keeps those of an earlier spec.
+	hasPorts := task.Assigned(t.Task) || t.Endpoint != nil
+	if hasPorts && !t.Endpoint.GetSpec().Equal(want.Endpoint) {
 		return true
+	}
+	if !task.Assigned(t.Task) {
+		return !samePlacement
 	}
 	if samePlacement || t.node == nil {
 		return false

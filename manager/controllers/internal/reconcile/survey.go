@@ -3,6 +3,7 @@ package reconcile
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/api"
@@ -12,11 +13,17 @@ import (
 
 // survey is how far the slots of a service are in a rolling update.
 type survey struct {
-	slots, working, failing int
-	outdated                []*slot // in the order of their turns
-	busy                    int     // slots that count against the parallelism
-	unplaced, homeless      int     // the homeless ones are unplaced while their last node is down
-	surplus                 int     // unplaced slots that the update is not to blame for
+	slots, serving         int
+	working, failing       int
+	renewed, renewedFrozen int     // slots that have the new spec; the frozen ones are not among the other numbers
+	undecided              int     // slots whose first new task is on its way, or is being monitored
+	outdated               []*slot // in the order of their turns
+	busy                   int     // slots that count against the parallelism
+	unplaced, homeless     int     // the homeless ones are unplaced while their last node is down
+	surplus                int     // unplaced slots that the update is not to blame for
+
+	proved   bool // a new task has stayed up for a while
+	unproved int  // new tasks that have not yet
 
 	failures   int // slots whose first new task has failed
 	failedTask string
@@ -28,60 +35,73 @@ type survey struct {
 }
 
 func (r *reconciler) survey(slots []*slot) *survey {
-	found, u := &survey{}, r.update()
-	var running []*slot
-	serving, canaries, proved := 0, 0, false
+	found := &survey{}
 	for _, s := range slots {
-		if s.frozen {
-			continue
-		}
-		found.slots++
-		if s.serving() != nil {
-			serving++
-		}
-		t, verdict := s.current, r.verdict(s.current)
-		delayed, isNew := r.surveyVerdict(found, t, verdict)
-		proved = proved || isNew && verdict != nil && verdict.FailedTask == ""
-		switch r.stepOf(s, verdict) {
-		case stepOutdated:
-			if t.runs() {
-				running = append(running, s)
-			} else {
-				found.outdated = append(found.outdated, s)
-			}
-		case stepNodeDown:
-			r.surveyNodeDown(found, s)
-		case stepUnplaced:
-			r.surveyUnplaced(found, s)
-		case stepStarting:
-			r.surveyStarting(found, t)
-		case stepMonitored:
-			found.progressed(store.Time(t.RunningAt).Add(duration(u.config.Monitor)))
-			if isNew && !delayed {
-				canaries++
-			}
-		case stepWorking:
-			found.working++
-		case stepFailing:
-			found.failing++
-		case stepRecovering:
+		switch {
+		case !s.frozen:
+			r.surveySlot(found, s)
+		case !s.current.outdated:
+			found.renewedFrozen++
 		}
 	}
-	found.outdated = append(found.outdated, running...)
-	// The first new tasks must stay up before others are replaced, so that a version that fails soon does little harm.
-	if !proved {
-		found.busy += canaries
+	slices.SortStableFunc(found.outdated, func(a, b *slot) int { return cmp.Compare(r.turnOf(a), r.turnOf(b)) })
+	// The first new tasks must stay up for a while before others are replaced, so that a version that fails soon does little harm.
+	if !found.proved {
+		found.busy += found.unproved
 	}
-	found.blameUnplaced(serving, count(r.service.UpdateStatus.GetProgress().GetIdleSlots()))
+	found.blameUnplaced(count(r.service.UpdateStatus.GetProgress().GetIdleSlots()))
 	return found
+}
+
+// turnOf orders the outdated slots. Those of an update that never completed come first, so that the same slots are the canaries again.
+// Then come those that do not run, since replacing them costs nothing.
+func (r *reconciler) turnOf(s *slot) int {
+	switch {
+	case r.service.RolledOut != nil && !r.hasRolledOutSpec(s.current):
+		return 0
+	case !s.current.runs():
+		return 1
+	}
+	return 2
+}
+
+func (r *reconciler) surveySlot(found *survey, s *slot) {
+	t, verdict := s.current, r.verdict(s.current)
+	found.slots++
+	if s.serving() != nil {
+		found.serving++
+	}
+	if !t.outdated {
+		found.renewed++
+	}
+	r.surveyNewTask(found, t, verdict)
+	switch r.stepOf(s, verdict) {
+	case stepOutdated:
+		found.outdated = append(found.outdated, s)
+	case stepNodeDown:
+		r.surveyNodeDown(found, s)
+	case stepUnplaced:
+		r.surveyUnplaced(found, s)
+	case stepStarting:
+		found.undecided++
+		r.surveyStarting(found, t)
+	case stepMonitored:
+		found.undecided++
+		found.progressed(store.Time(t.RunningAt).Add(r.update().monitor()))
+	case stepWorking:
+		found.working++
+	case stepFailing:
+		found.failing++
+	case stepRecovering:
+	}
 }
 
 // blameUnplaced counts unplaced slots as busy as far as fewer slots run than before. A service may always have been too large for the
 // cluster, and can still be updated.
-func (s *survey) blameUnplaced(serving, servedBefore int) {
+func (s *survey) blameUnplaced(servedBefore int) {
 	blamed := s.unplaced
-	if serving > 0 {
-		blamed = min(s.unplaced, max(0, min(servedBefore, s.slots)-serving))
+	if s.serving > 0 {
+		blamed = min(s.unplaced, max(0, min(servedBefore, s.slots)-s.serving))
 	}
 	s.busy, s.surplus = s.busy+blamed, s.unplaced-blamed
 	if blamed > s.homeless {
@@ -99,24 +119,31 @@ func (r *reconciler) surveyUnplaced(found *survey, s *slot) {
 	}
 }
 
-// surveyVerdict counts a slot's failure, and the update delay after its first new task. isNew means that this update has started that task.
-func (r *reconciler) surveyVerdict(found *survey, t *instance, verdict *api.UpdateVerdict) (delayed, isNew bool) {
+// surveyNewTask counts what follows from the first task that the update has started in a slot: its failure, the update delay after it,
+// and whether it has stayed up.
+func (r *reconciler) surveyNewTask(found *survey, t *instance, verdict *api.UpdateVerdict) {
 	u, at := r.update(), store.Time(t.RunningAt)
 	if verdict != nil {
 		at = store.Time(verdict.At)
 	}
-	if !u.active || t.outdated || at.Before(u.started) {
-		return false, false
+	// Tasks from before a pause count, so that resuming keeps the rest of their delay.
+	if !u.active || t.outdated || at.Before(u.firstStarted) {
+		return
 	}
-	if verdict.GetFailedTask() != "" {
+	failed := verdict.GetFailedTask() != ""
+	if failed {
 		found.failures, found.failedTask = found.failures+1, verdict.FailedTask
 	}
-	next := at.Add(duration(u.config.Delay))
+	stayedUp := t.runs() && r.outlasted(t, u.firstTasksPeriod())
+	found.proved = found.proved || !failed && (verdict != nil || stayedUp)
+	next := at.Add(u.delay())
 	found.progressed(next)
-	if delayed = !r.reached(next); delayed {
+	switch {
+	case !r.passed(next):
 		found.busy++
+	case verdict == nil && t.runs() && !stayedUp:
+		found.unproved++
 	}
-	return delayed, true
 }
 
 func (r *reconciler) surveyStarting(found *survey, t *instance) {

@@ -2,45 +2,59 @@ package reconcile
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
 // A rolling update is a state machine in Service.UpdateStatus. A change of the spec clears that.
 //
 //	(none) → UPDATING → COMPLETED
-//	            ├⇄ PAUSED
+//	            ├⇄ PAUSED (it has failed, a user has paused it, or it is held after its canaries)
 //	            └→ ROLLBACK_STARTED → ROLLBACK_COMPLETED
 //	                      └⇄ ROLLBACK_PAUSED
 
-const inProgress = "update in progress"
+const (
+	inProgress = "update in progress"
+	whyUpdated = "the service was updated"
+
+	// maxFirstTasksPeriod bounds how much longer than in Swarm an update takes, if the service has a long monitor period.
+	maxFirstTasksPeriod = 30 * time.Second
+)
 
 // update is the state of a service's rolling update.
 type update struct {
 	active, paused, rollback bool
-	started                  time.Time
+	held                     bool // after its canaries; it stays active, since they can still fail
+	retrying                 bool // it was resumed, and waits for the slots that have the new spec
+	started, firstStarted    time.Time
 	config                   *api.UpdateConfig // nil for a job
 }
 
 func (r *reconciler) update() update {
 	status := r.service.UpdateStatus
-	u := update{started: store.Time(status.GetStartedAt()), config: r.spec.Update}
-	switch status.GetState() {
+	u := update{config: r.spec.Update}
+	if status == nil {
+		return u
+	}
+	u.started, u.firstStarted = store.Time(status.StartedAt), store.Time(cmp.Or(status.FirstStartedAt, status.StartedAt))
+	switch status.State {
 	case api.UpdateStatus_UPDATING:
 		u.active = true
 	case api.UpdateStatus_PAUSED:
-		u.paused = true
+		u.held = progress.AwaitsPromotion(status)
+		u.active, u.paused = u.held, !u.held
 	case api.UpdateStatus_ROLLBACK_STARTED:
 		u.active, u.rollback, u.config = true, true, r.spec.Rollback
 	case api.UpdateStatus_ROLLBACK_PAUSED:
 		u.paused, u.rollback, u.config = true, true, r.spec.Rollback
 	}
+	u.retrying = u.active && status.Retrying
 	return u
 }
 
@@ -51,30 +65,54 @@ func (u update) parallelism() int {
 	return count(u.config.Parallelism)
 }
 
+func (u update) monitor() time.Duration { return duration(u.config.GetMonitor()) }
+
+func (u update) delay() time.Duration { return duration(u.config.GetDelay()) }
+
+// failureWindow returns for how long the end of a new task counts against the update. It is the same as in SwarmKit.
+func (u update) failureWindow() time.Duration { return max(u.monitor(), u.delay()) }
+
+// firstTasksPeriod returns how long the first new tasks must stay up before others are replaced.
+func (u update) firstTasksPeriod() time.Duration { return min(u.monitor(), maxFirstTasksPeriod) }
+
 func (s *slot) needsUpdate() bool { return s.current.outdated && !s.frozen }
 
 // beginUpdate returns the transition that begins an update, or that prepares one which a user has resumed or rolled back. Otherwise nil.
 func (r *reconciler) beginUpdate(slots []*slot) *Result {
-	status := r.service.UpdateStatus
+	status, u := r.service.UpdateStatus, r.update()
 	switch {
 	case status == nil && slices.ContainsFunc(slots, (*slot).needsUpdate):
-		status = &api.UpdateStatus{State: api.UpdateStatus_UPDATING, Message: inProgress}
-	case r.update().active && (status.StartedAt == nil || status.Progress == nil):
-		status = status.Copy()
-	default:
+		status = r.prepared(&api.UpdateStatus{State: api.UpdateStatus_UPDATING, Message: inProgress}, slots)
+	case u.active && (status.StartedAt == nil || status.Progress == nil):
+		status = r.prepared(status.Copy(), slots)
+	case !u.active && !u.paused:
+		r.service.RolledOut = nil
 		return nil
 	}
+	// An update that began in an earlier format gets its RolledOut here, too.
+	before := r.specBeforeUpdate(slots)
+	if status == r.service.UpdateStatus && before == r.service.RolledOut {
+		return nil
+	}
+	begun := r.transition(status)
+	begun.Service.RolledOut = before
+	return begun
+}
+
+// prepared completes the status of an update that begins.
+func (r *reconciler) prepared(status *api.UpdateStatus, slots []*slot) *api.UpdateStatus {
 	if status.StartedAt == nil {
 		status.StartedAt = store.Timestamp(r.Now)
 	}
 	status.Progress = &api.UpdateProgress{}
 	for _, s := range slots {
 		// A slot that has the new spec and does not run may have been stopped by this update, before it was paused.
-		if !s.frozen && (s.serving() != nil || !s.current.outdated && s.current.stored != nil) {
+		stoppedByUpdate := !s.current.outdated && s.current.stored != nil
+		if !s.frozen && (s.serving() != nil || stoppedByUpdate) {
 			status.Progress.IdleSlots++
 		}
 	}
-	return r.transition(status)
+	return status
 }
 
 func (r *reconciler) transition(status *api.UpdateStatus) *Result {
@@ -83,24 +121,51 @@ func (r *reconciler) transition(status *api.UpdateStatus) *Result {
 	return &Result{Service: &s}
 }
 
+// retryFailed gives a new attempt to a slot that failed with the new spec before the update was resumed.
+func (r *reconciler) retryFailed(s *slot) {
+	t, u := s.current, r.update()
+	if !u.retrying || t.outdated || s.frozen || !store.Time(t.Meta.CreatedAt).Before(u.started) {
+		return
+	}
+	hadFailed := task.Failed(t.Task) && t.endedAt().Before(u.started)
+	awaitsRestart := task.Live(t.Task) && task.Held(t.Task) && t.SlotState.Crashes > 0
+	if !hadFailed && !awaitsRestart {
+		return
+	}
+	inherited := r.inheritance(t, r.present())
+	r.stop(t, "the update was resumed")
+	r.create(s, s.NodeID, r.present(), api.SlotState{
+		Home: inherited.Home, HomeHostname: inherited.HomeHostname, DataUntried: inherited.DataUntried,
+	})
+}
+
 // continueUpdate replaces the outdated tasks whose turn it is, and keeps the status. If the update has failed, it returns that transition.
 func (r *reconciler) continueUpdate(slots []*slot) (failed *Result) {
 	u := r.update()
 	// A global task can be outdated after its update, if its node was paused or down. It follows without a status.
-	if u.paused || !u.active && !slices.ContainsFunc(slots, (*slot).needsUpdate) {
+	r.catchesUp = !u.active && !u.paused && slices.ContainsFunc(slots, (*slot).needsUpdate)
+	if !u.active && !r.catchesUp {
 		return nil
 	}
 	for _, s := range slots {
-		r.yieldHostPort(s)
+		r.makeRoom(s)
 	}
 	found := r.survey(slots)
-	tooManyFailures := found.failures > 0 && float32(found.failures)/float32(found.slots) > u.config.MaxFailureRatio
-	if tooManyFailures && u.config.FailureAction != api.UpdateConfig_CONTINUE {
+	if r.hasFailed(found) {
 		return r.failUpdate("due to failure or early termination of task " + r.describeFailure(found.failedTask))
 	}
-	if r.Dependency.Why == "" { // a running task is not given up for one that would have to wait
-		r.updateSlots(found)
+	if u.retrying && found.undecided == 0 {
+		r.service.UpdateStatus = r.service.UpdateStatus.Copy()
+		r.service.UpdateStatus.Retrying = false
 	}
+	if r.holdsAfterCanaries(found) {
+		r.holdCanaries(found)
+		return nil
+	}
+	if u.held {
+		r.releaseCanaries()
+	}
+	r.updateSlots(found)
 	switch {
 	case !u.active:
 		return nil
@@ -111,29 +176,27 @@ func (r *reconciler) continueUpdate(slots []*slot) (failed *Result) {
 	return r.watchProgress(found)
 }
 
-// describeFailure names a failed task as people know it, with its error. The ID is all that is left if the history no longer has the task.
-func (r *reconciler) describeFailure(id string) string {
-	i := slices.IndexFunc(r.Tasks, func(t *api.Task) bool { return t.ID == id })
-	if i < 0 {
-		return id
+// hasFailed reports whether the update must be paused or rolled back because of its new tasks.
+func (r *reconciler) hasFailed(found *survey) bool {
+	config := r.update().config
+	if found.failures == 0 || config.FailureAction == api.UpdateConfig_CONTINUE {
+		return false
 	}
-	t := r.Tasks[i]
-	name := r.Service.Spec.Annotations.Name
-	if t.Slot != 0 {
-		name += fmt.Sprintf(".%d", t.Slot)
-	}
-	if n := r.Cluster.Node(t.NodeID); n.GetDescription().GetHostname() != "" {
-		name += " on " + n.Description.Hostname
-	}
-	if t.Status.Err == "" && t.Status.State <= api.TaskState_RUNNING {
-		return name + ": it did not start in time, or its node was lost"
-	}
-	return name + ": " + cmp.Or(t.Status.Err, "it has ended as "+kinds.Word(t.Status.State))
+	// Canaries are too few to reach a ratio that is meant for all slots.
+	return r.inCanaryPhase() || float32(found.failures)/float32(found.slots) > config.MaxFailureRatio
 }
 
 // updateSlots updates the slots whose turn it is.
 func (r *reconciler) updateSlots(found *survey) {
+	// A running task is not given up for one that would have to wait. Nor is it before a resumed update has shown that it works now:
+	// some tools resume it every few seconds.
+	if r.Dependency.Why != "" || r.update().retrying {
+		return
+	}
 	room := r.update().parallelism() - found.busy
+	if r.inCanaryPhase() {
+		room = min(room, r.missingCanaries(found))
+	}
 	for i, s := range found.outdated {
 		if i < room || r.hasOtherMode(s.current) {
 			r.updateSlot(s)
@@ -150,64 +213,8 @@ func (r *reconciler) updateSlot(s *slot) {
 	case r.hasHomes() && r.blocksSuccessor(t): // on another node, it would be away from its data
 		r.stoppedFirst = api.UpdateProgress_HOST_PORT
 	default:
-		r.beginHandover(s, "")
+		r.beginHandover(s, r.present(), "")
 		return
 	}
-	r.replace(s, "the service was updated")
-}
-
-// watchProgress records what holds an update up, and fails it after its progress deadline. Only time counts in which it could progress.
-func (r *reconciler) watchProgress(found *survey) (failed *Result) {
-	u, status := r.update(), r.service.UpdateStatus.Copy()
-	hold, why := found.hold(r.Dependency)
-	if hold != status.Progress.Hold {
-		status.Progress.Hold, status.Progress.ReleasedAt = hold, store.Timestamp(r.Now)
-	}
-	deadline := duration(u.config.ProgressDeadline)
-	since := latest(found.progress, u.started, store.Time(status.Progress.ReleasedAt), r.LeaderSince)
-	message := inProgress
-	switch {
-	case hold != api.UpdateProgress_NOTHING:
-		message = "update held up: it " + why
-	case found.stuck != "" && deadline > 0 && r.reached(since.Add(deadline)):
-		message = fmt.Sprintf("no progress for %v: %s", deadline, found.stuck)
-		if u.config.FailureAction != api.UpdateConfig_CONTINUE {
-			return r.failUpdate("after " + message)
-		}
-	case found.failing == found.slots:
-		message = inProgress + ": all new tasks fail"
-	}
-	if status.Progress.StoppedFirst = r.stoppedFirst; !u.rollback { // the message of a rollback says why there is one
-		status.Message = message + stoppedFirstNote(r.stoppedFirst)
-	}
-	r.service.UpdateStatus = status
-	return nil
-}
-
-func (r *reconciler) completeUpdate(found *survey) {
-	status := r.service.UpdateStatus.Copy()
-	status.CompletedAt, status.Progress = store.Timestamp(r.Now), nil
-	switch {
-	case r.update().rollback:
-		status.State = api.UpdateStatus_ROLLBACK_COMPLETED
-	case found.failing > 0:
-		status.State = api.UpdateStatus_COMPLETED
-		status.Message = fmt.Sprintf("update completed; %d of %d tasks fail", found.failing, found.slots)
-	default:
-		status.State, status.Message = api.UpdateStatus_COMPLETED, "update completed"+stoppedFirstNote(r.stoppedFirst)
-	}
-	r.service.UpdateStatus = status
-}
-
-// failUpdate returns the transition that the failure action asks for. A rollback is never rolled back.
-func (r *reconciler) failUpdate(why string) *Result {
-	u, started := r.update(), r.service.UpdateStatus.StartedAt
-	if u.rollback {
-		return r.transition(&api.UpdateStatus{State: api.UpdateStatus_ROLLBACK_PAUSED, StartedAt: started, Message: "rollback paused " + why})
-	}
-	result := r.transition(&api.UpdateStatus{State: api.UpdateStatus_PAUSED, StartedAt: started, Message: "update paused " + why})
-	if u.config.FailureAction == api.UpdateConfig_ROLLBACK && r.service.PreviousSpec != nil {
-		result.RollBack = "update rolled back " + why
-	}
-	return result
+	r.replaceWith(s, r.present(), whyUpdated)
 }

@@ -41,7 +41,7 @@ func TestNothingRunningIsNotCompleted(t *testing.T) {
 	f.pass(30 * time.Minute)
 	f.wantUpdate(api.UpdateStatus_UPDATING)
 
-	f = newFixture(t)
+	f = newFixture(t, updates(api.UpdateConfig{ProgressDeadline: types.DurationProto(10 * time.Minute)}))
 	f.report("t1 unplaced")
 	f.change(newImage)
 	f.report("t2 unplaced")
@@ -69,9 +69,9 @@ func TestTimeThatDoesNotCount(t *testing.T) {
 		config api.UpdateConfig
 		wait   func(*fixture)
 	}{
-		"the monitor period": {api.UpdateConfig{Monitor: hour}, func(f *fixture) {
+		"the monitor period": {api.UpdateConfig{Monitor: types.DurationProto(maxFirstTasksPeriod)}, func(f *fixture) {
 			f.report("t3@a running")
-			f.pass(time.Hour)
+			f.pass(maxFirstTasksPeriod)
 			f.report("t2 shutdown")
 		}},
 		"the delay": {api.UpdateConfig{Delay: hour}, func(f *fixture) {
@@ -91,6 +91,12 @@ func TestTimeThatDoesNotCount(t *testing.T) {
 			f.Dependency.Why = ""
 			f.settle()
 		}},
+		"its only node is drained": {wait: func(f *fixture) {
+			f.nodeA(func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN })
+			f.report("t3@a preparing", "t3 shutdown", "t4 unplaced")
+			f.pass(time.Hour)
+			f.nodeA(func(n *api.Node) { n.Spec.Availability = api.NodeSpec_ACTIVE })
+		}},
 		"its only node is down": {wait: func(f *fixture) {
 			f.report("t3@a preparing")
 			f.nodeA(down)
@@ -101,6 +107,7 @@ func TestTimeThatDoesNotCount(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			c.config.ProgressDeadline = types.DurationProto(10 * time.Minute)
 			f := updating(t, c.config)
 			c.wait(f)
 			f.pass(9 * time.Minute)
@@ -140,4 +147,15 @@ func TestAddedSlotDoesNotDelayTheUpdate(t *testing.T) {
 	f.report("t4@a running")
 	f.pass(30 * time.Second)
 	f.want("t2 shutdown, t3 running, t4 running, t5 ready predecessor")
+}
+
+func TestUpdateWithoutDeadlineOnlySaysThatItIsStalled(t *testing.T) {
+	f := updating(t, api.UpdateConfig{FailureAction: api.UpdateConfig_ROLLBACK})
+	f.report("t3@a preparing")
+	f.pass(24 * time.Hour)
+	f.wantUpdate(api.UpdateStatus_UPDATING)
+	if !f.Service.UpdateStatus.Progress.Stalled {
+		t.Errorf("the status is %v", f.Service.UpdateStatus)
+	}
+	f.want("t2 running, t3 running")
 }

@@ -1,0 +1,66 @@
+package task
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/api"
+)
+
+// HasLocalVolume reports whether tasks with a spec keep data in a named volume that only their node has.
+func HasLocalVolume(spec *api.TaskSpec) bool {
+	return slices.ContainsFunc(spec.GetContainer().GetMounts(), isLocalVolume)
+}
+
+// SharesVolumes reports whether all tasks with a spec use the same volumes if they run on one node. A template can give each its own.
+func SharesVolumes(spec *api.TaskSpec) bool {
+	return !slices.ContainsFunc(spec.GetContainer().GetMounts(), func(m *api.Mount) bool {
+		return isLocalVolume(m) && strings.Contains(m.Source, ".Task")
+	})
+}
+
+func isLocalVolume(m *api.Mount) bool {
+	driver := m.GetVolumeOptions().GetDriverConfig()
+	named := m.GetType() == api.Mount_VOLUME && m.GetSource() != ""
+	// The driver "local" also mounts file systems that all nodes share, or that keep nothing.
+	elsewhere := slices.Contains([]string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "tmpfs"}, driver.GetOptions()["type"])
+	return named && cmp.Or(driver.GetName(), "local") == "local" && !elsewhere
+}
+
+// noticeTime is how long a node may have been silent before the managers marked it as down.
+const noticeTime = time.Minute
+
+// Heir returns the node that has taken the place of a slot's home, or nil. That is the only ready node with the home's hostname, after
+// the home has left the cluster or was removed. home is nil in the latter case. nodes are the engines of the cluster.
+func Heir(home *api.Node, hostname string, nodes iter.Seq[*api.Node]) *api.Node {
+	hostname = cmp.Or(home.GetDescription().GetHostname(), hostname)
+	if hostname == "" || home != nil && home.Status.State != api.NodeStatus_DOWN {
+		return nil
+	}
+	var heir *api.Node
+	for n := range nodes {
+		if n.Status.State != api.NodeStatus_READY || n.Description.GetHostname() != hostname {
+			continue
+		}
+		if heir != nil {
+			return nil
+		}
+		heir = n
+	}
+	if heir == nil || home != nil && !hasJoinedAgain(home, heir) {
+		return nil
+	}
+	return heir
+}
+
+// hasJoinedAgain reports whether a node is the machine of one that is down. An engine does not tell the managers when it leaves. A
+// namesake that was in the cluster at the same time is another machine, such as a clone of a virtual one, and does not have the data.
+func hasJoinedAgain(down, n *api.Node) bool {
+	joined, silent := n.Meta.CreatedAt.GetSeconds(), cmp.Or(down.Status.Since, down.Meta.UpdatedAt).GetSeconds()
+	isLater := n.Meta.CreatedVersion.Index > down.Meta.CreatedVersion.Index
+	sameAddress := n.Status.Addr != "" && n.Status.Addr == down.Status.Addr
+	return isLater && (sameAddress || time.Duration(silent-joined)*time.Second <= noticeTime)
+}

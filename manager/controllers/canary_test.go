@@ -1,0 +1,129 @@
+package controllers_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/internal/progress"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+func canaries(n uint64) func(*api.ServiceSpec) {
+	return func(s *api.ServiceSpec) { s.Update.Canary = n }
+}
+
+func promoted(u *api.UpdateStatus) *api.UpdateStatus {
+	u.State, u.Canary = api.UpdateStatus_UPDATING, &api.CanaryStatus{Promoted: true}
+	return u
+}
+
+// wantHeld checks that the update waits for its promotion.
+func (w *world) wantHeld(when, images string) {
+	w.t.Helper()
+	w.wantImages(when, images, api.UpdateStatus_PAUSED)
+	if status := w.web().UpdateStatus; !progress.AwaitsPromotion(status) {
+		w.t.Fatalf("%s, the status is %v", when, status)
+	}
+}
+
+func TestCanaryIsHeldUntilItIsPromoted(t *testing.T) {
+	inWorld(t, canaries(1), func(w *world) {
+		w.deployWeb(image("app:2"), func(s *api.ServiceSpec) {
+			s.Update.Parallelism, s.Update.ProgressDeadline = 0, types.DurationProto(time.Minute)
+		})
+		revision := w.store.Root().Revision()
+		w.pass(time.Hour)
+		if w.store.Root().Revision() != revision {
+			t.Error("a held update keeps writing")
+		}
+		w.crash("web", 2)
+		w.deployWeb(plain)
+		w.deployWeb(replicas(4))
+		w.wantHeld("after a crash, the same spec and scaling", "app:2 app:1 app:1 app:1")
+		w.deployWeb(canaries(2))
+		w.wantHeld("with one more canary", "app:2 app:2 app:1 app:1")
+		w.editStatus(promoted)
+		w.pass(time.Minute)
+		w.wantImages("after the promotion", "app:2 app:2 app:2 app:2", api.UpdateStatus_COMPLETED)
+	})
+}
+
+func TestScalingPromotesNoCanary(t *testing.T) {
+	inWorld(t, canaries(1), func(w *world) {
+		w.deployWeb(image("app:2"))
+		for _, n := range []uint64{1, 3, 0, 3} {
+			w.deployWeb(replicas(n))
+		}
+		w.wantHeld("after scaling down and up", "app:2 app:1 app:1")
+	})
+}
+
+func TestAbortingCanaries(t *testing.T) {
+	for name, abort := range map[string]func(*world){
+		"rollback":            (*world).rollBackWeb,
+		"the old spec":        func(w *world) { w.deployWeb(image("app:1")) },
+		"after a second spec": func(w *world) { w.deployWeb(image("app:3")); w.wantHeld("then", "app:3 app:1 app:1"); w.rollBackWeb() },
+		"after a rotation": func(w *world) {
+			id, use := w.withSecret("key")
+			w.deployWeb(use)
+			w.update(func(tx *store.Tx) error {
+				_, err := rules.RotateSecret(tx, id, []byte("2"))
+				return err
+			})
+			w.pass(time.Minute)
+			w.wantHeld("then", "app:2 app:1 app:1")
+			w.rollBackWeb()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, canaries(1), func(w *world) {
+				w.deployWeb(image("app:2"))
+				abort(w)
+				w.want("after the abort", "web", "1@a:app:1 2@a:app:1 3@a:app:1")
+				if status := w.web().UpdateStatus; status.CompletedAt == nil {
+					t.Errorf("the status is %v", status)
+				}
+			})
+		})
+	}
+}
+
+func TestCanaryFailsForAsLongAsItIsHeld(t *testing.T) {
+	for action, want := range map[api.UpdateConfig_FailureAction]struct {
+		images string
+		state  api.UpdateStatus_UpdateState
+	}{
+		api.UpdateConfig_PAUSE:    {"app:2 app:1 app:1", api.UpdateStatus_PAUSED},
+		api.UpdateConfig_CONTINUE: {"app:2 app:1 app:1", api.UpdateStatus_PAUSED},
+		api.UpdateConfig_ROLLBACK: {"app:1 app:1 app:1", api.UpdateStatus_ROLLBACK_COMPLETED},
+	} {
+		t.Run(action.String(), func(t *testing.T) {
+			inWorld(t, canaries(1), func(w *world) {
+				w.deployWeb(image("app:2"), func(s *api.ServiceSpec) {
+					s.Update.FailureAction, s.Update.MaxFailureRatio, s.Update.PromoteAfter = action, 0.5, types.DurationProto(time.Hour)
+				})
+				w.pass(50 * time.Minute)
+				w.crash("web", 1)
+				w.pass(time.Hour)
+				w.wantImages("after the canary has crashed", want.images, want.state)
+				if status := w.web().UpdateStatus; progress.HasFailed(status) != (action == api.UpdateConfig_PAUSE) {
+					t.Errorf("the status is %v", status)
+				}
+			})
+		})
+	}
+}
+
+func TestCanaryIsPromotedAfterSomeTime(t *testing.T) {
+	inWorld(t, canaries(1), func(w *world) {
+		w.deployWeb(image("app:2"), func(s *api.ServiceSpec) { s.Update.PromoteAfter = types.DurationProto(10 * time.Minute) })
+		w.pass(9 * time.Minute)
+		w.wantHeld("before the time", "app:2 app:1 app:1")
+		w.pass(time.Minute)
+		w.wantImages("after it", "app:2 app:2 app:2", api.UpdateStatus_COMPLETED)
+	})
+}

@@ -1,0 +1,79 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/internal/servicelabel"
+	"holdfast/manager/state/store"
+)
+
+// A client sends back a whole spec or object, without the fields that it does not know. The functions in this file put those back.
+
+// keepUnknownSettings gives a spec the stored settings that the caller cannot express. spec must be a shallow copy of the caller's.
+func keepUnknownSettings(tx *store.Tx, stored, spec *api.ServiceSpec) {
+	if tx.CallerKnows(store.FormatCanaries) || hasSettingsOfFormat3(spec) {
+		return
+	}
+	// Every client can express a label, so a setting that came from one follows that label.
+	copySettingsOfFormat3(stored, spec, func(label string) bool { return stored.Annotations.Labels[label] == "" })
+}
+
+// copySettingsOfFormat3 copies the settings whose labels are selected from one spec to another, which may be a shallow copy.
+func copySettingsOfFormat3(from, to *api.ServiceSpec, selected func(label string) bool) {
+	if n := from.Update.GetCanary(); selected(servicelabel.Canary) && n != to.Update.GetCanary() {
+		servicelabel.OwnUpdate(to).Canary = n
+	}
+	if d := from.Update.GetPromoteAfter(); selected(servicelabel.PromoteAfter) && !d.Equal(to.Update.GetPromoteAfter()) {
+		servicelabel.OwnUpdate(to).PromoteAfter = d
+	}
+	if selected(servicelabel.RestartMaxDelay) {
+		to.RestartMaxDelay = from.RestartMaxDelay
+	}
+}
+
+// mendForOlderClient corrects a whole service that a client has sent back. One that does not know format 2 either drops its fields, or
+// leaves paused_by_user set when it resumes an update.
+func mendForOlderClient(tx *store.Tx, old, s *api.Service) {
+	if len(s.Homes) == 0 {
+		s.Homes = old.Homes
+	}
+	if old.UpdateStatus.GetPausedByUser() && s.UpdateStatus != nil && !progress.IsPaused(s.UpdateStatus) {
+		s.UpdateStatus = s.UpdateStatus.Copy()
+		s.UpdateStatus.PausedByUser = false
+	}
+	keepUnknownSettings(tx, &old.Spec, &s.Spec)
+	if tx.CallerKnows(store.FormatCanaries) || hasStatusOfFormat3(s) {
+		return
+	}
+	if s.PreviousSpec != nil && old.PreviousSpec != nil && s.PreviousSpecVersion.Equal(old.PreviousSpecVersion) {
+		s.PreviousSpec = new(*s.PreviousSpec)
+		keepUnknownSettings(tx, old.PreviousSpec, s.PreviousSpec)
+	}
+	s.RolledOut = old.RolledOut
+	if slices.EqualFunc(s.Homes, old.Homes, func(a, b *api.SlotHome) bool { return a.GetSlot() == b.Slot && a.GetNodeID() == b.NodeID }) {
+		s.Homes = old.Homes
+	}
+	if len(s.JobRuns) == len(old.JobRuns) && kinds.LastRun(s).GetOutcome() == kinds.LastRun(old).GetOutcome() {
+		s.JobRuns = old.JobRuns
+	}
+	if was := old.UpdateStatus; progress.IsUnfinished(was) && progress.IsUnfinished(s.UpdateStatus) {
+		u := s.UpdateStatus.Copy()
+		u.Canary, u.FirstStartedAt, u.Retrying = was.Canary, was.FirstStartedAt, was.Retrying
+		s.UpdateStatus = u
+	}
+}
+
+// keptSlotState returns the state of a slot that a client has sent back, with the stored fields that the client does not know.
+func keptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
+	if sent == nil || stored == nil || tx.CallerKnows(store.FormatCanaries) {
+		return cmp.Or(sent, stored)
+	}
+	kept := *sent
+	kept.HomeHostname, kept.LeftVolumeOn = stored.HomeHostname, stored.LeftVolumeOn
+	kept.DataUntried, kept.LeavesHome = stored.DataUntried, stored.LeavesHome
+	return &kept
+}

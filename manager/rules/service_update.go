@@ -1,0 +1,259 @@
+package rules
+
+import (
+	"cmp"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
+	"holdfast/manager/allocator"
+	"holdfast/manager/state/store"
+)
+
+// UpdateService replaces the spec of a service. The current spec must not have changed since version. An equal spec
+// changes nothing, except that a failed update resumes, a failed job runs again, and the status of a finished rollback is cleared.
+func UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	return Edited.UpdateService(tx, id, version, spec)
+}
+
+// UpdateService replaces the spec of a service with one from this source.
+func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	old, err := typed[*api.Service](forUpdate(tx, store.Services.AnyTable, id, version))
+	if err != nil {
+		return nil, err
+	}
+	if spec == nil {
+		return nil, errkind.Field("spec", "is empty").On(store.Services.Noun(), id)
+	}
+	s := *old
+	s.Spec = *spec
+	keepCredentials(&s.Spec.Task, &old.Spec.Task)
+	if from == Edited || from == Declared { // the others are stored specs, which have all fields
+		keepUnknownSettings(tx, &old.Spec, &s.Spec)
+	}
+	if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
+		return old, err
+	}
+	changed, err := from.changeSpec(tx, old, &s)
+	if err != nil {
+		return old, err
+	}
+	s.UpdateStatus = from.statusAfter(tx, old, &s.Spec)
+	if kinds.AwaitsRetry(old) && kinds.AwaitsRetry(&s) {
+		BeginRun(&s, nil, tx.Now())
+	} else if !changed && s.UpdateStatus == old.UpdateStatus {
+		return old, nil
+	}
+	return storeService(tx, &s)
+}
+
+// effect is what a change of the spec does to an unfinished update.
+type effect int
+
+const (
+	supersedes effect = iota // the reconciler begins another update if any task is outdated
+	keeps                    // the update stays as it is
+	resumes                  // the update has failed, and is tried again
+)
+
+// effectOn returns what a new spec does to the update of a service.
+func (from Source) effectOn(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) effect {
+	status := old.UpdateStatus
+	// If the managers do not run the services, a rollback may stay "started" for ever.
+	unfinished := progress.IsPaused(status) || progress.IsUnfinished(status) && allocator.Enabled(tx)
+	before := old.Spec // with its labels in effect: if they come into effect only now, the user has not changed them
+	if !unfinished || Earlier.admit(tx, nil, &before) != nil {
+		return supersedes
+	}
+	sameTasks := kinds.SameTasksAndPorts(&before, spec)
+	switch {
+	case kinds.OnlyScales(&before, spec): // or an autoscaler would resume an update that has failed
+		return keeps
+	case progress.IsPausedByUser(status) && sameTasks:
+		return keeps
+	case from == rotated && progress.IsPaused(status) && !progress.AwaitsPromotion(status): // canaries get the new data, and are held again
+		return keeps
+	case progress.HasFailed(status) && sameTasks && allocator.Enabled(tx):
+		return resumes
+	case before.Equal(spec), sameTasks && (hasCanaries(old) || status.Retrying):
+		return keeps
+	}
+	return supersedes
+}
+
+// hasCanaries reports whether the unfinished update of a service has or had canaries.
+func hasCanaries(s *api.Service) bool {
+	return s.Spec.Update.GetCanary() > 0 && s.RolledOut != nil && progress.IsUnfinished(s.UpdateStatus)
+}
+
+// statusAfter returns the status of a service's update once the service has another spec, or the same again.
+func (from Source) statusAfter(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) *api.UpdateStatus {
+	status := old.UpdateStatus
+	switch from.effectOn(tx, old, spec) {
+	case keeps:
+		return status
+	case resumes:
+		return resumed(tx, status, progress.Resumed(status))
+	}
+	if spec.Equal(&old.Spec) && status.GetState() != api.UpdateStatus_ROLLBACK_COMPLETED {
+		return status
+	}
+	if from == Earlier && spec.Update.GetCanary() > 0 && !kinds.SameTasksAndPorts(spec, &old.Spec) {
+		// Going back is not held after canaries: nobody may be there to promote them, as after a failed atomic deployment.
+		return &api.UpdateStatus{State: api.UpdateStatus_UPDATING, Message: "update in progress", Canary: &api.CanaryStatus{Promoted: true}}
+	}
+	return nil
+}
+
+// resumed completes the status of an update that continues after a pause. The reconciler then gives failed slots a new attempt, and waits
+// for them before it replaces other tasks.
+func resumed(tx store.ReadTx, paused, next *api.UpdateStatus) *api.UpdateStatus {
+	if store.FormatOf(tx) < store.FormatCanaries {
+		return next
+	}
+	next = next.Copy()
+	next.FirstStartedAt, next.Retrying = cmp.Or(paused.FirstStartedAt, paused.StartedAt), true
+	if !next.Canary.GetPromoted() {
+		next.Canary = nil
+	}
+	return next
+}
+
+// changeSpec checks s, which is to replace old, and completes it: the spec of old becomes the previous one. If the
+// specs are equal, it checks nothing, because objects that the spec refers to may have been removed.
+func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, err error) {
+	if s.Spec.Equal(&old.Spec) {
+		return false, nil
+	}
+	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
+		return false, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
+	}
+	if s.Spec.Equal(&old.Spec) { // only the names of networks had been replaced with IDs
+		return false, nil
+	}
+	if from != Earlier && mixesEndpointModes(&old.Spec, &s.Spec) {
+		return false, errkind.Field("spec.endpoint.mode", "cannot be changed with canaries, because engines cannot mix endpoint modes").
+			On(store.Services.Noun(), old.Spec.Annotations.Name).WithHint("make this change with --update-canary 0")
+	}
+	version := next(tx)
+	continues := from.effectOn(tx, old, &s.Spec) != supersedes
+	if continues && kinds.SameTasksAndPorts(&old.Spec, &s.Spec) {
+		s.Spec.Endpoint = old.Spec.Endpoint // an empty one in place of none would make the updated tasks outdated
+	}
+	// A rollback takes back the whole unfinished update. It must never roll out a spec whose canaries nobody has promoted.
+	unpromoted := hasCanaries(old) && !old.UpdateStatus.Canary.GetPromoted() && !isRollback(old.UpdateStatus)
+	switch {
+	case continues || unpromoted:
+		if old.PreviousSpec != nil {
+			previous := *old.PreviousSpec
+			previous.Mode = s.Spec.Mode // it does not take back the scaling
+			s.PreviousSpec = &previous
+		}
+	case !version.Equal(old.SpecVersion): // otherwise this transaction has already changed the spec
+		s.PreviousSpec, s.PreviousSpecVersion = &old.Spec, old.SpecVersion
+	}
+	s.SpecVersion = &version
+	if s.JobStatus.Equal(old.JobStatus) {
+		if err := from.changeRuns(tx, old, s, s.Spec.Task.ForceUpdate > old.Spec.Task.ForceUpdate); err != nil {
+			return false, err
+		}
+	}
+	return true, allocate(tx, s)
+}
+
+// mixesEndpointModes reports whether the canaries of a new spec would run beside tasks with another endpoint mode.
+func mixesEndpointModes(old, spec *api.ServiceSpec) bool {
+	return spec.Update.GetCanary() > 0 && spec.Endpoint.GetMode() != old.Endpoint.GetMode() && len(kinds.NetworksOf(old)) > 0
+}
+
+func isRollback(u *api.UpdateStatus) bool {
+	return progress.IsRollback(u) || u.GetState() == api.UpdateStatus_ROLLBACK_PAUSED
+}
+
+// RepeatSpec makes the spec of a service its previous one, too. It does nothing if this transaction has changed the spec, if the
+// previous one may still be needed to take an update back, or after an automatic rollback.
+func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
+	justChanged := old.SpecVersion.GetIndex() == next(tx).Index
+	unfinished := old.UpdateStatus != nil && old.UpdateStatus.CompletedAt == nil
+	if justChanged || unfinished || progress.WasRolledBack(old) {
+		return old, nil
+	}
+	if done, err := rolledOut(tx, old); err != nil || !done {
+		return old, err
+	}
+	s := *old
+	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
+	return storeService(tx, &s)
+}
+
+// UpdateAsDocker is UpdateService with what Docker's clients expect of every update, even of one that changes nothing: the spec becomes
+// the previous one, and a job runs again.
+func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	old := store.Services.Get(tx, id)
+	s, err := UpdateService(tx, id, version, spec)
+	if err == nil {
+		s, err = RepeatSpec(tx, s)
+	}
+	if err != nil || !repeatsWithDocker(old, s) {
+		return s, err
+	}
+	again := *s
+	BeginRun(&again, nil, tx.Now())
+	return storeService(tx, &again)
+}
+
+// rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers
+// have seen it.
+func rolledOut(tx store.ReadTx, s *api.Service) (bool, error) {
+	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
+	if err != nil {
+		return false, err
+	}
+	for t := range tasks {
+		if task.Live(t) && !task.UpToDate(s, t) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// updateService replaces a service, whose version must be the current one. If the caller leaves spec_version unchanged,
+// updateService sets the previous spec. With another spec_version, the caller sets it.
+func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
+	old, err := get(tx, store.Services, given.ID)
+	if err != nil {
+		return nil, err
+	}
+	s := *given
+	keepCredentials(&s.Spec.Task, &old.Spec.Task)
+	if s.RolledOut != nil { // it is the reconciler's, and clients get it without its credentials
+		s.RolledOut = old.RolledOut
+	}
+	mendForOlderClient(tx, old, &s)
+	beginsAnew := progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus) && s.UpdateStatus.StartedAt == nil
+	if progress.IsPaused(old.UpdateStatus) && beginsAnew {
+		s.UpdateStatus = resumed(tx, old.UpdateStatus, s.UpdateStatus)
+	}
+	if !s.Spec.Equal(&old.Spec) { // a write of the status must not bring stored labels into effect
+		from := Edited
+		if s.Spec.Equal(old.PreviousSpec) { // a controller rolls it back
+			from = Earlier
+		}
+		if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
+			return nil, err
+		}
+	}
+	if s.SpecVersion.Equal(old.SpecVersion) {
+		_, err = Edited.changeSpec(tx, old, &s)
+	} else if !s.Spec.Equal(&old.Spec) {
+		if err = errkind.Naming(checkChangedSpec(tx, old, &s.Spec), store.Services.Noun(), old.Spec.Annotations.Name); err == nil {
+			err = allocate(tx, &s)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return storeService(tx, &s)
+}
