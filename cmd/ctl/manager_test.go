@@ -51,6 +51,7 @@ func TestManagerScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
+			"assigned": assigned,
 		},
 	})
 }
@@ -101,6 +102,24 @@ func homes(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 }
 
+// assigned implements "assigned SERVICE HOSTNAME", which adds a ready node with a task of the service.
+func assigned(ts *testscript.TestScript, _ bool, args []string) {
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		found, err := store.Services.FindAll(tx, store.ByName(args[0]))
+		if err != nil {
+			return err
+		}
+		n, err := store.Nodes.Create(tx, &api.Node{
+			Description: &api.NodeDescription{Hostname: args[1]}, Status: api.NodeStatus{State: api.NodeStatus_READY},
+		})
+		if err == nil {
+			_, err = store.Tasks.Create(tx, &api.Task{ServiceID: found[0].ID, Slot: 1, NodeID: n.ID, DesiredState: api.TaskState_RUNNING})
+		}
+		return err
+	})
+	ts.Check(err)
+}
+
 // released implements "released RELEASE", which waits for a release such as shop.1.
 func released(ts *testscript.TestScript, _ bool, args []string) { findRelease(ts, args[0]) }
 
@@ -142,10 +161,14 @@ func (c committed) Read(ctx context.Context) (store.ReadTx, error) {
 
 func (c committed) Newest(context.Context) (store.ReadTx, error) { return c.Root(), nil }
 
-// clusterServer has only backups.
+// clusterServer has only backups, and no members.
 type clusterServer struct {
 	unimplemented
 	*backup.Sender
+}
+
+func (clusterServer) Members(context.Context, *holdfast.MembersRequest) (*holdfast.MembersResponse, error) {
+	return &holdfast.MembersResponse{}, nil
 }
 
 type unimplemented struct {

@@ -34,7 +34,7 @@ func (e *edits) common() {
 		return nil
 	})
 	e.uint("replicas", "number of tasks", change.Replicas)
-	e.duration("start-deadline", "time after which a task goes to another node if its node does not get it ready; 0 for no limit (default 30m)",
+	e.duration("start-deadline", "time after which a task goes to another node if its node does not get it ready (default: no limit)",
 		func(s *api.ServiceSpec, d *types.Duration) { s.StartDeadline = d })
 	e.text("replace-after", "", "`TIME` that a node may be down before its tasks are replaced, or \"never\" to wait for it, so that no two tasks run at once",
 		func(s *api.ServiceSpec, v string) (err error) {
@@ -167,6 +167,8 @@ func (e *edits) restart() {
 		func(s *api.ServiceSpec, n int) { policy(s).Condition = api.RestartPolicy_RestartCondition(n) })
 	e.duration("restart-delay", "time to wait before restarting a task",
 		func(s *api.ServiceSpec, d *types.Duration) { policy(s).Delay = d })
+	e.duration("restart-max-delay", "double the restart delay up to this limit while tasks keep failing (default: a constant delay)",
+		func(s *api.ServiceSpec, d *types.Duration) { s.RestartMaxDelay = d })
 	e.duration("restart-window", "time over which restarts are counted for --restart-max-attempts",
 		func(s *api.ServiceSpec, d *types.Duration) { policy(s).Window = d })
 	e.uint("restart-max-attempts", "number of restarts before giving up; 0 for no limit",
@@ -194,11 +196,19 @@ func (e *edits) rollout(prefix string, field func(*api.ServiceSpec) **api.Update
 		func(s *api.ServiceSpec, d *types.Duration) { config(s).Delay = d })
 	e.duration(prefix+"-monitor", prefix+": time to monitor each new task for failure",
 		func(s *api.ServiceSpec, d *types.Duration) { config(s).Monitor = d })
-	e.duration(prefix+"-progress-deadline", prefix+": time without progress after which it has failed; 0 for no limit (default 10m)",
+	e.duration(prefix+"-progress-deadline", prefix+": time without progress after which it has failed (default: no limit)",
 		func(s *api.ServiceSpec, d *types.Duration) { config(s).ProgressDeadline = d })
 	actions := []string{"pause", "continue", "rollback"}
 	if prefix == "rollback" {
 		actions = actions[:2]
+	} else {
+		e.uint("update-canary", "update: number of tasks after which it is held until ctl service promote; 0 for none",
+			func(s *api.ServiceSpec, n uint64) error {
+				config(s).Canary = n
+				return nil
+			})
+		e.duration("update-promote-after", "update: time after which it is promoted unless a canary has failed; 0 for never",
+			func(s *api.ServiceSpec, d *types.Duration) { config(s).PromoteAfter = d })
 	}
 	e.choice(prefix+"-failure-action", prefix+": action if too many tasks fail", actions,
 		func(s *api.ServiceSpec, n int) { config(s).FailureAction = api.UpdateConfig_FailureAction(n) })

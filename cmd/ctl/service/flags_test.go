@@ -44,6 +44,8 @@ var flagCases = []struct{ create, update, want string }{
 	{"--rollback-parallelism 2 --rollback-delay 1s --rollback-failure-action continue", "", "rollback:{parallelism:2,delay:1s,failureAction:CONTINUE"},
 	{"--rollback-monitor 1s --rollback-max-failure-ratio .5 --rollback-order start-first", "", "rollback:{parallelism:1,monitor:1s,maxFailureRatio:0.5,order:START_FIRST"},
 	{"--update-progress-deadline 1s --rollback-progress-deadline 2s", "", "progressDeadline:1s},rollback:{parallelism:1,monitor:5s,progressDeadline:2s"},
+	{"--update-canary 2 --update-promote-after 3s", "", "canary:2,promoteAfter:3s"},
+	{"--restart-max-delay 3s", "", "restartMaxDelay:3s"},
 	{"--replicas 3 --replicas-max-per-node 2", "", "maxReplicas:2}},replicated:{replicas:3}"},
 	{"--mode replicated-job --max-concurrent 3", "", "maxConcurrent:3,totalCompletions:3"},
 	{"--mode replicated-job --max-concurrent 3 --replicas 5", "", "maxConcurrent:3,totalCompletions:5"},

@@ -45,6 +45,7 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 			notes[id] = status.Note
 		}
 	}
+	addCanaries(notes, services)
 	if addRuns(notes, services); len(notes) > 0 {
 		view.Columns = append(view.Columns, cli.Column[kinds.Object]{
 			Title: "NOTE", Value: func(o kinds.Object) string { return notes[o.GetID()] },
@@ -71,6 +72,15 @@ func addRuns(notes map[string]string, services []kinds.Object) {
 		}
 		if lines := progress.Runs(s); len(lines) > 0 {
 			notes[s.ID] = strings.Join(lines, "; ")
+		}
+	}
+}
+
+// addCanaries adds a note to services whose update waits for its promotion.
+func addCanaries(notes map[string]string, services []kinds.Object) {
+	for _, o := range services {
+		if s, _ := o.(*api.Service); notes[s.ID] == "" && progress.AwaitsPromotion(s.UpdateStatus) {
+			notes[s.ID] = "canary: waits for ctl service promote"
 		}
 	}
 }

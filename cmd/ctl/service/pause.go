@@ -19,7 +19,7 @@ func newPause(env *command.Env) *cobra.Command {
 		Use:   "pause NAME|ID…",
 		Short: "Pause the updates of services",
 		Long: `Pause the updates of services. Tasks that have been replaced stay, and no others are replaced until
-"ctl service resume", or until the next change of the service other than scaling.`,
+"ctl service resume", or until the service gets a new spec for its tasks.`,
 		Example: "  ctl service pause web",
 		Args:    command.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
@@ -62,6 +62,29 @@ func newResume(env *command.Env) *cobra.Command {
 				}
 				wait.For(s.ID)
 				return env.Printf("%s resumed", s.Spec.Annotations.Name)
+			})
+		}),
+	}
+	wait.AddFlag(cmd.Flags())
+	return cmd
+}
+
+func newPromote(env *command.Env) *cobra.Command {
+	wait := &rollout.Wait{}
+	cmd := &cobra.Command{
+		Use:     "promote [flags] NAME|ID…",
+		Short:   "Continue updates that are held after their canaries",
+		Long:    "Continue updates that are held after their canaries (--update-canary), and replace the other tasks.\n\n" + rollout.Help,
+		Example: "  ctl service promote web",
+		Args:    command.MinArgs(1),
+		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
+			return command.Each(args, func(arg string) error {
+				s, err := editStatus(ctx, c, arg, change.Promote)
+				if err != nil {
+					return err
+				}
+				wait.For(s.ID)
+				return env.Printf("%s promoted", s.Spec.Annotations.Name)
 			})
 		}),
 	}

@@ -24,6 +24,7 @@ func New(env *command.Env) *cobra.Command {
 		newRollback(env),
 		newPause(env),
 		newResume(env),
+		newPromote(env),
 		newWhy(env),
 		newLogs(env),
 		command.NewRestore(env, kinds.Service()),

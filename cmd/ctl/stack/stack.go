@@ -25,6 +25,7 @@ func New(env *command.Env) *cobra.Command {
 		newDiff(env),
 		newGet(env),
 		newRollback(env),
+		newPromote(env),
 		newRm(env),
 		newConfig(env),
 		newExport(),

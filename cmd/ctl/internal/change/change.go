@@ -32,10 +32,12 @@ func Replicas(s *api.ServiceSpec, n uint64) error {
 
 // Pause pauses the update or the rollback of a service, in a cluster with the given format.
 func Pause(s *api.Service, format uint32) error {
-	switch u := s.UpdateStatus; u.GetState() {
-	case api.UpdateStatus_UPDATING:
+	switch u := s.UpdateStatus; {
+	case progress.AwaitsPromotion(u): // it is no longer promoted automatically
+		u.Message, u.Canary = progress.UpdatePausedByUser, nil
+	case u.GetState() == api.UpdateStatus_UPDATING:
 		u.State, u.Message = api.UpdateStatus_PAUSED, progress.UpdatePausedByUser
-	case api.UpdateStatus_ROLLBACK_STARTED:
+	case u.GetState() == api.UpdateStatus_ROLLBACK_STARTED:
 		u.State, u.Message = api.UpdateStatus_ROLLBACK_PAUSED, progress.RollbackPausedByUser
 	default:
 		return refused(s, "is not being updated")
@@ -46,16 +48,24 @@ func Pause(s *api.Service, format uint32) error {
 
 // Resume lets a paused update or rollback go on.
 func Resume(s *api.Service) error {
-	switch u := s.UpdateStatus; u.GetState() {
-	case api.UpdateStatus_PAUSED:
-		u.State, u.Message = api.UpdateStatus_UPDATING, "update in progress"
-	case api.UpdateStatus_ROLLBACK_PAUSED:
-		u.State, u.Message = api.UpdateStatus_ROLLBACK_STARTED, "rollback resumed by a user"
-	default:
+	switch name := s.Spec.Annotations.Name; {
+	case progress.AwaitsPromotion(s.UpdateStatus):
+		return errkind.New(errkind.Refused, "its update is held at the canary stage").On("service", name).
+			WithHint("to replace the other tasks: ctl service promote %s", name)
+	case !progress.IsPaused(s.UpdateStatus):
 		return refused(s, "its update is not paused")
 	}
-	s.UpdateStatus.PausedByUser = false
-	s.UpdateStatus.StartedAt = nil // it begins anew: earlier failures do not count
+	s.UpdateStatus = progress.Resumed(s.UpdateStatus)
+	return nil
+}
+
+// Promote lets an update that is held after its canaries replace the other tasks.
+func Promote(s *api.Service) error {
+	u := s.UpdateStatus
+	if !progress.AwaitsPromotion(u) {
+		return refused(s, "has no update that is held at the canary stage")
+	}
+	u.State, u.Message, u.Canary = api.UpdateStatus_UPDATING, "update in progress", &api.CanaryStatus{Promoted: true}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -80,6 +81,9 @@ func showRestore(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind,
 
 func restore(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string) error {
 	done, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Restore{Restore: r}}}})
+	if e, ok := errors.AsType[*errkind.Error](err); ok { // the user has not written the transaction
+		e.Field = strings.TrimPrefix(strings.TrimPrefix(e.Field, "operations[0].restore"), ".")
+	}
 	if err != nil {
 		return calling(err, k, r.ID, arg)
 	}

@@ -84,7 +84,7 @@ func planOf(ctx context.Context, q *request) (*plan, error) {
 	switch action := q.form.Get("action"); action {
 	case "scale":
 		return planScale(ctx, q)
-	case "pause", "resume":
+	case "pause", "resume", "promote":
 		return planPause(ctx, q, action)
 	case "drain", "activate":
 		return planAvailability(ctx, q, action)

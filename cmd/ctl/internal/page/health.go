@@ -55,9 +55,9 @@ func hasLetDown(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 func stateOf(s *api.Service, r progress.Replicas, short shortfall) state {
 	u, job := s.UpdateStatus, kinds.IsJob(&s.Spec)
 	switch {
-	case u.GetState() == api.UpdateStatus_PAUSED && !progress.IsPausedByUser(u):
+	case u.GetState() == api.UpdateStatus_PAUSED && progress.HasFailed(u):
 		return state{bad, "update failed"}
-	case progress.IsPaused(u) && !progress.IsPausedByUser(u):
+	case progress.HasFailed(u):
 		return state{bad, "rollback failed"}
 	case job && kinds.LastRun(s).GetOutcome() == api.JobRun_FAILED:
 		return state{bad, "run failed"}
@@ -65,6 +65,8 @@ func stateOf(s *api.Service, r progress.Replicas, short shortfall) state {
 		return state{bad, "down"}
 	case short == troubled:
 		return state{warn, "degraded"}
+	case progress.AwaitsPromotion(u):
+		return state{busy, "canary"}
 	case progress.IsPaused(u):
 		return state{busy, "paused"}
 	case u.GetState() == api.UpdateStatus_ROLLBACK_STARTED:

@@ -59,9 +59,12 @@ func planPause(ctx context.Context, q *request, action string) (*plan, error) {
 	}
 	next, name := s.Copy(), s.Spec.Annotations.Name
 	title, note := "Pause the update of ", "Tasks that have been replaced stay, and no others are replaced."
-	if action == "pause" {
+	switch action {
+	case "pause":
 		err = change.Pause(next, q.cluster.Format)
-	} else {
+	case "promote":
+		title, note, err = "Promote the canaries of ", "The update replaces all other tasks.", change.Promote(next)
+	default:
 		title, note, err = "Resume the update of ", "Tasks that have failed so far no longer count against it.", change.Resume(next)
 	}
 	if err != nil {

@@ -87,15 +87,18 @@ func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 	if i := slices.IndexFunc(history, func(earlier *holdfast.Version) bool {
 		spec := &earlier.Object.GetService().Spec
 		return earlier.Number < v.Version && !spec.Equal(&s.Spec) && !kinds.OnlyScales(spec, &s.Spec)
-	}); i >= 0 && q.mayGoBack() {
+	}); i >= 0 && q.mayGoBack() && !progress.WasRolledBack(s) { // after an automatic rollback, that is the version which has failed
 		v.Actions = append(v.Actions, rollbackLink(s.ID, history[i].Number))
 	}
 	if !q.mayChange() {
 		return
 	}
-	if progress.IsPaused(s.UpdateStatus) {
+	switch {
+	case progress.AwaitsPromotion(s.UpdateStatus):
+		v.Actions = append(v.Actions, link{"Promote…", address("do", "action", "promote", "id", s.ID)})
+	case progress.IsPaused(s.UpdateStatus):
 		v.Actions = append(v.Actions, link{"Resume…", address("do", "action", "resume", "id", s.ID)})
-	} else if v.Updating {
+	case v.Updating:
 		v.Actions = append(v.Actions, link{"Pause…", address("do", "action", "pause", "id", s.ID)})
 	}
 	if s.Spec.GetReplicated() != nil || s.Spec.GetReplicatedJob() != nil {

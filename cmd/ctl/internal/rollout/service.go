@@ -62,7 +62,7 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		return now
 	}
 	switch {
-	case s.isScheduled():
+	case s.isScheduled(), s.awaitsPromotion() && !s.scaled:
 		s.end(nil)
 		return now
 	case kinds.Waits(s.now) && kinds.LastRun(s.now).GetOutcome() == api.JobRun_FAILED:
@@ -73,6 +73,9 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		return now
 	}
 	c := s.count(nodes)
+	if c.Reached() && s.awaitsCanaryStage() {
+		return time.Time{}
+	}
 	if s.rebalancing = s.rebalancing || s.now.Rebalancing; !c.Reached() || s.now.Rebalancing {
 		return s.judgeDelay(now, nodes, timeout)
 	}
@@ -91,6 +94,15 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	}
 	s.end(nil)
 	return now
+}
+
+func (s *service) awaitsPromotion() bool { return progress.AwaitsPromotion(s.now.GetUpdateStatus()) }
+
+// awaitsCanaryStage reports whether an update is going to be held, even if its canaries are all the tasks that there are.
+func (s *service) awaitsCanaryStage() bool {
+	u := s.now.UpdateStatus
+	hasCanaries := s.now.Spec.Update.GetCanary() > 0 && s.now.RolledOut != nil && !u.GetCanary().GetPromoted()
+	return hasCanaries && u.GetState() == api.UpdateStatus_UPDATING && !s.scaled
 }
 
 // judgeDelay gives up a service that will not run as wanted, or that does not get on.

@@ -21,12 +21,14 @@ import (
 const Help = `Then wait until the tasks run and have stayed up for a moment (--update-monitor of the service, 5s by default).
 Waiting ends with an error if tasks keep ending, or if nothing changes for 2 times --timeout, or for 10 times
 --timeout while an engine pulls an image or starts a task. The change is made in any case.
+An update with canaries counts as successful once it is held. The next step is printed then.
 For a job, wait until its run has ended. If it has a schedule and does not run now, only show when it is due.`
 
 // HelpRelease describes waiting for a release, for the help of commands that do it.
 const HelpRelease = `Then wait until it is known whether the release has succeeded. It has once the tasks of all services run, those of jobs are
 complete, and all have stayed up for a moment. It has failed if an update was paused or rolled back, if tasks keep ending, or if nothing more
-comes up for 10 minutes. The managers find that out, also if nobody waits: see ctl stack history.`
+comes up for 10 minutes. The managers find that out, also if nobody waits: see ctl stack history.
+If updates are held after their canaries, waiting ends with success, and the release stays pending until ctl stack promote.`
 
 // Wait makes a command wait for the services that it has changed, unless --detach is given.
 type Wait struct {
@@ -52,7 +54,11 @@ func (w *Wait) ForScaling(env *command.Env, s *api.Service) {
 	if progress.IsUnfinished(s.UpdateStatus) {
 		w.scaled = append(w.scaled, s.ID)
 	}
-	if progress.IsPaused(s.UpdateStatus) && !env.Quiet() {
+	switch {
+	case env.Quiet():
+	case progress.AwaitsPromotion(s.UpdateStatus):
+		env.Notef("the update of %s stays held at the canary stage; to continue: ctl service promote %[1]s", s.Spec.Annotations.Name)
+	case progress.IsPaused(s.UpdateStatus):
 		env.Notef("the update of %s stays paused; to go on with it: ctl service resume %[1]s", s.Spec.Annotations.Name)
 	}
 }

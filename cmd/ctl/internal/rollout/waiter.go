@@ -99,6 +99,7 @@ func (w *waiter) run(ctx context.Context, c watcher) error {
 		case <-look.C:
 			again, err := w.look(time.Now())
 			if err != nil || again == 0 {
+				w.noteCanaries()
 				return cmp.Or(err, w.errors())
 			}
 			soon = false
@@ -266,6 +267,7 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 		if news != "" {
 			w.display.note(news)
 		}
+		over = over || w.isAtCanaryStage()
 		if w.display.show(now, w.sorted(), w.nodes, over); over {
 			return 0, err
 		}
