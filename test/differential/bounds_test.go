@@ -3,6 +3,7 @@ package differential
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"holdfast/test/differential/world"
@@ -20,10 +21,47 @@ func sum(list []string) (total int) {
 	return total
 }
 
-func less(ours, swarm []string) bool    { return sum(ours) < sum(swarm) }
-func more(ours, swarm []string) bool    { return sum(ours) > sum(swarm) }
-func shorter(ours, swarm []string) bool { return len(ours) < len(swarm) }
-func longer(ours, swarm []string) bool  { return len(ours) > len(swarm) }
+// less and more allow sums that differ by at most n.
+func less(n int) bound {
+	return func(ours, swarm []string) bool { return sum(ours) < sum(swarm) && sum(swarm)-sum(ours) <= n }
+}
+
+func more(n int) bound { return reversed(less(n)) }
+
+// shorter and longer allow lists whose lengths differ by at most n.
+func shorter(n int) bound {
+	return func(ours, swarm []string) bool { return len(ours) < len(swarm) && len(swarm)-len(ours) <= n }
+}
+
+func longer(n int) bound { return reversed(shorter(n)) }
+
+func reversed(b bound) bound { return func(ours, swarm []string) bool { return b(swarm, ours) } }
+
+// within allows a sum on our side that is within limits.
+func within(least, most int) bound {
+	return func(ours, _ []string) bool { return sum(ours) >= least && sum(ours) <= most }
+}
+
+// between allows a sum on our side that is within limits, and is less than Swarm's.
+func between(least, most int) bound {
+	return func(ours, swarm []string) bool { return within(least, most)(ours, nil) && sum(ours) < sum(swarm) }
+}
+
+// exactly allows one number on our side.
+func exactly(n int) bound { return is(strconv.Itoa(n)) }
+
+// having allows a list on our side that has a value n times, and at most a number of others.
+func having(n int, value string, others int) bound {
+	return func(ours, _ []string) bool {
+		rest := slices.DeleteFunc(slices.Clone(ours), func(word string) bool { return word == value })
+		return len(ours)-len(rest) == n && len(rest) <= others
+	}
+}
+
+// prefix allows the first of Swarm's times.
+func prefix(ours, swarm []string) bool {
+	return len(ours) < len(swarm) && later(0)(ours, swarm[:len(ours)])
+}
 
 // is allows one value on our side.
 func is(value string) bound {
@@ -50,9 +88,9 @@ func renamed(values ...string) bound {
 	return func(ours, swarm []string) bool { return len(ours) == len(swarm) && apartFrom(values...)(ours, swarm) }
 }
 
-// added allows more of one value.
-func added(value string) bound {
-	return func(ours, swarm []string) bool { return longer(ours, swarm) && apartFrom(value)(ours, swarm) }
+// added allows at most n more of one value.
+func added(n int, value string) bound {
+	return func(ours, swarm []string) bool { return longer(n)(ours, swarm) && apartFrom(value)(ours, swarm) }
 }
 
 // shifted allows the same number of events, each between least and most seconds later than in Swarm.
@@ -75,26 +113,21 @@ func overSooner(slack int) bound {
 	}
 }
 
-// backedOff allows the times of a crash loop in which the restart delay doubles from the second restart on.
-func backedOff(delay, slots int) bound {
+// backedOff allows the times of a crash loop in which the restart delay doubles from the second restart on, up to a limit.
+func backedOff(delay, most, slots int) bound {
 	return func(ours, swarm []string) bool {
 		pause, lag := delay, 0
 		for i := range ours {
 			if i >= 2*slots && i%slots == 0 {
-				pause = min(2*pause, 300)
+				pause = min(2*pause, most)
 				lag += pause - delay
 			}
-			if i >= len(swarm) || !later(lag)(ours[i:i+1], swarm[i:i+1]) {
+			if i >= len(swarm) || !shifted(lag, lag)(ours[i:i+1], swarm[i:i+1]) {
 				return false
 			}
 		}
 		return len(ours) > 2*slots
 	}
-}
-
-// noFuller allows a spread whose fullest node has no more containers.
-func noFuller(ours, swarm []string) bool {
-	return number(ours[len(ours)-1]) <= number(swarm[len(swarm)-1])
 }
 
 // and returns the bounds of both.
@@ -103,17 +136,17 @@ func (b bounds) and(others bounds) bounds {
 	return b
 }
 
-// fewerRuns allows that Swarm starts or ends containers where we do not.
-func fewerRuns() bounds {
-	return bounds{world.Created: less, world.Starts: less, world.StartedAt: shorter, world.EndedAt: shorter, world.Copies: less}
+// fewerRuns allows that Swarm starts or ends up to n containers more than we do, and so has a second copy in a slot.
+func fewerRuns(n int) bounds {
+	return bounds{world.Created: less(n), world.Starts: less(n), world.StartedAt: shorter(n), world.EndedAt: shorter(n), world.Copies: less(1)}
 }
 
-// moreRuns allows that we start containers where Swarm does not.
-func moreRuns() bounds {
-	return bounds{world.Created: more, world.Starts: more, world.StartedAt: longer}
+// moreRuns allows that we start up to n containers more than Swarm does.
+func moreRuns(n int) bounds {
+	return bounds{world.Created: more(n), world.Starts: more(n), world.StartedAt: longer(n)}
 }
 
-// keepsRunning allows that more tasks run at the end.
-func keepsRunning() bounds {
-	return bounds{world.Available: more, world.Containers: longer, world.Tasks: added("running/running")}
+// keepsRunning allows that up to n more tasks run at the end.
+func keepsRunning(n int) bounds {
+	return bounds{world.Available: more(n), world.Containers: longer(n), world.Tasks: added(n, "running/running")}
 }

@@ -2,8 +2,10 @@ package differential
 
 import (
 	"slices"
+	"strconv"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/test/differential/world"
 )
 
@@ -17,50 +19,75 @@ type difference struct {
 
 // differences returns the list of all intended differences.
 func differences() []difference {
-	return slices.Concat(inRestarts(), inUpdates(), inUpdateStatus(), inFailedUpdates(), inStatusAfterFailures(),
-		inNodeLoss(), inMoves(), inJobs())
+	return slices.Concat(inRestarts(), inHistory(), inUpdates(), inUpdateStatus(), inFailedUpdates(), inStatusAfterFailures(),
+		inHeldUpdates(), inNodeLoss(), inMoves(), inJobs())
 }
 
 func inRestarts() []difference {
 	return []difference{
 		{"backoff", func(c *situation) (bool, bounds) {
-			times := backedOff(c.restartDelay(), max(1, len(words(c.ours[world.Starts]))))
-			b := bounds{world.StartedAt: times, world.EndedAt: times}
-			if c.spec.Task.Restart.MaxAttempts == 0 {
-				b.and(bounds{world.Created: less, world.Starts: less})
+			most := int(c.spec.RestartMaxDelay.GetSeconds())
+			times := backedOff(c.restartDelay(), most, max(1, len(words(c.ours[world.Starts]))))
+			starts := len(words(c.ours[world.StartedAt])) // each is judged by its time
+			return c.failsSoon() && most > c.restartDelay(), bounds{
+				world.StartedAt: times, world.EndedAt: times, world.Starts: between(starts, starts), world.Created: between(starts, starts+1),
 			}
-			return c.failsSoon() && c.restartDelay() > 0 && !c.restarts(api.RestartPolicy_NONE), b
 		}},
 		{"attempts-are-kept", func(c *situation) (bool, bounds) {
-			return c.spec.Task.Restart.MaxAttempts > 0 && c.has("update") && !c.updates(), fewerRuns()
+			attempts := int(c.spec.Task.Restart.MaxAttempts)
+			return attempts > 0 && c.has("update") && !c.updates(), fewerRuns(attempts - 1)
 		}},
 		{"engine-restart", func(c *situation) (bool, bounds) {
 			b := bounds{
 				world.StartedAt: earlier(c.restartDelay()), world.History: renamed("shutdown/orphaned", "shutdown/failed", "shutdown/complete"),
 			}
 			if c.has("stop") && c.restarts(api.RestartPolicy_ON_FAILURE) {
-				b = moreRuns().and(keepsRunning()).and(bounds{world.Copies: is("1")})
+				b = moreRuns(c.onOneNode()).and(keepsRunning(c.onOneNode())).and(bounds{world.Copies: is("1")})
 			}
 			return c.has("start"), b
 		}},
 		{"one-copy", func(c *situation) (bool, bounds) {
 			wait := later(c.stopTime() + 1)
-			return c.swarm[world.Copies] == "2" && c.ours[world.Copies] == "1" && c.stopTime() > 0 &&
-					(!c.updates() || c.config().Order == api.UpdateConfig_STOP_FIRST),
-				bounds{world.Copies: less, world.StartedAt: wait, world.UpdatedAt: wait}
+			stopsFirst := !c.updates() || c.config().Order == api.UpdateConfig_STOP_FIRST
+			if c.updateFails() && c.rollsBack() && c.spec.Rollback.Order == api.UpdateConfig_STOP_FIRST && c.ours[world.Copies] == "2" {
+				// The copy that a start-first update has replaced may still be stopping when the rollback begins.
+				return c.stopTime() > 0, bounds{world.StartedAt: wait}
+			}
+			return c.swarm[world.Copies] == "2" && c.ours[world.Copies] == "1" && c.stopTime() > 0 && stopsFirst,
+				bounds{world.Copies: is("1"), world.StartedAt: wait, world.UpdatedAt: wait}
 		}},
 		{"restart-on-a-paused-node", func(c *situation) (bool, bounds) {
-			return c.spec.GetGlobal() != nil && c.has("pause") && c.has("exit"), bounds{world.Tasks: added("running/failed")}
+			return c.spec.GetGlobal() != nil && c.has("pause") && c.has("exit"), bounds{world.Tasks: added(c.count("exit"), "running/failed")}
 		}},
-		{"history-ignores-attempts", func(c *situation) (bool, bounds) {
-			return c.spec.Task.Restart.MaxAttempts > 0, bounds{world.History: func(ours, swarm []string) bool { return len(ours) != len(swarm) }}
+	}
+}
+
+func inHistory() []difference {
+	return []difference{
+		{"history-is-not-cut-to-attempts", func(c *situation) (bool, bounds) {
+			attempts, limit := int(c.spec.Task.Restart.MaxAttempts), c.historyLimit()
+			slots := max(1, c.slots(), len(words(c.ours[world.Starts])))
+			// The slot has as many tasks as it has had, up to the limit.
+			kept := func(ours, swarm []string) bool {
+				all := len(ours) + len(words(c.ours[world.Tasks]))
+				keepsAll := all == c.createdSoFar() && (limit < 0 || all <= slots*limit)
+				return len(ours) > len(swarm) && (keepsAll || all == slots*limit)
+			}
+			return attempts > 0 && (limit < 0 || limit > attempts+1), bounds{world.History: kept}
 		}},
 		{"history-goes-with-its-slot", func(c *situation) (bool, bounds) {
-			b := bounds{world.History: shorter}
+			if !c.scalesDown() {
+				return false, nil
+			}
+			removed := int(c.before.spec.GetReplicated().Replicas - c.spec.GetReplicated().Replicas)
+			b := bounds{world.History: shorter(removed * c.createdSoFar())}
+			if c.historyLimit() > 0 {
+				b[world.History] = shorter(removed * c.historyLimit())
+			}
 			if c.losesNode() {
 				b[world.Tasks] = renamed("remove/running", "shutdown/running")
 			}
-			return c.scalesDown(), b
+			return true, b
 		}},
 	}
 }
@@ -68,7 +95,7 @@ func inRestarts() []difference {
 func inUpdates() []difference {
 	return []difference{
 		{"first-tasks-are-monitored", func(c *situation) (bool, bounds) {
-			wait := later(c.monitor() - c.updateDelay())
+			wait := later(min(c.monitor(), 30) - c.updateDelay())
 			if c.failsSoon() { // none outlasts the monitor period, so each batch is the first
 				wait = later(c.slots() * c.image().Run)
 			}
@@ -79,7 +106,8 @@ func inUpdates() []difference {
 		}},
 		{"idle-slots-first", func(c *situation) (bool, bounds) {
 			idle := c.updates() && (c.has("exit") || c.before.ours[world.Containers] == "") && c.config().Parallelism > 0
-			return idle, bounds{world.StartedAt: overSooner(0), world.UpdatedAt: overSooner(0)}
+			sooner := earlier(len(words(c.ours[world.Starts])) * (c.updateDelay() + c.startTime() + c.restartDelay() + 1))
+			return idle, bounds{world.StartedAt: sooner, world.UpdatedAt: sooner}
 		}},
 		{"updates-keep-their-timers", func(c *situation) (bool, bounds) {
 			wait := later(c.updateDelay())
@@ -90,17 +118,19 @@ func inUpdates() []difference {
 			return c.updates() && (c.has("elect") || c.count("update") > 1), b
 		}},
 		{"start-first-keeps-its-successor", func(c *situation) (bool, bounds) {
-			b := fewerRuns()
+			b := fewerRuns(c.count("exit"))
 			if c.has("elect") {
-				b = bounds{world.Available: more, world.EndedAt: later(c.startTime()), world.UpdatedAt: later(c.startTime())}
+				wait := later(c.startTime())
+				b = bounds{world.Available: exactly(c.slots()), world.EndedAt: wait, world.UpdatedAt: wait}
 			}
 			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && c.has("elect", "exit"), b
 		}},
 		{"host-port-stops-first", func(c *situation) (bool, bounds) {
+			n := c.slots()
 			swarmWaits := len(c.spec.Endpoint.GetPorts()) > 0 && c.swarm[world.Starts] == ""
-			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && swarmWaits, moreRuns().and(bounds{
-				world.Update: instead("completed", "updating"), world.UpdatedAt: longer, world.EndedAt: longer, world.History: longer,
-				world.Available: less, world.Containers: renamed("v1", "v2"), world.Tasks: is("running/running"),
+			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && swarmWaits, moreRuns(n).and(bounds{
+				world.Update: instead("completed", "updating"), world.EndedAt: longer(n), world.Available: exactly(n - 1),
+				world.Containers: having(n, c.spec.Task.GetContainer().Image, 0), world.Tasks: having(n, "running/running", 0),
 			})
 		}},
 	}
@@ -118,12 +148,6 @@ func inUpdateStatus() []difference {
 			return c.updates() && !c.failsSoon() && (c.has("drain") || c.losesNode()),
 				bounds{world.Update: instead("completed", "paused"), world.UpdatedAt: later(c.monitor())}
 		}},
-		{"same-spec-changes-nothing", func(c *situation) (bool, bounds) {
-			if c.before == nil {
-				return false, nil
-			}
-			return c.spec.Equal(c.before.spec), bounds{world.Update: instead(c.before.ours[world.Update], world.NoUpdate)}
-		}},
 		{"exit-0-is-no-failure", func(c *situation) (bool, bounds) {
 			return c.updates() && c.image().Run > 0 && c.image().Exit == 0 && !c.restarts(api.RestartPolicy_ANY),
 				bounds{world.Update: instead("completed", "paused")}
@@ -134,12 +158,10 @@ func inUpdateStatus() []difference {
 func inFailedUpdates() []difference {
 	return []difference{
 		{"failed-updates-stop-at-once", func(c *situation) (bool, bounds) {
-			sooner := overSooner(0)
-			if c.spec.Update.GetMaxFailureRatio() > 0 { // each tolerated failure is awaited before the next slot has its turn
-				sooner = overSooner(int(c.spec.Update.MaxFailureRatio*float32(c.slots())) * c.image().Run)
+			if !c.updateFails() {
+				return false, nil
 			}
-			times := bounds{world.StartedAt: sooner, world.EndedAt: sooner, world.UpdatedAt: sooner}
-			return c.updateFails(), fewerRuns().and(keepsRunning()).and(times)
+			return true, afterFailedUpdate(c)
 		}},
 		{"failed-task-stays-visible", func(c *situation) (bool, bounds) {
 			onlyTheNewTasks := func(ours, _ []string) bool {
@@ -152,19 +174,55 @@ func inFailedUpdates() []difference {
 				return false, nil
 			}
 			return c.restarts(api.RestartPolicy_NONE) && number(c.ours[world.Created]) == c.slots(), bounds{
-				world.Created: less, world.Starts: less, world.StartedAt: overSooner(0), world.EndedAt: overSooner(0),
+				world.Created: exactly(c.slots()), world.Starts: having(c.slots(), "1", 0),
+				world.StartedAt: overSooner(0), world.EndedAt: overSooner(0),
 				world.Containers: is(c.before.ours[world.Containers]), world.Tasks: is(c.before.ours[world.Tasks]),
 			}
 		}},
 	}
 }
 
+// afterFailedUpdate returns what an update to a failing image must leave behind. It follows from the update config alone.
+func afterFailedUpdate(c *situation) bounds {
+	failed, lost := c.failedSlots(), c.lostSlots()
+	old, looping, restored := c.slots()-lost, 0, 0
+	switch {
+	case c.rollsBack():
+		old, restored = c.slots(), lost
+	case !c.restarts(api.RestartPolicy_NONE):
+		looping = failed
+	}
+	// Slots whose failure is tolerated restart, too, until the update fails.
+	most := failed + restored + failed*c.restartsPerSlot()
+	if c.rollsBack() && c.spec.Update.MaxFailureRatio == 0 {
+		most = failed + restored
+	}
+	// Each tolerated failure is awaited before the next slot has its turn.
+	sooner := overSooner(int(c.spec.Update.MaxFailureRatio*float32(c.slots())) * c.image().Run)
+	b := bounds{
+		world.Renewed: exactly(failed), world.Available: exactly(c.slots() - lost), world.Created: within(failed+restored, most),
+		world.Starts: between(restored, most), world.StartedAt: sooner, world.EndedAt: sooner, world.UpdatedAt: sooner,
+		world.Containers: having(old, c.ranBefore().spec.Task.GetContainer().Image, looping),
+		world.Tasks: func(ours, _ []string) bool { // a slot that restarts has a task in any state
+			return len(ours) == old+looping && (looping > 0 || having(old, "running/running", 0)(ours, nil))
+		},
+	}
+	if c.image().Missing || c.spec.Update.Order == api.UpdateConfig_STOP_FIRST {
+		b[world.Copies] = is("1")
+	}
+	return b
+}
+
 func inStatusAfterFailures() []difference {
 	return []difference{
 		{"global-rollbacks-complete", func(c *situation) (bool, bounds) {
-			return c.spec.GetGlobal() != nil && c.updateFails() && c.spec.Update.FailureAction == api.UpdateConfig_ROLLBACK &&
-					c.ours[world.Containers] == c.before.ours[world.Containers],
-				bounds{world.Update: instead("rollback_completed", "rollback_started", "completed")}
+			if c.spec.GetGlobal() == nil || c.before == nil {
+				return false, nil
+			}
+			automatic := c.updateFails() && c.spec.Update.FailureAction == api.UpdateConfig_ROLLBACK
+			restored := automatic && c.ours[world.Containers] == c.before.ours[world.Containers]
+			byHand := c.has("rollback") && c.before.updateFails() && c.ours[world.Containers] == c.swarm[world.Containers]
+			return restored || byHand, bounds{world.Update: instead("rollback_completed", "rollback_started", "completed")}
 		}},
 		{"completed-means-running", func(c *situation) (bool, bounds) {
 			b := bounds{}
@@ -176,15 +234,34 @@ func inStatusAfterFailures() []difference {
 			case c.config().GetFailureAction() == api.UpdateConfig_CONTINUE:
 				b[world.Update] = instead("updating", "completed")
 			}
+			if c.has("rollback") && c.before.ours[world.Containers] == "" { // Swarm has nothing to stop, and reports that at once
+				return true, bounds{world.UpdatedAt: later(c.startTime() + max(c.monitor(), c.updateDelay()))}
+			}
 			return c.updates() && c.failsSoon(), b
 		}},
+	}
+}
+
+func inHeldUpdates() []difference {
+	return []difference{
 		{"progress-deadline", func(c *situation) (bool, bounds) {
 			stuck := c.before != nil && c.before.ours[world.Update] == "updating" && c.ours[world.Starts] == ""
-			return stuck, bounds{world.Update: instead("paused", "updating")}
+			return stuck && c.config().GetProgressDeadline() != nil, bounds{world.Update: instead("paused", "updating")}
 		}},
-		{"scaling-resumes-no-update", func(c *situation) (bool, bounds) {
-			return c.before != nil && c.before.ours[world.Update] == "paused" && c.has("update") && !c.updates(),
-				fewerRuns().and(keepsRunning()).and(bounds{world.UpdatedAt: is("")})
+		{"held-updates-do-not-spread", func(c *situation) (bool, bounds) {
+			if c.before == nil || c.before.ours[world.Update] != "paused" || c.updates() {
+				return false, nil
+			}
+			// Each slot that has crashed or was added runs the earlier image, and nothing else changes.
+			n := c.count("exit") + int(c.spec.GetReplicated().GetReplicas()-c.before.spec.GetReplicated().GetReplicas())
+			old := c.slots() + n - c.count("exit")
+			return true, bounds{
+				world.Created: exactly(n), world.Starts: having(n, "1", 0), world.Copies: is("1"), world.UpdatedAt: is(""),
+				world.StartedAt: func(ours, _ []string) bool { return len(ours) == n },
+				world.EndedAt:   func(ours, _ []string) bool { return len(ours) == c.count("exit") },
+				world.Available: exactly(c.slots() - c.count("exit")), world.Tasks: having(old, "running/running", 0),
+				world.Containers: having(old, c.before.ranBefore().spec.Task.GetContainer().Image, 0),
+			}
 		}},
 	}
 }
@@ -199,27 +276,27 @@ func inNodeLoss() []difference {
 			return c.losesNode() && saved > 0, bounds{world.StartedAt: earlier(saved)}
 		}},
 		{"mass-outage", func(c *situation) (bool, bounds) {
-			return c.losesNode() && c.count("cut", "kill", "stop") > 1, bounds{world.StartedAt: later(60 - c.restartDelay())}
+			canWait := c.hasVolume() || len(words(c.before.spreadAtEnd())) > c.count("cut", "kill", "stop")
+			return c.losesNode() && c.count("cut", "kill", "stop") > 1 && canWait, bounds{world.StartedAt: later(60 - c.restartDelay())}
 		}},
 		{"node-is-back-in-time", func(c *situation) (bool, bounds) {
 			return c.has("cut") && c.has("heal") && c.ours[world.EndedAt] == "",
-				fewerRuns().and(bounds{world.Available: more, world.Spread: noFuller})
+				fewerRuns(c.onOneNode()).and(bounds{world.Available: exactly(c.slots()), world.Spread: is(c.before.spreadAtEnd())})
 		}},
 		{"waits-for-its-node", func(c *situation) (bool, bounds) {
-			b := bounds{world.Tasks: renamed("running/running", "shutdown/running")}
-			if c.has("heal") {
-				b = fewerRuns().and(keepsRunning())
-			}
-			return c.waitsForNode() && (c.losesNode() || c.before.losesNode() && c.has("heal")), b
+			return c.waitsForNode() && c.before.losesNode() && c.has("heal"), fewerRuns(c.onOneNode()).and(keepsRunning(c.onOneNode()))
 		}},
 		{"replace-after-never", func(c *situation) (bool, bounds) {
-			return c.spec.NodeLoss.GetWait() && (c.losesNode() || c.before.losesNode()), fewerRuns().and(bounds{
-				world.Containers: shorter, world.Tasks: apartFrom("shutdown/running"), world.History: shorter, world.Spread: noFuller,
+			n := c.onOneNode()
+			return c.spec.NodeLoss.GetWait() && (c.losesNode() || c.before.losesNode()), fewerRuns(n).and(bounds{
+				world.Containers: shorter(n), world.Tasks: reversed(added(n, "running/running")), world.History: shorter(n),
+				world.Spread: is(c.before.spreadAtEnd()),
 			})
 		}},
 		{"removed-node", func(c *situation) (bool, bounds) {
+			n := c.onOneNode()
 			return c.has("remove-node") && !c.before.losesNode(),
-				bounds{world.Containers: shorter, world.EndedAt: longer, world.StartedAt: earlier(c.restartDelay())}
+				bounds{world.Containers: shorter(n), world.EndedAt: longer(n), world.StartedAt: earlier(c.restartDelay())}
 		}},
 	}
 }
@@ -229,49 +306,68 @@ func inMoves() []difference {
 		{"drain-prepares-first", func(c *situation) (bool, bounds) {
 			// Each task waits for those before it, up to the deadline of a drain through Docker's API.
 			wait := later(min(30, sum(words(c.ours[world.Starts]))*(c.startTime()+c.stopTime()+3)))
-			b := bounds{world.Available: more, world.StartedAt: wait, world.EndedAt: wait}
+			b := bounds{world.Available: more(c.onOneNode()), world.StartedAt: wait, world.EndedAt: wait}
 			if c.spec.Update.GetOrder() == api.UpdateConfig_START_FIRST {
-				b.and(bounds{world.Copies: is("2"), world.StartedAt: shifted(-c.stopTime()-1, 30)})
+				b.and(bounds{world.Available: exactly(c.slots()), world.Copies: is("2"), world.StartedAt: shifted(-c.stopTime()-1, 30)})
 			}
 			return c.has("drain") && c.spec.GetReplicated() != nil, b
-		}},
-		{"drain-is-no-restart", func(c *situation) (bool, bounds) {
-			return c.has("drain") && c.restarts(api.RestartPolicy_NONE), moreRuns().and(keepsRunning())
 		}},
 		{"eviction-is-no-failure", func(c *situation) (bool, bounds) {
 			evicts := c.has("label") && !c.has("exit") && len(c.spec.Task.Placement.Constraints) > 0
 			return evicts, bounds{world.History: renamed("shutdown/shutdown", "shutdown/rejected"), world.StartedAt: earlier(c.restartDelay())}
 		}},
 		{"start-deadline", func(c *situation) (bool, bounds) {
-			return c.image().Pull > 30*60, bounds{world.Created: more}
+			deadline := int(c.spec.StartDeadline.GetSeconds())
+			return deadline > 0 && c.image().Pull > deadline, bounds{world.Created: exactly(1 + c.seconds()/max(1, deadline))}
 		}},
 		{"stays-with-its-volume", func(c *situation) (bool, bounds) {
-			return c.hasVolume() && (c.updates() || c.has("heal")), bounds{world.Strayed: less}
+			if !c.hasVolume() || c.before == nil {
+				return false, nil
+			}
+			// No slot leaves its node, and those that have left a node that was cut off return to it.
+			b := bounds{world.Strayed: is(c.before.ours[world.Strayed]), world.Spread: is(c.before.spreadAtEnd())}
+			if c.has("heal", "start") && c.before.losesNode() {
+				b = bounds{world.Strayed: is(c.before.before.ours[world.Strayed]), world.Spread: is(c.before.before.spreadAtEnd())}
+			}
+			if away := number(c.before.ours[world.Strayed]); c.has("start") && c.before.has("kill") { // each needs a new container there
+				b.and(moreRuns(away)).and(bounds{world.EndedAt: longer(away), world.Available: less(away)})
+			}
+			return true, b
 		}},
 	}
 }
 
 func inJobs() []difference {
 	return []difference{
-		{"jobs-ignore-labels", func(c *situation) (bool, bounds) {
-			return c.isJob() && c.has("update") && c.before != nil && c.spec.Task.Equal(&c.before.spec.Task),
-				fewerRuns().and(bounds{world.Tasks: shorter})
+		{"stacks-repeat-no-job", func(c *situation) (bool, bounds) {
+			if c.before == nil || c.spec.Annotations.Labels[kinds.StackLabel] == "" {
+				return false, nil
+			}
+			return c.isJob() && c.has("update") && c.spec.Task.Equal(&c.before.spec.Task), bounds{
+				world.Created: is("0"), world.Copies: is("0"), world.Starts: is(""), world.StartedAt: is(""), world.EndedAt: is(""),
+				world.Tasks: is(c.before.ours[world.Tasks]),
+			}
 		}},
 		{"jobs-have-a-history", func(c *situation) (bool, bounds) {
 			if c.has("update") && c.before != nil { // the last run becomes history
-				return c.isJob(), bounds{world.Tasks: is(c.before.ours[world.Tasks]), world.History: longer}
+				last := c.before.ours[world.Tasks]
+				return c.isJob(), bounds{world.Tasks: is(last), world.History: longer(len(words(last)))}
 			}
-			return c.isJob() && c.has("history") && c.has("exit"), bounds{world.History: shorter}
+			return c.isJob() && c.has("history") && c.has("exit"), bounds{world.History: shorter(c.count("exit"))}
 		}},
 		{"jobs-leave-their-node", func(c *situation) (bool, bounds) {
+			n := c.onOneNode()
 			return c.spec.GetReplicatedJob() != nil && !c.restarts(api.RestartPolicy_NONE) && (c.losesNode() || c.has("drain")),
-				moreRuns().and(bounds{
-					world.Copies: is("1"), world.EndedAt: longer, world.Tasks: instead("complete/complete,shutdown/running", "complete/running"),
+				moreRuns(n).and(bounds{
+					world.Copies: is("1"), world.EndedAt: longer(n), world.Tasks: instead("complete/complete,shutdown/running", "complete/running"),
 				})
 		}},
 		{"global-jobs-give-up", func(c *situation) (bool, bounds) {
-			return c.spec.GetGlobalJob() != nil && c.spec.Task.Restart.MaxAttempts > 0 && c.failsSoon(),
-				fewerRuns().and(bounds{world.Tasks: is("")})
+			slots, runs := len(words(c.ours[world.Starts])), int(c.spec.Task.Restart.MaxAttempts)+1
+			return c.spec.GetGlobalJob() != nil && runs > 1 && c.failsSoon(), bounds{
+				world.Created: exactly(slots * runs), world.Starts: having(slots, strconv.Itoa(runs), 0),
+				world.StartedAt: prefix, world.EndedAt: prefix, world.Tasks: is(""),
+			}
 		}},
 	}
 }

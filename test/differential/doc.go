@@ -17,7 +17,7 @@
 //	node NAME [cpus=4] [LABEL=VALUE]…   an engine joins
 //	image NAME [OPTION]…                pull=, missing, health=, run=, exit=, stop=: see world.Image; other images just run
 //	create SERVICE [OPTION]…            options are named after those of docker service create: see spec_test.go
-//	update SERVICE [OPTION]…            changes the spec that the script last sent
+//	update SERVICE [OPTION]…            changes the spec that the script last sent, as Docker's API does
 //	rollback|remove SERVICE
 //	exit SERVICE N CODE                 the Nth running container exits
 //	pick ALIAS SERVICE                  names the node that has the most containers of the service

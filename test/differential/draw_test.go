@@ -86,7 +86,9 @@ func (d *drawing) service() {
 	if d.global = d.IntN(4) == 0; d.global {
 		mode = "mode=global"
 	}
-	d.add("create web "+mode+d.image(healthy)+"constraint=node.labels.zone==a {|reserve-cpu=1} {|stop-grace-period=4s} "+
+	// The second service has a task on each node, so that chance does not decide whether the loss of a node concerns it.
+	d.add("{|create other mode=global volume=other}", "wait 1s")
+	d.add("create web "+mode+d.image(healthy)+"constraint=node.labels.zone==a {|reserve-cpu=1} {|stop-grace-period=4s} {||volume=data} "+
 		"{|restart-condition=on-failure} {|restart-delay=0s|restart-delay=3s|restart-delay=12s} "+
 		"update-parallelism={0|1|2} {||update-delay=3s|update-delay=12s} {|update-monitor=9s} "+
 		"rollback-parallelism={0|1|2} {||rollback-delay=7s}", "observe 75s")
@@ -128,7 +130,7 @@ func (d *drawing) update() {
 }
 
 func (d *drawing) lastEpisode() {
-	switch d.IntN(11) {
+	switch d.IntN(12) {
 	case 0:
 		d.add("pick busy web", "kill busy", "observe 1m", "{start|remove-node} busy", "observe 40s")
 	case 1:
@@ -139,14 +141,31 @@ func (d *drawing) lastEpisode() {
 		d.add("pick busy web", "drain busy", "observe 2m", "activate busy", "observe 20s")
 	case 4:
 		d.add("pick busy web", "label busy zone=b", "observe 1m")
-	case 5, 6:
-		d.add("update web"+d.image("{missing pull=2s|run=3s exit=1|health=1m run=3s exit=1}")+"restart-condition=none "+
-			"update-failure-action={pause|rollback|continue} {||update-max-failure-ratio=0.4}", "observe 5m")
+	case 5, 6, 11:
+		d.failedUpdate()
 	case 7, 8:
 		d.update()
 	case 9:
 		d.add("exit web 1 0", "observe 40s")
 	default:
 		d.add("remove web", "observe 20s")
+	}
+}
+
+// failedUpdate draws an update that fails. Further steps follow only if both sides are in the same state afterwards: all slots have
+// failed together, or the update was rolled back.
+func (d *drawing) failedUpdate() {
+	update := "update web" + d.image("{missing pull=2s|run=3s exit=1|health=1m run=3s exit=1}")
+	switch d.IntN(4) {
+	case 0:
+		d.add(update+"restart-condition=none update-failure-action={pause|rollback|continue} {||update-max-failure-ratio=0.4}", "observe 5m")
+	case 1:
+		d.add(update+"restart-condition=any restart-delay={5s|12s} update-failure-action={pause|rollback}", "observe 2m")
+	case 2:
+		d.add(update+"restart-condition=none update-parallelism=0 update-order=stop-first", "observe 1m")
+		d.add([]string{"rollback web", "update web" + d.image(healthy)}[d.IntN(2)], "observe 3m")
+	default:
+		d.add(update+"restart-condition={none|any} restart-delay=12s update-failure-action=rollback", "observe 3m")
+		d.add("update web"+d.image(healthy), "observe 5m")
 	}
 }

@@ -39,6 +39,8 @@ func TestEachDifferenceHasAScript(t *testing.T) {
 // The whole list must not excuse managers that get an option wrong. Holdfast plays both sides here, one of them with a wrong option.
 func TestListExcusesNoFault(t *testing.T) {
 	const update, failing = "update web image=v2", "image v2 run=3s exit=1\nupdate web image=v2 restart-condition=none"
+	const unhealthy = "image v2 health=1m run=3s exit=1\nupdate web image=v2"
+	manyUpdates := strings.Repeat("update web force\nwait 30s\n", 7) + "wait 1s"
 	for _, tc := range []struct{ right, wrong, event string }{
 		{"", "restart-delay=0s", "exit web 1 1"},
 		{"", "restart-delay=10s", "exit web 1 1"},
@@ -53,6 +55,17 @@ func TestListExcusesNoFault(t *testing.T) {
 		{"update-failure-action=continue", "", failing},
 		{"update-failure-action=rollback", "", failing},
 		{"update-max-failure-ratio=0.5", "", failing},
+		{"update-parallelism=2", "", failing},
+		{"", "update-parallelism=2", failing},
+		{"update-parallelism=0", "update-parallelism=2", failing},
+		{"", "update-order=start-first", unhealthy},
+		{"update-order=start-first", "", unhealthy},
+		{"update-failure-action=rollback update-parallelism=2", "update-failure-action=rollback", unhealthy},
+		{"update-max-failure-ratio=0.7", "update-max-failure-ratio=0.5", unhealthy},
+		{"", "restart-max-delay=1m", "image v1 run=2s exit=1\nexit web 1 1"},
+		{"restart-max-attempts=2", "restart-max-attempts=2\nhistory -1", manyUpdates},
+		{"restart-max-attempts=2", "restart-max-attempts=2\nhistory 4", manyUpdates},
+		{"restart-max-attempts=2\nhistory 4", "restart-max-attempts=2", manyUpdates},
 		{"", "replace-after=never", "kill n1"},
 		{"", "update-order=start-first", "drain n1"},
 	} {

@@ -2,6 +2,7 @@ package differential
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/leader"
@@ -27,12 +29,17 @@ const clusterID = "cluster"
 type managers struct {
 	t        *testing.T
 	store    *store.MemoryStore
+	control  *controlapi.Server // what Docker's clients call
 	server   *dispatcher.Server
 	workers  atomic.Pointer[dispatcher.Leader]
 	resign   context.CancelFunc
 	running  sync.WaitGroup
 	services map[string]string // IDs by name
 	sessions map[string]*session
+
+	listed  uint64 // the revision of the following
+	tasks   []world.Task
+	updates map[string]string
 }
 
 func playOurs(t *testing.T, s *scenario) (result world.Result) {
@@ -49,9 +56,10 @@ func newManagers(t *testing.T) *managers {
 	if _, err := m.store.Update(t.Context(), found); err != nil {
 		t.Fatal(err)
 	}
+	m.control = controlapi.New(m.store, m)
 	m.server = dispatcher.New(dispatcher.Config{
 		Store: m.store, ClusterID: clusterID, HasLeader: func() bool { return true }, Starts: func(context.Context, string) {},
-		Read: func(context.Context) (store.ReadTx, error) { return m.store.Root(), nil },
+		Read: m.Read,
 		Report: func(ctx context.Context, r *holdfast.WorkersReport) error {
 			// The way to the leader takes time. Without it, a delay that a report begins would end just before a tick, and Swarm's just after.
 			time.Sleep(10 * time.Millisecond)
@@ -69,6 +77,9 @@ func newManagers(t *testing.T) *managers {
 	time.Sleep(500 * time.Millisecond) // so the dispatcher passes heartbeats on within the tick in which it gets them
 	return m
 }
+
+// Read implements query.Reader.
+func (m *managers) Read(context.Context) (store.ReadTx, error) { return m.store.Root(), nil }
 
 // found creates the cluster and its manager.
 func found(tx *store.Tx) error {
@@ -153,7 +164,7 @@ func (m *managers) deploy(tx *store.Tx, s world.Step) (err error) {
 	case service == nil:
 		err = fmt.Errorf("service %s was removed", s.Name)
 	case s.Verb == "update":
-		_, err = rules.UpdateService(tx, service.ID, &service.Meta.Version, spec)
+		_, err = rules.UpdateAsDocker(tx, service.ID, &service.Meta.Version, spec)
 	default:
 		_, err = rules.RollbackService(tx, service.ID, &service.Meta.Version)
 	}
@@ -182,18 +193,26 @@ func changeNode(tx *store.Tx, s world.Step) error {
 }
 
 func (m *managers) List() (tasks []world.Task, updates map[string]string, err error) {
-	root := m.store.Root()
-	updates = map[string]string{}
-	for name, id := range m.services {
-		if status := store.Services.Get(root, id).GetUpdateStatus(); status != nil {
-			updates[name] = status.State.String()
+	if revision := m.store.Root().Revision(); revision != m.listed { // most ticks change nothing
+		m.listed, err = revision, m.refresh()
+	}
+	return m.tasks, m.updates, err
+}
+
+// refresh lists the tasks and updates as Docker's clients see them.
+func (m *managers) refresh() error {
+	services, errServices := m.control.ListServices(m.t.Context(), &api.ListServicesRequest{})
+	tasks, errTasks := m.control.ListTasks(m.t.Context(), &api.ListTasksRequest{})
+	m.tasks, m.updates = nil, map[string]string{}
+	for _, s := range services.GetServices() {
+		if s.UpdateStatus != nil {
+			m.updates[s.Spec.Annotations.Name] = s.UpdateStatus.State.String()
 		}
 	}
-	all, err := store.Tasks.FindAll(root, store.All())
-	for _, t := range all {
-		tasks = append(tasks, neutral(t))
+	for _, t := range tasks.GetTasks() {
+		m.tasks = append(m.tasks, neutral(t))
 	}
-	return tasks, updates, err
+	return errors.Join(errServices, errTasks)
 }
 
 func neutral(t *api.Task) world.Task {

@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -18,10 +19,11 @@ type situation struct {
 	before      *situation // the previous period, or nil
 }
 
-// count returns how many steps of the period have one of the verbs.
+// count returns how many steps of the period have one of the verbs. Those for other services do not count.
 func (c *situation) count(verbs ...string) (n int) {
 	for _, s := range c.steps {
-		if slices.Contains(verbs, s.Verb) {
+		ofOther := (s.Spec != nil || s.Verb == "exit" || s.Verb == "remove") && s.Name != c.spec.Annotations.Name
+		if slices.Contains(verbs, s.Verb) && !ofOther {
 			n++
 		}
 	}
@@ -58,12 +60,21 @@ func (c *situation) failsSoon() bool {
 	return i.Missing || i.Exit != 0 && i.Run < 60
 }
 
+// ranBefore returns the last period before this one whose spec was not rolled back automatically, or nil.
+func (c *situation) ranBefore() *situation {
+	if c.before != nil && c.before.updateFails() && c.before.rollsBack() {
+		return c.before.ranBefore()
+	}
+	return c.before
+}
+
 // stopTime returns how long the containers take to stop that ran when the period began.
 func (c *situation) stopTime() int {
-	if c.before == nil {
+	ran := c.ranBefore()
+	if ran == nil {
 		return 0
 	}
-	return min(c.before.image().Stop, int(c.before.spec.Task.GetContainer().StopGracePeriod.Seconds))
+	return min(ran.image().Stop, int(ran.spec.Task.GetContainer().StopGracePeriod.Seconds))
 }
 
 // slots returns how many containers ran when the period began.
@@ -74,22 +85,69 @@ func (c *situation) slots() int {
 	return len(words(c.before.ours[world.Containers]))
 }
 
+// onOneNode returns the most containers that one node had when the period or the one before it began. A node that is lost takes no more.
+func (c *situation) onOneNode() (most int) {
+	for p, i := c.before, 0; p != nil && i < 2; p, i = p.before, i+1 {
+		for _, n := range words(p.ours[world.Spread]) {
+			most = max(most, number(n))
+		}
+	}
+	return most
+}
+
+// failedSlots returns how many slots an update to a failing image must reach: whole batches, until the failures exceed the ratio.
+func (c *situation) failedSlots() int {
+	config := c.spec.Update
+	batch := cmp.Or(int(config.Parallelism), c.slots())
+	failures := int(config.MaxFailureRatio*float32(c.slots())) + 1
+	return min(c.slots(), (failures+batch-1)/batch*batch)
+}
+
+// lostSlots returns how many of those lose their old container. With start-first, that needs a new one that runs before it fails.
+func (c *situation) lostSlots() int {
+	neverRuns := c.image().Missing || c.image().Health > c.image().Run
+	if c.spec.Update.Order == api.UpdateConfig_START_FIRST && neverRuns {
+		return 0
+	}
+	return c.failedSlots()
+}
+
+// seconds returns the length of the period.
+func (c *situation) seconds() (n int) {
+	for _, s := range c.steps {
+		if s.Verb == "wait" || s.Verb == "observe" {
+			n += s.Number
+		}
+	}
+	return n
+}
+
+// restartsPerSlot returns how often a slot can restart in the period, if its tasks keep failing.
+func (c *situation) restartsPerSlot() int {
+	if c.restarts(api.RestartPolicy_NONE) {
+		return 0
+	}
+	return c.seconds() / max(1, c.restartDelay(), c.image().Run, c.image().Pull)
+}
+
 // startTime returns how long a new task takes until it is healthy.
 func (c *situation) startTime() int { return c.image().Pull + c.image().Health }
 
-// updates reports whether the user has changed the spec of the tasks.
+// updates reports whether the user has changed the spec of the tasks, or has resumed an update by sending the same spec again.
 func (c *situation) updates() bool {
-	return !c.isJob() && c.before != nil && !c.spec.Task.Equal(&c.before.spec.Task)
+	if c.isJob() || c.before == nil {
+		return false
+	}
+	resumes := c.before.ours[world.Update] == "paused" && c.has("update") && c.spec.Equal(c.before.spec)
+	return resumes || !c.spec.Task.Equal(&c.before.spec.Task)
 }
 
 func (c *situation) rollsBack() bool { return strings.HasPrefix(c.ours[world.Update], "rollback") }
 
-// updateFails reports whether an update to an image that fails was paused or rolled back, and not before its failure ratio was exceeded.
+// updateFails reports whether an update to an image that fails was paused or rolled back.
 func (c *situation) updateFails() bool {
-	if !c.updates() || !c.failsSoon() || !c.rollsBack() && c.ours[world.Update] != "paused" {
-		return false
-	}
-	return float32(number(c.ours[world.Created])) > c.spec.Update.MaxFailureRatio*float32(c.slots())
+	stopped := c.rollsBack() || c.ours[world.Update] == "paused"
+	return c.updates() && c.failsSoon() && stopped && c.slots() > 0
 }
 
 func (c *situation) config() *api.UpdateConfig {
@@ -110,7 +168,13 @@ func (c *situation) inBatches() bool {
 
 // spreadsByChance reports whether the spread depends on the order in which an update takes the slots, which is random in Swarm.
 func (c *situation) spreadsByChance() bool {
-	return c.updates() && c.spec.GetReplicated() != nil && (c.spec.Update.Order == api.UpdateConfig_START_FIRST || c.updateFails())
+	// Both sides avoid the nodes where tasks have failed, but not after the same number of failures.
+	afterFailures := false
+	for p := c.before; p != nil; p = p.before {
+		afterFailures = afterFailures || p.updateFails() || p.ours[world.Update] == "paused"
+	}
+	replaces := c.updates() && (c.spec.Update.Order == api.UpdateConfig_START_FIRST || c.updateFails())
+	return c.spec.GetReplicated() != nil && (replaces || afterFailures)
 }
 
 func (c *situation) scalesDown() bool {
@@ -127,3 +191,19 @@ func (c *situation) waitsForNode() bool {
 }
 
 func (c *situation) hasVolume() bool { return task.HasLocalVolume(&c.spec.Task) }
+
+// createdSoFar returns how many tasks the service has had up to the end of the period.
+func (c *situation) createdSoFar() int {
+	if c == nil {
+		return 0
+	}
+	return number(c.ours[world.Created]) + c.before.createdSoFar()
+}
+
+// spreadAtEnd returns our spread at the end of the period, which may be nil.
+func (c *situation) spreadAtEnd() string {
+	if c == nil {
+		return ""
+	}
+	return c.ours[world.Spread]
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/test/differential/world"
 )
 
@@ -33,6 +34,10 @@ func serviceOption(s *api.ServiceSpec, key, value string) (err error) {
 	case "rollback":
 		return updateOption(s.Rollback, rest, value)
 	case "restart":
+		if rest == "max-delay" { // SwarmKit ignores this and the other options of Holdfast's own
+			s.RestartMaxDelay, err = duration(value)
+			return err
+		}
 		return restartOption(s.Task.Restart, rest, value)
 	}
 	switch job := s.GetReplicatedJob(); {
@@ -47,7 +52,11 @@ func serviceOption(s *api.ServiceSpec, key, value string) (err error) {
 		s.GetReplicated().Replicas, err = strconv.ParseUint(value, 10, 64)
 	case key == "label":
 		s.Annotations.Labels["note"] = value
-	case key == "replace-after" && value == "never": // SwarmKit ignores it
+	case key == "stack":
+		s.Annotations.Labels[kinds.StackLabel] = value
+	case key == "start-deadline":
+		s.StartDeadline, err = duration(value)
+	case key == "replace-after" && value == "never":
 		s.NodeLoss = &api.NodeLoss{Wait: true}
 	case key == "host-port":
 		port := &api.PortConfig{TargetPort: 80, PublishMode: api.PortConfig_HOST}
@@ -133,6 +142,8 @@ func updateOption(u *api.UpdateConfig, key, value string) (err error) {
 		u.Delay, err = duration(value)
 	case "monitor":
 		u.Monitor, err = duration(value)
+	case "progress-deadline":
+		u.ProgressDeadline, err = duration(value)
 	case "order":
 		err = setEnum(&u.Order, api.UpdateConfig_UpdateOrder_value, value)
 	case "failure-action":

@@ -72,8 +72,8 @@ func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
 	u.managers.killLeader()
 	u.awaitAPI()
 	unchanged("after an election in the new format")
-	if len(u.fieldsOfFormat2()) == 0 {
-		t.Error("nothing uses format 2")
+	if len(u.fieldsOfFormat2()) == 0 || len(u.fieldsOfFormat3()) == 0 {
+		t.Error("nothing uses format 2, or nothing uses format 3")
 	}
 
 	u.docker("service update --detach --update-delay 0s --update-monitor 1s rolling")
@@ -87,6 +87,9 @@ func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
 // checkFormatHeld checks that nothing is stored which the release could not read.
 func (u *upgrade) checkFormatHeld() {
 	u.t.Helper()
+	if found := u.fieldsOfFormat3(); len(found) > 0 {
+		u.t.Fatalf("while the format is held, these use format 3: %v", found)
+	}
 	if u.from.Format >= store.FormatSlots {
 		return
 	}
@@ -109,12 +112,14 @@ func (u *upgrade) populate() {
 		"labelled": onSteady + "--label holdfast.replace-after=never --label holdfast.start-deadline=1ms --label holdfast.sticky=true",
 	}
 	drain := func() { u.docker("node update --availability drain worker2") }
-	ended, done := "1 running/failed", "1 running/complete"
+	ended, done, working := "1 running/failed", "1 running/complete", "1 running/running"
 	if u.from.Format >= store.FormatSlots {
 		// Such a release reads the labels, evicts after a drain through Docker's API, and gives ended tasks SwarmKit's desired states.
+		// It takes only manager and worker as a role.
+		delete(running, "by-role")
 		running["labelled"] = onSteady + "--label holdfast.replace-after=never --label holdfast.sticky=true"
 		drain = func() { u.ctl("node drain --detach worker2") }
-		ended, done = "1 shutdown/failed", "1 complete/complete"
+		ended, done, working = "1 shutdown/failed", "1 complete/complete", "1 complete/running"
 	}
 	for name, flags := range running {
 		u.create(name, kept+flags+" app:1")
@@ -131,7 +136,7 @@ func (u *upgrade) populate() {
 	u.await("rolling", observation{3, 2, "2 running/running, 1 shutdown/shutdown", "updating"})
 	u.await("ended", observation{1, 1, ended, ""})
 	u.await("done-job", observation{1, 1, done, ""})
-	u.await("long-job", allRun(1))
+	u.await("long-job", observation{1, 1, working, ""})
 }
 
 // started lists the containers of these services that run or have run.
@@ -196,6 +201,15 @@ func (u *upgrade) fieldsOfFormat2() []any {
 		matching(u.t, c.Tasks(ctx, nil), func(t *api.Task) bool {
 			return t.SlotState != nil || t.AssignedAt != nil || t.DesiredState == api.TaskState_COMPLETE
 		}),
+	)
+}
+
+// fieldsOfFormat3 returns the objects that have something of format 3.
+func (u *upgrade) fieldsOfFormat3() []any {
+	ctx, c := testcluster.Context(u.t, within), u.managers.client
+	return slices.Concat(
+		matching(u.t, c.Services(ctx, nil), func(s *api.Service) bool { return s.RolledOut != nil }),
+		matching(u.t, c.Tasks(ctx, nil), func(t *api.Task) bool { return t.SlotState.GetHomeHostname() != "" }),
 	)
 }
 

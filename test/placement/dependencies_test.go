@@ -47,7 +47,10 @@ func dependenciesFirst(before, after store.ReadTx) string {
 			s.UpdateStatus.GetState() >= api.UpdateStatus_ROLLBACK_STARTED {
 			continue
 		}
-		hasRun := func(o *api.Task) bool { return o.RunningAt != nil && o.Spec.Equal(&t.Spec) }
+		// A slot keeps its earlier spec while the update waits.
+		hasRun := func(o *api.Task) bool {
+			return o.RunningAt != nil && o.Spec.Equal(&t.Spec) || !t.Spec.Equal(&s.Spec.Task)
+		}
 		if d := unmet(before, s); d != nil && !slices.ContainsFunc(find(before, store.ByServiceID(s.ID)), hasRun) {
 			return fmt.Sprintf("%s\nmay start, although it needs %v", describe(t), d)
 		}

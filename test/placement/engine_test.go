@@ -24,6 +24,7 @@ type engine struct {
 	*world
 	id         string
 	connected  bool
+	badDisk    bool                  // containers with a volume fail
 	revision   uint64                // of its assignments
 	containers map[string]*container // by task
 }
@@ -74,7 +75,7 @@ func (e *engine) work() {
 	}
 	var busy []string
 	for _, id := range slices.Sorted(maps.Keys(e.containers)) {
-		if c := e.containers[id]; c.next(e.now) != c.state {
+		if c := e.containers[id]; e.next(c) != c.state {
 			busy = append(busy, id)
 		}
 	}
@@ -84,7 +85,7 @@ func (e *engine) work() {
 	}
 	for _, id := range busy {
 		c := e.containers[id]
-		c.state = c.next(e.now)
+		c.state = e.next(c)
 		switch breaks := !e.calm && c.state < api.TaskState_COMPLETE && e.pick(12) == 11; {
 		case breaks && c.state < api.TaskState_RUNNING: // also while its desired state is READY
 			c.state = api.TaskState_REJECTED
@@ -95,6 +96,14 @@ func (e *engine) work() {
 		}
 		e.tell(id)
 	}
+}
+
+// next returns the state of a container that follows on this engine, or the same one.
+func (e *engine) next(c *container) api.TaskState {
+	if e.badDisk && c.state == api.TaskState_RUNNING && len(c.task.Spec.GetContainer().Mounts) > 0 {
+		return api.TaskState_FAILED
+	}
+	return c.next(e.now)
 }
 
 // next returns the state that follows, or the same one.

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/task"
 	"holdfast/manager/controllers"
 	"holdfast/manager/state/store"
 )
@@ -33,7 +34,7 @@ func (w *world) uneven() string {
 			return s.Spec.Annotations.Name + " is being rebalanced for ever"
 		}
 		failed := slices.ContainsFunc(find(w.store.Root(), store.ByServiceID(s.ID)), func(t *api.Task) bool { return wanted(t) && t.Moves })
-		if found := w.rebalance(s, true); s.Spec.Rebalance && !failed && len(found.Moves) > 0 {
+		if found := w.rebalance(s, true); s.Spec.Rebalance && !task.HasLocalVolume(&s.Spec.Task) && !failed && len(found.Moves) > 0 {
 			return fmt.Sprintf("%s is uneven: %v", s.Spec.Annotations.Name, found.Moves)
 		}
 	}

@@ -2,6 +2,8 @@ package placement
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"holdfast/api"
@@ -14,10 +16,11 @@ type past struct {
 
 	released, stopped map[string]time.Time // when tasks were told to start, and to stop
 	down              map[string]time.Time // when nodes went down last
-	homes             map[string][]string  // by slot: the nodes where it ran last
+	homes             map[string][]string  // by slot: the nodes that may count as its home
 	failures          map[string]failures  // by slot
 	starts            map[string]int       // by run of a job and slot
 	worked            map[string]bool      // by version of a service
+	served            map[string]bool      // by slot
 }
 
 // failures are those of one slot with one version of its service.
@@ -30,6 +33,7 @@ func newPast() past {
 	return past{
 		released: map[string]time.Time{}, stopped: map[string]time.Time{}, down: map[string]time.Time{},
 		homes: map[string][]string{}, failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
+		served: map[string]bool{},
 	}
 }
 
@@ -53,17 +57,18 @@ func (w *world) remember(before, after store.ReadTx) {
 			w.past.down[e.id] = w.now
 		}
 	}
-	homes, current := map[string][]string{}, map[string]*api.Task{}
+	w.rememberHomes(before, after)
+	current := map[string]*api.Task{}
 	tasks := find(after, store.All())
 	for _, t := range tasks {
 		if t.DesiredState < api.TaskState_SHUTDOWN || t.SlotState.GetFinal() {
 			current[place(t)] = t // IDs grow, so the newest is the last
 		}
 		if wanted(t) && t.Status.State == api.TaskState_RUNNING {
-			homes[place(t)] = append(homes[place(t)], t.NodeID)
-			w.past.homes[place(t)] = homes[place(t)]
+			w.past.served[place(t)] = true
 		}
 	}
+	maps.DeleteFunc(w.past.served, func(slot string, _ bool) bool { return current[slot] == nil })
 	for slot, f := range w.past.failures {
 		if t := current[slot]; t == nil || attempt(t) != f.version || t.Status.State == api.TaskState_RUNNING {
 			delete(w.past.failures, slot)
@@ -72,6 +77,36 @@ func (w *world) remember(before, after store.ReadTx) {
 	for _, t := range tasks {
 		w.rememberTask(store.Tasks.Get(before, t.ID), t, current[place(t)] == t)
 	}
+}
+
+// rememberHomes follows where slots have their data. A slot's first node is its home. Another one may become the home once a task has run
+// there for a minute, and must be after two.
+func (w *world) rememberHomes(before, after store.ReadTx) {
+	for _, t := range find(after, store.All()) {
+		old, slot := store.Tasks.Get(before, t.ID), place(t)
+		if old == nil && t.SlotState != nil && t.SlotState.Home == "" && w.maySpread(after, t) {
+			delete(w.past.homes, slot)
+		}
+		homes := w.past.homes[slot]
+		if t.RunningAt == nil || old == nil || !wanted(old) {
+			continue
+		}
+		isGone := func(id string) bool { return store.Nodes.Get(after, id) == nil }
+		ran, alone := w.now.Sub(store.Time(t.RunningAt)), len(find(after, store.BySlot(t.ServiceID, t.Slot))) == 1
+		switch {
+		case ran > 2*time.Minute && wanted(t) && alone && !isDown(store.Nodes.Get(after, t.NodeID)):
+			w.past.homes[slot] = []string{t.NodeID}
+		case slices.Contains(homes, t.NodeID):
+		case len(homes) == 0, ran >= time.Minute, slices.ContainsFunc(homes, isGone):
+			w.past.homes[slot] = append(homes, t.NodeID)
+		}
+	}
+}
+
+// maySpread reports whether a new task may leave its slot's volume, because a user has asked for that. The lowest slot never does.
+func (w *world) maySpread(tx store.ReadTx, t *api.Task) bool {
+	s := store.Services.Get(tx, t.ServiceID)
+	return !s.Spec.Sticky && t.Slot > 1 && (t.NodeID != "" || t.Spec.ForceUpdate > 0)
 }
 
 func (w *world) rememberTask(old, t *api.Task, current bool) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/progress"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -18,10 +19,11 @@ func (w *world) rules() []check {
 		{"data: a slot returns to its volume", w.returnsHome},
 		{"restarts: delay and attempts are obeyed", w.obeysPolicy},
 		{"updates: they begin with a new spec, and are completed when that runs", w.updatesAreTrue},
+		{"updates: one that is held up does not spread", w.doesNotSpread},
 		{"time: no unrelated change moves a timer", keepsTimers},
 		{"placement: each task has a GPU of its own", ownGPUs},
 		{"jobs: a task starts with the present spec", startsWithSpec},
-		{"format 1 stores no new field", keepsFormat},
+		{"an older format stores no new field", keepsFormat},
 	}
 }
 
@@ -104,6 +106,9 @@ func (w *world) returnsHome(before, after store.ReadTx) string {
 		if !isNew || w.past.upgraded || !s.Spec.Sticky && len(t.Spec.GetContainer().Mounts) == 0 || len(homes) == 0 {
 			continue
 		}
+		if t.SlotState.GetLeavesHome() && t.SlotState.Crashes >= 5 && !s.Spec.Sticky && t.Slot != 0 {
+			continue
+		}
 		excuses := func(id string) bool {
 			n := store.Nodes.Get(after, id)
 			if n == nil || id == t.NodeID {
@@ -148,9 +153,10 @@ func (w *world) updatesAreTrue(before, after store.ReadTx) string {
 		name, now := s.Spec.Annotations.Name, version(s.ID, &s.Spec.Task)
 		outdated := slices.ContainsFunc(find(after, store.ByServiceID(s.ID)), func(t *api.Task) bool { return version(s.ID, &t.Spec) != now })
 		switch {
-		case paused(old) && old.Spec.Task.Equal(&s.Spec.Task):
+		case w.byUser: // it may resume an update, or roll it back
+		case paused(old) && old.Spec.Task.Equal(&s.Spec.Task) && !progress.AwaitsPromotion(old.UpdateStatus):
 			return "the update of " + name + " is resumed without a new spec"
-		case state == api.UpdateStatus_UPDATING && !outdated:
+		case state == api.UpdateStatus_UPDATING && !outdated && !paused(old):
 			return name + " is updated without a new spec"
 		case state == api.UpdateStatus_COMPLETED && s.Spec.GetReplicated().GetReplicas() > 0 && !w.past.worked[now]:
 			return "the update of " + name + " is completed, and nothing has run"
@@ -199,6 +205,21 @@ func startsWithSpec(before, after store.ReadTx) string {
 }
 
 func keepsFormat(_, after store.ReadTx) string {
+	if store.FormatOf(after) >= store.FormatCanaries {
+		return ""
+	}
+	for _, t := range find(after, store.All()) {
+		s, state := store.Services.Get(after, t.ServiceID), t.SlotState
+		u := s.GetUpdateStatus()
+		ofService := s.GetRolledOut() != nil || u.GetCanary() != nil || u.GetFirstStartedAt() != nil || u.GetProgress().GetStalled()
+		if ofService || state.GetHomeHostname() != "" || state.GetLeftVolumeOn() != "" || state.GetDataUntried() || state.GetLeavesHome() {
+			return "a field of format 3, in " + describe(t) + " or its service"
+		}
+	}
+	return keepsFormat1(after)
+}
+
+func keepsFormat1(after store.ReadTx) string {
 	if store.FormatOf(after) >= store.FormatSlots {
 		return ""
 	}

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -60,7 +61,9 @@ func delicateServices() []*api.ServiceSpec {
 	one := &api.GenericResource_DiscreteResourceSpec{DiscreteResourceSpec: &api.DiscreteGenericResource{Kind: "GPU", Value: 1}}
 	picky.Task.Resources = &api.ResourceRequirements{Reservations: &api.Resources{Generic: []*api.GenericResource{{Resource: one}}}}
 	picky.NodeLoss = &api.NodeLoss{Delay: types.DurationProto(2 * time.Minute)}
-	return []*api.ServiceSpec{db, sticky, pay, typo, picky}
+	canary := named("canary")
+	canary.Update = &api.UpdateConfig{Parallelism: 2, Canary: 1}
+	return []*api.ServiceSpec{db, canary, sticky, pay, typo, picky}
 }
 
 // services returns the specs of the services that users create. All of them together fit on the nodes.
@@ -97,7 +100,11 @@ func services() []*api.ServiceSpec {
 // use lets a user create, change or remove a service.
 func (w *world) use() {
 	spec := w.specs[w.pick(len(w.specs))].Copy()
-	spec.Sticky = spec.Sticky && !w.past.upgraded // format 1 refuses it
+	format := store.FormatOf(w.store.Root()) // older ones refuse these settings
+	spec.Sticky = spec.Sticky && format >= store.FormatSlots
+	if spec.Update != nil && format < store.FormatCanaries {
+		spec.Update.Canary = 0
+	}
 	name := spec.Annotations.Name
 	found, err := store.Services.FindAll(w.store.Root(), store.ByName(name))
 	if err != nil {
@@ -112,7 +119,7 @@ func (w *world) use() {
 	}
 	s := found[0]
 	next, what := s.Spec.Copy(), ""
-	switch n := w.pick(10); {
+	switch n := w.pick(12); {
 	case (name == wired || name == rewired) && w.pick(4) > 0:
 		if w.pick(3) == 2 {
 			w.hurry()
@@ -127,10 +134,16 @@ func (w *world) use() {
 	case n < 7:
 		w.names++
 		next.Task.GetContainer().Env = []string{fmt.Sprint("VERSION=", w.names)}
-		what = fmt.Sprintf("update %s to %d", name, w.names)
+		if c := next.Task.GetContainer(); mayBreak(name) {
+			c.Image = []string{server, server, absent}[w.pick(3)]
+		}
+		what = fmt.Sprintf("update %s to %d, with %s", name, w.names, next.Task.GetContainer().Image)
 	case n < 9:
 		w.tracef("rebalance %s", name)
 		w.rebalance(s, false)
+		return
+	case n < 11:
+		w.steer(s)
 		return
 	default:
 		w.update("remove "+name, func(tx *store.Tx) error {
@@ -139,23 +152,40 @@ func (w *world) use() {
 		})
 		return
 	}
+	w.deploy(what, s, next)
+}
+
+// mayBreak reports whether users update a service to an image that cannot be pulled.
+func mayBreak(name string) bool {
+	return slices.Contains([]string{"plain", "db", "canary", "open", "front"}, name)
+}
+
+func (w *world) deploy(what string, s *api.Service, spec *api.ServiceSpec) {
 	w.update(what, func(tx *store.Tx) error {
-		_, err := rules.UpdateService(tx, s.ID, &s.Meta.Version, next)
+		_, err := rules.UpdateService(tx, s.ID, &s.Meta.Version, spec)
 		return err
 	})
 }
 
-// resume lets users update the services again whose update is paused.
+// resume lets users update the services again whose update is paused or whose image is wrong, and promote all canaries.
 func (w *world) resume() {
 	for _, s := range w.services() {
-		if !paused(s) {
-			continue
+		name, next := s.Spec.Annotations.Name, s.Spec.Copy()
+		if mayBreak(name) {
+			next.Task.GetContainer().Image = server
 		}
-		next := s.Spec.Copy()
-		next.Task.ForceUpdate++
-		w.update("resume the update of "+next.Annotations.Name, func(tx *store.Tx) error {
-			_, err := rules.UpdateService(tx, s.ID, &s.Meta.Version, next)
-			return err
-		})
+		if paused(s) || !next.Equal(&s.Spec) {
+			w.names++
+			next.Task.GetContainer().Env = []string{fmt.Sprint("VERSION=", w.names)}
+			next.Task.ForceUpdate++
+			w.deploy("resume the update of "+name, s, next)
+		}
+	}
+	w.work(2 * time.Minute)
+	for _, s := range w.services() {
+		if next := s.Spec.Copy(); next.Update.GetCanary() > 0 {
+			next.Update.Canary = 0
+			w.deploy("end the canaries of "+s.Spec.Annotations.Name, s, next)
+		}
 	}
 }

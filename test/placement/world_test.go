@@ -33,6 +33,7 @@ type world struct {
 	late    []*holdfast.TaskReport // reports that have not arrived
 	names   int                    // for nodes and images
 	depth   int                    // of events during other events
+	byUser  bool                   // the revision that is being checked is not the leader's
 	calm    bool                   // nothing breaks any more
 	trace   []string
 	past    past
@@ -69,7 +70,7 @@ func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
 	}()
 	w.seen = w.store.Root()
 	w.elect()
-	format, history := []uint32{store.Format, store.Format, store.Format, 1}[w.pick(4)], []int64{3, 0, -1}[w.pick(3)]
+	format, history := []uint32{store.Format, store.Format, store.Format, 2, 1}[w.pick(5)], []int64{3, 0, -1}[w.pick(3)]
 	w.past.upgraded = format == 1
 	w.update(fmt.Sprintf("a cluster with format %d and a history of %d", format, history), func(tx *store.Tx) error {
 		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: format, Spec: api.ClusterSpec{
@@ -105,7 +106,9 @@ func (w *world) update(what string, fn func(tx *store.Tx) error) {
 	if _, err := w.store.Update(context.Background(), fn); err != nil && !errkind.Is(err, errkind.Limit) {
 		w.fail("%s: %v", what, err)
 	}
+	w.byUser = true
 	w.check()
+	w.byUser = false
 }
 
 // check looks at the newest revision, if there is one.
@@ -220,10 +223,12 @@ func (w *world) recover() {
 		}
 	}
 	w.work(5 * time.Minute)
+	w.checkServed()
 	w.suspend()
 	w.resume()
 	w.settle()
 	w.raiseFormat()
+	w.breakDisk(w.engines[2])
 	w.available(drained, api.NodeSpec_DRAIN)
 	w.settle()
 	w.drainAsDocker(drained)

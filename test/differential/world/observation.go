@@ -14,6 +14,7 @@ type Aspect string
 // The aspects. Times are seconds since the beginning of the period.
 const (
 	Created    Aspect = "created"    // the number of new tasks
+	Renewed    Aspect = "renewed"    // the number of slots that got a task with an image that no earlier period has seen
 	Starts     Aspect = "starts"     // the number of containers that started, for each slot that had any
 	StartedAt  Aspect = "started-at" // when containers started
 	EndedAt    Aspect = "ended-at"   // when containers ended
@@ -39,12 +40,13 @@ type Observation map[Aspect]string
 type period struct {
 	created, copies, available    int
 	starts                        map[string]int
+	renewed                       map[string]bool // by slot
 	startedAt, endedAt, updatedAt []int
 	update                        string
 }
 
 func newPeriod(available int, update string) *period {
-	return &period{starts: map[string]int{}, available: available, update: update}
+	return &period{starts: map[string]int{}, renewed: map[string]bool{}, available: available, update: update}
 }
 
 // see counts a stored task if it is new, and traces its changes.
@@ -52,6 +54,11 @@ func (w *world) see(t Task) {
 	before, known := w.traced[t.ID]
 	if !known {
 		w.periods[t.Service].created++
+		image := t.Service + " " + t.Image
+		w.firstSeen[image] = cmp.Or(w.firstSeen[image], w.periods[t.Service])
+		if w.firstSeen[image] == w.periods[t.Service] {
+			w.periods[t.Service].renewed[t.slot()] = true
+		}
 	}
 	if t != before {
 		w.traced[t.ID] = t
@@ -112,7 +119,7 @@ func (w *world) endPeriod(tasks []Task) {
 			}
 		}
 		all[service] = Observation{
-			Created: list(p.created), Starts: list(slices.Collect(maps.Values(p.starts))...),
+			Created: list(p.created), Renewed: list(len(p.renewed)), Starts: list(slices.Collect(maps.Values(p.starts))...),
 			StartedAt: list(p.startedAt...), EndedAt: list(p.endedAt...), Copies: list(p.copies), Available: list(p.available),
 			Containers: list(images...), Spread: list(slices.Collect(maps.Values(nodes))...), Strayed: list(strayed),
 			Tasks: list(current...), History: list(history...), Update: p.update, UpdatedAt: list(p.updatedAt...),

@@ -26,7 +26,7 @@ type Managers interface {
 	Assignments(node string) ([]Task, bool)
 	// Report sends the state of a task.
 	Report(node, task string, state State) error
-	// List returns all stored tasks, and the state of each service's update by the service's name.
+	// List returns all tasks as Docker's clients see them, and the state of each service's update by the service's name.
 	List() (tasks []Task, updates map[string]string, err error)
 }
 
@@ -53,22 +53,23 @@ type Result struct {
 }
 
 type world struct {
-	managers Managers
-	now      int
-	images   map[string]Image
-	engines  []*engine
-	named    map[string]*engine // by name and by alias
-	periods  map[string]*period // by service
-	began    int                // when the current period began
-	traced   map[string]Task    // each task as it was last seen
-	homes    map[string]string  // the node where each slot first ran
-	result   Result
+	managers  Managers
+	now       int
+	images    map[string]Image
+	engines   []*engine
+	named     map[string]*engine // by name and by alias
+	periods   map[string]*period // by service
+	firstSeen map[string]*period // by service and image
+	began     int                // when the current period began
+	traced    map[string]Task    // each task as it was last seen
+	homes     map[string]string  // the node where each slot first ran
+	result    Result
 }
 
 // Play runs the steps of a scenario. It sleeps, so call it in a synctest bubble.
 func Play(steps []Step, m Managers) Result {
 	w := &world{managers: m, images: map[string]Image{}, named: map[string]*engine{}, homes: map[string]string{}}
-	w.periods, w.traced = map[string]*period{}, map[string]Task{}
+	w.periods, w.firstSeen, w.traced = map[string]*period{}, map[string]*period{}, map[string]Task{}
 	for _, s := range steps {
 		if err := w.step(s); err != nil {
 			w.result.Failure = fmt.Sprintf("%s %s at %d s: %v", s.Verb, s.Name, w.now, err)

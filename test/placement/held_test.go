@@ -1,0 +1,138 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+// steer lets a user pause, resume, promote or roll back the update of a service, or deploy the same spec again.
+func (w *world) steer(s *api.Service) {
+	name, next := s.Spec.Annotations.Name, s.Copy()
+	switch n := w.pick(3); {
+	case n == 0:
+		w.deploy("deploy "+name+" again", s, &s.Spec)
+		return
+	case n == 1 && progress.IsUnfinished(s.UpdateStatus) && s.PreviousSpec != nil:
+		w.update("roll "+name+" back", func(tx *store.Tx) error {
+			_, err := rules.RollbackService(tx, s.ID, &s.Meta.Version)
+			return err
+		})
+		return
+	case progress.AwaitsPromotion(s.UpdateStatus):
+		next.UpdateStatus.State, next.UpdateStatus.Canary = api.UpdateStatus_UPDATING, &api.CanaryStatus{Promoted: true}
+	case paused(s):
+		next.UpdateStatus = progress.Resumed(s.UpdateStatus)
+	case s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING:
+		next.UpdateStatus.State, next.UpdateStatus.Message = api.UpdateStatus_PAUSED, progress.UpdatePausedByUser
+	default:
+		return
+	}
+	w.setStatus(next)
+}
+
+func (w *world) setStatus(s *api.Service) {
+	w.update(fmt.Sprintf("set the update of %s to %v", s.Spec.Annotations.Name, s.UpdateStatus.State), func(tx *store.Tx) error {
+		_, err := rules.Update(tx, s, false)
+		return err
+	})
+}
+
+// renewed returns the slots of a service whose newest task has the present spec.
+func renewed(tx store.ReadTx, s *api.Service) map[string]bool {
+	tasks := find(tx, store.ByServiceID(s.ID))
+	task.Sort(tasks)
+	slots := map[string]bool{}
+	for slot := range progress.Slots(tasks) {
+		if i := slices.IndexFunc(slot, task.Current); i >= 0 && slot[i].Spec.Equal(&s.Spec.Task) {
+			slots[place(slot[i])] = true
+		}
+	}
+	return slots
+}
+
+// doesNotSpread looks at the slots that get the new spec in a revision, once an earlier spec has run.
+func (w *world) doesNotSpread(before, after store.ReadTx) string {
+	for _, s := range w.services() {
+		old := store.Services.Get(before, s.ID)
+		earlier, status := old.GetRolledOut().GetTask(), old.GetUpdateStatus()
+		if earlier == nil || !old.Spec.Equal(&s.Spec) || earlier.Equal(&s.Spec.Task) || status.GetState() >= api.UpdateStatus_ROLLBACK_STARTED {
+			continue
+		}
+		were, are := renewed(before, s), renewed(after, s)
+		created := slices.ContainsFunc(find(after, store.ByServiceID(s.ID)), func(t *api.Task) bool {
+			return store.Tasks.Get(before, t.ID) == nil && are[place(t)] && !were[place(t)]
+		})
+		canaries := int(s.Spec.Update.GetCanary())
+		switch {
+		case !created:
+		case paused(old) && !progress.AwaitsPromotion(status):
+			return fmt.Sprintf("%d slots of %s have the new spec now, although %s", len(are), s.Spec.Annotations.Name, status.Message)
+		case canaries > 0 && len(are) > canaries && !status.GetCanary().GetPromoted():
+			return fmt.Sprintf("%s has %d canaries, want %d", s.Spec.Annotations.Name, len(are), canaries)
+		}
+	}
+	return ""
+}
+
+// checkServed checks that a slot which has served runs again whenever a node can take it, whatever state its update and its dependencies
+// are in. The exceptions are what the user has chosen, and specs that cannot run.
+func (w *world) checkServed() {
+	tx := w.store.Root()
+	if store.FormatOf(tx) < store.FormatCanaries {
+		return
+	}
+	for _, s := range w.services() {
+		if kinds.IsJob(&s.Spec) || s.Spec.Sticky || s.Spec.NodeLoss != nil {
+			continue
+		}
+		tasks := find(tx, store.ByServiceID(s.ID))
+		task.Sort(tasks)
+		var idle *api.Task
+		running := 0
+		for slot := range progress.Slots(tasks) {
+			runs := func(t *api.Task) bool { return wanted(t) && task.Up(t, store.Nodes.Get(tx, t.NodeID)) && !w.breaks(t) }
+			if slices.ContainsFunc(slot, runs) {
+				running++
+			} else if i := slices.IndexFunc(slot, task.Current); i >= 0 && w.shouldServe(s, slot[i]) {
+				idle = slot[i]
+			}
+		}
+		if idle != nil && running < w.capacity(s) {
+			w.fail("a slot that has served runs again: %s", describe(idle))
+		}
+	}
+}
+
+// shouldServe reports whether nothing excuses that the current task of a slot does not run.
+func (w *world) shouldServe(s *api.Service, t *api.Task) bool {
+	image := t.Spec.GetContainer().Image
+	restarts := t.Spec.Restart == nil || t.Spec.Restart.Condition == api.RestartPolicy_ANY && t.Spec.Restart.MaxAttempts == 0
+	hasNode := t.Slot != 0 || w.takesTasks(t.NodeID)
+	// The first task of a spec waits for its dependencies. The slot has had its turn while they were still met, or no earlier spec is known.
+	awaitsFirstStart := t.SlotState.GetWait() == api.SlotState_DEPENDENCY && t.Spec.Equal(&s.Spec.Task)
+	return w.past.served[place(t)] && image == server && restarts && hasNode && !awaitsFirstStart
+}
+
+func (w *world) breaks(t *api.Task) bool {
+	return slices.ContainsFunc(w.engines, func(e *engine) bool { return e.id == t.NodeID && e.badDisk }) && task.HasLocalVolume(&t.Spec)
+}
+
+// breakDisk lets all tasks with a volume fail on one node for a while. They must run elsewhere, if there is another node.
+func (w *world) breakDisk(e *engine) {
+	if !slices.ContainsFunc(w.engines, func(o *engine) bool { return o != e && w.takesTasks(o.id) }) {
+		return
+	}
+	w.tracef("the disk of %s breaks", e.id)
+	e.badDisk = true
+	w.work(5 * time.Minute)
+	w.checkServed()
+	e.badDisk = false
+}
