@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -135,4 +136,34 @@ func (w *world) breakDisk(e *engine) {
 	w.work(5 * time.Minute)
 	w.checkServed()
 	e.badDisk = false
+}
+
+// failMigration updates a service together with the job that it depends on. The job cannot run, so the update waits, and meanwhile the
+// service's old tasks crash. They must run again.
+func (w *world) failMigration() {
+	byName := map[string]*api.Service{}
+	for _, s := range w.services() {
+		byName[s.Spec.Annotations.Name] = s
+	}
+	job, front := byName["job"], byName["front"]
+	if job == nil || front == nil || unmet(w.store.Root(), front) != nil {
+		return
+	}
+	broken, next := job.Spec.Copy(), front.Spec.Copy()
+	broken.Task.GetContainer().Image, next.Task.GetContainer().Env = absent, []string{"VERSION=migrated"}
+	w.deploy("break the job", job, broken)
+	w.deploy("update front", front, next)
+	w.work(10 * time.Second)
+	for _, e := range w.engines {
+		for _, id := range slices.Sorted(maps.Keys(e.containers)) {
+			if c := e.containers[id]; e.connected && c.task.ServiceID == front.ID && c.state == api.TaskState_RUNNING {
+				c.state = api.TaskState_FAILED
+				e.tell(id)
+			}
+		}
+	}
+	w.work(3 * time.Minute)
+	w.checkServed()
+	w.deploy("repair the job", store.Services.Get(w.store.Root(), job.ID), &job.Spec)
+	w.settle()
 }

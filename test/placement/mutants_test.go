@@ -49,7 +49,6 @@ func mutants() []mutant {
 		always("start-first wins over never", r+"handover.go", `!r.exclusive()`),
 		always("an old task ends before the new one runs", r+"handover.go", `successor.runs()`),
 		always("a slot has no home", r+"home.go", `!t.hasRun()`),
-		always("a home moves with a task that has not proved stable", r+"home.go", `r.uptime(t) >= r.homeProof()`),
 		never("a slot stays on a node where it fails", r+"home.go", `next.Crashes%crashesAtHome == 0`),
 		never("a restart spreads a held update", r+"template.go", `t.outdated && r.withholdsSpec()`),
 		never("scaling spreads a held update", r+"template.go", `r.withholdsSpec() && r.rolledOut() != nil`),

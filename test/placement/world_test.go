@@ -228,6 +228,7 @@ func (w *world) recover() {
 	w.resume()
 	w.settle()
 	w.raiseFormat()
+	w.failMigration()
 	w.breakDisk(w.engines[2])
 	w.available(drained, api.NodeSpec_DRAIN)
 	w.settle()
