@@ -106,6 +106,19 @@ func TestPageThroughFailures(t *testing.T) {
 	s.sees("#lost", "ctl ui has ended")
 }
 
+func TestPagePromotesCanaries(t *testing.T) {
+	s := newPageSite(t, 1)
+	s.must("service", "create", "--name", "web", "--replicas", "2", "--update-canary", "1", "--update-monitor", "1s", s.image, "one")
+	s.must("service", "update", "--args", "two", "web")
+	s.open(s.page.URL + "service?name=web")
+	s.sees("main", "canary", "1 of 2 tasks updated")
+	s.follow("Promote…")
+	s.sees("main", "Promote the canaries of")
+	s.until(`document.activeElement.id == "reason"`)
+	s.press("it works\r")
+	s.sees("#slots", "v2 2 running")
+}
+
 // TestPageShowsMarkupAsText puts markup into each field that takes it, and visits all views that links lead to.
 func TestPageShowsMarkupAsText(t *testing.T) {
 	s := newPageSite(t, 1)

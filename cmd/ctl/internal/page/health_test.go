@@ -39,6 +39,10 @@ func TestStateOfService(t *testing.T) {
 		},
 		"a rollback that is over": {api.UpdateStatus{State: api.UpdateStatus_ROLLBACK_COMPLETED}, []*api.Task{running}, state{good, "running"}},
 		"a failed update":         {api.UpdateStatus{State: api.UpdateStatus_PAUSED}, []*api.Task{running}, state{bad, "update failed"}},
+		"a canary": {
+			api.UpdateStatus{State: api.UpdateStatus_PAUSED, Canary: &api.CanaryStatus{HeldAt: types.TimestampNow()}},
+			[]*api.Task{running}, state{busy, "canary"},
+		},
 		"a user's pause": {
 			api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true}, []*api.Task{running}, state{busy, "paused"},
 		},

@@ -19,7 +19,7 @@ func (r *reconciler) runJob() {
 	switch {
 	case !kinds.Runs(&r.service):
 		r.closeRun()
-	case cleared:
+	case cleared: // otherwise the run waits, because two runs never overlap
 		for _, s := range r.slots {
 			r.settleHandover(s)
 		}
@@ -41,7 +41,7 @@ func (r *reconciler) clearEarlierRuns() (cleared bool) {
 	cleared = true
 	for _, s := range r.slots {
 		if s.current != nil && !task.OfRun(r.Service, s.current.Task) {
-			r.rememberHome(s)
+			r.rememberHome(s) // the next run needs the data of this one
 			s.current = nil
 		}
 		for _, t := range s.tasks {
@@ -78,7 +78,7 @@ func (r *reconciler) jobRoom(slots []*slot) int {
 	room := cmp.Or(count(r.spec.GetReplicatedJob().GetMaxConcurrent()), math.MaxInt32)
 	for _, s := range slots {
 		switch t := s.current; {
-		case task.Complete(t.Task):
+		case task.Complete(t.Task): // it no longer counts against max_concurrent
 		case t.SlotState.Final, task.Ended(t.Task) && !r.mayRestart(t):
 			return 0
 		default:
@@ -105,7 +105,7 @@ func (r *reconciler) outcome(slots []*slot) (outcome api.JobRun_Outcome, why str
 		return api.JobRun_FAILED, fmt.Sprintf("%s; %d more failed", describeFailure(failed[0].current), len(failed)-1)
 	case len(failed) == 1:
 		return api.JobRun_FAILED, describeFailure(failed[0].current)
-	case r.isGlobal() && len(slots) == 0:
+	case r.isGlobal() && len(slots) == 0: // its dependents must not take it for done
 		return api.JobRun_FAILED, "there was no node for it"
 	case len(slots) < count(r.spec.GetReplicatedJob().GetTotalCompletions()): // the cluster's task limit holds the others back
 		return api.JobRun_RUNNING, ""
@@ -120,7 +120,7 @@ func (r *reconciler) mayComplete(s *slot) bool {
 	case t.SlotState.Final:
 		return false
 	case task.Ended(t.Task):
-		return !s.frozen
+		return !s.frozen // it is restarted, unless its node takes no task
 	case !isDown(t.node), r.exclusive(), !r.boundToNode(t): // it runs, waits by choice, or gets a successor
 		return true
 	}
@@ -165,7 +165,7 @@ func (r *reconciler) schedule() {
 		return
 	}
 	switch due, overlap := s.NextRun, s.Spec.Schedule.Overlap; {
-	case due == nil:
+	case due == nil: // only the time of the next run is missing
 	case !kinds.Runs(s) || overlap == api.Schedule_REPLACE:
 		rules.BeginRun(s, due, r.Now)
 	case overlap == api.Schedule_WAIT: // it stays due until the run that goes on has ended
