@@ -10,14 +10,17 @@ import (
 	"holdfast/internal/prereq"
 )
 
-// TestEngineRestarts stops and kills an engine. Tasks that are never restarted otherwise must run again, and a completed job must not.
+// TestEngineRestarts stops and kills an engine. Its tasks must run again without using an attempt, except for a completed job and a task
+// with the restart condition none.
 func TestEngineRestarts(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
 	s := newHoldfastSite(t, 1)
-	s.create("web", "--replicas 3 --restart-condition none app:1")
+	s.create("web", "--replicas 3 --restart-condition on-failure --restart-max-attempts 1 app:1")
+	s.create("once", "--restart-condition none app:1")
 	s.create("job", "--mode replicated-job app:1 true")
 	s.await("web", allRun(3))
+	s.await("once", allRun(1))
 	s.await("job", observation{1, 1, "1 complete/complete", ""})
 	e := s.engines[0]
 	e.stop(syscall.SIGTERM) // this removes the containers, so their starts no longer count
@@ -41,4 +44,5 @@ func TestEngineRestarts(t *testing.T) {
 	s.await("even", allRun(1))
 	s.await("odd", allRun(1))
 	s.await("job", observation{0, 0, "1 complete/complete", ""})
+	s.await("once", observation{0, 0, "1 shutdown/orphaned", ""})
 }
