@@ -41,7 +41,8 @@ func TestStateOfService(t *testing.T) {
 		"a failed update":         {api.UpdateStatus{State: api.UpdateStatus_PAUSED}, []*api.Task{running}, state{bad, "update failed"}},
 		"a canary": {
 			api.UpdateStatus{State: api.UpdateStatus_PAUSED, Canary: &api.CanaryStatus{HeldAt: types.TimestampNow()}},
-			[]*api.Task{running}, state{busy, "canary"},
+			[]*api.Task{running},
+			state{busy, "canary"},
 		},
 		"a user's pause": {
 			api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true}, []*api.Task{running}, state{busy, "paused"},
