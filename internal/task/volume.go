@@ -56,8 +56,8 @@ func Heir(home *api.Node, hostname string, nodes iter.Seq[*api.Node]) *api.Node 
 	return heir
 }
 
-// hasJoinedAgain reports whether a node is the machine of one that is down. An engine does not tell the managers when it leaves. A
-// namesake that was in the cluster at the same time is another machine, such as a clone of a virtual one, and does not have the data.
+// hasJoinedAgain reports whether n is the same machine as the node that is down. It must have joined later, and either have the same
+// address or have joined after the other node fell silent. If both were up at the same time, they are two machines with one hostname.
 func hasJoinedAgain(down, n *api.Node) bool {
 	joined, silent := n.Meta.CreatedAt.GetSeconds(), cmp.Or(down.Status.Since, down.Meta.UpdatedAt).GetSeconds()
 	isLater := n.Meta.CreatedVersion.Index > down.Meta.CreatedVersion.Index

@@ -103,7 +103,7 @@ func (t *instance) mayRun() bool {
 	return task.OnNode(t.Task) && t.node != nil && !task.Held(t.Task) && !t.SlotState.Withdrawn
 }
 
-// mayHaveStarted reports whether an engine was told to start a task, and may have done so.
+// mayHaveStarted reports whether a task's container may have been started.
 func (t *instance) mayHaveStarted() bool {
 	return task.Assigned(t.Task) && !task.Held(t.Task) && !task.Pruned(t.Task)
 }
