@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 
+	"holdfast/errkind"
 	"holdfast/internal/wire"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
@@ -26,7 +27,7 @@ func (r Reader) Read(ctx context.Context) (store.ReadTx, error) {
 	case wire.Min:
 		err = r.Node.WaitFor(ctx, func() bool { return r.Store.Root().Revision() >= fresh.Revision })
 	case wire.At:
-		return r.Store.At(fresh.Revision)
+		return r.at(ctx, fresh.Revision)
 	case wire.Linearizable:
 		err = r.Node.ReadIndex(ctx)
 	}
@@ -34,4 +35,18 @@ func (r Reader) Read(ctx context.Context) (store.ReadTx, error) {
 		return nil, err
 	}
 	return r.Store.Root(), nil
+}
+
+// at returns the state at a revision. It catches up with the leader first, because the revision or a compaction may have been
+// acknowledged before this manager has applied it.
+//
+// Without a leader, it answers from the history that this manager has. The state at a revision is the same on all managers, and
+// operators need the history most when the cluster has lost its quorum.
+func (r Reader) at(ctx context.Context, revision uint64) (store.ReadTx, error) {
+	err := r.Node.ReadIndex(ctx)
+	isApplied := revision <= r.Store.Root().Revision()
+	if err == nil || isApplied && errkind.Is(err, errkind.NoLeader) {
+		return r.Store.At(revision)
+	}
+	return nil, err
 }
