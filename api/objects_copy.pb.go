@@ -49,7 +49,7 @@ type StoreObject interface {
 	Annotated() *Annotations
 	Equal(other any) bool
 	// SameSpec reports whether other is an object of the same kind with an equal spec. If the kind has no
-	// spec, it compares everything except the ID and the meta.
+	// spec, it compares everything except the ID, the meta and the status.
 	SameSpec(other any) bool
 	// TakeSpec sets the spec to that of from, an object of the same kind. The two then share memory.
 	TakeSpec(from any)
@@ -705,6 +705,12 @@ func (m *Resource) CopyInto(c *Resource) {
 	if m.Payload != nil {
 		c.Payload = &types.Any{TypeUrl: m.Payload.TypeUrl, Value: bytes.Clone(m.Payload.Value), XXX_unrecognized: bytes.Clone(m.Payload.XXX_unrecognized)}
 	}
+	if m.Status != nil {
+		c.Status = &types.Any{TypeUrl: m.Status.TypeUrl, Value: bytes.Clone(m.Status.Value), XXX_unrecognized: bytes.Clone(m.Status.XXX_unrecognized)}
+	}
+	if m.TTL != nil {
+		c.TTL = &types.Duration{Seconds: m.TTL.Seconds, Nanos: m.TTL.Nanos, XXX_unrecognized: bytes.Clone(m.TTL.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -724,16 +730,16 @@ func (m *Resource) SameSpec(other any) bool {
 		return false
 	}
 	same := *o
-	same.ID, same.Meta = m.ID, m.Meta
+	same.ID, same.Meta, same.Status = m.ID, m.Meta, m.Status
 	return m.Equal(&same)
 }
 
 // TakeSpec implements StoreObject.
 func (m *Resource) TakeSpec(from any) {
 	if o, ok := from.(*Resource); ok {
-		id, meta := m.ID, m.Meta
+		id, meta, status := m.ID, m.Meta, m.Status
 		*m = *o
-		m.ID, m.Meta = id, meta
+		m.ID, m.Meta, m.Status = id, meta, status
 	}
 }
 

@@ -3619,7 +3619,7 @@ type HistoryConfig struct {
 	// Size of all changes in bytes.
 	Bytes uint64          `protobuf:"varint,1001,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Age   *types.Duration `protobuf:"bytes,1002,opt,name=age,proto3" json:"age,omitempty"`
-	// Limits of the earlier versions of specs: 100 of each object, and 64 MiB in all.
+	// Limits of the earlier versions of specs: 100 of each object, and 64 MiB of each kind.
 	Versions     uint64 `protobuf:"varint,1003,opt,name=versions,proto3" json:"versions,omitempty"`
 	VersionBytes uint64 `protobuf:"varint,1004,opt,name=version_bytes,json=versionBytes,proto3" json:"version_bytes,omitempty"`
 	// How long they are kept after an object was removed: 30 days.

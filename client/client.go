@@ -172,6 +172,9 @@ func (c *Client) Health() api.HealthClient { return api.NewHealthClient(conn{c})
 // Objects returns the service that reads and writes objects of any kind.
 func (c *Client) Objects() holdfast.ObjectsClient { return holdfast.NewObjectsClient(conn{c}) }
 
+// Expiry returns the service that renews resources with a time to live.
+func (c *Client) Expiry() holdfast.ExpiryClient { return holdfast.NewExpiryClient(conn{c}) }
+
 // Stacks returns the service that deploys and reads stacks.
 func (c *Client) Stacks() holdfast.StacksClient { return holdfast.NewStacksClient(conn{c}) }
 

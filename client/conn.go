@@ -137,6 +137,8 @@ func isWrite(method string) bool {
 	switch name {
 	case "Unlock", "UpdateMember", "LogLevel": // they change one manager, and not the cluster
 		return false
+	case "Renew": // it is safe to repeat
+		return false
 	case "Status", "Members", "Check", "Watch", "Scan", "Read", "History", "Diff", "Compare", "SubscribeLogs":
 		return false
 	}

@@ -16,11 +16,16 @@ const maxListed = 10
 
 // Resolve returns the object with a full ID, else the one with a name, else the only one whose ID begins with arg. A hostname stands for the
 // Docker Engine if a manager on the same machine has it, too: managers have commands of their own.
+//
+// The name of a resource is NAME or KIND/NAME, which is split at the first slash.
 func (c *Client) Resolve(ctx context.Context, kind holdfast.Kind, arg string) (*holdfast.Object, error) {
 	noun := strings.ToLower(strings.TrimPrefix(kind.String(), "KIND_"))
 	byID := holdfast.Selector{IDPrefixes: []string{arg}}
-	steps := []holdfast.Selector{{Names: []string{arg}}}
+	resourceKind, name := kinds.SplitName(kind, arg)
+	steps := []holdfast.Selector{{Names: []string{name}}}
 	switch {
+	case resourceKind != "":
+		steps[0].Where = kinds.OfResourceKind(resourceKind, "")
 	case id.Valid(arg):
 		steps = []holdfast.Selector{byID, steps[0]}
 	case id.ValidPrefix(arg):
@@ -83,13 +88,20 @@ func isManager(o *holdfast.Object) bool { return o.GetNode().GetManagerStatus() 
 func isFormer(o *holdfast.Object) bool { return kinds.IsFormerManager(o.GetNode()) }
 
 func ambiguous(found []*holdfast.Object) *errkind.Error {
-	var ids []string
+	first := found[0].GetResource()
+	ofSeveralKinds := slices.ContainsFunc(found, func(o *holdfast.Object) bool { return !strings.EqualFold(o.GetResource().GetKind(), first.GetKind()) })
+	hint := "use the full ID, or more of it"
+	var candidates []string
 	for _, o := range found[:min(len(found), maxListed)] {
-		ids = append(ids, objectID(o))
+		candidate := objectID(o)
+		if r := o.GetResource(); ofSeveralKinds {
+			candidate, hint = kinds.QualifiedName(r.Kind, r.Annotations.Name), "use KIND/NAME, or the full ID"
+		}
+		candidates = append(candidates, candidate)
 	}
-	list := strings.Join(ids, ", ")
+	list := strings.Join(candidates, ", ")
 	if len(found) > maxListed {
 		list += " and more"
 	}
-	return errkind.New(errkind.Invalid, "is ambiguous: %s", list).WithHint("use the full ID, or more of it")
+	return errkind.New(errkind.Invalid, "is ambiguous: %s", list).WithHint("%s", hint)
 }

@@ -89,13 +89,15 @@ type Event struct {
 	// For Synced and Progressed, all changes up to it were sent. Restarted has none.
 	Revision uint64
 	// Action, Kind and Object describe the change. An object that was removed has only its ID,
-	// name and last meta. Previous is the object before the change, if there was one and
+	// name, last meta and kind of resource. Previous is the object before the change, if there was one and
 	// WatchOptions.Previous is set.
 	Action           holdfast.Action
 	Kind             holdfast.Kind
 	Object, Previous *holdfast.Object
 	// Left is set on a removal if the object still exists but no longer matches the selector.
 	Left bool
+	// More is set on a change if the next event is another change of the same revision.
+	More bool
 	// At, Actor and Message say when the change was made, by whom, and the reason that was given for it.
 	At             *types.Timestamp
 	Actor, Message string

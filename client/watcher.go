@@ -221,10 +221,10 @@ func (w *watcher) emitObjects(revision uint64, objects []*holdfast.Object) {
 func (w *watcher) emitChanges(revision uint64, last *holdfast.WatcherEvents) {
 	events := w.stream.pending
 	w.stream.pending = nil
-	for _, ev := range events {
+	for i, ev := range events {
 		if !w.emit(Event{
 			Type: Changed, Revision: revision, Action: ev.Action, Kind: kindOf(ev.Object),
-			Object: ev.Object, Previous: ev.Previous, Left: ev.Left,
+			Object: ev.Object, Previous: ev.Previous, Left: ev.Left, More: i < len(events)-1,
 			At: last.At, Actor: last.Actor, Message: last.Message,
 		}) {
 			return

@@ -123,6 +123,7 @@ func (s *services) leaderTasks() []leader.Task {
 		leader.EngineKeys{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		s.workers.Leader,
 		s.feeder,
+		s.expiry,
 		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},

@@ -22,6 +22,7 @@ import (
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/access"
 	"holdfast/manager/internal/engines"
+	"holdfast/manager/internal/expiry"
 	"holdfast/manager/internal/handback"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
@@ -52,6 +53,7 @@ type services struct {
 	feeder  *engines.Feeder
 	support *support.Server
 	stacks  *stackapi.Server
+	expiry  *expiry.Server
 	watches *watchapi.Server
 	files   *descriptors.Files
 	calls   *call.Interceptor
@@ -78,6 +80,7 @@ func (m *Manager) serve(s *services) (err error) {
 		Audit:     m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
+	s.expiry = expiry.New(member.Store)
 	s.watches = watchapi.New(watchapi.Config{
 		Store: member.Store, Reader: member.Reader(), Full: m.metrics.Counter(metrics.Watchers), HasLeader: member.HasLeader,
 	})
@@ -141,6 +144,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 		back.HasSession = s.workers.Dispatcher.HasSession
 	}
 	holdfast.RegisterMigrationServer(r, back)
+	holdfast.RegisterExpiryServer(r, s.expiry)
 	holdfast.RegisterStacksServer(r, s.stacks)
 	holdfast.RegisterSupportServer(r, s.support)
 	holdfast.RegisterWatchServer(r, s.watches)

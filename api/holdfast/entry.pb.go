@@ -129,7 +129,7 @@ func (m *Entry) GetVersions() *VersionLimits {
 // VersionLimits says how much is kept of earlier specs.
 type VersionLimits struct {
 	PerObject uint64 `protobuf:"varint,1,opt,name=per_object,json=perObject,proto3" json:"per_object,omitempty"`
-	// Size of all versions.
+	// Size of the versions of one kind. Before cluster format 3, it is the size of all versions.
 	Bytes uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	// How long versions are kept after their object was removed.
 	RemovedSeconds   uint64 `protobuf:"varint,3,opt,name=removed_seconds,json=removedSeconds,proto3" json:"removed_seconds,omitempty"`

@@ -612,7 +612,28 @@ func (m *Precondition) CopyInto(c *Precondition) {
 	case *Precondition_Exists:
 		w := &Precondition_Exists{Exists: v.Exists}
 		c.Test = w
+	case *Precondition_Unchanged:
+		w := &Precondition_Unchanged{Unchanged: v.Unchanged}
+		w.Unchanged = v.Unchanged.Copy()
+		c.Test = w
 	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Unchanged) Copy() *Unchanged {
+	if m == nil {
+		return nil
+	}
+	c := new(Unchanged)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Unchanged) CopyInto(c *Unchanged) {
+	*c = *m
+	m.Selector.CopyInto(&c.Selector)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -716,7 +737,27 @@ func (m *Operation) CopyInto(c *Operation) {
 		w := &Operation_Rotate{Rotate: v.Rotate}
 		w.Rotate = v.Rotate.Copy()
 		c.Op = w
+	case *Operation_DryRun:
+		w := &Operation_DryRun{DryRun: v.DryRun}
+		w.DryRun = v.DryRun.Copy()
+		c.Op = w
 	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *DryRun) Copy() *DryRun {
+	if m == nil {
+		return nil
+	}
+	c := new(DryRun)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *DryRun) CopyInto(c *DryRun) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -811,7 +811,7 @@ func (m *WatcherEvents) GetMessage() string {
 // Event is the change of one object.
 type Event struct {
 	Action Action `protobuf:"varint,1,opt,name=action,proto3,enum=holdfast.v1.Action" json:"action,omitempty"`
-	// The new object. For a removal, it has only the ID, the name and the last meta.
+	// The new object. For a removal, it has only the ID, the name, the last meta and the kind of a resource.
 	Object *Object `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"`
 	// The object before the change, if it was requested and exists.
 	Previous *Object `protobuf:"bytes,3,opt,name=previous,proto3" json:"previous,omitempty"`

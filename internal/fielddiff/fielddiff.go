@@ -27,6 +27,9 @@
 // their elements are compared in pairs. Otherwise the old elements are returned as removed, then
 // the new ones as added.
 //
+// The JSON in a resource's payload and status is compared by key, with paths such as "value.color"
+// and "status.parts[2]". Its spacing and the order of its keys do not count.
+//
 // Fields are returned in the order of the .proto files, and the entries of a map in the order of their keys.
 package fielddiff
 

@@ -51,6 +51,7 @@ func (w *walk) field(prefix string, depth int, fd protoreflect.FieldDescriptor, 
 	a, b := valueOf(before, fd, both), valueOf(after, fd, both)
 	switch {
 	case a.IsValid() && b.IsValid() && a.Equal(b), !a.IsValid() && !b.IsValid():
+	case w.documents(depth, fd, a, b):
 	case depth == 0:
 		w.add(path, encodeField(fd, a), encodeField(fd, b))
 	case fd.IsMap():

@@ -20,7 +20,7 @@ func extension() Description[*api.Extension] {
 			case now != nil:
 				return errkind.New(errkind.Refused, "cannot be changed").WithHint("create another extension")
 			}
-			for r := range v.Having(holdfast.Kind_KIND_RESOURCE, "kind", strings.ToLower(old.Annotations.Name)) {
+			for r := range v.Having(holdfast.Kind_KIND_RESOURCE, FieldResourceKind, strings.ToLower(old.Annotations.Name)) {
 				return errkind.New(errkind.Refused, "is used by the resource %s", r.Annotated().Name).
 					WithHint("remove the resources of this kind first")
 			}

@@ -34,6 +34,7 @@ package selector
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -87,6 +88,37 @@ func (s Selector) Check(known func(field string) bool) error {
 				FieldID, FieldName, FieldVersion, FieldGeneration)
 	}
 	return nil
+}
+
+// Sets yields the key and the values of each requirement that lists the values which a key must have.
+func (s Selector) Sets() iter.Seq2[string, []string] {
+	return func(yield func(string, []string) bool) {
+		for _, r := range s.requirements {
+			if r.op == in && !yield(r.key, slices.Clone(r.values)) {
+				return
+			}
+		}
+	}
+}
+
+// WithoutSets returns s without those requirements of Sets for which drop returns true.
+func (s Selector) WithoutSets(drop func(key string, values []string) bool) Selector {
+	return Selector{slices.DeleteFunc(slices.Clone(s.requirements), func(r requirement) bool { return r.op == in && drop(r.key, r.values) })}
+}
+
+// Lower returns s with the values for a key in lower case.
+func (s Selector) Lower(key string) Selector {
+	requirements := slices.Clone(s.requirements)
+	for i := range requirements {
+		r := &requirements[i]
+		r.values = slices.Clone(r.values)
+		for j := range r.values {
+			if r.key == key {
+				r.values[j] = strings.ToLower(r.values[j])
+			}
+		}
+	}
+	return normal(requirements)
 }
 
 // Matches reports whether s matches an object. fields returns the values of a field, which is

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -66,7 +67,7 @@ func (s *Server) ListResources(ctx context.Context, req *api.ListResourcesReques
 		return nil, err
 	}
 	if kind := req.Filters.GetKind(); kind != "" {
-		f = f.AndBy(store.ByField("kind", strings.ToLower(kind)))
+		f = f.AndBy(store.ByField(kinds.FieldResourceKind, strings.ToLower(kind)))
 	}
 	p, err := list[*api.Resource](ctx, s, req, f, nil)
 	if err != nil {

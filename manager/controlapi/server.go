@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/protofield"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -28,6 +29,7 @@ type Server struct {
 	reader   query.Reader
 	down     downNodes
 	replicas replicaCounts
+	orders   query.Orders
 }
 
 var _ api.ControlServer = (*Server)(nil)
@@ -150,6 +152,33 @@ func selectByEither(t *store.AnyTable, f filters) (query.Filter, error) {
 type paging interface {
 	GetLimit() uint32
 	GetContinue() string
+	Marshal() ([]byte, error)
+}
+
+// The numbers of the fields limit and continue, which are the same in all list requests.
+const (
+	fieldLimit    = 1000
+	fieldContinue = 1001
+)
+
+// selection is a list request without the fields that select the page.
+type selection struct{ request paging }
+
+// Marshal implements query.Selection.
+func (s selection) Marshal() (short []byte, err error) {
+	data, err := s.request.Marshal()
+	if err != nil {
+		return nil, err
+	}
+	for f, err := range protofield.All(data) {
+		if err != nil {
+			return nil, err
+		}
+		if f.Number != fieldLimit && f.Number != fieldContinue {
+			short = append(short, f.Raw...)
+		}
+	}
+	return short, nil
 }
 
 // page is the part of a list reply that is the same for all kinds.
@@ -171,12 +200,13 @@ func list[T kinds.Typed[T]](
 	if test != nil {
 		f = f.And(func(o kinds.Object) bool { return test(tx, o.(T)) }) //nolint:errcheck // the table's type
 	}
-	return listIn[T](tx, after, req, f)
+	return listIn[T](s, tx, after, req, f)
 }
 
 // listIn returns the page that begins after an ID.
-func listIn[T kinds.Typed[T]](tx store.ReadTx, after string, req paging, f query.Filter) (page[T], error) {
-	found, remaining, err := query.List{Filter: f, After: after}.Page(tx, int(req.GetLimit()))
+func listIn[T kinds.Typed[T]](s *Server, tx store.ReadTx, after string, req paging, f query.Filter) (page[T], error) {
+	l := query.List{Filter: f, After: after, Orders: &s.orders, Selection: selection{req}}
+	found, remaining, err := l.Page(tx, int(req.GetLimit()))
 	if err != nil {
 		return page[T]{}, err
 	}

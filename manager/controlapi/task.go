@@ -64,7 +64,7 @@ func (s *Server) ListTasks(ctx context.Context, req *api.ListTasksRequest) (*api
 	if err != nil {
 		return nil, err
 	}
-	p, err := listIn[*api.Task](tx, after, req, f)
+	p, err := listIn[*api.Task](s, tx, after, req, f)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -62,14 +63,15 @@ func (d *diff) past(r *holdfast.DiffRequest) bool {
 
 // diffKinds returns the tables of the kinds that a request compares, in order.
 func diffKinds(r *holdfast.DiffRequest) ([]*store.AnyTable, error) {
-	if r.ID == "" && r.Name == "" && r.Kind == holdfast.Kind_KIND_UNSPECIFIED {
+	many := r.ID == "" && r.Name == "" && r.ResourceKind == ""
+	if many && r.Kind == holdfast.Kind_KIND_UNSPECIFIED {
 		return store.Tables(), nil
 	}
-	if r.ID == "" && r.Name == "" {
+	if many {
 		k, err := query.Table("kind", r.Kind)
 		return []*store.AnyTable{k}, err
 	}
-	k, err := named(r.Kind, r.ID, r.Name)
+	k, err := named(r)
 	return []*store.AnyTable{k}, err
 }
 
@@ -192,11 +194,8 @@ func (d *diff) add(ctx context.Context, n netChange) error {
 		return err
 	}
 	described := &holdfast.ObjectDiff{Kind: n.kind.Kind(), ID: n.id, Action: actionOf(n.before, n.after)}
-	if last := n.after; last != nil {
-		described.Name = n.kind.Describe().Name(last)
-	} else {
-		described.Name = n.kind.Describe().Name(n.before)
-	}
+	last := cmp.Or(n.after, n.before)
+	described.Name, described.ResourceKind = n.kind.Describe().Name(last), kinds.ResourceKind(last)
 	if described.Action == holdfast.Action_ACTION_UPDATE {
 		var err error
 		if described.Fields, err = d.server.changedFields(ctx, n.kind, n.before, n.after); err != nil {

@@ -1,12 +1,11 @@
 package objectapi
 
 import (
-	"cmp"
 	"context"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/query"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -52,7 +51,7 @@ func (d *diff) object(ctx context.Context, r *holdfast.DiffRequest) error {
 
 func notFound(k *store.AnyTable, r *holdfast.DiffRequest) error {
 	return errkind.New(errkind.NotFound, "not found in either revision, nor between them").
-		On(k.Noun(), cmp.Or(r.ID, r.Name))
+		On(k.Noun(), subject(r))
 }
 
 // fromBeforeLastChange sets d.from to the revision before the object's last change. Changes after d.to do not count.
@@ -81,7 +80,7 @@ func (d *diff) fromBeforeLastChange(k *store.AnyTable, id string, r *holdfast.Di
 	}
 	meta := o.GetMeta()
 	if err := d.log.Check(meta.Version.Index - 1); err != nil {
-		return errkind.Naming(err, k.Noun(), cmp.Or(r.ID, r.Name))
+		return errkind.Naming(err, k.Noun(), subject(r))
 	}
 	return errkind.New(errkind.Internal, "the log lacks revision %d, which changed it", meta.Version.Index).On(k.Noun(), id)
 }
@@ -101,7 +100,7 @@ func (d *diff) resolve(k *store.AnyTable, r *holdfast.DiffRequest) (string, erro
 		if err != nil {
 			return "", err
 		}
-		o, err := query.Get(tx, k, "", r.Name)
+		o, err := nameIn(r).Get(tx, k)
 		if err == nil {
 			return o.GetID(), nil
 		}
@@ -109,11 +108,14 @@ func (d *diff) resolve(k *store.AnyTable, r *holdfast.DiffRequest) (string, erro
 			return "", err
 		}
 	}
-	has := nameIs(k, r.Name)
+	var had []state.Object // the last one first
 	for revision, o := range d.log.Replaced(k.Kind(), d.log.Floor()) {
-		if revision <= max(d.from, d.to) && has(o) {
-			return o.GetID(), nil
+		if revision <= max(d.from, d.to) && nameIn(r).Matches(k, o) {
+			had = append(had, o)
 		}
+	}
+	if len(had) > 0 {
+		return had[0].GetID(), nameIn(r).CheckOneKind(had)
 	}
 	return d.everNamed(k, r)
 }

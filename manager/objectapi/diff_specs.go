@@ -2,7 +2,6 @@ package objectapi
 
 import (
 	"context"
-	"slices"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -64,27 +63,26 @@ func (d *diff) spec(ctx context.Context, r *holdfast.DiffRequest) error {
 
 // everNamed returns the ID of the object that has the name of a request in revision to, or else in revision from.
 func (d *diff) everNamed(k *store.AnyTable, r *holdfast.DiffRequest) (string, error) {
-	ids := slices.Collect(d.log.OnceNamed(k, r.Name))
 	tx, err := d.log.At(d.log.Revision())
 	if err != nil {
 		return "", err
 	}
-	switch o, err := query.Get(tx, k, "", r.Name); {
-	case err == nil:
-		ids = append(ids, o.GetID())
-	case !errkind.Is(err, errkind.NotFound):
+	ids, err := everNamed(tx, d.log, k, nameIn(r), d.log.Revision())
+	if err != nil {
 		return "", err
 	}
-	has := nameIs(k, r.Name)
 	for _, revision := range []uint64{d.to, d.from} {
 		for _, id := range ids {
-			if o, known := specAt(d.log, k, id, revision); known && o != nil && has(o) {
+			if o, known := specAt(d.log, k, id, revision); known && o != nil && nameIn(r).Matches(k, o) {
 				return id, nil
 			}
 		}
 	}
 	if len(ids) == 0 {
 		return "", notFound(k, r)
+	}
+	if o, err := nameIn(r).Get(tx, k); err == nil {
+		return o.GetID(), nil
 	}
 	return ids[len(ids)-1], nil
 }

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/ca"
@@ -23,7 +21,7 @@ func (s *Server) History(ctx context.Context, r *holdfast.HistoryRequest) (*hold
 	if r.Timeline != nil {
 		return s.timeline(ctx, r)
 	}
-	k, err := named(r.Kind, r.ID, r.Name)
+	k, err := named(r)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +38,7 @@ func (s *Server) History(ctx context.Context, r *holdfast.HistoryRequest) (*hold
 		h.floor = max(h.floor, token.floor)
 	}
 	if r.Name != "" {
-		if h.ids, err = h.everNamed(r.Name); err != nil {
+		if h.ids, err = everNamed(h.tx, log, k, nameIn(r), h.floor); err != nil {
 			return nil, err
 		}
 	}
@@ -50,7 +48,7 @@ func (s *Server) History(ctx context.Context, r *holdfast.HistoryRequest) (*hold
 	versions := h.versions(r.NewestFirst)
 	if len(versions) == 0 {
 		return nil, errkind.New(errkind.NotFound, "not found, and not in the history either, which begins at revision %d, the floor", h.floor).
-			On(k.Noun(), cmp.Or(r.ID, r.Name))
+			On(k.Noun(), subject(r))
 	}
 	return h.page(ctx, h.rest(versions, token, r.NewestFirst), pageLimit(r.Limit, maxPage))
 }
@@ -79,35 +77,6 @@ type history struct {
 	floor  uint64       // the oldest revision that it covers
 	ids    []string
 	fields bool
-}
-
-// everNamed returns the IDs of the objects that have a name, or had it since the floor. It fails as Get does if
-// several objects have it now.
-func (h history) everNamed(name string) ([]string, error) {
-	ids := map[string]bool{}
-	o, err := query.Get(h.tx, h.kind, "", name)
-	switch {
-	case err == nil:
-		ids[o.GetID()] = true
-	case !errkind.Is(err, errkind.NotFound):
-		return nil, err
-	}
-	has := nameIs(h.kind, name)
-	for _, o := range h.log.Replaced(h.kind.Kind(), h.floor) {
-		if has(o) {
-			ids[o.GetID()] = true
-		}
-	}
-	for id := range h.log.OnceNamed(h.kind, name) {
-		ids[id] = true
-	}
-	return slices.Sorted(maps.Keys(ids)), nil
-}
-
-// nameIs returns a function that reports whether an object has a name.
-func nameIs(k *store.AnyTable, name string) func(state.Object) bool {
-	name = strings.ToLower(name)
-	return func(o state.Object) bool { return strings.ToLower(k.Describe().Name(o)) == name }
 }
 
 // version identifies a version of an object.

@@ -47,7 +47,7 @@ func (s *Server) List(ctx context.Context, r *holdfast.ListRequest) (*holdfast.L
 	if err != nil {
 		return nil, err
 	}
-	resp, _, err := page(tx, k, r, after, s.pageBytes)
+	resp, _, err := s.page(tx, k, r, after)
 	return resp, err
 }
 
@@ -84,15 +84,19 @@ func (s *Server) specsThen(ctx context.Context, k *store.AnyTable, compacted err
 }
 
 // listOf returns the query for a request.
-func listOf(k *store.AnyTable, r *holdfast.ListRequest, after string) (query.List, error) {
+func (s *Server) listOf(k *store.AnyTable, r *holdfast.ListRequest, after string) (query.List, error) {
 	f, err := query.Select(k, "selector", &r.Selector)
-	return query.List{Filter: f, Sort: r.Sort, Descending: r.Descending, After: after}, err
+	l := query.List{Filter: f, Sort: r.Sort, Descending: r.Descending, Start: r.StartName, After: after}
+	if after != "" && !r.Specs { // a view of specs shows other objects than the revision did, and they change when versions are dropped
+		l.Orders, l.Selection = &s.orders, &holdfast.ListRequest{Selector: r.Selector, Sort: r.Sort, Descending: r.Descending, StartName: r.StartName}
+	}
+	return l, err
 }
 
 // page returns one page of a list, and the size of its objects.
-func page(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after string, maxBytes int,
+func (s *Server) page(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after string,
 ) (resp *holdfast.ListResponse, bytes int, err error) {
-	list, err := listOf(k, r, after)
+	list, err := s.listOf(k, r, after)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -100,7 +104,7 @@ func page(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after str
 		n, err := list.Count(tx)
 		return &holdfast.ListResponse{Revision: tx.Revision(), Remaining: n}, 0, err
 	}
-	m := message{limit: pageLimit(r.Limit, maxPage), maxBytes: maxBytes}
+	m := message{limit: pageLimit(r.Limit, maxPage), maxBytes: s.pageBytes}
 	all, total, err := find(tx, list, r.KeysOnly, m.limit)
 	if err != nil {
 		return nil, 0, err
@@ -126,13 +130,13 @@ func (s *Server) Scan(r *holdfast.ListRequest, stream grpc.ServerStreamingServer
 		return err
 	}
 	if r.CountOnly {
-		resp, _, err := page(tx, k, r, after, s.pageBytes)
+		resp, _, err := s.page(tx, k, r, after)
 		if err != nil {
 			return err
 		}
 		return stream.Send(resp)
 	}
-	list, err := listOf(k, r, after)
+	list, err := s.listOf(k, r, after)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func checkRead(r *holdfast.ReadRequest) error {
 		path := readPath(i, operation)
 		switch op := operation.GetOp().(type) {
 		case *holdfast.ReadOperation_Get:
-			if _, err := named(op.Get.GetKind(), op.Get.GetID(), op.Get.GetName()); err != nil {
+			if _, err := named(op.Get); err != nil {
 				return errkind.Within(err, path)
 			}
 		case *holdfast.ReadOperation_List:
@@ -96,17 +96,16 @@ func (s *Server) readOne(tx store.ReadTx, operation *holdfast.ReadOperation) (*h
 		if err != nil {
 			return nil, 0, err
 		}
-		resp, bytes, err := page(tx, k, list, "", s.pageBytes)
+		resp, bytes, err := s.page(tx, k, list, "")
 		return &holdfast.ReadResult{Result: &holdfast.ReadResult_List{List: resp}}, bytes, err
 	}
-	get := operation.GetGet()
-	k, err := query.Table("kind", get.GetKind())
+	k, err := named(operation.GetGet())
 	if err != nil {
 		return nil, 0, err
 	}
 	found := &holdfast.GetResponse{Revision: tx.Revision()}
 	bytes := 0
-	o, err := query.Get(tx, k, get.ID, get.Name)
+	o, err := get(tx, k, operation.GetGet())
 	switch {
 	case err == nil:
 		o = query.Redact(o)

@@ -3,11 +3,12 @@
 //
 //	holdfast.RegisterObjectsServer(grpcServer, objectapi.New(store, reader, files))
 //
-// The server keeps no state, and its methods may be called concurrently. Package rules validates each write inside
+// The server keeps no state but a cache, and its methods may be called concurrently. Package rules validates each write inside
 // its transaction. No reply holds the data of a secret or a private key of the cluster.
 package objectapi
 
 import (
+	"cmp"
 	"context"
 
 	"holdfast/api/holdfast"
@@ -15,6 +16,7 @@ import (
 	"holdfast/internal/descriptors"
 	"holdfast/internal/fielddiff"
 	"holdfast/manager/query"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -32,6 +34,7 @@ type Server struct {
 	store     Store
 	reader    query.Reader
 	differ    fielddiff.Differ
+	orders    query.Orders
 	pageBytes int // maximum size of the objects in a page
 }
 
@@ -44,7 +47,7 @@ func New(s Store, r query.Reader, files *descriptors.Files) *Server {
 
 // Get returns one object, by ID or by name.
 func (s *Server) Get(ctx context.Context, r *holdfast.GetRequest) (*holdfast.GetResponse, error) {
-	k, err := named(r.Kind, r.ID, r.Name)
+	k, err := named(r)
 	if err != nil {
 		return nil, err
 	}
@@ -52,16 +55,40 @@ func (s *Server) Get(ctx context.Context, r *holdfast.GetRequest) (*holdfast.Get
 	if err != nil {
 		return nil, err
 	}
-	o, err := query.Get(tx, k, r.ID, r.Name)
+	o, err := get(tx, k, r)
 	if err != nil {
 		return nil, err
 	}
 	return &holdfast.GetResponse{Object: query.Public(o), Revision: tx.Revision()}, nil
 }
 
+// reference is a request that names one object.
+type reference interface {
+	GetKind() holdfast.Kind
+	GetID() string
+	GetName() string
+	GetResourceKind() string
+}
+
+func nameIn(r reference) query.Name {
+	return query.Name{ResourceKind: r.GetResourceKind(), Name: r.GetName()}
+}
+
+// subject returns the ID or the name in a request, for messages.
+func subject(r reference) string { return cmp.Or(r.GetID(), nameIn(r).String()) }
+
+// get returns the object that a request names.
+func get(tx store.ReadTx, k *store.AnyTable, r reference) (state.Object, error) {
+	if r.GetID() != "" {
+		return query.ByID(tx, k, r.GetID())
+	}
+	return nameIn(r).Get(tx, k)
+}
+
 // named checks that a request names an object either by ID or by name, and returns the table of its kind.
-func named(number holdfast.Kind, id, name string) (*store.AnyTable, error) {
-	k, err := query.Table("kind", number)
+func named(r reference) (*store.AnyTable, error) {
+	id, name := r.GetID(), r.GetName()
+	k, err := query.Table("kind", r.GetKind())
 	switch {
 	case err != nil:
 		return nil, err
@@ -72,7 +99,7 @@ func named(number holdfast.Kind, id, name string) (*store.AnyTable, error) {
 		return nil, errkind.Field("name", "is set, and id is too").On(k.Noun(), "").
 			WithHint("set an ID or a name, not both")
 	}
-	return k, nil
+	return k, nameIn(r).Check(k)
 }
 
 // logOf returns the change log that belongs to a view.

@@ -2,6 +2,7 @@ package objectapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"holdfast/api/holdfast"
@@ -14,6 +15,7 @@ import (
 
 // Txn runs all operations of a request in one revision, or none of them.
 func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.TxnResponse, error) {
+	r, isDryRun := withoutDryRun(r)
 	if err := checkTxn(r); err != nil {
 		return nil, err
 	}
@@ -30,10 +32,12 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return err
 		}
 		var err error
-		results, err = run(tx, r, restored.objects(tx, r.Operations))
+		if results, err = run(tx, r, restored.objects(tx, r.Operations)); err == nil && isDryRun {
+			return errDryRun
+		}
 		return err
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, errDryRun) {
 		return nil, err
 	}
 	if result.Replayed {
@@ -42,6 +46,20 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 		}
 	}
 	return &holdfast.TxnResponse{Revision: result.Revision, Objects: results}, nil
+}
+
+// errDryRun ends a transaction whose operations have succeeded and must be undone.
+var errDryRun = errors.New("dry run")
+
+// withoutDryRun returns a request without a dry run at its end, and whether it had one.
+func withoutDryRun(r *holdfast.TxnRequest) (_ *holdfast.TxnRequest, found bool) {
+	last := len(r.Operations) - 1
+	if last < 0 || r.Operations[last].GetDryRun() == nil {
+		return r, false
+	}
+	rest := *r
+	rest.Operations = r.Operations[:last]
+	return &rest, true
 }
 
 // checkTxn checks what does not depend on the state.
@@ -80,26 +98,6 @@ func checkTxn(r *holdfast.TxnRequest) error {
 	return nil
 }
 
-func checkPrecondition(path string, p *holdfast.Precondition) error {
-	k, err := query.Table(path+".kind", p.GetKind())
-	if err != nil {
-		return err
-	}
-	if p.ID == "" {
-		return errkind.Field(path+".id", "is empty").On(k.Noun(), "")
-	}
-	switch t := p.Test.(type) {
-	case nil:
-		return errkind.Field(path, "has no condition").On(k.Noun(), p.ID).WithHint("set version or exists")
-	case *holdfast.Precondition_Version:
-		if t.Version == 0 {
-			return errkind.Field(path+".version", "is 0, but versions begin at 1").On(k.Noun(), p.ID).
-				WithHint("to require that the object does not exist, use exists: false")
-		}
-	}
-	return nil
-}
-
 func checkOperation(path string, o *holdfast.Operation) error {
 	switch o.GetOp().(type) {
 	case *holdfast.Operation_Create:
@@ -112,6 +110,8 @@ func checkOperation(path string, o *holdfast.Operation) error {
 		path += ".restore"
 	case *holdfast.Operation_Rotate:
 		path += ".rotate"
+	case *holdfast.Operation_DryRun:
+		return errkind.Field(path+".dry_run", "must be the last operation")
 	default:
 		return errkind.Field(path, "is empty").WithHint("set create, update, remove, restore or rotate")
 	}
@@ -121,56 +121,6 @@ func checkOperation(path string, o *holdfast.Operation) error {
 	}
 	if id == "" && o.GetCreate() == nil {
 		return errkind.Field(path+".id", "is empty").On(k.Noun(), "")
-	}
-	return nil
-}
-
-// checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations.
-func checkPreconditions(tx store.ReadTx, preconditions []*holdfast.Precondition) error {
-	for i, p := range preconditions {
-		path := fmt.Sprintf("preconditions[%d]", i)
-		k, err := query.Table(path+".kind", p.Kind)
-		if err != nil {
-			return err
-		}
-		if err := testPrecondition(tx, k, p); err != nil {
-			err.Field = path
-			return err.WithHint("read the object again and repeat the change")
-		}
-	}
-	return nil
-}
-
-// testPrecondition returns nil if a precondition holds, or else the reason why it does not.
-func testPrecondition(tx store.ReadTx, k *store.AnyTable, p *holdfast.Precondition) *errkind.Error {
-	o := k.Get(tx, p.ID)
-	failed := func(format string, args ...any) *errkind.Error {
-		e := errkind.New(errkind.OutOfSequence, format, args...).On(k.Noun(), p.ID)
-		if o != nil {
-			meta := o.GetMeta()
-			e.Now = meta.Version.Index
-		}
-		return e
-	}
-	switch t := p.Test.(type) {
-	case *holdfast.Precondition_Exists:
-		switch {
-		case t.Exists && o == nil:
-			return failed("does not exist, but the precondition requires it to")
-		case !t.Exists && o != nil:
-			return failed("exists, but the precondition requires that it does not")
-		}
-	case *holdfast.Precondition_Version:
-		if o == nil {
-			e := failed("does not exist, but the precondition requires version %d", t.Version)
-			e.Seen = t.Version
-			return e
-		}
-		if meta := o.GetMeta(); meta.Version.Index != t.Version {
-			e := failed("out of sequence: the object is at revision %d now, not %d", meta.Version.Index, t.Version)
-			e.Seen = t.Version
-			return e
-		}
 	}
 	return nil
 }

@@ -2,18 +2,14 @@ package query
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/selector"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -24,6 +20,9 @@ type Filter struct {
 	Table *store.AnyTable
 	By    store.By // the part that indexes can answer
 	Keep  func(state.Object) bool
+
+	resourceKind string          // of all objects that By selects, or ""
+	names        store.NameRange // selects the same objects as By, if its Kind is set
 }
 
 // Select returns the filter for a selector. It fails with errkind.Invalid if the kind does not have a field that the
@@ -54,14 +53,19 @@ func Select(t *store.AnyTable, path string, s *holdfast.Selector) (Filter, error
 			all = append(all, by)
 		}
 	}
-	if len(all) == 1 {
+	w, err := parseWhere(t, path, s.Where)
+	if err != nil {
+		return f, err
+	}
+	if byPrefixOnly := len(all) == len(s.NamePrefixes) && len(all) <= 1; byPrefixOnly && w.resourceKind != "" && len(w.by) == 1 {
+		f.names = store.NameRange{Kind: w.resourceKind, Prefix: strings.Join(s.NamePrefixes, "")}
+	}
+	if all = append(all, w.by...); len(all) == 1 {
 		f.By = all[0]
 	} else if len(all) > 1 {
 		f.By = store.And(all...)
 	}
-	if f.Keep, err = where(t.Describe(), path, s.Where); err != nil {
-		return f, err
-	}
+	f.Keep, f.resourceKind = w.keep, w.resourceKind
 	if len(s.Labels) > 0 {
 		labels := t.Describe().Labels
 		f = f.And(func(o state.Object) bool { return HasLabels(labels(o), s.Labels) })
@@ -84,9 +88,12 @@ func (f Filter) AndBy(by store.By) Filter {
 	if !f.By.All() {
 		by = store.And(f.By, by)
 	}
-	f.By = by
+	f.By, f.names = by, store.NameRange{}
 	return f
 }
+
+// ResourceKind returns the one kind of resource that the filter selects, or "" if it is not limited to one.
+func (f Filter) ResourceKind() string { return f.resourceKind }
 
 // Matches reports whether the filter selects an object. It returns false for nil.
 func (f Filter) Matches(o state.Object) bool {
@@ -197,44 +204,4 @@ func HasLabels(have, want map[string]string) bool {
 		}
 	}
 	return true
-}
-
-// fieldNames lists the fields that selectors can use.
-func fieldNames(k *kinds.Kind) string {
-	fields := []string{selector.FieldVersion, selector.FieldGeneration}
-	for _, f := range k.Fields {
-		fields = append(fields, "."+f.Name)
-	}
-	slices.Sort(fields)
-	return strings.Join(fields, ", ")
-}
-
-// where returns the test for a selector's text expression, or nil if the text is empty.
-func where(k *kinds.Kind, path, text string) (func(state.Object) bool, error) {
-	s, err := selector.Parse(text)
-	if err == nil {
-		err = s.Check(func(field string) bool { return k.Field(strings.TrimPrefix(field, ".")) != nil })
-		if e, ok := errors.AsType[*errkind.Error](err); ok {
-			e.Hint = fmt.Sprintf("%ss have %s; a key without a dot is a label", k.Noun, fieldNames(k))
-		}
-	}
-	if e, ok := errors.AsType[*errkind.Error](err); ok {
-		e.Field = path + ".where"
-	}
-	if err != nil || s.Empty() {
-		return nil, err
-	}
-	return func(o state.Object) bool {
-		return s.Matches(k.Labels(o), func(field string) []string {
-			switch field {
-			case selector.FieldName:
-				return []string{k.Name(o)}
-			case selector.FieldVersion:
-				return []string{strconv.FormatUint(o.GetMeta().Version.Index, 10)}
-			case selector.FieldGeneration:
-				return []string{strconv.FormatUint(o.GetMeta().Generation, 10)}
-			}
-			return k.Field(strings.TrimPrefix(field, ".")).Values(o)
-		})
-	}, nil
 }

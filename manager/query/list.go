@@ -19,18 +19,25 @@ type List struct {
 	Filter
 	Sort       holdfast.Sort
 	Descending bool
+	Start      string // name before which the list has no objects; it requires SORT_NAME
 	After      string // ID of the object after which the list starts, or "" for the whole list
+
+	// Orders remembers the order of the list for its later pages, under the name Selection. It may be nil. Lists of one table with the same
+	// Selection must differ only in After.
+	Orders    *Orders
+	Selection Selection
 }
 
 // item is an object with its sort keys.
 type item struct {
-	object state.Object
+	object state.Object // may be nil if only the order is needed
+	id     string
 	name   string
 	number uint64
 }
 
 func (l *List) item(o state.Object) item {
-	i := item{object: o}
+	i := item{object: o, id: o.GetID()}
 	switch l.Sort {
 	case holdfast.Sort_SORT_NAME:
 		i.name = strings.ToLower(l.Table.Describe().Name(o))
@@ -42,8 +49,21 @@ func (l *List) item(o state.Object) item {
 	return i
 }
 
+// itemOf returns the sort keys of the object with an ID.
+func (l *List) itemOf(tx store.ReadTx, id string) (item, error) {
+	if l.Sort == holdfast.Sort_SORT_ID { // the object may have been removed
+		return item{id: id}, nil
+	}
+	o := l.Table.Get(tx, id)
+	if o == nil {
+		return item{}, errkind.Field("continue", "continues after %s %s, which is not in the list", l.Table.Noun(), id).
+			WithHint("start the list again, without a continue token")
+	}
+	return l.item(o), nil
+}
+
 func (l *List) compare(a, b item) int {
-	ids := cmp.Compare(a.object.GetID(), b.object.GetID())
+	ids := cmp.Compare(a.id, b.id)
 	c := cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.number, b.number))
 	if l.Sort == holdfast.Sort_SORT_ID {
 		c = ids
@@ -54,66 +74,135 @@ func (l *List) compare(a, b item) int {
 	return cmp.Or(c, ids)
 }
 
+func (l *List) check() error {
+	if _, ok := holdfast.Sort_name[int32(l.Sort)]; !ok {
+		return errkind.Field("sort", "unknown sort order %d", int32(l.Sort))
+	}
+	if l.Start != "" && l.Sort != holdfast.Sort_SORT_NAME {
+		return errkind.Field("start_name", "is set, but the list is not sorted by name").WithHint("set sort to SORT_NAME")
+	}
+	return nil
+}
+
 // items returns the list's items, in the order in which the store finds them.
 func (l *List) items(tx store.ReadTx) (iter.Seq[item], error) {
-	if _, ok := holdfast.Sort_name[int32(l.Sort)]; !ok {
-		return nil, errkind.Field("sort", "unknown sort order %d", int32(l.Sort))
+	if err := l.check(); err != nil {
+		return nil, err
 	}
-	found, err := l.Find(tx)
+	found, err := l.candidates(tx)
 	if err != nil {
 		return nil, err
 	}
 	var after item
-	switch {
-	case l.After == "":
-	case l.Sort == holdfast.Sort_SORT_ID: // the object may have been removed
-		after.object = l.Table.Describe().New()
-		after.object.SetID(l.After)
-	default:
-		last := l.Table.Get(tx, l.After)
-		if last == nil {
-			return nil, errkind.Field("continue", "continues after %s %s, which is not in the list", l.Table.Noun(), l.After).
-				WithHint("start the list again, without a continue token")
+	if l.After != "" {
+		if after, err = l.itemOf(tx, l.After); err != nil {
+			return nil, err
 		}
-		after = l.item(last)
 	}
+	start := item{name: strings.ToLower(l.Start)} // without an ID, it comes before all objects with that name
 	return func(yield func(item) bool) {
 		for o := range found {
-			if i := l.item(o); (l.After == "" || l.compare(i, after) > 0) && !yield(i) {
+			i := l.item(o)
+			isSkipped := l.After != "" && l.compare(i, after) <= 0 || l.Start != "" && l.compare(i, start) < 0
+			if !isSkipped && (l.Keep == nil || l.Keep(o)) && !yield(i) {
 				return
 			}
 		}
 	}, nil
 }
 
+// candidates returns the objects that the best index finds. They include all objects of the list.
+func (l *List) candidates(tx store.ReadTx) (iter.Seq[state.Object], error) {
+	if l.names.Kind != "" {
+		return l.nameRange().Objects(tx), nil
+	}
+	if err := l.Table.Check(l.By); err != nil {
+		return nil, err
+	}
+	return l.Table.Find(tx, l.Table.Narrowest(tx, l.By))
+}
+
+func (l *List) nameRange() store.NameRange {
+	r := l.names
+	if !l.Descending {
+		r.From = l.Start
+	}
+	return r
+}
+
+// byID reports whether the list is in the order of IDs, and an index or the table itself selects its objects.
+func (l *List) byID() bool {
+	return l.Sort == holdfast.Sort_SORT_ID && !l.Descending && l.Start == "" && l.Keep == nil
+}
+
 // plain reports whether the list has all objects of the kind in the order of IDs. The store has them in that order, and counts
 // them without decoding them.
-func (l *List) plain() bool {
-	return l.Sort == holdfast.Sort_SORT_ID && !l.Descending && l.By.All() && l.Keep == nil
+func (l *List) plain() bool { return l.byID() && l.By.All() }
+
+// byKindAndName reports whether the list is exactly a range in the index of resources by kind and name.
+func (l *List) byKindAndName() bool {
+	return l.names.Kind != "" && l.Sort == holdfast.Sort_SORT_NAME && !l.Descending && l.Keep == nil && l.After == ""
+}
+
+// sorted returns a list that the store has in the right order, and its length. ok is false for other lists.
+func (l *List) sorted(tx store.ReadTx) (all iter.Seq[state.Object], total uint64, ok bool) {
+	switch {
+	case l.plain():
+		return l.Table.After(tx, l.After), uint64(l.Table.Count(tx, l.After)), true //nolint:gosec // a count
+	case l.byKindAndName():
+		return l.nameRange().Objects(tx), uint64(l.nameRange().Count(tx)), true //nolint:gosec // a count
+	}
+	return nil, 0, false
 }
 
 // Encoded returns the list in the encoded form, which is faster than to encode it again, and its length. It may return only
 // the first limit objects, unless limit is 0. ok is false if the store does not have the list like that. Clients may not see all
 // of it: see Kind.Public.
 func (l List) Encoded(tx store.ReadTx, limit int) (all iter.Seq[store.Encoded], total uint64, ok bool) {
-	if l.Sort != holdfast.Sort_SORT_ID || l.Descending || l.Keep != nil {
+	switch {
+	case l.continues():
+		ids, err := l.rest(tx)
+		return l.encode(tx, atMost(ids, limit)), uint64(len(ids)), err == nil
+	case l.byKindAndName():
+		all, ok = l.nameRange().Encoded(tx)
+	case l.byID():
+		all, ok = l.Table.Encoded(tx, l.By, l.After)
+	}
+	if !ok {
 		return nil, 0, false
 	}
-	all, ok = l.Table.Encoded(tx, l.By, l.After)
-	switch {
-	case !ok:
-		return nil, 0, false
-	case l.By.All(): // in order already
-		return all, uint64(l.Table.Count(tx, l.After)), true //nolint:gosec // a count
+	if _, total, inOrder := l.sorted(tx); inOrder {
+		return all, total, true
 	}
 	page, total := first(all, limit, func(a, b store.Encoded) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.Values(page), total, true
 }
 
+func (l *List) encode(tx store.ReadTx, ids []string) iter.Seq[store.Encoded] {
+	return func(yield func(store.Encoded) bool) {
+		for _, id := range ids {
+			if !yield(store.Encoded{ID: id, Data: l.Table.Encode(tx, id)}) {
+				return
+			}
+		}
+	}
+}
+
+// atMost returns the first limit elements, or all if limit is 0.
+func atMost[T any](all []T, limit int) []T {
+	if limit <= 0 {
+		return all
+	}
+	return all[:min(limit, len(all))]
+}
+
 // Count returns the number of objects in the list.
 func (l List) Count(tx store.ReadTx) (n uint64, err error) {
-	if l.plain() {
-		return uint64(l.Table.Count(tx, l.After)), nil //nolint:gosec // a count
+	if _, total, ok := l.sorted(tx); ok {
+		return total, nil
+	}
+	if _, total, ok := l.Encoded(tx, 1); ok {
+		return total, nil
 	}
 	items, err := l.items(tx)
 	if err != nil {
@@ -126,15 +215,22 @@ func (l List) Count(tx store.ReadTx) (n uint64, err error) {
 }
 
 // Page returns the first limit objects, or all if limit is 0, and the number of objects after them. It holds at most
-// two pages in memory.
+// two pages in memory, and the IDs of the list if it has Orders.
 func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining uint64, err error) {
-	if l.plain() {
-		for o := range l.Table.After(tx, l.After) {
+	if l.continues() {
+		ids, err := l.rest(tx)
+		for _, id := range atMost(ids, limit) {
+			page = append(page, l.Table.Get(tx, id))
+		}
+		return page, uint64(len(ids) - len(page)), err //nolint:gosec // a count
+	}
+	if all, total, ok := l.sorted(tx); ok {
+		for o := range all {
 			if page = append(page, o); len(page) == limit {
 				break
 			}
 		}
-		return page, uint64(l.Table.Count(tx, l.After) - len(page)), nil //nolint:gosec // a count
+		return page, total - uint64(len(page)), nil
 	}
 	if encoded, total, ok := l.Encoded(tx, limit); ok { // so that no page decodes the objects of the others
 		for e := range encoded {
@@ -148,6 +244,32 @@ func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining u
 	}
 	found, total := first(items, limit, l.compare)
 	return objects(found), total - uint64(len(found)), nil
+}
+
+// IDs returns the IDs of the list's objects, in order.
+func (l List) IDs(tx store.ReadTx) ([]string, error) {
+	if encoded, total, ok := l.Encoded(tx, 0); ok {
+		ids := make([]string, 0, total)
+		for e := range encoded {
+			ids = append(ids, e.ID)
+		}
+		return ids, nil
+	}
+	items, err := l.items(tx)
+	if err != nil {
+		return nil, err
+	}
+	var keys []item
+	for i := range items {
+		i.object = nil
+		keys = append(keys, i)
+	}
+	slices.SortFunc(keys, l.compare)
+	ids := make([]string, len(keys))
+	for i := range keys {
+		ids[i] = keys[i].id
+	}
+	return ids, nil
 }
 
 func objects(items []item) []state.Object {
@@ -185,12 +307,10 @@ func first[T any](all iter.Seq[T], limit int, compare func(a, b T) int) (page []
 	return page[:min(limit, len(page))], total
 }
 
-// All returns the whole list and its length. It holds a pointer to each object, unless the list has all objects of the
-// kind in the order of IDs.
+// All returns the whole list and its length. It holds a pointer to each object, unless the store has the list in the right order.
 func (l List) All(tx store.ReadTx) (all iter.Seq[state.Object], total uint64, err error) {
-	if l.plain() {
-		total, err = l.Count(tx)
-		return l.Table.After(tx, l.After), total, err
+	if all, total, ok := l.sorted(tx); ok {
+		return all, total, nil
 	}
 	items, err := l.items(tx)
 	if err != nil {

@@ -45,29 +45,7 @@ func ByID(tx store.ReadTx, t *store.AnyTable, id string) (state.Object, error) {
 // ByName returns the object with a name, ignoring case. It fails with errkind.NotFound if there is none, and with
 // errkind.Invalid if the name is empty or several objects have it.
 func ByName(tx store.ReadTx, t *store.AnyTable, name string) (state.Object, error) {
-	if name == "" {
-		return nil, errkind.Field("name", "is empty")
-	}
-	found, err := t.Find(tx, store.ByName(name))
-	if err != nil {
-		return nil, err
-	}
-	var first state.Object
-	var ids Names
-	for o := range found {
-		if first == nil {
-			first = o
-		}
-		ids.Add(o.GetID())
-	}
-	switch ids.Count() {
-	case 0:
-		return nil, notFound(t, name)
-	case 1:
-		return first, nil
-	}
-	return nil, errkind.Field("name", "is ambiguous: %d %ss have it: %s", ids.Count(), t.Noun(), ids.String()).
-		On(t.Noun(), name).WithHint("use one of the IDs")
+	return Name{Name: name}.Get(tx, t)
 }
 
 // Get returns an object by its ID or, if that is empty, by its name.

@@ -44,3 +44,14 @@ func checkTaskFormat(tx *store.Tx, t *api.Task) error {
 	}
 	return tx.Needs(store.FormatSlots, "the fields assigned_at and slot_state")
 }
+
+// checkResourceFormat refuses a resource that some managers could not read or update yet.
+func checkResourceFormat(tx *store.Tx, r *api.Resource) error {
+	if r.Status != nil || r.TTL != nil {
+		return tx.Needs(store.FormatResources, "resources with a status or a time to live")
+	}
+	if dataName().check("", r.Annotations.Name) != nil {
+		return tx.Needs(store.FormatResources, "names with a slash or more than 64 characters")
+	}
+	return nil
+}

@@ -77,3 +77,13 @@ func keptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
 	kept.DataUntried, kept.LeavesHome = stored.DataUntried, stored.LeavesHome
 	return &kept
 }
+
+// keptResourceFields returns a resource that a client has sent back, with the stored fields that the client does not know.
+func keptResourceFields(tx *store.Tx, stored, sent *api.Resource) *api.Resource {
+	if tx.CallerKnows(store.FormatResources) {
+		return sent
+	}
+	kept := *sent
+	kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
+	return &kept
+}

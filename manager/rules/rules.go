@@ -76,6 +76,9 @@ func rulesOf(t *store.AnyTable) rules {
 		}
 	}
 	d := described{t}
+	if t.Kind() == holdfast.Kind_KIND_RESOURCE {
+		return rules{create: writeFunc(createResource), update: writeFunc(updateResource), remove: d.remove}
+	}
 	if t.Describe().ReadOnly {
 		refuse := func(*store.Tx, state.Object) (state.Object, error) {
 			return nil, errkind.New(errkind.Refused, "only managers can write %ss", t.Noun())

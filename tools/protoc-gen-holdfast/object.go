@@ -23,7 +23,7 @@ type StoreObject interface {
 	Annotated() *Annotations
 	Equal(other any) bool
 	// SameSpec reports whether other is an object of the same kind with an equal spec. If the kind has no
-	// spec, it compares everything except the ID and the meta.
+	// spec, it compares everything except the ID, the meta and the status.
 	SameSpec(other any) bool
 	// TakeSpec sets the spec to that of from, an object of the same kind. The two then share memory.
 	TakeSpec(from any)
@@ -43,6 +43,7 @@ func (p *copier) object(msg *generator.Descriptor) {
 	}
 	name := generator.CamelCaseSlice(msg.TypeName())
 	spec, annotations := "", ""
+	outside := []string{"ID", "Meta"} // the fields that are no part of the spec, in a kind that has no field named spec
 	for _, field := range msg.Field {
 		switch field.GetName() {
 		case "spec":
@@ -50,6 +51,8 @@ func (p *copier) object(msg *generator.Descriptor) {
 			annotations = "&m.Spec.Annotations"
 		case "annotations":
 			annotations = "&m.Annotations"
+		case "status":
+			outside = append(outside, "Status")
 		}
 	}
 	if annotations == "" {
@@ -63,8 +66,10 @@ func (p *copier) object(msg *generator.Descriptor) {
 	take := "m.Spec = o.Spec"
 	if spec == "" {
 		p.printf("o, ok := other.(*%s)\nif !ok {\nreturn false\n}", name)
-		p.printf("same := *o\nsame.ID, same.Meta = m.ID, m.Meta\nreturn m.Equal(&same)\n}\n")
-		take = "id, meta := m.ID, m.Meta\n*m = *o\nm.ID, m.Meta = id, meta"
+		of := func(object string) string { return object + "." + strings.Join(outside, ", "+object+".") }
+		saved := strings.ToLower(strings.Join(outside, ", "))
+		p.printf("same := *o\n%s = %s\nreturn m.Equal(&same)\n}\n", of("same"), of("m"))
+		take = fmt.Sprintf("%s := %s\n*m = *o\n%s = %s", saved, of("m"), of("m"), saved)
 	} else {
 		p.printf("o, ok := other.(*%s)\nreturn ok && %s\n}\n", name, spec)
 	}

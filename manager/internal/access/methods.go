@@ -51,7 +51,8 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.Watch", "Watch", call.Reading, call.Readers},
 		{"holdfast.v1.Objects", "Get List Scan Read History Diff FindRevision", call.Reading, call.Readers},
 		{"holdfast.v1.Objects", "Txn", call.Writing, call.Operators},
-		{"holdfast.v1.Writes", "Send", call.LeaderOnly, call.Operators}, // each write is checked like a call of its own
+		{"holdfast.v1.Expiry", "Renew", call.LeaderOnly, call.Operators}, // it changes no object, and would flood the audit log
+		{"holdfast.v1.Writes", "Send", call.LeaderOnly, call.Operators},  // each write is checked like a call of its own
 		{"holdfast.v1.Support", "LogLevel GetReport", call.Revealing, call.Admins},
 		{"holdfast.v1.Placement", "Rebalance", call.Writing, call.Operators},
 		{"holdfast.v1.Stacks", "Deploy Stage Remove Rollback", call.Writing, call.Operators},

@@ -61,6 +61,11 @@ func warnings(tx store.ReadTx) (all []string) {
 			}
 		}
 	}
+	for o := range store.Resources.After(tx, "") {
+		if r, _ := o.(*api.Resource); r.Status != nil || r.TTL != nil {
+			all = append(all, fmt.Sprintf("resources of the kind %s lose their status and their time to live", strings.ToLower(r.Kind)))
+		}
+	}
 	for o := range store.Tasks.After(tx, "") {
 		t, _ := o.(*api.Task)
 		n, s := store.Nodes.Get(tx, t.NodeID), store.Services.Get(tx, t.ServiceID)

@@ -55,6 +55,7 @@ func (b *batch) apply(c *StoreAction, revision uint64) (done change, err error) 
 	for _, value := range c.Added {
 		b.edit(t, indexKey(value, c.ID), true)
 	}
+	b.derive(done)
 	if remove {
 		b.edit(t, removalKey(c.ID, revision), true)
 	}

@@ -110,7 +110,7 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 		}
 	}
 	if a.limits != nil {
-		a.versions.trim(a.limits, next.at, a.batch.exists)
+		a.versions.trim(a.limits, next.format, next.at, a.batch.exists)
 	}
 	var gone []*logEntry
 	next.log, gone = next.log.trim(min(entry.Compact, next.revision), s.opts.MaxLog, s.opts.MaxLogBytes)

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"iter"
+	"strings"
 	"time"
 
 	"holdfast/api/holdfast"
@@ -95,6 +96,33 @@ func (t *AnyTable) ChangedSince(tx ReadTx, revision uint64) (ids []string, ok bo
 		}
 	}
 	return ids, true
+}
+
+// Touched yields the objects that were created, changed or removed after a revision, each both before and after its change. This includes
+// the changes that are not committed yet, but leaves out the versions between them. If resourceKind is set, it decodes only resources of
+// that kind. ok is false if the change log does not reach back that far.
+func (t *AnyTable) Touched(tx *Tx, revision uint64, resourceKind string) (all iter.Seq[state.Object], ok bool) {
+	log := Log{root: tx.root, revision: tx.root.revision}
+	if log.Check(revision) != nil {
+		return nil, false
+	}
+	resourceKind = strings.ToLower(resourceKind)
+	return func(yield func(state.Object) bool) {
+		visit := func(r record) bool {
+			isWanted := r.exists() && (resourceKind == "" || t.resourceKind(r.data) == resourceKind)
+			return !isWanted || yield(t.decode(r))
+		}
+		for c := range log.changesOf(t, revision) {
+			if !visit(c.old) || !visit(c.now) {
+				return
+			}
+		}
+		for id, n := range tx.ahead.objects[t.Kind()] {
+			if !visit(t.objects.get(tx.txn, id)) || !visit(record{id: id, data: n.data}) {
+				return
+			}
+		}
+	}, true
 }
 
 // changesOf yields the changes to a table after a revision, oldest first.

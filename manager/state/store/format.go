@@ -28,6 +28,10 @@ const FormatSlots = 2
 // of slots with volumes, and the limit of the restart delay.
 const FormatCanaries = 3
 
+// FormatResources is the format that adds the status, the time to live and the longer names of resources, and gives each kind its own
+// limit for the size of versions.
+const FormatResources = 3
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	format := uint32(1) // if there is no cluster object

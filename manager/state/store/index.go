@@ -71,10 +71,18 @@ func newIndexes() indexes {
 
 // from yields the keys of a table that begin with a prefix, in order.
 func (x indexes) from(t *AnyTable, prefix string) iter.Seq[string] {
+	return x.within(t, prefix, prefix)
+}
+
+// within is like from, but leaves out the keys below first.
+func (x indexes) within(t *AnyTable, prefix, first string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		x[t.position].Ascend(prefix, func(key string, _ struct{}) bool { return strings.HasPrefix(key, prefix) && yield(key) })
+		x[t.position].Ascend(first, func(key string, _ struct{}) bool { return strings.HasPrefix(key, prefix) && yield(key) })
 	}
 }
+
+// afterAll, appended to a prefix, gives a key above all keys with that prefix. UTF-8 never contains this byte.
+const afterAll = "\xff"
 
 // below returns the number of a table's keys that are lower than one.
 func (x indexes) below(t *AnyTable, key string) int {

@@ -51,6 +51,7 @@ type loader struct {
 	txn     *memdb.Txn // writes the objects
 	objects map[*AnyTable]*filler
 	last    map[*AnyTable]string // last key of each table
+	derived []string             // keys of the resources that the snapshot does not have
 
 	requests map[requestKey]uint64 // revisions of the requests so far
 
@@ -118,6 +119,9 @@ func (l *loader) loadObject(data []byte) error {
 	}
 	if !r.exists() {
 		return fmt.Errorf("%s %s has no content", t.Noun(), r.id)
+	}
+	if value := t.derivedValue(r); value != "" {
+		l.derived = append(l.derived, derivedKey(value, r.id))
 	}
 	return l.objects[t].add(r)
 }
@@ -244,6 +248,10 @@ func (l *loader) end() error {
 		}
 	}
 	l.txn.Commit()
+	slices.Sort(l.derived)
+	for _, key := range l.derived {
+		l.next.keys[Resources.position].Load(key, struct{}{})
+	}
 	return l.next.completeLog()
 }
 

@@ -110,6 +110,9 @@ func (m *image) saveKeys(emit func(marshaler) error) error {
 	for _, t := range tables {
 		group, bytes := holdfast.IndexKeys{Kind: t.Kind()}, 0
 		for key := range m.root.keys.from(t, "") {
+			if key[0] == derivedField {
+				continue
+			}
 			group.Keys = append(group.Keys, key)
 			if bytes += len(key); bytes < enough {
 				continue

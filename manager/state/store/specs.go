@@ -62,11 +62,16 @@ func (l Log) Version(t *AnyTable, id string, number uint64) (found Version, ok b
 
 // withoutStatus returns an object as it is in a Version.
 func (t *AnyTable) withoutStatus(o state.Object) state.Object {
+	return t.decode(record{id: o.GetID(), data: t.essence(t.encode(o))})
+}
+
+// encode returns the encoded form of an object that the store has.
+func (t *AnyTable) encode(o state.Object) []byte {
 	data, err := o.Marshal()
 	if err != nil { // impossible: it was encoded before
 		panic(fmt.Sprintf("store: encode %s %s: %v", t.Noun(), o.GetID(), err))
 	}
-	return t.decode(record{id: o.GetID(), data: t.essence(data)})
+	return data
 }
 
 // Specs returns a view that has only the given objects of one kind, such as the versions of their specs from a revision below the floor.

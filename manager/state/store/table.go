@@ -17,6 +17,7 @@ import (
 type AnyTable struct {
 	config   ObjectStoreConfig
 	kept     []*field // the indexed fields, except for the ID
+	derived  *field   // the index whose keys are not replicated, or nil
 	objects  tree
 	position int // in tables
 }
@@ -69,6 +70,23 @@ func (t *AnyTable) Data(tx *Tx, id string) []byte {
 		return n.data
 	}
 	return t.objects.get(tx.txn, id).data
+}
+
+// Encode is like Data, for any view. It encodes the object only if the view has another version of it than the root.
+func (t *AnyTable) Encode(tx ReadTx, id string) []byte {
+	v := tx.view()
+	r := t.pageOf(v, id).get(id)
+	if v.over == nil {
+		return r.data
+	}
+	switch o, other := v.over.get(t, id, r); {
+	case !other:
+		return r.data
+	case o == nil:
+		return nil
+	default:
+		return t.encode(o)
+	}
 }
 
 // Version returns the revision of the last change to an object, or 0 if there is none. It does not decode the object.
@@ -278,13 +296,18 @@ func (t *AnyTable) byID(txn *memdb.Txn, id string, prefix bool) iter.Seq[record]
 }
 
 func (t *AnyTable) byValue(v view, at int, value string, prefix bool) iter.Seq[record] {
+	begin := indexValue(at, value)
+	if !prefix {
+		begin += "\x00"
+	}
+	return t.recordsOf(v, v.root.keys.from(t, begin))
+}
+
+// recordsOf yields the records that keys in an index refer to.
+func (t *AnyTable) recordsOf(v view, keys iter.Seq[string]) iter.Seq[record] {
 	return func(yield func(record) bool) {
-		begin := indexValue(at, value)
-		if !prefix {
-			begin += "\x00"
-		}
 		var p *page
-		for key := range v.root.keys.from(t, begin) {
+		for key := range keys {
 			id := idIn(key)
 			if !p.covers(id) {
 				p = t.pageOf(v, id)

@@ -61,6 +61,7 @@ type Tx struct {
 	txn      *memdb.Txn // reads root
 	root     *root
 	base     uint64 // revision of HEAD
+	term     uint64
 	now      time.Time
 	since    time.Time        // of the transaction before
 	followed uint64           // see Follow
@@ -96,6 +97,9 @@ func (tx *Tx) view() view { return view{txn: tx.txn, root: tx.root, over: tx.ahe
 // Now returns the time of the transaction. It comes from the leader's clock, and is never before the time of an earlier
 // transaction.
 func (tx *Tx) Now() time.Time { return tx.now }
+
+// Term returns the raft term in which this member leads and runs the transaction.
+func (tx *Tx) Term() uint64 { return tx.term }
 
 // Verbatim reports whether a view is a transaction whose request has Verbatim set.
 func Verbatim(view ReadTx) bool {

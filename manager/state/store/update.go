@@ -159,7 +159,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	}
 	tx := &Tx{
 		txn: root.db.Txn(false), root: root, ahead: &h.ahead,
-		base: h.revision, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
+		base: h.revision, term: h.term, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
 	}
 	defer func() {
 		if r.transaction == nil {

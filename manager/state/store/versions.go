@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"maps"
 	"strings"
 	"time"
 
@@ -18,12 +19,13 @@ import (
 // versions has the earlier specs of objects: each object as it was before its spec was replaced, or before it was removed. They are
 // part of the root, apart from the change log: changes of a status add nothing, and displace nothing.
 //
-// Each version is there under two or three keys: by its object and number, by its age and, if the object was removed, by the age of
+// Each version is there under two or three keys: by its object and number, by its budget and age and, if the object was removed, by the age of
 // the removal.
 type versions struct {
 	byKey *btree.Map[string, kept]
 	count int
 	bytes int
+	used  map[budget]int // bytes of each budget that has versions
 }
 
 // kept is a value in the tree, which is never changed. It hides the message's Copy: with that, the tree would copy the values whenever
@@ -39,7 +41,7 @@ const (
 
 func newVersions() versions {
 	const degree = 16 // as for indexes
-	return versions{byKey: btree.NewMap[string, kept](degree)}
+	return versions{byKey: btree.NewMap[string, kept](degree), used: map[budget]int{}}
 }
 
 // ordered returns a number as text that sorts like the number.
@@ -51,31 +53,39 @@ func versionsIn(kind holdfast.Kind) string { return byObject + ordered(uint64(ki
 // versionsOf returns the beginning of the keys for the versions of an object.
 func versionsOf(kind holdfast.Kind, id string) string { return versionsIn(kind) + id + "\x00" }
 
-func keysOf(v *holdfast.StoredVersion) []string {
-	object := versionsOf(v.Kind, v.ID)
-	keys := []string{object + ordered(v.Number), byAge + ordered(v.Until) + object}
+func keysOf(v *holdfast.StoredVersion, b budget) []string {
+	keys := []string{versionsOf(v.Kind, v.ID) + ordered(v.Number), b.keys() + ageOf(v)}
 	if v.Removal != nil {
 		keys = append(keys, removalOf(v))
 	}
 	return keys
 }
 
+// ageOf returns text that sorts versions from the oldest to the newest.
+func ageOf(v *holdfast.StoredVersion) string { return ordered(v.Until) + versionsOf(v.Kind, v.ID) }
+
 func removalOf(v *holdfast.StoredVersion) string {
-	return byRemoval + ordered(v.Until) + versionsOf(v.Kind, v.ID)
+	return byRemoval + ageOf(v)
 }
 
 func (s *versions) add(v *holdfast.StoredVersion) {
-	for _, key := range keysOf(v) {
+	b, size := budgetOf(v), v.Size()
+	for _, key := range keysOf(v, b) {
 		s.byKey.Set(key, kept{v})
 	}
-	s.count, s.bytes = s.count+1, s.bytes+v.Size()
+	s.count, s.bytes = s.count+1, s.bytes+size
+	s.used[b] += size
 }
 
 func (s *versions) drop(v *holdfast.StoredVersion) {
-	for _, key := range keysOf(v) {
+	b, size := budgetOf(v), v.Size()
+	for _, key := range keysOf(v, b) {
 		s.byKey.Delete(key)
 	}
-	s.count, s.bytes = s.count-1, s.bytes-v.Size()
+	s.count, s.bytes = s.count-1, s.bytes-size
+	if s.used[b] -= size; s.used[b] == 0 {
+		delete(s.used, b)
+	}
 }
 
 // from yields the versions whose keys begin with a prefix, in order.
@@ -113,7 +123,7 @@ type versionEditor struct {
 
 func (e *versionEditor) edit() *versions {
 	if !e.copied {
-		e.byKey, e.copied = e.byKey.Copy(), true
+		e.byKey, e.used, e.copied = e.byKey.Copy(), maps.Clone(e.used), true
 	}
 	return &e.versions
 }
@@ -153,10 +163,12 @@ func (e *versionEditor) forget(kind holdfast.Kind, id string) {
 }
 
 // trim drops the oldest versions over the limit for their size, and those of objects that were removed too long ago. exists reports
-// whether there is an object now.
-func (e *versionEditor) trim(limits *holdfast.VersionLimits, now time.Time, exists func(holdfast.Kind, string) bool) {
-	for e.bytes > 0 && uint64(e.bytes) > limits.Bytes { //nolint:gosec // positive
-		e.edit().drop(e.first(byAge))
+// whether there is an object now. format is the cluster's.
+func (e *versionEditor) trim(limits *holdfast.VersionLimits, format uint32, now time.Time, exists func(holdfast.Kind, string) bool) {
+	if limit := int(limits.Bytes); format >= FormatResources { //nolint:gosec // limited by the rules for the cluster's spec
+		e.trimEach(limit)
+	} else {
+		e.trimTogether(limit)
 	}
 	longest := time.Duration(limits.RemovedSeconds) * time.Second //nolint:gosec // limited by the rules for the cluster's spec
 	for v := e.first(byRemoval); v != nil && now.Sub(Time(v.Removal.At)) > longest; v = e.first(byRemoval) {
@@ -225,7 +237,8 @@ func (t *AnyTable) name(data []byte) []byte {
 
 // essence returns an encoded object without its status: only the ID, the meta and the spec.
 func (t *AnyTable) essence(data []byte) []byte {
-	if !t.hasSpec() {
+	hasSpec := t.hasSpec()
+	if !hasSpec && (t.derived == nil || part(data, fieldResourceStatus) == nil) {
 		return data
 	}
 	var short []byte
@@ -233,7 +246,7 @@ func (t *AnyTable) essence(data []byte) []byte {
 		if err != nil { // impossible: the leader encoded it
 			panic(fmt.Sprintf("store: decode a %s: %v", t.Noun(), err))
 		}
-		if f.Number <= fieldSpec {
+		if f.Number <= fieldSpec || !hasSpec && f.Number != fieldResourceStatus {
 			short = append(short, f.Raw...)
 		}
 	}

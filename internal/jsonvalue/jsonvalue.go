@@ -1,0 +1,108 @@
+// Package jsonvalue handles the JSON that resources have as their value and their status.
+//
+//	r.Payload = jsonvalue.Wrap([]byte(`{"color":"red"}`))
+//	tree, err := jsonvalue.Decode(r.Payload.Value)
+package jsonvalue
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"unicode/utf8"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/errkind"
+)
+
+// TypeURL marks an Any whose bytes are JSON.
+const TypeURL = "type.holdfast/json"
+
+const (
+	// MaxBytes limits the JSON of a resource's value and status together. The rest of the 1 MiB that an object may have is left for its
+	// name, labels and meta, so that a value which was accepted once is accepted with any message.
+	MaxBytes = 1_000_000
+	// MaxDepth limits the nesting of objects and arrays.
+	MaxDepth = 100
+)
+
+// Wrap returns JSON as an Any.
+func Wrap(data []byte) *types.Any { return &types.Any{TypeUrl: TypeURL, Value: data} }
+
+// Is reports whether an Any is marked as JSON. It is false for nil.
+func Is(a *types.Any) bool { return a.GetTypeUrl() == TypeURL }
+
+// Check fails with errkind.Invalid unless data is one JSON value in UTF-8, and with errkind.Limit if that is nested too deeply. path is the
+// field that the error names.
+func Check(path string, data []byte) error {
+	if depth(data) > MaxDepth { // first, because encoding/json reports its own, higher limit as a syntax error
+		return &errkind.Error{
+			Kind: errkind.Limit, Field: path, Max: fmt.Sprint(MaxDepth), Msg: fmt.Sprintf("is nested more than %d levels deep", MaxDepth),
+		}
+	}
+	if !utf8.Valid(data) {
+		return errkind.Field(path, "is not JSON: it is not valid UTF-8")
+	}
+	if json.Valid(data) {
+		return nil
+	}
+	err := json.Unmarshal(data, new(json.RawMessage))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return errkind.Field(path, "is not JSON: %v, at byte %d", err, syntax.Offset)
+	}
+	return errkind.Field(path, "is not JSON: %v", err)
+}
+
+// depth returns how deeply brackets are nested outside of strings.
+func depth(data []byte) (deepest int) {
+	level, inString := 0, false
+	for i := 0; i < len(data); i++ {
+		switch c := data[i]; {
+		case c == '"':
+			inString = !inString
+		case inString && c == '\\':
+			i++
+		case inString:
+		case c == '{' || c == '[':
+			level++
+			deepest = max(deepest, level)
+		case c == '}' || c == ']':
+			level--
+		}
+	}
+	return deepest
+}
+
+// Decode returns JSON as maps, slices, strings, booleans, nil and json.Number, which keeps every digit. It fails as Check does.
+func Decode(data []byte) (tree any, err error) {
+	if err := Check("value", data); err != nil {
+		return nil, err
+	}
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	err = d.Decode(&tree)
+	return tree, err
+}
+
+// Encode returns a result of Decode as compact JSON with sorted keys.
+func Encode(tree any) []byte {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(tree); err != nil { // impossible: it was decoded from JSON
+		panic(fmt.Sprintf("jsonvalue: %v", err))
+	}
+	return bytes.TrimSuffix(b.Bytes(), []byte{'\n'})
+}
+
+// Same reports whether two Anys are equal, or are JSON that differs only in spacing and in the order of keys.
+func Same(a, b *types.Any) bool {
+	if equal := a.Equal(b); equal || !Is(a) || !Is(b) {
+		return equal
+	}
+	x, errX := Decode(a.Value)
+	y, errY := Decode(b.Value)
+	return errX == nil && errY == nil && reflect.DeepEqual(x, y)
+}

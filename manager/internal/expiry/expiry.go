@@ -1,0 +1,157 @@
+// Package expiry removes resources whose time to live has passed, and serves the calls that renew them.
+//
+//	e := expiry.New(store)
+//	holdfast.RegisterExpiryServer(grpcServer, e)
+//	leader.Run(ctx, store, logger, e)
+//
+// Only the time to live is stored. The leader keeps the deadlines in memory, on its monotonic clock, so no wall clock matters. It trusts
+// them only for the term in which it has set them: in between, another leader may have confirmed renewals.
+//
+// Renewals and removals both run as transactions, under the store's write lock. So a renewal either comes before the removal and prevents
+// it, or finds that the resource is gone. A renewal changes nothing, and the store returns from such a transaction only after a quorum has
+// confirmed that this manager still leads.
+package expiry
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/manager/leader"
+	"holdfast/manager/query"
+	"holdfast/manager/state"
+	"holdfast/manager/state/store"
+)
+
+// Message is the reason that the history shows for the removal of an expired resource.
+const Message = "the time to live has expired"
+
+// Store is the part of the store that a Server uses.
+type Store interface {
+	Root() store.ReadTx
+	Applied() state.Applied
+	Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error)
+}
+
+// Server implements holdfast.ExpiryServer and leader.Task.
+type Server struct {
+	holdfast.UnimplementedExpiryServer
+	store  Store
+	passed uint64 // term of the last full pass; only Run uses it
+
+	mu        sync.Mutex // taken after the store's write lock
+	deadlines deadlines
+}
+
+// New returns a server for the resources in a store.
+func New(s Store) *Server { return &Server{store: s} }
+
+// Renew implements holdfast.ExpiryServer.
+func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*holdfast.RenewResponse, error) {
+	var r *api.Resource
+	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
+		o, err := query.ByID(tx, store.Resources.AnyTable, request.ID)
+		if err != nil {
+			return err
+		}
+		if r, _ = o.(*api.Resource); r.TTL == nil {
+			return errkind.New(errkind.Refused, "has no time to live").On(store.Resources.Noun(), kinds.QualifiedName(r.Kind, r.Annotations.Name))
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.deadlines.enter(tx.Term())
+		s.deadlines.restart(r)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &holdfast.RenewResponse{TTL: r.TTL, Version: r.Meta.Version.Index}, nil
+}
+
+// Name implements leader.Task.
+func (*Server) Name() string { return "remove expired resources" }
+
+// Kinds implements leader.Task.
+func (*Server) Kinds() []holdfast.Kind { return []holdfast.Kind{holdfast.Kind_KIND_RESOURCE} }
+
+// Signal implements leader.Task.
+func (*Server) Signal() <-chan struct{} { return nil }
+
+// Run implements leader.Task.
+func (s *Server) Run(ctx context.Context, c leader.Changes) (time.Duration, error) {
+	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: Message})
+	for ; ; c = (leader.Changes{}) {
+		if err := s.follow(c); err != nil {
+			return 0, err
+		}
+		s.mu.Lock()
+		wait, waiting := s.deadlines.next()
+		s.mu.Unlock()
+		if !waiting || wait > 0 {
+			return wait, nil
+		}
+		if _, err := s.store.Update(ctx, s.removeExpired); err != nil {
+			return 0, err // the next run is a full pass
+		}
+	}
+}
+
+// follow starts the countdown of the resources that are new or have another spec.
+func (s *Server) follow(c leader.Changes) error {
+	var changed []*api.Resource
+	term := s.store.Applied().Term
+	// A task continues if leadership is lost and won back quickly. What it has read from uncommitted transactions may then be wrong.
+	if c.All || term != s.passed {
+		s.passed = term
+		var err error
+		if changed, err = store.Resources.FindAll(s.store.Root(), store.ByField(kinds.FieldExpires, "true")); err != nil {
+			return err
+		}
+	}
+	for _, change := range c.Objects {
+		if r, _ := change.New.(*api.Resource); r.GetTTL() != nil {
+			changed = append(changed, r)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.deadlines.enter(term)
+	for _, r := range changed {
+		s.deadlines.see(r)
+	}
+	for _, change := range c.Objects {
+		if old, _ := change.Old.(*api.Resource); old.GetTTL() != nil && change.New == nil {
+			s.deadlines.forget(old)
+		}
+	}
+	return nil
+}
+
+// removeExpired removes as many expired resources as a transaction can. If it is not committed, their deadlines are lost, and the next full
+// pass starts them again.
+func (s *Server) removeExpired(tx *store.Tx) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.deadlines.enter(tx.Term())
+	for range store.MaxOperations {
+		d, ok := s.deadlines.takeExpired()
+		if !ok {
+			break
+		}
+		switch r := store.Resources.Get(tx, d.id); {
+		case r.GetTTL() == nil: // it was removed, or no longer expires
+		case r.Meta.SpecVersion.Index != d.spec || kinds.TTL(r) != d.ttl:
+			s.deadlines.restart(r)
+		default:
+			if _, err := store.Resources.Delete(tx, d.id); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package rules
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/jsonvalue"
+	"holdfast/internal/kinds"
+	"holdfast/manager/state/store"
+)
+
+// minTTL is the shortest time to live. A shorter one would pass while a client looks for a new leader.
+const minTTL = time.Second
+
+// resourceName returns the rule for resources.
+func resourceName() nameRule {
+	return nameRule{253, "-_./", "letters and digits, and between them also - _ . and /"}
+}
+
+func createResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
+	if err := checkResource(tx, nil, r); err != nil {
+		return nil, err
+	}
+	return store.Resources.Create(tx, r)
+}
+
+func updateResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
+	old, err := get(tx, store.Resources, r.ID)
+	if err != nil {
+		return nil, err
+	}
+	if now, was := r.Annotations.Name, old.Annotations.Name; now != was {
+		return nil, errkind.Field("annotations.name", "cannot be changed from %s to %s", was, now).On(store.Resources.Noun(), was)
+	}
+	r = keptResourceFields(tx, old, r)
+	if err := checkResource(tx, old, r); err != nil {
+		return nil, err
+	}
+	return store.Resources.Update(tx, r)
+}
+
+// checkResource checks a resource that is to be written. old is nil for a new one.
+func checkResource(tx *store.Tx, old, r *api.Resource) error {
+	var before kinds.Object
+	if old != nil {
+		before = old
+	}
+	return errkind.Naming(first(
+		func() error { return checkAnnotations("annotations", &r.Annotations, resourceName()) },
+		func() error { return store.Resources.Describe().Check(view{tx}, before, r) },
+		func() error { return checkJSONSize(r) },
+		func() error { return checkJSON("payload", old.GetPayload(), r.Payload) },
+		func() error { return checkJSON("status", old.GetStatus(), r.Status) },
+		func() error { return checkTTL(r.TTL) },
+		func() error { return checkResourceFormat(tx, r) },
+	), store.Resources.Noun(), r.Annotations.Name)
+}
+
+func checkJSONSize(r *api.Resource) error {
+	size := 0
+	for _, a := range []*types.Any{r.Payload, r.Status} {
+		if jsonvalue.Is(a) {
+			size += len(a.Value)
+		}
+	}
+	if size <= jsonvalue.MaxBytes {
+		return nil
+	}
+	return &errkind.Error{
+		Kind: errkind.Limit, Field: "payload", Max: fmt.Sprintf("%d bytes", jsonvalue.MaxBytes),
+		Msg:  fmt.Sprintf("the value and the status have %d bytes of JSON, at most %d are allowed", size, jsonvalue.MaxBytes),
+		Hint: "split the data into several resources",
+	}
+}
+
+// checkJSON checks a value that is marked as JSON, unless it is stored already.
+func checkJSON(path string, stored, a *types.Any) error {
+	if !jsonvalue.Is(a) || a.Equal(stored) {
+		return nil
+	}
+	return jsonvalue.Check(path, a.Value)
+}
+
+func checkTTL(d *types.Duration) error {
+	ttl, err := duration("ttl", d)
+	if err == nil && d != nil && ttl < minTTL {
+		return errkind.Field("ttl", "is %v, must be at least %v", ttl, minTTL).WithHint("leave it out for a resource that does not expire")
+	}
+	return err
+}
