@@ -1,0 +1,126 @@
+package typed
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/errkind"
+	"holdfast/internal/wire"
+)
+
+// After a conflict, a transaction pauses for a random time. Its bound doubles with each attempt, between these values.
+const (
+	minConflictPause = time.Millisecond
+	maxConflictPause = 250 * time.Millisecond
+)
+
+// Atomically runs fn as one serializable transaction. All calls with fn's context belong to it, for any tables of the client c.
+//
+// The calls read one revision, and see the transaction's own writes. When fn returns nil, the writes are committed in one revision, provided
+// that everything which fn has read is still the same: the items, the lists, and the names that it has found absent. Otherwise fn runs
+// again, until ctx ends. So fn must have no other effects that cannot be repeated. When fn fails, nothing is written.
+//
+// A transaction that writes can depend on 511 names and lists, and can write 4 MiB. Only errkind.UnknownOutcome leaves it open whether the
+// transaction was committed.
+//
+// Inside another transaction, Atomically adds to that one. If fn fails, only its own writes are undone.
+func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) error) error {
+	if outer := transactionIn(ctx); outer != nil {
+		return outer.nest(ctx, fn)
+	}
+	for bound := minConflictPause; ; bound = min(2*bound, maxConflictPause) {
+		conflict, err := attempt(ctx, c, fn)
+		if !conflict {
+			return err
+		}
+		if !pause(ctx, rand.N(bound)) {
+			return ended(ctx, "the transaction had a conflict with others each time, and nothing was written")
+		}
+	}
+}
+
+// attempt runs a transaction once. conflict is true if nothing was written and another attempt may succeed.
+func attempt(ctx context.Context, c *client.Client, fn func(context.Context) error) (conflict bool, err error) {
+	tx := &transaction{c: c, items: map[key]entry{}}
+	err = fn(context.WithValue(ctx, transactionKey{}, tx))
+	preconditions, operations, compacted := tx.end()
+	if compacted || err != nil || len(operations) == 0 {
+		return compacted, err
+	}
+	_, err = commit(ctx, c, preconditions, operations...)
+	return errkind.Is(err, errkind.OutOfSequence), err
+}
+
+// commit writes resources, behind the fences in ctx. It returns their IDs and meta.
+func commit(
+	ctx context.Context, c *client.Client, preconditions []*holdfast.Precondition, operations ...*holdfast.Operation,
+) ([]*holdfast.Object, error) {
+	fences := Fences(ctx)
+	request := &holdfast.TxnRequest{Preconditions: slices.Concat(fences, preconditions), Operations: operations, KeysOnly: true}
+	reply, err := c.Objects().Txn(ctx, request)
+	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.OutOfSequence && isFence(fences, e.ID) {
+		return nil, errDeposed(e.ID)
+	}
+	if err != nil {
+		return nil, withoutRequestPath(err)
+	}
+	return reply.Objects, nil
+}
+
+func wrap(r *api.Resource) *holdfast.Object {
+	return &holdfast.Object{Target: &holdfast.Object_Resource{Resource: r}}
+}
+
+func create(r *api.Resource) *holdfast.Operation {
+	return &holdfast.Operation{Op: &holdfast.Operation_Create{Create: wrap(r)}}
+}
+
+func update(r *api.Resource) *holdfast.Operation {
+	return &holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: wrap(r)}}}
+}
+
+func remove(r *api.Resource) *holdfast.Operation {
+	return &holdfast.Operation{Op: &holdfast.Operation_Remove{Remove: &holdfast.Remove{Kind: resources, ID: r.ID}}}
+}
+
+// hasVersion returns the precondition that a resource has not changed.
+func hasVersion(r *api.Resource) *holdfast.Precondition {
+	return &holdfast.Precondition{Kind: resources, ID: r.ID, Test: &holdfast.Precondition_Version{Version: r.Meta.Version.Index}}
+}
+
+// latest returns a context whose reads are linearizable, whatever ctx asks for.
+func latest(ctx context.Context) context.Context {
+	md, _ := metadata.FromOutgoingContext(ctx) // a copy
+	if len(md.Get(wire.Read)) == 0 {
+		return ctx
+	}
+	md.Delete(wire.Read)
+	return metadata.NewOutgoingContext(ctx, md)
+}
+
+// pause waits, and returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return ctx.Err() == nil
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// ended returns the error for a context that has ended.
+func ended(ctx context.Context, message string) error {
+	e := &errkind.Error{Kind: errkind.Canceled, Msg: message + ": " + ctx.Err().Error(), Err: ctx.Err()}
+	if errors.Is(e.Err, context.DeadlineExceeded) {
+		e.Kind = errkind.DeadlineReached
+	}
+	return e
+}

@@ -1,0 +1,38 @@
+// Package typed keeps values of your own Go types in a Holdfast cluster, with history, watches and transactions.
+//
+//	type Widget struct{ Color string }
+//
+//	widgets, err := typed.Open[Widget](ctx, c, "widget")
+//	…
+//	err = widgets.Create(ctx, typed.Item[Widget]{Name: "a", Value: Widget{Color: "red"}})
+//	err = widgets.Update(ctx, "a", func(w *typed.Item[Widget]) error {
+//		w.Value.Color = "blue"
+//		return nil
+//	})
+//
+// A Table is an extension, and its items are resources whose values are JSON. So ctl shows them, and compares and restores their
+// versions. The client may be one of a stock managerd, or of a manager that runs in this program.
+//
+// # Contexts
+//
+// The context of a call says how it reads and writes, so the same methods serve everywhere:
+//
+//   - A context from client.ReadAt reads a past revision, and one from client.WithMessage gives writes a reason for the history.
+//   - Inside Atomically, all calls belong to one serializable transaction.
+//   - Inside Lead, the cluster refuses writes once another process has become the leader.
+//
+// # Status
+//
+// A struct may have one field with the tags
+//
+//	Status WidgetStatus `json:"-" holdfast:"status"`
+//
+// That field is stored outside of the spec. Changing it raises no generation and keeps no version, so a controller can report what it
+// observes without pushing the users' changes out of the history.
+//
+// # Controllers
+//
+// A Cache holds a table in memory and indexes it. Cache.Reconcile calls a function for each item that changes, and again after a failure.
+//
+// Errors are of type *errkind.Error, or come from the caller's own functions. All types are safe for concurrent use.
+package typed

@@ -1,0 +1,161 @@
+package typed
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+)
+
+const resources = holdfast.Kind_KIND_RESOURCE
+
+// Table holds the items of one type.
+type Table[T any] struct {
+	c *client.Client
+	codec[T]
+}
+
+// Open returns the table with a name, such as "widget". It creates the extension with that name if there is none. T must be a type that
+// encoding/json can encode and decode.
+func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T], error) {
+	codec, err := newCodec[T](kind)
+	if err != nil {
+		return nil, err
+	}
+	if kind == "" {
+		return nil, errkind.Field("kind", "is empty")
+	}
+	ctx = latest(ctx)
+	if err := c.CheckResourceFormat(ctx); err != nil {
+		return nil, err
+	}
+	_, err = c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
+	if errkind.Is(err, errkind.NotFound) { // not before, so that callers who may only read can open a table
+		_, err = c.Control().CreateExtension(ctx, &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: kind}})
+	}
+	if err != nil && !errkind.Is(err, errkind.Exists) { // another process may have been faster
+		return nil, err
+	}
+	return &Table[T]{c: c, codec: codec}, nil
+}
+
+// Create adds an item. It fails with errkind.Exists if the name is taken.
+func (t *Table[T]) Create(ctx context.Context, item Item[T]) error {
+	r, err := t.encode(item)
+	if err != nil {
+		return err
+	}
+	tx := transactionIn(ctx)
+	if tx == nil {
+		_, err := commit(ctx, t.c, nil, create(r))
+		return err
+	}
+	switch _, err := t.get(ctx, item.Name); {
+	case err == nil:
+		return errkind.New(errkind.Exists, "already exists").On(t.kind, item.Name)
+	case !errkind.Is(err, errkind.NotFound):
+		return err
+	}
+	return tx.write(keyOf(t.kind, item.Name), r)
+}
+
+// Get returns an item. It fails with errkind.NotFound if there is none, and with errkind.Invalid if its JSON does not fit T.
+func (t *Table[T]) Get(ctx context.Context, name string) (Item[T], error) {
+	r, err := t.get(ctx, name)
+	if err != nil {
+		return Item[T]{}, err
+	}
+	return t.decode(r)
+}
+
+func (t *Table[T]) get(ctx context.Context, name string) (r *api.Resource, err error) {
+	if name == "" {
+		return nil, errkind.Field("name", "is empty").On(t.kind, "")
+	}
+	if tx := transactionIn(ctx); tx != nil {
+		r, err = tx.get(ctx, t.c, keyOf(t.kind, name))
+	} else {
+		r, _, err = lookUp(ctx, t.c, keyOf(t.kind, name))
+	}
+	if err == nil && r == nil {
+		err = t.notFound(name)
+	}
+	return r, err
+}
+
+func (t *Table[T]) notFound(name string) error {
+	return errkind.New(errkind.NotFound, "not found").On(t.kind, name)
+}
+
+// Update reads an item, lets fn change it, and writes it back. If the item has changed meanwhile, it does all of that again, until ctx
+// ends. If fn fails or changes nothing, nothing is written. Update fails with errkind.NotFound if there is no such item.
+//
+// If fn changes the value, fields of the stored JSON that T lacks are lost.
+func (t *Table[T]) Update(ctx context.Context, name string, fn func(*Item[T]) error) error {
+	return t.modify(ctx, name, func(stored *api.Resource) (*api.Resource, error) { return t.change(stored, fn) })
+}
+
+// Delete removes an item. It fails with errkind.NotFound if there is none.
+func (t *Table[T]) Delete(ctx context.Context, name string) error {
+	return t.modify(ctx, name, func(*api.Resource) (*api.Resource, error) { return nil, nil })
+}
+
+// modify replaces a resource with what fn returns, or removes it if that is nil.
+func (t *Table[T]) modify(ctx context.Context, name string, fn func(*api.Resource) (*api.Resource, error)) error {
+	if transactionIn(ctx) == nil {
+		return Atomically(ctx, t.c, func(ctx context.Context) error { return t.modify(ctx, name, fn) })
+	}
+	stored, err := t.get(ctx, name)
+	if err != nil {
+		return err
+	}
+	next, err := fn(stored)
+	if err != nil {
+		return err
+	}
+	return transactionIn(ctx).write(keyOf(t.kind, name), next)
+}
+
+// Renew starts the time to live of an item again. That creates no revision, and is no part of a transaction. It fails with errkind.NotFound
+// if the item has expired, and with errkind.Refused if it has no time to live.
+func (t *Table[T]) Renew(ctx context.Context, name string) error {
+	r, _, err := lookUp(latest(ctx), t.c, keyOf(t.kind, name))
+	if err != nil {
+		return err
+	}
+	if r == nil {
+		return t.notFound(name)
+	}
+	_, err = t.c.Expiry().Renew(ctx, &holdfast.RenewRequest{ID: r.ID})
+	if errkind.Is(err, errkind.NotFound) {
+		return t.notFound(name)
+	}
+	return err
+}
+
+// lookUp returns a resource, or nil if there is none, and the revision that was read.
+func lookUp(ctx context.Context, c *client.Client, k key) (*api.Resource, uint64, error) {
+	// Read reports the revision even if it finds nothing, which Get does not.
+	found, err := c.Objects().Read(ctx, &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{
+		{Op: &holdfast.ReadOperation_Get{Get: &holdfast.GetRequest{Kind: resources, ResourceKind: k.kind, Name: k.name}}},
+	}})
+	if err != nil {
+		return nil, 0, withoutRequestPath(err)
+	}
+	return found.Results[0].GetGet().GetObject().GetResource(), found.Revision, nil
+}
+
+// withoutRequestPath returns an error whose field is a path in an item, since callers have never seen the request.
+func withoutRequestPath(err error) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok {
+		return err
+	}
+	short := *e
+	short.Field = kinds.ResourceField(e.Field)
+	return &short
+}
