@@ -18,6 +18,7 @@ import (
 	"holdfast/cmd/ctl/member"
 	"holdfast/cmd/ctl/network"
 	"holdfast/cmd/ctl/node"
+	"holdfast/cmd/ctl/resource"
 	"holdfast/cmd/ctl/secret"
 	"holdfast/cmd/ctl/service"
 	"holdfast/cmd/ctl/stack"
@@ -48,6 +49,7 @@ func newRoot(env *command.Env) *cobra.Command {
 		member.New(env),
 		service.New(env),
 		network.New(env),
+		resource.New(env),
 		secret.New(env),
 		config.New(env),
 		context.New(env),

@@ -67,7 +67,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.DurationVar(&o.age, flagAge, 0, "delete changes that are older than this; 0 for no limit")
 	fs.DurationVar(&o.recent, flagRecent, 0, "keep changes that are younger than this, even if there are more revisions; 0 for the default, 1h")
 	fs.Uint64Var(&o.versions, flagVersions, 0, "number of earlier versions to keep of each object; 0 for the default, 100")
-	fs.StringVar(&o.versionBytes, flagSpecBytes, "", "total `SIZE` of the earlier versions to keep; 0 for the default, 64m")
+	fs.StringVar(&o.versionBytes, flagSpecBytes, "", "`SIZE` of the earlier versions to keep of each kind; 0 for the default, 64m")
 	fs.DurationVar(&o.removed, flagRemoved, 0, "how long to keep the versions of a removed object; 0 for the default, 720h")
 	fs.Uint64Var(&o.interval, flagInterval, 0, "number of raft log entries between snapshots; 0 for the default, 10,000")
 	fs.Uint64Var(&o.entries, flagEntries, 0, "number of raft log entries to keep after a snapshot; 0 for the default, 500")

@@ -1,14 +1,18 @@
 package watch
 
 import (
+	"cmp"
+	"fmt"
 	"strconv"
 	"strings"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
 	"holdfast/internal/id"
+	"holdfast/internal/jsonvalue"
 	"holdfast/internal/kinds"
 )
 
@@ -20,6 +24,7 @@ const nameWidth = 20
 type printer struct {
 	env      *command.Env
 	previous bool
+	differ   command.Differ
 	initial  []client.Event
 	rows     *cli.Stream // nil until the table was begun
 }
@@ -65,7 +70,10 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 	k, o := command.KindOf(ev.Kind), ev.Object.Value()
 	name, id := "", ""
 	if o != nil { // nil if this version does not know the kind
-		name, id = k.Name(o), o.GetID()
+		name, id = command.PrintedName(k, o), o.GetID()
+	}
+	if before := ev.Previous.GetResource(); before != nil && ev.Action == holdfast.Action_ACTION_REMOVE {
+		name = command.PrintedName(k, before) // that depends on the value, which a removed resource lacks
 	}
 	switch out.Format {
 	case cli.JSON:
@@ -81,9 +89,27 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 	if out.Fits() { // the name of a task ends with its ID, which would push the slot out
 		name = strings.TrimSuffix(name, "."+id)
 	}
-	return p.rows.Print([]string{
-		strconv.FormatUint(ev.Revision, 10), ev.Actor, command.ActionOf(ev), k.Noun, id, name, changed(k, o, ev), ev.Message,
-	})
+	what := changed(k, o, ev)
+	if r := ev.Object.GetResource(); jsonvalue.Is(r.GetPayload()) {
+		var err error
+		if what, err = p.changedValue(r, ev.Previous.GetResource()); err != nil {
+			return err
+		}
+	}
+	return p.rows.Print([]string{strconv.FormatUint(ev.Revision, 10), ev.Actor, command.ActionOf(ev), k.Noun, id, name, what, ev.Message})
+}
+
+// changedValue returns the text in the column CHANGED for a resource with JSON: the fields that differ, or the value of a new one.
+func (p *printer) changedValue(now, before *api.Resource) (string, error) {
+	if before == nil {
+		return command.ShortValue(now.Payload), nil
+	}
+	fields, err := p.differ.Fields(before, now)
+	var texts []string
+	for _, l := range command.FieldLines(fields) {
+		texts = append(texts, fmt.Sprintf("%s: %s → %s", l.Path, cmp.Or(l.Old, "(none)"), cmp.Or(l.New, "(none)")))
+	}
+	return command.Shorten(strings.Join(texts, ", ")), err
 }
 
 // changed returns a short text for the column CHANGED: whether the spec or the state was updated, and the new state.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
@@ -55,6 +56,8 @@ func run(ctx context.Context, env *command.Env, c *client.Client, o *options, ar
 	if o.previous && env.Printer().Format != cli.JSON {
 		return cli.Usagef("--previous requires -o json")
 	}
+	// Resources are shown with the fields that have changed.
+	opts.Previous = opts.Previous || len(opts.Kinds) == 0 || slices.Contains(opts.Kinds, holdfast.Kind_KIND_RESOURCE)
 	return command.Watch(ctx, env, c, opts, p.handle)
 }
 

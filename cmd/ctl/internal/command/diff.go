@@ -74,7 +74,8 @@ func runDiff(
 	}
 	var found *holdfast.DiffResponse
 	err := locate(ctx, c, k, args, func(id, name string) (err error) {
-		r.ID, r.Name = id, name
+		r.ID = id
+		r.ResourceKind, r.Name = kinds.SplitName(k.Number, name)
 		if !o.from.Given() && !o.status && hasStatus(k) {
 			if r.From, err = beforeLastSpec(ctx, c, k, &r); err != nil {
 				return err
@@ -102,11 +103,12 @@ type diff struct {
 
 // ObjectDiff is the difference of one object, as -o json prints it.
 type ObjectDiff struct {
-	Kind   string  `json:"kind"`
-	ID     string  `json:"id,omitempty"` // empty if the object does not exist yet
-	Name   string  `json:"name,omitempty"`
-	Action string  `json:"action"`
-	Fields []field `json:"fields,omitempty"`
+	Kind         string  `json:"kind"`
+	ID           string  `json:"id,omitempty"` // empty if the object does not exist yet
+	Name         string  `json:"name,omitempty"`
+	ResourceKind string  `json:"resourceKind,omitempty"`
+	Action       string  `json:"action"`
+	Fields       []field `json:"fields,omitempty"`
 }
 
 // field is one field that differs. Old and New are JSON, or empty if the field has no value there.
@@ -159,7 +161,7 @@ func PrintObjectDiffs(env *Env, objects []*holdfast.ObjectDiff, document func([]
 	all := make([]ObjectDiff, len(objects))
 	for i, o := range objects {
 		all[i] = ObjectDiff{
-			Kind: KindOf(o.Kind).Noun, ID: o.ID, Name: o.Name, Action: DiffWord(o.Action), Fields: fields(o.Fields),
+			Kind: KindOf(o.Kind).Noun, ID: o.ID, Name: o.Name, ResourceKind: o.ResourceKind, Action: DiffWord(o.Action), Fields: fields(o.Fields),
 		}
 	}
 	p := env.Printer()
@@ -168,8 +170,13 @@ func PrintObjectDiffs(env *Env, objects []*holdfast.ObjectDiff, document func([]
 		return p.JSON(document(all))
 	case cli.ID, cli.Name:
 		return cli.PrintList(p, cli.View[ObjectDiff]{
-			ID:   func(o ObjectDiff) string { return cmp.Or(o.ID, o.Name) },
-			Name: func(o ObjectDiff) string { return o.Name },
+			ID: func(o ObjectDiff) string { return cmp.Or(o.ID, o.Name) },
+			Name: func(o ObjectDiff) string {
+				if strings.Contains(o.Name, "/") { // commands would take its beginning for a kind
+					return kinds.QualifiedName(o.ResourceKind, o.Name)
+				}
+				return o.Name
+			},
 		}, all)
 	}
 	for _, o := range all {
@@ -182,9 +189,9 @@ func PrintObjectDiffs(env *Env, objects []*holdfast.ObjectDiff, document func([]
 
 // text returns a line for the object, followed by one for each field that differs.
 func (o ObjectDiff) text(p cli.Printer) string {
-	name := cmp.Or(o.Name, o.ID)
+	name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), o.ID)
 	if o.Name != "" && o.ID != "" {
-		name = fmt.Sprintf("%s (%s)", o.Name, o.ID)
+		name = fmt.Sprintf("%s (%s)", name, o.ID)
 	}
 	lines := []string{change(p, "", o.Action, fmt.Sprintf("%s %s %s", o.Kind, cli.Clean(name), o.Action))}
 	width, shown := 0, folded(o.Fields)
@@ -235,10 +242,10 @@ func (l FieldLine) values() string {
 
 func (f field) line() FieldLine {
 	value := func(v json.RawMessage) string {
-		switch string(v) {
-		case "": // the digest of a secret that is gone
+		switch isJSON := isBelow(f.Path, "value") || isBelow(f.Path, "status"); {
+		case len(v) == 0: // the digest of a secret that is gone
 			return "(unknown)"
-		case "null": // a variable without =
+		case string(v) == "null" && !isJSON: // a variable without =
 			return "(no value)"
 		}
 		return cli.Clean(string(v))

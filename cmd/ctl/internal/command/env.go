@@ -26,6 +26,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"holdfast/api"
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/apijson"
@@ -284,6 +285,9 @@ func encoder() func(any) ([]byte, error) {
 		c, err := converter()
 		if err != nil {
 			return nil, err
+		}
+		if r, isResource := v.(*api.Resource); isResource {
+			return encodeResource(r, func(rest *api.Resource) ([]byte, error) { return c.Marshal(rest) })
 		}
 		return c.Marshal(message)
 	}

@@ -53,9 +53,9 @@ func runHistory(
 ) error {
 	var found []*holdfast.Version
 	err := locate(ctx, c, k, args, func(id, name string) (err error) {
-		found, err = versions(ctx, c, &holdfast.HistoryRequest{
-			Kind: k.Number, ID: id, Name: name, NewestFirst: o.newest > 0, Fields: true,
-		}, o.newest, o.shown(env, k))
+		r := historyOf(k, id, name)
+		r.NewestFirst, r.Fields = o.newest > 0, true
+		found, err = versions(ctx, c, r, o.newest, o.shown(env, k))
 		if err == nil && len(found) == 0 {
 			err = errkind.New(errkind.NotFound, "not found, and not in the history either").On(k.Noun, id+name)
 		}
@@ -65,6 +65,13 @@ func runHistory(
 		return err
 	}
 	return printHistory(env, k, found)
+}
+
+// historyOf returns the request for the history of an object, by its ID or by what the user has given as its name.
+func historyOf(k *kinds.Kind, id, name string) *holdfast.HistoryRequest {
+	r := &holdfast.HistoryRequest{Kind: k.Number, ID: id}
+	r.ResourceKind, r.Name = kinds.SplitName(k.Number, name)
+	return r
 }
 
 // shown returns a function that reports whether a version is printed, and removes the fields that are not.

@@ -26,6 +26,9 @@ func exampleOf(k *kinds.Kind) string {
 	if k.Single {
 		return ""
 	}
+	if k.Number == holdfast.Kind_KIND_RESOURCE {
+		return "widget/a"
+	}
 	return "web"
 }
 

@@ -61,6 +61,9 @@ func names(ctx context.Context, c *client.Client, noun, prefix string) (found []
 	if err != nil {
 		return nil, err
 	}
+	if k.Number == holdfast.Kind_KIND_RESOURCE {
+		return resourceNames(ctx, c, prefix)
+	}
 	if prefix != "" {
 		r.Selector.NamePrefixes = []string{prefix}
 	}
@@ -69,6 +72,24 @@ func names(ctx context.Context, c *client.Client, noun, prefix string) (found []
 			return found, err
 		}
 		found = append(found, cmp.Or(k.Name(o), o.GetID()))
+	}
+	return found, nil
+}
+
+// resourceNames returns the names of resources in the form KIND/NAME.
+func resourceNames(ctx context.Context, c *client.Client, prefix string) (found []string, _ error) {
+	k, r := kinds.Resource(), &holdfast.ListRequest{KeysOnly: true}
+	if kind, name, hasKind := strings.Cut(prefix, "/"); hasKind {
+		r.Selector = holdfast.Selector{Where: kinds.OfResourceKind(kind, ""), NamePrefixes: []string{name}}
+	}
+	read := 0
+	for o, err := range Find(ctx, c, k, r) {
+		if read++; err != nil || read > maxNames {
+			return found, err
+		}
+		if name := FullName(k, o); strings.HasPrefix(name, prefix) {
+			found = append(found, name)
+		}
 	}
 	return found, nil
 }

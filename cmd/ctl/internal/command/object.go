@@ -43,7 +43,7 @@ func Nouns() []string {
 
 // ViewOf returns the columns that are printed for a kind.
 func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
-	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: k.Name, Wide: wideColumns(k)}
+	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: func(o kinds.Object) string { return PrintedName(k, o) }, Wide: wideColumns(k)}
 	for _, c := range k.Columns {
 		column := cli.Column[kinds.Object]{Title: c.Title, Value: c.Value}
 		switch {
@@ -52,9 +52,12 @@ func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 		case c.Title == "NAME" && k.Number == holdfast.Kind_KIND_TASK: // it ends with the ID, which has a column of its own
 			column.Brief = func(o kinds.Object) string { return strings.TrimSuffix(c.Value(o), "."+o.GetID()) }
 		case c.Title == "ID":
-			column.Optional = k.UniqueNames // commands take the name as well
+			column.Optional = k.UniqueNames || k.Number == holdfast.Kind_KIND_RESOURCE // commands take the name as well
 		}
 		v.Columns = append(v.Columns, column)
+	}
+	if k.Number == holdfast.Kind_KIND_RESOURCE {
+		v.Columns = append(v.Columns, resourceColumns()...)
 	}
 	return v
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,7 @@ func NewRestore(env *Env, k *kinds.Kind) *cobra.Command {
 		Short: "Bring back a removed " + k.Noun + ", or an earlier version",
 		Long: "Bring back a removed " + k.Noun + ", or an earlier version of one. A removed " + k.Noun + " gets its old ID back, so that references to\n" +
 			"it hold. \"ctl " + k.Noun + " history\" shows the versions.",
-		Example: "  ctl " + k.Noun + " restore web\n  ctl " + k.Noun + " restore web --version 3",
+		Example: fmt.Sprintf("  ctl %[1]s restore %[2]s\n  ctl %[1]s restore %[2]s --version 3", k.Noun, exampleOf(k)),
 		Args:    ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return RunRestore(ctx, env, c, k, r, confirm, args[0])
@@ -120,11 +121,15 @@ func findPast(ctx context.Context, c *client.Client, k *kinds.Kind, args []strin
 			id = byID
 			return nil
 		}
-		for v, err := range c.History(ctx, &holdfast.HistoryRequest{Kind: k.Number, ID: byID, Name: name, NewestFirst: true}) {
+		r := historyOf(k, byID, name)
+		r.NewestFirst = true
+		for v, err := range c.History(ctx, r) {
 			if err != nil {
 				return err
 			}
-			if v.Action == holdfast.Action_ACTION_REMOVE {
+			// A manager of an earlier release ignores the kind in the request.
+			isOfKind := r.ResourceKind == "" || strings.EqualFold(v.Object.GetResource().GetKind(), r.ResourceKind)
+			if v.Action == holdfast.Action_ACTION_REMOVE && isOfKind {
 				id = v.Object.Value().GetID()
 				return nil
 			}

@@ -20,13 +20,24 @@ func AddStatusFlag(fs *pflag.FlagSet, status *bool) {
 
 // hasStatus reports whether the objects of a kind have a spec, and other fields beside it. A task's spec never changes, so its status is
 // all there is to show.
-func hasStatus(k *kinds.Kind) bool { return !k.Passing && strings.HasPrefix(k.Annotations, "spec.") }
+func hasStatus(k *kinds.Kind) bool {
+	return !k.Passing && strings.HasPrefix(k.Annotations, "spec.") || k.Number == holdfast.Kind_KIND_RESOURCE
+}
 
 // SpecFields returns the changed fields that are not status.
 func SpecFields(k *kinds.Kind, changed []holdfast.FieldDiff) []holdfast.FieldDiff {
 	return slices.DeleteFunc(slices.Clone(changed), func(f holdfast.FieldDiff) bool {
-		return hasStatus(k) && f.Path != "spec" && !strings.HasPrefix(f.Path, "spec.")
+		if k.Number == holdfast.Kind_KIND_RESOURCE { // it has no field named spec
+			return isBelow(f.Path, "status")
+		}
+		return hasStatus(k) && !isBelow(f.Path, "spec")
 	})
+}
+
+// isBelow reports whether a path is that of a top-level field, or of a part of it.
+func isBelow(path, field string) bool {
+	rest, ok := strings.CutPrefix(path, field)
+	return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
 // OnlyStatus reports whether an update has left the spec alone.
@@ -48,7 +59,8 @@ func DropStatus(r *holdfast.DiffRequest, found *holdfast.DiffResponse) {
 // beforeLastSpec returns the revision before the last change of an object's spec, up to the end of a comparison. It returns 0, which leaves
 // the choice to the manager, if the history has no such change.
 func beforeLastSpec(ctx context.Context, c *client.Client, k *kinds.Kind, r *holdfast.DiffRequest) (uint64, error) {
-	for v, err := range c.History(ctx, &holdfast.HistoryRequest{Kind: r.Kind, ID: r.ID, Name: r.Name, NewestFirst: true, Fields: true}) {
+	request := &holdfast.HistoryRequest{Kind: r.Kind, ID: r.ID, ResourceKind: r.ResourceKind, Name: r.Name, NewestFirst: true, Fields: true}
+	for v, err := range c.History(ctx, request) {
 		if errkind.Is(err, errkind.NotFound) { // the comparison says that, too
 			break
 		} else if err != nil {

@@ -37,7 +37,8 @@ type diff struct {
 
 func diffsOf(objects []*holdfast.ObjectDiff) (all []diff) {
 	for _, o := range objects {
-		all = append(all, diff{command.KindOf(o.Kind).Noun, cmp.Or(o.Name, o.ID), command.DiffWord(o.Action), command.FieldLines(o.Fields)})
+		name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), o.ID)
+		all = append(all, diff{command.KindOf(o.Kind).Noun, name, command.DiffWord(o.Action), command.FieldLines(o.Fields)})
 	}
 	return all
 }
@@ -56,7 +57,7 @@ func entryOf(v *holdfast.Version) entry {
 		return e
 	}
 	e.Key += "-" + k.Noun + "-" + o.GetID()
-	e.Object = link{cmp.Or(k.Name(o), o.GetID()), address("changes", "kind", k.Noun, "id", o.GetID())}
+	e.Object = link{cmp.Or(command.FullName(k, o), o.GetID()), address("changes", "kind", k.Noun, "id", o.GetID())}
 	if s := v.Object.GetService(); s != nil && v.Action != holdfast.Action_ACTION_UPDATE {
 		e.Image = imageOf(&s.Spec.Task)
 	}

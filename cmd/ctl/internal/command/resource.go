@@ -1,0 +1,96 @@
+package command
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/internal/cli"
+	"holdfast/internal/jsonvalue"
+	"holdfast/internal/kinds"
+)
+
+// maxShownValue is the number of characters of a resource's JSON that a table shows.
+const maxShownValue = 120
+
+// FullName returns the name of an object for people: KIND/NAME for a resource.
+func FullName(k *kinds.Kind, o kinds.Object) string {
+	return kinds.QualifiedName(kinds.ResourceKind(o), k.Name(o))
+}
+
+// PrintedName returns what -o name prints for an object. That is KIND/NAME for a resource, unless an earlier release could have stored it:
+// scripts may rely on the plain name of those.
+func PrintedName(k *kinds.Kind, o kinds.Object) string {
+	if r, ok := o.(*api.Resource); ok && (jsonvalue.Is(r.Payload) || strings.Contains(r.Annotations.Name, "/")) {
+		return FullName(k, o)
+	}
+	return k.Name(o)
+}
+
+// resourceColumns returns the columns that lists of resources have after their kind.
+func resourceColumns() []cli.Column[kinds.Object] {
+	ttl := func(r *api.Resource) string {
+		if r.TTL == nil {
+			return ""
+		}
+		return kinds.TTL(r).String()
+	}
+	return []cli.Column[kinds.Object]{
+		{Title: "TTL", Value: of(ttl), Fit: cli.Fit{Optional: true}},
+		{Title: "VALUE", Value: of(func(r *api.Resource) string { return ShortValue(r.Payload) })},
+		{Title: "STATUS", Value: of(func(r *api.Resource) string { return ShortValue(r.Status) })},
+	}
+}
+
+// ShortValue returns the beginning of a resource's value or status, on one line.
+func ShortValue(a *types.Any) string {
+	if a == nil {
+		return ""
+	}
+	compact, ok := compactJSON(a)
+	if !ok {
+		return fmt.Sprintf("(%d bytes)", len(a.Value))
+	}
+	return Shorten(string(compact))
+}
+
+// Shorten cuts JSON to a length that suits a table.
+func Shorten(text string) string { return cli.Cut(text, maxShownValue) }
+
+// compactJSON returns the JSON in an Any without spacing. ok is false if it holds something else.
+func compactJSON(a *types.Any) (compact json.RawMessage, ok bool) {
+	if !jsonvalue.Is(a) {
+		return nil, false
+	}
+	var b bytes.Buffer
+	err := json.Compact(&b, a.Value)
+	return b.Bytes(), err == nil
+}
+
+// encodeResource returns a resource as JSON in which its own JSON is readable, in the fields value and status. encode would print that in
+// base64.
+func encodeResource(r *api.Resource, encode func(*api.Resource) ([]byte, error)) ([]byte, error) {
+	rest := *r
+	var members [][]byte
+	for _, part := range []struct {
+		name  string
+		field **types.Any
+	}{{"value", &rest.Payload}, {"status", &rest.Status}} {
+		if compact, ok := compactJSON(*part.field); ok {
+			members, *part.field = append(members, fmt.Appendf(nil, "%q:%s", part.name, compact)), nil
+		}
+	}
+	data, err := encode(&rest)
+	if err != nil {
+		return nil, err
+	}
+	if others := data[1 : len(data)-1]; len(others) > 0 { // what is between the braces
+		members = slices.Insert(members, 0, others)
+	}
+	return fmt.Appendf(nil, "{%s}", bytes.Join(members, []byte(","))), nil
+}

@@ -1,0 +1,198 @@
+// Package manifest reads the JSON and YAML files of ctl resource apply.
+//
+//	resources, err := manifest.Parse("widgets.yml", text)
+//
+// Values keep what the user has written: numbers keep all digits, and dates and words such as "no" remain text.
+package manifest
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/internal/jsonvalue"
+	"holdfast/internal/kinds"
+	"holdfast/internal/spelling"
+)
+
+// Resource is a resource in a file.
+type Resource struct {
+	*api.Resource
+	Position string // such as "widgets.yml:12"
+}
+
+// FullName returns KIND/NAME.
+func (r Resource) FullName() string { return kinds.QualifiedName(r.Kind, r.Annotations.Name) }
+
+// document is what a file says about one resource, in the form that jsonvalue.Decode returns.
+type document struct {
+	tree any
+	line int
+}
+
+// lineError is an error in a line of a file.
+type lineError struct {
+	line int
+	text string
+}
+
+func (e lineError) Error() string { return e.text }
+
+func errorAt(line int, format string, args ...any) error {
+	return lineError{line, fmt.Sprintf(format, args...)}
+}
+
+// maxDepth leaves room for the levels around a value, so that the managers' limit for the value is the one that users meet.
+const maxDepth = jsonvalue.MaxDepth + 2
+
+func errTooDeep(line int) error {
+	return errorAt(line, "the value is nested more than %d levels deep", jsonvalue.MaxDepth)
+}
+
+// Parse returns the resources in the text of a file. Errors begin with the file's name.
+func Parse(file, text string) ([]Resource, error) {
+	read := readYAML
+	if isJSON(text) {
+		read = readJSON
+	}
+	documents, err := read(text)
+	if e, ok := errors.AsType[lineError](err); ok {
+		return nil, fmt.Errorf("%s:%d: %w", file, e.line, err)
+	} else if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	if len(documents) == 0 {
+		return nil, fmt.Errorf("%s: it has no resources", file)
+	}
+	all := make([]Resource, len(documents))
+	for i, d := range documents {
+		all[i].Position = fmt.Sprintf("%s:%d", file, d.line)
+		if all[i].Resource, err = resourceOf(d.tree); err != nil {
+			return nil, fmt.Errorf("%s: %w", all[i].Position, err)
+		}
+	}
+	return all, nil
+}
+
+// CheckUnique fails if a resource is given twice.
+func CheckUnique(all []Resource) error {
+	first := map[string]string{}
+	for _, r := range all {
+		key := strings.ToLower(r.FullName())
+		if position, seen := first[key]; seen {
+			return fmt.Errorf("%s: %s is also given at %s", r.Position, r.FullName(), position)
+		}
+		first[key] = r.Position
+	}
+	return nil
+}
+
+func resourceOf(tree any) (*api.Resource, error) {
+	fields, ok := tree.(map[string]any)
+	if !ok {
+		return nil, errors.New("a resource must be an object with the fields kind, name and value")
+	}
+	r := &api.Resource{}
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if err := setField(r, key, fields[key]); err != nil {
+			return nil, fmt.Errorf("%s: %w", key, err)
+		}
+	}
+	switch {
+	case fields["annotations"] != nil && (fields["name"] != nil || fields["labels"] != nil):
+		return nil, errors.New("annotations cannot be used together with name or labels")
+	case r.Kind == "":
+		return nil, errors.New("kind is missing")
+	case r.Annotations.Name == "":
+		return nil, errors.New("name is missing")
+	case r.Payload == nil:
+		return nil, errors.New("value is missing; write {} for an empty one")
+	}
+	return r, nil
+}
+
+func setField(r *api.Resource, key string, value any) (err error) {
+	switch key {
+	case "kind":
+		r.Kind, err = textOf(value)
+	case "name":
+		r.Annotations.Name, err = textOf(value)
+	case "labels":
+		r.Annotations.Labels, err = labelsOf(value)
+	case "ttl":
+		r.TTL, err = ttlOf(value)
+	case "value":
+		r.Payload = jsonvalue.Wrap(jsonvalue.Encode(value))
+	case "status":
+		r.Status = jsonvalue.Wrap(jsonvalue.Encode(value))
+	case "annotations": // this field, id and meta are in the output of inspect
+		err = setAnnotations(r, value)
+	case "id", "meta":
+	default:
+		known := []string{"kind", "name", "labels", "ttl", "value", "status"}
+		return fmt.Errorf("unknown field; %s", cmp.Or(spelling.DidYouMean(key, known), "a resource has "+strings.Join(known, ", ")))
+	}
+	return err
+}
+
+func setAnnotations(r *api.Resource, value any) error {
+	fields, ok := value.(map[string]any)
+	if !ok {
+		return errors.New("must be an object with a name and labels")
+	}
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if key != "name" && key != "labels" {
+			return fmt.Errorf("%s: only name and labels can be applied", key)
+		}
+		if err := setField(r, key, fields[key]); err != nil {
+			return fmt.Errorf("%s: %w", key, err)
+		}
+	}
+	return nil
+}
+
+// textOf returns a single value as text, since users do not quote names and labels such as 42 or true.
+func textOf(value any) (string, error) {
+	switch v := value.(type) {
+	case nil:
+		return "", nil
+	case string, json.Number, bool:
+		return fmt.Sprint(v), nil
+	}
+	return "", errors.New("must be text")
+}
+
+func labelsOf(value any) (map[string]string, error) {
+	given, ok := value.(map[string]any)
+	if !ok && value != nil {
+		return nil, errors.New("must be an object, such as {tier: front}")
+	}
+	labels := make(map[string]string, len(given))
+	for _, key := range slices.Sorted(maps.Keys(given)) {
+		var err error
+		if labels[key], err = textOf(given[key]); err != nil {
+			return nil, fmt.Errorf("%s: %w", key, err)
+		}
+	}
+	return labels, nil
+}
+
+func ttlOf(value any) (*types.Duration, error) {
+	text, err := textOf(value)
+	if err != nil || value == nil {
+		return nil, err
+	}
+	ttl, err := time.ParseDuration(text)
+	if err != nil {
+		return nil, fmt.Errorf("%q is not a duration with a unit, such as 90s or 12h", text)
+	}
+	return types.DurationProto(ttl), nil
+}

@@ -1,0 +1,161 @@
+package resource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/manifest"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+	"holdfast/internal/textfile"
+)
+
+type applyOptions struct {
+	files  []string
+	dryRun bool
+}
+
+func newApply(env *command.Env) *cobra.Command {
+	o := &applyOptions{}
+	cmd := &cobra.Command{
+		Use:   "apply -f FILE [flags]",
+		Short: "Create or update resources from files, in one transaction",
+		Long: `Create or update resources from JSON or YAML files, in one transaction.
+
+A file holds one resource, a list of them, or several documents. Each resource has a kind, a name
+and a value, and may have labels, a time to live and a status:
+
+  kind: widget
+  name: a
+  labels: {tier: front}
+  ttl: 90s
+  value: {color: red}
+
+The file replaces the value, the labels and the time to live. The status stays unless the file has
+one. The extension for a kind is created if there is none. The output of "ctl resource inspect" is
+accepted, too.`,
+		Example: "  ctl resource apply -f widgets.yml --dry-run\n  ctl resource apply -f widgets.yml -m 'paint them red'",
+		Args:    command.NoArgs,
+	}
+	cmd.Flags().StringArrayVarP(&o.files, "file", "f", nil, "JSON or YAML `FILE`, or - for standard input; may be repeated")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the resources and print what would change, but change nothing")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		wanted, err := o.read(env) // before --timeout begins, since standard input may be slow
+		if err != nil {
+			return err
+		}
+		return env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
+			return runApply(ctx, env, c, wanted, o.dryRun)
+		})(cmd, args)
+	}
+	return cmd
+}
+
+// read returns the resources in all files.
+func (o *applyOptions) read(env *command.Env) (all []manifest.Resource, err error) {
+	if len(o.files) == 0 {
+		return nil, cli.Usagef("--file is required")
+	}
+	for _, name := range o.files {
+		var text string
+		if name == "-" {
+			name = "standard input"
+			text, err = textfile.ReadFrom(env.Streams.In)
+		} else {
+			text, err = textfile.Read(name)
+		}
+		if err != nil {
+			return nil, err
+		}
+		found, err := manifest.Parse(name, text)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	return all, manifest.CheckUnique(all)
+}
+
+func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []manifest.Resource, dryRun bool) error {
+	p, err := command.Retry(func() (*plan, error) {
+		p, err := newPlan(ctx, c, wanted)
+		if err != nil {
+			return nil, err
+		}
+		return p, p.commit(ctx, c, dryRun)
+	})
+	if err != nil {
+		return err
+	}
+	if len(p.steps) == 0 {
+		env.Notef("nothing to change")
+	}
+	diffs, err := p.diffs()
+	if err != nil {
+		return err
+	}
+	return command.PrintObjectDiffs(env, diffs, func(all []command.ObjectDiff) any {
+		return applied{Revision: p.revision, DryRun: dryRun, Objects: all}
+	})
+}
+
+// applied is the output of apply with -o json.
+type applied struct {
+	Revision uint64               `json:"revision,string"` // of the transaction or, if there was none, the one that was read
+	DryRun   bool                 `json:"dryRun,omitempty"`
+	Objects  []command.ObjectDiff `json:"objects"`
+}
+
+// commit runs the plan as one transaction.
+func (p *plan) commit(ctx context.Context, c *client.Client, dryRun bool) error {
+	if len(p.steps) == 0 {
+		return nil
+	}
+	request := &holdfast.TxnRequest{Preconditions: p.preconditions, KeysOnly: true}
+	for _, s := range p.steps {
+		request.Operations = append(request.Operations, s.operation())
+	}
+	if dryRun {
+		request.Operations = append(request.Operations, &holdfast.Operation{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}})
+	}
+	reply, err := c.Objects().Txn(ctx, request)
+	if err != nil || dryRun {
+		return p.located(err)
+	}
+	p.revision = reply.Revision
+	for i, o := range reply.Objects {
+		p.steps[i].after.SetID(o.Value().GetID())
+	}
+	return nil
+}
+
+// located returns an error about an operation as one about the resource in the user's file.
+func (p *plan) located(err error) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok {
+		return err
+	}
+	at := *e
+	for i, s := range p.steps {
+		if !strings.HasPrefix(e.Field, fmt.Sprintf("operations[%d]", i)) {
+			continue
+		}
+		if at.Field = kinds.ResourceField(e.Field); kinds.ResourceKind(s.after) == "" {
+			at.Field = "kind" // the extension has its name from there
+		}
+		at.Object, at.ID = s.source.Position+":", s.source.FullName()
+		return &at
+	}
+	if e.Field == "operations" || e.Field == "preconditions" {
+		at.Field, at.Msg = "", "the files are too large for one transaction: it "+strings.TrimPrefix(e.Msg, "the request ")
+	}
+	return &at
+}
