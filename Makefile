@@ -156,6 +156,12 @@ demo: build ## Start a cluster, serve a web page from a container, and kill the 
 docker-clients: ## Let three versions of the docker CLI, and Traefik, drive a cluster.
 	@./scripts/test docker-clients
 
+# The module is not in MODULES, because Kubernetes takes minutes to compile on a new machine.
+.PHONY: kubernetes
+kubernetes: $(TOOLS)/golangci-lint ## Run Kubernetes' storage tests through a follower, for about three minutes, and lint their module.
+	@./scripts/test kubernetes
+	GOGC=400 ./scripts/lint $(TOOLS)/golangci-lint test/kubernetes
+
 .PHONY: soak
 soak: ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each, and those with engines on 20.10, too.
 	@SOAK=$(SOAK) ./scripts/test soak
