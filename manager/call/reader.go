@@ -44,8 +44,8 @@ func (r Reader) Read(ctx context.Context) (store.ReadTx, error) {
 // operators need the history most when the cluster has lost its quorum.
 func (r Reader) at(ctx context.Context, revision uint64) (store.ReadTx, error) {
 	err := r.Node.ReadIndex(ctx)
-	isApplied := revision <= r.Store.Root().Revision()
-	if err == nil || isApplied && errkind.Is(err, errkind.NoLeader) {
+	isLeaderless := errkind.Is(err, errkind.NoLeader) && r.Node.Leader() == 0
+	if err == nil || isLeaderless && revision <= r.Store.Root().Revision() {
 		return r.Store.At(revision)
 	}
 	return nil, err

@@ -310,21 +310,38 @@ func (c *client) readAt(ctx context.Context, to uint64, op Op, f wire.Freshness)
 	return a
 }
 
-// readPast reads a past revision.
+// readPast reads a past revision, the newest one that the client has seen, or one that does not exist.
 func (c *client) readPast(ctx context.Context, op Op) {
 	if c.seen == 0 {
 		return
 	}
+	switch c.rng.IntN(4) {
+	case 0:
+		c.readRevision(ctx, op, c.seen)
+	case 1:
+		c.readRevision(ctx, op, c.seen+1_000_000)
+	default:
+		c.readRevision(ctx, op, c.seen-min(c.seen-1, uint64(c.rng.IntN(30))))
+	}
+}
+
+// readRevision reads a key at exactly one revision.
+func (c *client) readRevision(ctx context.Context, op Op, revision uint64) {
 	op.Verb = Get
-	f := wire.Freshness{Mode: wire.At, Revision: c.seen - min(c.seen-1, uint64(c.rng.IntN(30)))}
-	a := c.ask(ctx, methodRead, op, metadata.Pairs(wire.Read, f.String()))
+	seen, compacted := c.seen, c.truth.compacted
+	a := c.ask(ctx, methodRead, op, metadata.Pairs(wire.Read, wire.Freshness{Mode: wire.At, Revision: revision}.String()))
 	c.stats.Ops++
+	isOutOfRange := errkind.Is(a.err, errkind.OutOfRange)
 	switch {
-	case a.err == nil && a.reply.Revision != f.Revision:
-		c.fail("reads are as fresh as asked for", "a read at %d shows %d", f.Revision, a.reply.Revision)
+	case a.err == nil && a.reply.Revision != revision:
+		c.fail("reads are as fresh as asked for", "a read at %d shows %d", revision, a.reply.Revision)
+	case a.err == nil && revision < compacted && !a.reply.Leaderless:
+		c.fail("real time is kept", "a read at %d succeeds after a compaction to %d was acknowledged", revision, compacted)
 	case a.err == nil:
-		c.truth.checkRead("a read of the past", keyID(op.Key), f.Revision, a.reply.Seen[0])
-	case !mayBeDone(a.err) && !notDone(a.err) && !errkind.Is(a.err, errkind.OutOfRange):
+		c.truth.checkRead("a read of the past", keyID(op.Key), revision, a.reply.Seen[0])
+	case isOutOfRange && details(a.err).Now < revision && revision <= seen:
+		c.fail("real time is kept", "revision %d is refused as a future one, but the client had seen revision %d", revision, seen)
+	case !mayBeDone(a.err) && !notDone(a.err) && !isOutOfRange:
 		c.fail("errors are of known kinds", "%+v: %v", op, a.err)
 	}
 }

@@ -275,6 +275,8 @@ func (o *operator) changeCluster(ctx context.Context) {
 		}
 		if op.Verb == Compact && a.err == nil {
 			o.stats.Compactions++
+			o.truth.compacted = max(o.truth.compacted, a.reply.Revision)
+			o.readRevision(ctx, Op{ID: op.ID}, max(2, a.reply.Revision)-1)
 		}
 		if a.err == nil || !notDone(a.err) {
 			return

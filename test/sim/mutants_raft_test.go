@@ -236,4 +236,22 @@ var callMutants = []mutant{
 			New:  `return r.Store.Root().Revision() >= fresh.Revision || planted.Has("min-read")`,
 		}},
 	},
+	{
+		name: "at-read", seed: 1,
+		wrong: "a read at a revision is answered before the member has caught up",
+		edits: []testcluster.Edit{{
+			File: "manager/call/reader.go",
+			Old:  "	err := r.Node.ReadIndex(ctx)\n	isLeaderless",
+			New: `
+			if planted.Has("at-read") {
+				return r.Store.At(revision)
+			}
+			if planted.Has("at-compacted") && revision <= r.Store.Root().Revision() {
+				return r.Store.At(revision)
+			}
+			err := r.Node.ReadIndex(ctx)
+			isLeaderless`,
+		}},
+	},
+	{name: "at-compacted", seed: 1, wrong: "a read at a revision that the member has does not look for a compaction"}, // planted with at-read
 }

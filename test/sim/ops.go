@@ -57,6 +57,8 @@ type Reply struct {
 	Member   uint64 `json:",omitempty"`
 	Seen     []Seen `json:",omitempty"`
 	Log      []Line `json:",omitempty"`
+	// Leaderless is set if the member that answered a read knew no leader.
+	Leaderless bool `json:",omitempty"`
 }
 
 // Line is a revision in the change log, as a watcher sees it.
@@ -212,7 +214,7 @@ func (p *process) join(ctx context.Context, op Op) (any, error) {
 
 // read does a reading operation.
 func (p *process) read(op Op, tx store.ReadTx) *Reply {
-	reply := &Reply{Revision: tx.Revision()}
+	reply := &Reply{Revision: tx.Revision(), Leaderless: p.node.Leader() == 0}
 	if op.Verb == Balances {
 		for i := range accounts {
 			reply.Seen = append(reply.Seen, p.truth.kinds[i].get(tx, accountID(i)))

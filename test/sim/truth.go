@@ -35,6 +35,7 @@ type truth struct {
 	leftovers  map[string]bool     // IDs of transactions that must be refused
 	removed    map[uint64]bool     // raft IDs of removed members
 	newestSeen uint64              // newest revision that any client has seen in an answer
+	compacted  uint64              // highest floor that a compaction was acknowledged with
 }
 
 type entrySeen struct {
