@@ -83,6 +83,9 @@ func (l *call) run(ctx context.Context, do func(context.Context, *endpoint) erro
 			return nil
 		}
 		if !l.canRetry(ctx, e, err, sent) {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				l.c.avoid(e)
+			}
 			return l.finalError(ctx, err, sent)
 		}
 		if l.onRetry != nil {

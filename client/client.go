@@ -11,7 +11,7 @@
 // each service. Every call, whichever service it is for:
 //
 //   - tries the next endpoint when one cannot be reached or has no leader, and then stays with the
-//     endpoint that answered;
+//     endpoint that answered, until a call reaches its deadline there;
 //   - sends a write with a request ID, and the same ID with each retry. If the answer to a write was
 //     lost, the retry returns the first outcome, and the write is not done twice;
 //   - fails with errkind.UnknownOutcome, without another retry, when two managers were lost while they
@@ -238,3 +238,10 @@ func (c *Client) expecting(ctx context.Context) context.Context {
 
 // prefer makes e the endpoint that calls try first.
 func (c *Client) prefer(e *endpoint) { c.preferred.Store(int64(slices.Index(c.endpoints, e))) }
+
+// avoid makes calls try the endpoint after e first. A manager that hangs keeps its connection for 15 seconds, and calls with a shorter
+// deadline would all end there.
+func (c *Client) avoid(e *endpoint) {
+	i := slices.Index(c.endpoints, e)
+	c.preferred.CompareAndSwap(int64(i), int64((i+1)%len(c.endpoints)))
+}

@@ -273,6 +273,7 @@ func TestFinalErrors(t *testing.T) {
 }
 
 // A call that hangs ends with its context, and the error says whether a write may have been done.
+// The next call begins at the next manager.
 func TestHangingCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
@@ -287,7 +288,7 @@ func TestHangingCall(t *testing.T) {
 		ctx, cancel = context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err = c.Control().ListServices(ctx, &api.ListServicesRequest{})
-		if !errkind.Is(err, errkind.DeadlineReached) || !strings.Contains(err.Error(), "no answer in time; gave up after 2s: unix:///a") {
+		if !errkind.Is(err, errkind.DeadlineReached) || !strings.Contains(err.Error(), "no answer in time; gave up after 2s: unix:///b") {
 			t.Errorf("read: %v", err)
 		}
 		ctx, cancel = context.WithCancel(t.Context())

@@ -88,8 +88,8 @@ func isManager(o *holdfast.Object) bool { return o.GetNode().GetManagerStatus() 
 func isFormer(o *holdfast.Object) bool { return kinds.IsFormerManager(o.GetNode()) }
 
 func ambiguous(found []*holdfast.Object) *errkind.Error {
-	first := found[0].GetResource()
-	ofSeveralKinds := slices.ContainsFunc(found, func(o *holdfast.Object) bool { return !strings.EqualFold(o.GetResource().GetKind(), first.GetKind()) })
+	kind := found[0].GetResource().GetKind()
+	ofSeveralKinds := slices.ContainsFunc(found, func(o *holdfast.Object) bool { return !strings.EqualFold(o.GetResource().GetKind(), kind) })
 	hint := "use the full ID, or more of it"
 	var candidates []string
 	for _, o := range found[:min(len(found), maxListed)] {
