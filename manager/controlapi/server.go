@@ -29,13 +29,15 @@ type Server struct {
 	reader   query.Reader
 	down     downNodes
 	replicas replicaCounts
-	orders   query.Orders
+	orders   *query.Orders
 }
 
 var _ api.ControlServer = (*Server)(nil)
 
 // New returns a server that writes to s and reads from r.
-func New(s Store, r query.Reader) *Server { return &Server{store: s, reader: r} }
+func New(s Store, r query.Reader) *Server {
+	return &Server{store: s, reader: r, orders: &query.Orders{}}
+}
 
 // get returns the object with an ID, redacted for clients.
 func get[T kinds.Typed[T]](ctx context.Context, s *Server, t *store.Table[T], id string) (T, error) {
@@ -205,7 +207,7 @@ func list[T kinds.Typed[T]](
 
 // listIn returns the page that begins after an ID.
 func listIn[T kinds.Typed[T]](s *Server, tx store.ReadTx, after string, req paging, f query.Filter) (page[T], error) {
-	l := query.List{Filter: f, After: after, Orders: &s.orders, Selection: selection{req}}
+	l := query.List{Filter: f, After: after, Orders: s.orders, Selection: selection{req}}
 	found, remaining, err := l.Page(tx, int(req.GetLimit()))
 	if err != nil {
 		return page[T]{}, err

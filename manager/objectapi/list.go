@@ -84,11 +84,13 @@ func (s *Server) specsThen(ctx context.Context, k *store.AnyTable, compacted err
 }
 
 // listOf returns the query for a request.
-func (s *Server) listOf(k *store.AnyTable, r *holdfast.ListRequest, after string) (query.List, error) {
+func (s *Server) listOf(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after string) (query.List, error) {
 	f, err := query.Select(k, "selector", &r.Selector)
 	l := query.List{Filter: f, Sort: r.Sort, Descending: r.Descending, Start: r.StartName, After: after}
-	if after != "" && !r.Specs { // a view of specs shows other objects than the revision did, and they change when versions are dropped
-		l.Orders, l.Selection = &s.orders, &holdfast.ListRequest{Selector: r.Selector, Sort: r.Sort, Descending: r.Descending, StartName: r.StartName}
+	// Below the floor, a view has only the specs that are still kept, so its order may not be that of the revision.
+	if log, ok := store.LogOf(tx); after != "" && ok && tx.Revision() >= log.Floor() {
+		l.Orders = &s.orders
+		l.Selection = &holdfast.ListRequest{Selector: r.Selector, Sort: r.Sort, Descending: r.Descending, StartName: r.StartName}
 	}
 	return l, err
 }
@@ -96,7 +98,7 @@ func (s *Server) listOf(k *store.AnyTable, r *holdfast.ListRequest, after string
 // page returns one page of a list, and the size of its objects.
 func (s *Server) page(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after string,
 ) (resp *holdfast.ListResponse, bytes int, err error) {
-	list, err := s.listOf(k, r, after)
+	list, err := s.listOf(tx, k, r, after)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -136,7 +138,7 @@ func (s *Server) Scan(r *holdfast.ListRequest, stream grpc.ServerStreamingServer
 		}
 		return stream.Send(resp)
 	}
-	list, err := s.listOf(k, r, after)
+	list, err := s.listOf(tx, k, r, after)
 	if err != nil {
 		return err
 	}

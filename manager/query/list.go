@@ -113,8 +113,9 @@ func (l *List) items(tx store.ReadTx) (iter.Seq[item], error) {
 
 // candidates returns the objects that the best index finds. They include all objects of the list.
 func (l *List) candidates(tx store.ReadTx) (iter.Seq[state.Object], error) {
-	if l.names.Kind != "" {
-		return l.nameRange().Objects(tx), nil
+	// For a whole kind, the index of kinds is faster, since it has the objects in the order in which they are stored.
+	if r := l.nameRange(); r.Kind != "" && r.Prefix+r.From != "" {
+		return r.Objects(tx), nil
 	}
 	if err := l.Table.Check(l.By); err != nil {
 		return nil, err

@@ -2,13 +2,14 @@ package store_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log"
+	"strings"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/id"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -43,7 +44,9 @@ func check(err error) {
 func Example() {
 	node := &alone{}
 	s, err := store.New(store.Options{
-		ClusterID: "example", Proposer: node, Clock: time.Now, NewID: id.New, NewTxnID: func() []byte { return []byte(id.New()[:16]) },
+		ClusterID: "example", Proposer: node, Clock: time.Now,
+		NewID:    func() string { return strings.ToLower(rand.Text()[:25]) },
+		NewTxnID: func() []byte { return []byte(rand.Text()[:16]) },
 	})
 	check(err)
 	node.store = s

@@ -19,8 +19,8 @@ import (
 // versions has the earlier specs of objects: each object as it was before its spec was replaced, or before it was removed. They are
 // part of the root, apart from the change log: changes of a status add nothing, and displace nothing.
 //
-// Each version is there under two or three keys: by its object and number, by its budget and age and, if the object was removed, by the age of
-// the removal.
+// Each version is there under two or three keys: by its object and number, by its budget and age and, if the object was removed, by
+// the age of the removal.
 type versions struct {
 	byKey *btree.Map[string, kept]
 	count int

@@ -1,0 +1,185 @@
+package expiry_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/manager/internal/expiry"
+	"holdfast/manager/leader"
+	"holdfast/manager/state/store"
+	"holdfast/manager/state/store/storetest"
+)
+
+const ttl = 10 * time.Second
+
+// fixture is a leader whose task runs, with the resource "a".
+type fixture struct {
+	*storetest.Script
+	t      *testing.T
+	server *expiry.Server
+	start  time.Time
+}
+
+func run(t *testing.T, test func(*fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		// The store's clock does not follow the test's time, since no wall clock may matter.
+		f := &fixture{Script: storetest.NewLeader(t, "m", store.Options{}).Auto(true), t: t, start: time.Now()}
+		f.server = expiry.New(f.Store)
+		f.create("a")
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { leader.Run(ctx, f.Store, slog.New(slog.DiscardHandler), f.server) })
+		defer running.Wait()
+		defer cancel()
+		test(f)
+	})
+}
+
+func (f *fixture) write(fn func(*store.Tx) error) {
+	f.t.Helper()
+	if _, err := f.Store.Update(f.t.Context(), fn); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *fixture) create(id string) {
+	f.write(func(tx *store.Tx) error {
+		_, err := store.Resources.Create(tx, &api.Resource{ID: id, TTL: types.DurationProto(ttl)})
+		return err
+	})
+}
+
+func (f *fixture) change(fn func(*api.Resource)) {
+	f.write(func(tx *store.Tx) error {
+		r := store.Resources.Get(tx, "a").Copy()
+		fn(r)
+		_, err := store.Resources.Update(tx, r)
+		return err
+	})
+}
+
+func (f *fixture) remove() {
+	f.write(func(tx *store.Tx) error { _, err := store.Resources.Delete(tx, "a"); return err })
+}
+
+func (f *fixture) renew() error {
+	_, err := f.server.Renew(f.t.Context(), &holdfast.RenewRequest{ID: "a"})
+	return err
+}
+
+// lifetime returns when "a" expires, or a time of more than an hour if it does not.
+func (f *fixture) lifetime() time.Duration {
+	for synctest.Wait(); store.Resources.Get(f.Store.Root(), "a") != nil && time.Since(f.start) < time.Hour; synctest.Wait() {
+		time.Sleep(time.Second)
+	}
+	return time.Since(f.start)
+}
+
+func TestLifetime(t *testing.T) {
+	const at = 6 * time.Second
+	for name, c := range map[string]struct {
+		event func(*fixture)
+		want  time.Duration
+	}{
+		"nothing":       {func(*fixture) {}, ttl},
+		"status":        {func(f *fixture) { f.change(func(r *api.Resource) { r.Status = &types.Any{} }) }, ttl},
+		"spec":          {func(f *fixture) { f.change(func(r *api.Resource) { r.Payload = &types.Any{} }) }, at + ttl},
+		"shorter":       {func(f *fixture) { f.change(func(r *api.Resource) { r.TTL.Seconds = 1 }) }, at + time.Second},
+		"no longer":     {func(f *fixture) { f.change(func(r *api.Resource) { r.TTL = nil }) }, time.Hour},
+		"created again": {func(f *fixture) { f.remove(); f.create("a") }, at + ttl},
+		// Another leader may have confirmed renewals. The task notices the new term when it next runs, which is at the old deadline.
+		"elected again": {func(f *fixture) { f.Store.Lost(1); f.Elect(3) }, 2 * ttl},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(f *fixture) {
+				time.Sleep(at)
+				c.event(f)
+				if got := f.lifetime(); got != c.want {
+					f.t.Errorf("it lived for %v, want %v", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestRenewalMakesNoRevision(t *testing.T) {
+	run(t, func(f *fixture) {
+		before := f.Store.Root().Revision()
+		for range 100 {
+			time.Sleep(ttl - time.Second)
+			if err := f.renew(); err != nil {
+				f.t.Fatal(err)
+			}
+		}
+		if got, want := f.lifetime(), 100*(ttl-time.Second)+ttl; got != want {
+			f.t.Errorf("it lived for %v, want %v", got, want)
+		}
+		removal, _ := f.Store.Log().Get(before + 1)
+		if now := f.Store.Root().Revision(); now != before+1 || removal.Request.Message != expiry.Message {
+			f.t.Errorf("the revision went from %d to %d, with %+v", before, now, removal.Request)
+		}
+		if err := f.renew(); !errkind.Is(err, errkind.NotFound) {
+			f.t.Errorf("renewal after the expiry: %v", err)
+		}
+	})
+}
+
+func TestRenewalNeedsAQuorum(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.Read = func(context.Context) error { return errkind.New(errkind.NoLeader, "no quorum") }
+		if err := f.renew(); !errkind.Is(err, errkind.NoLeader) {
+			f.t.Errorf("got %v", err)
+		}
+	})
+}
+
+// A renewal must not succeed while the removal waits for its commit.
+func TestRenewalBehindARemoval(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.Auto(false)
+		time.Sleep(ttl)
+		synctest.Wait()
+		result := make(chan error)
+		go func() { result <- f.renew() }()
+		synctest.Wait()
+		f.Commit()
+		if err := <-result; !errkind.Is(err, errkind.NotFound) {
+			f.t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestRemovalThatWasLostIsRepeated(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.Auto(false)
+		time.Sleep(ttl)
+		synctest.Wait()
+		f.Store.Lost(1)
+		f.Elect(2)
+		f.Auto(true)
+		if got := f.lifetime(); got < 2*ttl || got > 2*ttl+time.Second {
+			f.t.Errorf("it lived for %v, want about %v", got, 2*ttl)
+		}
+	})
+}
+
+func TestManyExpireAtOnce(t *testing.T) {
+	run(t, func(f *fixture) {
+		for i := range 2 * store.MaxOperations {
+			f.create(fmt.Sprint("other", i))
+		}
+		if got, left := f.lifetime(), store.Resources.Count(f.Store.Root(), ""); got != ttl || left != 0 {
+			f.t.Errorf("%d are left after %v", left, got)
+		}
+	})
+}

@@ -1,0 +1,85 @@
+package rules_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/jsonvalue"
+	"holdfast/manager/rules"
+	"holdfast/manager/state"
+	"holdfast/manager/state/store"
+)
+
+// widget creates a resource, and its extension if necessary.
+func (w *world) widget(change func(*api.Resource)) (r *api.Resource, err error) {
+	r = &api.Resource{Kind: "widget", Annotations: named("a"), Payload: jsonvalue.Wrap([]byte("{}"))}
+	change(r)
+	err = w.try(func(tx *store.Tx) error {
+		if _, err := rules.Create(tx, &api.Extension{Annotations: named("widget")}); err != nil {
+			return err
+		}
+		created, err := rules.Create(tx, r)
+		r, _ = created.(*api.Resource)
+		return err
+	})
+	return r, err
+}
+
+func TestResourcesOfFormat3AreRefusedBefore(t *testing.T) {
+	for name, change := range map[string]func(*api.Resource){
+		"status":    func(r *api.Resource) { r.Status = jsonvalue.Wrap([]byte("1")) },
+		"ttl":       func(r *api.Resource) { r.TTL = types.DurationProto(time.Second) },
+		"slash":     func(r *api.Resource) { r.Annotations.Name = "a/b" },
+		"long name": func(r *api.Resource) { r.Annotations.Name = strings.Repeat("a", 65) },
+	} {
+		if _, err := newWorld(t).widget(change); !errkind.Is(err, errkind.Refused) {
+			t.Errorf("%s, in an older format: %v", name, err)
+		}
+		if _, err := newWorld(t).withPresentFormat().widget(change); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestInvalidResources(t *testing.T) {
+	for _, c := range []struct {
+		field  string
+		change func(*api.Resource)
+	}{
+		{"payload", func(r *api.Resource) { r.Payload.Value = []byte("{") }},
+		{"status", func(r *api.Resource) { r.Status = jsonvalue.Wrap(nil) }},
+		{"ttl", func(r *api.Resource) { r.TTL = &types.Duration{} }},
+		{"ttl", func(r *api.Resource) { r.TTL = &types.Duration{Seconds: 1 << 60} }},
+		{"annotations.name", func(r *api.Resource) { r.Annotations.Name = "/a" }},
+	} {
+		_, err := newWorld(t).withPresentFormat().widget(c.change)
+		want(t, err, errkind.Invalid, c.field)
+	}
+}
+
+func TestOlderClientKeepsStatusAndTTL(t *testing.T) {
+	for _, c := range []struct {
+		known                 uint32
+		specOnly, status, ttl bool
+	}{{2, false, true, true}, {2, true, true, true}, {3, true, true, false}, {3, false, false, false}} {
+		w := newWorld(t).withPresentFormat()
+		r, err := w.widget(func(r *api.Resource) { r.Status, r.TTL = jsonvalue.Wrap([]byte("1")), types.DurationProto(time.Hour) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		sent := &api.Resource{ID: r.ID, Meta: r.Meta, Kind: r.Kind, Annotations: r.Annotations}
+		_, err = w.Update(state.WithRequest(t.Context(), state.Request{KnownFormat: c.known}), func(tx *store.Tx) error {
+			_, err := rules.Update(tx, sent, c.specOnly)
+			return err
+		})
+		r = store.Resources.Get(w.Root(), r.ID)
+		if err != nil || r.Payload != nil || (r.Status != nil) != c.status || (r.TTL != nil) != c.ttl {
+			t.Errorf("%+v: got %v, %v", c, r, err)
+		}
+	}
+}
