@@ -24,12 +24,12 @@ const (
 
 // Atomically runs fn as one serializable transaction. All calls with fn's context belong to it, for any tables of the client c.
 //
-// The calls read one revision, and see the transaction's own writes. When fn returns nil, the writes are committed in one revision, provided
-// that everything which fn has read is still the same: the items, the lists, and the names that it has found absent. Otherwise fn runs
-// again, until ctx ends. So fn must have no other effects that cannot be repeated. When fn fails, nothing is written.
+// The calls read one revision, and see the transaction's own writes. When fn returns nil, the writes are committed in one revision,
+// provided that everything which fn has read is still the same: the items, the lists, and the names that it has found absent. Otherwise fn
+// runs again, until ctx ends. So fn must have no other effects that cannot be repeated. When fn fails, nothing is written.
 //
-// A transaction that writes can depend on 511 names and lists, and can write 4 MiB. Only errkind.UnknownOutcome leaves it open whether the
-// transaction was committed.
+// A transaction that writes can depend on 511 names and lists, and can change 512 items with 4 MiB. Only errkind.UnknownOutcome leaves it
+// open whether the transaction was committed.
 //
 // Inside another transaction, Atomically adds to that one. If fn fails, only its own writes are undone.
 func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) error) error {

@@ -32,17 +32,16 @@ type cached struct {
 	keys     []string
 }
 
-// listener is told about each resource that changes, both as it was and as it is. It runs under the cache's lock.
-type listener struct{ changed func(*api.Resource) }
+// change is a resource as it was and as it is. One of them may be nil.
+type change struct{ before, after *api.Resource }
+
+// listener is told about each change. It runs under the cache's lock.
+type listener struct{ changed func(change) }
 
 // Cache reads the whole table, and returns a cache that follows it until ctx ends. Each index returns keys under which By finds a value.
 // All indexes share their keys, so give those of different indexes a prefix each, such as "owner=".
 func (t *Table[T]) Cache(ctx context.Context, indexes ...func(T) []string) (*Cache[T], error) {
-	c := &Cache[T]{
-		table: t, indexes: indexes, stopped: make(chan struct{}),
-		items: map[string]cached{}, byKey: map[string]map[string]bool{}, listeners: map[*listener]bool{},
-	}
-	filled := make(chan struct{})
+	c, filled := newCache(t, indexes), make(chan struct{})
 	go func() {
 		defer close(c.stopped)
 		c.err = c.follow(latest(ctx), sync.OnceFunc(func() { close(filled) }))
@@ -52,6 +51,13 @@ func (t *Table[T]) Cache(ctx context.Context, indexes ...func(T) []string) (*Cac
 		return c, nil
 	case <-c.stopped:
 		return nil, c.err
+	}
+}
+
+func newCache[T any](t *Table[T], indexes []func(T) []string) *Cache[T] {
+	return &Cache[T]{
+		table: t, indexes: indexes, stopped: make(chan struct{}),
+		items: map[string]cached{}, byKey: map[string]map[string]bool{}, listeners: map[*listener]bool{},
 	}
 }
 
@@ -98,6 +104,9 @@ func (c *Cache[T]) apply(b batch) {
 // set replaces an item, or removes it if r is nil.
 func (c *Cache[T]) set(name string, r *api.Resource) {
 	old := c.items[name]
+	if old.resource.Equal(r) { // a new list has mostly what the cache has
+		return
+	}
 	for _, key := range old.keys {
 		if delete(c.byKey[key], name); len(c.byKey[key]) == 0 {
 			delete(c.byKey, key)
@@ -114,11 +123,7 @@ func (c *Cache[T]) set(name string, r *api.Resource) {
 		c.byKey[key][name] = true
 	}
 	for l := range c.listeners {
-		for _, version := range []*api.Resource{old.resource, r} {
-			if version != nil {
-				l.changed(version)
-			}
-		}
+		l.changed(change{old.resource, r})
 	}
 }
 
@@ -137,11 +142,11 @@ func (c *Cache[T]) keysOf(r *api.Resource) (keys []string) {
 }
 
 // listen calls changed for each resource in the cache, and then for each change until stop is called.
-func (c *Cache[T]) listen(changed func(*api.Resource)) (stop func()) {
+func (c *Cache[T]) listen(changed func(change)) (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(c.items)) {
-		changed(c.items[name].resource)
+		changed(change{after: c.items[name].resource})
 	}
 	l := &listener{changed}
 	c.listeners[l] = true

@@ -1,9 +1,11 @@
 package typed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,22 +27,26 @@ type Source struct {
 // Triggers returns a source for the Reconcile of another cache. When an item of this cache changes, the names that fn returns for it,
 // before and after the change, are reconciled there. fn may read any cache.
 func (c *Cache[T]) Triggers(fn func(Item[T]) []string) Source {
-	return c.source(func(r *api.Resource) []string {
-		item, err := c.table.decode(r)
-		if err != nil {
-			return nil
+	return c.source(func(one change) (names []string) {
+		for _, r := range []*api.Resource{one.before, one.after} {
+			if r == nil {
+				continue
+			}
+			if item, err := c.table.decode(r); err == nil {
+				names = append(names, fn(item)...)
+			}
 		}
-		return fn(item)
+		return names
 	})
 }
 
-func (c *Cache[T]) source(names func(*api.Resource) []string) Source {
+func (c *Cache[T]) source(names func(change) []string) Source {
 	return Source{func(ctx context.Context, add func(string), fail func(error)) {
-		changes := newQueue[*api.Resource]() // names must not run under the cache's lock
+		changes := newQueue[change]() // names must not run under the cache's lock
 		defer c.listen(changes.add)()
 		for {
-			for r, ok := changes.take(); ok; r, ok = changes.take() {
-				for _, name := range names(r) {
+			for one, ok := changes.take(); ok; one, ok = changes.take() {
+				for _, name := range slices.Compact(names(one)) {
 					add(name)
 				}
 			}
@@ -76,7 +82,7 @@ func (c *Cache[T]) Reconcile(ctx context.Context, fn func(ctx context.Context, n
 	loop, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	names := newQueue[string]()
-	own := c.source(func(r *api.Resource) []string { return []string{r.Annotations.Name} })
+	own := c.source(func(one change) []string { return []string{cmp.Or(one.after, one.before).Annotations.Name} })
 	for _, s := range append([]Source{own}, sources...) {
 		running.Go(func() { s.start(loop, names.add, stop) })
 	}

@@ -7,9 +7,11 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/client"
 	"holdfast/internal/prereq"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
@@ -121,6 +123,45 @@ func formatWaitsForAll(t *testing.T, release testcluster.Release) {
 	old.Program = ""
 	old.Start()
 	awaitFormat(t, c)
+}
+
+// Releases accepted one name twice in a kind of resource, if the kind was spelled in two ways.
+func TestUpgradeWithDuplicateResources(t *testing.T) {
+	t.Parallel()
+	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
+		c := testcluster.Empty(t)
+		m, ctx := c.Add(), testcluster.Context(t, time.Minute)
+		m.Program = release.Program(t)
+		m.Start()
+		control := m.Client().Control()
+		_, err := control.CreateExtension(ctx, &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: "widget"}})
+		var ids []string
+		for _, kind := range []string{"widget", "Widget"} {
+			created, errCreate := control.CreateResource(ctx, &api.CreateResourceRequest{Kind: kind, Annotations: &api.Annotations{Name: "a"}})
+			ids, err = append(ids, created.GetResource().GetID()), errors.Join(err, errCreate)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Stop()
+		m.Program = ""
+		m.Start()
+		awaitFormat(t, c)
+
+		widgets := openTable[any](t, m.Client(), "widget")
+		if all, err := client.Collect(widgets.List(ctx, "")); len(all) != 2 || err != nil {
+			t.Errorf("the list is %v: %v", all, err)
+		}
+		if r := c.Ctl("resource", "rm", "widget/a"); r.Code == 0 || !strings.Contains(r.Err, "ambiguous") {
+			t.Errorf("removal by name: %+v", r)
+		}
+		if r := c.Ctl("resource", "rm", ids[0]); r.Code != 0 {
+			t.Errorf("removal by ID: %+v", r)
+		}
+		if left, err := widgets.Get(ctx, "a"); left.ID != ids[1] || err != nil {
+			t.Errorf("got %v, %v", left, err)
+		}
+	})
 }
 
 // awaitFormat waits until a cluster has the format of this tree.
