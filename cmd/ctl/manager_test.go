@@ -51,7 +51,7 @@ func TestManagerScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
-			"assigned": assigned,
+			"assigned": assigned, "newest": newest,
 		},
 	})
 }
@@ -83,6 +83,15 @@ func updating(ts *testscript.TestScript, _ bool, args []string) {
 		if _, err = store.Services.Update(tx, s); err == nil {
 			_, err = store.Clusters.Create(tx, &api.Cluster{Format: store.Format, Spec: rules.DefaultClusterSpec()})
 		}
+		return err
+	})
+	ts.Check(err)
+}
+
+// newest implements "newest", which gives the cluster the newest format.
+func newest(ts *testscript.TestScript, _ bool, _ []string) {
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.Format, Spec: rules.DefaultClusterSpec()})
 		return err
 	})
 	ts.Check(err)

@@ -19,6 +19,9 @@ import (
 // nameWidth is the initial width of the NAME column. Names that come later may be longer.
 const nameWidth = 20
 
+// maxChangedWidth limits what a terminal shows of a resource's change, since its value can have a megabyte.
+const maxChangedWidth = 80
+
 // printer prints events. It holds back the objects that existed at the start until the list of them is complete, since
 // a broken connection makes the list start over.
 type printer struct {
@@ -95,6 +98,9 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 		if what, err = p.changedValue(r, ev.Previous.GetResource()); err != nil {
 			return err
 		}
+		if out.Fits() {
+			what = cli.Cut(what, maxChangedWidth)
+		}
 	}
 	return p.rows.Print([]string{strconv.FormatUint(ev.Revision, 10), ev.Actor, command.ActionOf(ev), k.Noun, id, name, what, ev.Message})
 }
@@ -102,14 +108,14 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 // changedValue returns the text in the column CHANGED for a resource with JSON: the fields that differ, or the value of a new one.
 func (p *printer) changedValue(now, before *api.Resource) (string, error) {
 	if before == nil {
-		return command.ShortValue(now.Payload), nil
+		return command.ValueText(now.Payload), nil
 	}
 	fields, err := p.differ.Fields(before, now)
 	var texts []string
 	for _, l := range command.FieldLines(fields) {
 		texts = append(texts, fmt.Sprintf("%s: %s → %s", l.Path, cmp.Or(l.Old, "(none)"), cmp.Or(l.New, "(none)")))
 	}
-	return command.Shorten(strings.Join(texts, ", ")), err
+	return strings.Join(texts, ", "), err
 }
 
 // changed returns a short text for the column CHANGED: whether the spec or the state was updated, and the new state.

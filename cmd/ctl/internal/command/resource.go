@@ -15,9 +15,6 @@ import (
 	"holdfast/internal/kinds"
 )
 
-// maxShownValue is the number of characters of a resource's JSON that a table shows.
-const maxShownValue = 120
-
 // FullName returns the name of an object for people: KIND/NAME for a resource.
 func FullName(k *kinds.Kind, o kinds.Object) string {
 	return kinds.QualifiedName(kinds.ResourceKind(o), k.Name(o))
@@ -42,13 +39,13 @@ func resourceColumns() []cli.Column[kinds.Object] {
 	}
 	return []cli.Column[kinds.Object]{
 		{Title: "TTL", Value: of(ttl), Fit: cli.Fit{Optional: true}},
-		{Title: "VALUE", Value: of(func(r *api.Resource) string { return ShortValue(r.Payload) })},
-		{Title: "STATUS", Value: of(func(r *api.Resource) string { return ShortValue(r.Status) })},
+		{Title: "VALUE", Value: of(func(r *api.Resource) string { return ValueText(r.Payload) })},
+		{Title: "STATUS", Value: of(func(r *api.Resource) string { return ValueText(r.Status) })},
 	}
 }
 
-// ShortValue returns the beginning of a resource's value or status, on one line.
-func ShortValue(a *types.Any) string {
+// ValueText returns a resource's value or status, on one line.
+func ValueText(a *types.Any) string {
 	if a == nil {
 		return ""
 	}
@@ -56,11 +53,8 @@ func ShortValue(a *types.Any) string {
 	if !ok {
 		return fmt.Sprintf("(%d bytes)", len(a.Value))
 	}
-	return Shorten(string(compact))
+	return string(compact)
 }
-
-// Shorten cuts JSON to a length that suits a table.
-func Shorten(text string) string { return cli.Cut(text, maxShownValue) }
 
 // compactJSON returns the JSON in an Any without spacing. ok is false if it holds something else.
 func compactJSON(a *types.Any) (compact json.RawMessage, ok bool) {

@@ -144,7 +144,7 @@ func asKeys(words []string) []string {
 
 // offer returns the words that fit. Nodes choose their own names, and a shell may expand what it is given, so only plain words pass.
 func (r request) offer(words []string) ([]string, cobra.ShellCompDirective) {
-	plain := regexp.MustCompile(`^\w[\w.=-]*$`)
+	plain := regexp.MustCompile(`^\w[\w.=/-]*$`)
 	words = slices.DeleteFunc(words, func(w string) bool { return !strings.HasPrefix(w, r.typed) || !plain.MatchString(w) })
 	slices.Sort(words)
 	words = slices.Compact(words)

@@ -155,7 +155,8 @@ func (p *plan) located(err error) error {
 		return &at
 	}
 	if e.Field == "operations" || e.Field == "preconditions" {
-		at.Field, at.Msg = "", "the files are too large for one transaction: it "+strings.TrimPrefix(e.Msg, "the request ")
+		at.Field, at.Msg = "", "the files are too large for one transaction, which can have 512 objects and 4 MiB"
+		at.Hint = "apply fewer resources at once"
 	}
 	return &at
 }
