@@ -61,7 +61,16 @@ func (r *results) measure(ctx context.Context, s system, dir string, o options) 
 		name string
 		run  func(context.Context) error
 	}{
-		{"create", b.creates}, {"put", b.puts}, {"together", b.together}, {"transaction", b.transactions}, {"get", b.gets}, {"list", b.lists}, {"watch", b.watches}, {"full", b.full}, {"restart", b.restarts},
+		{"create", b.creates},
+		{"put", b.puts},
+		{"together", b.together},
+		{"transaction", b.transactions},
+		{"get", b.gets},
+		{"list", b.lists},
+		{"watch", b.watches},
+		{"full", b.full},
+		{"restart", b.restarts},
+		{"typed", b.typed},
 	} {
 		if !slices.Contains(o.works, work.name) {
 			continue
@@ -135,7 +144,7 @@ func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 func (b *bench) add(m measured) {
 	m.System = b.name()
 	*b.results = append(*b.results, m)
-	fmt.Printf("%-9s %-12s %5d clients %10.0f/s  p50 %8.2f ms  p99 %8.2f ms  max %7.1f ms  %6.1f CPU-s per 100,000  %6.0f MiB\n",
+	fmt.Printf("%-9s %-14s %5d clients %10.0f/s  p50 %8.2f ms  p99 %8.2f ms  max %7.1f ms  %6.1f CPU-s per 100,000  %6.0f MiB\n",
 		m.System, m.Work, m.Clients, m.Rate, m.P50, m.P99, m.Max, m.CPU, m.Memory)
 }
 
