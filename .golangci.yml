@@ -68,7 +68,7 @@ linters:
         path-except: ^manager/state/store/
       - linters: [forbidigo]
         text: only commands print
-        path: ^(cmd|internal/cli|bench)/
+        path: ^(cmd|internal/cli|bench|examples)/
       - linters: [forbidigo]
         text: nothing is skipped in silence
         path: ^internal/prereq/

@@ -19,7 +19,7 @@ const module = "holdfast"
 // the same one. A name stands for the packages below it in the folder tree, too, unless they are listed themselves.
 func layers() [][]string {
 	return [][]string{
-		{"test", "scripts"}, // may import all
+		{"test", "scripts", "examples"}, // may import all
 		{"cmd/managerd", "cmd/ctl"},
 		{"manager"},
 		{"manager/internal/takeover", "manager/internal/handback"},
@@ -85,6 +85,34 @@ func TestCtlImportsNoServerCode(t *testing.T) {
 		for _, imported := range pkg.imports {
 			if (under(pkg.path, "cmd/ctl") || pkg.path == convert) && under(imported, "manager") && imported != convert {
 				t.Errorf("%s must not import %s", pkg.path, imported)
+			}
+		}
+	}
+}
+
+// Users copy examples into modules of their own, which cannot import internal packages.
+func TestExamplesImportNoInternalPackage(t *testing.T) {
+	files, err := filepath.Glob("../../examples/*/*.go")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found no examples: %v", err)
+	}
+	err = filepath.WalkDir("../..", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == "example_test.go" && !strings.Contains(name, "/internal/") {
+			files = append(files, name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range files {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, spec := range file.Imports {
+			if strings.Contains(spec.Path.Value, "/internal/") {
+				t.Errorf("%s must not import %s", name, spec.Path.Value)
 			}
 		}
 	}

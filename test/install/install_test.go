@@ -72,8 +72,29 @@ func TestClientProgram(t *testing.T) {
 	shell(t, dir, strings.ReplaceAll(block("sh"), "../holdfast", "'"+root+"'"))
 	c := testcluster.New(t, 1)
 	ctl, socket := filepath.Join(testcluster.Binaries(t), "ctl"), "unix://"+c.Members[0].Socket
-	out := shell(t, dir, ctl+" --socket "+socket+" service create -d --name web app; ./services "+socket)
-	if !strings.HasSuffix(out, "\nweb\n") {
+	out := shell(t, dir, "./widgets "+socket+"; "+ctl+" --socket "+socket+" resource history widget/door")
+	if !strings.HasPrefix(out, "created red \nupdated blue sold\n") || !strings.Contains(out, "value.color") {
 		t.Errorf("got %q", out)
+	}
+}
+
+// TestExample builds the program in examples/painter in a module of its own, and runs it.
+func TestExample(t *testing.T) {
+	prereq.Long(t)
+	root := checkout(t)
+	got := shell(t, t.TempDir(), `cp '`+root+`'/{examples/painter/main.go,go.sum} .
+		{ go mod init example.com/painter; go mod edit -require holdfast@v0.0.0 -replace holdfast='`+root+`'; go build -mod=mod; } 2>log ||
+			{ cat log; exit 1; }
+		./painter`)
+	const want = `door is red
+stopping the leading manager
+door is blue
+generation 1: created, color "red", painted "" (new)
+generation 1: updated, color "red", painted "red" (painted)
+generation 2: updated, color "blue", painted "red" (sold)
+generation 2: updated, color "blue", painted "blue" (painted)
+`
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

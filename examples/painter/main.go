@@ -1,0 +1,118 @@
+// Command painter is a complete control plane in one process. It runs three managers, keeps widgets in them, and lets a controller paint
+// each widget. Then it stops the leading manager, and shows that the controller continues.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/client/typed"
+	"holdfast/manager"
+)
+
+// Widget is our own type. Users set its color, and the controller reports which color it has painted.
+type Widget struct {
+	Color   string `json:"color"`
+	Painted string `json:"-" holdfast:"status"`
+}
+
+func main() {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	dir := must(os.MkdirTemp("", "painter"))
+	defer func() { check(os.RemoveAll(dir)) }()
+
+	// The first manager creates the cluster, and the others join it.
+	quiet := slog.New(slog.DiscardHandler)
+	first := must(manager.Start(ctx, manager.Config{StateDir: filepath.Join(dir, "a"), Hostname: "a", Logger: quiet}))
+	managers, endpoints := map[string]*manager.Running{"a": first}, []string{"unix://" + first.Control}
+	setup := must(client.New(client.Options{Endpoints: endpoints}))
+	token := must(client.Collect(setup.Clusters(ctx, nil)))[0].RootCA.JoinTokens.Manager
+	check(setup.Close())
+	for _, name := range []string{"b", "c"} {
+		cfg := manager.Config{StateDir: filepath.Join(dir, name), Hostname: name, Join: first.Remote, Token: token, Logger: quiet}
+		managers[name] = must(manager.Start(ctx, cfg))
+		endpoints = append(endpoints, "unix://"+managers[name].Control)
+	}
+	c := must(client.New(client.Options{Endpoints: endpoints}))
+	widgets := must(typed.Open[Widget](ctx, c, "widget"))
+
+	// Any number of processes can run the controller. One of them leads, and the cluster refuses the writes of all others.
+	controlling, stopController := context.WithCancel(ctx)
+	stopped := make(chan error)
+	go func() { stopped <- typed.Lead(controlling, c, "painter", 15*time.Second, painter(widgets)) }()
+
+	check(widgets.Create(client.WithMessage(ctx, "new"), typed.Item[Widget]{Name: "door", Value: Widget{Color: "red"}}))
+	awaitPaint(ctx, widgets, "red")
+
+	for _, m := range must(c.Cluster().Members(ctx, &holdfast.MembersRequest{})).Members {
+		if m.Leader {
+			fmt.Println("stopping the leading manager")
+			check(managers[m.Hostname].Stop())
+		}
+	}
+	check(widgets.Update(client.WithMessage(ctx, "sold"), "door", func(w *typed.Item[Widget]) error {
+		w.Value.Color = "blue"
+		return nil
+	}))
+	awaitPaint(ctx, widgets, "blue")
+
+	for _, v := range must(client.Collect(widgets.History(ctx, "door"))) {
+		fmt.Printf("generation %d: %s, color %q, painted %q (%s)\n", v.Generation, v.Action, v.Value.Color, v.Value.Painted, v.Message)
+	}
+	stopController()
+	if err := <-stopped; !errors.Is(err, context.Canceled) {
+		log.Print(err)
+	}
+	check(c.Close())
+	for _, m := range managers {
+		check(m.Stop())
+	}
+}
+
+// painter returns the controller. Reconcile calls its function after each change of a widget, and again after a failure.
+func painter(widgets *typed.Table[Widget]) func(context.Context) error {
+	return func(ctx context.Context) error {
+		cache, err := widgets.Cache(ctx)
+		if err != nil {
+			return err
+		}
+		return cache.Reconcile(ctx, func(ctx context.Context, name string) error {
+			if w, err := cache.Get(name); err != nil || w.Value.Painted == w.Value.Color {
+				return nil //nolint:nilerr // a widget that was deleted needs no paint
+			}
+			return widgets.Update(client.WithMessage(ctx, "painted"), name, func(w *typed.Item[Widget]) error {
+				w.Value.Painted = w.Value.Color
+				return nil
+			})
+		})
+	}
+}
+
+func awaitPaint(ctx context.Context, widgets *typed.Table[Widget], color string) {
+	for change, err := range widgets.Watch(ctx, "", 0) {
+		if check(err); change.Value.Painted == color {
+			fmt.Println(change.Name, "is", color)
+			return
+		}
+	}
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
+}
