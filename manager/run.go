@@ -10,10 +10,10 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"holdfast/manager/internal/engines"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/internal/workers"
 	"holdfast/manager/state/store"
 	"holdfast/manager/support"

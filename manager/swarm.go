@@ -12,10 +12,10 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/manager/internal/handback"
-	"holdfast/manager/internal/mirror"
 	"holdfast/manager/internal/statedir"
-	"holdfast/manager/internal/takeover"
+	"holdfast/manager/internal/swarm/handback"
+	"holdfast/manager/internal/swarm/mirror"
+	"holdfast/manager/internal/swarm/takeover"
 )
 
 // What the functions for the way from a Docker swarm and back take.

@@ -12,7 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/manager/dockerapi/convert"
-	"holdfast/manager/internal/machines"
+	"holdfast/manager/internal/swarm/machines"
 )
 
 func (s *Server) listNodes(ctx context.Context, q *request) error {

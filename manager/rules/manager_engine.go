@@ -9,7 +9,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
-	"holdfast/manager/internal/machines"
+	"holdfast/manager/internal/swarm/machines"
 	"holdfast/manager/state/store"
 )
 

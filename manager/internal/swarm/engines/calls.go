@@ -15,7 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/machines"
+	"holdfast/manager/internal/swarm/machines"
 	"holdfast/manager/state/store"
 )
 

@@ -13,7 +13,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
-	"holdfast/manager/internal/engines"
+	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

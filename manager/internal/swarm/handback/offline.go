@@ -12,10 +12,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/manager/internal/engines"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -9,9 +9,9 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/manager/internal/engines"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

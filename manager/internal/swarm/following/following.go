@@ -15,8 +15,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/member"
-	"holdfast/manager/internal/mirror"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/swarm/mirror"
 )
 
 // Follower copies the swarm's objects into a manager's store.
