@@ -3,6 +3,8 @@ package ca_test
 import (
 	"context"
 	"crypto/ecdsa"
+	"crypto/rand"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -111,6 +113,25 @@ func TestIssueWithOldKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Key = pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: old})
+	issue(t, r, ca.Identity{Name: "node1", Role: ca.Manager, Cluster: "cluster1"}, ca.Life(start, day))
+}
+
+// docker swarm ca --ca-key stores an RSA key as it was given, which is often PKCS #1.
+func TestIssueWithRSAKey(t *testing.T) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{
+		NotBefore: start.Add(-day), NotAfter: start.Add(100 * day), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+	}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newRoot(t, start)
+	r.Certificate = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
+	r.Key = pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
 	issue(t, r, ca.Identity{Name: "node1", Role: ca.Manager, Cluster: "cluster1"}, ca.Life(start, day))
 }
 

@@ -193,9 +193,12 @@ func parseKey(data []byte) (crypto.Signer, error) {
 	}
 	var key any
 	var err error
-	if block.Type == pemOldKey {
+	switch block.Type {
+	case pemOldKey:
 		key, err = x509.ParseECPrivateKey(block.Bytes)
-	} else {
+	case "RSA PRIVATE KEY": // docker swarm ca --ca-key stores a key in the form in which it was given
+		key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
+	default:
 		key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
 	}
 	if err != nil {
