@@ -62,7 +62,9 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 		return err
 	}
 	if r.SessionID == "" { // the engine has just started
-		s.cfg.Starts(own.ctx, caller.Addr)
+		if s.cfg.Starts(own.ctx, caller.Addr); own.ctx.Err() != nil { // its port may not be free, so it must not get the keys
+			return context.Cause(own.ctx)
+		}
 	}
 	interest := store.Interest{Kinds: store.Kinds(holdfast.Kind_KIND_CLUSTER), Values: []store.Value{
 		{Kind: holdfast.Kind_KIND_NODE, Index: kinds.FieldID, Value: own.node},

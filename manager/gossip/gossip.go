@@ -6,8 +6,8 @@
 //	err := g.Run(ctx)
 //
 // A manager is in no network, and passes on what it hears. Engines know one port only, 7946. So an engine on the same machine takes the
-// manager's place: it is as good for the others, but useless without the port. The manager takes the port whenever it is free, and
-// LeavePort frees it before an engine starts.
+// manager's place: it is as good for the others, but useless without the port. The manager holds the port unless the store has a ready
+// engine on its machine, or the cluster is handed back. LeavePort frees it at once, before an engine starts.
 package gossip
 
 import (
@@ -23,6 +23,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -154,13 +155,33 @@ func (g *Gossip) step(tx store.ReadTx) {
 		return
 	}
 	problem := ""
-	if err := g.takePart(tx, keys); err != nil {
+	if store.HandedBack(c) || g.isBesideEngine(tx) {
+		problem = errors.Join(errors.New("the port is left to Docker"), g.leave()).Error()
+	} else if err := g.takePart(tx, keys); err != nil {
 		problem = err.Error()
 	}
 	if problem != "" && problem != g.problem {
 		g.cfg.Logger.Info("takes no part in the gossip of the Docker Engines; one on this machine does if it has the port", "err", problem)
 	}
 	g.problem = problem
+}
+
+// isBesideEngine reports whether an engine on this machine is ready. It may not have taken the port yet, and tries only once.
+func (g *Gossip) isBesideEngine(tx store.ReadTx) bool {
+	own := map[string]bool{g.advertised: true}
+	addrs, _ := net.InterfaceAddrs() // without them, the advertised address has to do
+	for _, a := range addrs {
+		// An engine at a loopback address is on the machine of the manager that serves it, which may be another one.
+		if n, ok := a.(*net.IPNet); ok && !n.IP.IsLoopback() {
+			own[n.IP.String()] = true
+		}
+	}
+	for o := range store.Nodes.After(tx, "") {
+		if n, _ := o.(*api.Node); kinds.IsWorker(n) && n.Status.State == api.NodeStatus_READY && own[n.Status.Addr] {
+			return true
+		}
+	}
+	return false
 }
 
 // takePart takes the port, uses the present keys, and looks for other members.

@@ -167,6 +167,25 @@ func TestPort(t *testing.T) {
 	if err := engine.Close(); err != nil {
 		t.Fatal(err)
 	}
+	change := func(state api.NodeStatus_State, h *api.HandBack) {
+		t.Helper()
+		if _, err := s.Update(t.Context(), func(tx *store.Tx) error {
+			c := store.Clusters.Get(tx, "c").Copy()
+			c.HandBack = h
+			_, errCluster := store.Clusters.Update(tx, c)
+			return errors.Join(errCluster, store.Nodes.Import(tx, &api.Node{ID: "engine", Status: api.NodeStatus{State: state, Addr: "127.0.0.1"}}))
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check("when that one has stopped", true, 5)
+	change(api.NodeStatus_READY, nil)
+	check("while an engine here is ready", false, 6)
+	change(api.NodeStatus_DOWN, nil)
+	check("while that one is down", true, 7)
+	change(api.NodeStatus_DOWN, &api.HandBack{Term: 1, Index: 1})
+	check("after a hand-back", false, 8)
+	change(api.NodeStatus_DOWN, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- g.Run(ctx) }()

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/connection"
 )
 
 // leaveTimeout limits how long an engine that starts waits until all managers have answered whether they need its port.
@@ -30,10 +31,9 @@ func (w *Workers) Gossip(ctx context.Context) error {
 	return w.gossip.Run(ctx)
 }
 
-// freePort frees the port for gossip on the machine of an engine that starts, which may be that of any manager.
+// freePort frees the port for gossip on the machine of an engine that starts, which may be that of any manager. The engine gets its keys
+// afterwards, and then tries the port only once.
 func (w *Workers) freePort(ctx context.Context, addr string) {
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
-	defer cancel()
 	r := &holdfast.LeavePortRequest{Addr: addr}
 	var group sync.WaitGroup
 	group.Go(func() {
@@ -50,12 +50,37 @@ func (w *Workers) freePort(ctx context.Context, addr string) {
 			continue
 		}
 		group.Go(func() {
-			if err := w.askForPort(ctx, peer, r); err != nil {
+			err := w.askForPort(ctx, peer, r)
+			if host, _, _ := net.SplitHostPort(peer); err != nil && host == addr {
+				err = w.insist(ctx, peer, r)
+			}
+			if err != nil {
 				w.member.Logger.Debug("could not ask a manager to leave the port for gossip", "manager", peer, "err", err)
 			}
 		})
 	}
 	group.Wait()
+}
+
+// insist asks the manager on an engine's own machine until it answers, or is gone. The kernel accepts connections for a process that is
+// stopped or starved, and that process still has the port. The shared connection may be in its backoff, so each attempt makes a new one.
+func (w *Workers) insist(ctx context.Context, peer string, r *holdfast.LeavePortRequest) error {
+	for {
+		try, cancel := context.WithTimeout(ctx, leaveTimeout)
+		_, err := connection.Call[holdfast.LeavePortResponse](try, peer, w.member.Keys.Client(), holdfast.Workers_LeavePort_FullMethodName, r)
+		deadline, _ := try.Deadline()
+		isSilent := err != nil && !time.Now().Before(deadline)
+		if cancel(); !isSilent || !accepts(ctx, peer) {
+			return err
+		}
+		w.member.Logger.Warn("an engine waits for the manager on its machine to leave the port for gossip", "manager", peer)
+	}
+}
+
+// accepts reports whether a TCP connection to an address can be made.
+func accepts(ctx context.Context, addr string) bool {
+	conn, err := (&net.Dialer{Timeout: leaveTimeout}).DialContext(ctx, "tcp", addr)
+	return err == nil && conn.Close() == nil
 }
 
 func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
@@ -68,6 +93,8 @@ func sameMachine(peer, own string) bool {
 }
 
 func (w *Workers) askForPort(ctx context.Context, peer string, r *holdfast.LeavePortRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
 	conn, err := w.member.Proxy.ConnTo(peer)
 	if err != nil {
 		return err
