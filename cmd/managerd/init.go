@@ -73,17 +73,21 @@ Or, where the package is installed:
     echo %[3]s | managerd join %[2]s
     systemctl enable --now holdfast
     ctl node join-engine --manager
-`, startCommands(stateDir, advertise), addr, token)
+`, startCommands(stateDir, advertise, defaultRemote), addr, token)
 }
 
 // startCommands returns the lines that start the manager of a folder, by hand and as the package's service.
-func startCommands(stateDir, advertise string) string {
-	byHand := fmt.Sprintf("    managerd --state-dir %s%s\n", shell.Quote(stateDir), addressFlags(advertise))
+func startCommands(stateDir, advertise, listen string) string {
+	flags := addressFlags(advertise)
+	if advertise == "" && listen != defaultRemote {
+		flags = " --listen-remote-api " + listen
+	}
+	byHand := fmt.Sprintf("    managerd --state-dir %s%s\n", shell.Quote(stateDir), flags)
 	if stateDir != defaultStateDir {
 		return byHand
 	}
 	where := "where the package is installed"
-	if advertise != "" {
+	if advertise != "" || flags != "" {
 		where += " and /etc/default/holdfast has these addresses"
 	}
 	return byHand + "\nOr, " + where + ", as a service that runs containers on this machine's Docker Engine:\n\n" +

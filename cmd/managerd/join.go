@@ -36,7 +36,7 @@ func (p *program) joinCommand() *cobra.Command {
 			if err := manager.Join(cmd.Context(), cfg); err != nil {
 				return err
 			}
-			p.printf("Joined the cluster at %s. To start this manager:\n\n%s", o.join, startCommands(o.stateDir, o.advertise))
+			p.printf("Joined the cluster at %s. To start this manager:\n\n%s", o.join, startCommands(o.stateDir, o.advertise, o.remote))
 			return nil
 		},
 	}

@@ -9,11 +9,13 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/connection"
+	"holdfast/internal/wire"
 )
 
 const (
@@ -43,6 +45,16 @@ func (m Manager) Root(ctx context.Context, as credentials.TransportCredentials) 
 		return errkind.FromStatus(err)
 	})
 	return root, err
+}
+
+// IsEngine reports whether a Docker Engine answers. Every release of managerd names its cluster in a trailer, and no engine passes that on.
+func (m Manager) IsEngine(ctx context.Context) bool {
+	var trailer metadata.MD
+	err := m(ca.FirstContact(), func(conn grpc.ClientConnInterface) error {
+		_, err := api.NewCAClient(conn).GetRootCACertificate(ctx, &api.GetRootCACertificateRequest{}, grpc.Trailer(&trailer))
+		return err
+	})
+	return err == nil && len(trailer.Get(wire.Cluster)) == 0
 }
 
 // LaterRoot asks for the cluster's root, and fails unless that is a trusted one, or has replaced one.

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/manager/internal/caclient"
 	"holdfast/manager/internal/peers"
@@ -98,6 +99,10 @@ func (i *Identity) enroll(ctx context.Context, token string) error {
 	}
 	if i.self.Keys.Valid().Until.After(i.self.Clock()) && ca.CheckRoot(token, b.Roots) == nil {
 		return nil // from an attempt to join that was interrupted
+	}
+	if caclient.At(i.self.JoinAddr).IsEngine(ctx) { // it would pass the request on, and the node of a manager that cannot join would stay
+		return errkind.Field("--join-addr", "is the address of a Docker Engine, and a manager must join through a managerd").
+			WithHint("ctl cluster token manager prints the address; if Docker leads that swarm, use managerd take-over")
 	}
 	b, err = caclient.At(i.self.JoinAddr).Enroll(ctx, i.self.Keys, api.IssueNodeCertificateRequest{Token: token, NodeID: i.self.NodeID})
 	if err != nil {
