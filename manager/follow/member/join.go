@@ -22,6 +22,8 @@ const (
 
 // Join makes this manager a member of the swarm that a manager at an address belongs to. It may be repeated after an error, and does nothing
 // once it was successful. From then on the member counts in the swarm's quorum, so call Open and Run at once.
+//
+// Deprecated: A member can leave the swarm without a leader. Use Enroll and Observe.
 func Join(ctx context.Context, cfg Config, addr, token string) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()

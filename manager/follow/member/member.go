@@ -50,6 +50,8 @@ func errStoreBehind(have, want uint64) error {
 }
 
 // Member is a member of a swarm's Raft group.
+//
+// Deprecated: A member can leave the swarm without a leader. Use Observer, and Resign for the folder of a member.
 type Member struct {
 	cfg      Config
 	identity storage.Identity
@@ -65,6 +67,8 @@ type Member struct {
 }
 
 // Open opens the folder of a member. Run must be called afterwards.
+//
+// Deprecated: Use Resign, and then Observe.
 func Open(cfg Config) (*Member, error) {
 	dir := folder(cfg.Dir)
 	keys, _, err := dir.credentials()
