@@ -510,6 +510,7 @@ func (m *Cluster) CopyInto(c *Cluster) {
 	c.Refounding = m.Refounding.Copy()
 	c.UnshownUnlockKey = m.UnshownUnlockKey.Copy()
 	c.HandBack = m.HandBack.Copy()
+	c.TakeOver = m.TakeOver.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -533,6 +534,22 @@ func (m *Cluster) TakeSpec(from any) {
 	if o, ok := from.(*Cluster); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *TakeOver) Copy() *TakeOver {
+	if m == nil {
+		return nil
+	}
+	c := new(TakeOver)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *TakeOver) CopyInto(c *TakeOver) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

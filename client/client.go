@@ -187,6 +187,9 @@ func (c *Client) Cluster() holdfast.ClusterClient { return holdfast.NewClusterCl
 // Access returns the service that revokes certificates.
 func (c *Client) Access() holdfast.AccessClient { return holdfast.NewAccessClient(conn{c}) }
 
+// HandBacks returns the service that aborts a hand-back to Docker.
+func (c *Client) HandBacks() holdfast.HandBacksClient { return holdfast.NewHandBacksClient(conn{c}) }
+
 // Migration returns the service that hands the cluster back to Docker.
 func (c *Client) Migration() holdfast.MigrationClient { return holdfast.NewMigrationClient(conn{c}) }
 

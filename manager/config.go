@@ -78,6 +78,8 @@ type Ready struct {
 	NodeID  string
 	Control string
 	Remote  string
+	// HandedBack is true if the cluster was handed back to Docker, so that the manager takes no writes.
+	HandedBack bool
 }
 
 // String returns the line that managerd prints when it is ready.

@@ -20,6 +20,7 @@ import (
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/metrics"
 	"holdfast/manager/receive"
 	"holdfast/manager/state/raft/storage"
@@ -95,6 +96,9 @@ func (m *Manager) openDir(_ context.Context, self *peers.Self) (err error) {
 	if err := incarnation.CheckDisplaced(m.dir); err != nil {
 		return err
 	}
+	if err := handback.CheckDirectory(m.dir); err != nil {
+		return err
+	}
 	m.identity, err = identity.Load(m.dir, self)
 	return err
 }
@@ -115,7 +119,7 @@ func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
 	m.onClose(m.listeners.Close)
 	addr := m.cfg.Advertise
 	if addr == "" {
-		addr, err = Advertised(m.listeners.Addr())
+		addr, err = m.advertised()
 	}
 	if self.SetAddr(addr); err != nil || m.cfg.Metrics == "" {
 		return err
@@ -125,6 +129,16 @@ func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
 		m.onClose(stop)
 	}
 	return err
+}
+
+// advertised returns the address of a manager that was given none. Only a manager that is about to join takes it from --join-addr, so
+// that a member keeps its address.
+func (m *Manager) advertised() (string, error) {
+	join := m.cfg.Join
+	if hasLog, err := m.dir.HasLog(join != ""); hasLog || err != nil { // openLog reports the error
+		join = ""
+	}
+	return listen.AdvertisedIn(m.cfg.StateDir, m.listeners.Addr(), join)
 }
 
 // openLog reads the node's ID, and the data keys if there is a log. It refuses a folder without one if there is no cluster to join, since a

@@ -15,6 +15,7 @@ import (
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/swarm/following"
+	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/leader"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/stackapi"
@@ -26,7 +27,8 @@ type mode struct {
 	follows  bool
 	writes   writeStore
 	status   func() *holdfast.Following
-	follower component // nil if there is none
+	follower component       // nil if there is none
+	hasState <-chan struct{} // of the follower
 
 	member    *peers.Member
 	stateDir  string
@@ -48,6 +50,7 @@ func (m *Manager) chooseMode() *mode {
 			Dir: SwarmDir(m.cfg.StateDir), Listen: cfg.Listen, Advertise: cfg.Advertise, Keys: m.dir.Vault.Keys(),
 		}, cfg.Join, cfg.Token)
 		chosen.follows, chosen.writes, chosen.status, chosen.follower = true, f.Store, f.Status, f.Run
+		chosen.hasState = f.HasState()
 	}
 	return chosen
 }
@@ -81,9 +84,20 @@ func (m *mode) run(ctx context.Context) error {
 	return nil
 }
 
-// lead runs the leader's tasks whenever this manager leads, until ctx ends or the cluster is handed back.
+// lead runs the leader's tasks whenever this manager leads and the cluster is not handed back, until ctx ends.
 func (s *services) lead(ctx context.Context) error {
-	defer close(s.leadEnded)
+	for s.leading.Acquire(ctx, 1) == nil {
+		err := s.leadUntilHandBack(ctx)
+		s.leading.Release(1)
+		if err != nil || s.member.Node.WaitFor(ctx, func() bool { return !store.HandedBack(s.member.Cluster()) }) != nil || ctx.Err() != nil {
+			return err
+		}
+		s.member.Logger.Warn("the hand-back was aborted; this manager takes writes again")
+	}
+	return nil
+}
+
+func (s *services) leadUntilHandBack(ctx context.Context) error {
 	defer s.feeder.Wait()
 	group, ctx := errgroup.WithContext(ctx)
 	leading, stop := context.WithCancel(ctx)
@@ -93,6 +107,15 @@ func (s *services) lead(ctx context.Context) error {
 	}
 	stop()
 	return group.Wait()
+}
+
+// describeMigration returns the state of a hand-back, and the manager engines that should take a feed and do not.
+func (s *services) describeMigration() (handBack string, unfed []string) {
+	c := s.member.Cluster()
+	if !store.HandedBack(c) && !s.mode.follows {
+		unfed = s.feeder.Unfed()
+	}
+	return string(handback.StateOf(c)), unfed
 }
 
 // confirmLead fails unless this manager leads with a quorum, and no other incarnation is in its way.
@@ -119,10 +142,12 @@ func (s *services) leaderTasks() []leader.Task {
 	}
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},
+		leader.Roles{Store: m.Store},
 		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID},
 		leader.EngineKeys{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		s.workers.Leader,
 		s.feeder,
+		s.handBack,
 		s.expiry,
 		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},

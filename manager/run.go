@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/internal/workers"
 	"holdfast/manager/state/store"
 	"holdfast/manager/support"
@@ -70,12 +72,20 @@ func (m *Manager) build() (map[string]component, error) {
 		return nil, err
 	}
 	s := &services{member: member, mode: m.chooseMode(), workers: serving, guard: incarnation.NewGuard(member, m.dir)}
-	s.handsBack, s.leadEnded = m.cfg.handsBack, make(chan struct{})
+	s.handsBack, s.leading = m.cfg.handsBack, semaphore.NewWeighted(1)
+	s.handBack = &handback.Server{
+		Store: member.Store, ClusterID: member.ClusterID, RaftID: member.RaftID, Keys: member.Keys, Logger: member.Logger, Leading: s.leading,
+	}
 	keeper := &identity.Keeper{Identity: m.identity, Member: member, Alone: s.mode.follows}
 	s.keeper = keeper
 	s.feeder = &engines.Feeder{
 		Store: member.Store, ClusterID: member.ClusterID, RaftID: member.RaftID, Keys: member.Keys, Metrics: m.metrics, Logger: member.Logger,
-		Confirm: s.confirmLead,
+		Confirm: s.confirmLead, DockerLeads: s.handBack.DockerLeads,
+	}
+	if s.handsBack {
+		s.handBack.HasSession = serving.Dispatcher.HasSession
+	} else {
+		s.handBack.Unfed = s.feeder.Unfed
 	}
 	s.support = support.New(support.Config{
 		RaftID: member.RaftID, Log: m.log, Store: member.Store, Metrics: m.metrics, WaitFor: member.Node.WaitFor,
@@ -88,7 +98,7 @@ func (m *Manager) build() (map[string]component, error) {
 	}
 	return map[string]component{
 		"servers":      m.servers.Run,
-		"ready":        func(ctx context.Context) error { return m.ready(ctx, s.guard.Settled()) },
+		"ready":        func(ctx context.Context) error { return m.ready(ctx, s.guard.Settled(), s.mode.hasState) },
 		"incarnation":  s.guard.Run,
 		"unlock key":   keeper.ConfirmShown,
 		"announce":     member.Announce,
@@ -121,19 +131,27 @@ func (m *Manager) stop() {
 	m.member.Transport.Stop()
 }
 
-// ready calls Config.Ready once this manager has caught up with a leader, and settled is closed.
-func (m *Manager) ready(ctx context.Context, settled <-chan struct{}) error {
+// ready calls Config.Ready once this manager has caught up with a leader, and all conditions that are not nil are closed.
+func (m *Manager) ready(ctx context.Context, conditions ...<-chan struct{}) error {
 	switch err := m.member.WaitReady(ctx, m.cfg.ReadyTimeout); {
 	case ctx.Err() != nil:
 		return nil
 	case err != nil:
 		return fmt.Errorf("waiting for a leader: %w", err)
 	}
-	select {
-	case <-settled:
-		m.cfg.Ready(Ready{NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr()})
-	case <-ctx.Done():
+	for _, met := range conditions {
+		if met == nil {
+			continue
+		}
+		select {
+		case <-met:
+		case <-ctx.Done():
+			return nil
+		}
 	}
+	m.cfg.Ready(Ready{
+		NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr(), HandedBack: store.HandedBack(m.member.Cluster()),
+	})
 	return nil
 }
 

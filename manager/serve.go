@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
@@ -59,7 +60,8 @@ type services struct {
 	calls   *call.Interceptor
 
 	handsBack bool
-	leadEnded chan struct{} // closed when this manager runs no leader's task ever again
+	handBack  *handback.Server
+	leading   *semaphore.Weighted // held while this manager may run the leader's tasks
 }
 
 // serve makes the two gRPC servers, one for each listener. Both have the same services, but only the remote one has
@@ -124,7 +126,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	cluster := clusterapi.Config{
 		Node: m.Node, Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Clock: m.Clock, RandomID: id.NewNumber,
 		AppliedRevision: m.RevisionOf, Format: m.FormatOf, Version: m.VersionOf, Upkeep: m.UpkeepOf, StateHash: m.StateHash,
-		Following: s.mode.status, Advertise: m.Advertise, MovePeer: m.MovePeer, Hello: m.Hello,
+		Following: s.mode.status, Advertise: m.Advertise, MovePeer: m.MovePeer, Hello: m.Hello, Migration: s.describeMigration,
 	}
 	api.RegisterRaftMembershipServer(r, clusterapi.NewMembership(cluster))
 	holdfast.RegisterClusterServer(r, clusterServer{clusterapi.New(cluster), backupSender(m)})
@@ -137,13 +139,8 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	holdfast.RegisterWorkersServer(r, s.workers)
 	api.RegisterLogsServer(r, s.workers.Logs)
 	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
-	back := &handback.Server{
-		Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Keys: m.Keys, Logger: m.Logger, FeedsEnded: s.leadEnded,
-	}
-	if s.handsBack {
-		back.HasSession = s.workers.Dispatcher.HasSession
-	}
-	holdfast.RegisterMigrationServer(r, back)
+	holdfast.RegisterMigrationServer(r, s.handBack)
+	holdfast.RegisterHandBacksServer(r, s.handBack)
 	holdfast.RegisterExpiryServer(r, s.expiry)
 	holdfast.RegisterStacksServer(r, s.stacks)
 	holdfast.RegisterSupportServer(r, s.support)

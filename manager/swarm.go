@@ -51,11 +51,18 @@ func TryTakeOver(ctx context.Context, o TakeOverOptions) error { return takeover
 func TookOver(stateDir string) bool { return statedir.TookOver(stateDir) }
 
 // HandBack gives the state of a stopped manager, or of a backup, to the manager engines. A manager runs on a copy for that long, so that
-// workers learn the engines' addresses. agree gets the answer of a dry run. If HandBack fails, it can be called again.
+// workers learn the engines' addresses. Nothing happens before agree has accepted the plan. If HandBack fails, it can be called again,
+// or undone with HandBackOptions.Abort.
 func HandBack(
 	ctx context.Context, o HandBackOptions, logger *slog.Logger, agree func(*holdfast.HandBackResponse) error,
 ) (done *holdfast.HandBackResponse, err error) {
-	c, err := o.Prepare(ctx)
+	c, err := o.Plan(ctx)
+	if err == nil {
+		err = agree(c.Plan)
+	}
+	if err == nil {
+		err = c.Begin()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +87,7 @@ func HandBack(
 		defer stop()
 		select {
 		case r := <-ready:
-			done, err = askToHandBack(ctx, r.Control, agree)
+			done, err = askToHandBack(ctx, r.Control)
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
@@ -92,17 +99,11 @@ func HandBack(
 	return done, os.RemoveAll(c.Dir)
 }
 
-func askToHandBack(ctx context.Context, socket string, agree func(*holdfast.HandBackResponse) error) (*holdfast.HandBackResponse, error) {
+func askToHandBack(ctx context.Context, socket string) (*holdfast.HandBackResponse, error) {
 	c, err := client.New(client.Options{Endpoints: []string{"unix://" + socket}})
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.Migration().HandBack(ctx, &holdfast.HandBackRequest{DryRun: true})
-	if err == nil {
-		err = agree(r)
-	}
-	if err == nil {
-		r, err = c.Migration().HandBack(ctx, &holdfast.HandBackRequest{})
-	}
+	r, err := c.Migration().HandBack(ctx, &holdfast.HandBackRequest{})
 	return r, errors.Join(err, c.Close())
 }

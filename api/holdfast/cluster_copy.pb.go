@@ -181,6 +181,7 @@ func (m *StatusResponse) CopyInto(c *StatusResponse) {
 		}
 	}
 	c.Following = m.Following.Copy()
+	c.UnfedEngines = slices.Clone(m.UnfedEngines)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -24,6 +24,99 @@ var _ = math.Inf
 // proto package needs to be updated.
 const _ = proto.GoGoProtoPackageIsVersion3 // please upgrade the proto package
 
+type AbortHandBackRequest struct {
+	// Only check, and say what would happen.
+	DryRun bool `protobuf:"varint,1,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// Go on although some engines have taken the state, or do not answer. They are demoted.
+	Force            bool   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	XXX_unrecognized []byte `json:"-"`
+}
+
+func (m *AbortHandBackRequest) Reset()         { *m = AbortHandBackRequest{} }
+func (m *AbortHandBackRequest) String() string { return proto.CompactTextString(m) }
+func (*AbortHandBackRequest) ProtoMessage()    {}
+func (*AbortHandBackRequest) Descriptor() ([]byte, []int) {
+	return fileDescriptor_a1cd8bc30942508a, []int{0}
+}
+func (m *AbortHandBackRequest) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *AbortHandBackRequest) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *AbortHandBackRequest) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_AbortHandBackRequest.Merge(m, src)
+}
+func (m *AbortHandBackRequest) XXX_Size() int {
+	return m.Size()
+}
+func (m *AbortHandBackRequest) XXX_DiscardUnknown() {
+	xxx_messageInfo_AbortHandBackRequest.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_AbortHandBackRequest proto.InternalMessageInfo
+
+func (m *AbortHandBackRequest) GetDryRun() bool {
+	if m != nil {
+		return m.DryRun
+	}
+	return false
+}
+
+func (m *AbortHandBackRequest) GetForce() bool {
+	if m != nil {
+		return m.Force
+	}
+	return false
+}
+
+type AbortHandBackResponse struct {
+	// Hostnames of the engines that are demoted. They must leave their swarm, and join again.
+	Demoted          []string `protobuf:"bytes,1,rep,name=demoted,proto3" json:"demoted,omitempty"`
+	XXX_unrecognized []byte   `json:"-"`
+}
+
+func (m *AbortHandBackResponse) Reset()         { *m = AbortHandBackResponse{} }
+func (m *AbortHandBackResponse) String() string { return proto.CompactTextString(m) }
+func (*AbortHandBackResponse) ProtoMessage()    {}
+func (*AbortHandBackResponse) Descriptor() ([]byte, []int) {
+	return fileDescriptor_a1cd8bc30942508a, []int{1}
+}
+func (m *AbortHandBackResponse) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *AbortHandBackResponse) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *AbortHandBackResponse) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_AbortHandBackResponse.Merge(m, src)
+}
+func (m *AbortHandBackResponse) XXX_Size() int {
+	return m.Size()
+}
+func (m *AbortHandBackResponse) XXX_DiscardUnknown() {
+	xxx_messageInfo_AbortHandBackResponse.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_AbortHandBackResponse proto.InternalMessageInfo
+
+func (m *AbortHandBackResponse) GetDemoted() []string {
+	if m != nil {
+		return m.Demoted
+	}
+	return nil
+}
+
 type HandBackRequest struct {
 	// Only check, and say what would be lost.
 	DryRun           bool   `protobuf:"varint,1,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
@@ -34,7 +127,7 @@ func (m *HandBackRequest) Reset()         { *m = HandBackRequest{} }
 func (m *HandBackRequest) String() string { return proto.CompactTextString(m) }
 func (*HandBackRequest) ProtoMessage()    {}
 func (*HandBackRequest) Descriptor() ([]byte, []int) {
-	return fileDescriptor_a1cd8bc30942508a, []int{0}
+	return fileDescriptor_a1cd8bc30942508a, []int{2}
 }
 func (m *HandBackRequest) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
@@ -80,7 +173,7 @@ func (m *HandBackResponse) Reset()         { *m = HandBackResponse{} }
 func (m *HandBackResponse) String() string { return proto.CompactTextString(m) }
 func (*HandBackResponse) ProtoMessage()    {}
 func (*HandBackResponse) Descriptor() ([]byte, []int) {
-	return fileDescriptor_a1cd8bc30942508a, []int{1}
+	return fileDescriptor_a1cd8bc30942508a, []int{3}
 }
 func (m *HandBackResponse) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
@@ -127,6 +220,8 @@ func (m *HandBackResponse) GetMissed() []string {
 }
 
 func init() {
+	proto.RegisterType((*AbortHandBackRequest)(nil), "holdfast.v1.AbortHandBackRequest")
+	proto.RegisterType((*AbortHandBackResponse)(nil), "holdfast.v1.AbortHandBackResponse")
 	proto.RegisterType((*HandBackRequest)(nil), "holdfast.v1.HandBackRequest")
 	proto.RegisterType((*HandBackResponse)(nil), "holdfast.v1.HandBackResponse")
 }
@@ -136,26 +231,92 @@ func init() {
 }
 
 var fileDescriptor_a1cd8bc30942508a = []byte{
-	// 260 bytes of a gzipped FileDescriptorProto
-	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0xe2, 0x52, 0xcd, 0xc8, 0xcf, 0x49,
-	0x49, 0x4b, 0x2c, 0x2e, 0xd1, 0x4f, 0x2c, 0xc8, 0xd4, 0x87, 0x73, 0x72, 0x33, 0xd3, 0x8b, 0x12,
-	0x4b, 0x32, 0xf3, 0xf3, 0xf4, 0x0a, 0x8a, 0xf2, 0x4b, 0xf2, 0x85, 0xb8, 0x61, 0x32, 0x7a, 0x65,
-	0x86, 0x52, 0x22, 0xe9, 0xf9, 0xe9, 0xf9, 0x60, 0x71, 0x7d, 0x10, 0x0b, 0xa2, 0x44, 0x49, 0x8b,
-	0x8b, 0xdf, 0x23, 0x31, 0x2f, 0xc5, 0x29, 0x31, 0x39, 0x3b, 0x28, 0xb5, 0xb0, 0x34, 0xb5, 0xb8,
-	0x44, 0x48, 0x9c, 0x8b, 0x3d, 0xa5, 0xa8, 0x32, 0xbe, 0xa8, 0x34, 0x4f, 0x82, 0x51, 0x81, 0x51,
-	0x83, 0x23, 0x88, 0x2d, 0xa5, 0xa8, 0x32, 0xa8, 0x34, 0x4f, 0x29, 0x89, 0x4b, 0x00, 0xa1, 0xb6,
-	0xb8, 0x20, 0x3f, 0xaf, 0x38, 0x55, 0x48, 0x8a, 0x8b, 0x23, 0x37, 0x31, 0x2f, 0x31, 0x3d, 0xb5,
-	0xa8, 0x58, 0x82, 0x51, 0x81, 0x59, 0x83, 0x33, 0x08, 0xce, 0x07, 0xc9, 0x95, 0x27, 0x16, 0xe5,
-	0x65, 0xe6, 0xa5, 0x17, 0x4b, 0x30, 0x41, 0xe4, 0x60, 0x7c, 0x21, 0x31, 0x2e, 0xb6, 0xdc, 0xcc,
-	0xe2, 0xe2, 0xd4, 0x14, 0x09, 0x66, 0xb0, 0x0c, 0x94, 0x67, 0x14, 0xc2, 0xc5, 0xe9, 0x0b, 0xf3,
-	0x85, 0x90, 0x3b, 0x17, 0x07, 0xcc, 0x42, 0x21, 0x19, 0x3d, 0x24, 0xcf, 0xe8, 0xa1, 0xb9, 0x59,
-	0x4a, 0x16, 0x87, 0x2c, 0xc4, 0x95, 0x4e, 0x0e, 0x2b, 0x1e, 0xc9, 0x31, 0x9e, 0x78, 0x24, 0xc7,
-	0x78, 0xe1, 0x91, 0x1c, 0xe3, 0x8d, 0x47, 0x72, 0x8c, 0x0f, 0x1e, 0xc9, 0x31, 0x4e, 0x78, 0x2c,
-	0xc7, 0x78, 0xe1, 0xb1, 0x1c, 0xc3, 0x8d, 0xc7, 0x72, 0x0c, 0x51, 0x72, 0x58, 0x43, 0xd4, 0x1a,
-	0xc6, 0x48, 0x62, 0x03, 0x07, 0x97, 0x31, 0x20, 0x00, 0x00, 0xff, 0xff, 0xf2, 0x70, 0x9e, 0x2d,
-	0x7a, 0x01, 0x00, 0x00,
+	// 334 bytes of a gzipped FileDescriptorProto
+	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0x8c, 0x92, 0xcf, 0x4e, 0x3a, 0x31,
+	0x10, 0xc7, 0x29, 0x84, 0x7f, 0xf3, 0x3b, 0xfc, 0x4c, 0x83, 0xba, 0xd9, 0x68, 0x83, 0x9b, 0x98,
+	0x10, 0x0f, 0x4b, 0xc0, 0xa3, 0x17, 0x25, 0x31, 0x7a, 0xd1, 0xc3, 0xc6, 0x93, 0x1e, 0x4c, 0xa1,
+	0x65, 0xdd, 0xe8, 0xb6, 0xd8, 0x16, 0x0d, 0x6f, 0xe1, 0x63, 0xf8, 0x28, 0x1e, 0x39, 0x72, 0x34,
+	0xbb, 0x2f, 0x62, 0xd8, 0xa5, 0x44, 0x11, 0x8d, 0xb7, 0xf9, 0xcc, 0x77, 0xfa, 0x9d, 0xc9, 0x74,
+	0x60, 0xff, 0x4e, 0x3e, 0xb0, 0x21, 0xd5, 0xa6, 0x4d, 0x47, 0x51, 0x7b, 0x09, 0x71, 0x14, 0x2a,
+	0x6a, 0x22, 0x29, 0xfc, 0x91, 0x92, 0x46, 0xe2, 0x7f, 0x56, 0xf1, 0x9f, 0x3a, 0x6e, 0x23, 0x94,
+	0xa1, 0xcc, 0xf2, 0xed, 0x79, 0x94, 0x97, 0x78, 0xa7, 0xd0, 0x38, 0xe9, 0x4b, 0x65, 0xce, 0xa9,
+	0x60, 0x3d, 0x3a, 0xb8, 0x0f, 0xf8, 0xe3, 0x98, 0x6b, 0x83, 0xb7, 0xa1, 0xca, 0xd4, 0xe4, 0x56,
+	0x8d, 0x85, 0x83, 0x9a, 0xa8, 0x55, 0x0b, 0x2a, 0x4c, 0x4d, 0x82, 0xb1, 0xc0, 0x0d, 0x28, 0x0f,
+	0xa5, 0x1a, 0x70, 0xa7, 0x98, 0xa5, 0x73, 0xf0, 0x3a, 0xb0, 0xb9, 0x62, 0xa3, 0x47, 0x52, 0x68,
+	0x8e, 0x1d, 0xa8, 0x32, 0x1e, 0x4b, 0xc3, 0x99, 0x83, 0x9a, 0xa5, 0x56, 0x3d, 0xb0, 0xe8, 0x1d,
+	0xc0, 0xff, 0xbf, 0x36, 0xf5, 0xfa, 0xb0, 0xf1, 0xcd, 0xd9, 0x85, 0x5a, 0x4c, 0x05, 0x0d, 0xb9,
+	0xd2, 0x0b, 0xeb, 0x25, 0xcf, 0xb5, 0x67, 0xaa, 0x44, 0x24, 0x42, 0xed, 0x14, 0x73, 0xcd, 0x32,
+	0xde, 0x82, 0x4a, 0x1c, 0x69, 0xcd, 0x99, 0x53, 0xca, 0x94, 0x05, 0x75, 0xaf, 0xa0, 0x7e, 0x61,
+	0xf7, 0x87, 0xcf, 0xa0, 0x66, 0x1b, 0xe2, 0x1d, 0xff, 0xd3, 0x1a, 0xfd, 0x95, 0x99, 0xdd, 0xdd,
+	0x1f, 0xd4, 0x7c, 0xca, 0xee, 0x0d, 0xd4, 0x6d, 0x4e, 0xe3, 0x4b, 0x28, 0x67, 0x5b, 0xc2, 0x7b,
+	0x5f, 0x1e, 0xad, 0xfb, 0x00, 0xd7, 0xfb, 0xad, 0x24, 0x37, 0xef, 0x1d, 0xbf, 0x26, 0x04, 0xbd,
+	0x25, 0x04, 0x4d, 0x13, 0x82, 0x66, 0x09, 0x41, 0xef, 0x09, 0x41, 0x2f, 0x29, 0x41, 0xd3, 0x94,
+	0x14, 0x66, 0x29, 0x29, 0x5c, 0x93, 0xb5, 0x87, 0x72, 0x64, 0x83, 0x7e, 0x25, 0xbb, 0x82, 0xc3,
+	0x8f, 0x00, 0x00, 0x00, 0xff, 0xff, 0xf2, 0x02, 0x9a, 0xb5, 0x51, 0x02, 0x00, 0x00,
 }
 
+func (this *AbortHandBackRequest) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*AbortHandBackRequest)
+	if !ok {
+		that2, ok := that.(AbortHandBackRequest)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if this.DryRun != that1.DryRun {
+		return false
+	}
+	if this.Force != that1.Force {
+		return false
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
+func (this *AbortHandBackResponse) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*AbortHandBackResponse)
+	if !ok {
+		that2, ok := that.(AbortHandBackResponse)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if len(this.Demoted) != len(that1.Demoted) {
+		return false
+	}
+	for i := range this.Demoted {
+		if this.Demoted[i] != that1.Demoted[i] {
+			return false
+		}
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
 func (this *HandBackRequest) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -231,6 +392,89 @@ func (this *HandBackResponse) Equal(that interface{}) bool {
 	}
 	return true
 }
+func (m *AbortHandBackRequest) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *AbortHandBackRequest) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *AbortHandBackRequest) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if m.Force {
+		i--
+		if m.Force {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x10
+	}
+	if m.DryRun {
+		i--
+		if m.DryRun {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x8
+	}
+	return len(dAtA) - i, nil
+}
+
+func (m *AbortHandBackResponse) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *AbortHandBackResponse) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *AbortHandBackResponse) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if len(m.Demoted) > 0 {
+		for iNdEx := len(m.Demoted) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.Demoted[iNdEx])
+			copy(dAtA[i:], m.Demoted[iNdEx])
+			i = encodeVarintMigration(dAtA, i, uint64(len(m.Demoted[iNdEx])))
+			i--
+			dAtA[i] = 0xa
+		}
+	}
+	return len(dAtA) - i, nil
+}
+
 func (m *HandBackRequest) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -333,6 +577,42 @@ func encodeVarintMigration(dAtA []byte, offset int, v uint64) int {
 	dAtA[offset] = uint8(v)
 	return base
 }
+func (m *AbortHandBackRequest) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	if m.DryRun {
+		n += 2
+	}
+	if m.Force {
+		n += 2
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
+func (m *AbortHandBackResponse) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	if len(m.Demoted) > 0 {
+		for _, s := range m.Demoted {
+			l = len(s)
+			n += 1 + l + sovMigration(uint64(l))
+		}
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
 func (m *HandBackRequest) Size() (n int) {
 	if m == nil {
 		return 0
@@ -383,6 +663,180 @@ func sovMigration(x uint64) (n int) {
 }
 func sozMigration(x uint64) (n int) {
 	return sovMigration(uint64((x << 1) ^ uint64((int64(x) >> 63))))
+}
+func (m *AbortHandBackRequest) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowMigration
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: AbortHandBackRequest: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: AbortHandBackRequest: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DryRun", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowMigration
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.DryRun = bool(v != 0)
+		case 2:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Force", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowMigration
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Force = bool(v != 0)
+		default:
+			iNdEx = preIndex
+			skippy, err := skipMigration(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthMigration
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+func (m *AbortHandBackResponse) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowMigration
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: AbortHandBackResponse: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: AbortHandBackResponse: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Demoted", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowMigration
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthMigration
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthMigration
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Demoted = append(m.Demoted, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
+		default:
+			iNdEx = preIndex
+			skippy, err := skipMigration(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthMigration
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
 }
 func (m *HandBackRequest) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)

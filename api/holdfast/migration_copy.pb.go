@@ -9,6 +9,39 @@ import (
 )
 
 // Copy returns a deep copy of m, or nil if m is nil.
+func (m *AbortHandBackRequest) Copy() *AbortHandBackRequest {
+	if m == nil {
+		return nil
+	}
+	c := new(AbortHandBackRequest)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *AbortHandBackRequest) CopyInto(c *AbortHandBackRequest) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *AbortHandBackResponse) Copy() *AbortHandBackResponse {
+	if m == nil {
+		return nil
+	}
+	c := new(AbortHandBackResponse)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *AbortHandBackResponse) CopyInto(c *AbortHandBackResponse) {
+	*c = *m
+	c.Demoted = slices.Clone(m.Demoted)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
 func (m *HandBackRequest) Copy() *HandBackRequest {
 	if m == nil {
 		return nil

@@ -127,3 +127,111 @@ var Migration_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "holdfast/api/holdfast/migration.proto",
 }
+
+const (
+	HandBacks_Abort_FullMethodName = "/holdfast.v1.HandBacks/Abort"
+)
+
+// HandBacksClient is the client API for HandBacks service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// HandBacks ends a hand-back that cannot be finished.
+type HandBacksClient interface {
+	// Abort lets the cluster take writes again. Each manager engine must show that it has not taken the state.
+	Abort(ctx context.Context, in *AbortHandBackRequest, opts ...grpc.CallOption) (*AbortHandBackResponse, error)
+}
+
+type handBacksClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewHandBacksClient(cc grpc.ClientConnInterface) HandBacksClient {
+	return &handBacksClient{cc}
+}
+
+func (c *handBacksClient) Abort(ctx context.Context, in *AbortHandBackRequest, opts ...grpc.CallOption) (*AbortHandBackResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AbortHandBackResponse)
+	err := c.cc.Invoke(ctx, HandBacks_Abort_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// HandBacksServer is the server API for HandBacks service.
+// All implementations must embed UnimplementedHandBacksServer
+// for forward compatibility.
+//
+// HandBacks ends a hand-back that cannot be finished.
+type HandBacksServer interface {
+	// Abort lets the cluster take writes again. Each manager engine must show that it has not taken the state.
+	Abort(context.Context, *AbortHandBackRequest) (*AbortHandBackResponse, error)
+	mustEmbedUnimplementedHandBacksServer()
+}
+
+// UnimplementedHandBacksServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedHandBacksServer struct{}
+
+func (UnimplementedHandBacksServer) Abort(context.Context, *AbortHandBackRequest) (*AbortHandBackResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Abort not implemented")
+}
+func (UnimplementedHandBacksServer) mustEmbedUnimplementedHandBacksServer() {}
+func (UnimplementedHandBacksServer) testEmbeddedByValue()                   {}
+
+// UnsafeHandBacksServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to HandBacksServer will
+// result in compilation errors.
+type UnsafeHandBacksServer interface {
+	mustEmbedUnimplementedHandBacksServer()
+}
+
+func RegisterHandBacksServer(s grpc.ServiceRegistrar, srv HandBacksServer) {
+	// If the following call panics, it indicates UnimplementedHandBacksServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&HandBacks_ServiceDesc, srv)
+}
+
+func _HandBacks_Abort_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AbortHandBackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandBacksServer).Abort(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HandBacks_Abort_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandBacksServer).Abort(ctx, req.(*AbortHandBackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// HandBacks_ServiceDesc is the grpc.ServiceDesc for HandBacks service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var HandBacks_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "holdfast.v1.HandBacks",
+	HandlerType: (*HandBacksServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Abort",
+			Handler:    _HandBacks_Abort_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "holdfast/api/holdfast/migration.proto",
+}

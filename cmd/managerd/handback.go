@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
 	"holdfast/api/holdfast"
@@ -13,12 +15,13 @@ import (
 // handBackCommand returns the command that gives a cluster to Docker while no manager runs.
 func (p *program) handBackCommand() *cobra.Command {
 	o, keys, yes := manager.HandBackOptions{UnlockKey: askUnlockKey}, backup.Keys{}, false
+	var dryRun, abort bool
 	cmd := &cobra.Command{
 		Use:   "hand-back [BACKUP]",
 		Short: "Give a cluster whose managers are stopped to Docker",
 		Long: `Do what "ctl cluster hand-back" does, from the state folder of a stopped manager or from a backup.
 Run it at the address of a former manager: workers look for one there, and learn where to go.
-It works on a copy beside --state-dir. If it is interrupted, run it again.`,
+It works on a copy beside --state-dir. If it is interrupted, run it again, or undo it with --abort.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p.started = true
@@ -30,6 +33,16 @@ It works on a copy beside --state-dir. If it is interrupted, run it again.`,
 					return err
 				}
 				o.Backup = args[0]
+			}
+			switch {
+			case abort:
+				return p.abortHandBack(cmd.Context(), o, yes)
+			case dryRun:
+				planned, err := o.Plan(cmd.Context())
+				if err == nil {
+					p.printLines(handbacktext.Plan(planned.Plan))
+				}
+				return err
 			}
 			logger, err := (&options{logLevel: "error", logFormat: "auto"}).logger(p.stderr)
 			if err != nil {
@@ -50,9 +63,23 @@ It works on a copy beside --state-dir. If it is interrupted, run it again.`,
 	f.StringVar(&o.Addr, "advertise-remote-api", "", "HOST:PORT of a former manager that this machine has (default: as in the state)")
 	f.StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of a recipient of the backup")
 	f.StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the passphrase of the backup (default: ask for it)")
-	f.BoolVar(&o.Force, "force", false, "go on although the engines have seen a later state")
+	f.BoolVar(&o.Force, "force", false, "go on although the engines have seen a later state, or with --abort, may have taken this one")
+	f.BoolVar(&dryRun, "dry-run", false, "only say what would happen")
+	f.BoolVar(&abort, "abort", false, "undo a hand-back that was not finished, so that the manager starts again")
+	cmd.MarkFlagsMutuallyExclusive("dry-run", "abort")
 	f.BoolVarP(&yes, "yes", "y", false, "go on without asking")
 	return cmd
+}
+
+func (p *program) abortHandBack(ctx context.Context, o manager.HandBackOptions, yes bool) error {
+	if err := p.confirm(handbacktext.AbortQuestion, yes); err != nil {
+		return err
+	}
+	if err := o.Abort(ctx); err != nil {
+		return err
+	}
+	p.printf("The hand-back is aborted. Start the managers again.\n")
+	return nil
 }
 
 func (p *program) printLines(lines []string) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -39,19 +40,23 @@ const tookOver = `
 Holdfast leads the swarm, with ONE manager: while it is off, containers run on, and nothing can be changed or repaired. From now on, start
 it with the same command, or with:
 
-    managerd --state-dir %s --listen-remote-api %[2]s
+    managerd --state-dir %s %s
 
-Where the package is installed, set MANAGERD_LISTEN_REMOTE_API=%[2]s in /etc/default/holdfast, end this process, and run:
+Where the package is installed, set %s in /etc/default/holdfast, end this process, and run:
 
     systemctl disable holdfast-follow; systemctl enable --now holdfast
 
-To add two more managers, run what this prints on two other machines; beside a manager engine, add --listen-remote-api %s:
+To add two more managers, run what this prints on two other machines:
 
     ctl cluster token manager
 
 To go back to Docker:
 
     ctl cluster hand-back
+
+The disks of the former managers still have the swarm's old state, with its secrets and the key of its CA. To make that key useless:
+
+    ctl cluster ca --rotate
 
 `
 
@@ -76,13 +81,13 @@ func (p *program) takeOverCommand() *cobra.Command {
 			if err := manager.CheckMigrated(o.stateDir); err != nil {
 				return err
 			}
-			cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
-			if o.dryRun || !manager.TookOver(o.stateDir) {
-				if cfg.UnlockKey, err = p.takeOver(cmd.Context(), &o, cfg, args); err != nil || o.dryRun {
-					return err
-				}
-				cfg.Ready = func(r manager.Ready) { p.printf(tookOver+"%s\n", shell.Quote(o.stateDir), o.remote, defaultSwarm, r) }
+			if !o.dryRun && manager.TookOver(o.stateDir) {
+				return p.serveAgain(cmd.Context(), cfg)
 			}
+			if cfg.UnlockKey, err = p.takeOver(cmd.Context(), &o, cfg, args); err != nil || o.dryRun {
+				return err
+			}
+			cfg.Ready = func(r manager.Ready) { p.printf("%s%s\n", o.nextSteps(), r) }
 			return serve(cmd.Context(), cfg)
 		},
 	}
@@ -98,19 +103,61 @@ func (p *program) takeOverCommand() *cobra.Command {
 	return cmd
 }
 
+// serveAgain runs the manager of a swarm that was taken over earlier. It fails if the cluster was handed back since, because the caller
+// would take the manager for the swarm's leader.
+func (p *program) serveAgain(ctx context.Context, cfg manager.Config) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var refusal error
+	cfg.Ready = func(r manager.Ready) {
+		if !r.HandedBack {
+			p.printf("%s\n", r)
+			return
+		}
+		refusal = errkind.Field("--state-dir", "%s is of a cluster that was handed back to Docker", cfg.StateDir).
+			WithHint("to take the swarm over again, use an empty directory. To read the history, or to finish or abort the hand-back, "+
+				"start: managerd --state-dir %s --listen-remote-api %s", shell.Quote(cfg.StateDir), cfg.Remote)
+		stop()
+	}
+	err := serve(ctx, cfg)
+	return cmp.Or(refusal, err)
+}
+
+// nextSteps returns what to do after a takeover, with the addresses that the manager was given.
+func (o *takingOver) nextSteps() string {
+	flags, variables := "--listen-remote-api "+o.remote, "MANAGERD_LISTEN_REMOTE_API="+o.remote
+	if o.advertise != "" {
+		flags, variables = flags+" --advertise-remote-api "+o.advertise, variables+" and MANAGERD_ADVERTISE_REMOTE_API="+o.advertise
+	}
+	return fmt.Sprintf(tookOver, shell.Quote(o.stateDir), flags, variables)
+}
+
+// addressAndName returns the address and the hostname of the new manager. The address has only a port if the swarm decides the host.
+func addressAndName(cfg manager.Config) (addr, hostname string, err error) {
+	if host, port, _ := net.SplitHostPort(cfg.Remote); cfg.Advertise == "" && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		cfg.Advertise = ":" + port
+	}
+	return whereAndWho(cfg)
+}
+
 func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Config, args []string) (unlockKey []byte, err error) {
+	backupFile, err := filepath.Abs(cmp.Or(o.backup, time.Now().UTC().Format("swarm-20060102T150405Z.backup")))
+	if err != nil {
+		return nil, err
+	}
 	t := manager.TakeOverOptions{
-		StateDir: o.stateDir, Addr: cfg.Advertise, Hostname: cfg.Hostname, Accept: o.accept, UnlockKey: askUnlockKey, Show: p.showPlan,
+		StateDir: o.stateDir, Addr: cfg.Advertise, Hostname: cfg.Hostname, Accept: o.accept, UnlockKey: askUnlockKey,
+		Show: func(plan manager.TakeOverPlan) { p.showPlan(plan, backupFile) },
 		Step: func(text string) { p.printf("%s.\n", cli.Clean(text)) },
 		Agree: func() (string, []age.Recipient, error) {
 			if err := p.confirm("Take the swarm over?", o.yes); err != nil {
 				return "", nil, err
 			}
 			to, err := o.recipients()
-			return cmp.Or(o.backup, time.Now().UTC().Format("swarm-20060102T150405Z.backup")), to, err
+			return backupFile, to, err
 		},
 	}
-	if t.Addr, t.Hostname, err = whereAndWho(cfg); err != nil {
+	if t.Addr, t.Hostname, err = addressAndName(cfg); err != nil {
 		return nil, err
 	}
 	if err := checkFree(cfg.Remote); err != nil && !o.dryRun {
@@ -179,9 +226,12 @@ func (p *program) openSwarm(
 	return swarm, leave, err
 }
 
-func (p *program) showPlan(plan manager.TakeOverPlan) {
+func (p *program) showPlan(plan manager.TakeOverPlan, backupFile string) {
 	lines := []string{fmt.Sprintf("Swarm %s has %d nodes, %d services and %d running tasks. These become manager engines: %s.",
 		plan.Swarm, plan.Nodes, plan.Services, plan.Running, strings.Join(plan.Managers, ", "))}
+	lines = append(lines,
+		fmt.Sprintf("All nodes must reach the new manager at %s. The swarm's managers are at %s.", plan.Addr, strings.Join(plan.ManagerAddrs, ", ")),
+		"The backup of the swarm will be "+backupFile+".")
 	for _, f := range plan.Findings {
 		lines = append(lines, "  "+cmp.Or(f.Subject, "swarm")+": "+f.Text)
 	}

@@ -22,7 +22,8 @@ func layers() [][]string {
 		{"test", "scripts", "examples"}, // may import all
 		{"cmd/managerd", "cmd/ctl"},
 		{"manager"},
-		{"manager/internal/swarm/takeover", "manager/internal/swarm/handback"},
+		{"manager/internal/swarm/handback"},
+		{"manager/internal/swarm/takeover"},
 		{
 			"manager/internal/swarm/engines", "manager/internal/recovery", "manager/internal/workers", "manager/internal/swarm/following",
 			"manager/internal/dockerserver",

@@ -28,10 +28,21 @@ func WithRole(n *api.Node, managers map[string]bool) Node {
 	if label := strings.ToLower(n.Spec.Annotations.Labels[RoleLabel]); label == Manager || label == Worker {
 		return Node{n, label}
 	}
-	if ip, err := netip.ParseAddr(n.Status.Addr); n.Role == api.NodeRole_MANAGER || managers[n.Status.Addr] || err == nil && ip.IsLoopback() {
+	switch {
+	case n.Role == api.NodeRole_MANAGER:
 		return Node{n, Manager}
+	case n.ConstraintRole != "":
+		return Node{n, n.ConstraintRole}
 	}
-	return Node{n, Worker}
+	return Node{n, RoleAt(n.Status.Addr, managers)} // the cluster's format cannot store the role yet
+}
+
+// RoleAt returns the role of an engine that joins from an IP address. managers has the IP addresses of the managers.
+func RoleAt(addr string, managers map[string]bool) string {
+	if ip, err := netip.ParseAddr(addr); managers[addr] || err == nil && ip.IsLoopback() {
+		return Manager
+	}
+	return Worker
 }
 
 // Property returns what constraints and preferences call "node.hostname" or "node.labels.zone", and whether there is such a property.

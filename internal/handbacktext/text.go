@@ -11,6 +11,26 @@ import (
 // Question is asked after the plan.
 const Question = "Hand the cluster back to Docker?"
 
+// AbortQuestion is asked before a hand-back is aborted.
+const AbortQuestion = "Abort the hand-back, and go on with Holdfast?"
+
+// State describes a state of a hand-back, as holdfast.StatusResponse names it.
+func State(state string) string {
+	switch state {
+	case "announcing":
+		return "a hand-back to Docker has begun, and the workers learn the addresses of the manager engines"
+	case "committed":
+		return "the cluster is handed back to Docker and takes no writes; if Docker has no leader, finish with: ctl cluster hand-back, " +
+			"or go on with Holdfast: ctl cluster hand-back --abort"
+	}
+	return "Docker leads the swarm, so this cluster takes no writes; stop and disable every managerd"
+}
+
+// Unfed describes the manager engines that take no feed.
+func Unfed(names []string) string {
+	return "these manager engines take no feed, so their sockets do not serve the swarm: " + strings.Join(names, ", ")
+}
+
 // Plan returns the lines about a dry run.
 func Plan(r *holdfast.HandBackResponse) []string {
 	lines := []string{

@@ -72,6 +72,8 @@ type Config struct {
 	Clock    func() time.Time
 	// Following describes the Docker swarm that the cluster follows, or returns nil.
 	Following func() *holdfast.Following
+	// Migration returns the state of a hand-back, and the manager engines that take no feed. It may be nil.
+	Migration func() (handBack string, unfed []string)
 	// RandomID returns a random number, for new raft IDs.
 	RandomID func() uint64
 }
@@ -107,7 +109,13 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 		return nil, err
 	}
 	wanted, limit := quota.Use(s.cfg.Store.Root())
+	var handBack string
+	var unfed []string
+	if s.cfg.Migration != nil {
+		handBack, unfed = s.cfg.Migration()
+	}
 	return &holdfast.StatusResponse{
+		HandBack: handBack, UnfedEngines: unfed,
 		ReplacingAuthority: replacing, OutdatedNodes: outdated, Networks: networks, WantedTasks: wanted, MaxTasks: limit,
 		ClusterID: s.cfg.ClusterID, Leader: st.Leader, Term: st.Term,
 		Revision: at.Revision, Floor: at.Floor, Hash: hex.EncodeToString(at.Hash), Format: at.Format,

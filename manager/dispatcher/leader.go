@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/task"
 	"holdfast/manager/internal/split"
 	"holdfast/manager/leader"
+	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -101,6 +102,9 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 	}
 	if r.Description != nil {
 		n.Description, n.Status.Addr = r.Description, r.Addr
+	}
+	if err := rules.DecideConstraintRole(tx, n); err != nil {
+		return err
 	}
 	_, err := store.Nodes.Update(tx, n)
 	return err

@@ -21,12 +21,18 @@ func (i Importer) Restore(ctx context.Context, index uint64, s *api.StoreSnapsho
 	if i.Followed() >= index {
 		return nil
 	}
+	return i.Reload(ctx, index, s)
+}
+
+// Reload is Restore for a snapshot that may be older than the store, or of another history. That happens when the swarm was restored.
+func (i Importer) Reload(ctx context.Context, index uint64, s *api.StoreSnapshot) error {
+	goesBack := i.Followed() > index
 	var todo []func(*store.Tx) error
 	size := 0
 	flush := func(done uint64) error {
 		steps := todo
 		todo, size = nil, 0
-		return i.update(ctx, done, state.Request{Caller: Caller}, func(tx *store.Tx) error {
+		return i.update(ctx, 0, state.Request{Caller: Caller}, func(tx *store.Tx) error {
 			if done != 0 {
 				tx.Follow(done, tx.Now())
 			}
@@ -70,6 +76,9 @@ func (i Importer) Restore(ctx context.Context, index uint64, s *api.StoreSnapsho
 				return err
 			}
 		}
+	}
+	if goesBack && len(todo) == 0 && len(s.Clusters) > 0 { // the store notes an index only with a change
+		todo = append(todo, func(tx *store.Tx) error { return store.Swarms.Import(tx, own(s.Clusters[0])) })
 	}
 	return flush(index)
 }

@@ -95,7 +95,7 @@ func TestMigrateWithThreeManagers(t *testing.T) {
 		first := m.process
 		join := strings.Fields(m.shell(`ctl cluster token manager | grep -o 'managerd --join-addr.*'`).Out)[1:]
 		for i, name := range []string{"second", "third"} {
-			m.process = m.machines[1+i].Start(append(join, "--listen-remote-api", ":2378", "--state-dir", filepath.Join(m.dir, name),
+			m.process = m.machines[1+i].Start(append(join, "--state-dir", filepath.Join(m.dir, name),
 				"--listen-control-api", "unix://"+filepath.Join(m.dir, name+".control"))...)
 			m.says(leads)
 			added = append(added, m.process)

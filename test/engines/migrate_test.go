@@ -94,11 +94,10 @@ func TestMigrateTwice(t *testing.T) {
 		m.says(handedBack)
 	})
 
-	// The directory of the first takeover starts, and leaves the swarm alone.
+	// The directory of the first takeover does not start, and leaves the swarm alone.
 	m.stateDir = old
 	m.managerd("managerd take-over")
-	m.run([]step{{soon, `ctl cluster unlock <key`, ``}})
-	m.says(leads)
+	m.says("was handed back")
 	m.unchanged()
 	m.run([]step{{works, `docker service inspect --format '{{.Spec.Labels.a}}' idle`, `^b$`}})
 }
@@ -125,7 +124,7 @@ func TestMigrateKilled(t *testing.T) {
 			m.says(step)
 			m.end(syscall.SIGKILL)
 			ctl.Signal(syscall.SIGKILL) //nolint:errcheck,gosec // it may have ended
-			m.managerd("managerd take-over")
+			m.serve()
 			m.says(leads)
 		}
 		m.handBack()

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,19 +14,28 @@ import (
 )
 
 func newHandBack(env *command.Env) *cobra.Command {
-	var yes, dryRun bool
+	var yes, dryRun, abort, force bool
 	cmd := &cobra.Command{
 		Use:   "hand-back [flags]",
 		Short: "Give the cluster to its manager engines, as a swarm of Docker's",
 		Long: `Give the present state to the manager engines, which go on as the managers of an ordinary Docker swarm.
 No container restarts, unless this says so before it asks. If it is interrupted, run it again.
+If it cannot be finished, --abort lets the cluster take writes again.
 Without running managers, use: managerd hand-back`,
 		Example: "  ctl cluster hand-back --dry-run",
 		Args:    command.NoArgs,
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "go on without asking")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only say what would be lost")
+	cmd.Flags().BoolVar(&abort, "abort", false, "end a hand-back that no engine has taken, and go on with Holdfast")
+	cmd.Flags().BoolVar(&force, "force", false, "with --abort, demote the engines that have taken the state or do not answer")
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
+		switch {
+		case abort:
+			return abortHandBack(ctx, env, c, &holdfast.AbortHandBackRequest{DryRun: dryRun, Force: force}, yes)
+		case force:
+			return cli.Usagef("--force needs --abort")
+		}
 		r, err := c.Migration().HandBack(ctx, &holdfast.HandBackRequest{DryRun: true})
 		if err != nil {
 			return err
@@ -42,6 +52,32 @@ Without running managers, use: managerd hand-back`,
 		return printLines(env, handbacktext.Done(r))
 	})
 	return cmd
+}
+
+func abortHandBack(ctx context.Context, env *command.Env, c *client.Client, asked *holdfast.AbortHandBackRequest, yes bool) error {
+	r, err := c.HandBacks().Abort(ctx, &holdfast.AbortHandBackRequest{DryRun: true, Force: asked.Force})
+	if err != nil {
+		return err
+	}
+	plan := "No manager engine has taken the state."
+	if len(r.Demoted) > 0 {
+		plan = "These engines will be demoted, and changes that were made through them are lost: " + strings.Join(r.Demoted, ", ")
+	}
+	if err := printLines(env, []string{plan}); err != nil || asked.DryRun {
+		return err
+	}
+	if err := env.Ask(ctx, handbacktext.AbortQuestion, yes); err != nil {
+		return err
+	}
+	if r, err = c.HandBacks().Abort(ctx, asked); err != nil {
+		return err
+	}
+	lines := []string{"The hand-back is aborted, and the cluster takes writes again."}
+	if len(r.Demoted) > 0 {
+		lines = append(lines, "Run docker swarm leave --force on these engines and on the workers that have followed them, and join again: "+
+			strings.Join(r.Demoted, ", "))
+	}
+	return printLines(env, lines)
 }
 
 func printLines(env *command.Env, lines []string) error {

@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/member"
 	"holdfast/internal/cli"
+	"holdfast/internal/handbacktext"
 )
 
 // status is the output with -o json. All keys are present, even if their value is zero.
@@ -35,6 +36,9 @@ type status struct {
 	MaxTasks    uint64 `json:"maxTasks,string"`
 
 	Following *following `json:"following,omitempty"`
+
+	HandBack     string   `json:"handBack"`
+	UnfedEngines []string `json:"unfedEngines"`
 }
 
 // following says how the cluster follows a Docker swarm.
@@ -90,9 +94,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	if f := r.Following; f != nil {
-		env.Notef("%s", followingText(f))
-	}
+	noteSwarm(env, r)
 	if r.ReplacingAuthority {
 		env.Notef("%s", rotationText(r.OutdatedNodes))
 	}
@@ -139,6 +141,19 @@ func leaderOf(r *holdfast.StatusResponse, p cli.Printer) string {
 	return "none"
 }
 
+// noteSwarm says how the cluster stands towards Docker's managers.
+func noteSwarm(env *command.Env, r *holdfast.StatusResponse) {
+	if f := r.Following; f != nil {
+		env.Notef("%s", followingText(f))
+	}
+	if r.HandBack != "" {
+		env.Notef("%s", handbacktext.State(r.HandBack))
+	}
+	if len(r.UnfedEngines) > 0 {
+		env.Notef("%s", cli.Clean(handbacktext.Unfed(r.UnfedEngines)))
+	}
+}
+
 func followingText(f *holdfast.Following) string {
 	text := fmt.Sprintf("follows the Docker swarm %s, and has everything up to entry %d of its log", cli.Clean(f.Swarm), f.Index)
 	switch {
@@ -154,7 +169,7 @@ func toJSON(r *holdfast.StatusResponse) status {
 	s := status{
 		ClusterID: r.ClusterID, Leader: r.Leader, Term: r.Term, Revision: r.Revision, Floor: r.Floor, Hash: r.Hash, Format: r.Format,
 		Members: []memberStatus{}, ReplacingAuthority: r.ReplacingAuthority, OutdatedNodes: append([]string{}, r.OutdatedNodes...),
-		WantedTasks: r.WantedTasks, MaxTasks: r.MaxTasks,
+		WantedTasks: r.WantedTasks, MaxTasks: r.MaxTasks, HandBack: r.HandBack, UnfedEngines: append([]string{}, r.UnfedEngines...),
 	}
 	if f := r.Following; f != nil {
 		s.Following = &following{Swarm: f.Swarm, Index: f.Index, Member: f.Member, Leader: f.Leader}

@@ -61,6 +61,7 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.Cluster", "Status", call.LeaderOnly, call.Readers},
 		{"holdfast.v1.Cluster", "IssueCertificate", call.Writing, call.Operators},
 		{"holdfast.v1.Migration", "HandBack", call.Writing, call.Operators},
+		{"holdfast.v1.HandBacks", "Abort", call.Writing, call.Operators},
 		{"holdfast.v1.Access", "RevokeCertificate ConfirmUnlockKey", call.Writing, call.Operators},
 		{"holdfast.v1.Cluster", "Members", call.LeaderFirst, call.Readers},
 		{"holdfast.v1.Cluster", "RemoveMember MoveLeader Compact", call.Writing, call.Operators},

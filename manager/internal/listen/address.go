@@ -14,18 +14,14 @@ func Advertised(listen string) (string, error) {
 	if err != nil {
 		return "", errkind.Field("--listen-remote-api", "%q is not HOST:PORT: %v", listen, err)
 	}
-	if ip := net.ParseIP(host); host != "" && (ip == nil || !ip.IsUnspecified()) {
+	if !IsWildcard(host) {
 		return listen, nil
 	}
-	// A UDP socket gets its own address when it is connected. Nothing is sent to the other one, which belongs to nobody.
-	conn, err := net.Dial("udp", "192.0.2.1:9")
-	if err != nil {
+	if host, err = defaultHost(); err != nil {
 		return "", errkind.Field("--advertise-remote-api", "is required, since this machine has no route to others: %v", err).
 			WithHint("for a cluster on this machine only, use 127.0.0.1:%s", port)
 	}
-	defer conn.Close() //nolint:errcheck // nothing was written
-	host, _, err = net.SplitHostPort(conn.LocalAddr().String())
-	return net.JoinHostPort(host, port), err
+	return net.JoinHostPort(host, port), nil
 }
 
 // CheckAddress fails unless addr is HOST:PORT.

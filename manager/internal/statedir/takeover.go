@@ -62,3 +62,17 @@ func (d *Dir) finishAdopting() error {
 	}
 	return d.remove(acceptedFolder)
 }
+
+// handedBackFile is in the directory of a stopped manager from the moment at which its state may have reached the manager engines.
+const handedBackFile = "handed-back"
+
+// IsHandedBack reports whether the state was handed back to Docker while its manager was stopped.
+func (d *Dir) IsHandedBack() bool { return d.has(handedBackFile) }
+
+// SetHandedBack sets what IsHandedBack reports.
+func (d *Dir) SetHandedBack(handedBack bool) error {
+	if handedBack {
+		return d.write(handedBackFile, nil)
+	}
+	return d.remove(handedBackFile)
+}

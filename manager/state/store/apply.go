@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -170,7 +171,7 @@ func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
 	}
 	e.hash = chain(a.next.hash, data)
 	a.next.position, a.next.hash, a.next.format = e.position(), e.hash, max(a.next.format, t.Format)
-	a.next.followed = max(a.next.followed, t.Followed)
+	a.next.followed = cmp.Or(t.Followed, a.next.followed) // it goes back if the swarm was restored
 	a.next.log = a.next.log.push(e)
 	if record := e.record(); record != nil {
 		a.next.requests = a.next.requests.push(record, a.store.opts.MaxRequests)

@@ -32,6 +32,9 @@ const FormatCanaries = 3
 // limit for the size of versions.
 const FormatResources = 3
 
+// FormatRoles is the format that stores whether an engine counts as a manager for the constraint node.role.
+const FormatRoles = 3
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	format := uint32(1) // if there is no cluster object

@@ -32,7 +32,7 @@ func (tx *Tx) Follow(index uint64, at time.Time) {
 	}
 }
 
-// Followed returns the newest index of a Docker swarm's log that an applied transaction had, or 0.
+// Followed returns the index of a Docker swarm's log in the last applied transaction that had one, or 0.
 func (s *MemoryStore) Followed() uint64 { return s.root.Load().followed }
 
 // Changes returns what the transaction has changed so far.

@@ -40,7 +40,7 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 			if len(changelist) == 0 {
 				return nil, nil
 			}
-			if handedBack {
+			if handedBack && !abortsHandBack(changelist) {
 				return nil, ErrHandedBack()
 			}
 			actions := tx.storeActions(changelist)

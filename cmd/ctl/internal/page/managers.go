@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/handbacktext"
 )
 
 // nearlyFull is the part of a limit, in percent, from which its use is a problem. "ctl cluster status" has the same.
@@ -59,7 +61,7 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 	if f := status.Following; f != nil {
 		m.Quorum = "This is the follower, which has no vote. The swarm's leader is " + cmp.Or(f.Leader, "not known") + "."
 	}
-	m.problems = append(m.problems, limits(status)...)
+	m.problems = append(m.problems, slices.Concat(migration(status), limits(status))...)
 	return m, nil
 }
 
@@ -89,6 +91,17 @@ func memberState(m *holdfast.Member) state {
 		return state{busy, "joining"}
 	}
 	return state{good, "reachable"}
+}
+
+// migration returns the problems with a hand-back and with the manager engines.
+func migration(status *holdfast.StatusResponse) (all []problem) {
+	if status.HandBack != "" {
+		all = append(all, problem{state{warn, status.HandBack}, link{Text: "Hand-back"}, []string{handbacktext.State(status.HandBack)}})
+	}
+	if names := status.UnfedEngines; len(names) > 0 {
+		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{handbacktext.Unfed(names)}})
+	}
+	return all
 }
 
 // limits returns a problem for each limit that is nearly reached.

@@ -2,29 +2,20 @@ package placement
 
 import (
 	"cmp"
-	"net"
 	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/constraint"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
-// Managers has the IP addresses of the managers. Engines on the same machines are managers for the constraint node.role, since that is what
-// most stacks mean that use it.
+// Managers has the IP addresses of the managers. Engines that join on the same machines are managers for the constraint node.role, since
+// that is what most stacks mean that use it.
 type Managers map[string]bool
 
 // ManagersOf returns the managers of a cluster.
-func ManagersOf(tx store.ReadTx) (Managers, error) {
-	nodes, err := store.Nodes.FindAll(tx, store.ByRole(api.NodeRole_MANAGER))
-	m := Managers{}
-	for _, n := range nodes {
-		if host, _, err := net.SplitHostPort(n.ManagerStatus.GetAddr()); err == nil {
-			m[host] = true
-		}
-	}
-	return m, err
-}
+func ManagersOf(tx store.ReadTx) (Managers, error) { return rules.ManagerHosts(tx) }
 
 // Matches reports whether a node meets the constraints of a placement, and has one of its platforms.
 func (m Managers) Matches(n *api.Node, p *api.Placement) bool {

@@ -87,7 +87,9 @@ func (f *feed) run(ctx context.Context) error {
 // catchUp gives the engine a state. A snapshot is the last resort: it makes the engine report an event for every object.
 func (f *feed) catchUp(ctx context.Context, tx store.ReadTx) error {
 	last, err := f.readMark(ctx)
-	if err != nil {
+	if errors.Is(err, errForeign) {
+		return f.meetForeign(ctx, tx)
+	} else if err != nil {
 		return err
 	}
 	// An empty engine knows the managers of the time when it has joined.
@@ -198,16 +200,18 @@ func (f *feed) applied(ctx context.Context) ([]state.Object, error) {
 // pass sends the change in an event, and those that wait behind it.
 func (f *feed) pass(ctx context.Context, w *watch.Watcher, e any) error {
 	var actions []api.StoreAction
-	clusterChanged := false
+	needsMark := false
 	for n := 0; ; n, e = n+1, <-w.Events() {
 		switch e := e.(type) {
 		case state.EventReset:
 			return errReplaced
 		case state.EventChange:
-			clusterChanged = clusterChanged || e.Kind == holdfast.Kind_KIND_CLUSTER
-			if a, ok := actionOf(e.Change); ok {
+			a, isFed := actionOf(e.Change)
+			if isFed {
 				actions = append(actions, a)
 			}
+			// A removal leaves no version in the engine's store, so the mark has to show how new that is.
+			needsMark = needsMark || e.Kind == holdfast.Kind_KIND_CLUSTER || isFed && e.New == nil
 		}
 		if err := w.Err(); err != nil {
 			return err
@@ -216,7 +220,7 @@ func (f *feed) pass(ctx context.Context, w *watch.Watcher, e any) error {
 			break
 		}
 	}
-	if err := f.log.apply(ctx, actions); err != nil || !clusterChanged {
+	if err := f.log.apply(ctx, actions); err != nil || !needsMark {
 		return err
 	}
 	return f.renewMark(ctx)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,6 +32,8 @@ type fed struct {
 	loop   *storetest.Loop
 	engine *fakeEngine
 	stop   func() // ends the present leader's term
+	// foundDocker is set when the leader takes the engine for a manager of a swarm that the cluster was handed back to.
+	foundDocker atomic.Bool
 }
 
 func newFed(t *testing.T) *fed {
@@ -79,6 +82,10 @@ func (f *fed) lead(manager uint64) {
 	feeder := &Feeder{
 		Store: f.loop.Store, ClusterID: clusterID, RaftID: manager, Confirm: context.Context.Err, Metrics: metrics.New(),
 		Logger: slog.New(slog.DiscardHandler), dial: func(string, string) (link, error) { return f.engine, nil },
+		DockerLeads: func(context.Context, string) error {
+			f.foundDocker.Store(true)
+			return nil
+		},
 	}
 	from := call.Caller{Identity: ca.Identity{Name: "engine", Role: call.ManagerEngine}}
 	f.engine.with(func() {

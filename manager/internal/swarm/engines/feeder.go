@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -37,8 +38,10 @@ type Feeder struct {
 	Keys      *ca.Keychain
 	// Confirm fails unless this manager leads with a quorum.
 	Confirm func(context.Context) error
-	Metrics *metrics.Metrics
-	Logger  *slog.Logger
+	// DockerLeads is called when an engine turns out to be in a swarm that this cluster was handed back to.
+	DockerLeads func(ctx context.Context, nodeID string) error
+	Metrics     *metrics.Metrics
+	Logger      *slog.Logger
 
 	dial    func(nodeID, addr string) (link, error) // nil: through gRPC
 	mu      sync.Mutex
@@ -52,6 +55,7 @@ type running struct {
 	box   *mailbox
 	stop  context.CancelFunc
 	ended chan struct{}
+	takes atomic.Bool // whether the engine is up to date, and answers
 }
 
 // target is an engine that needs messages.
@@ -141,6 +145,26 @@ func (f *Feeder) follow(ctx context.Context, id string, n *api.Node) {
 	})
 }
 
+// Feeds reports whether this manager feeds the engine of a node now.
+func (f *Feeder) Feeds(nodeID string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := f.running[nodeID]
+	return r != nil && r.takes.Load()
+}
+
+// Unfed returns the hostnames of the manager engines that this manager does not feed now.
+func (f *Feeder) Unfed() (names []string) {
+	nodes, _ := store.Nodes.FindAll(f.Store.Root(), store.ByRole(api.NodeRole_MANAGER)) // the table has this index
+	for _, n := range nodes {
+		if t, ok := targetOf(n); ok && !t.demoted && !f.Feeds(n.ID) {
+			names = append(names, store.Nodes.Name(n))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // Wait returns when the feeds of all terms have ended.
 func (f *Feeder) Wait() { f.group.Wait() }
 
@@ -157,19 +181,20 @@ func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
 	if r.demoted {
 		dismiss(ctx, &log)
 	} else {
-		f.keepFeeding(ctx, &feed{Feeder: f, engine: r.member, log: log})
+		f.keepFeeding(ctx, &r.takes, &feed{Feeder: f, engine: r.member, log: log})
 	}
 	return l.Close()
 }
 
 // keepFeeding runs a feed again whenever it fails, until ctx ends.
-func (f *Feeder) keepFeeding(ctx context.Context, one *feed) {
+func (f *Feeder) keepFeeding(ctx context.Context, isFed *atomic.Bool, one *feed) {
 	takes := f.Metrics.Feeding()
 	defer takes(true)
 	log, overflowed := f.Logger.With("node", one.engine.NodeID, "addr", one.engine.Addr), f.Metrics.Counter(metrics.EngineFeed)
 	var failingSince time.Time
 	warned := false
 	one.takes = func() {
+		isFed.Store(true)
 		if takes(true); warned {
 			log.Info("a manager engine takes its feed again")
 		}
@@ -177,6 +202,7 @@ func (f *Feeder) keepFeeding(ctx context.Context, one *feed) {
 	}
 	for {
 		err := one.run(ctx)
+		isFed.Store(false)
 		if takes(false); errors.Is(err, watch.ErrSlow) {
 			overflowed()
 		}

@@ -14,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/internal/kinds"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -27,6 +28,9 @@ type Engine struct {
 	Unreachable error
 	mark        *mark
 	Newest      uint64 // highest version in its store, after LookClosely
+	// Leads is true if it is the leader of its own Raft group, after LookClosely. An engine that Holdfast feeds never is.
+	Leads   bool
+	objects []state.Object
 }
 
 // Conn returns the connection to the engine.
@@ -116,9 +120,8 @@ func (g Group) LookClosely(ctx context.Context) error {
 	}
 	return g.each(func(_ int, e *Engine) error {
 		objects, err := e.link.objects(ctx)
-		for _, o := range objects {
-			e.Newest = max(e.Newest, o.GetMeta().Version.Index)
-		}
+		e.objects, e.Newest = objects, max(e.Newest, newestVersion(objects))
+		e.Leads = slices.ContainsFunc(membersIn(objects), func(n *api.Node) bool { return n.ID == e.NodeID && n.ManagerStatus.Leader })
 		return err
 	})
 }

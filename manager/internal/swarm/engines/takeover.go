@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -112,7 +114,8 @@ func (e *Engine) MovedOn(incarnation uint64) bool {
 	return e.mark != nil && e.mark.Incarnation >= incarnation && !e.Accepted(incarnation)
 }
 
-// Convert makes engines manager engines of a new incarnation, whose one manager does not run yet. Ask Accepted afterwards.
+// Convert makes engines manager engines of a new incarnation, whose one manager does not run yet. It returns soon after half of them have
+// accepted, since the swarm can elect no leader then, and the manager's feeds convert the rest. Ask Accepted afterwards.
 func (g Group) Convert(ctx context.Context, s *store.MemoryStore, clusterID string, term uint64) error {
 	incarnation, _ := s.Position()
 	tx, p := s.Root(), s.Applied().Peers[0]
@@ -122,10 +125,39 @@ func (g Group) Convert(ctx context.Context, s *store.MemoryStore, clusterID stri
 		return err
 	}
 	objects := snapshotOf(tx, c)
-	err = g.replaceTogether(ctx, self.RaftID, term, func(e *Engine) (*pb.Snapshot, error) {
-		members := api.ClusterSnapshot{Members: []*api.RaftMember{self.forEngine(), e.forEngine()}}
-		return encode(&api.Snapshot{Store: objects, Membership: members}, term, incarnation)
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		err = g.replaceTogether(ctx, self.RaftID, term, func(e *Engine) (*pb.Snapshot, error) {
+			members := api.ClusterSnapshot{Members: []*api.RaftMember{self.forEngine(), e.forEngine()}}
+			return encode(&api.Snapshot{Store: objects, Membership: members}, term, incarnation)
+		})
+		time.AfterFunc(2*answerTimeout, stop)
 	})
-	g.await(ctx, func(e *Engine) bool { return err != nil || e.Accepted(incarnation) })
+	g.awaitAcceptance(ctx, incarnation, stop)
+	stop()
+	sending.Wait()
 	return err
+}
+
+// awaitAcceptance looks at each engine until it has accepted, or ctx ends. It calls enough a moment after half of them have.
+func (g Group) awaitAcceptance(ctx context.Context, incarnation uint64, enough func()) {
+	const grace = time.Second
+	var accepted atomic.Int64
+	var looking sync.WaitGroup
+	for _, e := range g {
+		looking.Go(func() {
+			for (Group{e}).Look(ctx) != nil || !e.Accepted(incarnation) {
+				if ctx.Err() != nil {
+					return
+				}
+				time.Sleep(applyPoll)
+			}
+			if 2*accepted.Add(1) >= int64(len(g)) {
+				time.AfterFunc(grace, enough)
+			}
+		})
+	}
+	looking.Wait()
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -28,21 +29,29 @@ type Follower struct {
 	cfg         member.Config
 	join, token string
 	swarm       atomic.Pointer[mirror.Source] // nil while this manager does not follow
+	hasState    chan struct{}
 }
 
 // New returns a follower. It gets a certificate through a manager of the swarm with a token, unless join is empty. New completes cfg.
 func New(m *peers.Member, cfg member.Config, join, token string) *Follower {
-	f := &Follower{manager: m, cfg: cfg, join: join, token: token}
+	f := &Follower{manager: m, cfg: cfg, join: join, token: token, hasState: make(chan struct{})}
 	f.Store = &follow.Store{MemoryStore: m.Store, ClusterID: m.ClusterID, Leader: f.leader}
 	f.cfg.Store, f.cfg.Logger = f.Store.Importer(), m.Logger
 	return f
 }
 
+// HasState returns a channel that is closed once the store has a state of the swarm, or will get none.
+func (f *Follower) HasState() <-chan struct{} { return f.hasState }
+
 // Run follows the swarm until ctx ends. After this manager has left the swarm, its history stays, and can still be read.
 func (f *Follower) Run(ctx context.Context) error {
 	m, cfg := f.manager, f.cfg
+	ready := sync.OnceFunc(func() { close(f.hasState) })
 	if m.Node.WaitFor(ctx, func() bool { return m.Cluster().GetFollows() != "" && m.Node.Leading() }) != nil {
 		return nil
+	}
+	if f.Store.Followed() > 0 { // the history is of use also while the swarm does not answer
+		ready()
 	}
 	if cfg.Swarm = m.Cluster().GetFollows(); f.join != "" {
 		// With a certificate from earlier, it does not matter whether that manager answers.
@@ -54,6 +63,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	}
 	if _, err := os.Stat(cfg.Dir); errors.Is(err, fs.ErrNotExist) {
 		m.Logger.Warn("has left the swarm, and only serves its history")
+		ready()
 		return nil
 	}
 	if err := member.Resign(ctx, cfg); err != nil {
@@ -67,9 +77,10 @@ func (f *Follower) Run(ctx context.Context) error {
 	defer f.swarm.Store(nil)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return swarm.Run(ctx) })
-	(&mirror.Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger)
+	(&mirror.Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger, ready)
 	if err = group.Wait(); errors.Is(err, member.ErrRemoved) {
 		m.Logger.Warn("no longer follows the swarm, but still serves its history", "err", err)
+		ready()
 		return os.RemoveAll(cfg.Dir)
 	}
 	return err

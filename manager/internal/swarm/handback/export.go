@@ -26,6 +26,8 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 				if !kinds.IsWorker(o) {
 					continue
 				}
+			case *api.Service:
+				o.Meta.Version.Index = max(o.Meta.Version.Index, newestSpecVersion(tx, o)+1)
 			case *api.Task:
 				exportTask(o, store.Services.Get(tx, o.ServiceID))
 			}
@@ -36,6 +38,17 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 		}
 	}
 	return s
+}
+
+// newestSpecVersion returns the highest spec version of a service and its tasks. SwarmKit uses the version of the service as the spec
+// version of the next update, and does not replace a task that has this spec version already.
+func newestSpecVersion(tx store.ReadTx, s *api.Service) uint64 {
+	newest := max(s.SpecVersion.GetIndex(), s.PreviousSpecVersion.GetIndex())
+	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
+	for _, t := range tasks {
+		newest = max(newest, t.SpecVersion.GetIndex())
+	}
+	return newest
 }
 
 // exportTask changes a task. s may be nil.

@@ -31,6 +31,10 @@ func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
 	if own := g.Only((*engines.Engine).IsDockers); len(own) > 0 {
 		return errkind.New(errkind.Refused, "%s: the engine has the state of a real swarm, which is left alone", strings.Join(own.Names(), ", "))
 	}
+	if forced := g.Only(func(e *engines.Engine) bool { return e.Leads }); len(forced) > 0 {
+		return errkind.New(errkind.Refused, "%s: the engine was forced to lead a swarm of its own", strings.Join(forced.Names(), ", ")).
+			WithHint("let it leave and join again, or demote it")
+	}
 	for o := range store.Clusters.After(tx, "") {
 		if c, _ := o.(*api.Cluster); c.RootCA.RootRotation != nil {
 			return errkind.New(errkind.Refused, "a rotation of the root is under way").WithHint("wait for its end")
@@ -96,4 +100,36 @@ func evicts(n *api.Node, s *api.Service) string {
 		}
 	}
 	return ""
+}
+
+func errFound() error {
+	return errkind.New(errkind.Refused, "this cluster was handed back already, and Docker leads the swarm").
+		WithHint("stop and disable every managerd")
+}
+
+// undone returns what an older state would do to the services that some engines have seen.
+func undone(tx store.ReadTx, ahead engines.Group) (all []string) {
+	for _, e := range ahead {
+		seen := map[string]bool{}
+		for _, o := range e.Objects() {
+			later, ok := o.(*api.Service)
+			if !ok {
+				continue
+			}
+			seen[later.ID] = true
+			switch s := store.Services.Get(tx, later.ID); {
+			case s == nil:
+				all = append(all, fmt.Sprintf("service %s: it is not in this state, so its containers would stop", later.Spec.Annotations.Name))
+			case !later.Meta.UpdatedAt.Equal(s.Meta.UpdatedAt):
+				all = append(all, fmt.Sprintf("service %s: it has changed since, so its containers may be replaced", s.Spec.Annotations.Name))
+			}
+		}
+		for o := range store.Services.After(tx, "") {
+			if !seen[o.GetID()] {
+				all = append(all, fmt.Sprintf("service %s: it was removed since, and its containers would start again", o.Annotated().Name))
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }

@@ -5,24 +5,28 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"filippo.io/age"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/shell"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/swarm/takeover"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
 // Offline says which state is handed back while no manager runs.
 type Offline struct {
-	StateDir   string // of a stopped manager; it is not changed
+	StateDir   string // of a stopped manager; it is only marked as handed back
 	Backup     string // a file that is used in its place
 	Identities []age.Identity
 	UnlockKey  func() ([]byte, error)
@@ -38,36 +42,170 @@ type Copy struct {
 	UnlockKey []byte
 }
 
-// Prepare writes a copy of the state, unless an earlier attempt has left one that has begun to hand it back.
-func (o Offline) Prepare(ctx context.Context) (c Copy, err error) {
-	c.Dir = o.StateDir + ".hand-back"
-	var s *store.MemoryStore
-	if statedir.IsComplete(c.Dir) {
-		if s, c.Addr, err = read(c.Dir, o.UnlockKey); err != nil {
-			return c, err
+// Planned is a hand-back that has changed nothing yet.
+type Planned struct {
+	Copy
+	Plan *holdfast.HandBackResponse
+
+	offline Offline
+	state   *store.MemoryStore
+	begun   bool // an earlier attempt has committed the hand-back in the copy
+	// ofTakeOver is true for the backup that a takeover has saved. It is converted only now, so its versions say nothing about its age.
+	ofTakeOver bool
+}
+
+func (o Offline) copyDir() string { return filepath.Clean(o.StateDir) + ".hand-back" }
+
+// load reads the state. It prefers the copy of an earlier attempt that has committed, since the engines may have that one.
+func (o Offline) load() (p Planned, err error) {
+	p.offline, p.Dir = o, o.copyDir()
+	if statedir.IsComplete(p.Dir) {
+		if p.state, p.Addr, err = read(p.Dir, o.UnlockKey); err != nil {
+			return p, err
 		}
-		if cluster := clusterOf(s); store.HandedBack(cluster) {
-			c.UnlockKey = rules.KeyInForce(cluster)
-			return c, nil
+		if p.begun = store.HandedBack(clusterOf(p.state)); p.begun {
+			p.UnlockKey = rules.KeyInForce(clusterOf(p.state))
+			return p, nil
 		}
 	}
 	if o.Backup == "" {
-		s, c.Addr, err = read(o.StateDir, o.UnlockKey)
-	} else if s, _, err = recovery.ReadBackup(o.Backup, o.Identities); err == nil && len(s.Applied().Peers) > 0 {
-		c.Addr = s.Applied().Peers[0].Addr
+		p.state, p.Addr, err = read(o.StateDir, o.UnlockKey)
+	} else if p.state, _, err = recovery.ReadBackup(o.Backup, o.Identities); err == nil && len(p.state.Applied().Peers) > 0 {
+		p.Addr = p.state.Applied().Peers[0].Addr
 	}
 	if err != nil {
-		return c, err
+		return p, err
 	}
-	cluster := clusterOf(s)
+	if p.ofTakeOver = o.Backup != "" && rules.Follows(p.state.Root()) != ""; p.ofTakeOver {
+		p.Addr = "" // a follower's, at which no worker looks
+		if p.state, err = takeover.FromBackup(p.state); err != nil {
+			return p, err
+		}
+	}
+	cluster := clusterOf(p.state)
 	if cluster == nil {
-		return c, errkind.New(errkind.Refused, "the state has no cluster object").WithHint("use that of another manager")
+		return p, errkind.New(errkind.Refused, "the state has no cluster object").WithHint("use that of another manager")
 	}
-	c.Addr, c.UnlockKey = cmp.Or(o.Addr, c.Addr), rules.KeyInForce(cluster)
-	if err := cmp.Or(recovery.CheckStopped(s, cluster), o.checkAge(ctx, s.Root(), cluster), os.RemoveAll(c.Dir)); err != nil {
-		return c, err
+	p.Addr, p.UnlockKey = cmp.Or(o.Addr, p.Addr), rules.KeyInForce(cluster)
+	return p, nil
+}
+
+// Plan checks the state against the engines, and says what would happen. It writes nothing, and serves no session.
+func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
+	if p, err = o.load(); err != nil {
+		return p, err
 	}
-	return c, recovery.Found(c.Dir, c.Addr, "hand-back", s, cluster, store.NextIncarnation(time.Now(), s.Root().Revision()))
+	tx, cluster := p.state.Root(), clusterOf(p.state)
+	if StateOf(cluster) == Found {
+		return p, errFound()
+	}
+	if !p.begun {
+		if err := recovery.CheckStopped(p.state, cluster); err != nil {
+			return p, err
+		}
+	}
+	g, err := visit(p.state)
+	if err != nil {
+		return p, err
+	}
+	defer func() { err = errors.Join(err, g.Close()) }()
+	p.Plan = &holdfast.HandBackResponse{Managers: g.Names(), Warnings: warnings(tx)}
+	if store.HandedBack(cluster) {
+		return p, nil
+	}
+	if err := check(ctx, tx, g); err != nil {
+		return p, err
+	}
+	ahead := g.Only(func(e *engines.Engine) bool { return e.HasSeenMore(tx) || p.ofTakeOver && e.HasOtherObjects(tx) })
+	if len(ahead) > 0 && !o.Force {
+		return p, errkind.New(errkind.Refused, "this state is older than what %s has seen, so later changes would be undone",
+			strings.Join(ahead.Names(), ", ")).WithHint("use the directory of another manager or a newer backup, or add --force")
+	}
+	p.Addr = cmp.Or(p.Addr, g[0].ManagerAddr())
+	p.Plan.Warnings = append(p.Plan.Warnings, undone(tx, ahead)...)
+	return p, nil
+}
+
+// Begin writes the copy from which a manager hands the state back, and keeps the stopped manager from starting.
+func (p Planned) Begin() error {
+	if p.begun {
+		return nil
+	}
+	if err := os.RemoveAll(p.Dir); err != nil {
+		return err
+	}
+	incarnation := store.NextIncarnation(time.Now(), p.state.Root().Revision())
+	if err := recovery.Found(p.Dir, p.Addr, "hand-back", p.state, clusterOf(p.state), incarnation); err != nil {
+		return err
+	}
+	return p.offline.mark(true)
+}
+
+// Prepare is Plan and Begin, without a question in between.
+//
+// Deprecated: Use Plan, and call Begin once the user has agreed.
+func (o Offline) Prepare(ctx context.Context) (Copy, error) {
+	p, err := o.Plan(ctx)
+	if err == nil {
+		err = p.Begin()
+	}
+	return p.Copy, err
+}
+
+// Abort undoes a hand-back that was not finished, so that the stopped manager starts again. Each engine must show that it has not taken
+// the state, unless Force is set.
+func (o Offline) Abort(ctx context.Context) error {
+	p, err := o.load()
+	if err != nil {
+		return err
+	}
+	if !p.begun && store.HandedBack(clusterOf(p.state)) {
+		return errkind.New(errkind.Refused, "this hand-back was made while the managers ran").
+			WithHint("start them, and run: ctl cluster hand-back --abort")
+	}
+	g, err := visit(p.state)
+	if err != nil {
+		return err
+	}
+	_, err = checkAbort(ctx, g, o.Force)
+	if err = errors.Join(err, g.Close()); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(p.Dir); err != nil {
+		return err
+	}
+	return o.mark(false)
+}
+
+// mark notes in the stopped manager's directory whether it is handed back. A backup says nothing about that directory.
+func (o Offline) mark(handedBack bool) error {
+	if o.Backup != "" {
+		return nil
+	}
+	dir, err := statedir.Open(o.StateDir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.SetHandedBack(handedBack), dir.Close())
+}
+
+// CheckDirectory fails if the state in a directory was handed back while its manager was stopped.
+func CheckDirectory(dir *statedir.Dir) error {
+	if !dir.IsHandedBack() {
+		return nil
+	}
+	return errkind.Field("--state-dir", "%s is of a cluster that was handed back to Docker", dir.Path()).
+		WithHint("to take the swarm over again, use an empty directory. If the hand-back has failed, repeat it, "+
+			"or go on with Holdfast: managerd hand-back --abort --state-dir %s", shell.Quote(dir.Path()))
+}
+
+// visit returns the manager engines of a state, which the caller closes.
+func visit(s *store.MemoryStore) (engines.Group, error) {
+	keys, err := identity.Visitor(clusterOf(s))
+	if err != nil {
+		return nil, err
+	}
+	return engines.GroupOf(s.Root(), keys)
 }
 
 func clusterOf(s *store.MemoryStore) *api.Cluster {
@@ -90,27 +228,4 @@ func read(path string, unlockKey func() ([]byte, error)) (_ *store.MemoryStore, 
 	}
 	self, _ := s.Applied().Peer(st.Identity.RaftID)
 	return s, self.Addr, nil
-}
-
-// checkAge fails if an engine was fed something that the state does not have.
-func (o Offline) checkAge(ctx context.Context, tx store.ReadTx, c *api.Cluster) (err error) {
-	if store.HandedBack(c) {
-		return nil
-	}
-	keys, err := identity.Visitor(c)
-	if err != nil {
-		return err
-	}
-	g, err := engines.GroupOf(tx, keys)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(check(ctx, tx, g), g.Close()); err != nil {
-		return err
-	}
-	if ahead := g.Only(func(e *engines.Engine) bool { return e.Newest > tx.Revision() }); len(ahead) > 0 && !o.Force {
-		return errkind.New(errkind.Refused, "this state is older than what %s has seen, so later changes would be undone",
-			strings.Join(ahead.Names(), ", ")).WithHint("use the directory of another manager or a newer backup, or add --force")
-	}
-	return nil
 }

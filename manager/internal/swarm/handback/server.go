@@ -6,7 +6,11 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -25,35 +29,52 @@ const (
 	// returnTime is how long workers may take to find a manager that has just started. They wait up to 8 s between attempts.
 	returnTime = 30 * time.Second
 	returnPoll = 100 * time.Millisecond
+	// feedTime is how long a manager that has just become the leader may take to begin its feeds.
+	feedTime = 5 * time.Second
 )
 
-// Server implements holdfast.MigrationServer.
+// Server implements holdfast.MigrationServer and holdfast.HandBacksServer. It is a leader.Task, too.
 type Server struct {
 	holdfast.UnimplementedMigrationServer
+	holdfast.UnimplementedHandBacksServer
 	Store     *store.MemoryStore
 	ClusterID string
 	RaftID    uint64
 	Keys      *ca.Keychain
 	Logger    *slog.Logger
-	// FeedsEnded is closed once this manager has stopped its feeds for good.
-	FeedsEnded <-chan struct{}
+	// Leading is held while this manager may run the leader's tasks. It releases it once the cluster is handed back.
+	Leading *semaphore.Weighted
+	// Unfed returns the manager engines that take no feed. It is nil if this manager sends none.
+	Unfed func() []string
 	// HasSession is set if this is the only manager, and has just started. Otherwise a node that is ready has one with some manager.
 	HasSession func(nodeID string) bool
+
+	busy sync.Mutex // held by the call that changes the state of the hand-back
 }
 
 // HandBack implements holdfast.MigrationServer.
 func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (reply *holdfast.HandBackResponse, err error) {
+	if !r.DryRun {
+		s.busy.Lock()
+		defer s.busy.Unlock()
+	}
 	tx := s.Store.Root()
 	g, err := engines.GroupOf(tx, s.Keys)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, g.Close()) }()
-	committed := store.HandedBack(store.Clusters.Get(tx, s.ClusterID))
-	if !committed {
-		if err := check(ctx, tx, g); err != nil {
-			return nil, err
+	c := store.Clusters.Get(tx, s.ClusterID)
+	switch {
+	case StateOf(c) == Found:
+		err = errFound()
+	case !store.HandedBack(c):
+		if err = check(ctx, tx, g); err == nil {
+			err = s.checkFeeds(ctx)
 		}
+	}
+	if err != nil {
+		return nil, err
 	}
 	reply = &holdfast.HandBackResponse{Managers: g.Names(), Warnings: warnings(tx)}
 	if s.HasSession == nil {
@@ -62,27 +83,47 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	if r.DryRun {
 		return reply, nil
 	}
-	if !committed {
+	if !store.HandedBack(c) {
 		if reply.Missed, err = s.commit(ctx, g); err != nil {
 			return nil, err
 		}
 	}
-	select {
-	case <-s.FeedsEnded:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := s.Leading.Acquire(ctx, 1); err != nil { // a feed would replace the state again
+		return nil, err
 	}
+	defer s.Leading.Release(1)
 	// A caller that gives up must not leave the swarm without a leader.
 	if err := s.deliver(context.WithoutCancel(ctx), g); err != nil {
-		return nil, errkind.New(errkind.Refused, "%v", err).WithHint("run the same command again")
+		return nil, errkind.New(errkind.Refused, "%v", err).WithHint("run the same command again, or add --abort to go on with Holdfast")
 	}
 	return reply, nil
+}
+
+// checkFeeds fails unless each engine takes its feed. One that does not would not take the state either.
+func (s *Server) checkFeeds(ctx context.Context) error {
+	if s.Unfed == nil {
+		return nil
+	}
+	for end := time.Now().Add(feedTime); ; time.Sleep(returnPoll) {
+		unfed := s.Unfed()
+		if len(unfed) == 0 {
+			return nil
+		}
+		if time.Now().After(end) || ctx.Err() != nil {
+			return errkind.New(errkind.Refused, "these manager engines take no feed, so they would not take the state: %s", strings.Join(unfed, ", ")).
+				WithHint("the leader's log says why; let each leave and join again, or demote it")
+		}
+	}
 }
 
 // deliver gives the committed state to the engines, and returns once one of them leads.
 func (s *Server) deliver(ctx context.Context, g engines.Group) error {
 	tx := s.Store.Root()
-	term, err := g.HandBack(ctx, s.RaftID, store.Clusters.Get(tx, s.ClusterID).HandBack, export(tx))
+	c := store.Clusters.Get(tx, s.ClusterID)
+	if StateOf(c) != Committed {
+		return errors.New("the hand-back was aborted")
+	}
+	term, err := g.HandBack(ctx, s.RaftID, c.HandBack, export(tx))
 	if err != nil {
 		return err
 	}
@@ -92,7 +133,7 @@ func (s *Server) deliver(ctx context.Context, g engines.Group) error {
 
 // commit tells the workers where to go, and then ends all writes.
 func (s *Server) commit(ctx context.Context, g engines.Group) (missed []string, err error) {
-	if err := s.write(ctx, g, func(store.ReadTx) *api.HandBack { return &api.HandBack{} }); err != nil {
+	if err := s.write(ctx, g, Announcing); err != nil {
 		return nil, err
 	}
 	s.Logger.Info("hand-back: workers are told the addresses of the manager engines")
@@ -100,11 +141,15 @@ func (s *Server) commit(ctx context.Context, g engines.Group) (missed []string, 
 		time.Sleep(returnPoll)
 	}
 	time.Sleep(announceTime)
+	if err := ctx.Err(); err != nil { // Run ends the announcement
+		return nil, err
+	}
 	missed = s.away(true)
-	return missed, s.write(ctx, g, func(tx store.ReadTx) *api.HandBack { return g.Position(tx.Revision()) })
+	return missed, s.write(ctx, g, Committed)
 }
 
-func (s *Server) write(ctx context.Context, g engines.Group, next func(store.ReadTx) *api.HandBack) error {
+// write stores the next state of the hand-back.
+func (s *Server) write(ctx context.Context, g engines.Group, next State) error {
 	asked := state.RequestFrom(ctx) // its ID would make the second write a repetition of the first
 	ctx = store.WithQueued(state.WithRequest(ctx, state.Request{Caller: asked.Caller, Message: asked.Message}), nil)
 	_, err := s.Store.Update(ctx, func(tx *store.Tx) error {
@@ -116,7 +161,14 @@ func (s *Server) write(ctx context.Context, g engines.Group, next func(store.Rea
 			return errkind.New(errkind.Refused, "the manager engines have just changed").WithHint("try again")
 		}
 		c := store.Clusters.Get(tx, s.ClusterID).Copy()
-		c.HandBack = next(tx)
+		switch {
+		case next == Announcing:
+			c.HandBack = &api.HandBack{}
+		case StateOf(c) == Announcing:
+			c.HandBack = g.Position(tx.Revision())
+		default: // another leader has ended the announcement, so the workers no longer know the engines
+			return errkind.New(errkind.Refused, "the hand-back was interrupted").WithHint("try again")
+		}
 		_, err = store.Clusters.Update(tx, c)
 		return err
 	})

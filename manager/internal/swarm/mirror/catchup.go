@@ -2,14 +2,9 @@ package mirror
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
-
-	"holdfast/api"
-	"holdfast/manager/follow/swarmdir"
-	"holdfast/manager/state/store"
 )
 
 // quiet is how long a watch is read before the copy is compared with the lists. No message says that a watch has replayed everything.
@@ -18,10 +13,7 @@ const quiet = 150 * time.Millisecond
 // Sync brings the copy up to some moment during the call. It tries again while the swarm has no leader, until ctx ends.
 func (c *Copy) Sync(ctx context.Context, from *Source) error {
 	for {
-		err := c.begin(ctx, from)
-		if err == nil {
-			err = c.CatchUp(ctx, from.Conn)
-		}
+		_, err := c.begin(ctx, from)
 		if err == nil {
 			return nil
 		}
@@ -36,30 +28,41 @@ func (c *Copy) Sync(ctx context.Context, from *Source) error {
 // CatchUp gives the copy all that any of some managers knows to be committed.
 func (c *Copy) CatchUp(ctx context.Context, managers ...grpc.ClientConnInterface) error {
 	for _, conn := range managers {
-		last, err := committed(ctx, conn, c.position())
-		for has := false; err == nil && !has && c.position() < last; {
-			before := c.position()
-			watchCtx, cancel := context.WithTimeout(ctx, quiet)
-			err = c.watch(watchCtx, conn, func() bool { return c.position() < last })
-			if watchCtx.Err() != nil {
-				err = ctx.Err()
-			}
-			if cancel(); err == nil && c.position() == before { // the last entries may change no object
-				has, err = c.equals(ctx, conn)
-			}
-		}
-		if err != nil {
+		if err := c.catchUpWith(ctx, conn); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// catchUpWith fails with errDiffers if a manager's log has no more changes for the copy, and its objects are others all the same.
+func (c *Copy) catchUpWith(ctx context.Context, conn grpc.ClientConnInterface) error {
+	const maxIdle = 10 // watches in a row that bring nothing; each is longer than the last, since a busy manager needs time to begin one
+	last, err := committed(ctx, conn, c.position())
+	for idle, has := 0, false; err == nil && !has && c.position() < last; {
+		if idle == maxIdle {
+			return errDiffers
+		}
+		before := c.position()
+		watchCtx, cancel := context.WithTimeout(ctx, quiet*time.Duration(1+idle))
+		err = c.watch(watchCtx, conn, func() bool { return c.position() < last })
+		if watchCtx.Err() != nil {
+			err = ctx.Err()
+		}
+		if cancel(); c.position() > before {
+			idle = 0
+		} else if idle++; err == nil { // the last entries may change no object
+			has, err = c.equals(ctx, conn)
+		}
+	}
+	return err
+}
+
 // committed returns a manager's commit index, or known if it is not above that. A watch cannot resume after a higher one.
 func committed(ctx context.Context, conn grpc.ClientConnInterface, known uint64) (uint64, error) {
 	for step, grows := uint64(1), true; step > 0; {
 		switch err := probe(ctx, conn, known+step); {
-		case err != nil && strings.Contains(err.Error(), "out of order"):
+		case isBeyondLog(err):
 			step, grows = step/2, false
 		case err != nil:
 			return 0, err
@@ -70,27 +73,4 @@ func committed(ctx context.Context, conn grpc.ClientConnInterface, known uint64)
 		}
 	}
 	return known, nil
-}
-
-// equals reports whether the copy has the objects in a manager's lists, in the same versions, and no others.
-func (c *Copy) equals(ctx context.Context, conn grpc.ClientConnInterface) (bool, error) {
-	s, _, err := list(ctx, conn)
-	tx, listed := c.Store.Root(), 0
-	for o := range swarmdir.Objects(s) {
-		t := store.TableOf(store.KindOf(o).Number)
-		if _, isCluster := o.(*api.Cluster); isCluster {
-			t = store.Swarms.AnyTable
-		}
-		has := t.Get(tx, o.GetID())
-		if listed++; has == nil || has.GetMeta().SwarmVersion.GetIndex() != o.GetMeta().Version.Index {
-			return false, err
-		}
-	}
-	for _, t := range []*store.AnyTable{
-		store.Swarms.AnyTable, store.Nodes.AnyTable, store.Networks.AnyTable, store.Services.AnyTable, store.Tasks.AnyTable,
-		store.Secrets.AnyTable, store.Configs.AnyTable, store.Volumes.AnyTable,
-	} {
-		listed -= t.Count(tx, "")
-	}
-	return listed == 0, err
 }

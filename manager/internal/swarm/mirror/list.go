@@ -56,8 +56,8 @@ func (c *Copy) readRemote(ctx context.Context, leader grpc.ClientConnInterface) 
 	}
 	control, tx := api.NewControlClient(leader), c.Store.Root()
 	for i, o := range s.Secrets {
-		if has := store.Secrets.Get(tx, o.ID); has != nil { // data never changes
-			o.Spec.Data = has.Spec.Data
+		if stored := store.Secrets.Get(tx, o.ID); stored != nil { // data never changes
+			o.Spec.Data = stored.Spec.Data
 			continue
 		}
 		_, err := control.UpdateSecret(ctx, &api.UpdateSecretRequest{SecretID: o.ID, SecretVersion: &o.Meta.Version, Spec: &o.Spec})
@@ -66,8 +66,8 @@ func (c *Copy) readRemote(ctx context.Context, leader grpc.ClientConnInterface) 
 		}
 	}
 	for i, o := range s.Clusters {
-		if has := store.Swarms.Get(tx, o.ID); has != nil && has.Meta.SwarmVersion.GetIndex() == o.Meta.Version.Index {
-			s.Clusters[i] = &has.Cluster
+		if stored := store.Swarms.Get(tx, o.ID); has(tx, o) {
+			s.Clusters[i] = &stored.Cluster
 			continue
 		}
 		_, err := control.UpdateCluster(ctx, &api.UpdateClusterRequest{ClusterID: o.ID, ClusterVersion: &o.Meta.Version, Spec: &o.Spec})

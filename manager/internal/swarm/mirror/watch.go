@@ -32,10 +32,17 @@ type Copy struct {
 
 func (c *Copy) position() uint64 { return max(c.seen, c.Followed()) }
 
-// Follow keeps the copy up to date until ctx ends. No error is final: the swarm may be back soon.
-func (c *Copy) Follow(ctx context.Context, from *Source, logger *slog.Logger) {
+// Follow keeps the copy up to date until ctx ends. No error is final: the swarm may be back soon. It calls caughtUp whenever it has
+// connected, and has the swarm's state.
+func (c *Copy) Follow(ctx context.Context, from *Source, logger *slog.Logger, caughtUp func()) {
 	for worked, warned := time.Now(), false; ctx.Err() == nil; {
-		err := c.begin(ctx, from)
+		reloaded, err := c.begin(ctx, from)
+		if reloaded {
+			logger.Warn("the swarm was restored or forced, so its state was read again")
+		}
+		if err == nil {
+			caughtUp()
+		}
 		for err == nil {
 			err = c.watch(ctx, from.Conn, func() bool {
 				worked, warned = time.Now(), false
@@ -53,19 +60,23 @@ func (c *Copy) Follow(ctx context.Context, from *Source, logger *slog.Logger) {
 	}
 }
 
-// begin makes sure that a watch can resume where the copy is. If the swarm's log does not reach back that far, it takes the whole state.
-func (c *Copy) begin(ctx context.Context, from *Source) error {
+// begin brings the copy up to date, so that a watch can resume there. It takes the whole state if the swarm's log does not reach back to
+// the copy, or is of another history. It reports the latter.
+func (c *Copy) begin(ctx context.Context, from *Source) (reloaded bool, err error) {
 	switch cluster, err := from.Cluster(ctx); {
 	case err != nil:
-		return err
+		return false, err
 	case cluster.Spec.Annotations.Labels[kinds.FeedLabel] != "":
-		return errkind.New(errkind.Refused, "this engine is a manager engine of Holdfast")
+		return false, errkind.New(errkind.Refused, "this engine is a manager engine of Holdfast")
 	case cluster.ID != c.Swarm:
-		return errkind.New(errkind.Refused, "this is swarm %s, and the history here is that of swarm %s", cluster.ID, c.Swarm)
+		return false, errkind.New(errkind.Refused, "this is swarm %s, and the history here is that of swarm %s", cluster.ID, c.Swarm)
 	}
 	if c.position() > 0 || from.disk == "" {
-		if err := probe(ctx, from.Conn, c.position()); err == nil || !strings.Contains(err.Error(), "compaction") {
-			return err
+		switch err := c.resume(ctx, from.Conn); {
+		case errors.Is(err, errDiffers) && from.Leader(ctx) != "": // a manager without a leader may only be behind
+			reloaded = true
+		case err == nil || !strings.Contains(err.Error(), "compaction"):
+			return false, err
 		}
 	}
 	read := from.readDisk
@@ -74,12 +85,13 @@ func (c *Copy) begin(ctx context.Context, from *Source) error {
 	}
 	index, whole, err := read(ctx)
 	if err == nil {
-		err = c.Restore(ctx, index, whole)
+		err = c.Reload(ctx, index, whole)
 	}
-	if err == nil {
-		c.seen = index
+	if err != nil {
+		return false, err
 	}
-	return err
+	c.seen = index
+	return reloaded, c.CatchUp(ctx, from.Conn)
 }
 
 // open starts a watch of all objects, after an index or from now on.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/constraint"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
@@ -26,11 +27,11 @@ func convert(followed *store.MemoryStore, swarmID string, members []*api.Node, f
 	tx := followed.Root()
 	var objects []state.Object
 	var tasks []*api.Task
-	newest := tx.Revision()
+	last := followed.Followed() // the index of the swarm's last change
 	for _, t := range store.Tables() {
 		for o := range t.After(tx, "") {
 			o = t.Describe().Copy(o)
-			newest = max(newest, o.GetMeta().SwarmVersion.GetIndex())
+			last = max(last, o.GetMeta().SwarmVersion.GetIndex())
 			switch o := o.(type) {
 			case *api.Cluster, *api.Swarm:
 				continue
@@ -48,6 +49,7 @@ func convert(followed *store.MemoryStore, swarmID string, members []*api.Node, f
 		}
 	}
 	c.cluster = convertCluster(store.Swarms.Get(tx, swarmID), follower, now)
+	c.cluster.TakeOver = &api.TakeOver{Index: last}
 	objects = append(objects, c.cluster)
 
 	// The controllers order the tasks of a slot by the revision of their creation, which an import of many at once has lost.
@@ -56,7 +58,7 @@ func convert(followed *store.MemoryStore, swarmID string, members []*api.Node, f
 		t.Meta.CreatedVersion.Index = uint64(i) + 1 //nolint:gosec // not negative
 	}
 	// All objects get a version above the swarm's, so that an update which is based on one of those is refused.
-	c.incarnation = store.NextIncarnation(now, max(newest, followed.Followed())+1)
+	c.incarnation = store.NextIncarnation(now, max(last, tx.Revision())+1)
 	version := api.Version{Index: c.incarnation - 1}
 	for _, o := range objects {
 		if m := o.GetMeta(); m.SwarmVersion != nil {
@@ -72,6 +74,7 @@ func convertCluster(swarm *api.Swarm, follower string, now time.Time) *api.Clust
 	c := swarm.Cluster.Copy()
 	c.Meta, c.Format, c.Spec.Controllers, c.NetworkKeysAt = swarm.Meta, store.Format, true, store.Timestamp(now)
 	c.Spec.CAConfig.SigningCACert, c.Spec.CAConfig.SigningCAKey = nil, nil // they are the root's by now
+	c.Spec.CAConfig.ExternalCAs = nil                                      // the cluster has the key, so it signs by itself
 	if follower != "" {
 		if c.BlacklistedCertificates == nil {
 			c.BlacklistedCertificates = map[string]*api.BlacklistedCertificate{}
@@ -85,6 +88,7 @@ func convertCluster(swarm *api.Swarm, follower string, now time.Time) *api.Clust
 // pass for a managerd's.
 func convertNode(n *api.Node, members []*api.Node) {
 	n.ManagerStatus, n.Role = nil, n.Spec.DesiredRole
+	n.ConstraintRole = constraint.Worker // as in the swarm, only its role makes a node a manager
 	i := slices.IndexFunc(members, func(m *api.Node) bool { return m.ID == n.ID })
 	if i < 0 && n.Role != api.NodeRole_MANAGER && n.Certificate.Role != api.NodeRole_MANAGER {
 		return

@@ -60,10 +60,14 @@ func history(dir *statedir.Dir, unlockKey func() ([]byte, error)) (s *store.Memo
 	if err := dir.Unlock(unlockKey); err != nil {
 		return nil, err
 	}
-	if s, _, err = recovery.Replay(dir.Raft()); err == nil && rules.Follows(s.Root()) == "" {
-		err = errkind.Field("--state-dir", "%s is of a cluster that does not follow a swarm", dir.Path()).WithHint("use another folder")
+	if s, _, err = recovery.Replay(dir.Raft()); err != nil || rules.Follows(s.Root()) != "" {
+		return s, err
 	}
-	return s, err
+	what := "does not follow a swarm"
+	if dir.IsHandedBack() || store.HandedBack(store.Clusters.Get(s.Root(), dir.ClusterID())) {
+		what = "was handed back to Docker"
+	}
+	return nil, errkind.Field("--state-dir", "%s is of a cluster that %s", dir.Path(), what).WithHint("use an empty directory")
 }
 
 // prepared is the state with which the manager goes on once the engines accept it.
@@ -114,7 +118,8 @@ func (p prepared) resume(ctx context.Context) (accepted bool, err error) {
 	case !hasQuorum(g) && len(ours) == 0:
 		return false, errMovedOn()
 	case !hasQuorum(g):
-		return true, p.convertRest(ctx, g)
+		p.nameRest(g)
+		return true, nil
 	case unreachable != nil: // the next attempt would need them, too
 		return false, errkind.New(errkind.Refused, "cannot tell how far the last attempt has come: %v", unreachable).WithHint("try again")
 	}
@@ -128,20 +133,13 @@ func (p prepared) convert(ctx context.Context, g engines.Group, term uint64) err
 	if hasQuorum(g) {
 		return errors.Join(errkind.New(errkind.Refused, "too few engines have accepted").WithHint("run the same command again"), err)
 	}
-	return p.convertRest(ctx, g)
+	p.nameRest(g)
+	return nil
 }
 
-// convertRest converts the engines that are left, which are too few to have written anything.
-func (p prepared) convertRest(ctx context.Context, g engines.Group) error {
-	const attempts = 3
-	isLeft := func(e *engines.Engine) bool { return !e.Accepted(p.incarnation) }
-	for attempt := range uint64(attempts) {
-		for _, e := range g.Only(isLeft) {
-			engines.Group{e}.Convert(ctx, p.MemoryStore, p.clusterID, engines.NewTerm(attempt)) //nolint:errcheck,gosec // named below
-		}
+// nameRest names the engines that have not accepted. They are too few to write anything, and the manager's feeds convert them.
+func (p prepared) nameRest(g engines.Group) {
+	if left := g.Only(func(e *engines.Engine) bool { return !e.Accepted(p.incarnation) }); len(left) > 0 {
+		p.step("These managers will be converted when they answer: " + strings.Join(left.Names(), ", "))
 	}
-	if left := g.Only(isLeft); len(left) > 0 && ctx.Err() == nil {
-		p.step("Not converted: " + strings.Join(left.Names(), ", ") + ". Run docker swarm leave --force there, and join again")
-	}
-	return ctx.Err()
 }

@@ -43,7 +43,7 @@ func unsupported(tx store.ReadTx, c *api.Cluster) (all []Finding) {
 			all = append(all, Finding{subject, text})
 		}
 	}
-	add(len(c.RootCA.CAKey) == 0 || len(c.Spec.CAConfig.ExternalCAs) > 0, "", "the swarm has an external certificate authority")
+	add(len(c.RootCA.CAKey) == 0, "", "only an external CA has the key of the swarm's root; to give it its own: docker swarm ca --rotate")
 	add(c.RootCA.RootRotation != nil, "", "a rotation of the root is under way; wait for its end")
 	add(c.FIPS, "", "the swarm is in FIPS mode")
 	for o := range store.Volumes.After(tx, "") {
@@ -86,8 +86,8 @@ func settle(ctx context.Context, s *store.MemoryStore, clusterID string) error {
 // changes compares the tasks that engines are to run.
 func changes(before, after store.ReadTx) (all []Finding) {
 	isWanted := func(t *api.Task) bool {
-		return t != nil && t.NodeID != "" && !task.Ended(t) &&
-			(t.DesiredState == api.TaskState_RUNNING || t.DesiredState == api.TaskState_COMPLETE)
+		// A task that is to be READY starts after the restart delay, such as the next attempt of a job that has failed.
+		return t != nil && t.NodeID != "" && !task.Ended(t) && t.DesiredState >= api.TaskState_READY && t.DesiredState <= api.TaskState_COMPLETE
 	}
 	compare := func(from, to store.ReadTx, verb string) {
 		for o := range store.Tasks.After(from, "") {

@@ -51,7 +51,24 @@ func TestGate(t *testing.T) {
 		"a task too many": {func(s *api.StoreSnapshot) {
 			s.Services[0].Spec.GetReplicated().Replicas = 0
 		}, "[{web a container on host would stop}]"},
-		"no key": {func(s *api.StoreSnapshot) { s.Clusters[0].RootCA.CAKey = nil }, "[{ the swarm has an external certificate authority}]"},
+		"no key": {
+			func(s *api.StoreSnapshot) { s.Clusters[0].RootCA.CAKey = nil },
+			"[{ only an external CA has the key of the swarm's root; to give it its own: docker swarm ca --rotate}]",
+		},
+		"the URL of a former external CA": {func(s *api.StoreSnapshot) {
+			s.Clusters[0].Spec.CAConfig.ExternalCAs = []*api.ExternalCA{{URL: "https://ca.example"}}
+		}, "[]"},
+		"a worker at a loopback address": {func(s *api.StoreSnapshot) {
+			p := &api.Placement{Constraints: []string{"node.role==worker"}}
+			s.Services[0].Spec.Task.Placement, s.Tasks[0].Spec.Placement, s.Nodes[0].Status.Addr = p, p, "127.0.0.1"
+		}, "[]"},
+		"a job that has failed": {func(s *api.StoreSnapshot) {
+			s.Services[0].Spec.Mode = &api.ServiceSpec_ReplicatedJob{ReplicatedJob: &api.ReplicatedJob{MaxConcurrent: 1, TotalCompletions: 1}}
+			restart := &api.RestartPolicy{Condition: api.RestartPolicy_ON_FAILURE, MaxAttempts: 1}
+			s.Services[0].Spec.Task.Restart, s.Tasks[0].Spec.Restart = restart, restart
+			s.Tasks[0].Slot, s.Tasks[0].DesiredState, s.Tasks[0].JobIteration = 0, api.TaskState_SHUTDOWN, &api.Version{}
+			s.Tasks[0].Status = api.TaskStatus{State: api.TaskState_FAILED, Timestamp: store.Timestamp(time.Now())}
+		}, "[{web a container on host would start}]"},
 	} {
 		swarm := stockSwarm()
 		c.change(swarm)
@@ -69,6 +86,9 @@ func TestGate(t *testing.T) {
 			}
 			if store.Services.CheckSpecVersion(store.Services.Get(own.Root(), "s"), 500) == nil {
 				t.Errorf("%s: a version of the swarm's is accepted", name)
+			}
+			if urls := own.cluster.Spec.CAConfig.ExternalCAs; len(urls) > 0 {
+				t.Errorf("%s: the cluster still names %v", name, urls)
 			}
 			findings, err := examine(ctx, own)
 			if got := fmt.Sprint(findings); got != c.want {

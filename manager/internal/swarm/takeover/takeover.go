@@ -9,7 +9,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -22,10 +22,9 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/internal/task"
-	"holdfast/internal/version"
-	"holdfast/manager/backup"
 	"holdfast/manager/follow"
 	"holdfast/manager/internal/identity"
+	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/scratch"
 	"holdfast/manager/internal/statedir"
@@ -45,10 +44,14 @@ type Plan struct {
 	Managers                 []string
 	Nodes, Services, Running int
 	Findings                 []Finding
+	// Addr is the HOST:PORT at which all nodes must reach the new manager. ManagerAddrs are those of the swarm's managers.
+	Addr         string
+	ManagerAddrs []string
 }
 
 // Options say where the new manager is, and who agrees.
 type Options struct {
+	// If Addr has only a port, its host is the address from which this machine reaches the swarm's managers.
 	StateDir, Addr, Hostname string
 	// Open returns the way to the swarm. It is not called if the engines have accepted the manager in an earlier run.
 	Open func() (*mirror.Source, error)
@@ -65,9 +68,10 @@ type Options struct {
 // attempt is one run against a swarm that Docker leads.
 type attempt struct {
 	Options
-	source  *mirror.Source
-	mirror  *mirror.Copy
-	members []*api.Node
+	source    *mirror.Source
+	mirror    *mirror.Copy
+	members   []*api.Node
+	choseHost bool // Addr had none
 }
 
 // DryRun shows the plan, and fails if the real run would refuse it. It uses no state directory.
@@ -101,8 +105,28 @@ func (o Options) withCopy(ctx context.Context, followed *store.MemoryStore, use 
 		if err := a.sync(ctx); err != nil {
 			return err
 		}
+		if err := a.chooseHost(); err != nil {
+			return err
+		}
 		return use(ctx, a)
 	})
+}
+
+// chooseHost completes Addr. The default route often leads to a public network, on which the swarm's nodes do not reach each other.
+func (a *attempt) chooseHost() error {
+	host, port, err := net.SplitHostPort(a.Addr)
+	if err != nil || host != "" {
+		return err
+	}
+	var managers []string
+	for _, n := range a.members {
+		managers = append(managers, n.ManagerStatus.Addr)
+	}
+	if host, err = listen.HostTowards(managers...); err != nil {
+		return errkind.Field("--advertise-remote-api", "is required, since this machine has no route to the swarm's managers: %v", err)
+	}
+	a.Addr, a.choseHost = net.JoinHostPort(host, port), true
+	return nil
 }
 
 func emptyFollower(swarmID string) (*store.MemoryStore, error) {
@@ -137,10 +161,11 @@ func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err e
 		return c, nil, err
 	}
 	tx := c.Root()
-	p := Plan{Swarm: c.cluster.ID, Findings: findings, Nodes: store.Nodes.Count(tx, ""), Services: store.Services.Count(tx, "")}
+	p := Plan{Swarm: c.cluster.ID, Addr: a.Addr, Findings: findings, Nodes: store.Nodes.Count(tx, ""), Services: store.Services.Count(tx, "")}
 	for _, n := range a.members {
-		p.Managers = append(p.Managers, store.Nodes.Name(n))
+		p.Managers, p.ManagerAddrs = append(p.Managers, store.Nodes.Name(n)), append(p.ManagerAddrs, n.ManagerStatus.Addr)
 	}
+	slices.Sort(p.ManagerAddrs)
 	slices.Sort(p.Managers)
 	for o := range store.Tasks.After(tx, "") {
 		if t, _ := o.(*api.Task); task.Running(t) && task.Live(t) {
@@ -199,7 +224,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := a.saveBackup(); err != nil {
+	if err := a.saveBackup(ctx); err != nil {
 		return err
 	}
 	if err := a.sync(ctx); err != nil { // so that little is left for the pause
@@ -212,7 +237,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer frozen.Stop()
-	if err = a.prepare(ctx, dockers); err == nil {
+	if err = a.prepare(ctx, dockers, frozen.Term); err == nil {
 		err = a.withPrepared(func(p prepared) error { return p.convert(ctx, g, frozen.Term) })
 	}
 	if err != nil {
@@ -221,31 +246,21 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	return err
 }
 
-func (a *attempt) saveBackup() error {
-	file, to, err := a.Agree()
-	if err != nil {
-		return err
-	}
-	a.Step("Saving a backup as " + file)
-	s := a.mirror.Store
-	own, err := store.Clusters.FindAll(s.Root(), store.All())
-	if err == nil {
-		sender := &backup.Sender{Store: s, ClusterID: own[0].ID, Version: version.Read().Version, Clock: time.Now}
-		_, err = backup.Create(file, to, func(w io.Writer) error { return sender.Save(w) })
-	}
-	return err
-}
-
 // prepare writes the state of a frozen swarm.
-func (a *attempt) prepare(ctx context.Context, dockers engines.Group) error {
+func (a *attempt) prepare(ctx context.Context, dockers engines.Group, term uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	var conns []grpc.ClientConnInterface
 	for _, e := range dockers {
 		conns = append(conns, e.Conn())
 	}
-	if err := a.mirror.CatchUp(ctx, conns...); err != nil {
-		return err
+	err := a.mirror.CatchUp(ctx, conns...)
+	if err == nil {
+		err = a.mirror.Verify(ctx, conns...)
+	}
+	if err != nil {
+		return errkind.New(errkind.Refused, "cannot read the paused swarm, so Docker goes on: %v", err).
+			WithHint("run the same command again; if that fails too, use an empty --state-dir")
 	}
 	a.Step("Converting the state")
 	c, findings, err := a.examine(ctx)
@@ -254,6 +269,12 @@ func (a *attempt) prepare(ctx context.Context, dockers engines.Group) error {
 	}
 	if err := os.RemoveAll(statedir.Prepared(a.StateDir)); err != nil {
 		return err
+	}
+	c.cluster.TakeOver.Term = term
+	if a.choseHost {
+		if err := listen.RememberHost(a.StateDir, a.Addr); err != nil {
+			return err
+		}
 	}
 	if key := rules.KeyInForce(c.cluster); key != nil {
 		a.UnlockKey = func() ([]byte, error) { return key, nil }

@@ -1,0 +1,86 @@
+package listen
+
+import (
+	"errors"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"holdfast/internal/durable"
+)
+
+// hostFile is in the state directory of a manager whose cluster is not on the network of the default route. It has the IP address.
+const hostFile = "advertised-host"
+
+// IsWildcard reports whether a host to listen on stands for every address of the machine.
+func IsWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+
+// sourceFor returns the IP address from which this machine reaches a HOST:PORT. A UDP socket gets it when it is connected, and nothing
+// is sent.
+func sourceFor(addr string) (string, error) {
+	conn, err := net.Dial("udp", addr) //nolint:noctx // it does not wait for the other side
+	if err != nil {
+		return "", err
+	}
+	host, _, err := net.SplitHostPort(conn.LocalAddr().String())
+	return host, errors.Join(err, conn.Close())
+}
+
+// defaultHost returns this machine's address on the default route. The address that it asks for belongs to nobody.
+func defaultHost() (string, error) { return sourceFor("192.0.2.1:9") }
+
+func isOwn(host string) bool {
+	source, err := sourceFor(net.JoinHostPort(host, "9"))
+	return err == nil && source == host
+}
+
+// HostTowards returns the IP address of this machine for peers at some addresses. If one of them is on this machine, it is that one's.
+func HostTowards(peers ...string) (host string, err error) {
+	err = errors.New("there is no peer")
+	for _, peer := range peers {
+		source, failed := sourceFor(peer)
+		switch peerHost, _, _ := net.SplitHostPort(peer); {
+		case failed == nil && source == peerHost:
+			return source, nil
+		case host == "":
+			host, err = source, failed
+		}
+	}
+	return host, err
+}
+
+// RememberHost makes the host of an address the one that AdvertisedIn returns from now on.
+func RememberHost(stateDir, addr string) error {
+	host, _, err := net.SplitHostPort(addr)
+	if usual, _ := defaultHost(); err != nil || host == usual {
+		return err
+	}
+	return durable.WriteFile(filepath.Join(stateDir, hostFile), []byte(host+"\n"))
+}
+
+// AdvertisedIn is Advertised for a manager with a state directory. It prefers the address that the manager has had, as long as the machine
+// has it, and then the one on the route to the manager at join, which may be empty.
+func AdvertisedIn(stateDir, listen, join string) (string, error) {
+	host, port, err := net.SplitHostPort(listen)
+	if err != nil || !IsWildcard(host) {
+		return Advertised(listen)
+	}
+	data, err := os.ReadFile(filepath.Join(stateDir, hostFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	if host = strings.TrimSpace(string(data)); host != "" && isOwn(host) {
+		return net.JoinHostPort(host, port), nil
+	}
+	if join == "" {
+		return Advertised(listen)
+	}
+	// A loopback address is of no use to the other machines.
+	if host, err = HostTowards(join); err != nil || net.ParseIP(host).IsLoopback() {
+		return Advertised(listen)
+	}
+	addr := net.JoinHostPort(host, port)
+	return addr, RememberHost(stateDir, addr)
+}

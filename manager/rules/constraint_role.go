@@ -1,0 +1,37 @@
+package rules
+
+import (
+	"net"
+
+	"holdfast/api"
+	"holdfast/internal/constraint"
+	"holdfast/internal/kinds"
+	"holdfast/manager/state/store"
+)
+
+// ManagerHosts returns the IP addresses of the managers.
+func ManagerHosts(tx store.ReadTx) (map[string]bool, error) {
+	nodes, err := store.Nodes.FindAll(tx, store.ByRole(api.NodeRole_MANAGER))
+	hosts := map[string]bool{}
+	for _, n := range nodes {
+		if host, _, err := net.SplitHostPort(n.ManagerStatus.GetAddr()); err == nil {
+			hosts[host] = true
+		}
+	}
+	return hosts, err
+}
+
+// LacksConstraintRole reports whether a node is an engine that has had a session, and whose value of node.role is not stored yet.
+func LacksConstraintRole(n *api.Node) bool {
+	return n.ConstraintRole == "" && n.Status.Addr != "" && kinds.IsWorker(n)
+}
+
+// DecideConstraintRole stores an engine's value of node.role once, so that managers which come and go later move no tasks. It changes n.
+func DecideConstraintRole(tx store.ReadTx, n *api.Node) error {
+	if !LacksConstraintRole(n) || store.FormatOf(tx) < store.FormatRoles {
+		return nil
+	}
+	managers, err := ManagerHosts(tx)
+	n.ConstraintRole = constraint.RoleAt(n.Status.Addr, managers)
+	return err
+}

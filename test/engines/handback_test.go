@@ -1,0 +1,106 @@
+package engines
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"holdfast/internal/prereq"
+)
+
+// serve starts the manager without take-over, as its service does.
+func (m *migration) serve() {
+	m.process = m.at.Start("--state-dir", m.stateDir, "--listen-remote-api", ":2378",
+		"--listen-control-api", "unix://"+filepath.Join(m.dir, "control"))
+}
+
+// offline returns a command of the guide that runs managerd on the manager's machine.
+func (m *migration) offline(command string) string {
+	return fmt.Sprintf(`ip netns exec %s %s --state-dir %s --passphrase-file passphrase`, m.at.Namespace(), m.documented(command), m.stateDir)
+}
+
+// refused returns a command that succeeds if ctl exits with the code for a refusal. Its output is ctl's error.
+func refused(command string) string { return `code=0; ` + command + ` 2>&1 || code=$?; test $code = 6` }
+
+// TestAbortHandBack lets a hand-back fail after it has committed, and goes on with Holdfast.
+func TestAbortHandBack(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	m := newMigration(t, defaultEngine())
+	m.managerd("managerd take-over")
+	m.says(leads)
+	abort := m.documented("ctl cluster hand-back --abort") + " --yes"
+	m.run([]step{{works, refused(abort), `not being handed back`}})
+	m.run([]step{
+		{fails, fmt.Sprintf(`ctl cluster token manager -q | ip netns exec %s managerd join --state-dir other `+
+			`--listen-control-api unix://$PWD/other.sock %s:2377`, m.machines[2].Namespace(), m.machines[0].IP), `address of a Docker Engine`},
+		{works, `ctl node ls -q | wc -l`, `^3$`},
+	})
+
+	// The engine stands still from before the commit until the manager is gone, so it never gets the state.
+	ctl := m.startHandBack()
+	m.says("workers are told")
+	m.engines[0].signal(syscall.SIGSTOP)
+	m.says("is handed back")
+	m.end(syscall.SIGKILL)
+	ctl.Signal(syscall.SIGKILL) //nolint:errcheck,gosec // it may have ended
+	m.serve()
+	m.says(leads)
+	m.run([]step{
+		{works, `ctl cluster status -o json`, `"handBack": "committed"`},
+		{works, refused(`ctl service rm idle`), `--abort`},
+		{works, refused(abort), `cannot tell`},
+	})
+	m.engines[0].signal(syscall.SIGCONT)
+	m.run([]step{{soon, abort, `takes writes again`}})
+	m.unchanged()
+
+	m.handBack()
+	m.run([]step{{works, refused(abort), `have taken the state`}})
+	m.end(syscall.SIGTERM)
+	m.managerd("managerd take-over")
+	m.says("was handed back")
+	m.unchanged()
+}
+
+// TestHandBackWithoutManager hands back the backup that the takeover has saved. The manager's directory knows nothing of that.
+func TestHandBackWithoutManager(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	m := newMigration(t, defaultEngine())
+	m.managerd("managerd take-over")
+	m.says(leads)
+	m.run([]step{
+		{soon, `docker service create --detach --no-resolve-image --name later --replicas 0 app:1`, anID},
+		{soon, `docker events --since 0 --until 0s --filter type=service`, `later`},
+	})
+	m.end(syscall.SIGKILL)
+	handBack := m.offline("managerd hand-back") + " swarm.backup"
+	m.run([]step{
+		{works, m.offline("managerd hand-back --dry-run"), `will be worker1`},
+		{fails, handBack + ` --yes`, `--force`},
+		{works, handBack + ` --force --dry-run`, `service later: it is not in this state`},
+		{fails, handBack + ` --force </dev/null`, `--yes`},
+		{works, `ls`, `\nstate\nswarm.backup`},
+		{works, handBack + ` --force --yes`, handedBack},
+	})
+	m.unchanged()
+
+	m.serve()
+	m.says("is handed back")
+	m.run([]step{
+		{soon, `ctl cluster status -o json`, `"handBack": "found"`},
+		{works, refused(`ctl service rm idle`), `handed back`},
+	})
+	m.unchanged()
+	m.run([]step{
+		{works, `ctl cluster hand-back --abort --force --yes`, `will be demoted.*worker1`},
+		{works, `ctl service rm later`, `later`},
+		{works, `ctl cluster status -o json`, `"handBack": ""`},
+	})
+	if log := m.process.Stderr(); strings.Count(log, "is handed back") != 1 {
+		t.Errorf("the manager has stopped its writes again:\n%s", log)
+	}
+}
