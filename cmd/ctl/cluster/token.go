@@ -113,9 +113,10 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 		listenFlag(through))
 }
 
-// listenFlag returns the flag that gives a new manager the leader's port. After a takeover, the engines have the default one.
+// listenFlag returns the flag that gives a new manager the leader's port. After a takeover, the engines have the default one. Managers
+// of a cluster on the loopback interface cannot share a port.
 func listenFlag(leader string) string {
-	if _, port, err := net.SplitHostPort(leader); err == nil && port != "2377" {
+	if host, port, err := net.SplitHostPort(leader); err == nil && port != "2377" && !net.ParseIP(host).IsLoopback() {
 		return " --listen-remote-api :" + port
 	}
 	return ""
