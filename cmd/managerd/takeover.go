@@ -230,7 +230,7 @@ func (p *program) showPlan(plan manager.TakeOverPlan, backupFile string) {
 	lines := []string{fmt.Sprintf("Swarm %s has %d nodes, %d services and %d running tasks. These become manager engines: %s.",
 		plan.Swarm, plan.Nodes, plan.Services, plan.Running, strings.Join(plan.Managers, ", "))}
 	lines = append(lines,
-		fmt.Sprintf("All nodes must reach the new manager at %s. The swarm's managers are at %s.", plan.Addr, strings.Join(plan.ManagerAddrs, ", ")),
+		"All nodes must reach the new manager at "+plan.Addr+". The swarm's managers are at "+strings.Join(plan.ManagerAddrs, ", ")+".",
 		"The backup of the swarm will be "+backupFile+".")
 	for _, f := range plan.Findings {
 		lines = append(lines, "  "+cmp.Or(f.Subject, "swarm")+": "+f.Text)

@@ -109,8 +109,8 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 	return env.Printf("\nTo make a Docker Engine a manager engine, whose own socket serves the swarm:\n\n    %s\n\n"+
 		"To add a manager, run this on its machine:\n\n    managerd --join-addr %[2]s --join-token %[3]s%[4]s\n\n"+
 		"Or, as root where the package is installed, and without the token in the list of processes:\n\n"+
-		"    echo %[3]s | managerd join %[2]s%[4]s\n    systemctl enable --now holdfast\n    ctl node join-engine --manager", join, through, t.Token,
-		listenFlag(through))
+		"    echo %[3]s | managerd join %[2]s%[4]s\n    systemctl enable --now holdfast\n    ctl node join-engine --manager",
+		join, through, t.Token, listenFlag(through))
 }
 
 // listenFlag returns the flag that gives a new manager the leader's port. After a takeover, the engines have the default one. Managers

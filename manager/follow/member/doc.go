@@ -9,8 +9,8 @@
 //	...
 //	err = o.Run(ctx)
 //
-// A Member counts in the swarm's quorum. It votes, and it writes what it acknowledges to its log before, but it never asks for votes. Engines
-// call it like any manager. It passes their calls on to the leader.
+// A Member counts in the swarm's quorum. It votes, and it writes what it acknowledges to its log before, but it never asks for votes.
+// Engines call it like any manager. It passes their calls on to the leader.
 //
 // core is the deterministic part: messages and ticks in, effects out. loop carries them out, with a worker for the log and one for the store.
 package member

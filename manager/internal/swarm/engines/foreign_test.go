@@ -13,20 +13,21 @@ import (
 // An engine with the whole state of a swarm is converted only if the takeover has missed it, and ends the writes only after a hand-back.
 func TestForeignEngine(t *testing.T) {
 	const beforeTakeOver, afterHandBack = 0, 1 << 40
+	alone, three := []string{"engine"}, []string{"engine", "b", "c"}
 	for name, c := range map[string]struct {
 		cluster, node         uint64 // their versions in the engine's store
 		members               []string
 		leads, wasTakenOver   bool
 		converted, endsWrites bool
 	}{
-		"cut off during the takeover":        {members: []string{"engine", "b", "c"}, wasTakenOver: true, converted: true},
-		"restored, and about to lead":        {members: []string{"engine"}, wasTakenOver: true},
-		"forced after the takeover":          {members: []string{"engine"}, leads: true, wasTakenOver: true},
-		"has changes that the cluster lacks": {node: 11, members: []string{"engine", "b", "c"}, wasTakenOver: true},
-		"handed back":                        {cluster: afterHandBack, members: []string{"engine"}, leads: true, wasTakenOver: true, endsWrites: true},
-		"handed back, and never taken over":  {cluster: afterHandBack, members: []string{"engine"}, leads: true, endsWrites: true},
-		"handed back, without a leader":      {cluster: afterHandBack, members: []string{"engine", "b", "c"}, wasTakenOver: true},
-		"old, and never taken over":          {cluster: beforeTakeOver, members: []string{"engine", "b", "c"}},
+		"cut off during the takeover":        {members: three, wasTakenOver: true, converted: true},
+		"restored, and about to lead":        {members: alone, wasTakenOver: true},
+		"forced after the takeover":          {members: alone, leads: true, wasTakenOver: true},
+		"has changes that the cluster lacks": {node: 11, members: three, wasTakenOver: true},
+		"handed back":                        {cluster: afterHandBack, members: alone, leads: true, wasTakenOver: true, endsWrites: true},
+		"handed back, and never taken over":  {cluster: afterHandBack, members: alone, leads: true, endsWrites: true},
+		"handed back, without a leader":      {cluster: afterHandBack, members: three, wasTakenOver: true},
+		"old, and never taken over":          {cluster: beforeTakeOver, members: three},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFed(t)

@@ -110,7 +110,7 @@ func (s *Server) checkFeeds(ctx context.Context) error {
 			return nil
 		}
 		if time.Now().After(end) || ctx.Err() != nil {
-			return errkind.New(errkind.Refused, "these manager engines take no feed, so they would not take the state: %s", strings.Join(unfed, ", ")).
+			return errkind.New(errkind.Refused, "these engines take no feed, so they would not take the state: %s", strings.Join(unfed, ", ")).
 				WithHint("the leader's log says why; let each leave and join again, or demote it")
 		}
 	}

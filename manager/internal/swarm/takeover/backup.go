@@ -59,7 +59,8 @@ func FromBackup(followed *store.MemoryStore) (*store.MemoryStore, error) {
 	var members []*api.Node
 	for o := range store.Nodes.After(tx, "") {
 		if n, _ := o.(*api.Node); n.ManagerEngine != nil {
-			members = append(members, &api.Node{ID: n.ID, ManagerStatus: &api.ManagerStatus{RaftID: n.ManagerEngine.RaftID, Addr: n.ManagerEngine.Addr}})
+			status := &api.ManagerStatus{RaftID: n.ManagerEngine.RaftID, Addr: n.ManagerEngine.Addr}
+			members = append(members, &api.Node{ID: n.ID, ManagerStatus: status})
 		}
 	}
 	if len(members) == 0 {
