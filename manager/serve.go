@@ -28,6 +28,7 @@ import (
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/swarm/following"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/internal/viewer"
 	"holdfast/manager/internal/workers"
@@ -161,5 +162,8 @@ func backupSender(m *peers.Member) *backup.Sender {
 		_, err := m.Reader().Read(ctx)
 		return err
 	}
-	return &backup.Sender{Store: m.Store, ClusterID: m.ClusterID, Version: version.Read().Version, Clock: m.Clock, Wait: wait}
+	return &backup.Sender{
+		Store: m.Store, ClusterID: m.ClusterID, Version: version.Read().Version, Clock: m.Clock, Wait: wait,
+		Check: func() error { return following.CheckExport(m.Store.Root()) },
+	}
 }

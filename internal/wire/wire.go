@@ -47,6 +47,8 @@ const (
 	// Cluster is the ID of the manager's cluster, a trailer of every reply. A client may also
 	// send it as a header; then managers of other clusters refuse the call.
 	Cluster = "holdfast-cluster"
+	// BackupProblem is a header of GetBackup's reply. It says why the backup of a followed swarm cannot be exported.
+	BackupProblem = "holdfast-backup-problem-bin"
 )
 
 // ThroughDocker is the Message of writes that come through Docker's API, whose clients cannot give one.

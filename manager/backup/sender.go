@@ -8,6 +8,7 @@ import (
 
 	"github.com/gogo/protobuf/types"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -27,6 +28,8 @@ type Sender struct {
 	Clock     func() time.Time
 	// Wait blocks until the store is as fresh as the caller asked for.
 	Wait func(ctx context.Context) error
+	// Check returns why the backup cannot serve its purpose. It is sent all the same, since it has the history. Check may be nil.
+	Check func() error
 }
 
 // GetBackup implements holdfast.ClusterServer.
@@ -40,6 +43,13 @@ func (s *Sender) GetBackup(_ *holdfast.GetBackupRequest, stream grpc.ServerStrea
 	}
 	if err := s.Wait(stream.Context()); err != nil {
 		return err
+	}
+	if s.Check != nil {
+		if problem := s.Check(); problem != nil {
+			if err := stream.SetHeader(metadata.Pairs(wire.BackupProblem, problem.Error())); err != nil {
+				return err
+			}
+		}
 	}
 	return s.Save(parts{stream})
 }

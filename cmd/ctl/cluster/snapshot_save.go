@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/backupfile"
 	"holdfast/internal/cli"
 	"holdfast/internal/shell"
+	"holdfast/internal/wire"
 )
 
 // protection says how a backup is encrypted.
@@ -132,6 +133,11 @@ func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, fi
 	if err != nil {
 		return err
 	}
+	header, _ := stream.Header() // the stream has worked
+	problems := header.Get(wire.BackupProblem)
+	if len(problems) > 0 {
+		env.Notef("a Docker swarm cannot be started from this backup: %s", cli.Clean(problems[0]))
+	}
 	if !env.HumanOutput() {
 		return printSnapshot(env, file, size, r.Header, contents)
 	}
@@ -139,6 +145,9 @@ func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, fi
 	if err := env.Printf("Saved revision %d to %s (%s, encrypted). To see what is in it:\n\n    ctl cluster snapshot inspect %s\n",
 		r.Header.Revision, cli.Clean(file), bytesText(size), arguments); err != nil {
 		return err
+	}
+	if len(problems) > 0 {
+		return nil
 	}
 	if contents.Follows == "" {
 		return env.Printf("To restore the cluster from it, on any machine:\n\n    managerd restore %s", arguments)

@@ -73,6 +73,16 @@ func Write(dir string, s *api.StoreSnapshot, o WriteOptions) error {
 	return install(dir, files)
 }
 
+// Check fails where Write would fail because of the objects. It writes nothing.
+func Check(s *api.StoreSnapshot) error {
+	m := &manager{RaftMember: api.RaftMember{RaftID: 1, NodeID: id.New(), Addr: "127.0.0.1:2377"}}
+	store, err := m.join(s)
+	if err == nil {
+		_, err = m.files(store)
+	}
+	return err
+}
+
 // peer is a manager in state.json.
 type peer struct {
 	NodeID string `json:"node_id"`
