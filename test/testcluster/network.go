@@ -119,6 +119,23 @@ func (m *Machine) Connect(connected bool) {
 	}
 }
 
+// AddPublicNetwork gives the machine a second address, and moves the default route there. As behind a firewall, no other machine
+// reaches that address.
+func (m *Machine) AddPublicNetwork() {
+	m.t.Helper()
+	for _, args := range [][]string{
+		{"link", "add", "public", "type", "veth", "peer", "name", "uplink"},
+		{"addr", "add", strings.Replace(m.IP, "10.77.0.", "198.51.100.", 1) + "/24", "dev", "public"},
+		{"link", "set", "public", "up"},
+		{"link", "set", "uplink", "up"},
+		{"route", "replace", "default", "via", "198.51.100.254"},
+	} {
+		if err := ip(append([]string{"-n", m.name}, args...)...); err != nil {
+			m.t.Fatal(err)
+		}
+	}
+}
+
 // Namespace returns the name of the machine's network namespace.
 func (m *Machine) Namespace() string { return m.name }
 
