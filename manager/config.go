@@ -38,6 +38,10 @@ type Config struct {
 	// Backups makes backups again and again, if it is not nil. It needs no Write, Clock and Logger.
 	Backups *backup.Schedule
 
+	// IfHandedBack is the error with which Run fails if the cluster was handed back to Docker before this start. If it is nil, the manager
+	// serves the cluster's history.
+	IfHandedBack error
+
 	// AuditLog gets a line of JSON for each write and each refusal: see docs/security.md. It may be nil.
 	AuditLog io.Writer
 
@@ -78,8 +82,6 @@ type Ready struct {
 	NodeID  string
 	Control string
 	Remote  string
-	// HandedBack is true if the cluster was handed back to Docker, so that the manager takes no writes.
-	HandedBack bool
 }
 
 // String returns the line that managerd prints when it is ready.

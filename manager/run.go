@@ -99,6 +99,7 @@ func (m *Manager) build() (map[string]component, error) {
 	return map[string]component{
 		"servers":      m.servers.Run,
 		"ready":        func(ctx context.Context) error { return m.ready(ctx, s.guard.Settled(), s.mode.hasState) },
+		"handed back":  m.checkOwnLog,
 		"incarnation":  s.guard.Run,
 		"unlock key":   keeper.ConfirmShown,
 		"announce":     member.Announce,
@@ -149,9 +150,26 @@ func (m *Manager) ready(ctx context.Context, conditions ...<-chan struct{}) erro
 			return nil
 		}
 	}
-	m.cfg.Ready(Ready{
-		NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr(), HandedBack: store.HandedBack(m.member.Cluster()),
-	})
+	if err := m.checkHandedBack(); err != nil { // it may have learned that only from the leader
+		return err
+	}
+	m.cfg.Ready(Ready{NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr()})
+	return nil
+}
+
+// checkOwnLog fails if this manager's own log ends with a hand-back that Config refuses. It needs no leader, since the other managers are
+// usually stopped for good by then.
+func (m *Manager) checkOwnLog(ctx context.Context) error {
+	if m.member.Node.WaitFor(ctx, m.member.Node.Replayed) != nil {
+		return nil //nolint:nilerr // this manager stops
+	}
+	return m.checkHandedBack()
+}
+
+func (m *Manager) checkHandedBack() error {
+	if store.HandedBack(m.member.Cluster()) {
+		return m.cfg.IfHandedBack
+	}
 	return nil
 }
 

@@ -106,21 +106,11 @@ func (p *program) takeOverCommand() *cobra.Command {
 // serveAgain runs the manager of a swarm that was taken over earlier. It fails if the cluster was handed back since, because the caller
 // would take the manager for the swarm's leader.
 func (p *program) serveAgain(ctx context.Context, cfg manager.Config) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var refusal error
-	cfg.Ready = func(r manager.Ready) {
-		if !r.HandedBack {
-			p.printf("%s\n", r)
-			return
-		}
-		refusal = errkind.Field("--state-dir", "%s is of a cluster that was handed back to Docker", cfg.StateDir).
-			WithHint("to take the swarm over again, use an empty directory. To read the history, or to finish or abort the hand-back, "+
-				"start: managerd --state-dir %s --listen-remote-api %s", shell.Quote(cfg.StateDir), cfg.Remote)
-		stop()
-	}
-	err := serve(ctx, cfg)
-	return cmp.Or(refusal, err)
+	cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
+	cfg.IfHandedBack = errkind.Field("--state-dir", "%s is of a cluster that was handed back to Docker", cfg.StateDir).
+		WithHint("to take the swarm over again, use an empty directory. To read the history, or to finish or abort the hand-back, "+
+			"start: managerd --state-dir %s --listen-remote-api %s", shell.Quote(cfg.StateDir), cfg.Remote)
+	return serve(ctx, cfg)
 }
 
 // nextSteps returns what to do after a takeover, with the addresses that the manager was given.

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
@@ -87,9 +90,12 @@ func (f *feed) run(ctx context.Context) error {
 // catchUp gives the engine a state. A snapshot is the last resort: it makes the engine report an event for every object.
 func (f *feed) catchUp(ctx context.Context, tx store.ReadTx) error {
 	last, err := f.readMark(ctx)
-	if errors.Is(err, errForeign) {
-		return f.meetForeign(ctx, tx)
-	} else if err != nil {
+	switch {
+	case errors.Is(err, errForeign):
+		return f.meetForeign(ctx, tx, f.log.link)
+	case status.Code(err) == codes.PermissionDenied:
+		return errors.Join(err, f.meetAsVisitor(ctx, tx))
+	case err != nil:
 		return err
 	}
 	// An empty engine knows the managers of the time when it has joined.

@@ -1,12 +1,14 @@
 package engines
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/identity"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -15,12 +17,12 @@ var errDockerLeads = errors.New("the engine is a manager of a swarm that this cl
 
 // meetForeign deals with an engine that has the whole state of a swarm with this cluster's ID. That state is from before the takeover,
 // or from a hand-back that this cluster does not know of.
-func (f *feed) meetForeign(ctx context.Context, tx store.ReadTx) error {
-	theirs, err := f.log.cluster(ctx)
+func (f *feed) meetForeign(ctx context.Context, tx store.ReadTx, through link) error {
+	theirs, err := through.cluster(ctx)
 	if err != nil || theirs == nil || markOf(theirs) != nil {
-		return errors.Join(errSilent, err) // it has just changed
+		return cmp.Or(err, errNewer)
 	}
-	objects, err := f.log.objects(ctx)
+	objects, err := through.objects(ctx)
 	if err != nil {
 		return err
 	}
@@ -37,6 +39,20 @@ func (f *feed) meetForeign(ctx context.Context, tx store.ReadTx) error {
 		return f.guess(ctx, tx, &mark{Term: taken.Term, Index: incarnation})
 	}
 	return errForeign
+}
+
+// meetAsVisitor is meetForeign for an engine that refuses this manager's certificate. A hand-back without running managers removes them all
+// from the state, so only a certificate that was made for this purpose can show whether Docker leads.
+func (f *feed) meetAsVisitor(ctx context.Context, tx store.ReadTx) error {
+	keys, err := identity.Visitor(store.Clusters.Get(tx, f.ClusterID))
+	if err != nil {
+		return err
+	}
+	visit, err := dial(keys, f.engine.NodeID, f.engine.Addr)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.meetForeign(ctx, tx, visit), visit.Close())
 }
 
 // isFromBeforeTakeOver reports whether an engine's cluster object is of the swarm that was taken over. The takeover has given all objects

@@ -138,9 +138,11 @@ func emptyFollower(swarmID string) (*store.MemoryStore, error) {
 func (a *attempt) sync(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	if err = a.mirror.Sync(ctx, a.source); err == nil {
-		a.members, err = mirror.Members(ctx, a.source.Conn)
+	if err := a.mirror.Sync(ctx, a.source); err != nil {
+		return errkind.New(errkind.Refused, "cannot read the swarm's state, so nothing was changed: %v", errkind.FromStatus(err)).
+			WithHint("check that the swarm has a leader: docker node ls")
 	}
+	a.members, err = mirror.Members(ctx, a.source.Conn)
 	return err
 }
 
