@@ -281,6 +281,31 @@ func TestEngineStarts(t *testing.T) {
 	})
 }
 
+// A worker that has missed the announcement of a hand-back learns the engines' addresses when it comes back.
+func TestSessionAfterHandBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		w := f.join("n1")
+		f.update(func(tx *store.Tx) error {
+			engine := &api.Node{ID: "e", Role: api.NodeRole_MANAGER, ManagerEngine: &api.ManagerEngine{RaftID: 7, Addr: "10.0.0.7:2377"}}
+			clusters, err := store.Clusters.FindAll(tx, store.All())
+			if err != nil {
+				return err
+			}
+			c := clusters[0].Copy()
+			c.HandBack = &api.HandBack{Term: 1, Index: 1}
+			if _, err = store.Nodes.Create(tx, engine); err == nil {
+				_, err = store.Clusters.Update(tx, c)
+			}
+			return err
+		})
+		m, err := receive(w)
+		if err != nil || len(m.Managers) != 1 || m.Managers[0].Peer.Addr != "10.0.0.7:2377" || m.SessionID != "" {
+			t.Errorf("the worker gets %v, %v", m, err)
+		}
+	})
+}
+
 func receive(w *worker) (*api.SessionMessage, error) {
 	s, err := w.client.Session(w.ctx, &api.SessionRequest{})
 	if err != nil {

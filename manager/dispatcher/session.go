@@ -1,6 +1,7 @@
 package dispatcher
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -36,6 +37,9 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 		return err
 	}); err != nil {
 		return err
+	}
+	if store.HandedBack(s.cluster(tx)) {
+		return s.redirect(tx, r.SessionID, stream)
 	}
 	if store.Nodes.Get(tx, caller.Name) == nil {
 		return s.farewell(tx, caller.Name, stream)
@@ -130,6 +134,17 @@ func (s *Server) farewell(tx store.ReadTx, node string, stream api.Dispatcher_Se
 	case <-own.ctx.Done():
 	}
 	return removed
+}
+
+// redirect tells a worker the addresses of the engines that the cluster was handed back to. It may have missed the announcement, and
+// would then try this cluster's managers for ever. It gets no session, since the tasks here are out of date. It keeps the ID of its
+// last one, because an engine without an ID is taken for one that has just started.
+func (s *Server) redirect(tx store.ReadTx, lastID string, stream api.Dispatcher_SessionServer) error {
+	managers, err := s.managers(tx)
+	if err == nil {
+		err = stream.Send(&api.SessionMessage{SessionID: lastID, Managers: managers})
+	}
+	return cmp.Or(err, store.ErrHandedBack())
 }
 
 // sessionMessage returns what a worker must know of the cluster.

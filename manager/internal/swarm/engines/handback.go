@@ -45,7 +45,11 @@ func (g Group) HandBack(ctx context.Context, from uint64, at *api.HandBack, obje
 		rest.await(ctx, func(e *Engine) bool { return err != nil || e.IsDockers() })
 	}
 	if rest := g.Only((*Engine).IsFed); len(rest) > 0 || unreachable != nil {
-		return 0, errors.Join(fmt.Errorf("not all engines have taken the state: %s", strings.Join(rest.Names(), ", ")), unreachable)
+		why := ""
+		if unreachable != nil {
+			why = "; " + strings.ReplaceAll(unreachable.Error(), "\n", "; ")
+		}
+		return 0, fmt.Errorf("not all engines have taken the state: %s%s", strings.Join(rest.Names(), ", "), why)
 	}
 	return term, nil
 }

@@ -138,7 +138,9 @@ func emptyFollower(swarmID string) (*store.MemoryStore, error) {
 func (a *attempt) sync(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	if err := a.mirror.Sync(ctx, a.source); err != nil {
+	if err := a.mirror.Sync(ctx, a.source); errors.Is(ctx.Err(), context.Canceled) {
+		return ctx.Err()
+	} else if err != nil {
 		return errkind.New(errkind.Refused, "cannot read the swarm's state, so nothing was changed: %v", errkind.FromStatus(err)).
 			WithHint("check that the swarm has a leader: docker node ls")
 	}
