@@ -141,6 +141,8 @@ func (s *sequence) restore() {
 	e.stop(syscall.SIGTERM)
 	s.do(`rm -r `+e.dir+`/data/swarm; cp -a copy `+e.dir+`/data/swarm`, `^$`)
 	e.start()
+	// An engine that is forced while it still sets up its overlay networks can deadlock. A container in one shows that it has finished.
+	s.eventually(`docker ps --quiet --filter name=^web`, `^\w+$`)
 	s.eventually(`docker swarm init --force-new-cluster --advertise-addr `+e.machine.IP, `is now a manager`)
 	s.eventually(`docker service ls --quiet --filter name=undone`, `^$`)
 	s.settle()
