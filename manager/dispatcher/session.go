@@ -136,9 +136,9 @@ func (s *Server) farewell(tx store.ReadTx, node string, stream api.Dispatcher_Se
 	return removed
 }
 
-// redirect tells a worker the addresses of the engines that the cluster was handed back to. It may have missed the announcement, and
-// would then try this cluster's managers for ever. It gets no session, since the tasks here are out of date. It keeps the ID of its
-// last one, because an engine without an ID is taken for one that has just started.
+// redirect sends a worker the addresses of Docker's managers after a hand-back. A worker that missed the announcement would otherwise
+// try this cluster's managers for ever. No session begins, because the tasks in this store are out of date. The message repeats the
+// worker's last session ID, because an engine without one is taken for an engine that has just started.
 func (s *Server) redirect(tx store.ReadTx, lastID string, stream api.Dispatcher_SessionServer) error {
 	managers, err := s.managers(tx)
 	if err == nil {

@@ -84,7 +84,8 @@ func (c *Copy) equals(ctx context.Context, conn grpc.ClientConnInterface) (bool,
 	return stored == len(listed) && !slices.ContainsFunc(listed, func(o state.Object) bool { return !has(tx, o) }), nil
 }
 
-// has reports whether a copy has the same version of a listed object. The time tells the versions of two histories apart.
+// has reports whether a copy has the same version of a listed object. It also compares the time of the last change, because a restored
+// swarm uses the same version numbers again.
 func has(tx store.ReadTx, listed state.Object) bool {
 	t := store.TableOf(store.KindOf(listed).Number)
 	if _, isCluster := listed.(*api.Cluster); isCluster {
