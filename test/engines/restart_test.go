@@ -25,7 +25,7 @@ func TestEngineRestarts(t *testing.T) {
 	e := s.engines[0]
 	e.stop(syscall.SIGTERM) // this removes the containers, so their starts no longer count
 	e.start()
-	s.await("web", observation{3, 3, "3 running/running, 3 shutdown/orphaned", ""})
+	s.await("web", withDropped(3, observation{3, 3, "3 running/running, 3 shutdown/orphaned", ""})...)
 
 	// The first message of the next session has more than 64 MiB.
 	file, flags := filepath.Join(t.TempDir(), "data"), [2]string{}
@@ -40,9 +40,23 @@ func TestEngineRestarts(t *testing.T) {
 	s.create("even", flags[0]+" app:1")
 	s.create("odd", flags[1]+" app:1")
 	e.start()
-	s.await("web", observation{6, 3, "3 running/running, 6 shutdown/orphaned", ""})
-	s.await("even", allRun(1))
-	s.await("odd", allRun(1))
+	s.await("web", withDropped(6, observation{6, 3, "3 running/running, 6 shutdown/orphaned", ""})...)
+	s.await("even", withDropped(1, allRun(1))...)
+	s.await("odd", withDropped(1, allRun(1))...)
 	s.await("job", observation{0, 0, "1 complete/complete", ""})
 	s.await("once", observation{0, 0, "1 shutdown/orphaned", ""})
+}
+
+// withDropped returns an observation, and its variants with up to limit tasks that were dropped.
+//
+// If an engine restarts slowly, its node counts as down for a while, and each of its tasks gets a successor. When the node returns, one of
+// the two is dropped before it has a container. It stays in the history as a task that was shut down.
+func withDropped(limit int, o observation) []observation {
+	allowed := []observation{o}
+	for dropped := 1; dropped <= limit; dropped++ {
+		variant := o
+		variant.tasks += fmt.Sprintf(", %d shutdown/shutdown", dropped)
+		allowed = append(allowed, variant)
+	}
+	return allowed
 }

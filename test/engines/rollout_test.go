@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -117,13 +116,23 @@ func TestRollouts(t *testing.T) {
 	}
 
 	must("node", "update", "--availability", "active", engines[1].node())
-	before := engines[2].containers()
+	if engines[2].containers() == "" {
+		t.Fatal("the machine that is to be cut off has no container")
+	}
 	machines[5].Connect(false)
 	says("without a node that is cut off", "two first", engines[:2]...)
+	// A successor that is not healthy yet would be dropped when the node returns. Once both copies run, it is the old one that stops.
+	testcluster.Wait(t, "healthy successors", func(context.Context) error {
+		tasks := m.ctl("service", "ps", "shop_web")
+		if strings.Contains(strings.ToLower(tasks), "starting") {
+			return fmt.Errorf("a task still starts:\n%s", tasks)
+		}
+		return nil
+	})
+	before := engines[0].containers() + engines[1].containers()
 	machines[5].Connect(true)
 	says("with all nodes again", "two first", engines...)
-	now := engines[2].containers()
-	if !slices.ContainsFunc(strings.Fields(before), func(id string) bool { return strings.Contains(now, id) }) {
-		t.Errorf("the machine that was cut off had the containers\n%s\nand now has\n%s", before, now)
+	if now := engines[0].containers() + engines[1].containers(); now != before {
+		t.Errorf("the machines that took over had the containers\n%s\nand now have\n%s", before, now)
 	}
 }
