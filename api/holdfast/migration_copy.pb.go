@@ -73,5 +73,6 @@ func (m *HandBackResponse) CopyInto(c *HandBackResponse) {
 	c.Managers = slices.Clone(m.Managers)
 	c.Warnings = slices.Clone(m.Warnings)
 	c.Missed = slices.Clone(m.Missed)
+	c.Addrs = slices.Clone(m.Addrs)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }

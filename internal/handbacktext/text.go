@@ -40,6 +40,9 @@ func Plan(r *holdfast.HandBackResponse) []string {
 	for _, w := range r.Warnings {
 		lines = append(lines, "  "+w)
 	}
+	if len(r.Addrs) > 0 { // earlier releases do not send them
+		lines = append(lines, "All nodes must reach the managers at "+strings.Join(r.Addrs, ", ")+".")
+	}
 	if len(r.Missed) > 0 {
 		lines = append(lines, "These workers are down, and will not find the new managers: "+strings.Join(r.Missed, ", "))
 	}

@@ -65,6 +65,29 @@ func TestAbortHandBack(t *testing.T) {
 	m.unchanged()
 }
 
+// TestAbortOfflineHandBack kills a hand-back without running managers before the engines have the state, and goes on with Holdfast.
+func TestAbortOfflineHandBack(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	m := newMigration(t, defaultEngine())
+	m.managerd("managerd take-over")
+	m.says(leads)
+	m.end(syscall.SIGTERM)
+	m.managerd("managerd hand-back")
+	m.says("workers are told")
+	m.end(syscall.SIGKILL)
+	m.serve()
+	m.says("managerd hand-back --abort")
+	m.exits()
+	m.managerd("managerd hand-back --abort")
+	if code := m.exits(); code != 0 {
+		t.Fatalf("the abort has failed:\n%s%s", m.process.Stdout(), m.process.Stderr())
+	}
+	m.serve()
+	m.says(leads)
+	m.unchanged()
+}
+
 // TestHandBackWithoutManager hands back the backup that the takeover has saved. The manager's directory knows nothing of that.
 func TestHandBackWithoutManager(t *testing.T) {
 	prereq.Long(t)
@@ -79,7 +102,7 @@ func TestHandBackWithoutManager(t *testing.T) {
 	m.end(syscall.SIGKILL)
 	handBack := m.offline("managerd hand-back") + " swarm.backup"
 	m.run([]step{
-		{works, m.offline("managerd hand-back --dry-run"), `will be worker1`},
+		{works, m.offline("managerd hand-back --dry-run"), `(?s)will be worker1.*must reach the managers at ` + m.machines[0].IP + `:2377`},
 		{fails, handBack + ` --yes`, `--force`},
 		{works, handBack + ` --force --dry-run`, `service later: it is not in this state`},
 		{fails, handBack + ` --force </dev/null`, `--yes`},

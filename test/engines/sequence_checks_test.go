@@ -47,8 +47,8 @@ func (s *sequence) check() {
 	s.compare(s.settle())
 }
 
-// checkWriters writes at the socket of each manager of either side. A manager engine passes writes on to Holdfast, so its answer does not
-// tell who took them. If it took one by itself, checkNothingLost misses that one later.
+// checkWriters tries a write at the socket of every managerd and every manager engine. A manager engine forwards writes to Holdfast, so its
+// answer does not show which side has stored the write. If the engine has stored it, checkNothingLost later reports the write as lost.
 func (s *sequence) checkWriters(more ...*daemon) {
 	s.t.Helper()
 	type attempt struct {

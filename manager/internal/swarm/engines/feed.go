@@ -41,7 +41,8 @@ type feed struct {
 	log     raftLog
 	takes   func() // called once the engine is up to date
 	members []member
-	guesses int // of the engine's position, since it has last answered
+	guesses int       // of the engine's position, since it has last answered
+	visited time.Time // when meetAsVisitor has last connected
 }
 
 // run brings the engine up to date, and keeps it so until something fails.

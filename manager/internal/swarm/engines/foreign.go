@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
@@ -12,6 +13,9 @@ import (
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
+
+// visitPause is the shortest time between two visits. Each one costs a new key, a certificate and a TLS handshake.
+const visitPause = 2 * time.Second
 
 var errDockerLeads = errors.New("the engine is a manager of a swarm that this cluster was handed back to")
 
@@ -44,6 +48,10 @@ func (f *feed) meetForeign(ctx context.Context, tx store.ReadTx, through link) e
 // meetAsVisitor is meetForeign for an engine that refuses this manager's certificate. A hand-back without running managers removes them all
 // from the state, so only a certificate that was made for this purpose can show whether Docker leads.
 func (f *feed) meetAsVisitor(ctx context.Context, tx store.ReadTx) error {
+	if time.Since(f.visited) < visitPause {
+		return nil
+	}
+	f.visited = time.Now()
 	keys, err := identity.Visitor(store.Clusters.Get(tx, f.ClusterID))
 	if err != nil {
 		return err

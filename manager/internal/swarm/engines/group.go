@@ -84,6 +84,15 @@ func (g Group) Names() (names []string) {
 	return names
 }
 
+// Addrs returns the addresses at which the engines listen for other nodes, sorted.
+func (g Group) Addrs() (addrs []string) {
+	for _, e := range g {
+		addrs = append(addrs, e.Addr)
+	}
+	slices.Sort(addrs)
+	return addrs
+}
+
 // each calls a function for all engines at the same time.
 func (g Group) each(f func(i int, e *Engine) error) error {
 	errs := make([]error, len(g))

@@ -109,7 +109,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 		return p, err
 	}
 	defer func() { err = errors.Join(err, g.Close()) }()
-	p.Plan = &holdfast.HandBackResponse{Managers: g.Names(), Warnings: warnings(tx)}
+	p.Plan = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
 	if store.HandedBack(cluster) {
 		return p, nil
 	}

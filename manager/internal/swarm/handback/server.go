@@ -76,7 +76,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	if err != nil {
 		return nil, err
 	}
-	reply = &holdfast.HandBackResponse{Managers: g.Names(), Warnings: warnings(tx)}
+	reply = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
 	if s.HasSession == nil {
 		reply.Missed = s.away(true)
 	}

@@ -35,8 +35,12 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// syncTimeout is how long the swarm may take to elect a leader and to hand out its state.
-const syncTimeout = 2 * time.Minute
+const (
+	// syncTimeout is how long the swarm may take to elect a leader and to hand out its state.
+	syncTimeout = 2 * time.Minute
+	// syncNotice is how long the command waits for that state before it says so.
+	syncNotice = 10 * time.Second
+)
 
 // Plan describes a swarm, and what would change in it.
 type Plan struct {
@@ -138,6 +142,10 @@ func emptyFollower(swarmID string) (*store.MemoryStore, error) {
 func (a *attempt) sync(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
+	if a.Step != nil { // a dry run does not need it
+		slow := time.AfterFunc(syncNotice, func() { a.Step("Waiting up to two minutes for the swarm's state, which needs a leader") })
+		defer slow.Stop()
+	}
 	if err := a.mirror.Sync(ctx, a.source); errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err()
 	} else if err != nil {
