@@ -50,7 +50,11 @@ It works on a copy beside --state-dir. If it is interrupted, run it again, or un
 			}
 			done, err := manager.HandBack(cmd.Context(), o, logger, func(r *holdfast.HandBackResponse) error {
 				p.printLines(handbacktext.Plan(r))
-				return p.confirm(handbacktext.Question, yes)
+				if err := p.confirm(handbacktext.Question, yes); err != nil {
+					return err
+				}
+				p.printf("Waiting up to two minutes for the workers to connect.\n")
+				return nil
 			})
 			if err == nil {
 				p.printLines(handbacktext.Done(done))

@@ -2,10 +2,12 @@ package engines
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"holdfast/internal/prereq"
 )
@@ -74,7 +76,12 @@ func TestAbortOfflineHandBack(t *testing.T) {
 	m.says(leads)
 	m.end(syscall.SIGTERM)
 	m.managerd("managerd hand-back")
-	m.says("workers are told")
+	// The directory is marked at least a second before the engines get the state.
+	for marker := filepath.Join(m.stateDir, "handed-back"); !m.process.Exited(); time.Sleep(time.Millisecond) {
+		if _, err := os.Stat(marker); err == nil {
+			break
+		}
+	}
 	m.end(syscall.SIGKILL)
 	m.serve()
 	m.says("managerd hand-back --abort")

@@ -135,7 +135,7 @@ func (m *migration) end(signal syscall.Signal) {
 
 func (m *migration) exits() int {
 	m.t.Helper()
-	code, err := m.process.WaitExit(2 * within)
+	code, err := m.process.WaitExit(3 * within) // a hand-back may wait two minutes for a worker
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -93,5 +93,7 @@ func (s *sequence) crossInVain() {
 	if code, err := s.process.WaitExit(patience); code == 0 || err != nil || strings.Contains(s.process.Stdout(), "Pausing") {
 		s.t.Fatalf("the takeover ends with %d, %v: %s%s", code, err, s.process.Stdout(), s.process.Stderr())
 	}
-	s.t.Logf("  %s", s.process.Stderr())
+	if said := s.process.Stderr(); !strings.Contains(said, "must answer") && !strings.Contains(said, "has a leader") {
+		s.t.Fatalf("the takeover does not say why it fails: %s", said)
+	}
 }

@@ -26,8 +26,9 @@ import (
 const (
 	// announceTime is how long sessions get to pass on the engines' addresses. No worker acknowledges them.
 	announceTime = time.Second
-	// returnTime is how long workers may take to find a manager that has just started. They wait up to 8 s between attempts.
-	returnTime = 30 * time.Second
+	// returnTime is how long workers may take to find a manager that has just started. They wait up to 8 s between attempts, and each
+	// attempt goes to a random one of the managers that they know, of which only this one runs.
+	returnTime = 2 * time.Minute
 	returnPoll = 100 * time.Millisecond
 	// feedTime is how long a manager that has just become the leader may take to begin its feeds.
 	feedTime = 5 * time.Second

@@ -146,14 +146,16 @@ func (a *attempt) sync(ctx context.Context) (err error) {
 		slow := time.AfterFunc(syncNotice, func() { a.Step("Waiting up to two minutes for the swarm's state, which needs a leader") })
 		defer slow.Stop()
 	}
-	if err := a.mirror.Sync(ctx, a.source); errors.Is(ctx.Err(), context.Canceled) {
+	if err = a.mirror.Sync(ctx, a.source); err == nil {
+		a.members, err = mirror.Members(ctx, a.source.Conn)
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err()
 	} else if err != nil {
 		return errkind.New(errkind.Refused, "cannot read the swarm's state, so nothing was changed: %v", errkind.FromStatus(err)).
 			WithHint("check that the swarm has a leader: docker node ls")
 	}
-	a.members, err = mirror.Members(ctx, a.source.Conn)
-	return err
+	return nil
 }
 
 // examine converts the copy as it is now.
