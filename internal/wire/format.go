@@ -10,18 +10,24 @@ import (
 const (
 	// KnownFormat is the value of the Format header that this build sends. It equals store.Format, which clients cannot import.
 	KnownFormat = 3
-	// formatWithoutHeader is the newest format of the releases that did not send the header.
-	formatWithoutHeader = 2
+	// FormatWithoutHeader is the newest format of the releases that did not send the header.
+	FormatWithoutHeader = 2
+	// NoFormat is known to callers that know none of Holdfast's fields.
+	NoFormat = 0
 )
 
-// IncomingFormat returns the newest cluster format that the caller knows.
+// IncomingFormat returns the newest cluster format that the caller knows. Every client of Holdfast's sends a request ID with a write, so a
+// caller that sends neither that nor a format is taken for a client of SwarmKit's.
 func IncomingFormat(ctx context.Context) (uint32, error) {
 	text := Incoming(ctx, Format)
-	if text == "" {
-		return formatWithoutHeader, nil
+	switch {
+	case text == "" && Incoming(ctx, RequestID) == "":
+		return NoFormat, nil
+	case text == "":
+		return FormatWithoutHeader, nil
 	}
 	format, err := strconv.ParseUint(text, 10, 32)
-	if err != nil || format == 0 {
+	if err != nil {
 		return 0, errkind.Field(Format, "%q is not the number of a cluster format", text)
 	}
 	return uint32(format), nil

@@ -10,15 +10,23 @@ import (
 )
 
 func TestIncomingFormat(t *testing.T) {
-	// The managers use format 0 for themselves, so a client must not get it. Here, 0 stands for a header that is refused.
-	for header, want := range map[string]uint32{"": 2, "3": 3, "9": 9, "0": 0, "-1": 0, "three": 0} {
-		headers := metadata.MD{}
-		if header != "" {
-			headers.Set(wire.Format, header)
-		}
+	for _, c := range []struct {
+		format, requestID string
+		want              uint32
+		refused           bool
+	}{
+		{want: wire.NoFormat},
+		{requestID: "1.a", want: 2},
+		{format: "0", requestID: "1.a", want: wire.NoFormat},
+		{format: "3", want: 3},
+		{format: "9", requestID: "1.a", want: 9},
+		{format: "-1", refused: true},
+		{format: "three", refused: true},
+	} {
+		headers := metadata.Pairs(wire.Format, c.format, wire.RequestID, c.requestID)
 		got, err := wire.IncomingFormat(metadata.NewIncomingContext(t.Context(), headers))
-		if got != want || errkind.Is(err, errkind.Invalid) != (want == 0) {
-			t.Errorf("with the header %q: got %d, %v; want %d", header, got, err, want)
+		if got != c.want || errkind.Is(err, errkind.Invalid) != c.refused {
+			t.Errorf("%+v: got %d, %v", c, got, err)
 		}
 	}
 }

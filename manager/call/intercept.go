@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -278,6 +279,9 @@ func withRequest(ctx context.Context, e *Event, request any) (context.Context, e
 	}
 	if r.KnownFormat, err = wire.IncomingFormat(ctx); err != nil {
 		return nil, err
+	}
+	if r.KnownFormat == wire.NoFormat { // whoever calls a service of Holdfast's own is no client of SwarmKit's
+		r.KnownFormat, r.FromSwarmKit = wire.FormatWithoutHeader, strings.HasPrefix(e.Method, "/docker.swarmkit.v1.")
 	}
 	if e.Caller.docker {
 		r.Origin = holdfast.Origin_ORIGIN_DOCKER

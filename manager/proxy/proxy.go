@@ -6,8 +6,10 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strconv"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -148,6 +150,8 @@ func (p *Proxy) headers(ctx context.Context, caller metadata.MD, seen uint64) me
 	}
 	if len(out.Get(wire.RequestID)) == 0 {
 		out.Set(wire.RequestID, p.cfg.NewRequestID(seen))
+		// The leader must not conclude from this ID that the caller knows Holdfast's fields.
+		out.Set(wire.Format, cmp.Or(wire.Incoming(ctx, wire.Format), strconv.Itoa(wire.NoFormat)))
 	}
 	out.Set(wire.Forwarded, p.cfg.Self)
 	return out

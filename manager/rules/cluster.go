@@ -69,6 +69,10 @@ func UpdateCluster(
 	if spec == nil {
 		return nil, errkind.Field("spec", "is empty").On(noun, name)
 	}
+	if tx.CallerIsSwarmKit() {
+		spec = new(*spec)
+		keepOwnClusterFields(&old.Spec, spec)
+	}
 	if err := checkClusterSpec(spec); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}

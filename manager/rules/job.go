@@ -128,13 +128,12 @@ func repeatsWithDocker(old, s *api.Service) bool {
 	return kinds.IsJob(&s.Spec) && s.Spec.Schedule == nil && !inStack && !hasBegun && !scaled
 }
 
-// changesWork reports whether a job must run with a new spec for its tasks. Deploying with another tool or with fresh registry credentials
-// does not repeat work that is complete.
+// changesWork reports whether a job must run with a new spec for its tasks. Deploying with another tool never starts it again. Fresh
+// registry credentials do, unless its work is complete.
 func changesWork(old *api.Service, spec *api.TaskSpec) bool {
-	if kinds.LastRun(old).GetOutcome() == api.JobRun_COMPLETE {
-		return !kinds.SameTasks(spec, &old.Spec.Task)
-	}
-	return !spec.Equal(&old.Spec.Task)
+	complete := kinds.LastRun(old).GetOutcome() == api.JobRun_COMPLETE
+	sameLogin := spec.GetContainer().GetPullOptions().Equal(old.Spec.Task.GetContainer().GetPullOptions())
+	return !kinds.SameTasks(spec, &old.Spec.Task) || !complete && !sameLogin
 }
 
 func completions(s *api.ServiceSpec) uint64 { return s.GetReplicatedJob().GetTotalCompletions() }

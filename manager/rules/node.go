@@ -41,6 +41,9 @@ func UpdateNode(tx *store.Tx, id string, version *api.Version, spec *api.NodeSpe
 	}
 	n := *old
 	n.Spec = *spec
+	if tx.CallerIsSwarmKit() {
+		keepOwnNodeFields(&old.Spec, &n.Spec)
+	}
 	return replaceNode(tx, old, &n)
 }
 

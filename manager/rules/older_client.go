@@ -15,6 +15,10 @@ import (
 
 // keepUnknownSettings gives a spec the stored settings that the caller cannot express. spec must be a shallow copy of the caller's.
 func keepUnknownSettings(tx *store.Tx, stored, spec *api.ServiceSpec) {
+	if tx.CallerIsSwarmKit() {
+		keepOwnServiceFields(stored, spec)
+		return
+	}
 	if tx.CallerKnows(store.FormatCanaries) || hasSettingsOfFormat3(spec) {
 		return
 	}

@@ -139,9 +139,6 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 	}
 	version := next(tx)
 	continues := from.effectOn(tx, old, &s.Spec) != supersedes
-	if continues && kinds.SameTasksAndPorts(&old.Spec, &s.Spec) {
-		s.Spec.Endpoint = old.Spec.Endpoint // an empty one in place of none would make the updated tasks outdated
-	}
 	// A rollback takes back the whole unfinished update. It must never roll out a spec whose canaries nobody has promoted.
 	unpromoted := hasCanaries(old) && !old.UpdateStatus.Canary.GetPromoted() && !isRollback(old.UpdateStatus)
 	switch {

@@ -40,7 +40,7 @@ func Locks(c *api.Cluster) (key, former []byte) {
 	}
 }
 
-// KeyInForce returns the one unlock key that a person is known to have, or nil if managers are not locked. Manager engines take only one.
+// KeyInForce returns the one unlock key that a person is known to have, or nil if managers are not locked.
 func KeyInForce(c *api.Cluster) []byte {
 	key, former := Locks(c)
 	if former != nil {

@@ -68,6 +68,8 @@ type Request struct {
 	// KnownFormat is the newest cluster format whose fields the caller can express. An update keeps the stored fields of later formats.
 	// It is 0 for the managers themselves, which know all fields.
 	KnownFormat uint32
+	// FromSwarmKit is set if the caller knows only SwarmKit's fields. An update then keeps all stored fields that Holdfast has added.
+	FromSwarmKit bool
 
 	// Verbatim is set if the changes go to other managers, which have rules of their own and none of Holdfast's fields and labels. Specs are
 	// then taken as they are, and secrets and configs are not kept for releases.

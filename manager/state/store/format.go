@@ -61,6 +61,9 @@ func (tx *Tx) CallerKnows(format uint32) bool {
 	return tx.request.KnownFormat == 0 || tx.request.KnownFormat >= format
 }
 
+// CallerIsSwarmKit reports whether the caller can express none of the fields that Holdfast has added to SwarmKit's messages.
+func (tx *Tx) CallerIsSwarmKit() bool { return tx.request.FromSwarmKit }
+
 // ClusterFormat returns the cluster's format at the last committed revision.
 func (s *MemoryStore) ClusterFormat() uint32 { return s.root.Load().format }
 
