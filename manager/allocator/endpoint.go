@@ -130,7 +130,7 @@ func (e *endpoint) mayHave(address string, f former) bool {
 func (e *endpoint) port(p *api.PortConfig) (uint32, error) {
 	for _, sameSpec := range []bool{true, false} {
 		for f := range e.formers() {
-			if f.GetSpec().Equal(e.next.Spec) != sameSpec {
+			if kinds.SamePorts(f.GetSpec(), e.next.Spec) != sameSpec {
 				continue
 			}
 			for _, old := range kinds.IngressPorts(f.Endpoint) {

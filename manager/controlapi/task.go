@@ -110,5 +110,5 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	if ofLastRun || t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {
 		return true
 	}
-	return kinds.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || t.Endpoint.Spec.Equal(s.Spec.Endpoint))
+	return kinds.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || kinds.SamePorts(t.Endpoint.Spec, s.Spec.Endpoint))
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
 
@@ -88,7 +89,7 @@ func (s *Server) diff(from, to objectSet, keepOthers bool) ([]*holdfast.ObjectDi
 			case b == nil:
 				all = append(all, &holdfast.ObjectDiff{Kind: kind, ID: a.id, Name: a.name, Action: holdfast.Action_ACTION_REMOVE})
 			default:
-				ignoreForceUpdate(a, b)
+				ignoreSpelling(a, b)
 				fields, err := s.fields(a, b)
 				if err != nil {
 					return nil, err
@@ -111,16 +112,23 @@ func sortedKeys[K cmp.Ordered, V any](a, b map[K]V) []K {
 	return slices.Compact(keys)
 }
 
-// ignoreForceUpdate makes the counters of forced updates equal if one of them is 0, because a deployment without a
-// counter keeps the old one.
-func ignoreForceUpdate(a, b *entry) {
+// ignoreSpelling makes the parts of two services equal that mean the same, so that a change of the tool shows no change of the tasks.
+func ignoreSpelling(a, b *entry) {
 	x, isService := a.object.(*api.Service)
 	y, alsoService := b.object.(*api.Service)
 	if !isService || !alsoService {
 		return
 	}
+	// A deployment without a counter of forced updates keeps the old one.
 	if i, j := &x.Spec.Task.ForceUpdate, &y.Spec.Task.ForceUpdate; *i == 0 || *j == 0 {
 		*i, *j = max(*i, *j), max(*i, *j)
+	}
+	sameLogin := x.Spec.Task.GetContainer().GetPullOptions().Equal(y.Spec.Task.GetContainer().GetPullOptions())
+	if sameLogin && kinds.SameTasks(&x.Spec.Task, &y.Spec.Task) {
+		x.Spec.Task = y.Spec.Task
+	}
+	if kinds.SamePorts(x.Spec.Endpoint, y.Spec.Endpoint) {
+		x.Spec.Endpoint = y.Spec.Endpoint
 	}
 }
 

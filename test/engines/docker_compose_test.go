@@ -17,15 +17,44 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// TestDockerCompose deploys applications with the docker CLI and with ctl, and compares what is stored.
-func TestDockerCompose(t *testing.T) {
-	published := [][]string{{"voting-app.yml"}, {"shop-app.yml"}, {"ghost.yml"}, {"traefik-public.yml"}, {"todo-list/v5.yml"}}
+// sampleStacks returns applications as lists of Compose files.
+func sampleStacks() (own, published [][]string) {
+	published = [][]string{{"voting-app.yml"}, {"shop-app.yml"}, {"ghost.yml"}, {"traefik-public.yml"}, {"todo-list/v5.yml"}}
 	numbers := []string{"numbers/docker-compose.yml"}
 	for file := range strings.FieldsSeq("prod prod-healthcheck v2 prod-update-config v3 prod-rollback-config v5-bad v5") {
 		numbers = append(numbers, "numbers/"+file+".yml")
 		published = append(published, numbers)
 	}
-	own := [][]string{{"own/library.yml"}, {"own/library.yml", "own/library-v2.yml"}}
+	return [][]string{{"own/library.yml"}, {"own/library.yml", "own/library-v2.yml"}}, published
+}
+
+// sampleVariables begins a command that reads the sample stacks.
+const sampleVariables = `USERS='admin:$apr1$abc' DOMAIN=example.org `
+
+// prepareSamples creates the files and the external objects that the sample stacks need.
+func (w *walk) prepareSamples() {
+	w.write("secret-ghost-db", "not a real password\n")
+	w.write("db-password", "not a real password\n")
+	w.run([]step{
+		{works, `for s in mail-token postgres_password revprox_{cert,key} staging_token todo-list-secret; do
+			echo $s | ctl secret create $s -; done`, ``},
+		{works, `for c in opening-hours todo-list-config; do echo text | ctl config create $c -; done`, ``},
+		{works, `ctl network create proxy; ctl network create docker_socket_proxy`, ``},
+	})
+}
+
+// writeSample writes the files of an application, and returns the flags that name them.
+func (w *walk) writeSample(files []string) (flags string) {
+	for _, file := range files {
+		w.write(filepath.Base(file), testinput.Compose(w.t, file))
+		flags += " -c " + filepath.Base(file)
+	}
+	return flags
+}
+
+// TestDockerCompose deploys applications with the docker CLI and with ctl, and compares what is stored.
+func TestDockerCompose(t *testing.T) {
+	own, published := sampleStacks()
 	withEachCLI(t, func(t *testing.T, cli string) {
 		t.Run("own", func(t *testing.T) { compareDeployments(t, cli, own) })
 		t.Run("published", func(t *testing.T) { compareDeployments(t, cli, published) })
@@ -35,17 +64,10 @@ func TestDockerCompose(t *testing.T) {
 // compareDeployments deploys each application, which is a list of Compose files, with both tools.
 func compareDeployments(t *testing.T, cli string, applications [][]string) {
 	w := newWalk(t, cli, 0)
-	w.write("secret-ghost-db", "not a real password\n")
-	w.write("db-password", "not a real password\n")
-	w.run([]step{
-		{works, `for s in mail-token postgres_password revprox_{cert,key} staging_token todo-list-secret; do
-			echo $s | ctl secret create $s -; done`, ``},
-		{works, `for c in opening-hours todo-list-config; do echo text | ctl config create $c -; done`, ``},
-		{works, `ctl network create proxy; ctl network create docker_socket_proxy`, ``},
-	})
+	w.prepareSamples()
 	external := w.specs()
 	deployed := func(tool, flags string) map[string]string {
-		w.run([]step{{works, `USERS='admin:$apr1$abc' DOMAIN=example.org ` + tool + ` stack deploy ` + flags + ` app`, `service app_`}})
+		w.run([]step{{works, sampleVariables + tool + ` stack deploy ` + flags + ` app`, `service app_`}})
 		specs := w.specs()
 		w.run([]step{{works, tool + ` stack rm app`, `app_`}})
 		if diff := cmp.Diff(external, w.specs()); diff != "" || len(specs) <= len(external) {
@@ -54,11 +76,7 @@ func compareDeployments(t *testing.T, cli string, applications [][]string) {
 		return specs
 	}
 	for _, files := range applications {
-		flags := ""
-		for _, file := range files {
-			w.write(filepath.Base(file), testinput.Compose(t, file))
-			flags += " -c " + filepath.Base(file)
-		}
+		flags := w.writeSample(files)
 		if diff := cmp.Diff(deployed("docker", flags), deployed("ctl", "--detach"+flags)); diff != "" {
 			t.Errorf("%s (-docker +ctl):\n%s", files, diff)
 		}

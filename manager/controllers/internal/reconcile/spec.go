@@ -25,7 +25,7 @@ func (r *reconciler) compareSpec(t *instance) (outdated bool) {
 	samePlacement := t.placement().Equal(want.Task.Placement) || t.placement().Size()+want.Task.Placement.Size() == 0
 	// A task gets the service's ports with its node, unless it keeps those of an earlier spec.
 	hasPorts := task.Assigned(t.Task) || t.Endpoint != nil
-	if hasPorts && !t.Endpoint.GetSpec().Equal(want.Endpoint) {
+	if hasPorts && !kinds.SamePorts(t.Endpoint.GetSpec(), want.Endpoint) {
 		return true
 	}
 	if !task.Assigned(t.Task) {

@@ -93,7 +93,7 @@ func (r *reconciler) hasRolledOutSpec(t *instance) bool {
 	if before.GetTask() == nil {
 		return t.SpecVersion.GetIndex() <= before.GetSpecVersion().GetIndex()
 	}
-	return kinds.SameWork(&t.Spec, before.Task) && t.Endpoint.GetSpec().Equal(before.Endpoint)
+	return kinds.SameWork(&t.Spec, before.Task) && kinds.SamePorts(t.Endpoint.GetSpec(), before.Endpoint)
 }
 
 // specBeforeUpdate returns the value for Service.RolledOut: the stored one, or else the spec of an outdated slot that has run.
