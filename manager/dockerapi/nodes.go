@@ -83,8 +83,19 @@ func (s *Server) showNode(ctx context.Context, q *request) (func(*api.Node) swar
 		if worker, ok := workers[out.Description.Hostname]; ok && n.ManagerStatus != nil && n.ManagerEngine == nil {
 			out.Description = worker
 		}
+		if !q.state.HasLeader {
+			forgetHealth(&out)
+		}
 		return out
 	}, view, nil
+}
+
+// forgetHealth shows a node's status as unknown. Only a leader records it, so without one a dead node would stay ready.
+func forgetHealth(n *swarm.Node) {
+	n.Status.State, n.Status.Message = swarm.NodeStateUnknown, "this manager has no leader, so it does not know the status of the node"
+	if m := n.ManagerStatus; m != nil {
+		m.Leader, m.Reachability = false, swarm.ReachabilityUnknown
+	}
 }
 
 // resolveMachine returns the node that a name means to Docker's clients.

@@ -11,12 +11,14 @@
 package dockerapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"net"
 	"net/http"
 	"runtime"
+	"strconv"
 	"strings"
 	"time"
 
@@ -38,6 +40,9 @@ const (
 	callTimeout   = 30 * time.Second
 )
 
+// ageHeader marks an answer that was made without a leader. Its value is the number of seconds for which the state may be out of date.
+const ageHeader = "Holdfast-State-Age"
+
 // State is the state of this manager.
 type State struct {
 	NodeID, ClusterID string
@@ -45,6 +50,8 @@ type State struct {
 	Locked            bool
 	Serves            bool // it has loaded its state
 	HasLeader         bool
+	// CurrentAt is the last time at which the manager's objects were known to be current. It is only set if there is no leader.
+	CurrentAt time.Time
 }
 
 // Config configures a Server. All fields but Engine and Outdated are required.
@@ -242,6 +249,8 @@ func (s *Server) handle(ctx context.Context, r route, q *request) error {
 		}
 	}
 	q.state.HasLeader = false
+	age := time.Since(cmp.Or(s.cfg.State().CurrentAt, time.Now()))
+	q.w.Header().Set(ageHeader, strconv.Itoa(int(max(age, 0).Seconds())))
 	return r.handle(client.ReadLocal(ctx), q) // containers run on, so proxies must go on finding them
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/user"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -89,7 +90,15 @@ func TestReadsWithoutLeader(t *testing.T) {
 	first := start(t, manager.Config{})
 	f := first.follower()
 	f.want("POST /services/create", service("web", "app:1"), 201)
-	f.want("GET /services/web", "", 200)
+	age := func() string {
+		reply := must(f.open("GET /services/web", ""))
+		defer reply.Body.Close()
+		return reply.Header.Get("Holdfast-State-Age")
+	}
+	if got := age(); got != "" {
+		t.Errorf("a current answer has the age %q", got)
+	}
+	began := time.Now()
 	if err := first.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -100,6 +109,10 @@ func TestReadsWithoutLeader(t *testing.T) {
 		return nil
 	})
 	f.want("GET /services?status=true", "", 200, "app:1")
+	if seconds, err := strconv.Atoi(age()); err != nil || seconds < 0 || float64(seconds) > time.Since(began).Seconds() {
+		t.Errorf("the age is %d, %v", seconds, err)
+	}
+	f.want("GET /nodes", "", 200, `"State":"unknown"`, `"Reachability":"unknown"`, `!"ready"`, `!"Leader":true`, `!"reachable"`)
 	f.want("DELETE /services/web", "", 503, "The swarm does not have a leader")
 }
 

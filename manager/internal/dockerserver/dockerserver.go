@@ -140,6 +140,17 @@ func (s *Server) state() dockerapi.State {
 	state := dockerapi.State{NodeID: s.Self.NodeID, Addr: s.Self.Addr(), Locked: s.Vault.Locked()}
 	if m := s.member.Load(); m != nil && m.Loaded() {
 		state.Serves, state.ClusterID, state.HasLeader = true, m.ClusterID, m.HasLeader()
+		if !state.HasLeader {
+			state.CurrentAt = currentAt(m)
+		}
 	}
 	return state
+}
+
+// currentAt returns when a manager has lost its leader. If it has had none since it started, only its last change is known to be current.
+func currentAt(m *peers.Member) time.Time {
+	if lost, ok := m.Node.LeaderLostAt(); ok {
+		return lost
+	}
+	return m.Store.Status().At
 }

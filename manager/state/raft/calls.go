@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -54,6 +55,14 @@ func (n *Node) LogMetrics() storage.Metrics { return n.log.Metrics() }
 
 // Leader returns the leader's raft ID, as far as this member knows, or 0.
 func (n *Node) Leader() uint64 { return n.leader.Load() }
+
+// LeaderLostAt returns when this node has last noticed the loss of its leader. ok is false if it has lost none since it started.
+func (n *Node) LeaderLostAt() (at time.Time, ok bool) {
+	if lost := n.leaderLost.Load(); lost != nil {
+		return *lost, true
+	}
+	return time.Time{}, false
+}
 
 // NoLeader returns the error for calls that need a leader while Leader returns 0. If too few managers can be
 // reached to elect one, it names those that cannot be reached.

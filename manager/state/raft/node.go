@@ -48,12 +48,14 @@ type Node struct {
 	stopped  chan struct{} // closed when Run ends
 	failed   chan error    // an error that must end Run
 
-	leading  atomic.Bool
-	leader   atomic.Uint64
-	noLeader atomic.Pointer[error] // why there is no leader; valid while leader is 0
-	applied  atomic.Uint64         // last applied index that raft knows of
-	watchers watchers
-	group    group
+	leading atomic.Bool
+	leader  atomic.Uint64
+	// leaderLost is when leader has last become 0. It is only shown to people, and decides nothing.
+	leaderLost atomic.Pointer[time.Time]
+	noLeader   atomic.Pointer[error] // why there is no leader; valid while leader is 0
+	applied    atomic.Uint64         // last applied index that raft knows of
+	watchers   watchers
+	group      group
 
 	leaderCalls leaderCalls
 	snapshots   snapshots
@@ -171,6 +173,9 @@ func (n *Node) turn() error {
 	n.leading.Store(n.core.leading)
 	if n.core.leader == 0 {
 		n.noLeader.Store(new(n.core.noLeader()))
+	}
+	if n.core.leader == 0 && n.leader.Load() != 0 {
+		n.leaderLost.Store(new(time.Now()))
 	}
 	changed := n.leader.Swap(n.core.leader) != n.core.leader
 	n.leaderCalls.cancelExpired(n.core.clock, changed)

@@ -28,6 +28,7 @@ type View struct {
 	engines  []*api.Node
 	engineOf map[string]*api.Node // by the ID of a managerd
 	leads    string               // ID of the engine on the leader's machine
+	lost     map[string]bool      // IDs of the engines beside a managerd that is unreachable
 }
 
 // Of returns the view for the nodes with the role of a manager.
@@ -37,11 +38,14 @@ func Of(managers []*api.Node) View {
 	slices.SortFunc(v.engines, func(a, b *api.Node) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Meta.CreatedVersion.GetIndex(), a.Meta.CreatedVersion.GetIndex()))
 	})
-	v.engineOf = map[string]*api.Node{}
+	v.engineOf, v.lost = map[string]*api.Node{}, map[string]bool{}
 	for _, n := range managers {
 		if e := v.beside(n.Description.GetHostname(), n.ManagerStatus.GetAddr()); e != nil && n.ManagerStatus != nil {
 			if v.engineOf[n.ID] = e; n.ManagerStatus.Leader {
 				v.leads = e.ID
+			}
+			if n.ManagerStatus.Reachability == api.RaftMemberStatus_UNREACHABLE {
+				v.lost[e.ID] = true
 			}
 		}
 	}
@@ -83,7 +87,8 @@ func (v View) Show(n *api.Node) *api.Node {
 	shown.ManagerStatus = &api.ManagerStatus{
 		RaftID: n.ManagerEngine.RaftID, Addr: n.ManagerEngine.Addr, Leader: n.ID == v.leads, Reachability: api.RaftMemberStatus_UNREACHABLE,
 	}
-	if n.Status.State == api.NodeStatus_READY { // its session takes the same way as its calls
+	// The engine's session takes the same way as its calls. The vote is the managerd's, and monitors count votes by this status.
+	if n.Status.State == api.NodeStatus_READY && !v.lost[n.ID] {
 		shown.ManagerStatus.Reachability = api.RaftMemberStatus_REACHABLE
 	}
 	return &shown

@@ -24,6 +24,8 @@ func TestView(t *testing.T) {
 	}
 	const ready, down = api.NodeStatus_READY, api.NodeStatus_DOWN
 	leader := managerd("m", "a", "10.0.0.1", true)
+	dead := managerd("d", "b", "10.0.0.2", false)
+	dead.ManagerStatus.Reachability = api.RaftMemberStatus_UNREACHABLE
 	for name, c := range map[string]struct {
 		others []*api.Node
 		want   string // the nodes that are listed, the first of which stands for the leader
@@ -34,6 +36,7 @@ func TestView(t *testing.T) {
 		"another machine":   {[]*api.Node{engine("e", "b", "10.0.0.2", 1, ready)}, "m:leader e:REACHABLE"},
 		"not joined yet":    {[]*api.Node{engine("e", "a", "10.0.0.1", 0, ready)}, "m:leader e:"},
 		"joined again":      {[]*api.Node{engine("new", "a", "", 1, ready), engine("old", "a", "", 2, down)}, "new:leader old:UNREACHABLE"},
+		"a dead managerd":   {[]*api.Node{dead, engine("e", "b", "", 1, ready)}, "m:leader e:UNREACHABLE"},
 		"two on one engine": {[]*api.Node{engine("e", "a", "", 1, ready), managerd("o", "a", "10.0.0.1", false)}, "e:leader"},
 	} {
 		all := append([]*api.Node{leader}, c.others...)
