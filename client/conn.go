@@ -43,6 +43,9 @@ func (c conn) Invoke(ctx context.Context, method string, args, reply any, opts .
 		if !ok || slices.ContainsFunc(opts, matters) || !call.write || !wire.SentTogether(method) || call.failures > 0 {
 			return alone()
 		}
+		if method == api.Control_UpdateCluster_FullMethodName { // only a call of its own waits until engines have a new unlock key
+			return alone()
+		}
 		if e.writes.first() {
 			defer e.writes.land(1)
 			return alone()

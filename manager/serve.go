@@ -102,7 +102,7 @@ func (m *Manager) serve(s *services) (err error) {
 	// Messages between managers have their own limits, so that they never wait for clients. Logs wait for slow readers, and must not take
 	// the memory of other requests.
 	requests, batches, lines := receiver(receive.Limits{}), receiver(receive.Limits{Message: listen.MaxMessage}), receiver(receive.Limits{})
-	m.servers = m.listeners.Servers(s.calls, engines.Calls{Store: member.Store, ClusterID: member.ClusterID}.Unary)
+	m.servers = m.listeners.Servers(s.calls, engines.Calls{Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder}.Unary)
 	for _, server := range []*grpc.Server{m.servers.Control, m.servers.Remote} {
 		s.register(requests.Registrar(server))
 		s.files.RegisterReflection(requests.Registrar(server))

@@ -42,6 +42,8 @@ func Fields(s *api.ServiceSpec) (all []string) {
 	warn(s.NodeLoss.GetDelay() != nil && s.GetGlobal() != nil, "replace-after has no effect: global tasks never change their node")
 	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetType() == api.Mount_CLUSTER }),
 		"no task will start: cluster volumes cannot be mounted yet")
+	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetBindOptions().GetCreatemountpoint() }),
+		"create_host_path has no effect: engines do not create the source of a service's bind mount, so create it on each node")
 	warn(len(s.Task.ResourceReferences) > 0, "resource_references have no effect: engines get only the secrets and configs of the container")
 	return append(all, senseless(s)...)
 }

@@ -91,9 +91,7 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 	r := &api.GetUnlockKeyResponse{Version: c.Meta.Version}
 	r.UnlockKey, r.OlderKeys = rules.UnlockKeys(c)
 	switch {
-	case caller.Role == ca.Manager:
-	case caller.Role == call.ManagerEngine && s.asksForItself(caller.Name, c):
-		r.UnlockKey = rules.KeyInForce(c)
+	case caller.Role == ca.Manager, caller.Role == call.ManagerEngine && s.asksForItself(caller.Name, c): // no person sees the key
 	case c.UnshownUnlockKey != nil && s.cfg.Showing != nil:
 		s.cfg.Showing(ctx, r.UnlockKey)
 	}

@@ -83,12 +83,20 @@ type specSite struct {
 
 func newSpecSite(s *site, version string) *specSite {
 	s.t.Helper()
-	return &specSite{site: s, version: version, ids: []string{
+	at := specSiteAt(s, version)
+	at.ids = []string{
 		"SECRET", s.docker("secret create key testdata/spec.json"), "CONFIG", s.docker("config create key testdata/spec.json"),
 		"NETWORK", s.docker("network create --driver overlay back"),
-	}, client: &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	}
+	return at
+}
+
+// specSiteAt returns a specSite without the objects that specs can name.
+func specSiteAt(s *site, version string) *specSite {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", s.dir+"/docker.sock")
-	}}}}
+	}
+	return &specSite{site: s, version: version, client: &http.Client{Transport: &http.Transport{DialContext: dial}}}
 }
 
 func (s *specSite) do(method, path, body string) (reply struct {

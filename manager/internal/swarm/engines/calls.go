@@ -1,6 +1,7 @@
 package engines
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,17 +17,28 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/swarm/machines"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
-// Calls adapts the calls of manager engines, so that an engine's socket behaves like Holdfast's own Docker API.
+// Calls adapts the calls of manager engines, so that an engine's socket behaves like Holdfast's own Docker API. It also holds back
+// the reply to anybody's change of the unlock key until the engines have that key.
 type Calls struct {
 	Store     *store.MemoryStore
 	ClusterID string
+	Feeder    *Feeder
 }
 
 // Unary is a grpc.UnaryServerInterceptor. It must come after the one that finds out who calls.
 func (c Calls) Unary(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (reply any, err error) {
+	if _, changesCluster := request.(*api.UpdateClusterRequest); changesCluster {
+		before := c.unlockKey()
+		defer func() {
+			if err == nil && !bytes.Equal(before, c.unlockKey()) {
+				c.Feeder.awaitUnlockKey(ctx)
+			}
+		}()
+	}
 	caller := call.CallerFrom(ctx)
 	if caller.Role != call.ManagerEngine {
 		return handle(ctx, request)
@@ -38,6 +50,14 @@ func (c Calls) Unary(ctx context.Context, request any, _ *grpc.UnaryServerInfo, 
 		err = c.adaptReply(request, reply)
 	}
 	return reply, reworded(err)
+}
+
+// unlockKey returns the key that engines are fed, or nil.
+func (c Calls) unlockKey() (key []byte) {
+	if cluster := store.Clusters.Get(c.Store.Root(), c.ClusterID); cluster != nil {
+		key, _ = rules.UnlockKeys(cluster)
+	}
+	return key
 }
 
 // reworded puts the hint into an error's message, which is all that an engine shows, and adds the words that scripts look for.

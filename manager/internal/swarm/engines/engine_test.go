@@ -6,6 +6,7 @@ import (
 	"log"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"go.etcd.io/raft/v3"
@@ -26,6 +27,8 @@ type fakeEngine struct {
 	store   map[objectKey]state.Object
 	answer  func(*pb.Message) // to the manager that it knows as the leader
 	stuck   bool
+	drops   int // how many entries with a config it is still to drop, for no reason
+	dropped int // entries that it has acknowledged and not applied
 	// What the engine has received. Snapshots are counted because each makes a real engine report false events.
 	snapshots, actions int
 	bytes              []byte
@@ -77,7 +80,8 @@ func (e *fakeEngine) restore(data []byte) {
 	all := must(&s, s.Unmarshal(data)).Store
 	e.snapshots++
 	clear(e.store)
-	for _, o := range slices.Concat(asObjects(all.Clusters), asObjects(all.Nodes), asObjects(all.Services), asObjects(all.Secrets)) {
+	for _, o := range slices.Concat(asObjects(all.Clusters), asObjects(all.Nodes), asObjects(all.Services), asObjects(all.Secrets),
+		asObjects(all.Configs)) {
 		e.store[keyOf(o)] = o
 	}
 }
@@ -88,25 +92,39 @@ func (e *fakeEngine) apply(entry *pb.Entry) {
 		return
 	}
 	var r api.InternalRaftRequest
+	next := maps.Clone(e.store)
 	for _, a := range must(&r, r.Unmarshal(entry.Data)).Action {
-		var o state.Object
-		switch t := a.Target.(type) {
-		case *api.StoreAction_Cluster:
-			o = t.Cluster
-		case *api.StoreAction_Node:
-			o = t.Node
-		case *api.StoreAction_Service:
-			o, e.actions = t.Service, e.actions+1
-		case *api.StoreAction_Secret:
-			o = t.Secret
-		}
-		if exists := e.store[keyOf(o)] != nil; exists == (a.Action == api.StoreActionKind_STORE_ACTION_CREATE) {
+		o := a.Value()
+		if exists := next[keyOf(o)] != nil; exists == (a.Action == api.StoreActionKind_STORE_ACTION_CREATE) {
 			panic("an engine would refuse " + a.String())
 		}
-		if e.store[keyOf(o)] = o; a.Action == api.StoreActionKind_STORE_ACTION_REMOVE {
-			delete(e.store, keyOf(o))
+		if next[keyOf(o)] = o; a.Action == api.StoreActionKind_STORE_ACTION_REMOVE {
+			delete(next, keyOf(o))
+			o = nil
+		}
+		if a.GetService() != nil {
+			e.actions++
+		}
+		if a.GetConfig() != nil && e.drops > 0 || o != nil && hasConflict(next, o) {
+			e.drops, e.dropped = max(e.drops-1, 0), e.dropped+1
+			return
 		}
 	}
+	e.store = next
+}
+
+// hasConflict reports whether another object of the same kind has an object's name. SwarmKit ignores the case, and lets hostnames repeat.
+func hasConflict(all map[objectKey]state.Object, o state.Object) bool {
+	if _, isNode := o.(*api.Node); isNode {
+		return false
+	}
+	own, name := keyOf(o), o.Annotated().Name
+	for key, other := range all {
+		if key.kind == own.kind && key != own && strings.EqualFold(other.Annotated().Name, name) {
+			return true
+		}
+	}
+	return false
 }
 
 func (e *fakeEngine) cluster(context.Context) (c *api.Cluster, _ error) {

@@ -41,6 +41,7 @@ type feed struct {
 	log     raftLog
 	takes   func() // called once the engine is up to date
 	members []member
+	names   names
 	guesses int       // of the engine's position, since it has last answered
 	visited time.Time // when meetAsVisitor has last connected
 }
@@ -65,7 +66,7 @@ func (f *feed) run(ctx context.Context) error {
 	if err := f.catchUp(ctx, tx); err != nil {
 		return err
 	}
-	f.guesses = 0
+	f.guesses, f.names = 0, namesOf(leanObjects(tx))
 	f.log.box.leaderless.Store(false)
 	f.takes()
 	ticker := time.NewTicker(heartbeat)
@@ -119,11 +120,30 @@ func (f *feed) catchUp(ctx context.Context, tx store.ReadTx) error {
 	} else if err != nil {
 		return err
 	}
+	return f.sendDifference(ctx, tx)
+}
+
+// sendDifference sends what the engine has missed, and checks the result. An engine also acknowledges an entry that it cannot apply.
+func (f *feed) sendDifference(ctx context.Context, tx store.ReadTx) error {
 	has, err := f.applied(ctx)
 	if err != nil {
 		return err
 	}
-	return f.log.apply(ctx, difference(has, tx))
+	missed := difference(has, tx)
+	if len(missed) == 0 {
+		return nil
+	}
+	if err := f.log.apply(ctx, namesOf(slices.Values(has)).withoutConflicts(missed)); err != nil {
+		return err
+	}
+	if err := f.renewMark(ctx); err != nil {
+		return err
+	}
+	if has, err = f.applied(ctx); err != nil || len(difference(has, tx)) == 0 {
+		return err
+	}
+	f.Logger.Warn("a manager engine has not applied the changes that it had missed, so it gets a snapshot", "node", f.engine.NodeID)
+	return f.replace(ctx, tx, f.log.index+1)
 }
 
 // readMark returns the engine's mark, or nil if its store is empty. It fails if the engine is not this cluster's to feed.
@@ -191,13 +211,13 @@ func (f *feed) renewMark(ctx context.Context) error {
 	return f.log.append(ctx, append(entries, e)...)
 }
 
-// applied returns the engine's objects, once it has applied the mark of this term and so all that came before.
+// applied returns the engine's objects, once it has applied the last entry, which must be a mark.
 func (f *feed) applied(ctx context.Context) ([]state.Object, error) {
 	for end := time.Now().Add(answerTimeout); time.Now().Before(end); time.Sleep(applyPoll) {
 		switch last, err := f.readMark(ctx); {
 		case err != nil:
 			return nil, err
-		case last != nil && last.Term == f.log.term:
+		case last != nil && last.Term == f.log.term && last.Index == f.log.index:
 			return f.log.objects(ctx)
 		}
 	}
@@ -227,7 +247,7 @@ func (f *feed) pass(ctx context.Context, w *watch.Watcher, e any) error {
 			break
 		}
 	}
-	if err := f.log.apply(ctx, actions); err != nil || !needsMark {
+	if err := f.log.apply(ctx, f.names.withoutConflicts(actions)); err != nil || !needsMark {
 		return err
 	}
 	return f.renewMark(ctx)

@@ -31,6 +31,7 @@ type fed struct {
 	t      *testing.T
 	loop   *storetest.Loop
 	engine *fakeEngine
+	feeder *Feeder
 	stop   func() // ends the present leader's term
 	// foundDocker is set when the leader takes the engine for a manager of a swarm that the cluster was handed back to.
 	foundDocker atomic.Bool
@@ -87,6 +88,7 @@ func (f *fed) lead(manager uint64) {
 			return nil
 		},
 	}
+	f.feeder = feeder
 	from := call.Caller{Identity: ca.Identity{Name: "engine", Role: call.ManagerEngine}}
 	f.engine.with(func() {
 		f.engine.answer = func(m *pb.Message) { must(m, feeder.receive(from, must(proto.Marshal(m)))) }

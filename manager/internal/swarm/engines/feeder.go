@@ -55,6 +55,7 @@ type running struct {
 	box   *mailbox
 	stop  context.CancelFunc
 	ended chan struct{}
+	link  link        // set before takes
 	takes atomic.Bool // whether the engine is up to date, and answers
 }
 
@@ -177,6 +178,7 @@ func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
 	if err != nil {
 		return err
 	}
+	r.link = l
 	log := raftLog{link: l, box: r.box, from: f.RaftID, to: r.RaftID, sent: f.Metrics.Fed}
 	if r.demoted {
 		dismiss(ctx, &log)

@@ -9,28 +9,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/descriptors"
+	"holdfast/internal/ownfields"
+	"holdfast/manager/rules"
 )
-
-// firstOwnField is the lowest number of the fields that Holdfast adds to SwarmKit's messages.
-const firstOwnField = 1000
-
-// ownFields returns the paths of all fields of ours below a message. It goes through lists, too.
-func ownFields(d protoreflect.MessageDescriptor) (paths [][]protoreflect.FieldDescriptor) {
-	for i := range d.Fields().Len() {
-		f := d.Fields().Get(i)
-		var below [][]protoreflect.FieldDescriptor
-		if f.Message() != nil && !f.IsMap() && f.Message().ParentFile().Package() != "google.protobuf" {
-			below = ownFields(f.Message())
-		}
-		for _, rest := range below {
-			paths = append(paths, append([]protoreflect.FieldDescriptor{f}, rest...))
-		}
-		if f.Number() >= firstOwnField {
-			paths = append(paths, []protoreflect.FieldDescriptor{f})
-		}
-	}
-	return paths
-}
 
 // set gives the field at a path a value that is not its default.
 func set(m protoreflect.Message, path []protoreflect.FieldDescriptor) {
@@ -56,24 +37,6 @@ func set(m protoreflect.Message, path []protoreflect.FieldDescriptor) {
 	}
 }
 
-// forget removes what an engine does not know.
-func forget(m protoreflect.Message) {
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.Number() >= firstOwnField:
-			m.Clear(f)
-		case f.Message() == nil || f.IsMap():
-		case f.IsList():
-			for i := range v.List().Len() {
-				forget(v.List().Get(i).Message())
-			}
-		default:
-			forget(v.Message())
-		}
-		return true
-	})
-}
-
 type spec[T any] interface {
 	*T
 	Marshal() ([]byte, error)
@@ -96,12 +59,12 @@ func checkMerge[T any, P spec[T]](t *testing.T, name protoreflect.Name, base P, 
 		p := P(new(T))
 		return must(p, p.Unmarshal(must(proto.Marshal(m))))
 	}
-	paths := ownFields(d)
+	paths := ownfields.Own(d)
 	for _, path := range paths {
 		m := dynamicpb.NewMessage(d)
 		set(must(m, proto.Unmarshal(must(base.Marshal()), m)), path)
 		stored, want := typed(m), typed(m)
-		forget(m)
+		ownfields.Forget(m)
 		sent := typed(m)
 		if sent.Equal(stored) {
 			t.Errorf("%s was not set", path[len(path)-1].FullName())
@@ -132,4 +95,35 @@ func TestUpdatesLoseNoField(t *testing.T) {
 	checkMerge(t, "NodeSpec", &api.NodeSpec{}, func(s *api.NodeSpec) { s.Annotations.Labels = labels }, mergeNode)
 	checkMerge(t, "ClusterSpec", &api.ClusterSpec{}, func(s *api.ClusterSpec) { s.Orchestration.TaskHistoryRetentionLimit = 9 },
 		func(sent, stored *api.ClusterSpec) *api.ClusterSpec { return must(mergeCluster(sent, stored)) })
+}
+
+func TestEngineKeepsBindOptions(t *testing.T) {
+	withMount := func(m *api.Mount) *api.ServiceSpec {
+		return &api.ServiceSpec{
+			Mode: &api.ServiceSpec_Global{Global: &api.GlobalService{}},
+			Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "app", Mounts: []*api.Mount{m}}}},
+		}
+	}
+	options := &api.Mount_BindOptions{Createmountpoint: true, Readonlynonrecursive: true}
+	stored := withMount(&api.Mount{Source: "/a", Target: "/a", Readonly: true, BindOptions: options})
+	for name, c := range map[string]struct {
+		sent *api.Mount
+		want *api.Mount_BindOptions
+	}{
+		"the same mount":   {&api.Mount{Source: "/a", Target: "/a", Readonly: true, BindOptions: &api.Mount_BindOptions{}}, options},
+		"a writable mount": {&api.Mount{Source: "/a", Target: "/a"}, &api.Mount_BindOptions{Createmountpoint: true}},
+		"another mount":    {&api.Mount{Source: "/a", Target: "/b"}, nil},
+	} {
+		if got := must(mergeService(withMount(c.sent), stored, apiVersion("28.5.2"))).Task.GetContainer().Mounts[0]; !got.BindOptions.Equal(c.want) {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestRotationWithoutSpecKeepsSettings(t *testing.T) {
+	stored := rules.DefaultClusterSpec()
+	stored.EncryptionConfig.AutoLockManagers = true
+	if got := must(mergeCluster(&api.ClusterSpec{Annotations: api.Annotations{Name: "default"}}, &stored)); !got.Equal(&stored) {
+		t.Errorf("got %v", got)
+	}
 }
