@@ -48,7 +48,7 @@ func (r *reader) mount(at string, m mount.Mount) *api.Mount {
 	}
 	if v := m.VolumeOptions; v != nil {
 		out.VolumeOptions = &api.Mount_VolumeOptions{
-			Nocopy: v.NoCopy, Labels: v.Labels, Subpath: v.Subpath, DriverConfig: readDriver((*swarm.Driver)(v.DriverConfig)),
+			Nocopy: v.NoCopy, Labels: v.Labels, Subpath: v.Subpath, DriverConfig: readAnyDriver((*swarm.Driver)(v.DriverConfig)),
 		}
 	}
 	if t := m.TmpfsOptions; t != nil {

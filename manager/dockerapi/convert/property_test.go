@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/moby/moby/api/types/container"
@@ -129,7 +128,6 @@ func TestScalingChangesNothingElse(t *testing.T) {
 		toggle(t, &cmp.Or(task.Resources, &swarm.ResourceRequirements{}).Limits, swarm.Limit{})
 		toggle(t, &cmp.Or(task.Resources, &swarm.ResourceRequirements{}).Reservations, swarm.Resources{})
 		toggle(t, &task.RestartPolicy, swarm.RestartPolicy{})
-		toggle(t, &cmp.Or(task.RestartPolicy, &swarm.RestartPolicy{}).Window, time.Duration(0))
 		toggle(t, &task.Placement, swarm.Placement{})
 		toggle(t, &task.LogDriver, swarm.Driver{})
 		toggle(t, &task.ContainerSpec.DNSConfig, swarm.DNSConfig{})

@@ -69,7 +69,7 @@ func (r *reader) taskSpec(at string, t *swarm.TaskSpec) api.TaskSpec {
 	return api.TaskSpec{
 		Runtime: &api.TaskSpec_Container{Container: c}, Resources: r.requirements(at+".Resources", t.Resources),
 		Restart: r.restart(at+".RestartPolicy", t.RestartPolicy), Placement: readPlacement(t.Placement),
-		Networks: each(t.Networks, readAttachmentConfig), LogDriver: readDriver(t.LogDriver), ForceUpdate: t.ForceUpdate,
+		Networks: each(t.Networks, readAttachmentConfig), LogDriver: readAnyDriver(t.LogDriver), ForceUpdate: t.ForceUpdate,
 	}
 }
 
@@ -161,7 +161,7 @@ func (r *reader) restart(at string, p *swarm.RestartPolicy) *api.RestartPolicy {
 	}
 	return &api.RestartPolicy{
 		Condition: choose[api.RestartPolicy_RestartCondition](r, at+".Condition", cmp.Or(p.Condition, swarm.RestartPolicyConditionAny)),
-		Delay:     readDuration(p.Delay), MaxAttempts: orZero(p.MaxAttempts), Window: readPeriod(orZero(p.Window)),
+		Delay:     readDuration(p.Delay), MaxAttempts: orZero(p.MaxAttempts), Window: readDuration(p.Window),
 	}
 }
 

@@ -191,6 +191,15 @@ func showDriver(d *api.Driver) *swarm.Driver {
 	return &swarm.Driver{Name: d.Name, Options: d.Options}
 }
 
+// readAnyDriver is readDriver for the drivers that may be empty. Swarm stores those, and clients compare what they read back.
+func readAnyDriver(d *swarm.Driver) *api.Driver {
+	if d == nil {
+		return nil
+	}
+	return &api.Driver{Name: d.Name, Options: d.Options}
+}
+
+// readDriver returns nil for an empty driver.
 func readDriver(d *swarm.Driver) *api.Driver {
 	if d == nil || d.Name == "" && len(d.Options) == 0 {
 		return nil
