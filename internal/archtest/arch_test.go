@@ -37,7 +37,7 @@ func layers() [][]string {
 		{"manager/leader"},
 		{"manager/rules"},
 		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/swarm/machines", "manager/internal/caclient"},
-		{"manager/internal/viewer"},
+		{"manager/internal/viewer", "manager/internal/dockerview"},
 		{"manager/query"},
 		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},
 		{"manager/socket", "manager/internal/scratch"},

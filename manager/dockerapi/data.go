@@ -10,9 +10,6 @@ import (
 	"holdfast/manager/dockerapi/convert"
 )
 
-// onlyLabels are Docker's words for an update that changes the data of a secret or a config.
-const onlyLabels = "only updates to Labels are allowed"
-
 func (s *Server) listSecrets(ctx context.Context, q *request) error {
 	f, err := q.filters("name", "names", "id", "label")
 	if err != nil {
@@ -44,7 +41,7 @@ func (s *Server) updateSecret(ctx context.Context, q *request) error {
 	if err == nil {
 		_, err = s.client.Control().UpdateSecret(ctx, &api.UpdateSecretRequest{SecretID: o.ID, SecretVersion: version, Spec: convert.SecretSpec(&in)})
 	}
-	return q.done(http.StatusOK, reworded(err, "spec.data", http.StatusBadRequest, onlyLabels))
+	return q.done(http.StatusOK, err)
 }
 
 func (s *Server) removeSecret(ctx context.Context, q *request) error {
@@ -86,7 +83,7 @@ func (s *Server) updateConfig(ctx context.Context, q *request) error {
 	if err == nil {
 		_, err = s.client.Control().UpdateConfig(ctx, &api.UpdateConfigRequest{ConfigID: o.ID, ConfigVersion: version, Spec: convert.ConfigSpec(&in)})
 	}
-	return q.done(http.StatusOK, reworded(err, "spec.data", http.StatusBadRequest, onlyLabels))
+	return q.done(http.StatusOK, err)
 }
 
 func (s *Server) removeConfig(ctx context.Context, q *request) error {

@@ -1,14 +1,17 @@
 package dockerapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 	"runtime/debug"
-	"strings"
 	"time"
 
+	"google.golang.org/grpc/codes"
+
 	"holdfast/errkind"
+	"holdfast/manager/internal/dockerview"
 )
 
 // httpError is an error as clients get it.
@@ -35,40 +38,23 @@ func translate(err error) *httpError {
 	if !ok {
 		return failure(http.StatusInternalServerError, "%v", err)
 	}
-	text := err.Error()
-	if e.Hint != "" {
-		text += "; " + e.Hint
+	code, text := dockerview.Error(err)
+	if e.Kind == errkind.NoLeader {
+		text = "The swarm does not have a leader. It's possible that too few managers are online. " +
+			"Make sure more than half of the managers are online. (" + text + ")"
 	}
-	status := http.StatusInternalServerError
-	switch e.Kind {
-	case errkind.NotFound:
-		if status = http.StatusNotFound; e.Msg == "not found" {
-			text = fmt.Sprintf("%s %s not found", e.Object, e.ID)
-		}
-	case errkind.Exists:
-		status = http.StatusConflict
-	case errkind.Invalid, errkind.Refused, errkind.OutOfRange, errkind.Limit:
-		if status = http.StatusBadRequest; strings.Contains(e.Field, "placement.constraints") {
-			status = statusEngineFault
-		}
-	case errkind.OutOfSequence:
-		status = statusEngineFault
-	case errkind.NotAllowed:
-		status = http.StatusForbidden
-	case errkind.Unauthenticated:
-		status = http.StatusUnauthorized
-	case errkind.NoLeader:
-		status, text = http.StatusServiceUnavailable, "The swarm does not have a leader: "+text
-	}
-	return &httpError{status, text}
+	return &httpError{statusOf(code), text}
 }
 
-// reworded returns another status for an invalid field, and puts Docker's words before ours.
-func reworded(err error, field string, status int, words string) error {
-	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.Invalid && e.Field == field {
-		return failure(status, "%s: %v", words, translate(err))
-	}
-	return err
+// statusOf returns the status that an engine sends for a gRPC code, except that a limit is the client's fault.
+func statusOf(code codes.Code) int {
+	return cmp.Or(map[codes.Code]int{
+		codes.InvalidArgument: http.StatusBadRequest, codes.FailedPrecondition: http.StatusBadRequest,
+		codes.OutOfRange: http.StatusBadRequest, codes.ResourceExhausted: http.StatusBadRequest,
+		codes.NotFound: http.StatusNotFound, codes.AlreadyExists: http.StatusConflict,
+		codes.PermissionDenied: http.StatusForbidden, codes.Unauthenticated: http.StatusUnauthorized,
+		codes.Unimplemented: http.StatusNotImplemented, codes.Unavailable: http.StatusServiceUnavailable,
+	}[code], http.StatusInternalServerError)
 }
 
 // fail answers with an error, if there is one. If the answer has begun, it breaks the connection, so that a part is not taken for the whole.

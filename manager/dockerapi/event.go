@@ -14,6 +14,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/dockerview"
 	"holdfast/manager/state/store"
 )
 
@@ -35,16 +36,14 @@ func (e *eventStream) report(ctx context.Context, change client.Event) error {
 			m.Actor.Attributes[name+".old"], m.Actor.Attributes[name+".new"] = before[name], value
 		}
 	}
-	switch o := now.(type) {
-	case *api.Network:
-		if updated { // only an address was given out
-			return nil
-		}
-	case *api.Task:
+	if updated && !dockerview.HasEvent(was, now) {
+		return nil
+	}
+	if o, ok := now.(*api.Task); ok {
 		if updated && maps.Equal(before, tracked(now)) {
 			return nil
 		}
-		if err := e.describeTask(ctx, &m, o); err != nil {
+		if err := e.describeTask(ctx, &m, dockerview.Task(o)); err != nil {
 			return err
 		}
 	}

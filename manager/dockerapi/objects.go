@@ -42,11 +42,7 @@ func resolve[T kinds.Object](ctx context.Context, s *Server, name string) (found
 // create creates an object, and gives it a random ID. The store's own IDs begin with the time, but users of docker name objects by the first few characters.
 func (s *Server) create(ctx context.Context, o kinds.Object) error {
 	o.SetID(id.New())
-	err := s.write(ctx, &holdfast.Operation{Op: &holdfast.Operation_Create{Create: wrap(o)}})
-	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.Exists && e.Field != "spec.ingress" {
-		return failure(http.StatusConflict, "name conflicts with an existing object: %s %s already exists", e.Object, o.Annotated().Name)
-	}
-	return err
+	return s.write(ctx, &holdfast.Operation{Op: &holdfast.Operation_Create{Create: wrap(o)}})
 }
 
 // write runs a transaction. Its error names only fields of the spec, since the client knows of no transaction.

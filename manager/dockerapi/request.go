@@ -1,6 +1,7 @@
 package dockerapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -81,8 +82,12 @@ func (q *request) decode(into any) (err error) {
 	if media, _, err := mime.ParseMediaType(given); err != nil || media != jsonType {
 		return failure(http.StatusBadRequest, "unsupported Content-Type header (%s): must be '%s'", given, jsonType)
 	}
-	if err := json.Unmarshal(q.body, into); err != nil {
+	in := json.NewDecoder(bytes.NewReader(q.body))
+	if err := in.Decode(into); err != nil {
 		return failure(http.StatusBadRequest, "invalid JSON: %v", err)
+	}
+	if len(bytes.TrimSpace(q.body[in.InputOffset():])) > 0 {
+		return failure(http.StatusBadRequest, "unexpected content after JSON")
 	}
 	return nil
 }

@@ -129,7 +129,7 @@ func (s *Server) routes() []route {
 		{"GET /services/{name}/logs", s.serviceLogs, endless | counted},
 
 		{"GET /tasks", s.listTasks, viewers},
-		{"GET /tasks/{name}", inspect(s, convert.Task), viewers},
+		{"GET /tasks/{name}", inspect(s, shownTask), viewers},
 		{"GET /tasks/{name}/logs", s.taskLogs, endless | counted},
 
 		{"GET /secrets", s.listSecrets, viewers},

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/servicelabel"
 	"holdfast/internal/specwarn"
 	"holdfast/manager/dockerapi/convert"
+	"holdfast/manager/internal/dockerview"
 )
 
 // sinceStatus is the first version in which a list of services can count their tasks.
@@ -75,7 +76,7 @@ func listedService(encoded []byte, version convert.Version) (*listed, error) {
 	if job := s.Spec.GetReplicatedJob(); job != nil {
 		l.maxConcurrent = &job.MaxConcurrent
 	}
-	return l.withJSON(convert.Service(&s, version))
+	return l.withJSON(convert.Service(dockerview.Service(&s), version))
 }
 
 // withRuntimes leaves the objects that have one of the runtimes to list. The manager has no index for that, so each page would decode all.
@@ -101,7 +102,7 @@ func (s *Server) inspectService(ctx context.Context, q *request) error {
 	if defaults {
 		to = convert.ServiceWithDefaults
 	}
-	return inspect(s, func(o *api.Service) convert.DockerService { return to(o, q.version) })(ctx, q)
+	return inspect(s, func(o *api.Service) convert.DockerService { return to(dockerview.Service(o), q.version) })(ctx, q)
 }
 
 func (s *Server) createService(ctx context.Context, q *request) error {
@@ -154,8 +155,7 @@ func (s *Server) updateService(ctx context.Context, q *request) error {
 	}
 	updated, err := s.client.Control().UpdateService(ctx, r)
 	if err != nil {
-		err = reworded(err, "spec.annotations.name", http.StatusNotImplemented, "renaming services is not supported")
-		return reworded(err, "spec.mode", http.StatusNotImplemented, "service mode change is not allowed")
+		return err
 	}
 	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{Warnings: s.warnings(ctx, &old.Spec, &updated.Service.Spec)})
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/dockerapi/convert"
+	"holdfast/manager/internal/dockerview"
 )
 
 func (s *Server) listTasks(ctx context.Context, q *request) error {
@@ -33,7 +34,7 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 		}
 		asked.NodeIDs = append(asked.NodeIDs, n.ID)
 	}
-	form, to := "task", convert.Task
+	form, to := "task", shownTask
 	if asked.UpToDate {
 		c, err := s.cluster(ctx, q)
 		if err != nil {
@@ -91,10 +92,12 @@ func (s *Server) shownInStack(ctx context.Context) (func(*api.Task) bool, error)
 	}, nil
 }
 
+func shownTask(t *api.Task) swarm.Task { return convert.Task(dockerview.Task(t)) }
+
 // awaitedTask converts a task for a docker CLI that waits for its service. That counts the slots of a job from 0, as Swarm does, and would wait for ever
 // for the first one. Ours begin with 1, and are shown so everywhere else, as in the names of containers.
 func awaitedTask(t *api.Task) swarm.Task {
-	out := convert.Task(t)
+	out := shownTask(t)
 	if t.JobIteration != nil && t.Slot > 0 {
 		out.Slot--
 	}

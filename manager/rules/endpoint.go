@@ -98,8 +98,11 @@ func checkPortsFree(tx store.ReadTx, at, id string, ports []*api.PortConfig) err
 			if p.PublishMode != api.PortConfig_INGRESS && !ingressOf[s.ID][taken] {
 				continue
 			}
-			e := errkind.New(errkind.Refused, "port %s is already in use by service %s (%s)",
-				taken, s.Spec.Annotations.Name, s.ID)
+			use := "a host-published port"
+			if ingressOf[s.ID][taken] {
+				use = "an ingress port"
+			}
+			e := errkind.New(errkind.Refused, "port %s is already in use by service %s (%s) as %s", taken, s.Spec.Annotations.Name, s.ID, use)
 			e.Field = fmt.Sprintf("%s.ports[%d].published_port", at, i)
 			return e.WithHint("publish another port, or remove it from that service first")
 		}

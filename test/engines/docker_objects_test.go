@@ -65,7 +65,7 @@ var serviceSteps = []step{
 	{works, `running web`, `^(/app first\n?){3}$`},
 	{works, `docker service update --image app:2 --args second web`, `converged$`},
 	{works, `running web`, `^(/app second\n?){3}$`},
-	{works, `docker service rollback web`, `rollback: manually requested rollback.*converged`},
+	{works, `docker service rollback web`, `rollback: (manually requested rollback|rollback completed).*converged`},
 	{works, `running web`, `^(/app first\n?){3}$`},
 
 	// A constraint moves only the tasks whose node does not fit.

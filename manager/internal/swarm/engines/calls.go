@@ -3,7 +3,6 @@ package engines
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 
@@ -15,6 +14,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/dockerview"
 	"holdfast/manager/internal/swarm/machines"
 	"holdfast/manager/state/store"
 )
@@ -35,25 +35,18 @@ func (c Calls) Unary(ctx context.Context, request any, _ *grpc.UnaryServerInfo, 
 		reply, err = handle(ctx, request)
 	}
 	if err == nil {
+		showAsSwarm(request, reply)
 		err = c.adaptReply(request, reply)
 	}
 	return reply, reworded(err)
 }
 
-// reworded puts the hint into an error's message, which is all that an engine shows, and adds the words that scripts look for.
+// reworded gives an error Swarm's code and words, and puts the hint into its message, which is all that an engine shows.
 func reworded(err error) error {
-	e, ok := errors.AsType[*errkind.Error](err)
-	if !ok {
+	if _, ok := errors.AsType[*errkind.Error](err); !ok {
 		return err
 	}
-	text := err.Error()
-	if e.Kind == errkind.Exists {
-		text = fmt.Sprintf("%s %s already exists: %s", e.Object, e.ID, e.Msg)
-	}
-	if e.Hint != "" {
-		text += "; " + e.Hint
-	}
-	return status.Error(errkind.Status(err).Code(), text)
+	return status.Error(dockerview.Error(err))
 }
 
 // adaptRequest changes a request. The version in an update makes sure that it is refused if the stored spec changes meanwhile.

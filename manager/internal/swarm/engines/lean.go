@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/dockerview"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -159,7 +160,7 @@ func difference(has []state.Object, tx store.ReadTx) []api.StoreAction {
 		switch old := left[keyOf(o)]; {
 		case old == nil:
 			others = append(others, action(api.StoreActionKind_STORE_ACTION_CREATE, o))
-		case old.GetMeta().Version.Index != o.GetMeta().Version.Index:
+		case old.GetMeta().Version.Index != o.GetMeta().Version.Index && dockerview.HasEvent(old, o):
 			others = append(others, action(api.StoreActionKind_STORE_ACTION_UPDATE, o))
 		}
 		delete(left, keyOf(o))
@@ -172,8 +173,12 @@ func difference(has []state.Object, tx store.ReadTx) []api.StoreAction {
 	return append(removals, others...)
 }
 
-// actionOf returns the action for a change, if it concerns what is fed.
+// actionOf returns the action for a change, if it concerns what is fed. An engine turns every action into an event.
 func actionOf(c state.Change) (_ api.StoreAction, ok bool) {
+	hasEvent := c.Old == nil || c.New == nil || dockerview.HasEvent(c.Old, c.New)
 	c.Old, c.New = lean(c.Old), lean(c.New)
+	if !hasEvent && c.Old != nil && c.New != nil {
+		return api.StoreAction{}, false
+	}
 	return action(c.Action(), c.Object()), c.Old != nil || c.New != nil
 }

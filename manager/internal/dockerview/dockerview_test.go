@@ -1,0 +1,132 @@
+package dockerview
+
+import (
+	"errors"
+	"regexp"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+)
+
+func TestError(t *testing.T) {
+	refusal := func(object, msg string) *errkind.Error {
+		return errkind.New(errkind.Refused, "%s", msg).On(object, "x")
+	}
+	for _, c := range []struct {
+		err  error
+		code codes.Code
+		text string
+	}{
+		{errors.New("broken"), codes.Internal, "broken"},
+		{refusal("service", "is busy").WithHint("wait"), refused, "service x: is busy; wait"},
+		{errkind.New(errkind.NotFound, "not found").On("node", "x"), codes.NotFound, "node x not found"},
+		{errkind.New(errkind.OutOfSequence, "has changed").On("node", "x"), codes.Unknown, "update out of sequence: node x: has changed"},
+		{refusal("secret", "is in use by the services a"), invalid, "secret 'x' is in use by the following service: a"},
+		{refusal("config", "is in use by the services a, b"), invalid, "config 'x' is in use by the following services: a, b"},
+		{refusal("network", "is in use by the tasks a.1").WithHint("wait"), refused, "network x is in use by task a.1; wait"},
+		{refusal("volume", "is in use by the services a"), refused, "volume x: is in use by the services a"},
+		{refusal("node", "is not down"), refused, "node x is not down and can't be removed"},
+		{
+			errkind.Field("spec.task.container.mounts[12].target", "/a is mounted twice").On("service", "x"),
+			invalid, "ContainerSpec: duplicate mount point: /a",
+		},
+		{
+			errkind.Field("spec.annotations.name", "cannot be changed").On("service", "x"),
+			codes.Unimplemented, "renaming services is not supported: service x: spec.annotations.name: cannot be changed",
+		},
+	} {
+		if code, text := Error(c.err); code != c.code || text != c.text {
+			t.Errorf("%v: got %v %q, want %v %q", c.err, code, text, c.code, c.text)
+		}
+	}
+}
+
+func TestWordingsUseOnlyTheirGroups(t *testing.T) {
+	for _, w := range wordings() {
+		groups := regexp.MustCompile(w.msg).NumSubexp()
+		for _, used := range regexp.MustCompile(`\{(\d)\}`).FindAllStringSubmatch(w.text, -1) {
+			if int(used[1][0]-'0') > groups {
+				t.Errorf("%q uses %s, but %q has %d groups", w.text, used[0], w.msg, groups)
+			}
+		}
+	}
+}
+
+func TestTask(t *testing.T) {
+	const scheduling = "pending task scheduling"
+	for _, c := range []struct {
+		state                 api.TaskState
+		message, err          string
+		wantMessage, wantText string
+	}{
+		{api.TaskState_NEW, "", "", "created", ""},
+		{api.TaskState_ASSIGNED, "assigned to worker1", "", "scheduler assigned task to node", ""},
+		{api.TaskState_FAILED, "started", "no suitable node: 1 node is down", "started", "no suitable node: 1 node is down"},
+		{api.TaskState_PENDING, "waits for another service", "db does not run", "waits for another service", "db does not run"},
+		{api.TaskState_PENDING, "waits for a node", "no suitable node: odd", scheduling, "no suitable node: odd"},
+		{api.TaskState_PENDING, "waits for a node", "no Docker Engine has joined", scheduling, "no suitable node: no Docker Engine has joined"},
+		{
+			api.TaskState_PENDING, "waits for a node", "no suitable node: 1 node is excluded by the constraints, 2 nodes are of another platform",
+			scheduling, "no suitable node (unsupported platform on 2 nodes; scheduling constraints not satisfied on 1 node)",
+		},
+		{
+			api.TaskState_PENDING, "waits for a node", "no suitable node: 1 node is down, 1 node is drained",
+			scheduling, "no suitable node (2 nodes not available for new tasks): 1 node is down, 1 node is drained",
+		},
+	} {
+		stored := &api.Task{Status: api.TaskStatus{State: c.state, Message: c.message, Err: c.err}}
+		if got := Task(stored).Status; got.Message != c.wantMessage || got.Err != c.wantText {
+			t.Errorf("got %q and %q, want %q and %q", got.Message, got.Err, c.wantMessage, c.wantText)
+		}
+		if stored.Status.Message != c.message || stored.Status.Err != c.err {
+			t.Errorf("the stored status has changed to %v", &stored.Status)
+		}
+	}
+}
+
+func TestService(t *testing.T) {
+	for _, c := range []struct {
+		state         api.UpdateStatus_UpdateState
+		message, want string
+	}{
+		{api.UpdateStatus_ROLLBACK_STARTED, "manually requested rollback", "manually requested rollback"},
+		{api.UpdateStatus_ROLLBACK_COMPLETED, "manually requested rollback", "rollback completed"},
+		{api.UpdateStatus_ROLLBACK_COMPLETED, "update rolled back due to x", "rollback completed: update rolled back due to x"},
+	} {
+		stored := &api.Service{UpdateStatus: &api.UpdateStatus{State: c.state, Message: c.message}}
+		if got := Service(stored).UpdateStatus.Message; got != c.want || stored.UpdateStatus.Message != c.message {
+			t.Errorf("got %q, want %q; the stored message is %q", got, c.want, stored.UpdateStatus.Message)
+		}
+	}
+}
+
+func TestHasEvent(t *testing.T) {
+	labels := api.Annotations{Labels: map[string]string{"a": "b"}}
+	updating := &api.Service{UpdateStatus: &api.UpdateStatus{State: api.UpdateStatus_UPDATING}}
+	progressed := updating.Copy()
+	progressed.UpdateStatus.Message, progressed.UpdateStatus.Progress = "held up", &api.UpdateProgress{StoppedFirst: 1}
+	for name, c := range map[string]struct {
+		old, updated kinds.Object
+		want         bool
+	}{
+		"an address is given out":  {&api.Network{}, &api.Network{LastAddress: "10.0.0.2"}, false},
+		"labels of a network":      {&api.Network{}, &api.Network{Spec: api.NetworkSpec{Annotations: labels}}, true},
+		"a node joins a network":   {&api.Node{}, &api.Node{Attachments: []*api.NetworkAttachment{{}}}, false},
+		"a node goes down":         {&api.Node{}, &api.Node{Status: api.NodeStatus{State: api.NodeStatus_DOWN}}, true},
+		"a node is promoted":       {&api.Node{}, &api.Node{Role: api.NodeRole_MANAGER}, true},
+		"an update begins":         {&api.Service{}, updating, true},
+		"an update makes progress": {updating, progressed, false},
+		"the same spec again":      {&api.Service{}, &api.Service{PreviousSpecVersion: &api.Version{Index: 2}}, true},
+		"a run of a job begins":    {&api.Service{}, &api.Service{JobStatus: &api.JobStatus{JobIteration: &api.Version{Index: 2}}}, true},
+		"a run of a job ends":      {&api.Service{}, &api.Service{JobRuns: []*api.JobRun{{Outcome: api.JobRun_COMPLETE}}}, false},
+		"a secret":                 {&api.Secret{}, &api.Secret{}, true},
+	} {
+		if got := HasEvent(c.old, c.updated); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
