@@ -233,8 +233,8 @@ func (s *askedSite) masked(value string) string {
 // watch subscribes to the events of the swarm.
 func (s *askedSite) watch() {
 	s.t.Helper()
-	reply := s.open(testcluster.Context(s.t, 10*within), "GET /events?"+filter("scope", "swarm"), "") //nolint:bodyclose // see below
-	s.t.Cleanup(func() { reply.Body.Close() })                                                        //nolint:errcheck,gosec // it is only read
+	ctx := testcluster.Context(s.t, 10*within)
+	reply := s.open(ctx, "GET /events?"+filter("scope", "swarm"), "") //nolint:bodyclose // the stream ends with the context
 	s.events = reply.Body
 }
 
@@ -251,7 +251,8 @@ func (s *askedSite) countEvents() {
 		if m.Actor.ID == s.ids["<last>"] {
 			return
 		}
-		at := s.masked(fmt.Sprint("event ", m.Type, " ", m.Action, " ", m.Actor.ID, " ", strings.TrimPrefix(fmt.Sprint(m.Actor.Attributes), "map")))
+		attributes := strings.TrimPrefix(fmt.Sprint(m.Actor.Attributes), "map")
+		at := s.masked(fmt.Sprintf("event %s %s %s %s", m.Type, m.Action, m.Actor.ID, attributes))
 		counts[at]++
 		s.answers[at] = fmt.Sprint(counts[at])
 	}

@@ -63,7 +63,8 @@ func unexpected(stock, ours *askedSite) (found []string) {
 // serviceJSON returns the spec of a service. Each of the other arguments is empty, or further fields for that part of the spec.
 func serviceJSON(name, service, task, container string) string {
 	with := func(fields string) string { return strings.TrimSuffix(","+fields, ",") }
-	return fmt.Sprintf(`{"Name":%q,"TaskTemplate":{"ContainerSpec":{"Image":"app:1"%s}%s}%s}`, name, with(container), with(task), with(service))
+	const format = `{"Name":%q,"TaskTemplate":{"ContainerSpec":{"Image":"app:1"%s}%s}%s}`
+	return fmt.Sprintf(format, name, with(container), with(task), with(service))
 }
 
 const (

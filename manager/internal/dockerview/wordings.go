@@ -18,7 +18,9 @@ const (
 // wordings lists the errors that a Docker swarm has too. The first match counts. TestAnswersBesideStockSwarm in test/engines provokes
 // them, and compares the results with a real swarm's.
 func wordings() []wording {
-	return slices.Concat(nameWordings(), dataWordings(), networkWordings(), serviceWordings(), taskWordings(), clusterWordings(), jsonWordings())
+	return slices.Concat(
+		nameWordings(), dataWordings(), networkWordings(), serviceWordings(), taskWordings(), clusterWordings(), jsonWordings(),
+	)
 }
 
 func nameWordings() []wording {
@@ -63,11 +65,17 @@ func dataWordings() []wording {
 func networkWordings() []wording {
 	return []wording{
 		{"network", "", `^is in use by the (service|task)s (.+)`, refused, "network {id} is in use by {1} {2}"},
-		{"network", "", `^the services ([^\s,]+).* publish ports`, refused, "ingress network cannot be removed because service {1} depends on it" + andOwn},
+		{
+			"network", "", `^the services ([^\s,]+).* publish ports`, refused,
+			"ingress network cannot be removed because service {1} depends on it" + andOwn,
+		},
 		{"network", "spec.ingress", `^there already is .* \((\w+)\)`, codes.AlreadyExists, "ingress network ({1}) is already present" + andOwn},
 		{"network", "spec.attachable", `ingress network`, invalid, "ingress network cannot be attachable"},
 		{"service", "", `there is no ingress network`, refused, "service needs ingress network, but no ingress network is present"},
-		{"service", "networks.target", `^(\S+) is the ingress network`, invalid, `Service cannot be explicitly attached to the ingress network "{1}"`},
+		{
+			"service", "networks.target", `^(\S+) is the ingress network`, invalid,
+			`Service cannot be explicitly attached to the ingress network "{1}"`,
+		},
 		{"service", "networks.target", `^network \S+ not found`, invalid, "{0}"},
 		{"service", "published_port", `is published twice`, invalid, "EndpointSpec: duplicate published ports provided" + andOwn},
 		{
@@ -100,7 +108,10 @@ func taskWordings() []wording {
 		{"service", "nano_cpus", `^is (\S+) CPUs`, invalid, "invalid cpu value {1}: Must be at least 0.001" + andOwn},
 		{"service", "memory_bytes", `^is (\S+) bytes`, invalid, "invalid memory value {1}: Must be at least 4MiB" + andOwn},
 		{"service", "container.image", `^is empty`, invalid, "ContainerSpec: image reference must be provided" + andOwn},
-		{"service", "container.image", `^(".*") is not a valid image reference(.*)`, invalid, "ContainerSpec: {1} is not a valid repository/tag{2}"},
+		{
+			"service", "container.image", `^(".*") is not a valid image reference(.*)`, invalid,
+			"ContainerSpec: {1} is not a valid repository/tag{2}",
+		},
 		{"service", "mounts.target", `^(.+) is mounted twice`, invalid, "ContainerSpec: duplicate mount point: {1}"},
 		{"service", "healthcheck.interval", ``, invalid, "ContainerSpec: Interval" + tooShort},
 		{"service", "healthcheck.timeout", ``, invalid, "ContainerSpec: Timeout" + tooShort},
