@@ -1,5 +1,5 @@
 // Package registry finds the credentials for the registries of images where "docker login" has stored them: in the configuration file of
-// Docker, or in a credential helper that this file names.
+// Docker, or in a credential helper that this file names. It also uses them to ask registries for the digests of images.
 //
 //	c, err := registry.Load(env.Environ, env.Lookup)
 //	…
@@ -17,6 +17,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	helpers "github.com/docker/docker-credential-helpers/client"
 	protocol "github.com/docker/docker-credential-helpers/credentials"
@@ -99,10 +100,7 @@ func (c *Config) Auth(ctx context.Context, image string) (auth string, found boo
 	if err != nil {
 		return "", false, errkind.Field("image", "%q: %v", image, err)
 	}
-	server := reference.Domain(named)
-	if server == "docker.io" {
-		server = "https://index.docker.io/v1/" // its name in the file
-	}
+	server := serverName(reference.Domain(named))
 	stored, err := c.find(ctx, server)
 	if err != nil {
 		return "", false, err
@@ -112,6 +110,14 @@ func (c *Config) Auth(ctx context.Context, image string) (auth string, found boo
 	}
 	data, err := json.Marshal(stored)
 	return base64.URLEncoding.EncodeToString(data), found, err
+}
+
+// serverName returns the name under which "docker login" stores the credentials for a registry.
+func serverName(domain string) string {
+	if domain == "docker.io" {
+		return "https://index.docker.io/v1/"
+	}
+	return domain
 }
 
 func (c *Config) find(ctx context.Context, server string) (credentials, error) {
@@ -164,14 +170,27 @@ type helperProgram struct{ *exec.Cmd }
 // Input implements helpers.Program.
 func (p helperProgram) Input(in io.Reader) { p.Stdin = in }
 
+// Output implements helpers.Program. A helper that succeeds may leave an agent running that has inherited its output.
+func (p helperProgram) Output() ([]byte, error) {
+	out, err := p.Cmd.Output()
+	if errors.Is(err, exec.ErrWaitDelay) {
+		err = nil
+	}
+	return out, err
+}
+
 // ask gets the credentials for a registry from a credential helper.
 func (c *Config) ask(ctx context.Context, helper, server string) (credentials, error) {
 	program := "docker-credential-" + helper
 	answer, err := helpers.Get(func(args ...string) helpers.Program {
 		cmd := exec.CommandContext(ctx, program, args...)
 		cmd.Env = c.environment
+		cmd.WaitDelay = time.Second // a child of the helper may keep its output open after the helper was killed
 		return helperProgram{cmd}
 	}, server)
+	if ctx.Err() != nil {
+		return credentials{}, errkind.New(errkind.Invalid, "did not answer in time for %s", server).On("credential helper", program)
+	}
 	if _, malformed := errors.AsType[*json.SyntaxError](err); malformed { // the error would quote a part of the secret
 		return credentials{}, errkind.New(errkind.Invalid, "its answer for %s is not JSON", server).On("credential helper", program)
 	}
