@@ -40,7 +40,7 @@ func TestManagerScripts(t *testing.T) {
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(e *testscript.Env) error {
 			socket, s := filepath.Join(e.WorkDir, "m.sock"), storetest.New(t)
-			e.Values[storeKey{}] = s
+			e.Values[storeKey{}], e.Values[registryKey{}] = s, &scriptRegistry{}
 			stop, err := serve(&follow.Store{MemoryStore: s}, socket)
 			if err != nil {
 				return err
@@ -51,7 +51,7 @@ func TestManagerScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
-			"assigned": assigned, "newest": newest,
+			"assigned": assigned, "newest": newest, "registry": cmdRegistry,
 		},
 	})
 }

@@ -67,7 +67,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	streams := cli.Streams{In: strings.NewReader(""), Out: ts.Stdout(), Err: ts.Stderr()}
 	var environ []string
-	for _, name := range []string{"CTL_SOCKET", "CTL_CERT", "CTL_CONTEXT", "XDG_CONFIG_HOME", "DOCKER_CONFIG"} {
+	for _, name := range []string{"CTL_SOCKET", "CTL_CERT", "CTL_CONTEXT", "XDG_CONFIG_HOME", "DOCKER_CONFIG", "CTL_RESOLVE_IMAGE"} {
 		environ = append(environ, name+"="+ts.Getenv(name))
 	}
 	code := run(args[1:], streams, environ, clock)

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
@@ -16,12 +17,13 @@ import (
 )
 
 type createOptions struct {
-	edits edits
-	name  string
-	mode  string
-	refs  references
-	auth  registry.Flag
-	wait  rollout.Wait
+	edits   edits
+	name    string
+	mode    string
+	refs    references
+	resolve pin.Flag
+	auth    registry.Flag
+	wait    rollout.Wait
 }
 
 func newCreate(env *command.Env) *cobra.Command {
@@ -60,11 +62,15 @@ func (o *createOptions) flags(env *command.Env, cmd *cobra.Command) {
 		return nil
 	})
 	o.refs.flags(fs, "network", "secret", "config")
+	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
 }
 
 func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *createOptions, args []string) error {
+	if err := o.resolve.Check(env); err != nil {
+		return err
+	}
 	if o.name == "" {
 		o.name = id.NewName("service")
 	}
@@ -88,6 +94,9 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 		return err
 	}
 	if err := o.auth.Apply(ctx, env, container(spec)); err != nil {
+		return err
+	}
+	if err := o.resolve.Apply(ctx, env, pin.Service{Spec: spec}); err != nil {
 		return err
 	}
 	if err := noteMissing(ctx, env, c, spec); err != nil {

@@ -28,7 +28,6 @@ func (e *edits) common() {
 		func(s *api.ServiceSpec, v bool) { s.Rebalance = v })
 	e.bool("sticky", "", "keep each task on the node where its slot has run, and wait for that node if it is down or drained",
 		func(s *api.ServiceSpec, v bool) { s.Sticky = v })
-	e.fs.Bool("no-resolve-image", false, "do not ask a registry for the digest of the image, which ctl never does")
 	e.uint("replicas-max-per-node", "most tasks on one node; 0 for no limit", func(s *api.ServiceSpec, n uint64) error {
 		ensure(&s.Task.Placement).MaxReplicas = n
 		return nil

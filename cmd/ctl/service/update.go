@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/values"
@@ -22,6 +23,7 @@ type updateOptions struct {
 	refs     references
 	removals removals
 	rollback bool
+	resolve  pin.Flag
 	auth     registry.Flag
 	wait     rollout.Wait
 }
@@ -33,6 +35,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 		Short: "Update a service",
 		Long:  "Update a service.\n\n" + rollout.Help,
 		Example: `  ctl service update --image nginx:1.29 web
+  ctl service update --resolve-image always --image nginx:1.29 web
   ctl service update --env-add LOG=debug --publish-rm 8080:80 web
   ctl service update --rollback web`,
 		Args: command.ExactArgs(1),
@@ -69,6 +72,7 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	e.common()
 	o.refs.flags(fs, "network-add", "secret-add", "config-add")
 	fs.BoolVar(&o.rollback, "rollback", false, "roll back to the previous spec")
+	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
 }
@@ -76,6 +80,9 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updateOptions, name string) error {
 	if o.rollback && (o.edits.any() || o.refs.any() || o.removals.any() || o.auth.Given()) {
 		return cli.Usagef("--rollback cannot be combined with other changes")
+	}
+	if err := o.checkResolve(env); err != nil {
+		return err
 	}
 	if err := o.edits.check(); err != nil {
 		return err
@@ -96,8 +103,14 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		req.Rollback = api.UpdateServiceRequest_PREVIOUS
 	}
 	updated, err := changeSpec(ctx, env, c, name, req, func(spec *api.ServiceSpec) error {
+		stored := spec.Copy()
 		for _, edit := range []edit{removeRefs, o.edits.apply, add} {
 			if err := edit(spec); err != nil {
+				return err
+			}
+		}
+		if o.edits.fs.Changed("image") {
+			if err := o.resolve.Apply(ctx, env, pin.Service{Spec: spec, Stored: stored}); err != nil {
 				return err
 			}
 		}
@@ -115,6 +128,18 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		return err
 	}
 	return noteMissing(ctx, env, c, &updated.Spec)
+}
+
+// checkResolve checks the flags that pin the image. As in docker, only --image makes an update ask a registry, so that a change of
+// something else never brings a new image with it.
+func (o *updateOptions) checkResolve(env *command.Env) error {
+	if err := o.resolve.Check(env); err != nil {
+		return err
+	}
+	if o.resolve.Requested() && !o.edits.fs.Changed("image") {
+		return cli.Usagef("--%s requires --image; to pin the current tag, give it again", pin.FlagName)
+	}
+	return nil
 }
 
 // changeSpec applies an edit to the spec of a service. req holds further options of the update.

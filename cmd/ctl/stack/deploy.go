@@ -10,11 +10,10 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
 	"holdfast/internal/specwarn"
 )
 
@@ -22,7 +21,7 @@ type deployOptions struct {
 	files
 	releaseFlags
 	atomic  bool
-	resolve string
+	resolve pin.Flag
 	auth    registry.Flag
 	wait    rollout.Wait
 }
@@ -42,6 +41,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 		Example: `  ctl stack deploy -c app.yml shop
   ctl stack deploy -c app.yml -c prod.yml -m 'new shop front' shop
   ctl stack deploy --atomic -c app.yml shop
+  ctl stack deploy --resolve-image always -c app.yml shop
   ctl stack deploy -c app.yml --dry-run shop`,
 		Args: command.ExactArgs(1),
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
@@ -54,16 +54,13 @@ func newDeploy(env *command.Env) *cobra.Command {
 	o.auth.AddFlag(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, go back to the last one that succeeded")
-	cmd.Flags().StringVar(&o.resolve, "resolve-image", "never", "ctl uses images as written, and warns if asked for digests: always|changed|never")
+	o.resolve.AddFlag(cmd.Flags())
 	return cmd
 }
 
 func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deployOptions, name string) error {
-	if _, err := values.ParseChoice(o.resolve, "always", "changed", "never"); err != nil {
-		return cli.Usagef("--resolve-image: %v", err)
-	}
-	if o.resolve != "never" {
-		env.Notef("warning: --resolve-image %s has no effect: images are used as written; give digests to pin them", o.resolve)
+	if err := o.resolve.Check(env); err != nil {
+		return err
 	}
 	r, err := o.load(ctx, env, name)
 	if err != nil {
@@ -81,6 +78,9 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	}
 	expect, err := o.expect(ctx, c, name)
 	if err != nil {
+		return err
+	}
+	if err := pinImages(ctx, env, c, &o.resolve, r); err != nil {
 		return err
 	}
 	r.DryRun, r.MaxHistory, r.Atomic = o.dryRun, o.history, o.atomic

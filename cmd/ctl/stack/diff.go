@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 )
@@ -20,6 +21,7 @@ const uninstalled = "uninstalled"
 type diffOptions struct {
 	files
 	from, to uint64
+	resolve  pin.Flag
 }
 
 func newDiff(env *command.Env) *cobra.Command {
@@ -41,6 +43,7 @@ func newDiff(env *command.Env) *cobra.Command {
 	fs := cmd.Flags()
 	o.addFlags(fs)
 	o.addPrune(fs)
+	o.resolve.AddFlag(fs)
 	fs.Uint64Var(&o.from, "from", 0, "older `RELEASE` (default: see above)")
 	fs.Uint64Var(&o.to, "to", 0, "newer `RELEASE` (default: the current stack)")
 	cmd.RunE = env.RunDiff(func(ctx context.Context, c *client.Client, args []string) error {
@@ -57,10 +60,7 @@ func runDiff(ctx context.Context, env *command.Env, c *client.Client, o *diffOpt
 	var err error
 	switch {
 	case len(o.names) > 0:
-		if r.Request, err = o.load(ctx, env, name); err == nil {
-			r.Request.DryRun = true
-			err = stage(ctx, env, c, r.Request)
-		}
+		r.Request, err = o.request(ctx, env, c, name)
 	case o.from == 0 && o.to == 0:
 		r.From, err = deployedRelease(ctx, c, name)
 	}
@@ -72,6 +72,22 @@ func runDiff(ctx context.Context, env *command.Env, c *client.Client, o *diffOpt
 		return err
 	}
 	return printDiff(env, r, found)
+}
+
+// request returns the request that a deployment of the files would send.
+func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.Client, name string) (*holdfast.DeployRequest, error) {
+	if err := o.resolve.Check(env); err != nil {
+		return nil, err
+	}
+	r, err := o.load(ctx, env, name)
+	if err != nil {
+		return nil, err
+	}
+	if err := pinImages(ctx, env, c, &o.resolve, r); err != nil {
+		return nil, err
+	}
+	r.DryRun = true
+	return r, stage(ctx, env, c, r)
 }
 
 func (o *diffOptions) check(fs *pflag.FlagSet) error {
@@ -87,7 +103,7 @@ func (o *diffOptions) check(fs *pflag.FlagSet) error {
 		}
 		return nil
 	}
-	for _, flag := range []string{"env-file", "profile", "strict", "prune"} {
+	for _, flag := range []string{"env-file", "profile", "strict", "prune", pin.FlagName} {
 		if fs.Changed(flag) {
 			return cli.Usagef("--%s requires a Compose file, -c FILE", flag)
 		}

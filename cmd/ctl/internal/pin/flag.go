@@ -1,0 +1,116 @@
+// Package pin implements --resolve-image: it pins the images of services to digests, so that all nodes run the same image and a
+// rollback brings the old image back.
+//
+//	var f pin.Flag
+//	f.AddFlag(cmd.Flags())
+//	…
+//	if err := f.Check(env); err != nil {
+//		return err
+//	}
+//	err := f.Apply(ctx, env, pin.Service{Spec: spec, Stored: &service.Spec})
+package pin
+
+import (
+	"context"
+	"time"
+
+	"github.com/distribution/reference"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/spf13/pflag"
+
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/registry"
+	"holdfast/cmd/ctl/internal/values"
+	"holdfast/internal/cli"
+)
+
+// FlagName is the name of the flag that selects the mode.
+const FlagName = "resolve-image"
+
+// variable sets the mode if no flag does.
+const variable = "CTL_RESOLVE_IMAGE"
+
+// mode says when a registry is asked.
+type mode string
+
+const (
+	always  mode = "always"
+	changed mode = "changed"
+	never   mode = "never"
+	// implicit is never when the user has not chosen it, and may be surprised that a digest stays.
+	implicit mode = "implicit"
+	// verbatim is --no-resolve-image. Unlike never, it does not keep a digest.
+	verbatim mode = "verbatim"
+)
+
+// Flag is the flag --resolve-image, with the environment variable that sets its default.
+type Flag struct {
+	flags    *pflag.FlagSet
+	value    string
+	verbatim bool
+	mode     mode // set by Check
+}
+
+// AddFlag adds --resolve-image.
+func (f *Flag) AddFlag(fs *pflag.FlagSet) {
+	f.flags = fs
+	fs.StringVar(&f.value, FlagName, string(never),
+		"`WHEN` to pin images to the digests in their registries; overrides $"+variable+": always|changed|never")
+}
+
+// AddServiceFlags adds --resolve-image, and the flag --no-resolve-image of "docker service".
+func (f *Flag) AddServiceFlags(fs *pflag.FlagSet) {
+	f.AddFlag(fs)
+	fs.BoolVar(&f.verbatim, "no-resolve-image", false, "use the image exactly as written: do not ask the registry, and do not keep a digest")
+}
+
+// Check determines the mode from the flags and the environment. It must be called before Requested and Apply.
+func (f *Flag) Check(env *command.Env) error {
+	source, value := "--"+FlagName, f.value
+	if !f.flags.Changed(FlagName) {
+		source = "$" + variable
+		if value, _ = env.Lookup(variable); value == "" || f.verbatim {
+			source, value = "", string(never)
+		}
+	}
+	choices := []string{string(always), string(changed), string(never)}
+	n, err := values.ParseChoice(value, choices...)
+	if err != nil {
+		return cli.Usagef("%s: %v", source, err)
+	}
+	switch f.mode = mode(choices[n]); {
+	case f.verbatim && f.mode != never:
+		return cli.Usagef("--no-resolve-image and --%s %s cannot be used together", FlagName, f.mode)
+	case f.verbatim:
+		f.mode = verbatim
+	case source == "":
+		f.mode = implicit
+	}
+	return nil
+}
+
+// Requested reports whether the command line itself asks for digests.
+func (f *Flag) Requested() bool {
+	return f.flags.Changed(FlagName) && (f.mode == always || f.mode == changed)
+}
+
+// Apply sets the images and platforms of services. An image that cannot be resolved causes a warning, not an error.
+func (f *Flag) Apply(ctx context.Context, env *command.Env, services ...Service) error {
+	notes, err := pin(f.mode, services, func(images []reference.Named) ([]registry.Answer, error) {
+		config, err := registry.Load(env.Environ, env.Lookup)
+		if err != nil {
+			return nil, err
+		}
+		limited := ctx
+		if end, ok := ctx.Deadline(); ok { // leave time for the change itself
+			var cancel context.CancelFunc
+			limited, cancel = context.WithTimeout(ctx, time.Until(end)/2)
+			defer cancel()
+		}
+		return config.Resolve(limited, remote.DefaultTransport, images), ctx.Err()
+	})
+	for _, note := range notes {
+		env.Notef("%s", note)
+	}
+	return err
+}
