@@ -35,7 +35,8 @@ import (
 
 // Options select what Load reads.
 type Options struct {
-	// Files are merged in this order by the rules of Compose. "-" stands for Stdin.
+	// Files are merged in this order by the rules of Compose, or by those of Docker where
+	// Compose's give a contradiction. "-" stands for Stdin.
 	Files []string
 	// Stdin is read if Files contains "-".
 	Stdin io.Reader
@@ -59,8 +60,8 @@ type Result struct {
 	// Compose is an equivalent Compose file, merged and with variables resolved.
 	Request *holdfast.DeployRequest
 	// Warnings are sorted, one line each: variables that are not set, keys that are ignored,
-	// and services that are skipped because of their profiles. They never contain the value of
-	// an environment variable or secret.
+	// keys that Docker would merge differently, and services that are skipped because of their
+	// profiles. They never contain the value of an environment variable or secret.
 	Warnings []string
 	// Ignored has the paths of the keys that are ignored, with the reason if the key alone does not explain it.
 	Ignored []string
@@ -91,7 +92,8 @@ func Load(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	rep := &report{}
-	model, err := merge(ctx, details, o.Stack, rep)
+	files := loadLayers(ctx, details, o.Stack)
+	model, err := merge(ctx, details, files, o.Stack, rep)
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +106,7 @@ func Load(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	files.warnOfDifferences(model, project, rep)
 	c := newConverter(o.Stack, project, model, rep)
 	req, err := c.request()
 	if err != nil {
