@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -126,6 +127,31 @@ func TestResolveCredentials(t *testing.T) {
 	}
 	if got := resolveWith(t.Context(), t, &Config{Store: "missing"}, r.ServeHTTP, "team/app:1")[0]; got.Digest != digest {
 		t.Errorf("a public image with a missing helper: %v", got.Err)
+	}
+}
+
+// The child of the helper reads a pipe, so it keeps the helper's output open until the test ends.
+func TestResolveWithStuckHelper(t *testing.T) {
+	dir := t.TempDir()
+	pipe := filepath.Join(dir, "pipe")
+	if err := exec.Command("mkfifo", pipe).Run(); err != nil {
+		t.Fatal(err)
+	}
+	held, err := os.OpenFile(pipe, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer held.Close()
+	script := "#!/bin/sh\n(read line) <" + pipe + " &\nwait\n"
+	if err := os.WriteFile(filepath.Join(dir, "docker-credential-stuck"), []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	got := resolveWith(ctx, t, &Config{Store: "stuck"}, http.NotFound, "r.test/app:1")[0]
+	if !strings.Contains(fmt.Sprint(got.Err), "docker-credential-stuck: did not answer in time") {
+		t.Errorf("got %v", got.Err)
 	}
 }
 
