@@ -56,8 +56,6 @@ func contradicted(section string, earlier, later map[string]any) []string {
 		return sortedKeys(earlier)
 	case isExternal: // Compose accepts this and keeps the name, so stacks may rely on it
 		return settings(earlier)
-	case earlier["external"] == true && later["external"] == nil && creates(section, later):
-		return sortedKeys(earlier)
 	case section == "secrets" && earlier["driver"] != nil && later["file"] != nil:
 		return []string{"driver", "driver_opts"}
 	}
@@ -67,14 +65,6 @@ func contradicted(section string, earlier, later map[string]any) []string {
 // settings returns the keys of a declaration that an external object cannot have.
 func settings(declaration map[string]any) []string {
 	return slices.DeleteFunc(sortedKeys(declaration), func(key string) bool { return key == "name" || key == "external" || isExtension(key) })
-}
-
-// creates reports whether a declaration describes an object that the stack can create.
-func creates(section string, declaration map[string]any) bool {
-	if section == "secrets" || section == "configs" {
-		return declaration["file"] != nil || declaration["environment"] != nil || declaration["content"] != nil
-	}
-	return len(settings(declaration)) > 0
 }
 
 // extensionResets returns the paths of the extensions that are in both these layers and a later one. They have no effect, but

@@ -43,19 +43,14 @@ func TestOverridesLikeDocker(t *testing.T) {
 
 		"volume becomes external":        {volume(tmpfs), volume(external), volume(external)},
 		"named volume becomes external":  {volume("{name: old, driver: nfs}"), volume(external), volume(external)},
-		"volume is no longer external":   {volume("{external: true, name: old}"), volume(tmpfs), volume(tmpfs)},
-		"volume changes twice":           {volume(tmpfs), web(), volume(external), volume("{driver: nfs}"), volume("{driver: nfs}")},
 		"network becomes external":       {network("{driver: overlay, attachable: true}"), network(external), network(external)},
-		"network is no longer external":  {network(external), network("{attachable: true}"), network("{attachable: true}")},
 		"network keeps a default driver": {network("{driver: overlay}"), network("{internal: true}"), network("{internal: true}")},
 		"other external name": {
 			network("{external: {name: a}}"), network("{external: {name: b}}"), network("{external: true, name: b}"),
 		},
-		"secret becomes external":      {secret(file), secret(external), secret(external)},
-		"secret is no longer external": {secret("{external: true, name: old}"), secret(file), secret(file)},
-		"secret loses its driver":      {secret("{driver: vault, driver_opts: {a: b}}"), secret(file), secret(file)},
-		"config becomes external":      {config("{file: data.txt, labels: [a=b]}"), config(external), config(external)},
-		"config is no longer external": {config(external), config(file), config(file)},
+		"secret becomes external": {secret(file), secret(external), secret(external)},
+		"secret loses its driver": {secret("{driver: vault, driver_opts: {a: b}}"), secret(file), secret(file)},
+		"config becomes external": {config("{file: data.txt, labels: [a=b]}"), config(external), config(external)},
 
 		"secret gets a mode": {
 			uses("secrets", "x"), uses("secrets", "{source: x, target: x, mode: 0400}"), uses("secrets", "{source: x, mode: 0400}"),

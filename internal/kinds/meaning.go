@@ -20,6 +20,9 @@ func meaning(spec *api.TaskSpec) *api.TaskSpec {
 	if s.Restart != nil {
 		s.Restart.Window = unlessEmpty(s.Restart.Window)
 	}
+	if s.Restart.Equal(&api.RestartPolicy{Condition: api.RestartPolicy_ANY}) {
+		s.Restart = nil
+	}
 	for _, n := range s.Networks {
 		slices.Sort(n.GetAliases())
 	}

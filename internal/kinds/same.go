@@ -10,7 +10,6 @@ import (
 // its image is pulled.
 func SameWork(a, b *api.TaskSpec) bool {
 	x, y := *WithoutCredentials(a), *WithoutCredentials(b)
-	x.Restart, y.Restart = plainRestart(x.Restart), plainRestart(y.Restart)
 	x.Placement, y.Placement = nil, nil
 	switch {
 	case x.Equal(&y):

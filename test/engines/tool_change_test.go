@@ -17,6 +17,7 @@ import (
 )
 
 // spellings has ways to write the keys of a service. PORT stands for a number that no other service has.
+// Keys that docker ignores, such as oom_score_adj, are left out: with those, ctl really deploys another service.
 var spellings = map[string][]string{
 	"command":     {`echo "a b" $$c`, `[a, ""]`, `[]`},
 	"entrypoint":  {`/run x`, `[/run, "x y"]`},
@@ -54,7 +55,6 @@ var spellings = map[string][]string{
 	"working_dir":       {`/a/`},
 	"read_only":         {`true`},
 	"tty":               {`true`},
-	"oom_score_adj":     {`100`},
 	"deploy": {
 		`{mode: global}`, `{mode: replicated-job}`, `{mode: global-job, restart_policy: {condition: on-failure}}`, `{restart_policy: {}}`,
 		`{restart_policy: {condition: any, delay: 0s, window: 0s, max_attempts: 0}}`, `{restart_policy: {condition: none, window: 1m}}`,
@@ -110,7 +110,9 @@ func (w *walk) changeTools(flags string) {
 				now := w.services()
 				for name, old := range before {
 					s := now[name]
-					if !kinds.SameTasksAndPorts(&old.Spec, &s.Spec) || !old.JobStatus.Equal(s.JobStatus) {
+					// A global job fails here for lack of a node, and every deployment retries a job that has failed.
+					runsAgain := s.Spec.GetGlobalJob() == nil && !old.JobStatus.Equal(s.JobStatus)
+					if runsAgain || !kinds.SameTasksAndPorts(&old.Spec, &s.Spec) {
 						w.t.Errorf("%s%s replaces the tasks of %s:\n%s", tool, flags, name,
 							cmp.Diff(strings.Fields(old.Spec.String()), strings.Fields(s.Spec.String())))
 					}
