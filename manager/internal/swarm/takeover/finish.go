@@ -9,6 +9,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/internal/swarm/engines"
@@ -40,11 +41,14 @@ func Run(ctx context.Context, o Options) (unlockKey []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := o.withCopy(ctx, followed, func(ctx context.Context, a *attempt) error {
+		err = o.withCopy(ctx, followed, func(ctx context.Context, a *attempt) error {
 			err := a.run(ctx)
+			accepted = err == nil
 			unlockKey = rules.KeyInForce(&store.Swarms.Get(a.mirror.Store.Root(), a.mirror.Swarm).Cluster)
 			return err
-		}); err != nil {
+		})
+		// A takeover from another machine reads the swarm as one of its nodes. The converted engines no longer know that node.
+		if expected := accepted && errors.Is(err, member.ErrRemoved); err != nil && !expected {
 			return nil, err
 		}
 	}
