@@ -242,6 +242,25 @@ func call(t testing.TB, server, client credentials.TransportCredentials) (ca.Ide
 	return seen, seenErr
 }
 
+func TestRefusalIsReported(t *testing.T) {
+	root, who := newRoot(t, start), ca.Identity{Name: "m", Role: ca.Manager, Cluster: "c"}
+	ahead := start.Add(2 * time.Hour)
+	server := keychain(t, issue(t, root, who, ca.Life(start, day)), root.Certificate, start)
+	reasons := make(chan error, 1)
+	server.Refused = func(_ net.Addr, reason error) {
+		select {
+		case reasons <- reason:
+		default:
+		}
+	}
+	if _, err := call(t, server.Server(), keychain(t, issue(t, root, who, ca.Life(ahead, day)), root.Certificate, ahead).Client()); err == nil {
+		t.Fatal("a certificate that is not valid yet was accepted")
+	}
+	if reason := <-reasons; !strings.Contains(reason.Error(), "not yet valid") {
+		t.Errorf("the reason is %v", reason)
+	}
+}
+
 func TestWhoMayConnect(t *testing.T) {
 	root, other := newRoot(t, start), newRoot(t, start)
 	who := ca.Identity{Name: "m", Role: ca.Manager, Cluster: "c"}

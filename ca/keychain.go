@@ -19,6 +19,9 @@ import (
 // Keychain holds the certificate of a process and the roots that it trusts. Both can be replaced while connections are
 // made. New connections use the new ones.
 type Keychain struct {
+	// Refused is called when a peer's certificate is not valid. It may be nil, and must be set before the keychain is used.
+	Refused func(peer net.Addr, reason error)
+
 	clock func() time.Time
 	held  atomic.Pointer[held]
 }
@@ -88,6 +91,9 @@ func (k *Keychain) Valid() Period {
 	return Period{h.leaf.NotBefore, h.leaf.NotAfter}
 }
 
+// IssuerKeyID returns the key ID of the CA that has signed the present certificate, or "" if there is no certificate.
+func (k *Keychain) IssuerKeyID() string { return Certificate{leaf: k.held.Load().leaf}.IssuerKeyID() }
+
 // Renewal returns when a certificate is to be renewed: at a random point between half and four fifths of its life, so
 // that nodes that joined together do not all renew together.
 func (p Period) Renewal() time.Time {
@@ -152,16 +158,19 @@ func (c tlsCredentials) config() *tls.Config {
 
 // ClientHandshake implements credentials.TransportCredentials.
 func (c tlsCredentials) ClientHandshake(ctx context.Context, _ string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return handshake(ctx, tls.Client(conn, c.config()))
+	return c.handshake(ctx, tls.Client(conn, c.config()))
 }
 
 // ServerHandshake implements credentials.TransportCredentials. The server bounds its time.
 func (c tlsCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return handshake(context.Background(), tls.Server(conn, c.config()))
+	return c.handshake(context.Background(), tls.Server(conn, c.config()))
 }
 
-func handshake(ctx context.Context, conn *tls.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (c tlsCredentials) handshake(ctx context.Context, conn *tls.Conn) (net.Conn, credentials.AuthInfo, error) {
 	if err := conn.HandshakeContext(ctx); err != nil {
+		if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && c.chain.Refused != nil {
+			c.chain.Refused(conn.RemoteAddr(), invalid.Err)
+		}
 		return nil, nil, errors.Join(err, conn.Close())
 	}
 	return conn, credentials.TLSInfo{

@@ -49,3 +49,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The services ask for more than 90% of the cluster's task limit.
+      - alert: HoldfastClockWrong
+        expr: holdfast_clock_error_seconds != 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of manager {{ $labels.instance }} is off, or has jumped, by {{ $value | humanizeDuration }}.

@@ -121,7 +121,7 @@ func (c *Config) check() error {
 		c.Ready = func(Ready) {}
 	}
 	if c.clock == nil {
-		c.clock = time.Now
+		c.clock = systemClock(c.StateDir)
 	}
 	return nil
 }

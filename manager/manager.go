@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc/credentials"
+
+	"golang.org/x/time/rate"
 
 	"holdfast/ca"
 	"holdfast/errkind"
@@ -60,12 +64,23 @@ func Open(ctx context.Context, cfg Config) (*Manager, error) {
 		Hostname: cfg.Hostname, JoinAddr: cfg.Join, Replace: cfg.Replace, Keys: ca.NewKeychain(cfg.clock), Logger: cfg.Logger, Clock: cfg.clock,
 		Backups: cfg.Backups,
 	}
+	self.Keys.Refused = warnOfRefusals(cfg.Logger)
 	for _, open := range []func(context.Context, *peers.Self) error{m.openDir, m.listen, m.openLog, m.answerEarly, m.openMember} {
 		if err := open(ctx, self); err != nil {
 			return nil, errors.Join(err, m.close())
 		}
 	}
 	return m, nil
+}
+
+// warnOfRefusals returns a function that logs refused certificates. Strangers can cause those, so it logs only a few.
+func warnOfRefusals(logger *slog.Logger) func(net.Addr, error) {
+	few := &rate.Sometimes{First: 3, Interval: time.Minute}
+	return func(peer net.Addr, reason error) {
+		few.Do(func() {
+			logger.Warn("refused a peer's certificate; if it should be valid, compare the clocks", "peer", peer, "err", reason)
+		})
+	}
 }
 
 // Join makes an empty state folder that of a new member of the cluster at cfg.Join, and releases it. The member is a learner until it runs.

@@ -128,9 +128,9 @@ func (s *services) confirmLead(ctx context.Context) error {
 
 // leaderTasks returns the tasks for one term.
 func (s *services) leaderTasks() []leader.Task {
-	m := s.member
+	m, distrusts := s.member, s.member.Clocks.Distrusts
 	always := []leader.Task{
-		leader.History{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
+		leader.History{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts},
 		leader.Format{Raft: m.Node, Store: m.Store, ClusterID: m.ClusterID, Reads: m.FormatOf, Logger: m.Logger},
 		&stackapi.Recorder{Store: m.Store, Clock: m.Clock},
 	}
@@ -140,16 +140,19 @@ func (s *services) leaderTasks() []leader.Task {
 	if s.handsBack {
 		return []leader.Task{leader.Nodes{Raft: m.Node, Store: m.Store}}
 	}
+	if m.Clocks.Verdict().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
+		always = append(always, controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Distrusts: distrusts})
+	}
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},
 		leader.Roles{Store: m.Store},
-		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID},
+		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID, IssuerOf: m.IssuerOf},
 		leader.EngineKeys{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		s.workers.Leader,
 		s.feeder,
 		s.handBack,
 		s.expiry,
-		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
+		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts},
 		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
 		&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock},

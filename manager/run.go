@@ -106,6 +106,7 @@ func (m *Manager) build() (map[string]component, error) {
 		"locate":       member.Locate,
 		"connections":  func(ctx context.Context) error { return member.Evict(ctx, m.open.Sweep) },
 		"monitor":      member.Monitor,
+		"clock":        member.WatchClock,
 		"state hashes": member.CompareHashes,
 		"certificate":  keeper.KeepCertificate,
 		"authority":    keeper.FollowAuthority,

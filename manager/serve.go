@@ -89,7 +89,7 @@ func (m *Manager) serve(s *services) (err error) {
 	})
 	sources := metrics.Sources{
 		Store: member.Store, Node: member.Node, ClusterID: member.ClusterID, Certificate: member.Keys.Valid, Clock: m.cfg.clock,
-		StateDir: m.cfg.StateDir, Watches: s.watches.Open,
+		StateDir: m.cfg.StateDir, Watches: s.watches.Open, ClockState: member.ClockState,
 	}
 	if m.cfg.Backups != nil {
 		sources.LastBackup = m.cfg.Backups.Last
@@ -128,6 +128,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 		Node: m.Node, Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Clock: m.Clock, RandomID: id.NewNumber,
 		AppliedRevision: m.RevisionOf, Format: m.FormatOf, Version: m.VersionOf, Upkeep: m.UpkeepOf, StateHash: m.StateHash,
 		Following: s.mode.status, Advertise: m.Advertise, MovePeer: m.MovePeer, Hello: m.Hello, Migration: s.describeMigration,
+		IssuerOf: m.IssuerOf,
 	}
 	api.RegisterRaftMembershipServer(r, clusterapi.NewMembership(cluster))
 	holdfast.RegisterClusterServer(r, clusterServer{clusterapi.New(cluster), backupSender(m)})

@@ -135,6 +135,32 @@ func (m *Upkeep) CopyInto(c *Upkeep) {
 	if m.LastBackup != nil {
 		c.LastBackup = &types.Timestamp{Seconds: m.LastBackup.Seconds, Nanos: m.LastBackup.Nanos, XXX_unrecognized: bytes.Clone(m.LastBackup.XXX_unrecognized)}
 	}
+	c.Clock = m.Clock.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ClockState) Copy() *ClockState {
+	if m == nil {
+		return nil
+	}
+	c := new(ClockState)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ClockState) CopyInto(c *ClockState) {
+	*c = *m
+	if m.Time != nil {
+		c.Time = &types.Timestamp{Seconds: m.Time.Seconds, Nanos: m.Time.Nanos, XXX_unrecognized: bytes.Clone(m.Time.XXX_unrecognized)}
+	}
+	if m.Difference != nil {
+		c.Difference = &types.Duration{Seconds: m.Difference.Seconds, Nanos: m.Difference.Nanos, XXX_unrecognized: bytes.Clone(m.Difference.XXX_unrecognized)}
+	}
+	if m.Step != nil {
+		c.Step = &types.Duration{Seconds: m.Step.Seconds, Nanos: m.Step.Nanos, XXX_unrecognized: bytes.Clone(m.Step.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

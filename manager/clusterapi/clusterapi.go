@@ -69,7 +69,10 @@ type Config struct {
 	Advertise func(addr string)
 	// MovePeer makes this manager use another address for a peer, and passes the request on to that peer.
 	MovePeer func(ctx context.Context, r *holdfast.UpdateMemberRequest) (*holdfast.UpdateMemberResponse, error)
-	Clock    func() time.Time
+	// IssuerOf returns the key ID of the CA whose certificate a manager uses, or "". It may be nil.
+	IssuerOf func(nodeID string) string
+
+	Clock func() time.Time
 	// Following describes the Docker swarm that the cluster follows, or returns nil.
 	Following func() *holdfast.Following
 	// Migration returns the state of a hand-back, and the manager engines that take no feed. It may be nil.
@@ -134,7 +137,11 @@ func (s *Server) rotation() (replacing bool, outdated []string, err error) {
 	if err != nil {
 		return false, nil, err
 	}
-	for _, n := range rules.Outdated(c, nodes) {
+	awaited := rules.Outdated(c, nodes)
+	if s.cfg.IssuerOf != nil {
+		awaited = append(awaited, rules.OnFormerCertificate(c, nodes, s.cfg.IssuerOf)...)
+	}
+	for _, n := range awaited {
 		name := n.ID
 		if n.Description.GetHostname() != "" {
 			name = n.Description.Hostname

@@ -18,7 +18,9 @@ type detached struct {
 }
 
 // remove deletes the tasks, and returns the time until it must look again, or 0.
-func (d *detached) remove(ctx context.Context, s Store, c leader.Changes, u *unstored, now time.Time) (pause time.Duration, err error) {
+func (d *detached) remove(
+	ctx context.Context, s Store, c leader.Changes, u *unstored, now time.Time, clockDistrusted bool,
+) (pause time.Duration, err error) {
 	tasks := d.observe(s.Root(), c, u)
 	for id, at := range d.orphanedAt {
 		if wait := at.Sub(now); wait > 0 {
@@ -33,7 +35,7 @@ func (d *detached) remove(ctx context.Context, s Store, c leader.Changes, u *uns
 			return false
 		}
 		at, down := orphanedAt(u.withSince(store.Nodes.Get(tx, t.NodeID)))
-		return task.Ended(t) || down && !now.Before(at)
+		return task.Ended(t) || down && !clockDistrusted && !now.Before(at)
 	}
 	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !isDetached(s.Root(), t) })
 	return pause, writeInParts(ctx, s, tasks, func(tx *store.Tx, part []*api.Task) error {

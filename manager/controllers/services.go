@@ -25,6 +25,9 @@ type Services struct {
 	Store     Store
 	ClusterID string
 	Clock     func() time.Time
+	// Distrusts reports whether a time from Clock may be wrong. No task is orphaned then, and no scheduled job runs. It may be nil.
+	// Replace the task with a new one when its answer changes.
+	Distrusts func(time.Time) bool
 
 	since    time.Time // the first run
 	agenda   *agenda
@@ -48,7 +51,7 @@ func (*Services) Signal() <-chan struct{} { return nil }
 func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, error) {
 	tx, now := s.Store.Root(), s.Clock()
 	if _, on := enabled(tx, s.ClusterID); !on {
-		*s = Services{Store: s.Store, ClusterID: s.ClusterID, Clock: s.Clock}
+		*s = Services{Store: s.Store, ClusterID: s.ClusterID, Clock: s.Clock, Distrusts: s.Distrusts}
 		return 0, nil
 	}
 	if s.agenda == nil {
@@ -58,14 +61,15 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	}
 	s.unstored.observe(tx, c)
 	s.agenda.observe(tx, c, now)
-	if err := s.reconcile(tx, now); err != nil {
+	distrusted := s.Distrusts != nil && s.Distrusts(now)
+	if err := s.reconcile(tx, now, distrusted); err != nil {
 		return 0, err
 	}
 	if err := s.write(ctx); err != nil {
 		clear(s.plans) // the next run is a full pass
 		return 0, err
 	}
-	pause, err := s.detached.remove(ctx, s.Store, c, s.unstored, now)
+	pause, err := s.detached.remove(ctx, s.Store, c, s.unstored, now, distrusted)
 	if err != nil {
 		return 0, err
 	}
@@ -76,7 +80,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 }
 
 // reconcile makes plans for the services whose turn it is.
-func (s *Services) reconcile(tx store.ReadTx, now time.Time) error {
+func (s *Services) reconcile(tx store.ReadTx, now time.Time, distrusted bool) error {
 	v, err := newView(tx, s.unstored)
 	if err != nil {
 		return err
@@ -93,7 +97,7 @@ func (s *Services) reconcile(tx store.ReadTx, now time.Time) error {
 			continue
 		}
 		in := v.input(id, now)
-		in.HistoryLimit, in.LeaderSince = history, s.since
+		in.HistoryLimit, in.LeaderSince, in.ClockDistrusted = history, s.since, distrusted
 		result := reconcile.Service(in)
 		s.agenda.reconciled(id, len(in.Tasks), result, now)
 		s.plans[id] = &plan{Result: result, id: id, view: v, service: in.Service}

@@ -41,6 +41,9 @@ func (k EngineKeys) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 		if c == nil || rules.EngineKeysDue(c, k.Clock()) > 0 {
 			return nil
 		}
+		if len(c.NetworkBootstrapKeys) > 0 && !tx.ClockIsTrusted() { // the task begins anew once the clock is trusted
+			return nil
+		}
 		c = c.Copy()
 		if err := rules.RenewEngineKeys(c, k.Clock()); err != nil {
 			return err

@@ -37,6 +37,8 @@ type History struct {
 	Store     Log
 	ClusterID string
 	Clock     func() time.Time
+	// Distrusts reports whether a time from Clock may be wrong. Only the limit for the size applies then. It may be nil.
+	Distrusts func(time.Time) bool
 }
 
 // Name implements Task.
@@ -60,7 +62,11 @@ func (h History) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	if revision := h.Store.Excess(keep, h.Clock()); revision > 0 {
+	now := h.Clock()
+	if h.Distrusts != nil && h.Distrusts(now) {
+		keep = store.Retention{Bytes: keep.Bytes}
+	}
+	if revision := h.Store.Excess(keep, now); revision > 0 {
 		if _, err := h.Store.Compact(ctx, revision); err != nil {
 			return 0, err
 		}
@@ -76,7 +82,7 @@ func (h History) untilOld(age time.Duration) time.Duration {
 	wait := age + age/20 // Excess tolerates 5% more
 	log := h.Store.Log()
 	if oldest, ok := log.Get(log.Floor() + 1); ok {
-		wait -= h.Clock().Sub(oldest.At)
+		wait -= max(h.Clock().Sub(oldest.At), 0) // its time may be in the future
 	}
 	return max(wait, minAgeCheck)
 }

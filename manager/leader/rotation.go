@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	renewalBatch = 30               // number of workers that renew their certificates at the same time
-	renewalPause = 3 * time.Second  // before the next batch of workers
-	renewalRetry = 30 * time.Second // until a worker is told again, which has got its certificate and does not use it
+	renewalBatch = 30                     // number of workers that renew their certificates at the same time
+	renewalPause = 3 * time.Second        // before the next batch of workers
+	renewalRetry = 30 * time.Second       // until a worker is told again, which has got its certificate and does not use it
+	issuerPoll   = 200 * time.Millisecond // between two looks at what the managers report
 )
 
 // Rotation replaces the cluster's certificate authority, once somebody has asked for that. Managers renew their
@@ -25,6 +26,8 @@ const (
 type Rotation struct {
 	Store     Members
 	ClusterID string
+	// IssuerOf returns the key ID of the CA whose certificate a manager uses, or "" if that is not known. It may be nil.
+	IssuerOf func(nodeID string) string
 }
 
 // Name implements Task.
@@ -61,6 +64,9 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 	}
 	outdated := rules.Outdated(c, nodes)
 	if len(outdated) == 0 {
+		if r.IssuerOf != nil && len(rules.OnFormerCertificate(c, nodes, r.IssuerOf)) > 0 {
+			return issuerPoll, nil
+		}
 		return 0, rules.FinishRotation(tx, c)
 	}
 	told := 0
@@ -69,7 +75,7 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 			continue
 		}
 		if issued, err := ca.Describe(n.Certificate.Certificate); err == nil && rules.SignedNow(c, issued) {
-			if wait := issued.IssuedAt().Add(renewalRetry).Sub(tx.Now()); wait > 0 {
+			if wait := issued.IssuedAt().Add(renewalRetry).Sub(tx.Now()); wait > 0 && !store.IsFuture(issued.IssuedAt(), tx.Now()) {
 				again = min(cmp.Or(again, wait), wait)
 				continue
 			}

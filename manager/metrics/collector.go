@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/raft"
@@ -30,6 +32,8 @@ type view struct {
 	until   time.Time      // when this manager's certificate expires
 	backup  *time.Time     // when the last good backup was made; nil if this manager makes none
 	disk    *unix.Statfs_t // of the state folder; nil if the system does not say
+
+	clock *holdfast.ClockState // may be nil
 
 	streams, watchers     int64
 	wantedTasks, maxTasks uint64
@@ -111,6 +115,9 @@ func families() []family {
 		gauge("holdfast_watchers", "Number of watchers of clients.", one(func(v *view) float64 { return float64(v.watchers) })),
 		gauge("holdfast_writes_pending", "Number of writes that wait to be committed.", one(func(v *view) float64 { return float64(v.store.Pending) })),
 
+		gauge("holdfast_clock_error_seconds", "How far a distrusted clock is ahead of the majority's, or else has jumped ahead; 0 if it is trusted.",
+			one(clockError)),
+
 		gauge("holdfast_tasks_wanted", "Number of tasks that the services ask for, as the task limit counts them.",
 			one(func(v *view) float64 { return float64(v.wantedTasks) })),
 		gauge("holdfast_tasks_limit", "The cluster's task limit.", one(func(v *view) float64 { return float64(v.maxTasks) })),
@@ -134,6 +141,13 @@ func families() []family {
 			}
 		}),
 	}
+}
+
+func clockError(v *view) float64 {
+	if !v.clock.GetDistrusted() {
+		return 0
+	}
+	return float64(cmp.Or(v.clock.Difference, v.clock.Step).GetSeconds())
 }
 
 func expiry(at time.Time, emit emit) {
@@ -211,6 +225,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	v.cluster = store.Clusters.Get(v.tx, c.from.ClusterID)
 	if c.from.LastBackup != nil {
 		v.backup = new(c.from.LastBackup())
+	}
+	if c.from.ClockState != nil {
+		v.clock = c.from.ClockState()
 	}
 	v.streams, v.watchers = c.from.Watches()
 	v.wantedTasks, v.maxTasks = quota.Use(v.tx)

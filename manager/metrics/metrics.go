@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"google.golang.org/grpc/status"
 
+	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
@@ -43,6 +44,7 @@ type Sources struct {
 	Certificate func() ca.Period // in which this manager's certificate is valid
 	LastBackup  func() time.Time // when this manager made its last good backup; nil if it makes none
 	Clock       func() time.Time
+	ClockState  func() *holdfast.ClockState // may be nil
 }
 
 // Metrics collects what happens, and reads the rest when it is asked.

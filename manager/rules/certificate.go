@@ -127,7 +127,7 @@ func blockCertificate(tx *store.Tx, nodeID string, expiry func(*api.Cluster) tim
 	for _, c := range clusters {
 		c = c.Copy()
 		maps.DeleteFunc(c.BlacklistedCertificates, func(_ string, b *api.BlacklistedCertificate) bool {
-			return time.Unix(b.GetExpiry().GetSeconds(), 0).Before(tx.Now())
+			return tx.HasPassed(time.Unix(b.GetExpiry().GetSeconds(), 0))
 		})
 		if c.BlacklistedCertificates == nil {
 			c.BlacklistedCertificates = map[string]*api.BlacklistedCertificate{}

@@ -29,7 +29,7 @@ func RecordClientCertificate(tx *store.Tx, c *api.Cluster, chain []byte, issuedB
 	if err != nil {
 		return err
 	}
-	c = withoutExpired(c, tx.Now())
+	c = withoutExpired(tx, c)
 	c.ClientCertificates = append(c.ClientCertificates, &api.ClientCertificate{
 		Serial: issued.Serial(), Name: issued.Owner.Name, ReadOnly: issued.Owner.Role == ca.Viewer, Expiry: store.Timestamp(issued.Valid.Until),
 		IssuedBy: issuedBy, IssuerSerial: issuerSerial, RootKeyID: root,
@@ -46,10 +46,10 @@ func RecordClientCertificate(tx *store.Tx, c *api.Cluster, chain []byte, issuedB
 	return err
 }
 
-func withoutExpired(c *api.Cluster, now time.Time) *api.Cluster {
+func withoutExpired(tx *store.Tx, c *api.Cluster) *api.Cluster {
 	c = c.Copy()
 	c.ClientCertificates = slices.DeleteFunc(c.ClientCertificates, func(r *api.ClientCertificate) bool {
-		return store.Time(r.Expiry).Before(now)
+		return tx.HasPassed(store.Time(r.Expiry))
 	})
 	return c
 }
@@ -60,7 +60,7 @@ func RevokeClientCertificates(tx *store.Tx, c *api.Cluster, which string, unlist
 	if err := tx.Needs(store.FormatSlots, "revocations"); err != nil {
 		return nil, err
 	}
-	c = withoutExpired(c, tx.Now())
+	c = withoutExpired(tx, c)
 	named := func(r *api.ClientCertificate) bool {
 		return r.Name == which || r.IssuedBy == which && r.IssuerSerial != ""
 	}

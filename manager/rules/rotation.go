@@ -37,6 +37,10 @@ const maxLineage = 20
 
 // beginRotation makes the next root. From now on it signs all certificates.
 func beginRotation(tx *store.Tx, c *api.Cluster) error {
+	if !tx.ClockIsTrusted() { // a root that is not valid yet would lock everybody out
+		return errkind.New(errkind.Refused, "the certificate authority cannot be replaced while the leader's clock may be wrong").
+			WithHint("ctl cluster status says more")
+	}
 	next, err := ca.NewRoot(tx.Now())
 	if err != nil {
 		return err
@@ -126,6 +130,21 @@ func Outdated(c *api.Cluster, nodes []*api.Node) []*api.Node {
 		}
 	}
 	return outdated
+}
+
+// OnFormerCertificate returns the managers that have got a certificate of the next root, and report that they still use another. Such a
+// manager may have lost the reply or refused the certificate, and would be locked out when the rotation ends. issuerOf returns the key ID
+// that a manager reports, or "". Managers that are down are left out, as in Outdated.
+func OnFormerCertificate(c *api.Cluster, nodes []*api.Node, issuerOf func(nodeID string) string) []*api.Node {
+	root := c.RootCA.RootRotation.GetCACert()
+	next, err := ca.KeyID(root)
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *api.Node) bool {
+		if err != nil || n.ManagerStatus == nil || n.Status.State == api.NodeStatus_DOWN || !usesRoot(n, root) {
+			return true
+		}
+		issuer := issuerOf(n.ID)
+		return issuer == "" || issuer == next
+	})
 }
 
 // usesRoot reports whether a node's certificate is signed by a root. An engine may fail to store what was issued, so its own report counts.

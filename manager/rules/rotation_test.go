@@ -106,3 +106,28 @@ func TestOutdated(t *testing.T) {
 		}
 	}
 }
+
+func TestOnFormerCertificate(t *testing.T) {
+	next, err := ca.NewRoot(time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	keyID, errID := ca.KeyID(next.Certificate)
+	issued, err := next.NewBundle(ca.Identity{Name: "m", Role: ca.Manager, Cluster: "c"}, ca.Life(time.Now(), time.Hour))
+	if err != nil || errID != nil {
+		t.Fatal(err, errID)
+	}
+	reports := map[string]string{"uses it": keyID, "has lost the reply": "former", "is down": "former", "is of an earlier release": ""}
+	var nodes []*api.Node
+	for id := range reports {
+		n := &api.Node{ID: id, ManagerStatus: &api.ManagerStatus{}, Certificate: api.Certificate{Certificate: issued.Chain}}
+		if nodes = append(nodes, n); id == "is down" {
+			n.Status.State = api.NodeStatus_DOWN
+		}
+	}
+	c := &api.Cluster{RootCA: api.RootCA{RootRotation: &api.RootRotation{CACert: next.Certificate}}}
+	got := rules.OnFormerCertificate(c, nodes, func(id string) string { return reports[id] })
+	if len(got) != 1 || got[0].ID != "has lost the reply" {
+		t.Errorf("got %v", got)
+	}
+}

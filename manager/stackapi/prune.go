@@ -29,7 +29,7 @@ func (k kind[T, S]) removeUnused(d *deployment, want wanted[S], keepOthers bool,
 	for _, o := range k.ofStack(d.tx, d.stack) {
 		_, wanted := want.paths[strings.ToLower(k.stackName(o))]
 		_, ours := k.labels(o)[nameLabel]
-		staged := ours && !dropped[o.GetID()] && d.tx.Now().Sub(createdAt(o)) <= stagedFor
+		staged := ours && !dropped[o.GetID()] && !d.tx.HasPassed(createdAt(o).Add(stagedFor))
 		if used[o.GetID()] || keepOthers && !wanted || staged || inService(d.tx, k.data.users(o.GetID())) {
 			continue
 		}

@@ -2,9 +2,11 @@ package engines
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
+	"testing"
 
 	"holdfast/test/testcluster"
 )
@@ -55,6 +57,24 @@ func (s *sequence) stop(signal syscall.Signal, daemons ...*daemon) {
 		s.process, d.stopped = d.process, true
 		s.end(signal)
 	}
+}
+
+// stepClocks sets the clocks of one manager or of all ahead or back, begins an update meanwhile, and corrects them.
+func (s *sequence) stepClocks() {
+	offset, wrong := oneOf(s, "2h", "-30m", "744h"), oneOf(s, s.reachable(), s.reachable()[:1])
+	s.t.Logf("  %d by %s", len(wrong), offset)
+	set := func(offset string) {
+		for _, d := range wrong {
+			if err := os.WriteFile(d.dir+".clock", []byte(offset), 0o600); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+	}
+	set(offset)
+	s.eventually(`ctl cluster status 2>&1`, `its clock`)
+	s.eventually(`docker service update --detach --force `+pulse, pulse)
+	s.planned = append(s.planned, place{hostName(managerHost), pulse}, place{hostName(changingHost), pulse}, place{hostName(workerHost), pulse})
+	set("0s")
 }
 
 // addManagers adds one or two, so that clusters of three are not rare.
@@ -146,4 +166,14 @@ func (s *sequence) restore() {
 	s.eventually(`docker swarm init --force-new-cluster --advertise-addr `+e.machine.IP, `is now a manager`)
 	s.eventually(`docker service ls --quiet --filter name=undone`, `^$`)
 	s.settle()
+}
+
+// TestClockStepsUnderEngines draws only steps of the clocks, with one manager and with several.
+func TestClockStepsUnderEngines(t *testing.T) {
+	onlyInSoak(t)
+	s := newSequence(t, 1)
+	for _, do := range []func(){s.takeOver, s.stepClocks, s.stepClocks, s.addManagers, s.addManagers, s.stepClocks, s.stepClocks, s.stepClocks} {
+		do()
+		s.check()
+	}
 }

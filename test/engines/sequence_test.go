@@ -85,6 +85,7 @@ var operations = []operation{
 	{"try to cross without a manager engine", 8, false, (*sequence).lacksEngine, (*sequence).crossInVain},
 	{"add a manager", 6, false, func(s *sequence) bool { return s.allMembersRun() && len(s.members) < 3 }, (*sequence).addManagers},
 	{"lose a manager", 3, false, (*sequence).holdfastWorks, (*sequence).loseManager},
+	{"step the clocks", 3, false, (*sequence).holdfastWorks, (*sequence).stepClocks},
 	{"promote or demote", 3, false, (*sequence).isSound, (*sequence).changeRole},
 	{"cut a link", 2, false, (*sequence).isSound, (*sequence).cutLink},
 	{"heal", 6, false, (*sequence).hasFault, (*sequence).heal},

@@ -34,7 +34,9 @@ func (w *world) elect() {
 	w.tracef("a new leader, which is %d revisions behind", l.behind)
 	l.reports = &dispatcher.Leader{Store: l, ClusterID: clusterID, Clock: w.clock}
 	for _, t := range []leader.Task{
-		&controllers.Services{Store: l, ClusterID: clusterID, Clock: w.clock}, &controllers.Scheduler{Store: l, ClusterID: clusterID, Clock: w.clock},
+		&controllers.Services{Store: l, ClusterID: clusterID, Clock: w.clock, Distrusts: w.distrusts},
+		&controllers.Scheduler{Store: l, ClusterID: clusterID, Clock: w.clock},
+		controllers.FutureTimes{Store: l, Clock: w.clock, Distrusts: w.distrusts},
 		&controllers.Networks{Store: l, ClusterID: clusterID}, l.reports,
 	} {
 		l.tasks = append(l.tasks, &job{task: t, all: true, seen: l.Root().Revision()})
@@ -42,7 +44,7 @@ func (w *world) elect() {
 	w.leader = l
 }
 
-func (w *world) clock() time.Time { return w.now }
+func (l *leadership) Log() store.Log { return l.store.Log() }
 
 // Root returns the state that the leader has applied.
 func (l *leadership) Root() store.ReadTx {

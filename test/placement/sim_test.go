@@ -13,9 +13,14 @@ import (
 
 const steps = 200 // events of one run, before everything recovers
 
-// TestPlacement makes random decisions. If a run fails, it looks for simpler decisions that also fail. Only a soak draws new seeds, so that
-// other runs fail because of a change, and not by chance.
 func TestPlacement(t *testing.T) {
+	explore(t, func(pick func(int) int) string { return run(t, steps, pick) })
+}
+
+// explore makes random decisions. If a run fails, it looks for simpler decisions that also fail. Only a soak draws new seeds, so that
+// other runs fail because of a change, and not by chance.
+func explore(t *testing.T, simulate func(pick func(n int) int) (failed string)) {
+	t.Helper()
 	if seed := flag.Lookup("rapid.seed").Value; testcluster.Soak(t) == 0 && seed.String() == "0" {
 		if err := seed.Set("1"); err != nil {
 			t.Fatal(err)
@@ -23,7 +28,7 @@ func TestPlacement(t *testing.T) {
 	}
 	for soak, began := testcluster.Soak(t), time.Now(); ; {
 		rapid.Check(t, func(rt *rapid.T) {
-			if failed := run(t, steps, func(n int) int { return rapid.IntRange(0, n-1).Draw(rt, "pick") }); failed != "" {
+			if failed := simulate(func(n int) int { return rapid.IntRange(0, n-1).Draw(rt, "pick") }); failed != "" {
 				rt.Fatal(failed)
 			}
 		})

@@ -26,6 +26,7 @@ type world struct {
 
 	store   *store.MemoryStore
 	now     time.Time
+	wall    wallClock
 	seen    store.ReadTx   // the state that was checked last
 	roots   []store.ReadTx // the last states, for a new leader that has not applied all of them
 	leader  *leadership
@@ -53,9 +54,14 @@ func (w *world) tracef(format string, args ...any) {
 // run simulates a cluster for a number of events, and then until it has recovered. It returns what failed, with the last
 // events and all tasks, or "".
 func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
+	return runWith(t, steps, pick, (*world).happen)
+}
+
+// runWith is run with another source of events.
+func runWith(t testing.TB, steps int, pick func(n int) int, happen func(*world)) (failed string) {
 	w := &world{pick: pick, now: storetest.Start(), past: newPast()}
 	w.specs = w.someServices()
-	w.store = storetest.NewLeader(t, "m", store.Options{ClusterID: clusterID, Clock: func() time.Time { return w.now }}).Auto(true).Store
+	w.store = storetest.NewLeader(t, "m", store.Options{ClusterID: clusterID, Clock: w.clock, Distrusts: w.distrusts}).Auto(true).Store
 	defer func() {
 		if p := recover(); p != nil {
 			f, ok := p.(failure)
@@ -94,8 +100,9 @@ func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
 		w.join()
 	}
 	for range steps {
-		w.happen()
+		happen(w)
 	}
+	w.correctClock()
 	w.recover()
 	return ""
 }
@@ -117,7 +124,7 @@ func (w *world) check() {
 	if now.Revision() == w.seen.Revision() {
 		return
 	}
-	for _, c := range slices.Concat(checks(), w.rules(), w.endpointRules()) {
+	for _, c := range w.checksInForce() {
 		if wrong := c.wrong(w.seen, now); wrong != "" {
 			w.fail("%s: %s", c.name, wrong)
 		}
@@ -169,6 +176,7 @@ func (w *world) pass(d time.Duration) {
 	for ; d > 0; d -= beat {
 		w.leader.watchWorkers()
 		w.now = w.now.Add(min(d, beat))
+		w.endProbation()
 		r := &holdfast.WorkersReport{}
 		for _, e := range w.engines {
 			if e.connected {
@@ -285,7 +293,9 @@ func (w *world) work(d time.Duration) (revisions uint64) {
 		w.report(&holdfast.WorkersReport{Tasks: late})
 		w.leader.work()
 		if w.store.Root().Revision() == before {
-			w.checkAtRest()
+			if !w.wall.hasStepped {
+				w.checkAtRest()
+			}
 			w.leader.behind = 0
 			w.pass(5 * time.Second)
 		} else {

@@ -162,8 +162,8 @@ func (t *truth) checkRevision(who string, r store.Revision) {
 		}
 		return
 	}
-	if n := len(t.revisions); n > 0 && seen.at.Before(t.revisions[n-1].at) {
-		t.fail("time does not run back", "revision %d has time %v, the one before %v",
+	if n := len(t.revisions); n > 0 && seen.at.Before(t.revisions[n-1].at) && !store.IsFuture(t.revisions[n-1].at, seen.at) {
+		t.fail("time does not run back by a little", "revision %d has time %v, the one before %v",
 			r.Revision, seen.at, t.revisions[n-1].at)
 	}
 	t.revisions = append(t.revisions, seen)

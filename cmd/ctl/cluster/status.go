@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/member"
 	"holdfast/internal/cli"
+	"holdfast/internal/clocktext"
 	"holdfast/internal/handbacktext"
 )
 
@@ -63,6 +64,8 @@ type memberStatus struct {
 	State      string `json:"state"`
 	StateHash  string `json:"stateHash"`
 	Format     uint32 `json:"format"`
+	// ClockProblem says why the manager does not trust its clock. It is empty if it does.
+	ClockProblem string `json:"clockProblem"`
 }
 
 func newStatus(env *command.Env) *cobra.Command {
@@ -95,6 +98,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 		return err
 	}
 	noteSwarm(env, r)
+	noteClocks(env, r.Members)
 	if r.ReplacingAuthority {
 		env.Notef("%s", rotationText(r.OutdatedNodes))
 	}
@@ -154,6 +158,14 @@ func noteSwarm(env *command.Env, r *holdfast.StatusResponse) {
 	}
 }
 
+func noteClocks(env *command.Env, members []*holdfast.Member) {
+	for _, m := range members {
+		if problem := clocktext.OfMember(m); problem != "" {
+			env.Notef("manager %s: %s", cli.Clean(m.Hostname), problem)
+		}
+	}
+}
+
 func followingText(f *holdfast.Following) string {
 	text := fmt.Sprintf("follows the Docker swarm %s, and has everything up to entry %d of its log", cli.Clean(f.Swarm), f.Index)
 	switch {
@@ -179,7 +191,10 @@ func toJSON(r *holdfast.StatusResponse) status {
 		s.Networks = append(s.Networks, networkUse{ID: n.ID, Name: n.Name, Used: n.Used, Total: n.Total})
 	}
 	for _, m := range r.Members {
-		s.Members = append(s.Members, memberStatus{JSON: member.ToJSON(m), MatchIndex: m.MatchIndex, State: m.State, StateHash: m.StateHash, Format: m.Format})
+		s.Members = append(s.Members, memberStatus{
+			JSON: member.ToJSON(m), MatchIndex: m.MatchIndex, State: m.State, StateHash: m.StateHash, Format: m.Format,
+			ClockProblem: clocktext.OfMember(m),
+		})
 	}
 	return s
 }

@@ -3,6 +3,9 @@ package identity
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
+	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -29,15 +32,22 @@ func (k *Keeper) KeepCertificate(ctx context.Context) error {
 	due := k.self.Keys.Valid().Renewal()
 	retry := backoff.ExponentialBackOff{InitialInterval: renewalRetry, MaxInterval: maxRenewalRetry, Multiplier: 2}
 	for {
-		seen := k.changedAt()
+		seen, clockChanged := k.changedAt(), k.Member.Clocks.Changed()
 		c := k.Member.Cluster()
 		wait := min(due.Sub(k.self.Clock()), renewalCheck)
 		renewed, err := k.updateCertificate(ctx, c, wait <= 0)
+		if wait <= 0 { // it matters only if nothing could be done yet
+			wait = renewalRetry
+		}
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
-			k.self.Logger.Debug("could not renew this manager's certificate", "expires", k.self.Keys.Valid().Until, "err", err)
+			level := slog.LevelDebug // usually there is only no leader
+			if _, refused := errors.AsType[x509.CertificateInvalidError](err); refused {
+				level = slog.LevelWarn
+			}
+			k.self.Logger.Log(ctx, level, "could not renew this manager's certificate", "expires", k.self.Keys.Valid().Until, "err", err)
 			wait = retry.NextBackOff()
 		case renewed:
 			due = k.self.Keys.Valid().Renewal()
@@ -46,12 +56,22 @@ func (k *Keeper) KeepCertificate(ctx context.Context) error {
 			continue
 		}
 		pause, cancel := context.WithTimeout(ctx, wait)
+		go cancelAt(pause, clockChanged, cancel)
 		failed := err != nil
 		err = k.Member.Node.WaitFor(pause, func() bool { return !failed && k.changedAt() != seen })
 		cancel()
 		if err != nil && pause.Err() == nil {
 			return err
 		}
+	}
+}
+
+// cancelAt calls cancel when a channel is closed before ctx ends.
+func cancelAt(ctx context.Context, closed <-chan struct{}, cancel context.CancelFunc) {
+	select {
+	case <-closed:
+		cancel()
+	case <-ctx.Done():
 	}
 }
 
@@ -74,8 +94,11 @@ func (k *Keeper) updateCertificate(ctx context.Context, c *api.Cluster, due bool
 	if err != nil {
 		return false, err
 	}
-	if !k.self.Clock().Before(k.self.Keys.Valid().Until) {
-		// The others refuse the certificate. So managers that were all off for long depend on nobody to find each other.
+	if k.Member.Clocks.Verdict().Difference != 0 { // the certificate only looks wrong, and a new one would be
+		return false, nil
+	}
+	if now, valid := k.self.Clock(), k.self.Keys.Valid(); !now.Before(valid.Until) || now.Before(valid.From) {
+		// The others refuse the certificate. So managers that were all off for long, or had a wrong clock, depend on nobody to find each other.
 		return k.signAnew(c, b.Key)
 	}
 	if isOfRetiredRoot(c, b) {

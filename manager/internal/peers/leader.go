@@ -24,14 +24,24 @@ import (
 // HandoverTimeout limits how long a leader tries to hand leadership over.
 const HandoverTimeout = 3 * time.Second
 
-// Lead runs the leader's tasks whenever this manager leads, until ctx ends. It asks for new ones in each term.
+// Lead runs the leader's tasks whenever this manager leads, until ctx ends. It asks for new ones in each term, and whenever the clock
+// has stepped or has lost or regained trust, because their timers are then out of date.
 func (m *Member) Lead(ctx context.Context, tasks func() []leader.Task) error {
 	for m.waitLeading(ctx, true) {
 		if m.Node.WaitFor(ctx, m.Loaded) != nil {
 			return nil
 		}
 		term, end := context.WithCancel(ctx)
+		m.checkClock()
+		clockChanged := m.Clocks.Changed()
 		var group sync.WaitGroup
+		group.Go(func() {
+			defer end()
+			select {
+			case <-clockChanged:
+			case <-term.Done():
+			}
+		})
 		group.Go(func() {
 			defer end()
 			m.waitLeading(term, false)

@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/version"
 	"holdfast/manager/backup"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/clocks"
 	"holdfast/manager/metrics"
 	"holdfast/manager/proxy"
 	"holdfast/manager/state"
@@ -74,6 +75,7 @@ type Member struct {
 	Transport *transport.Transport
 	Proxy     *proxy.Proxy // to the leader
 	Health    Health
+	Clocks    *clocks.Watch
 
 	moved  chan struct{} // has a value if the address has changed
 	hashes hashComparison
@@ -81,7 +83,7 @@ type Member struct {
 
 // Open loads the log in a state directory. The caller runs the node.
 func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) (*Member, error) {
-	m := &Member{Self: self, Health: newHealthServer(), moved: make(chan struct{}, 1)}
+	m := &Member{Self: self, Health: newHealthServer(), Clocks: clocks.NewWatch(self.Clock), moved: make(chan struct{}, 1)}
 	build := func(n *raft.Node, ident storage.Identity) (_ state.Machine, _ raft.Transport, err error) {
 		if ident.NodeID != m.NodeID {
 			return nil, nil, errkind.Field("--state-dir", "%s holds the log of node %s, but the ID of node %s",
@@ -90,7 +92,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 		m.ClusterID, m.RaftID, m.Transport = ident.ClusterID, ident.RaftID, m.newTransport(ident)
 		m.Store, err = store.New(store.Options{
 			ClusterID: ident.ClusterID, Proposer: n, Clock: m.Clock, NewID: id.NewSequence(m.Clock).New, NewTxnID: id.NewTransaction,
-			MaxPending: maxPending, Committed: counts.Committed, Full: counts.Counter(metrics.PendingWrites),
+			Distrusts: m.Clocks.Distrusts, MaxPending: maxPending, Committed: counts.Committed, Full: counts.Counter(metrics.PendingWrites),
 		})
 		return m.Store, m.Transport, err
 	}

@@ -16,6 +16,22 @@ func (m *Member) UpkeepOf(raftID uint64) *holdfast.Upkeep {
 	return h.Upkeep
 }
 
+// IssuerOf returns the key ID of the CA whose certificate the manager with a node uses, or "" if it has not reported that.
+func (m *Member) IssuerOf(nodeID string) string {
+	for _, p := range m.Store.Applied().Peers {
+		if p.NodeID == nodeID {
+			return m.UpkeepOf(p.RaftID).GetCertificateIssuer()
+		}
+	}
+	return ""
+}
+
+func (m *Member) upkeep() *holdfast.Upkeep {
+	u := m.Self.upkeep()
+	u.Clock, u.CertificateIssuer = m.ClockState(), m.Keys.IssuerKeyID()
+	return u
+}
+
 func (s *Self) upkeep() *holdfast.Upkeep {
 	valid := s.Keys.Valid()
 	u := &holdfast.Upkeep{CertificateFrom: store.Timestamp(valid.From), CertificateUntil: store.Timestamp(valid.Until)}

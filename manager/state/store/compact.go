@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"holdfast/errkind"
@@ -122,21 +121,19 @@ func (r Retention) exceeded(log changeLog) bool {
 // of 5%, so that a full log is not compacted after every write.
 func (s *MemoryStore) Excess(keep Retention, now time.Time) uint64 {
 	log := s.root.Load().log
-	old := func(e *logEntry, age time.Duration) bool { return keep.Age > 0 && now.Sub(e.time()) > age }
-	if len(log.entries) == 0 || !keep.exceeded(log) && !old(log.entries[0], keep.Age+keep.Age/20) {
+	ageOf := ages(log.entries, now)
+	old := func(i int, age time.Duration) bool { return keep.Age > 0 && ageOf(i) > age }
+	if len(log.entries) == 0 || !keep.exceeded(log) && !old(0, keep.Age+keep.Age/20) {
 		return 0
 	}
-	bytes := log.bytes
-	// Find the first entry to keep: those before it are too many, too large or too old.
-	i := slices.IndexFunc(log.entries, func(e *logEntry) bool {
-		left := int(log.entries[len(log.entries)-1].revision - e.revision + 1) //nolint:gosec // entries
-		few := keep.Revisions == 0 || left <= keep.Revisions || now.Sub(e.time()) < keep.Recent
-		stays := few && (keep.Bytes == 0 || bytes <= keep.Bytes) && !old(e, keep.Age)
-		bytes -= e.size
-		return stays
-	})
-	if i < 0 {
-		i = len(log.entries) // all entries are too old, or the last one is too large
+	// Find the first entry to keep: those before it are too many, too large or too old. All may be too old, or the last one too large.
+	i := 0
+	for bytes := log.bytes; i < len(log.entries); i++ {
+		few := keep.Revisions == 0 || len(log.entries)-i <= keep.Revisions || ageOf(i) < keep.Recent
+		if few && (keep.Bytes == 0 || bytes <= keep.Bytes) && !old(i, keep.Age) {
+			break
+		}
+		bytes -= log.entries[i].size
 	}
 	if i == 0 {
 		return 0

@@ -5,7 +5,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -161,12 +160,14 @@ func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
 	return slices.Sorted(maps.Keys(changed))
 }
 
-// RevisionAt returns the last revision that was committed by a time. Below the floor, it is the last one that changed a spec by then,
+// RevisionAt returns the last revision whose time is not after a time. Below the floor, it is the last one that changed a spec by then,
 // as far as versions of specs are kept.
 func (l Log) RevisionAt(at time.Time) (last uint64) {
 	entries := l.entries(0, l.revision)
-	if i := sort.Search(len(entries), func(i int) bool { return entries[i].time().After(at) }); i > 0 {
-		return entries[i-1].revision
+	for _, e := range slices.Backward(entries) { // the times are not sorted if a clock was wrong
+		if !e.time().After(at) {
+			return e.revision
+		}
 	}
 	if len(entries) == 0 && !l.root.at.After(at) {
 		return l.revision

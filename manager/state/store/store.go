@@ -16,6 +16,8 @@ type Options struct {
 	NewID     func() string    // IDs of objects: 25 base-36 characters
 	NewTxnID  func() []byte    // IDs of transactions: 16 random bytes
 	Wait      state.Wait       // state.Block if nil
+	// Distrusts reports whether a time that Clock has just returned may be wrong. Nothing expires by such a time. It may be nil.
+	Distrusts func(time.Time) bool
 	// Committed is called with the times that a committed write took. It may be nil.
 	Committed func(Stages)
 	// Full is called once for each write that arrives while too many are pending. It may be nil.
@@ -82,6 +84,8 @@ type MemoryStore struct {
 	head    *head         // nil while this member does not lead
 	writers uint64        // number of those that have had the lock
 	writer  atomic.Uint64 // see Writer
+	// distrusted is the revision of the last transaction that this leader has begun with a time that may be wrong.
+	distrusted atomic.Uint64
 
 	requests requestIndex // finds the records of the root's request table
 

@@ -74,6 +74,8 @@ type Tx struct {
 	dropped  int // objects that were created and removed again
 	request  state.Request
 	purged   map[objectKey]bool // removed objects whose earlier versions are to be forgotten
+
+	distrusted bool // now may be wrong
 }
 
 // undo is what was ahead of ROOT before a change.
@@ -94,8 +96,8 @@ func (tx *Tx) Revision() uint64 { return tx.base }
 
 func (tx *Tx) view() view { return view{txn: tx.txn, root: tx.root, over: tx.ahead.view()} }
 
-// Now returns the time of the transaction. It comes from the leader's clock, and is never before the time of an earlier
-// transaction.
+// Now returns the time of the transaction, which comes from the leader's clock. It is before the time of an earlier transaction only if a
+// clock was wrong by more than MaxSkew.
 func (tx *Tx) Now() time.Time { return tx.now }
 
 // Term returns the raft term in which this member leads and runs the transaction.

@@ -153,13 +153,11 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	if root.format < FormatSlots { // an older manager may have forwarded it, without its origin
 		req.Origin = holdfast.Origin_ORIGIN_UNKNOWN
 	}
-	now := s.opts.Clock().Round(0) // drop the monotonic time, which would hide a step back
-	if now.Before(h.at) {
-		now = h.at
-	}
+	now, distrusted := s.stamp(h)
 	tx := &Tx{
 		txn: root.db.Txn(false), root: root, ahead: &h.ahead,
 		base: h.revision, term: h.term, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
+		distrusted: distrusted,
 	}
 	defer func() {
 		if r.transaction == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"math"
 	"strings"
 	"time"
 
@@ -187,6 +188,9 @@ const (
 	defaultRemoved      = 30 * 24 * time.Hour
 )
 
+// forever is the longest time in seconds that fits into a time.Duration.
+const forever = uint64(math.MaxInt64 / time.Second)
+
 // versionLimits returns the limits in the cluster's spec, for the next entry.
 func (s *MemoryStore) versionLimits() *holdfast.VersionLimits {
 	limits := DefaultVersionLimits()
@@ -195,6 +199,9 @@ func (s *MemoryStore) versionLimits() *holdfast.VersionLimits {
 		limits.PerObject = cmp.Or(h.Versions, limits.PerObject)
 		limits.Bytes = cmp.Or(h.VersionBytes, limits.Bytes)
 		limits.RemovedSeconds = cmp.Or(uint64(h.Removed.GetSeconds()), limits.RemovedSeconds) //nolint:gosec // never negative
+	}
+	if s.distrusted.Load() > s.root.Load().revision { // the entry may have a wrong time, by which nothing must be forgotten
+		limits.RemovedSeconds = forever
 	}
 	return limits
 }

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/clocktext"
 	"holdfast/internal/handbacktext"
 )
 
@@ -61,7 +62,7 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 	if f := status.Following; f != nil {
 		m.Quorum = "This is the follower, which has no vote. The swarm's leader is " + cmp.Or(f.Leader, "not known") + "."
 	}
-	m.problems = append(m.problems, slices.Concat(migration(status), limits(status))...)
+	m.problems = append(m.problems, slices.Concat(migration(status), wrongClocks(status), limits(status))...)
 	return m, nil
 }
 
@@ -100,6 +101,16 @@ func migration(status *holdfast.StatusResponse) (all []problem) {
 	}
 	if names := status.UnfedEngines; len(names) > 0 {
 		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{handbacktext.Unfed(names)}})
+	}
+	return all
+}
+
+// wrongClocks returns a problem for each manager that does not trust its clock.
+func wrongClocks(status *holdfast.StatusResponse) (all []problem) {
+	for _, m := range status.Members {
+		if why := clocktext.OfMember(m); why != "" {
+			all = append(all, problem{state{warn, "wrong clock"}, link{Text: "Manager " + m.Hostname}, []string{why}})
+		}
 	}
 	return all
 }

@@ -3,6 +3,9 @@ package page
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
 )
@@ -21,5 +24,19 @@ func TestProblemsOfMigration(t *testing.T) {
 		if len(got) != 1 || !got[0].State.IsProblem() || !strings.Contains(got[0].Why[0], want) {
 			t.Errorf("the status %v has the problems %v, want one that says %q", status, got, want)
 		}
+	}
+}
+
+func TestProblemsOfClocks(t *testing.T) {
+	member := func(c *holdfast.ClockState, reachable bool) *holdfast.Member {
+		return &holdfast.Member{Reachable: reachable, Upkeep: &holdfast.Upkeep{Clock: c}}
+	}
+	behind := &holdfast.ClockState{Distrusted: true, Difference: types.DurationProto(-time.Hour)}
+	stepped := &holdfast.ClockState{Distrusted: true, Step: types.DurationProto(time.Hour)}
+	got := wrongClocks(&holdfast.StatusResponse{Members: []*holdfast.Member{
+		{Reachable: true}, member(&holdfast.ClockState{}, true), member(behind, false), member(behind, true), member(stepped, true),
+	}})
+	if len(got) != 2 || !strings.Contains(got[0].Why[0], "1h0m0s behind") || !strings.Contains(got[1].Why[0], "jumped ahead by 1h0m0s") {
+		t.Errorf("got %v", got)
 	}
 }

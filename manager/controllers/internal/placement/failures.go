@@ -48,7 +48,7 @@ func hasRun(t *api.Task) bool {
 
 // failureOf returns what a suspect task says against its node. s may be nil.
 func failureOf(s *api.Service, t *api.Task, now time.Time) failure {
-	ended, stopped := store.Time(cmp.Or(t.EndedAt, t.Status.Timestamp, t.Meta.CreatedAt)), now
+	ended, stopped := store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt, t.Meta.CreatedAt)), now
 	if at := cmp.Or(t.SlotState.GetStopRequestedAt(), t.EndedAt); at != nil {
 		stopped = store.Time(at)
 	}

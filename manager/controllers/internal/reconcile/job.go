@@ -157,7 +157,7 @@ func describeFailure(t *instance) string {
 // schedule begins a run if one is due. If several were due while there was no leader, it is one run.
 func (r *reconciler) schedule() {
 	s := &r.service
-	if s.Spec.Schedule == nil || s.Spec.Schedule.Suspended {
+	if s.Spec.Schedule == nil || s.Spec.Schedule.Suspended || r.ClockDistrusted {
 		return
 	}
 	r.wakeAt(store.Time(s.NextRun))

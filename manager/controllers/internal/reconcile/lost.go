@@ -83,6 +83,9 @@ func (r *reconciler) fateOnLostNode(incumbent, successor *instance) fate {
 func (r *reconciler) isLost(n *api.Node) bool { return isDrained(n) || r.downFor(n, r.lossDelay()) }
 
 func (r *reconciler) downFor(n *api.Node, d time.Duration) bool {
+	if d >= OrphanDelay && r.ClockDistrusted { // what follows such a long time cannot be undone
+		return false
+	}
 	return isDown(n) && r.passed(store.Time(n.Status.Since).Add(d))
 }
 

@@ -34,6 +34,8 @@ type Input struct {
 	Format       uint32 // of the cluster
 	Now          time.Time
 	LeaderSince  time.Time // before it, there may have been no leader to hear the engines
+	// ClockDistrusted is set if Now may be wrong. Then no task is given up, and no scheduled run begins.
+	ClockDistrusted bool
 }
 
 // Cluster is an immutable view of what lies outside of the service. Its nodes have Status.Since.

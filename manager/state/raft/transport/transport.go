@@ -247,8 +247,10 @@ type Heard struct {
 	Process uint64
 	Reads   uint32 // newest format that its build reads
 	Version string // of its build
-	Upkeep  *holdfast.Upkeep
 	At      time.Time
+
+	Upkeep   *holdfast.Upkeep
+	UpkeepAt time.Time // when that has arrived
 }
 
 func (h *heard) note(b *holdfast.Batch) {
@@ -257,12 +259,17 @@ func (h *heard) note(b *holdfast.Batch) {
 	if h.peers == nil {
 		h.peers = map[uint64]Heard{}
 	}
+	now, upkeepAt := time.Now(), h.peers[b.From].UpkeepAt
+	if b.Upkeep != nil {
+		upkeepAt = now
+	}
 	h.peers[b.From] = Heard{
 		Position: Position{
 			Revision: b.Revision, Hash: b.Hash, Checkpoint: b.Checkpoint, CheckpointHash: b.CheckpointHash,
 			Format: b.ClusterFormat,
 		},
-		Process: b.Process, Reads: b.Format, Version: b.Version, Upkeep: cmp.Or(b.Upkeep, h.peers[b.From].Upkeep), At: time.Now(),
+		Process: b.Process, Reads: b.Format, Version: b.Version, At: now,
+		Upkeep: cmp.Or(b.Upkeep, h.peers[b.From].Upkeep), UpkeepAt: upkeepAt,
 	}
 }
 

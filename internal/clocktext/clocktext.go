@@ -1,0 +1,47 @@
+// Package clocktext describes a wrong clock. A manager's log, ctl and the page use the same words.
+package clocktext
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api/holdfast"
+)
+
+// OfMember is Problem for a member of the cluster. What an unreachable one has reported last is no longer news.
+func OfMember(m *holdfast.Member) string {
+	if !m.Reachable {
+		return ""
+	}
+	return Problem(m.Upkeep.GetClock())
+}
+
+// Problem says why a manager does not trust its clock, or returns "" if it does. c may be nil.
+func Problem(c *holdfast.ClockState) string {
+	if !c.GetDistrusted() {
+		return ""
+	}
+	const meanwhile = "it forgets no history, orphans no task and runs no scheduled job"
+	if difference := seconds(c.Difference); difference != 0 {
+		return fmt.Sprintf("its clock is %v %s the other managers', so it does not lead; correct the clock",
+			difference.Abs(), direction(difference, "ahead of", "behind"))
+	}
+	step := seconds(c.Step)
+	return fmt.Sprintf("its clock has jumped %s by %v; until the clock has been steady for 10 minutes, %s",
+		direction(step, "ahead", "back"), step.Abs(), meanwhile)
+}
+
+// seconds rounds a duration, which may be nil.
+func seconds(d *types.Duration) time.Duration {
+	value, _ := types.DurationFromProto(d) // it is 0 for nil
+	return value.Round(time.Second)
+}
+
+func direction(d time.Duration, ahead, back string) string {
+	if d > 0 {
+		return ahead
+	}
+	return back
+}

@@ -1,0 +1,215 @@
+package controllers
+
+import (
+	"context"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
+	"holdfast/manager/leader"
+	"holdfast/manager/rules"
+	"holdfast/manager/state"
+	"holdfast/manager/state/store"
+)
+
+// FutureTimes corrects the times that a leader has stored while its clock was ahead. Timers count from these times, so they would hold
+// restarts and updates up until the clock has caught up. Each such timer starts again. It implements leader.Task.
+type FutureTimes struct {
+	Store interface {
+		Store
+		Log() store.Log
+	}
+	Clock func() time.Time
+	// Distrusts reports whether a time from Clock may be wrong. The stored times may then be the right ones, so only those of work in
+	// progress are replaced. It may be nil. Replace the task with a new one when its answer changes.
+	Distrusts func(time.Time) bool
+}
+
+// Name implements leader.Task.
+func (FutureTimes) Name() string { return "correct times in the future" }
+
+// Kinds implements leader.Task. The reconciler may derive a time from one that is not corrected yet, so changes are examined too.
+func (FutureTimes) Kinds() []holdfast.Kind {
+	return []holdfast.Kind{
+		holdfast.Kind_KIND_CLUSTER, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_RELEASE,
+	}
+}
+
+// Signal implements leader.Task.
+func (FutureTimes) Signal() <-chan struct{} { return nil }
+
+// Run implements leader.Task.
+func (f FutureTimes) Run(ctx context.Context, changes leader.Changes) (time.Duration, error) {
+	// All times become the same one, because the verdict on a task names its update by the time at which that began.
+	root, c := f.Store.Root(), correction{now: f.Clock().Round(0)}
+	c.cautious = f.Distrusts != nil && f.Distrusts(c.now)
+	var wrong []state.Object
+	examine := func(o state.Object) {
+		if o != nil && c.concerns(root, o) && (c.hasFutureMeta(o) || len(c.futureTimes(root, o)) > 0) {
+			wrong = append(wrong, o)
+		}
+	}
+	for _, change := range changes.Objects {
+		examine(change.New)
+	}
+	for _, kind := range f.Kinds() {
+		// There may be very many tasks. If the change log has no time in the future, none of them has got one recently.
+		if changes.All && (kind != holdfast.Kind_KIND_TASK || len(wrong) > 0 || store.IsFuture(f.Store.Log().Latest(), c.now)) {
+			for o := range store.TableOf(kind).After(root, "") {
+				examine(o)
+			}
+		}
+	}
+	return 0, writeInParts(ctx, f.Store, wrong, func(tx *store.Tx, part []state.Object) error {
+		for _, o := range part {
+			if err := c.apply(tx, store.TableOf(store.KindOf(o).Number), o.GetID()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// correction is one pass of FutureTimes.
+type correction struct {
+	now      time.Time
+	cautious bool
+}
+
+// futureTime is a field with a wrong time, and the time to put there.
+type futureTime struct {
+	field **types.Timestamp
+	right *types.Timestamp
+}
+
+func (c correction) apply(tx *store.Tx, table *store.AnyTable, id string) error {
+	o := table.Get(tx, id)
+	if o == nil {
+		return nil
+	}
+	o = table.Describe().Copy(o)
+	for _, wrong := range c.futureTimes(tx, o) {
+		*wrong.field = wrong.right
+	}
+	if _, err := table.Update(tx, o); err != nil || !c.hasFutureMeta(o) {
+		return err
+	}
+	return table.Backdate(tx, id)
+}
+
+// concerns reports whether an object may be corrected now.
+func (c correction) concerns(tx store.ReadTx, o state.Object) bool {
+	if !c.cautious {
+		return true
+	}
+	switch o := o.(type) {
+	case *api.Task:
+		if !task.Running(o) || !task.Wanted(o) {
+			return task.Wanted(o) || task.OnNode(o)
+		}
+		return progress.IsUnfinished(store.Services.Get(tx, o.ServiceID).GetUpdateStatus())
+	case *api.Service:
+		return progress.IsUnfinished(o.UpdateStatus)
+	case *api.Node:
+		return o.Status.State == api.NodeStatus_DOWN || o.Spec.Drain != nil
+	}
+	return false
+}
+
+// hasFutureMeta reports whether the time of an object's creation or of its spec is to be replaced. A cautious pass does that only for
+// tasks, since the other objects last, and people read their history.
+func (c correction) hasFutureMeta(o state.Object) bool {
+	m := o.GetMeta()
+	if _, isTask := o.(*api.Task); isTask {
+		return c.isFuture(m.CreatedAt)
+	}
+	return !c.cautious && (c.isFuture(m.CreatedAt) || c.isFuture(store.SpecAt(&m)))
+}
+
+func (c correction) isFuture(at *types.Timestamp) bool {
+	return at != nil && store.IsFuture(store.Time(at), c.now)
+}
+
+// futureTimes returns the wrong times in an object, apart from its meta. It does not change the object.
+func (c correction) futureTimes(tx store.ReadTx, o state.Object) (wrong []futureTime) {
+	for _, field := range eventTimes(o) {
+		if c.isFuture(*field) {
+			wrong = append(wrong, futureTime{field, store.Timestamp(c.now)})
+		}
+	}
+	switch o := o.(type) {
+	case *api.Service:
+		if o.NextRun == nil {
+			break
+		}
+		// The next run was perhaps computed a moment from now, by the clock of another leader.
+		if latest := rules.NextRun(&o.Spec, c.now.Add(store.MaxSkew)); latest != nil && o.NextRun.Compare(latest) > 0 {
+			wrong = append(wrong, futureTime{&o.NextRun, rules.NextRun(&o.Spec, c.now)})
+		}
+	case *api.Task:
+		if !c.isFuture(o.SlotState.GetNextStart()) {
+			break
+		}
+		// A task that fails before it is due passes the rest of its delay on, so a right time can be two delays ahead.
+		delay, longest := restartDelays(store.Services.Get(tx, o.ServiceID), o)
+		if c.isFuture(o.Meta.CreatedAt) || store.IsFuture(store.Time(o.SlotState.NextStart), c.now.Add(2*longest)) {
+			wrong = append(wrong, futureTime{&o.SlotState.NextStart, store.Timestamp(c.now.Add(delay))})
+		}
+	}
+	return wrong
+}
+
+// restartDelays returns the first and the longest pause before the restart of a task. s may be nil.
+func restartDelays(s *api.Service, t *api.Task) (first, longest time.Duration) {
+	first, err := types.DurationFromProto(t.Spec.Restart.GetDelay())
+	if err != nil { // it has none
+		first = kinds.DefaultRestartDelay
+	}
+	longest, _ = types.DurationFromProto(s.GetSpec().RestartMaxDelay) // 0 if it has none
+	return first, max(first, longest)
+}
+
+// eventTimes returns the fields of an object that say when something has happened, and from which a timer counts.
+func eventTimes(o state.Object) (fields []**types.Timestamp) {
+	switch o := o.(type) {
+	case *api.Cluster:
+		return append(fields, &o.NetworkKeysAt)
+	case *api.Node:
+		if fields = append(fields, &o.Status.Since); o.Spec.Drain != nil {
+			fields = append(fields, &o.Spec.Drain.Since)
+		}
+	case *api.Service:
+		return eventTimesOfService(o)
+	case *api.Task:
+		fields = append(fields, &o.AssignedAt, &o.RunningAt, &o.EndedAt)
+		if s := o.SlotState; s != nil {
+			if fields = append(fields, &s.StopRequestedAt); s.Verdict != nil {
+				fields = append(fields, &s.Verdict.Update, &s.Verdict.At)
+			}
+			for i := range s.Restarts {
+				fields = append(fields, &s.Restarts[i])
+			}
+		}
+	}
+	return fields
+}
+
+func eventTimesOfService(s *api.Service) (fields []**types.Timestamp) {
+	if u := s.UpdateStatus; u != nil {
+		if fields = append(fields, &u.StartedAt, &u.FirstStartedAt, &u.CompletedAt); u.Progress != nil {
+			fields = append(fields, &u.Progress.ReleasedAt)
+		}
+		if u.Canary != nil {
+			fields = append(fields, &u.Canary.HeldAt)
+		}
+	}
+	if s.JobStatus != nil {
+		fields = append(fields, &s.JobStatus.LastExecution)
+	}
+	return fields
+}

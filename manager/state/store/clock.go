@@ -1,0 +1,82 @@
+package store
+
+import (
+	"time"
+
+	"holdfast/errkind"
+)
+
+// MaxSkew is how far a stored time may be ahead of the leader's clock before it counts as wrong. Clocks that are synchronized differ by
+// far less.
+const MaxSkew = 5 * time.Second
+
+// IsFuture reports whether a stored time of a past event must have come from a wrong clock.
+func IsFuture(stored, now time.Time) bool { return stored.Sub(now) > MaxSkew }
+
+// stamp returns the time of the next transaction, and whether it may be wrong. A small difference between the clocks of two leaders does
+// not make the time go back. A large one does, so that one wrong time does not outlast the fault.
+func (s *MemoryStore) stamp(h *head) (now time.Time, distrusted bool) {
+	now = s.opts.Clock().Round(0) // drop the monotonic time, which would hide a step back
+	if distrusted = s.opts.Distrusts != nil && s.opts.Distrusts(now); distrusted {
+		s.distrusted.Store(h.revision + 1)
+	}
+	if now.Before(h.at) && !IsFuture(h.at, now) {
+		now = h.at
+	}
+	return now, distrusted
+}
+
+// ClockIsTrusted reports whether Now may be used for a decision that cannot be undone.
+func (tx *Tx) ClockIsTrusted() bool { return !tx.distrusted }
+
+// HasPassed reports whether a time has certainly passed. It is false while the leader's clock may be wrong.
+func (tx *Tx) HasPassed(at time.Time) bool { return !tx.distrusted && at.Before(tx.now) }
+
+// Backdate replaces the times in an object's meta that are in the future with the time of the transaction. It does nothing if the object
+// was created in the past, and its spec was last changed in the past.
+func (t *AnyTable) Backdate(tx *Tx, id string) error {
+	old := t.Get(tx, id)
+	if old == nil {
+		return errkind.New(errkind.NotFound, "not found").On(t.Noun(), id)
+	}
+	m := old.GetMeta()
+	created, changed := IsFuture(Time(m.CreatedAt), tx.now), IsFuture(Time(SpecAt(&m)), tx.now)
+	if !created && !changed {
+		return nil
+	}
+	m = tx.updatedMeta(t, m, false)
+	if created {
+		m.CreatedAt = tx.at
+	}
+	if changed {
+		m.SpecAt = nil // it is the same as updated_at
+	}
+	o := t.config.Kind.Copy(old)
+	o.SetMeta(m)
+	return t.store(tx, old, o)
+}
+
+// Latest returns the latest time of all revisions in the log. That is the time of the last one, unless a clock was wrong.
+func (l Log) Latest() time.Time {
+	latest := l.root.at
+	for _, e := range l.entries(0, l.revision) {
+		if at := e.time(); at.After(latest) {
+			latest = at
+		}
+	}
+	return latest
+}
+
+// ages returns a function for the age of each entry, which must be asked in the order of the entries. An entry with a time in the future
+// is as old as the next one with a possible time. Otherwise it would keep itself and all later entries from being compacted.
+func ages(entries []*logEntry, now time.Time) func(i int) time.Duration {
+	next := 0
+	return func(i int) time.Duration {
+		for next = max(next, i); next < len(entries); next++ {
+			if at := entries[next].time(); !IsFuture(at, now) {
+				return now.Sub(at)
+			}
+		}
+		return 0
+	}
+}
