@@ -53,14 +53,12 @@ func newEndpoint(name string, remote credentials.TransportCredentials, dial func
 		return nil, errkind.Field("certificate", "is required to call %s", name).
 			WithHint("make one on a manager: ctl cluster client-cert NAME")
 	}
-	conn, err := grpc.NewClient("passthrough:///"+name, append(connection.Options(creds, maxDialBackoff),
+	conn, err := connection.New("passthrough:///"+name, creds, maxDialBackoff,
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, name) }),
 		grpc.WithAuthority(authority),
-		grpc.WithNoProxy(),
-		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(), // the client retries itself, with a request ID
 		grpc.WithStatsHandler(sentTracker{}),
-	)...)
+	)
 	if err != nil {
 		return nil, errkind.Field("endpoints", "%q: %v", name, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
 
 	"holdfast/api"
 	"holdfast/ca"
@@ -126,7 +125,7 @@ func (m fixtureManager) callAs(t *testing.T, certificateFile string) error {
 	noError(t, err)
 	keys := ca.NewKeychain(m.cfg.clock)
 	noError(t, keys.Replace(bundle))
-	conn, err := grpc.NewClient(m.remote, connection.Options(keys.Client(), time.Minute)...)
+	conn, err := connection.New(m.remote, keys.Client(), time.Minute)
 	noError(t, err)
 	defer conn.Close()
 	_, err = api.NewControlClient(conn).ListServices(t.Context(), &api.ListServicesRequest{})

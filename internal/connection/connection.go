@@ -1,4 +1,6 @@
-// Package connection has the gRPC options that clients and managers use to connect to a manager.
+// Package connection creates all gRPC client connections: to managers, to manager engines and to the managers of a followed swarm.
+//
+//	conn, err := connection.New("192.0.2.10:2377", creds, time.Second)
 package connection
 
 import (
@@ -31,10 +33,19 @@ const (
 	minBackoff     = 50 * time.Millisecond
 )
 
-// Options returns the options of a connection with credentials. The pause between attempts to connect grows up
-// to maxBackoff, so this is also how long it may take to notice that a manager is back.
-func Options(creds credentials.TransportCredentials, maxBackoff time.Duration) []grpc.DialOption {
+// New returns a connection to a gRPC target, which is usually HOST:PORT. The pause between attempts to connect grows up
+// to maxBackoff, so this is also how long it may take to notice that a manager is back. Options in more override the defaults.
+func New(target string, creds credentials.TransportCredentials, maxBackoff time.Duration, more ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return grpc.NewClient(target, append(options(creds, maxBackoff), more...)...)
+}
+
+func options(creds credentials.TransportCredentials, maxBackoff time.Duration) []grpc.DialOption {
 	return []grpc.DialOption{
+		// HTTPS_PROXY is meant for the internet. Such a proxy usually cannot reach the cluster, or refuses its ports.
+		grpc.WithNoProxy(),
+		// Otherwise gRPC looks up a TXT record before it connects to a host name, and waits for the name server even if the name is in
+		// /etc/hosts.
+		grpc.WithDisableServiceConfig(),
 		grpc.WithTransportCredentials(creds),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New()), grpc.MaxCallRecvMsgSize(MaxReply)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
@@ -61,7 +72,7 @@ func Refuses(ctx context.Context, addr string) bool {
 // Call makes one call of a method, on a connection of its own.
 func Call[Reply any](ctx context.Context, addr string, creds credentials.TransportCredentials, method string, request any) (*Reply, error) {
 	reply := new(Reply)
-	conn, err := grpc.NewClient(addr, Options(creds, time.Second)...)
+	conn, err := New(addr, creds, time.Second)
 	if err != nil {
 		return reply, err
 	}

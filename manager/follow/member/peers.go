@@ -31,7 +31,7 @@ const (
 // every five minutes.
 func dial(addr string, creds credentials.TransportCredentials) (*grpc.ClientConn, error) {
 	never := keepalive.ClientParameters{Time: math.MaxInt64}
-	return grpc.NewClient(addr, append(connection.Options(creds, time.Second), grpc.WithKeepaliveParams(never))...)
+	return connection.New(addr, creds, time.Second, grpc.WithKeepaliveParams(never))
 }
 
 // conns keeps a connection to each manager. Its methods may be called from any goroutine.

@@ -29,7 +29,7 @@ type Manager func(as credentials.TransportCredentials, use func(grpc.ClientConnI
 // At returns the manager at an address.
 func At(addr string) Manager {
 	return func(as credentials.TransportCredentials, use func(grpc.ClientConnInterface) error) error {
-		conn, err := grpc.NewClient(addr, connection.Options(as, time.Second)...)
+		conn, err := connection.New(addr, as, time.Second)
 		if err != nil {
 			return err
 		}

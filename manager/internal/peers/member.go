@@ -61,7 +61,7 @@ func (s *Self) Hello(ctx context.Context, addr string) (*holdfast.HelloResponse,
 }
 
 func (s *Self) dial(addr string) (*grpc.ClientConn, error) {
-	return grpc.NewClient(addr, connection.Options(s.Keys.Client(), time.Second)...)
+	return connection.New(addr, s.Keys.Client(), time.Second)
 }
 
 // Member is a manager with its raft node and its store.

@@ -49,7 +49,7 @@ func survey(clusterID string, addrs []string) (serving []string, newest uint64) 
 // certificate. So it works with earlier releases, and after the authority was replaced. Nobody is trusted: a lie only makes a person
 // decide.
 func ask(ctx context.Context, clusterID, addr string) (serves bool, revision uint64) {
-	conn, err := grpc.NewClient(addr, connection.Options(ca.FirstContact(), time.Second)...)
+	conn, err := connection.New(addr, ca.FirstContact(), time.Second)
 	if err != nil {
 		return false, 0
 	}

@@ -39,7 +39,7 @@ type grpcLink struct{ *grpc.ClientConn }
 
 // dial returns the link to the engine of a node.
 func dial(keys *ca.Keychain, nodeID, addr string) (grpcLink, error) {
-	conn, err := grpc.NewClient(addr, connection.Options(onlyNode{ca.OfDocker(keys.Client()), nodeID}, time.Second)...)
+	conn, err := connection.New(addr, onlyNode{ca.OfDocker(keys.Client()), nodeID}, time.Second)
 	return grpcLink{conn}, err
 }
 

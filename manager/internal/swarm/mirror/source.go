@@ -107,8 +107,7 @@ func (e Engine) openWhileIn(dir string) (*Source, error) {
 // Open returns the engine as a source. Only root can open its control socket, so no certificate is checked there.
 func (e Engine) Open() (*Source, error) {
 	never := grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: math.MaxInt64}) // SwarmKit ends connections that ping
-	options := append(connection.Options(ca.OfDocker(ca.FirstContact()), time.Second), never)
-	conn, err := grpc.NewClient("unix:"+e.socket(), options...)
+	conn, err := connection.New("unix:"+e.socket(), ca.OfDocker(ca.FirstContact()), time.Second, never)
 	if err != nil {
 		return nil, err
 	}
