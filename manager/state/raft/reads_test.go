@@ -126,3 +126,24 @@ func TestReadSpansAnElection(t *testing.T) {
 	l.lead(3) // no tick passes
 	wantDone(t, read)
 }
+
+// A member that no longer leads must not forward a peer's request. It would keep the peer's ID as the sender, and the transport of
+// release 0.3.0 ends a stream that has such a message.
+func TestFollowerDoesNotForwardReadIndex(t *testing.T) {
+	l := newLab(t)
+	l.voters(3)
+	l.lead(1)
+	l.members[2].steps.ReadIndex()
+	l.members[2].turn()
+	asks := l.take(pb.MsgReadIndex)
+	if len(asks) != 1 {
+		t.Fatalf("member 3 sent %d requests", len(asks))
+	}
+	asks[0].To = new(uint64(2)) // as if member 3 still took member 2 for the leader
+	l.net = asks
+	l.deliverAll()
+	l.members[1].turn()
+	if forwarded := l.take(pb.MsgReadIndex); len(forwarded) > 0 {
+		t.Errorf("member 2 forwarded %v", forwarded)
+	}
+}

@@ -55,7 +55,8 @@ func (c *core) receive(m *pb.Message) error {
 		c.pendingSnapshot = m
 		return nil
 	case pb.MsgReadIndex:
-		if c.updateLeadership(); !c.canReadIndex() {
+		// A follower drops the request. raft would forward it with the peer as its sender, which the leader's transport does not accept.
+		if c.updateLeadership(); !c.leading || !c.canReadIndex() {
 			if c.leading && len(c.earlyReads) < maxEarlyReads { // otherwise the peer asks again later
 				c.earlyReads = append(c.earlyReads, m)
 			}

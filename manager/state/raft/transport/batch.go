@@ -2,6 +2,7 @@ package transport
 
 import (
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -78,6 +79,14 @@ func (i *incoming) Unmarshal(data []byte) error {
 		i.messages = append(i.messages, m)
 	}
 	return i.header.Unmarshal(header)
+}
+
+// dropForwarded removes the read index requests of other members, which followers of release 0.3.0 and earlier forward after a change of
+// leader. The member that made a request repeats it.
+func (i *incoming) dropForwarded() {
+	i.messages = slices.DeleteFunc(i.messages, func(m *pb.Message) bool {
+		return m.GetType() == pb.MsgReadIndex && m.GetFrom() != i.header.From
+	})
 }
 
 // check refuses messages that do not come from the sender of the batch, and snapshots, which have streams of their own.

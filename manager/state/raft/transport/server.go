@@ -70,6 +70,7 @@ func (s *Server) Messages(stream grpc.ClientStreamingServer[holdfast.Batch, hold
 			s.t.node.Fail(err)
 			return err
 		}
+		in.dropForwarded()
 		if err := in.check(); err != nil {
 			return err
 		}

@@ -423,3 +423,23 @@ func TestHello(t *testing.T) {
 		}
 	})
 }
+
+// A follower of release 0.3.0 forwards read index requests with the ID of the member that made them. They are dropped, and the stream
+// stays open.
+func TestForwardedReadIndexKeepsTheStream(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		a, b := w.endpoint(1, "a"), w.endpoint(2, "b").listen()
+		a.SetPeers(peers(a, b))
+		readIndex := func(from uint64) *pb.Message {
+			return &pb.Message{Type: pb.MsgReadIndex.Enum(), From: &from, To: new(uint64(2)), Index: &from, Entries: []*pb.Entry{{}}}
+		}
+		a.Send([]*pb.Message{readIndex(3), readIndex(1), message(1, 2, 5, 10)})
+		time.Sleep(time.Second)
+		a.Send([]*pb.Message{message(1, 2, 6, 10)})
+		time.Sleep(time.Second)
+		got, _, _ := b.node.look()
+		if _, unreachable, _ := a.node.look(); !slices.Equal(got, []string{"MsgReadIndex 1", "MsgApp 5", "MsgApp 6"}) || unreachable > 0 {
+			t.Errorf("received %v, and reported the peer as unreachable %d times", got, unreachable)
+		}
+	})
+}
