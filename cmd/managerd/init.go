@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -45,8 +44,11 @@ may just not be mounted.`,
 			if err != nil {
 				return err
 			}
+			if err := storeAdvertised(stateDir, advertise); err != nil {
+				return err
+			}
 			p.printf("Created cluster %s in %s. ", made.ClusterID, stateDir)
-			p.printNext(stateDir, advertise, addr, made.Tokens.Manager)
+			p.printNext(stateDir, addr, made.Tokens.Manager)
 			return nil
 		},
 	}
@@ -60,7 +62,7 @@ may just not be mounted.`,
 }
 
 // printNext says how to start the manager of a cluster that has only this one, and how others join it at addr.
-func (p *program) printNext(stateDir, advertise, addr, token string) {
+func (p *program) printNext(stateDir, addr, token string) {
 	p.printf(`To start its first manager:
 
 %s
@@ -73,37 +75,15 @@ Or, where the package is installed:
     echo %[3]s | managerd join %[2]s
     systemctl enable --now holdfast
     ctl node join-engine --manager
-`, startCommands(stateDir, advertise, defaultRemote), addr, token)
+`, startCommands(stateDir), addr, token)
 }
 
 // startCommands returns the lines that start the manager of a folder, by hand and as the package's service.
-func startCommands(stateDir, advertise, listen string) string {
-	flags := addressFlags(advertise)
-	if advertise == "" && listen != defaultRemote {
-		flags = " --listen-remote-api " + listen
-	}
-	byHand := fmt.Sprintf("    managerd --state-dir %s%s\n", shell.Quote(stateDir), flags)
+func startCommands(stateDir string) string {
+	byHand := fmt.Sprintf("    managerd --state-dir %s\n", shell.Quote(stateDir))
 	if stateDir != defaultStateDir {
 		return byHand
 	}
-	where := "where the package is installed"
-	if advertise != "" || flags != "" {
-		where += " and /etc/default/holdfast has these addresses"
-	}
-	return byHand + "\nOr, " + where + ", as a service that runs containers on this machine's Docker Engine:\n\n" +
+	return byHand + "\nOr, where the package is installed, as a service that runs containers on this machine's Docker Engine:\n\n" +
 		"    systemctl enable --now holdfast\n    ctl node join-engine --manager\n"
-}
-
-// addressFlags returns the flags with which a manager is reached at an address that was chosen by hand.
-func addressFlags(advertise string) string {
-	host, port, err := net.SplitHostPort(advertise)
-	switch ip := net.ParseIP(host); {
-	case err != nil: // none was chosen, or Init refuses it
-		return ""
-	case ip.IsLoopback():
-		return " --listen-remote-api " + advertise
-	case port != defaultRemote[1:]:
-		return " --advertise-remote-api " + advertise + " --listen-remote-api :" + port
-	}
-	return " --advertise-remote-api " + advertise
 }

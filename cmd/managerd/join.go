@@ -8,7 +8,8 @@ import (
 )
 
 const joinHelp = `Join a cluster with an empty --state-dir, and exit. Then start the manager with systemctl enable --now holdfast,
-or as managerd with the same --state-dir and addresses. It gets its vote once it runs and has caught up.
+or as managerd with the same --state-dir. It gets its vote once it runs and has caught up. Its addresses and its
+--hostname are stored in the state directory.
 
 The token, which ctl cluster token manager -q prints, is read from standard input or from --join-token-file, so that it is in no list
 of processes.`
@@ -33,10 +34,16 @@ func (p *program) joinCommand() *cobra.Command {
 				return errkind.Field("token", "is empty").WithHint("get it on a manager with: ctl cluster token manager -q")
 			}
 			p.started = true
+			if err := useStored(&cfg, cmd.Flags()); err != nil {
+				return err
+			}
 			if err := manager.Join(cmd.Context(), cfg); err != nil {
 				return err
 			}
-			p.printf("Joined the cluster at %s. To start this manager:\n\n%s", o.join, startCommands(o.stateDir, o.advertise, o.remote))
+			if err := storeConfig(cfg, cmd.Flags()); err != nil {
+				return err
+			}
+			p.printf("Joined the cluster at %s. To start this manager:\n\n%s%s", o.join, startCommands(o.stateDir), notStored(cmd.Flags()))
 			return nil
 		},
 	}

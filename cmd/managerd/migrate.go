@@ -33,6 +33,9 @@ func (p *program) migrateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := storeAdvertised(args[1], done.Addr); err != nil {
+				return err
+			}
 			p.printMigrated(args[0], args[1], o, done)
 			return nil
 		},
@@ -59,6 +62,6 @@ func (p *program) printMigrated(oldDir, newDir string, o manager.MigrateOptions,
 	p.printf("* Watches cannot resume from earlier revisions. The join tokens are new.\n")
 	p.printf("* Controllers are off, as before. To let the managers run services: ctl cluster update --controllers\n")
 	p.printf("\nThe cluster is now in %s. ", newDir)
-	p.printNext(newDir, m.Addr, m.Addr, "TOKEN")
+	p.printNext(newDir, m.Addr, "TOKEN")
 	p.printf("\nThis prints the token: ctl cluster token manager -q\n")
 }

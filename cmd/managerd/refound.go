@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/devdir"
 	"holdfast/internal/kinds"
+	"holdfast/internal/settings"
 	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/backup"
@@ -89,11 +90,14 @@ func (p *program) restoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := storeAdvertised(o.stateDir, o.advertise); err != nil {
+				return err
+			}
 			if o.Trial {
-				return p.printTrial(o.stateDir, o.advertise)
+				return p.printTrial(o.stateDir)
 			}
 			p.printf("\nRestored cluster %s in %s. ", kept.ClusterID, o.stateDir)
-			p.printNext(o.stateDir, o.advertise, addr, kept.Tokens.Manager)
+			p.printNext(o.stateDir, addr, kept.Tokens.Manager)
 			p.printf(`
 Docker Engines that know none of this manager's addresses have to join again:
 
@@ -129,6 +133,9 @@ func (p *program) forceCommand() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
+			if _, err := settings.Read(o.stateDir); err != nil { // before anything is changed
+				return err
+			}
 			kept, err := manager.ForceNewClusterWith(o.Refounding, o.stateDir, o.advertise, askUnlockKey, func(k manager.Kept) error {
 				p.printf("%s has %s.\n", o.stateDir, describe(k, time.Now()))
 				for _, other := range k.Others {
@@ -142,8 +149,11 @@ func (p *program) forceCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := storeAdvertised(o.stateDir, o.advertise); err != nil {
+				return err
+			}
 			p.printf("\nThis manager is now the only one of cluster %s. ", kept.ClusterID)
-			p.printNext(o.stateDir, o.advertise, "HOST:PORT", kept.Tokens.Manager)
+			p.printNext(o.stateDir, "HOST:PORT", kept.Tokens.Manager)
 			p.printf("\nThe old log is in %s/raft.old. It is the way back: keep it until all is well.\n", o.stateDir)
 			p.printLock(kept)
 			return nil
@@ -170,7 +180,7 @@ func (p *program) agree(k manager.Kept, question string, yes bool) error {
 	return nil
 }
 
-func (p *program) printTrial(stateDir, advertise string) error {
+func (p *program) printTrial(stateDir string) error {
 	socket, err := filepath.Abs(devdir.Socket(stateDir))
 	if err != nil {
 		return err
@@ -178,9 +188,9 @@ func (p *program) printTrial(stateDir, advertise string) error {
 	p.printf(`
 Restored a trial copy in %[1]s. It has a certificate authority of its own, so use ctl through its socket:
 
-    managerd --state-dir %[1]s%[2]s --listen-gossip none --listen-control-api %[3]s
-    ctl --socket %[3]s service ls
-`, shell.Quote(stateDir), addressFlags(advertise), shell.Quote("unix://"+socket))
+    managerd --state-dir %[1]s --listen-gossip none --listen-control-api %[2]s
+    ctl --socket %[2]s service ls
+`, shell.Quote(stateDir), shell.Quote("unix://"+socket))
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/settings"
 	"holdfast/internal/version"
 	"holdfast/manager"
 	"holdfast/manager/backup"
@@ -25,7 +26,7 @@ const (
 	defaultStateDir = "/var/lib/holdfast"
 	defaultRemote   = ":2377" // Docker Engines assume the port
 	defaultGossip   = ":7946" // Docker Engines know no other port
-	noGossip        = "none"
+	noGossip        = settings.NoGossip
 )
 
 // options are the flags of a manager.
@@ -51,6 +52,9 @@ or join one with managerd join, or with --join-addr and the token that ctl clust
 To try Holdfast, use managerd dev, which needs neither. Every flag can also be set with an environment
 variable: MANAGERD_STATE_DIR sets --state-dir.
 
+The addresses and the hostname that were given to the command that prepared the state directory, such as
+managerd init or managerd join, are stored in its file settings.json. A flag overrides them for one run.
+
 managerd prints one line to stdout once there is a leader and it has caught up. On SIGTERM or SIGINT it
 transfers leadership, finishes the calls in progress, and exits.`
 
@@ -72,6 +76,9 @@ func (p *program) serveCommand(use string) *cobra.Command {
 				return err
 			}
 			p.started = true
+			if err := useStored(&cfg, cmd.Flags()); err != nil {
+				return err
+			}
 			cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
 			return serve(cmd.Context(), cfg)
 		},

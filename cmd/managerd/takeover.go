@@ -13,9 +13,11 @@ import (
 
 	"filippo.io/age"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/settings"
 	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/backup"
@@ -40,12 +42,12 @@ const tookOver = `
 Holdfast leads the swarm, with ONE manager: while it is off, containers run on, and nothing can be changed or repaired. From now on, start
 it with the same command, or with:
 
-    managerd --state-dir %s %s
+    managerd --state-dir %s
 
-Where the package is installed, set %s in /etc/default/holdfast, end this process, and run:
+Where the package is installed, end this process and run:
 
     systemctl disable holdfast-follow; systemctl enable --now holdfast
-
+%s
 To add two more managers, run what this prints on two other machines:
 
     ctl cluster token manager
@@ -70,9 +72,11 @@ func (p *program) takeOverCommand() *cobra.Command {
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("listen-swarm-api") { // the address that a follower has had for the swarm
-				o.remote = o.swarmListen
+				o.remote, cmd.Flag(settings.Listen).Changed = o.swarmListen, true
 			}
-			o.advertise = cmp.Or(o.advertise, o.swarmAdvertise)
+			if o.advertise == "" && o.swarmAdvertise != "" {
+				o.advertise, cmd.Flag(settings.Advertise).Changed = o.swarmAdvertise, true
+			}
 			cfg, err := o.config(p.stderr)
 			if err != nil {
 				return err
@@ -81,13 +85,18 @@ func (p *program) takeOverCommand() *cobra.Command {
 			if err := manager.CheckMigrated(o.stateDir); err != nil {
 				return err
 			}
+			if err := useStored(&cfg, cmd.Flags()); err != nil {
+				return err
+			}
 			if !o.dryRun && manager.TookOver(o.stateDir) {
+				storeOnce(cfg, cmd.Flags()) // the command may have been interrupted before it stored them
 				return p.serveAgain(cmd.Context(), cfg)
 			}
 			if cfg.UnlockKey, err = p.takeOver(cmd.Context(), &o, cfg, args); err != nil || o.dryRun {
 				return err
 			}
-			cfg.Ready = func(r manager.Ready) { p.printf("%s%s\n", o.nextSteps(), r) }
+			storeOnce(cfg, cmd.Flags())
+			cfg.Ready = func(r manager.Ready) { p.printf(tookOver+"%s\n", shell.Quote(o.stateDir), notStored(cmd.Flags()), r) }
 			return serve(cmd.Context(), cfg)
 		},
 	}
@@ -113,13 +122,16 @@ func (p *program) serveAgain(ctx context.Context, cfg manager.Config) error {
 	return serve(ctx, cfg)
 }
 
-// nextSteps returns what to do after a takeover, with the addresses that the manager was given.
-func (o *takingOver) nextSteps() string {
-	flags, variables := "--listen-remote-api "+o.remote, "MANAGERD_LISTEN_REMOTE_API="+o.remote
-	if o.advertise != "" {
-		flags, variables = flags+" --advertise-remote-api "+o.advertise, variables+" and MANAGERD_ADVERTISE_REMOTE_API="+o.advertise
+// storeOnce stores the settings of a takeover, unless an earlier run has done that. It only logs an error, because the swarm has no other
+// manager by now.
+func storeOnce(cfg manager.Config, flags *pflag.FlagSet) {
+	stored, err := settings.Read(cfg.StateDir)
+	if err == nil && stored[settings.Listen] == "" && stored[settings.Advertise] == "" {
+		err = storeConfig(cfg, flags)
 	}
-	return fmt.Sprintf(tookOver, shell.Quote(o.stateDir), flags, variables)
+	if err != nil {
+		cfg.Logger.Error("this manager's addresses are not stored, so pass them as flags at each start", "err", err)
+	}
 }
 
 // addressAndName returns the address and the hostname of the new manager. The address has only a port if the swarm decides the host.

@@ -2,17 +2,10 @@ package listen
 
 import (
 	"errors"
-	"io/fs"
 	"net"
-	"os"
-	"path/filepath"
-	"strings"
 
-	"holdfast/internal/durable"
+	"holdfast/internal/settings"
 )
-
-// hostFile is in the state directory of a manager whose cluster is not on the network of the default route. It has the IP address.
-const hostFile = "advertised-host"
 
 // IsWildcard reports whether a host to listen on stands for every address of the machine.
 func IsWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
@@ -57,7 +50,7 @@ func RememberHost(stateDir, addr string) error {
 	if usual, _ := defaultHost(); err != nil || host == usual {
 		return err
 	}
-	return durable.WriteFile(filepath.Join(stateDir, hostFile), []byte(host+"\n"))
+	return settings.Update(stateDir, settings.Values{settings.DetectedHost: host})
 }
 
 // AdvertisedIn is Advertised for a manager with a state directory. It prefers the address that the manager has had, as long as the machine
@@ -67,11 +60,11 @@ func AdvertisedIn(stateDir, listen, join string) (string, error) {
 	if err != nil || !IsWildcard(host) {
 		return Advertised(listen)
 	}
-	data, err := os.ReadFile(filepath.Join(stateDir, hostFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	stored, err := settings.Read(stateDir)
+	if err != nil {
 		return "", err
 	}
-	if host = strings.TrimSpace(string(data)); host != "" && isOwn(host) {
+	if host = stored[settings.DetectedHost]; host != "" && isOwn(host) {
 		return net.JoinHostPort(host, port), nil
 	}
 	if join == "" {

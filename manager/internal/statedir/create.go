@@ -7,6 +7,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/durable"
+	"holdfast/internal/settings"
 	"holdfast/internal/shell"
 )
 
@@ -67,7 +68,7 @@ func (d *Dir) checkCreated(by ...Command) error {
 
 // clear removes what a command has written, and then its marker.
 func (d *Dir) clear() error {
-	if err := d.remove(nodeIDFile, certificateFile, keysFile, raftFolder); err != nil {
+	if err := d.remove(nodeIDFile, certificateFile, keysFile, raftFolder, settings.File); err != nil {
 		return err
 	}
 	return d.remove(Init.marker(), Restore.marker())

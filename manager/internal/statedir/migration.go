@@ -11,6 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/durable"
 	"holdfast/internal/format1"
+	"holdfast/internal/settings"
 	"holdfast/internal/shell"
 )
 
@@ -64,9 +65,10 @@ func migrationLeftovers(path string) (names []string, err error) {
 		return nil, errkind.New(errkind.Invalid, "cannot use %s as the new state directory: %v", path, err)
 	}
 	interrupted := isMigrating(path) && !format1.Holds(path)
+	files := []string{nodeIDFile, certificateFile, keysFile, settings.File}
 	for _, e := range entries {
 		name := e.Name()
-		written := name == raftFolder || slices.ContainsFunc([]string{nodeIDFile, certificateFile, keysFile}, func(file string) bool {
+		written := name == raftFolder || slices.ContainsFunc(files, func(file string) bool {
 			return strings.HasPrefix(strings.TrimPrefix(name, "."), file) // also its temporary files
 		})
 		switch {
