@@ -6,6 +6,7 @@ package connection
 import (
 	"context"
 	"errors"
+	"math"
 	"net"
 	"syscall"
 	"time"
@@ -22,6 +23,8 @@ import (
 const (
 	// MaxReply is the size limit of a reply in bytes.
 	MaxReply = 64 << 20
+	// MaxEngineList is the size limit of a list from a Docker Engine. SwarmKit's lists have no pages, so this is the most that it sends.
+	MaxEngineList = math.MaxInt32
 
 	// If a manager sends nothing for keepaliveTime, it is pinged. The connection is closed if
 	// it does not answer within keepaliveTimeout.

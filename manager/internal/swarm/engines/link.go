@@ -118,12 +118,12 @@ func (l grpcLink) cluster(ctx context.Context) (*api.Cluster, error) {
 func (l grpcLink) objects(ctx context.Context) ([]state.Object, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	c := api.NewControlClient(l)
-	nodes, errNodes := c.ListNodes(ctx, &api.ListNodesRequest{})
-	services, errServices := c.ListServices(ctx, &api.ListServicesRequest{})
-	networks, errNetworks := c.ListNetworks(ctx, &api.ListNetworksRequest{})
-	secrets, errSecrets := c.ListSecrets(ctx, &api.ListSecretsRequest{})
-	configs, errConfigs := c.ListConfigs(ctx, &api.ListConfigsRequest{})
+	c, large := api.NewControlClient(l), grpc.MaxCallRecvMsgSize(connection.MaxEngineList)
+	nodes, errNodes := c.ListNodes(ctx, &api.ListNodesRequest{}, large)
+	services, errServices := c.ListServices(ctx, &api.ListServicesRequest{}, large)
+	networks, errNetworks := c.ListNetworks(ctx, &api.ListNetworksRequest{}, large)
+	secrets, errSecrets := c.ListSecrets(ctx, &api.ListSecretsRequest{}, large)
+	configs, errConfigs := c.ListConfigs(ctx, &api.ListConfigsRequest{}, large)
 	return slices.Concat(
 		asObjects(nodes.GetNodes()), asObjects(services.GetServices()), asObjects(networks.GetNetworks()),
 		asObjects(secrets.GetSecrets()), asObjects(configs.GetConfigs()),

@@ -9,21 +9,22 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
+	"holdfast/internal/connection"
 	"holdfast/manager/follow/swarmdir"
 	"holdfast/manager/state/store"
 )
 
 // list returns what a manager's lists have, and the highest version in them. They lack the data of secrets and the cluster's keys.
 func list(ctx context.Context, conn grpc.ClientConnInterface) (s *api.StoreSnapshot, newest uint64, err error) {
-	c := api.NewControlClient(conn)
-	clusters, errClusters := c.ListClusters(ctx, &api.ListClustersRequest{})
-	nodes, errNodes := c.ListNodes(ctx, &api.ListNodesRequest{})
-	networks, errNetworks := c.ListNetworks(ctx, &api.ListNetworksRequest{})
-	services, errServices := c.ListServices(ctx, &api.ListServicesRequest{})
-	tasks, errTasks := c.ListTasks(ctx, &api.ListTasksRequest{})
-	secrets, errSecrets := c.ListSecrets(ctx, &api.ListSecretsRequest{})
-	configs, errConfigs := c.ListConfigs(ctx, &api.ListConfigsRequest{})
-	volumes, _ := c.ListVolumes(ctx, &api.ListVolumesRequest{}) // Engine 20.10 has none
+	c, large := api.NewControlClient(conn), grpc.MaxCallRecvMsgSize(connection.MaxEngineList)
+	clusters, errClusters := c.ListClusters(ctx, &api.ListClustersRequest{}, large)
+	nodes, errNodes := c.ListNodes(ctx, &api.ListNodesRequest{}, large)
+	networks, errNetworks := c.ListNetworks(ctx, &api.ListNetworksRequest{}, large)
+	services, errServices := c.ListServices(ctx, &api.ListServicesRequest{}, large)
+	tasks, errTasks := c.ListTasks(ctx, &api.ListTasksRequest{}, large)
+	secrets, errSecrets := c.ListSecrets(ctx, &api.ListSecretsRequest{}, large)
+	configs, errConfigs := c.ListConfigs(ctx, &api.ListConfigsRequest{}, large)
+	volumes, _ := c.ListVolumes(ctx, &api.ListVolumesRequest{}, large) // Engine 20.10 has none
 	s = &api.StoreSnapshot{
 		Clusters: clusters.GetClusters(), Nodes: nodes.GetNodes(), Networks: networks.GetNetworks(), Services: services.GetServices(),
 		Tasks: tasks.GetTasks(), Secrets: secrets.GetSecrets(), Configs: configs.GetConfigs(), Volumes: volumes.GetVolumes(),
