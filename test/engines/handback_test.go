@@ -12,10 +12,9 @@ import (
 	"holdfast/internal/prereq"
 )
 
-// serve starts the manager without take-over, as its service does.
+// serve starts the manager without take-over, as its service does. It listens at the address that take-over has stored.
 func (m *migration) serve() {
-	m.process = m.at.Start("--state-dir", m.stateDir, "--listen-remote-api", ":2378",
-		"--listen-control-api", "unix://"+filepath.Join(m.dir, "control"))
+	m.process = m.at.Start("--state-dir", m.stateDir, "--listen-control-api", "unix://"+filepath.Join(m.dir, "control"))
 }
 
 // offline returns a command of the guide that runs managerd on the manager's machine.

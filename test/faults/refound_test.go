@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/settings"
 	"holdfast/test/testcluster"
 )
 
@@ -150,6 +151,9 @@ func TestRestore(t *testing.T) {
 	}
 	if got := testcluster.Managerd(t, "", "restore", "--yes", "--state-dir", m.StateDir, "--passphrase-file", passphrase, file); got.Code == 0 || !strings.Contains(got.Err, "not empty") {
 		t.Errorf("it is restored over another: %+v", got)
+	}
+	if stored, err := settings.Read(m.StateDir); err != nil || stored[settings.Advertise] != m.Remote {
+		t.Errorf("the stored settings are %v, %v; want the address %s", stored, err, m.Remote)
 	}
 	m.Start()
 	checkGoesOn(t, c)
