@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"

@@ -38,7 +38,9 @@ const (
 
 // New returns a connection to a gRPC target, which is usually HOST:PORT. The pause between attempts to connect grows up
 // to maxBackoff, so this is also how long it may take to notice that a manager is back. Options in more override the defaults.
-func New(target string, creds credentials.TransportCredentials, maxBackoff time.Duration, more ...grpc.DialOption) (*grpc.ClientConn, error) {
+func New(
+	target string, creds credentials.TransportCredentials, maxBackoff time.Duration, more ...grpc.DialOption,
+) (*grpc.ClientConn, error) {
 	return grpc.NewClient(target, append(options(creds, maxBackoff), more...)...)
 }
 

@@ -33,7 +33,8 @@ func TestListAboveTheUsualReplyLimit(t *testing.T) {
 	}
 	go server.Serve(l) //nolint:errcheck // the calls fail if it does
 	defer server.Stop()
-	conn, err := connection.New(l.Addr().String(), insecure.NewCredentials(), time.Second, grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
+	conn, err := connection.New(l.Addr().String(), insecure.NewCredentials(), time.Second,
+		grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
 	if err != nil {
 		t.Fatal(err)
 	}
