@@ -84,7 +84,7 @@ func Load(environ []string, lookup func(name string) (string, bool)) (*Config, e
 	if errors.Is(err, os.ErrNotExist) {
 		return c, nil
 	}
-	if err == nil {
+	if err == nil && strings.TrimSpace(text) != "" { // docker accepts an empty file
 		err = json.Unmarshal([]byte(text), c)
 	}
 	if err != nil {
@@ -124,7 +124,11 @@ func (c *Config) find(ctx context.Context, server string) (credentials, error) {
 	e, given := entryFor(c.given, server)
 	source := authVariable
 	if !given {
-		if helper := cmp.Or(c.Helpers[server], c.Store); helper != "" {
+		helper, named := c.Helpers[server] // as in docker, an empty name selects the file instead of credsStore
+		if !named {
+			helper = c.Store
+		}
+		if helper != "" {
 			return c.ask(ctx, helper, server)
 		}
 		e, _ = entryFor(c.Auths, server)

@@ -118,3 +118,31 @@ func TestAuthConfigVariable(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestEmptySettings(t *testing.T) {
+	for _, c := range []struct {
+		name, config string
+		found        bool
+	}{
+		{"an empty file", "", false},
+		{"only white space", " \r\n", false},
+		{
+			"an empty helper selects the file instead of credsStore",
+			`{"credsStore": "nowhere", "credHelpers": {"r.example": ""}, "auths": {"r.example": {"auth": "dTpw"}}}`, true,
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			if err := os.WriteFile(filepath.Join(dir, "config.json"), []byte(c.config), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			loaded, err := registry.Load(nil, lookup(map[string]string{"DOCKER_CONFIG": dir}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, found, err := loaded.Auth(t.Context(), "r.example/app"); err != nil || found != c.found {
+				t.Errorf("got %v, %v", found, err)
+			}
+		})
+	}
+}
