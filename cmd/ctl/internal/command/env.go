@@ -189,6 +189,9 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+	if err := checkSocketAccess(ctx, endpoints); err != nil {
+		return err
+	}
 	c, err := client.New(client.Options{Endpoints: endpoints, Certificate: certificate, OnWait: e.onWait(ctx, cmd), OnWrite: e.onWrite})
 	if err != nil {
 		return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
