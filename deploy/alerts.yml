@@ -31,6 +31,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The disk of manager {{ $labels.instance }} is almost full. The manager stops when it cannot write.
+      - alert: HoldfastBackupFailing
+        expr: holdfast_backup_failing == 1
+        labels: {severity: warning}
+        annotations:
+          summary: Manager {{ $labels.instance }} cannot make backups. Its log and ctl cluster status say why.
       - alert: HoldfastBackupTooOld
         expr: time() - holdfast_backup_timestamp_seconds > 2 * 86400
         for: 10m

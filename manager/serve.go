@@ -92,7 +92,7 @@ func (m *Manager) serve(s *services) (err error) {
 		StateDir: m.cfg.StateDir, Watches: s.watches.Open,
 	}
 	if m.cfg.Backups != nil {
-		sources.LastBackup = m.cfg.Backups.Last
+		sources.LastBackup, sources.BackupError = m.cfg.Backups.Last, m.cfg.Backups.Failure
 	}
 	m.metrics.Watch(sources)
 	receiver := func(l receive.Limits) *receive.Receiver {

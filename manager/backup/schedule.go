@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -39,6 +40,7 @@ type Schedule struct {
 
 	last    atomic.Int64 // see Last
 	outdate atomic.Int64 // see Outdate
+	failure atomic.Pointer[string]
 	wake    atomic.Pointer[chan struct{}]
 }
 
@@ -62,6 +64,7 @@ func (s *Schedule) Last() time.Time {
 }
 
 // Run makes a backup whenever the last one is older than s.Every, until ctx ends. It logs what fails, and tries again.
+// It checks the directory and the keys at once, even if no backup is due; see Failure.
 func (s *Schedule) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -69,11 +72,8 @@ func (s *Schedule) Run(ctx context.Context) error {
 	wake := make(chan struct{}, 1)
 	s.wake.Store(&wake)
 	for {
-		wait, err := s.next()
-		if err == nil && wait <= 0 {
-			err = s.save()
-			wait = 0
-		}
+		wait, err := s.attempt()
+		s.setFailure(err)
 		if err != nil {
 			s.Logger.Error("the backup failed, and is tried again", "dir", s.Dir, "last", s.Last(), "err", err)
 			wait = retry
@@ -85,6 +85,16 @@ func (s *Schedule) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// attempt makes a backup if one is due, and returns the time until the next attempt.
+func (s *Schedule) attempt() (time.Duration, error) {
+	unusable := s.check()
+	wait, err := s.next() // also after a failed check, so that Last knows the existing backups
+	if err = cmp.Or(unusable, err); err != nil || wait > 0 {
+		return wait, err
+	}
+	return 0, s.save()
 }
 
 // warn logs a warning every hour while there was no good backup for twice s.Every. It runs by itself, since a backup to a disk that

@@ -29,6 +29,7 @@ type view struct {
 	log     storage.Metrics
 	until   time.Time      // when this manager's certificate expires
 	backup  *time.Time     // when the last good backup was made; nil if this manager makes none
+	failing *bool          // whether backups fail; nil if this manager makes none
 	disk    *unix.Statfs_t // of the state folder; nil if the system does not say
 
 	streams, watchers     int64
@@ -124,6 +125,15 @@ func families() []family {
 				emit(float64(v.backup.Unix()))
 			}
 		}),
+		gauge("holdfast_backup_failing", "1 if the scheduled backups of this manager fail, else 0.", func(v *view, emit emit) {
+			switch {
+			case v.failing == nil:
+			case *v.failing:
+				emit(1)
+			default:
+				emit(0)
+			}
+		}),
 		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.", func(v *view, emit emit) { expiry(v.until, emit) }),
 		gauge("holdfast_authority_expiry_timestamp_seconds", "When the certificate of the cluster's authority expires.", func(v *view, emit emit) {
 			if v.cluster == nil {
@@ -211,6 +221,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	v.cluster = store.Clusters.Get(v.tx, c.from.ClusterID)
 	if c.from.LastBackup != nil {
 		v.backup = new(c.from.LastBackup())
+	}
+	if c.from.BackupError != nil {
+		v.failing = new(c.from.BackupError() != "")
 	}
 	v.streams, v.watchers = c.from.Watches()
 	v.wantedTasks, v.maxTasks = quota.Use(v.tx)

@@ -42,6 +42,7 @@ type Sources struct {
 	ClusterID   string
 	Certificate func() ca.Period // in which this manager's certificate is valid
 	LastBackup  func() time.Time // when this manager made its last good backup; nil if it makes none
+	BackupError func() string    // why its backups fail, or ""; nil if it makes none
 	Clock       func() time.Time
 }
 

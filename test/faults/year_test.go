@@ -207,7 +207,7 @@ func (y *year) expire() {
 	first, usual := all[0], all[0].Args
 	first.Args = append(first.Args, "--backup-dir", "/proc") // not even root can create a file there
 	first.Launch()
-	y.alerts("NoLeader", "CertificateExpires", "BackupTooOld")
+	y.alerts("NoLeader", "CertificateExpires", "BackupFailing", "BackupTooOld")
 	first.Stop()
 	first.Args = usual
 	for _, m := range all {

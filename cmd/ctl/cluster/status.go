@@ -63,6 +63,8 @@ type memberStatus struct {
 	State      string `json:"state"`
 	StateHash  string `json:"stateHash"`
 	Format     uint32 `json:"format"`
+
+	BackupError string `json:"backupError,omitempty"`
 }
 
 func newStatus(env *command.Env) *cobra.Command {
@@ -95,6 +97,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 		return err
 	}
 	noteSwarm(env, r)
+	noteBackups(env, r.Members)
 	if r.ReplacingAuthority {
 		env.Notef("%s", rotationText(r.OutdatedNodes))
 	}
@@ -154,6 +157,15 @@ func noteSwarm(env *command.Env, r *holdfast.StatusResponse) {
 	}
 }
 
+// noteBackups names the managers whose scheduled backups fail.
+func noteBackups(env *command.Env, members []*holdfast.Member) {
+	for _, m := range members {
+		if reason := m.Upkeep.GetBackupError(); reason != "" {
+			env.Notef("manager %s cannot make backups: %s", m.Hostname, reason)
+		}
+	}
+}
+
 func followingText(f *holdfast.Following) string {
 	text := fmt.Sprintf("follows the Docker swarm %s, and has everything up to entry %d of its log", cli.Clean(f.Swarm), f.Index)
 	switch {
@@ -179,7 +191,10 @@ func toJSON(r *holdfast.StatusResponse) status {
 		s.Networks = append(s.Networks, networkUse{ID: n.ID, Name: n.Name, Used: n.Used, Total: n.Total})
 	}
 	for _, m := range r.Members {
-		s.Members = append(s.Members, memberStatus{JSON: member.ToJSON(m), MatchIndex: m.MatchIndex, State: m.State, StateHash: m.StateHash, Format: m.Format})
+		s.Members = append(s.Members, memberStatus{
+			JSON: member.ToJSON(m), MatchIndex: m.MatchIndex, State: m.State, StateHash: m.StateHash, Format: m.Format,
+			BackupError: m.Upkeep.GetBackupError(),
+		})
 	}
 	return s
 }

@@ -23,6 +23,7 @@ func (s *Self) upkeep() *holdfast.Upkeep {
 		return u
 	}
 	u.BackupEvery = types.DurationProto(s.Backups.Every)
+	u.BackupError = s.Backups.Failure()
 	if last := s.Backups.Last(); !last.IsZero() {
 		u.LastBackup = store.Timestamp(last)
 	}

@@ -75,6 +75,7 @@ func TestBackups(t *testing.T) {
 		"unknown: not all managers have reported":             {without, {}},
 		"none yet: the log of a says why":                     {without, daily("a", 0)},
 		"up to date: made 30h ago by b":                       {daily("a", 0), daily("b", 30*time.Hour), daily("c", 99*time.Hour)},
+		"failing: b: disk full":                               {daily("a", time.Hour), {Hostname: "b", Upkeep: &holdfast.Upkeep{BackupError: "disk full"}}},
 		"overdue: made 3d ago by a":                           {daily("a", 72*time.Hour)},
 	} {
 		if row := backups(members, now); row.State.Word+": "+row.Text != want {

@@ -61,6 +61,9 @@ func backups(members []*holdfast.Member, now time.Time) upkeepRow {
 	const what = "Backups"
 	var newest *holdfast.Member
 	for _, m := range members {
+		if reason := m.Upkeep.GetBackupError(); reason != "" {
+			return upkeepRow{what, state{warn, "failing"}, m.Hostname + ": " + reason}
+		}
 		isNewer := newest == nil || timeOf(m.Upkeep.GetLastBackup()).After(timeOf(newest.Upkeep.LastBackup))
 		if m.Upkeep.GetBackupEvery() != nil && isNewer {
 			newest = m
