@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -52,7 +50,7 @@ To try Holdfast, use managerd dev, which needs neither. Every flag can also be s
 variable: MANAGERD_STATE_DIR sets --state-dir.
 
 managerd prints one line to stdout once there is a leader and it has caught up. On SIGTERM or SIGINT it
-transfers leadership, finishes the calls in progress, and exits.`
+transfers leadership, finishes the calls in progress, and exits. On SIGHUP it reopens --audit-log.`
 
 // serveCommand returns the command that runs a manager. It exists under two names, managerd and managerd run.
 func (p *program) serveCommand(use string) *cobra.Command {
@@ -96,7 +94,7 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.tokenFile, "join-token-file", "", "`FILE` with that token, or - for standard input")
 	f.StringVar(&o.replace, "replace", "", "`HOSTNAME` or node ID of a manager that is lost for good; it is removed when this one joins")
 	f.StringVar(&o.hostname, "hostname", "", "name to show for this manager (default: the machine's hostname)")
-	f.StringVar(&o.backupDir, "backup-dir", "", "folder for backups that this manager makes by itself; it is created if its parent exists")
+	f.StringVar(&o.backupDir, "backup-dir", "", "directory for scheduled backups, such as /var/backups/holdfast; it is created if its parent exists")
 	f.StringArrayVar(&o.backupKeys, "backup-key", nil, "public key of somebody who can decrypt them, from age-keygen; can be repeated")
 	f.DurationVar(&o.backupEvery, "backup-every", 24*time.Hour, "time between two of them")
 	f.IntVar(&o.backupKeep, "backup-keep", 14, "number of them to keep")
@@ -172,37 +170,11 @@ func (o *options) backups() (*backup.Schedule, error) {
 	case o.backupEvery <= 0 || o.backupKeep <= 0:
 		return nil, errkind.Field("--backup-every", "and --backup-keep must be above 0")
 	}
-	if err := prepareBackupDir(o.backupDir); err != nil {
-		return nil, errkind.Field("--backup-dir", "%v", err).WithHint("check that its disk is mounted, and that managerd may write there")
-	}
 	return &backup.Schedule{Dir: o.backupDir, To: to, Every: o.backupEvery, Keep: o.backupKeep}, nil
 }
 
-// prepareBackupDir creates the folder, but not its parent: that may be a disk which is not mounted.
-func prepareBackupDir(dir string) error {
-	if err := os.Mkdir(dir, 0o700); !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	_, err := os.ReadDir(dir)
-	return err
-}
-
-// openAuditLog opens the audit log, or returns nil if there is none. It is closed when the process ends.
-func openAuditLog(path string, stderr io.Writer) (io.Writer, error) {
-	switch path {
-	case "":
-		return nil, nil
-	case "stderr":
-		return stderr, nil
-	}
-	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, errkind.Field("--audit-log", "%v", err)
-	}
-	return f, nil
-}
-
 func serve(ctx context.Context, cfg manager.Config) (err error) {
+	defer reopenOnHangup(cfg)()
 	ownLogs(cfg.Logger)
 	build := version.Read()
 	cfg.Logger.Info("managerd starts", "version", build.Version, "go", build.GoVersion, "state", cfg.StateDir)

@@ -17,16 +17,3 @@ func TestReadToken(t *testing.T) {
 		}
 	}
 }
-
-func TestBackupDirIsCreatedOrRefused(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "file"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for name, works := range map[string]bool{".": true, "new": true, "unmounted/new": false, "file": false} {
-		err := prepareBackupDir(filepath.Join(dir, name))
-		if _, unreadable := os.ReadDir(filepath.Join(dir, name)); (err == nil) != works || (unreadable == nil) != works {
-			t.Errorf("%s: %v, %v", name, err, unreadable)
-		}
-	}
-}
