@@ -18,7 +18,11 @@ contents:
   - { src: root/usr/share/doc/holdfast, dst: /usr/share/doc/holdfast, type: tree }
   # It may hold a join token.
   - { src: root/usr/share/doc/holdfast/holdfast.env, dst: /etc/default/holdfast, type: config|noreplace, file_info: { mode: 0600 } }
+  - { src: package/logrotate, dst: /etc/logrotate.d/holdfast, type: config|noreplace, file_info: { mode: 0644 } }
+  - { src: package/needrestart.conf, dst: /etc/needrestart/conf.d/holdfast.conf, type: config|noreplace, file_info: { mode: 0644 } }
+  # dpkg and rpm remove a directory only if it is empty.
+  - { dst: /var/backups/holdfast, type: dir, file_info: { mode: 0700 } }
 scripts:
   postinstall: package/reload
   preremove: package/stop
-  postremove: package/reload
+  postremove: package/removed

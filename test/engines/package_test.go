@@ -26,7 +26,7 @@ func unpackDeb(t *testing.T) string {
 	const script = `[ -d "$1" ] || make -C ../.. dist DIST="$1" PLATFORMS=linux/"$3"
 		cd "$1"; sha256sum --check SHA256SUMS; ls *.rpm *.tar.gz; dpkg-deb --extract *.deb "$2"
 		dpkg-deb --info *.deb conffiles | grep -x /etc/default/holdfast
-		test ! -e "$2/var" # so that removing the package keeps the state`
+		test -d "$2/var/backups/holdfast"; test ! -e "$2/var/lib" # so that removing the package keeps the state`
 	if out, err := exec.CommandContext(t.Context(), "bash", "-ec", script, "bash", dist, root, runtime.GOARCH).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -103,7 +103,7 @@ func (y *year) add() *testcluster.Member {
 	m := y.Add()
 	y.metrics[m] = testcluster.ReservePort(y.t)
 	m.Args = append(y.args("managerd"), y.args("managerd --listen-metrics :9090", ":9090", y.metrics[m])...)
-	m.Args = append(m.Args, y.args("managerd --backup-dir /backup --backup-key age1…", "/backup", y.t.TempDir())...)
+	m.Args = append(m.Args, y.args("managerd --backup-dir /var/backups/holdfast --backup-key age1…", "/var/backups/holdfast", y.t.TempDir())...)
 	return m
 }
 
