@@ -1,0 +1,147 @@
+package install
+
+import (
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"filippo.io/age"
+
+	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
+)
+
+const mainPID = "systemctl show --property MainPID --value holdfast"
+
+// TestPackageUnderSystemd takes the .deb through its life on a machine with a real systemd. Each step builds on the one before.
+func TestPackageUnderSystemd(t *testing.T) {
+	if testcluster.Soak(t) == 0 {
+		prereq.Optional(t, "make soak runs it")
+	}
+	m := newMachine(t)
+	dist := filepath.Join(testcluster.Binaries(t), "dist")
+	shell(t, checkout(t), fmt.Sprintf(`[ -d '%[1]s' ] || make dist DIST='%[1]s' PLATFORMS=linux/%[2]s
+		cp '%[1]s'/*.deb '%[3]s/root/holdfast.deb'`, dist, runtime.GOARCH, m.root))
+	m.boot()
+	for _, step := range []struct {
+		name string
+		run  func(*machine)
+	}{
+		{"install and start", installAndStart},
+		{"ctl without sudo", ctlWithoutSudo},
+		{"reload", reload},
+		{"backups outside the sandbox", backupsOutsideSandbox},
+		{"a locked boot", lockedBoot},
+		{"upgrade", upgrade},
+		{"a manager of the earlier release", earlierManager},
+		{"purge", purge},
+	} {
+		t.Log(step.name)
+		step.run(m)
+	}
+}
+
+func installAndStart(m *machine) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.run(`dpkg --install /root/holdfast.deb; stat -c 'mode %a' /var/backups/holdfast; systemctl is-active holdfast || true`,
+		"mode 700\n", "inactive\n")
+	// Use the examples in the file as they are.
+	m.run(`sed -i -E 's/^#(MANAGERD_(BACKUP_DIR|AUDIT_LOG)=)/\1/' /etc/default/holdfast
+		printf '%s\n' MANAGERD_ADVERTISE_REMOTE_API=127.0.0.1:2377 MANAGERD_BACKUP_KEY=`+key.Recipient().String()+` >>/etc/default/holdfast
+		managerd init --advertise-remote-api 127.0.0.1:2377
+		systemctl enable --now holdfast; systemctl status holdfast; echo data | ctl config create first -`, "Serving at 127.0.0.1:2377")
+	m.await(`ls /var/backups/holdfast/holdfast-*.backup`)
+}
+
+func ctlWithoutSudo(m *machine) {
+	m.run(`HOME=/nonexistent setpriv --reuid nobody --regid nogroup --clear-groups ctl service ls 2>&1 || echo "exit code $?"`,
+		"permission denied", "sudo", "exit code 4\n")
+}
+
+// rotate rotates the audit log with the package's configuration, and waits until the manager has opened a new one.
+func rotate(m *machine) {
+	m.run(`logrotate --force /etc/logrotate.d/holdfast; test -s /var/log/holdfast/audit.log.1`)
+	m.await(`test -e /var/log/holdfast/audit.log`)
+}
+
+func reload(m *machine) {
+	pid := m.run(mainPID)
+	m.run(`mv /var/log/holdfast/audit.log /root; systemctl reload holdfast`)
+	m.await(`test -e /var/log/holdfast/audit.log`)
+	m.run(`echo data | ctl config create reloaded -; grep CreateConfig /var/log/holdfast/audit.log`)
+	rotate(m)
+	m.run(`echo data | ctl config create rotated -; grep CreateConfig /var/log/holdfast/audit.log`)
+	wantPID(m, pid)
+}
+
+func wantPID(m *machine, want string) {
+	m.t.Helper()
+	if got := m.run(mainPID); got != want {
+		m.t.Fatalf("the manager's PID changed from %q to %q", want, got)
+	}
+}
+
+func backupsOutsideSandbox(m *machine) {
+	m.run(`mkdir /backup; echo MANAGERD_BACKUP_DIR=/backup >>/etc/default/holdfast; systemctl restart holdfast`)
+	m.await(`ctl cluster status 2>&1 | grep 'cannot write to /backup: read-only file system'
+		journalctl --unit holdfast | grep 'cannot write to /backup'`)
+	m.run(`sed -i '$d' /etc/default/holdfast; systemctl restart holdfast`)
+}
+
+func lockedBoot(m *machine) {
+	m.run(`ctl cluster update --autolock >/dev/null; ctl cluster unlock-key -q >/root/unlock-key; systemctl stop holdfast`)
+	m.cutPower()
+	m.boot()
+	m.run(`systemctl status holdfast`, "active (running)", "ctl cluster unlock")
+	const unlock = `ctl cluster unlock </root/unlock-key`
+	m.run(unlock)
+	m.await(`systemctl status holdfast | grep 'Serving at'`)
+
+	// After the boot, a restart must wait for as long as the manager is locked, which is twice the limit of a boot here.
+	m.run(`timeout 20 systemctl restart holdfast || echo "exit code $?"; systemctl is-active holdfast || true`,
+		"exit code 124\n", "activating\n")
+	m.await(`test -S /run/holdfast/control.sock`)
+	rotate(m)
+	m.run(unlock + `; systemctl start holdfast; ctl cluster update --autolock=false`)
+}
+
+func upgrade(m *machine) {
+	pid := m.run(mainPID)
+	m.run(`cd /root; dpkg-deb --raw-extract holdfast.deb next; sed -i 's/^Version: .*/Version: 99.0.0/' next/DEBIAN/control
+		dpkg-deb -Znone --build next next.deb; dpkg --install next.deb; dpkg-query --show holdfast
+		needrestart -r a -l 2>&1`, "holdfast\t99.0.0", "deferred", "holdfast.service")
+	wantPID(m, pid)
+
+	// Without the override, needrestart does restart the manager.
+	m.run(`mv /etc/needrestart/conf.d/holdfast.conf /root; needrestart -r a -l; mv /root/holdfast.conf /etc/needrestart/conf.d`)
+	if m.run(mainPID) == pid {
+		m.t.Fatal("needrestart ignores the manager even without the override, so this test proves nothing")
+	}
+	m.run(`systemctl start holdfast; ctl config ls`, "first", "rotated")
+}
+
+// earlierManager checks that no SIGHUP is sent to a process that the unit of release 0.3.0 has started, because it would end.
+func earlierManager(m *machine) {
+	m.run(`mkdir /run/systemd/system/holdfast.service.d; cd /run/systemd/system/holdfast.service.d
+		printf '[Service]\nUnsetEnvironment=HOLDFAST_HANDLES_SIGHUP\n' >earlier.conf; systemctl daemon-reload; systemctl restart holdfast
+		rm earlier.conf; systemctl daemon-reload`)
+	pid := m.run(mainPID)
+	m.run(`echo data | ctl config create earlier -; logrotate --force /etc/logrotate.d/holdfast; systemctl reload holdfast || echo refused
+		echo data | ctl config create later -; test ! -e /var/log/holdfast/audit.log`, "refused\n")
+	wantPID(m, pid)
+}
+
+func purge(m *machine) {
+	const backups = `sha256sum /var/backups/holdfast/*.backup`
+	before := m.run(backups)
+	m.run(`dpkg --purge holdfast; systemctl is-active holdfast || true`,
+		"/var/backups/holdfast was kept", "/var/lib/holdfast was kept", "inactive\n")
+	m.run(`test -d /var/lib/holdfast/raft
+		for file in /usr/bin/managerd /etc/default/holdfast /etc/logrotate.d/holdfast /etc/needrestart/conf.d/holdfast.conf; do
+			test ! -e $file
+		done; `+backups, before)
+}
