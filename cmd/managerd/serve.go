@@ -94,7 +94,8 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.tokenFile, "join-token-file", "", "`FILE` with that token, or - for standard input")
 	f.StringVar(&o.replace, "replace", "", "`HOSTNAME` or node ID of a manager that is lost for good; it is removed when this one joins")
 	f.StringVar(&o.hostname, "hostname", "", "name to show for this manager (default: the machine's hostname)")
-	f.StringVar(&o.backupDir, "backup-dir", "", "directory for scheduled backups, such as /var/backups/holdfast; it is created if its parent exists")
+	f.StringVar(&o.backupDir, "backup-dir", "",
+		"directory for scheduled backups, such as /var/backups/holdfast; it is created if its parent exists")
 	f.StringArrayVar(&o.backupKeys, "backup-key", nil, "public key of somebody who can decrypt them, from age-keygen; can be repeated")
 	f.DurationVar(&o.backupEvery, "backup-every", 24*time.Hour, "time between two of them")
 	f.IntVar(&o.backupKeep, "backup-keep", 14, "number of them to keep")

@@ -62,6 +62,6 @@ func (u unit) start(ctx context.Context) (serving func(addr string)) {
 func systemState(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	out, _ := exec.CommandContext(ctx, "systemctl", "is-system-running").Output() //nolint:errcheck // it fails in every state but "running"
+	out, _ := exec.CommandContext(ctx, "systemctl", "is-system-running").Output() // it fails in every state but "running"
 	return strings.TrimSpace(string(out))
 }

@@ -20,8 +20,8 @@ func TestBackupFailureIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := testcluster.New(t, 1)
-	m := c.Add()
-	m.Args = append(c.JoinFlags(), "--backup-dir", filepath.Join(t.TempDir(), "unmounted", "backups"), "--backup-key", key.Recipient().String())
+	m, dir := c.Add(), filepath.Join(t.TempDir(), "unmounted", "backups")
+	m.Args = append(c.JoinFlags(), "--backup-dir", dir, "--backup-key", key.Recipient().String())
 	m.Start()
 	testcluster.Wait(t, "the failure in the status and in the log", func(context.Context) error {
 		const reason = "unmounted/backups: no such file or directory"

@@ -103,7 +103,8 @@ func (y *year) add() *testcluster.Member {
 	m := y.Add()
 	y.metrics[m] = testcluster.ReservePort(y.t)
 	m.Args = append(y.args("managerd"), y.args("managerd --listen-metrics :9090", ":9090", y.metrics[m])...)
-	m.Args = append(m.Args, y.args("managerd --backup-dir /var/backups/holdfast --backup-key age1…", "/var/backups/holdfast", y.t.TempDir())...)
+	const backups = "/var/backups/holdfast"
+	m.Args = append(m.Args, y.args("managerd --backup-dir "+backups+" --backup-key age1…", backups, y.t.TempDir())...)
 	return m
 }
 

@@ -69,13 +69,14 @@ func TestBackups(t *testing.T) {
 		}
 		return &holdfast.Member{Hostname: host, Upkeep: u}
 	}
+	failing := &holdfast.Member{Hostname: "b", Upkeep: &holdfast.Upkeep{BackupError: "disk full"}}
 	without := &holdfast.Member{Upkeep: &holdfast.Upkeep{}}
 	for want, members := range map[string][]*holdfast.Member{
 		"not scheduled: managerd --backup-dir schedules them": {without},
 		"unknown: not all managers have reported":             {without, {}},
 		"none yet: the log of a says why":                     {without, daily("a", 0)},
 		"up to date: made 30h ago by b":                       {daily("a", 0), daily("b", 30*time.Hour), daily("c", 99*time.Hour)},
-		"failing: b: disk full":                               {daily("a", time.Hour), {Hostname: "b", Upkeep: &holdfast.Upkeep{BackupError: "disk full"}}},
+		"failing: b: disk full":                               {daily("a", time.Hour), failing},
 		"overdue: made 3d ago by a":                           {daily("a", 72*time.Hour)},
 	} {
 		if row := backups(members, now); row.State.Word+": "+row.Text != want {
