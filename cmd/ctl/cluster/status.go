@@ -64,8 +64,10 @@ type memberStatus struct {
 	State      string `json:"state"`
 	StateHash  string `json:"stateHash"`
 	Format     uint32 `json:"format"`
-	// ClockProblem says why the manager does not trust its clock. It is empty if it does.
-	ClockProblem string `json:"clockProblem"`
+	// ClockProblem says why the manager does not trust its clock. It is left out if it does.
+	ClockProblem string `json:"clockProblem,omitempty"`
+
+	BackupError string `json:"backupError,omitempty"`
 }
 
 func newStatus(env *command.Env) *cobra.Command {
@@ -99,6 +101,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	}
 	noteSwarm(env, r)
 	noteClocks(env, r.Members)
+	noteBackups(env, r.Members)
 	if r.ReplacingAuthority {
 		env.Notef("%s", rotationText(r.OutdatedNodes))
 	}
@@ -166,6 +169,15 @@ func noteClocks(env *command.Env, members []*holdfast.Member) {
 	}
 }
 
+// noteBackups names the managers whose scheduled backups fail.
+func noteBackups(env *command.Env, members []*holdfast.Member) {
+	for _, m := range members {
+		if reason := m.Upkeep.GetBackupError(); reason != "" {
+			env.Notef("manager %s cannot make backups: %s", m.Hostname, reason)
+		}
+	}
+}
+
 func followingText(f *holdfast.Following) string {
 	text := fmt.Sprintf("follows the Docker swarm %s, and has everything up to entry %d of its log", cli.Clean(f.Swarm), f.Index)
 	switch {
@@ -194,6 +206,7 @@ func toJSON(r *holdfast.StatusResponse) status {
 		s.Members = append(s.Members, memberStatus{
 			JSON: member.ToJSON(m), MatchIndex: m.MatchIndex, State: m.State, StateHash: m.StateHash, Format: m.Format,
 			ClockProblem: clocktext.OfMember(m),
+			BackupError:  m.Upkeep.GetBackupError(),
 		})
 	}
 	return s

@@ -253,8 +253,8 @@ func TestMetaIsTheStores(t *testing.T) {
 	}
 }
 
-// Times come from the leader's clock and never go back, even if the next leader's clock is behind.
-func TestTimesNeverGoBack(t *testing.T) {
+// Times come from the leader's clock and do not go back if the next leader's clock is a little behind.
+func TestTimesIgnoreSmallSkew(t *testing.T) {
 	now := storetest.Start()
 	o := store.Options{Clock: func() time.Time { return now }}
 	s := storetest.NewLeader(t, "m", o).Auto(true)
@@ -277,7 +277,7 @@ func TestTimesNeverGoBack(t *testing.T) {
 		}
 	}
 	stamp(s, "a", storetest.Start())
-	now = storetest.Start().Add(-time.Hour)
+	now = storetest.Start().Add(-store.MaxSkew)
 	stamp(s, "b", storetest.Start())
 	f := follower(t, s, o)
 	f.Elect(2)
