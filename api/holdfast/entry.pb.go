@@ -203,7 +203,7 @@ type Transaction struct {
 	Caller string `protobuf:"bytes,7,opt,name=caller,proto3" json:"caller,omitempty"`
 	// Reason for the change, as given by the caller.
 	Message string `protobuf:"bytes,8,opt,name=message,proto3" json:"message,omitempty"`
-	// Time of the leader's clock, but never before the time of the previous transaction.
+	// Time of the leader's clock, which is before the time of the previous transaction only if a clock was wrong.
 	At      *types.Timestamp `protobuf:"bytes,9,opt,name=at,proto3" json:"at,omitempty"`
 	Changes []ObjectChange   `protobuf:"bytes,10,rep,name=changes,proto3" json:"changes"`
 	// The new format if this transaction raises the format of the cluster, else 0.

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -91,7 +94,13 @@ Holdfast is running with one manager on this machine. In another terminal, try:
 Press Ctrl-C to stop it. Its state is kept in %s; remove that folder to start over.
 `, r, export, shell.Quote(docker), stateDir)
 	}
-	return serve(cmd.Context(), cfg)
+	ctx := cmd.Context()
+	if !signal.Ignored(syscall.SIGHUP) { // unlike a service, a trial cluster ends with its terminal
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	return serve(ctx, cfg)
 }
 
 // free reports whether a server can listen on an address.

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"holdfast/manager/state/store"
 )
 
 // Names of the files that a schedule makes. Others in the folder stay.
@@ -134,12 +136,13 @@ func (s *Schedule) next() (time.Duration, error) {
 	return due.Sub(s.Clock()), nil
 }
 
-// files returns the names of the backups in the folder, the oldest first.
+// files returns the names of the backups in the folder, the oldest first. It leaves out those with a time in the future: a backup that was
+// made with a wrong clock must neither delay the next one, nor push the good ones out.
 func (s *Schedule) files() ([]string, error) {
 	entries, err := os.ReadDir(s.Dir)
 	var names []string
 	for _, e := range entries {
-		if _, err := time.Parse(filePrefix+fileTime+fileSuffix, e.Name()); err == nil {
+		if at, err := time.Parse(filePrefix+fileTime+fileSuffix, e.Name()); err == nil && !store.IsFuture(at, s.Clock()) {
 			names = append(names, e.Name())
 		}
 	}

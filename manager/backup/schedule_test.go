@@ -22,8 +22,12 @@ import (
 
 func TestSchedule(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "notes.backup"), nil, 0o600); err != nil {
-		t.Fatal(err)
+	// Neither of these files may count as a backup. The second one was made with a clock that was ahead.
+	const future = "holdfast-20990101T000000Z.backup"
+	for _, name := range []string{"notes.backup", future} {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -54,7 +58,7 @@ func TestSchedule(t *testing.T) {
 		}
 		want := func(when string, n int) {
 			t.Helper()
-			if files, err := filepath.Glob(filepath.Join(dir, "holdfast-*.backup")); err != nil || len(files) != n {
+			if files, err := filepath.Glob(filepath.Join(dir, "holdfast-2000*.backup")); err != nil || len(files) != n {
 				t.Errorf("%s there are %v, %v; want %d", when, files, err, n)
 			}
 		}
