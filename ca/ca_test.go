@@ -253,7 +253,8 @@ func TestRefusalIsReported(t *testing.T) {
 		default:
 		}
 	}
-	if _, err := call(t, server.Server(), keychain(t, issue(t, root, who, ca.Life(ahead, day)), root.Certificate, ahead).Client()); err == nil {
+	early := keychain(t, issue(t, root, who, ca.Life(ahead, day)), root.Certificate, ahead)
+	if _, err := call(t, server.Server(), early.Client()); err == nil {
 		t.Fatal("a certificate that is not valid yet was accepted")
 	}
 	if reason := <-reasons; !strings.Contains(reason.Error(), "not yet valid") {

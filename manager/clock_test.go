@@ -94,7 +94,8 @@ func TestOneWriteWithWrongClock(t *testing.T) {
 	if at := store.Time(later.Meta.CreatedAt); at.After(time.Now()) {
 		t.Errorf("a write after the correction has the time %v", at)
 	}
-	if _, err := holdfast.NewClusterClient(conn).Compact(t.Context(), &holdfast.CompactRequest{Revision: later.Meta.Version.Index - 1}); err != nil {
+	compact := &holdfast.CompactRequest{Revision: later.Meta.Version.Index - 1}
+	if _, err := holdfast.NewClusterClient(conn).Compact(t.Context(), compact); err != nil {
 		t.Fatal(err)
 	}
 	history, err := objects.History(t.Context(), &holdfast.HistoryRequest{Kind: holdfast.Kind_KIND_SERVICE, ID: removed.ID})

@@ -31,7 +31,9 @@ type updater[P any] func(ctx context.Context, spec P) (P, error)
 
 // checkSwarmKitClient stores each spec, and then sends it back as swarmctl does: without our fields and headers, and with a new label.
 // Together, the specs must set all fields of ours, so that a new field is not forgotten.
-func checkSwarmKitClient[T any, P specOf[T]](t *testing.T, name protoreflect.Name, annotations func(P) *api.Annotations, specs map[P]updater[P]) {
+func checkSwarmKitClient[T any, P specOf[T]](
+	t *testing.T, name protoreflect.Name, annotations func(P) *api.Annotations, specs map[P]updater[P],
+) {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()

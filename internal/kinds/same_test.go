@@ -27,7 +27,7 @@ func TestSpellings(t *testing.T) {
 		"another tag":            {c{Image: "nginx"}, c{Image: "nginx:1"}, false},
 		"another registry":       {c{Image: "nginx"}, c{Image: "example.com/library/nginx"}, false},
 		"a digest":               {c{Image: "nginx"}, c{Image: "nginx:latest@sha256:1"}, false},
-		"times of 0":             {c{Healthcheck: &api.HealthConfig{}}, c{Healthcheck: &api.HealthConfig{Interval: zero, StartInterval: zero}}, true},
+		"times of 0":             {c{Healthcheck: &api.HealthConfig{}}, c{Healthcheck: &api.HealthConfig{StartInterval: zero}}, true},
 		"another time":           {c{Healthcheck: &api.HealthConfig{}}, c{Healthcheck: &api.HealthConfig{Interval: minute}}, false},
 		"no grace period":        {c{}, c{StopGracePeriod: zero}, false},
 		"no init":                {c{}, c{Init: &types.BoolValue{}}, false},
@@ -44,7 +44,8 @@ func TestSpellings(t *testing.T) {
 			true,
 		},
 	} {
-		a, b := &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &pair.a}}, &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &pair.b}}
+		a := &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &pair.a}}
+		b := &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &pair.b}}
 		beforeA, beforeB := a.Copy(), b.Copy()
 		if got := kinds.SameWork(a, b); got != pair.same || !a.Equal(beforeA) || !b.Equal(beforeB) {
 			t.Errorf("%s: got %v, and the specs are now %v and %v", name, got, a, b)

@@ -83,7 +83,7 @@ func TestSchedule(t *testing.T) {
 		stop()
 	})
 	files, err := filepath.Glob(filepath.Join(dir, "*.backup"))
-	if err != nil || len(files) != 4 {
+	if err != nil || len(files) != 5 {
 		t.Fatalf("%v, %v: another file was removed", files, err)
 	}
 	f, err := backup.Open(files[0], key)

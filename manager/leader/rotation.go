@@ -26,8 +26,13 @@ const (
 type Rotation struct {
 	Store     Members
 	ClusterID string
-	// IssuerOf returns the key ID of the CA whose certificate a manager uses, or "" if that is not known. It may be nil.
-	IssuerOf func(nodeID string) string
+	Managers  Issuers // may be nil
+}
+
+// Issuers knows which certificates the managers use.
+type Issuers interface {
+	// IssuerOf returns the key ID of the CA whose certificate a manager uses, or "" if that is not known.
+	IssuerOf(nodeID string) string
 }
 
 // Name implements Task.
@@ -64,7 +69,7 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 	}
 	outdated := rules.Outdated(c, nodes)
 	if len(outdated) == 0 {
-		if r.IssuerOf != nil && len(rules.OnFormerCertificate(c, nodes, r.IssuerOf)) > 0 {
+		if r.Managers != nil && len(rules.OnFormerCertificate(c, nodes, r.Managers.IssuerOf)) > 0 {
 			return issuerPoll, nil
 		}
 		return 0, rules.FinishRotation(tx, c)

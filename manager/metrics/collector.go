@@ -116,8 +116,8 @@ func families() []family {
 		gauge("holdfast_watchers", "Number of watchers of clients.", one(func(v *view) float64 { return float64(v.watchers) })),
 		gauge("holdfast_writes_pending", "Number of writes that wait to be committed.", one(func(v *view) float64 { return float64(v.store.Pending) })),
 
-		gauge("holdfast_clock_error_seconds", "How far a distrusted clock is ahead of the majority's, or else has jumped ahead; 0 if it is trusted.",
-			one(clockError)),
+		gauge("holdfast_clock_error_seconds",
+			"How far a distrusted clock is ahead of the majority's, or else has jumped ahead; 0 if it is trusted.", one(clockError)),
 
 		gauge("holdfast_tasks_wanted", "Number of tasks that the services ask for, as the task limit counts them.",
 			one(func(v *view) float64 { return float64(v.wantedTasks) })),

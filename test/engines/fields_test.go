@@ -23,8 +23,8 @@ import (
 )
 
 // notInFullSpec matches the fields that the spec cannot have: the other cases of its oneofs, and what is refused together with the rest.
-var notInFullSpec = regexp.MustCompile(`^(global|replicated_job|global_job|replicated.replicas|schedule|networks|depends_on|node_loss.delay|` +
-	`rollback.(canary|promote_after)|endpoint.mode|task.(attachment|generic|networks.addresses|resources.limits.generic|` +
+var notInFullSpec = regexp.MustCompile(`^(global|replicated_job|global_job|replicated.replicas|schedule|networks|depends_on|` +
+	`node_loss.delay|rollback.(canary|promote_after)|endpoint.mode|task.(attachment|generic|networks.addresses|resources.limits.generic|` +
 	`container.(configs.runtime|privileges.credential_spec.(registry|config))))\b`)
 
 // completeSpec adds what testdata/spec.json lacks.

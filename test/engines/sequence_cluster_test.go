@@ -73,7 +73,9 @@ func (s *sequence) stepClocks() {
 	set(offset)
 	s.eventually(`ctl cluster status 2>&1`, `its clock`)
 	s.eventually(`docker service update --detach --force `+pulse, pulse)
-	s.planned = append(s.planned, place{hostName(managerHost), pulse}, place{hostName(changingHost), pulse}, place{hostName(workerHost), pulse})
+	for host := range spareHost {
+		s.planned = append(s.planned, place{hostName(host), pulse})
+	}
 	set("0s")
 }
 
@@ -172,7 +174,8 @@ func (s *sequence) restore() {
 func TestClockStepsUnderEngines(t *testing.T) {
 	onlyInSoak(t)
 	s := newSequence(t, 1)
-	for _, do := range []func(){s.takeOver, s.stepClocks, s.stepClocks, s.addManagers, s.addManagers, s.stepClocks, s.stepClocks, s.stepClocks} {
+	step, add := s.stepClocks, s.addManagers
+	for _, do := range []func(){s.takeOver, step, step, add, add, step, step, step} {
 		do()
 		s.check()
 	}

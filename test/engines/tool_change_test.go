@@ -24,17 +24,20 @@ var spellings = map[string][]string{
 	"environment": {`{B: 2, A: x=y, A_B: 1, A1: 2, EMPTY: ""}`, `[Z=1, A=2, MISSING]`},
 	"labels":      {`{a: 1, b: ""}`, `[b=1, a]`},
 	"ports": {
-		`["PORT1:80", "PORT0:443"]`, `["PORT0-PORT2:80-82/udp", "PORT3:53"]`, `["80"]`, `[{target: 80, mode: host}, {target: 22, published: PORT0}]`,
+		`["PORT1:80", "PORT0:443"]`, `["PORT0-PORT2:80-82/udp", "PORT3:53"]`, `["80"]`,
+		`[{target: 80, mode: host}, {target: 22, published: PORT0}]`,
 	},
 	"healthcheck": {
 		`{test: "true"}`, `{test: [CMD, /app], interval: 1s, timeout: 0s, retries: 2}`, `{disable: true}`, `{test: [NONE]}`,
 		`{test: "true", start_period: 5s, start_interval: 1s}`, `{interval: 5s}`,
 	},
 	"volumes": {
-		`["data:/data/", "/srv/b/:/b:ro", "/anonymous"]`, `["./here:/z", "data:/a:nocopy", "other:/b:ro"]`, `["/srv:/a:rshared", "/srv//x/../y:/b//c"]`,
+		`["data:/data/", "/srv/b/:/b:ro", "/anonymous"]`, `["./here:/z", "data:/a:nocopy", "other:/b:ro"]`,
+		`["/srv:/a:rshared", "/srv//x/../y:/b//c"]`,
 		`[{type: tmpfs, target: /shm, tmpfs: {size: 1000000}}, {type: tmpfs, target: /a}]`,
 		`["/srv:/a:cached", {type: bind, source: /srv, target: /b, consistency: delegated}]`,
-		`[{type: bind, source: /srv, target: /a, bind: {propagation: rprivate}}, {type: volume, source: shared, target: /b, volume: {nocopy: false}}]`,
+		`[{type: bind, source: /srv, target: /a, bind: {propagation: rprivate}}]`,
+		`[{type: volume, source: shared, target: /b, volume: {nocopy: false}}]`,
 	},
 	"networks":          {`[front, back]`, `{front: {aliases: [z, a]}, back: }`, `[default, proxy]`},
 	"secrets":           {`[second, first]`, `[{source: first, target: z, uid: "1", mode: 0400}, {source: first, target: a}]`},

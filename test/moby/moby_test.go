@@ -33,7 +33,8 @@ var deliberate = map[string]*regexp.Regexp{
 	"jobs and networks show before allocation": regexp.MustCompile(`^Service\.(JobStatus|Endpoint\.VirtualIPs).*theirs none$`),
 	"the handler invents names":                regexp.MustCompile(`^ServiceSpec\.Annotations\.Name: ours none, theirs "[a-z]+_[a-z]+"$`),
 	"networks are stored in the task's spec":   regexp.MustCompile(`^ServiceSpec\.Networks\..*ours none`),
-	"zeros that mean nothing are not stored":   regexp.MustCompile(`^ServiceSpec.*\.((Update|Rollback)\.Delay|Healthcheck\.\w+): ours none, theirs {}$`),
+	"zeros that mean nothing are not stored": regexp.MustCompile(
+		`^ServiceSpec.*\.((Update|Rollback)\.Delay|Healthcheck\.\w+): ours none, theirs {}$`),
 }
 
 // neverShown lists the fields of Docker's types that the conversion does not set.

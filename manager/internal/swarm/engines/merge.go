@@ -10,8 +10,8 @@ import (
 	"holdfast/manager/dockerapi/convert"
 )
 
-// An engine converts a spec to Docker's JSON and back, which loses or respells some of SwarmKit's fields. These functions take only what the
-// client has changed, as Holdfast's own Docker API does.
+// An engine converts a spec to Docker's JSON and back, which loses or respells some of SwarmKit's fields. These functions take only what
+// the client has changed, as Holdfast's own Docker API does.
 
 // apiVersion returns the version of Docker's API whose fields an engine passes on. An engine that does not say counts as 20.10.
 func apiVersion(engine string) convert.Version {

@@ -114,7 +114,8 @@ func TestEngineKeepsBindOptions(t *testing.T) {
 		"a writable mount": {&api.Mount{Source: "/a", Target: "/a"}, &api.Mount_BindOptions{Createmountpoint: true}},
 		"another mount":    {&api.Mount{Source: "/a", Target: "/b"}, nil},
 	} {
-		if got := must(mergeService(withMount(c.sent), stored, apiVersion("28.5.2"))).Task.GetContainer().Mounts[0]; !got.BindOptions.Equal(c.want) {
+		got := must(mergeService(withMount(c.sent), stored, apiVersion("28.5.2"))).Task.GetContainer().Mounts[0]
+		if !got.BindOptions.Equal(c.want) {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
