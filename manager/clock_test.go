@@ -1,11 +1,14 @@
 package manager_test
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"holdfast/api"
@@ -25,42 +28,57 @@ func (c *steppedClock) now() time.Time {
 
 func (c *steppedClock) set(offset time.Duration) { c.offset.Store(int64(offset)) }
 
-// leaderAndClocks returns the position of the leader in a group, and what the status says about clocks.
-func (g *group) leaderAndClocks() (leader int, problems string) {
-	status, err := holdfast.NewClusterClient(g.conn(0)).Status(g.t.Context(), &holdfast.StatusRequest{})
-	leader = -1
+// clockView is what the cluster's status says.
+type clockView struct {
+	leader    int // position in the group, or -1
+	reachable int
+	problems  string
+}
+
+func (g *group) viewClocks(through grpc.ClientConnInterface) clockView {
+	ctx, cancel := context.WithTimeout(g.t.Context(), 3*time.Second)
+	defer cancel()
+	status, _ := holdfast.NewClusterClient(through).Status(ctx, &holdfast.StatusRequest{}) // it fails during an election
+	v := clockView{leader: -1}
 	for _, m := range status.GetMembers() {
-		problems += clocktext.OfMember(m)
-		for i, r := range g.running {
-			if err == nil && m.Leader && m.NodeID == r.NodeID {
-				leader = i
-			}
+		if v.problems += clocktext.OfMember(m); m.Reachable {
+			v.reachable++
+		}
+		if m.Leader {
+			v.leader = slices.IndexFunc(g.running, func(r *manager.Running) bool { return r.NodeID == m.NodeID })
 		}
 	}
-	return leader, problems
+	return v
 }
 
 func TestLeaderWithWrongClockHandsOver(t *testing.T) {
-	g := newGroup(t)
-	var clocks [3]steppedClock
-	for i := range clocks {
-		g.stop(i)
-		g.configs[i] = manager.WithClock(g.configs[i], clocks[i].now)
-	}
-	g.start(0, 1, 2)
-	for offset, words := range map[time.Duration]string{2 * time.Hour: "ahead of", -20 * time.Minute: "behind"} {
-		var wrong int
-		eventually(t, func() bool {
-			var problems string
-			wrong, problems = g.leaderAndClocks()
-			return wrong >= 0 && problems == ""
+	// A manager whose clock is a year ahead takes all certificates for expired, so the others cannot reach it, and learn nothing of its clock.
+	for offset, words := range map[time.Duration]string{2 * time.Hour: "ahead of", -20 * time.Minute: "behind", 365 * 24 * time.Hour: ""} {
+		t.Run(offset.String(), func(t *testing.T) {
+			g := newGroup(t)
+			var clocks [3]steppedClock
+			for i := range clocks {
+				g.stop(i)
+				g.configs[i] = manager.WithClock(g.configs[i], clocks[i].now)
+			}
+			g.start(0, 1, 2)
+			var v clockView
+			conn := g.conn(0)
+			isWell := func() bool {
+				v = g.viewClocks(conn)
+				return v.leader >= 0 && v.reachable == 3 && v.problems == ""
+			}
+			eventually(t, isWell)
+			wrong := v.leader
+			conn = g.conn((wrong + 1) % 3)
+			clocks[wrong].set(offset)
+			eventually(t, func() bool {
+				v = g.viewClocks(conn)
+				return v.leader >= 0 && v.leader != wrong && strings.Contains(v.problems, words)
+			})
+			clocks[wrong].set(0)
+			eventually(t, isWell)
 		})
-		clocks[wrong].set(offset)
-		eventually(t, func() bool {
-			leader, problems := g.leaderAndClocks()
-			return leader >= 0 && leader != wrong && strings.Contains(problems, words)
-		})
-		clocks[wrong].set(0)
 	}
 }
 
@@ -116,31 +134,24 @@ func TestOneWriteWithWrongClock(t *testing.T) {
 	}
 }
 
-// A manager that starts with a right clock corrects what was stored with a wrong one, as after an upgrade.
+// Managers that start with right clocks correct what was stored with wrong ones, as after an upgrade.
 func TestTimesInTheFutureAreCorrected(t *testing.T) {
-	t.Parallel()
-	cfg := manager.Config{StateDir: t.TempDir()}
-	var created *api.Service
-	for _, offset := range []time.Duration{0, 2 * time.Hour, 0} {
-		m, err := manager.Start(t.Context(), manager.WithClock(cfg, func() time.Time { return time.Now().Add(offset) }))
-		if err != nil {
-			t.Fatal(err)
+	g := newGroup(t)
+	restart := func(offset time.Duration) api.ControlClient {
+		for i := range g.configs {
+			g.stop(i)
+			g.configs[i] = manager.WithClock(g.configs[i], func() time.Time { return time.Now().Add(offset) })
 		}
-		control := api.NewControlClient(dial(t, "unix://"+m.Control, insecure.NewCredentials()))
-		if offset != 0 {
-			r, err := control.CreateService(t.Context(), &api.CreateServiceRequest{Spec: serviceSpec("web")})
-			if err != nil {
-				t.Fatal(err)
-			}
-			created = r.Service
-		} else if created != nil {
-			eventually(t, func() bool {
-				r, err := control.GetService(t.Context(), &api.GetServiceRequest{ServiceID: created.ID})
-				return err == nil && store.Time(r.Service.Meta.CreatedAt).Before(time.Now()) && r.Service.Meta.Generation == 1
-			})
-		}
-		if err := m.Stop(); err != nil {
-			t.Fatal(err)
-		}
+		g.start(0, 1, 2)
+		return api.NewControlClient(g.conn(0))
 	}
+	created, err := restart(2*time.Hour).CreateService(t.Context(), &api.CreateServiceRequest{Spec: serviceSpec("web")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	control := restart(0)
+	eventually(t, func() bool {
+		r, err := control.GetService(t.Context(), &api.GetServiceRequest{ServiceID: created.Service.ID})
+		return err == nil && store.Time(r.Service.Meta.CreatedAt).Before(time.Now()) && r.Service.Meta.Generation == 1
+	})
 }

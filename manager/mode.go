@@ -141,7 +141,7 @@ func (s *services) leaderTasks() []leader.Task {
 		return []leader.Task{leader.Nodes{Raft: m.Node, Store: m.Store}}
 	}
 	if m.Clocks.Verdict().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
-		always = append(always, controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Distrusts: distrusts})
+		always = append(always, &controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Doubts: m.Clocks.Doubts})
 	}
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},

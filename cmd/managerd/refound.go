@@ -129,7 +129,7 @@ func (p *program) forceCommand() *cobra.Command {
 		Use:     "force-new-cluster",
 		Short:   "Go on with one manager, after a majority was lost",
 		Long:    forceHelp,
-		Example: "  systemctl stop holdfast\n  managerd force-new-cluster\n  systemctl start managerd",
+		Example: "  systemctl stop holdfast\n  managerd force-new-cluster\n  systemctl start holdfast",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true

@@ -25,32 +25,45 @@ type FutureTimes struct {
 		Log() store.Log
 	}
 	Clock func() time.Time
-	// Distrusts reports whether a time from Clock may be wrong. The stored times may then be the right ones, so only those of work in
-	// progress are replaced. It may be nil. Replace the task with a new one when its answer changes.
-	Distrusts func(time.Time) bool
+	// Doubts reports whether a time from Clock may be wrong. The stored times may then be the right ones, so only those of work in
+	// progress are replaced, and the others later. It may be nil.
+	Doubts func(time.Time) bool
+
+	postponed bool // some times were left for later
 }
 
+// doubtPoll is how often FutureTimes asks whether the clock is still in doubt, while it has postponed something.
+const doubtPoll = 5 * time.Second
+
 // Name implements leader.Task.
-func (FutureTimes) Name() string { return "correct times in the future" }
+func (*FutureTimes) Name() string { return "correct times in the future" }
 
 // Kinds implements leader.Task. The reconciler may derive a time from one that is not corrected yet, so changes are examined too.
-func (FutureTimes) Kinds() []holdfast.Kind {
+func (*FutureTimes) Kinds() []holdfast.Kind {
 	return []holdfast.Kind{
 		holdfast.Kind_KIND_CLUSTER, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_RELEASE,
 	}
 }
 
 // Signal implements leader.Task.
-func (FutureTimes) Signal() <-chan struct{} { return nil }
+func (*FutureTimes) Signal() <-chan struct{} { return nil }
 
 // Run implements leader.Task.
-func (f FutureTimes) Run(ctx context.Context, changes leader.Changes) (time.Duration, error) {
+func (f *FutureTimes) Run(ctx context.Context, changes leader.Changes) (time.Duration, error) {
 	// All times become the same one, because the verdict on a task names its update by the time at which that began.
 	root, c := f.Store.Root(), correction{now: f.Clock().Round(0)}
-	c.cautious = f.Distrusts != nil && f.Distrusts(c.now)
+	if c.cautious = f.Doubts != nil && f.Doubts(c.now); f.postponed && !c.cautious {
+		changes.All = true
+	}
+	mayHaveWrongTasks := f.postponed
+	f.postponed = f.postponed && c.cautious
 	var wrong []state.Object
 	examine := func(o state.Object) {
-		if o != nil && c.concerns(root, o) && (c.hasFutureMeta(o) || len(c.futureTimes(root, o)) > 0) {
+		if o == nil || !c.hasFutureMeta(o) && len(c.futureTimes(root, o)) == 0 {
+			return
+		}
+		mayHaveWrongTasks, f.postponed = true, c.cautious
+		if c.concerns(root, o) {
 			wrong = append(wrong, o)
 		}
 	}
@@ -59,13 +72,17 @@ func (f FutureTimes) Run(ctx context.Context, changes leader.Changes) (time.Dura
 	}
 	for _, kind := range f.Kinds() {
 		// There may be very many tasks. If the change log has no time in the future, none of them has got one recently.
-		if changes.All && (kind != holdfast.Kind_KIND_TASK || len(wrong) > 0 || store.IsFuture(f.Store.Log().Latest(), c.now)) {
+		if changes.All && (kind != holdfast.Kind_KIND_TASK || mayHaveWrongTasks || store.IsFuture(f.Store.Log().Latest(), c.now)) {
 			for o := range store.TableOf(kind).After(root, "") {
 				examine(o)
 			}
 		}
 	}
-	return 0, writeInParts(ctx, f.Store, wrong, func(tx *store.Tx, part []state.Object) error {
+	var again time.Duration
+	if f.postponed {
+		again = doubtPoll
+	}
+	return again, writeInParts(ctx, f.Store, wrong, func(tx *store.Tx, part []state.Object) error {
 		for _, o := range part {
 			if err := c.apply(tx, store.TableOf(store.KindOf(o).Number), o.GetID()); err != nil {
 				return err
@@ -96,7 +113,9 @@ func (c correction) apply(tx *store.Tx, table *store.AnyTable, id string) error 
 	for _, wrong := range c.futureTimes(tx, o) {
 		*wrong.field = wrong.right
 	}
-	if _, err := table.Update(tx, o); err != nil || !c.hasFutureMeta(o) {
+	// A cautious pass changes the meta only of tasks. The other objects last, and people read when they were created.
+	_, isTask := o.(*api.Task)
+	if _, err := table.Update(tx, o); err != nil || c.cautious && !isTask {
 		return err
 	}
 	return table.Backdate(tx, id)
@@ -121,14 +140,11 @@ func (c correction) concerns(tx store.ReadTx, o state.Object) bool {
 	return false
 }
 
-// hasFutureMeta reports whether the time of an object's creation or of its spec is to be replaced. A cautious pass does that only for
-// tasks, since the other objects last, and people read their history.
+// hasFutureMeta reports whether an object was created, or got its spec, in the future.
 func (c correction) hasFutureMeta(o state.Object) bool {
 	m := o.GetMeta()
-	if _, isTask := o.(*api.Task); isTask {
-		return c.isFuture(m.CreatedAt)
-	}
-	return !c.cautious && (c.isFuture(m.CreatedAt) || c.isFuture(store.SpecAt(&m)))
+	_, isTask := o.(*api.Task) // the time of its spec is not kept
+	return c.isFuture(m.CreatedAt) || !isTask && c.isFuture(store.SpecAt(&m))
 }
 
 func (c correction) isFuture(at *types.Timestamp) bool {

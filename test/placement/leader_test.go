@@ -36,7 +36,7 @@ func (w *world) elect() {
 	for _, t := range []leader.Task{
 		&controllers.Services{Store: l, ClusterID: clusterID, Clock: w.clock, Distrusts: w.distrusts},
 		&controllers.Scheduler{Store: l, ClusterID: clusterID, Clock: w.clock},
-		controllers.FutureTimes{Store: l, Clock: w.clock, Distrusts: w.distrusts},
+		&controllers.FutureTimes{Store: l, Clock: w.clock, Doubts: w.distrusts},
 		&controllers.Networks{Store: l, ClusterID: clusterID}, l.reports,
 	} {
 		l.tasks = append(l.tasks, &job{task: t, all: true, seen: l.Root().Revision()})

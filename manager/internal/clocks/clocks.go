@@ -39,6 +39,9 @@ type Verdict struct {
 	Step time.Duration
 	// Trusted is false if the clock differs from the majority's, or has stepped and no majority confirms it.
 	Trusted bool
+	// Confirmed is true if the clock is trusted, and a majority agrees with it or it has been watched for Probation. A machine that has
+	// just booted may not have set its clock yet.
+	Confirmed bool
 }
 
 // reading is a check, with both clocks at that moment.
@@ -55,6 +58,7 @@ func (r *reading) step(now time.Time) time.Duration {
 // Watch watches one manager's clock.
 type Watch struct {
 	clock func() time.Time
+	began time.Time // on the monotonic clock
 	last  atomic.Pointer[reading]
 
 	mu        sync.Mutex
@@ -64,7 +68,7 @@ type Watch struct {
 
 // NewWatch returns a watch that trusts the clock until it has a reason not to.
 func NewWatch(clock func() time.Time) *Watch {
-	w := &Watch{clock: clock, changed: make(chan struct{})}
+	w := &Watch{clock: clock, began: time.Now(), changed: make(chan struct{})}
 	w.last.Store(&reading{Verdict{Trusted: true}, clock().Round(0), time.Now()})
 	return w
 }
@@ -77,6 +81,9 @@ func (w *Watch) Distrusts(now time.Time) bool {
 	last := w.last.Load()
 	return !last.Trusted || last.step(now).Abs() > MaxDifference
 }
+
+// Doubts is like Distrusts, but is also true while the clock is not confirmed.
+func (w *Watch) Doubts(now time.Time) bool { return !w.Verdict().Confirmed || w.Distrusts(now) }
 
 // Unchecked returns the large step that the clock has made between the last check and a time that it has just shown, or 0.
 func (w *Watch) Unchecked(now time.Time) time.Duration {
@@ -112,7 +119,9 @@ func (w *Watch) Check(voters int, peers []Peer) (v Verdict, changed bool) {
 	}
 	// One wrong time server can step all clocks alike, so only a clock that has not stepped confirms another.
 	witnesses := len(slices.DeleteFunc(agreeing(peers, now), func(p Peer) bool { return p.Stepped }))
-	v.Trusted = v.Difference == 0 && (v.Step == 0 || witnesses > 0 && isMajority(1+witnesses))
+	isWitnessed := witnesses > 0 && isMajority(1+witnesses)
+	v.Trusted = v.Difference == 0 && (v.Step == 0 || isWitnessed)
+	v.Confirmed = v.Trusted && (isWitnessed || time.Since(w.began) >= Probation)
 	w.last.Store(&reading{v, now, time.Now()})
 	if changed = step.Abs() > smallStep || v.Trusted != last.Trusted || (v.Difference == 0) != (last.Difference == 0); changed {
 		close(w.changed)

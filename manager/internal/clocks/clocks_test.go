@@ -80,3 +80,18 @@ func TestTrustReturnsAfterTheLastStep(t *testing.T) {
 		}
 	})
 }
+
+func TestNewClockIsNotConfirmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		alone, witnessed := clocks.NewWatch(time.Now), clocks.NewWatch(time.Now)
+		alone.Check(1, nil)
+		witnessed.Check(3, []clocks.Peer{{RaftID: 1, Time: time.Now()}})
+		if !alone.Doubts(time.Now()) || alone.Distrusts(time.Now()) || witnessed.Doubts(time.Now()) {
+			t.Errorf("alone: %+v, with a witness: %+v", alone.Verdict(), witnessed.Verdict())
+		}
+		time.Sleep(clocks.Probation)
+		if _, changed := alone.Check(1, nil); changed || alone.Doubts(time.Now()) {
+			t.Errorf("later: %+v, changed: %v", alone.Verdict(), changed)
+		}
+	})
+}
