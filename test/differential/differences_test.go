@@ -9,7 +9,7 @@ import (
 	"holdfast/test/differential/world"
 )
 
-// difference is an intended difference from Swarm. docs/services.md says what each one means for users.
+// difference is an intended difference from Swarm. docs/differences.md says what each one means for users.
 type difference struct {
 	name string
 	// allows returns whether the difference can occur in a situation, and how far each aspect may then differ. Keep both narrow: what

@@ -9,11 +9,11 @@ import (
 )
 
 func TestDocsShowTheList(t *testing.T) {
-	page, err := os.ReadFile("../../docs/services.md")
+	page, err := os.ReadFile("../../docs/differences.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Differences from Swarm's orchestrator\n")
+	_, section, _ := strings.Cut(string(page), "\n## The orchestrator\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var shown, listed []string
 	for _, row := range regexp.MustCompile("(?m)^\\| `(.*?)`").FindAllStringSubmatch(section, -1) {
@@ -23,7 +23,7 @@ func TestDocsShowTheList(t *testing.T) {
 		listed = append(listed, d.name)
 	}
 	if !slices.Equal(shown, listed) {
-		t.Errorf("docs/services.md shows\n%q, but the list has\n%q", shown, listed)
+		t.Errorf("docs/differences.md shows\n%q, but the list has\n%q", shown, listed)
 	}
 }
 

@@ -43,11 +43,14 @@ func newYear(t *testing.T) *year {
 		Cluster: testcluster.Empty(t), t: t, dir: t.TempDir(),
 		used: map[string]bool{}, metrics: map[*testcluster.Member]string{}, written: map[string]string{},
 	}
-	page, err := os.ReadFile("../../docs/operations.md")
-	y.check(err)
-	for _, line := range regexp.MustCompile(`(?m)^((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
-		y.used[strings.TrimSpace(line[1])] = false
+	for _, name := range []string{"operations.md", "monitoring.md"} {
+		page, err := os.ReadFile("../../docs/" + name)
+		y.check(err)
+		for _, line := range regexp.MustCompile(`(?m)^((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
+			y.used[strings.TrimSpace(line[1])] = false
+		}
 	}
+	var err error
 	y.key, err = age.GenerateX25519Identity()
 	y.check(err)
 	y.check(os.WriteFile(filepath.Join(y.dir, "key.txt"), []byte(y.key.String()), 0o600))
@@ -65,7 +68,7 @@ func (y *year) check(err error) {
 func (y *year) args(command string, values ...string) []string {
 	y.t.Helper()
 	if _, ok := y.used[command]; !ok {
-		y.t.Fatalf("docs/operations.md does not have the command %s", command)
+		y.t.Fatalf("the manual does not have the command %s", command)
 	}
 	y.used[command] = true
 	values = append(values, "age1…", y.key.Recipient().String())

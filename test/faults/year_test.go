@@ -77,7 +77,7 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 	}
 	for command, used := range y.used {
 		if !used {
-			t.Errorf("this command of docs/operations.md was not run: %s", command)
+			t.Errorf("this command of the manual was not run: %s", command)
 		}
 	}
 }
