@@ -126,7 +126,7 @@ type JoinRequest struct {
 	Addr string `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
 	// Hostname of the machine, shown to operators.
 	Hostname string `protobuf:"bytes,1000,opt,name=hostname,proto3" json:"hostname,omitempty"`
-	// The cluster in the state folder of the node, if there is one.
+	// The cluster in the node's state directory, if there is one.
 	ClusterID string `protobuf:"bytes,1001,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// Hostname or node ID of a lost manager, which is removed to make room for this one.
 	Replaces         string `protobuf:"bytes,1002,opt,name=replaces,proto3" json:"replaces,omitempty"`

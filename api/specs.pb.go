@@ -1842,7 +1842,7 @@ type ClusterSpec struct {
 	HoldFormat bool `protobuf:"varint,1001,opt,name=hold_format,json=holdFormat,proto3" json:"hold_format,omitempty"`
 	// The managers create the tasks of services, and give them nodes. Otherwise a controller of your own must do that.
 	Controllers bool `protobuf:"varint,1002,opt,name=controllers,proto3" json:"controllers,omitempty"`
-	// A manager that joins with an empty state folder replaces the member that has its hostname and its address.
+	// A manager that joins with an empty state directory replaces the member that has its hostname and its address.
 	AutoReplace      bool   `protobuf:"varint,1003,opt,name=auto_replace,json=autoReplace,proto3" json:"auto_replace,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

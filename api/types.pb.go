@@ -1547,7 +1547,7 @@ func (m *NodeDescription) GetCSIInfo() []*NodeCSIInfo {
 	return nil
 }
 
-// NodeTLSInfo describes the certificate authority that a node trusts.
+// NodeTLSInfo describes the CA that a node trusts.
 type NodeTLSInfo struct {
 	TrustRoot           []byte `protobuf:"bytes,1,opt,name=trust_root,json=trustRoot,proto3" json:"trust_root,omitempty"`
 	CertIssuerSubject   []byte `protobuf:"bytes,2,opt,name=cert_issuer_subject,json=certIssuerSubject,proto3" json:"cert_issuer_subject,omitempty"`
@@ -3260,7 +3260,7 @@ func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) GetAlg() string {
 	return ""
 }
 
-// ExternalCA is a certificate authority outside the cluster.
+// ExternalCA is a CA outside the cluster.
 type ExternalCA struct {
 	Protocol         ExternalCA_CAProtocol `protobuf:"varint,1,opt,name=protocol,proto3,enum=docker.swarmkit.v1.ExternalCA_CAProtocol" json:"protocol,omitempty"`
 	URL              string                `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
@@ -3326,7 +3326,7 @@ func (m *ExternalCA) GetCACert() []byte {
 	return nil
 }
 
-// CAConfig configures the certificate authority of the cluster.
+// CAConfig configures the cluster's CA.
 type CAConfig struct {
 	NodeCertExpiry   *types.Duration `protobuf:"bytes,1,opt,name=node_cert_expiry,json=nodeCertExpiry,proto3" json:"node_cert_expiry,omitempty"`
 	ExternalCAs      []*ExternalCA   `protobuf:"bytes,2,rep,name=external_cas,json=externalCas,proto3" json:"external_cas,omitempty"`
@@ -3706,7 +3706,7 @@ func (m *HistoryConfig) GetRecent() *types.Duration {
 	return nil
 }
 
-// EncryptionConfig configures the encryption of the managers' state folders.
+// EncryptionConfig configures the encryption of the managers' state directories.
 type EncryptionConfig struct {
 	AutoLockManagers bool   `protobuf:"varint,1,opt,name=auto_lock_managers,json=autoLockManagers,proto3" json:"auto_lock_managers,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
@@ -3978,7 +3978,7 @@ func (m *JoinTokens) GetManager() string {
 	return ""
 }
 
-// RootCA is the certificate authority of the cluster.
+// RootCA is the cluster's CA.
 type RootCA struct {
 	CAKey              []byte        `protobuf:"bytes,1,opt,name=ca_key,json=caKey,proto3" json:"ca_key,omitempty"`
 	CACert             []byte        `protobuf:"bytes,2,opt,name=ca_cert,json=caCert,proto3" json:"ca_cert,omitempty"`

@@ -618,9 +618,9 @@ type StatusResponse struct {
 	Hash string `protobuf:"bytes,7,opt,name=hash,proto3" json:"hash,omitempty"`
 	// Format of the replicated data.
 	Format uint32 `protobuf:"varint,8,opt,name=format,proto3" json:"format,omitempty"`
-	// Whether the certificate authority is being replaced.
+	// Whether a CA rotation is in progress.
 	ReplacingAuthority bool `protobuf:"varint,9,opt,name=replacing_authority,json=replacingAuthority,proto3" json:"replacing_authority,omitempty"`
-	// The nodes that this waits for: they have no certificate of the next authority yet.
+	// The nodes that the CA rotation is waiting for, because they have no certificate from the new CA yet.
 	OutdatedNodes []string      `protobuf:"bytes,10,rep,name=outdated_nodes,json=outdatedNodes,proto3" json:"outdated_nodes,omitempty"`
 	Networks      []*NetworkUse `protobuf:"bytes,11,rep,name=networks,proto3" json:"networks,omitempty"`
 	// Set if the cluster follows a Docker swarm.

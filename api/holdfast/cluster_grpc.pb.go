@@ -55,8 +55,8 @@ type ClusterClient interface {
 	IssueCertificate(ctx context.Context, in *IssueCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateResponse, error)
 	// Unlock gives a manager that has started the key with which its state is encrypted. Only its control socket accepts it.
 	Unlock(ctx context.Context, in *UnlockRequest, opts ...grpc.CallOption) (*UnlockResponse, error)
-	// GetBackup sends the whole replicated state at one revision, with the data of secrets and the authority's key. Who receives it
-	// has to encrypt it. The parts, joined, are a backup in the format of the Go package manager/backup.
+	// GetBackup sends the whole replicated state at one revision, including secret data and the CA key. The caller
+	// must encrypt it. The parts, joined, are a backup in the format of the Go package manager/backup.
 	GetBackup(ctx context.Context, in *GetBackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupPart], error)
 }
 
@@ -190,8 +190,8 @@ type ClusterServer interface {
 	IssueCertificate(context.Context, *IssueCertificateRequest) (*IssueCertificateResponse, error)
 	// Unlock gives a manager that has started the key with which its state is encrypted. Only its control socket accepts it.
 	Unlock(context.Context, *UnlockRequest) (*UnlockResponse, error)
-	// GetBackup sends the whole replicated state at one revision, with the data of secrets and the authority's key. Who receives it
-	// has to encrypt it. The parts, joined, are a backup in the format of the Go package manager/backup.
+	// GetBackup sends the whole replicated state at one revision, including secret data and the CA key. The caller
+	// must encrypt it. The parts, joined, are a backup in the format of the Go package manager/backup.
 	GetBackup(*GetBackupRequest, grpc.ServerStreamingServer[BackupPart]) error
 	mustEmbedUnimplementedClusterServer()
 }

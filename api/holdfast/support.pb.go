@@ -208,7 +208,7 @@ func (m *GetReportResponse) GetFiles() []*ReportFile {
 
 // ReportFile is one part of a report.
 type ReportFile struct {
-	// A file name without a folder.
+	// A file name without a directory.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Data []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
 	// Why the data is missing or incomplete, if it is.

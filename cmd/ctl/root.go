@@ -31,12 +31,12 @@ import (
 // exitCodes is the end of the help of ctl.
 const exitCodes = `
 Exit codes:
-  0  success; also when a watch is interrupted or its --timeout is over
-  1  failure, for any other reason
+  0  success, including a watch that is interrupted or reaches its --timeout
+  1  any failure that is not listed below
   2  wrong usage
   4  not allowed
   5  no manager or no leader answered in time, or it is unknown whether the change was made
-  6  conflict: the object exists, is in use or was changed by somebody else
+  6  conflict: the object exists, is in use or was changed concurrently
   7  not found
 diff commands exit with 0 for no differences, 1 for differences, 2 for wrong usage and 8 for any other error.
 `
@@ -72,8 +72,7 @@ func newRoot(env *command.Env) *cobra.Command {
 	}
 	root.Long = `Manage a Holdfast cluster: its services, stacks, networks, secrets, configs and nodes.
 
-NAME|ID stands for the name of an object, its ID, or the first characters of its ID if no other ID
-begins with them.`
+NAME|ID stands for an object's name, its ID, or a unique prefix of its ID.`
 	root.Example = `  ctl service create --name web --replicas 3 --publish 8080:80 nginx:alpine
   ctl stack deploy -c compose.yml shop
   ctl watch services`

@@ -39,7 +39,7 @@ flags, and ctl finds it automatically. It listens on loopback only, and keeps it
 			return p.dev(cmd, stateDir, own)
 		},
 	}
-	cmd.Flags().StringVar(&stateDir, "state-dir", "", "folder for the state (default: "+devdir.Folder(func(name string) string {
+	cmd.Flags().StringVar(&stateDir, "state-dir", "", "state directory (default: "+devdir.Folder(func(name string) string {
 		return map[string]string{"HOME": "~"}[name]
 	})+")")
 	return cmd

@@ -21,13 +21,15 @@ func (p *program) exportCommand() *cobra.Command {
 	keys := backup.Keys{}
 	cmd := &cobra.Command{
 		Use:   "export-swarm FILE DIR",
-		Short: "Start a Docker swarm again from a backup",
-		Long: `Write the directory from which a Docker Engine starts as the only manager of a swarm that has lost its managers. FILE
-is a backup that "ctl cluster snapshot save" has made of a cluster that follows the swarm. DIR is the folder swarm in the data root of an
-engine that is stopped and in no swarm.
+		Short: "Recreate a Docker swarm from a backup",
+		Long: `Recover a Docker swarm that has lost its managers. The command writes a directory from which a Docker Engine starts
+as the swarm's only manager.
 
-The swarm is as it was when the backup was made, with all services, secrets and keys. The other managers become workers. Nodes that are
-still there only find the new manager if it has an address that they know.`,
+FILE is a backup of a cluster that follows the swarm, saved with "ctl cluster snapshot save". DIR is the "swarm"
+directory in the engine's data root. The engine must be stopped and must not be part of a swarm.
+
+The swarm returns to its state at the time of the backup, with all services, secrets and keys. The other managers
+become workers. The surviving nodes find the new manager only if it has an address that they already know.`,
 		Example: `  systemctl stop docker
   managerd export-swarm prod.backup /var/lib/docker/swarm
   systemctl start docker`,
@@ -57,9 +59,10 @@ the manager of swarm %s at %s, and this adds others:
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of a recipient of the backup")
-	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the passphrase of the backup (default: ask for it)")
-	cmd.Flags().StringVar(&advertise, "advertise-addr", "", "IP[:PORT] at which other nodes reach the engine (default: the address that this machine uses to reach others)")
+	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of one of the backup's recipients")
+	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the backup's passphrase (default: prompt for it)")
+	cmd.Flags().StringVar(&advertise, "advertise-addr", "",
+		"IP[:PORT] at which other nodes reach the engine (default: this machine's outbound address)")
 	return cmd
 }
 

@@ -32,18 +32,24 @@ type following struct {
 	yes, leave                         bool
 }
 
-const followHelp = `Follow a Docker swarm: show its history, go back to earlier versions, and make backups, while the swarm's own managers lead.
+const followHelp = `Follow a Docker swarm while its own managers keep running it. A follower lets you view the swarm's history, restore
+earlier versions, and make backups.
 
-On the machine of one of the swarm's managers, run it without arguments: it reads from that engine, and adds nothing to the swarm.
-Elsewhere, name a manager the first time, and give the token that docker swarm join-token -q manager prints. The follower has no vote,
-and the swarm never depends on it. With --leave it stops following; its history stays.`
+On a manager node of the swarm, run the command without arguments. The follower then reads from the local engine and
+adds nothing to the swarm.
+
+On any other machine, pass the address of a swarm manager on the first run. Also pass the token that
+"docker swarm join-token -q manager" prints.
+
+The follower has no vote, and the swarm never depends on it. Use --leave to stop following. The recorded history is
+kept.`
 
 // followCommand returns the command that follows a swarm.
 func (p *program) followCommand() *cobra.Command {
 	var o following
 	cmd := &cobra.Command{
 		Use:   "follow [HOST:PORT]",
-		Short: "Show the history of a Docker swarm, without leading it",
+		Short: "Record the history of a Docker swarm without managing it",
 		Long:  followHelp,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -83,14 +89,14 @@ func (p *program) followCommand() *cobra.Command {
 
 func (o *following) addSwarmFlags(f *pflag.FlagSet) {
 	o.addFlags(f)
-	f.StringVar(&o.token, "token", "", "the swarm's join token for managers")
-	f.StringVar(&o.swarmTokenFile, "token-file", "", "`FILE` with that token, or - for standard input")
+	f.StringVar(&o.token, "token", "", "the swarm's manager join token")
+	f.StringVar(&o.swarmTokenFile, "token-file", "", "`FILE` with the swarm's manager join token, or - for standard input")
 	f.StringVar(&o.engine.DataRoot, "engine-data-root", "/var/lib/docker", "data-root of the Docker Engine on this machine")
 	f.StringVar(&o.engine.ExecRoot, "engine-exec-root", "/var/run/docker", "exec-root of the Docker Engine on this machine")
 	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm,
-		"HOST:PORT at which a follower of release 0.2.0 listens until it gives up its vote")
-	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "HOST:PORT at which the swarm's managers reach such a follower")
-	f.BoolVarP(&o.yes, "yes", "y", false, "go on without asking")
+		"HOST:PORT on which a follower from release 0.2.0 listens until it gives up its vote")
+	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "HOST:PORT at which the swarm's managers reach a follower from release 0.2.0")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	deprecate(f, "name the swarm with the argument HOST:PORT, and with --token or --token-file", "join-addr", "join-token", "join-token-file")
 }
 

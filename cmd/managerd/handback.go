@@ -18,10 +18,15 @@ func (p *program) handBackCommand() *cobra.Command {
 	var dryRun, abort bool
 	cmd := &cobra.Command{
 		Use:   "hand-back [BACKUP]",
-		Short: "Give a cluster whose managers are stopped to Docker",
-		Long: `Do what "ctl cluster hand-back" does, from the state folder of a stopped manager or from a backup.
-Run it at the address of a former manager: workers look for one there, and learn where to go.
-It works on a copy beside --state-dir. If it is interrupted, run it again, or undo it with --abort.`,
+		Short: "Hand a cluster back to Docker while its managers are stopped",
+		Long: `Hand the cluster back to Docker, like "ctl cluster hand-back", using a stopped manager's state directory or a
+backup.
+
+Run the command on a machine that has the address of a former manager. Workers connect to that address, and are
+redirected to their new managers.
+
+The command works on a copy of the state, next to --state-dir. If it is interrupted, run it again, or undo it with
+--abort.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p.started = true
@@ -63,15 +68,17 @@ It works on a copy beside --state-dir. If it is interrupted, run it again, or un
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.StateDir, "state-dir", defaultStateDir, "state folder of the stopped manager")
-	f.StringVar(&o.Addr, "advertise-remote-api", "", "HOST:PORT of a former manager that this machine has (default: as in the state)")
-	f.StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of a recipient of the backup")
-	f.StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the passphrase of the backup (default: ask for it)")
-	f.BoolVar(&o.Force, "force", false, "go on although the engines have seen a later state, or with --abort, may have taken this one")
-	f.BoolVar(&dryRun, "dry-run", false, "only say what would happen")
-	f.BoolVar(&abort, "abort", false, "undo a hand-back that was not finished, so that the manager starts again")
+	f.StringVar(&o.StateDir, "state-dir", defaultStateDir, "state directory of the stopped manager")
+	f.StringVar(&o.Addr, "advertise-remote-api", "",
+		"HOST:PORT of a former manager; must be an address of this machine (default: the address stored in the state)")
+	f.StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of one of the backup's recipients")
+	f.StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the backup's passphrase (default: prompt for it)")
+	f.BoolVar(&o.Force, "force", false,
+		"continue even if the engines have seen a newer state; with --abort, even if they may have accepted the hand-back")
+	f.BoolVar(&dryRun, "dry-run", false, "only show what would happen")
+	f.BoolVar(&abort, "abort", false, "undo an unfinished hand-back, so that the manager can start again")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "abort")
-	f.BoolVarP(&yes, "yes", "y", false, "go on without asking")
+	f.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }
 

@@ -19,11 +19,12 @@ func (p *program) initCommand() *cobra.Command {
 	var subnetSize, dataPathPort uint32
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Create a cluster in an empty folder",
-		Long: `Create a cluster in an empty folder, and print the commands that start its first manager and join others.
+		Short: "Create a cluster in an empty state directory",
+		Long: `Create a cluster in an empty state directory. Then print the commands that start the first manager and join other
+managers.
 
-Only this command creates a cluster. A manager refuses to start on an empty folder, because the disk
-may just not be mounted.`,
+Only this command creates a cluster. A manager refuses to start with an empty state directory, because an empty
+directory may mean that a disk is not mounted.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
@@ -52,11 +53,14 @@ may just not be mounted.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "empty folder for the state of the first manager")
-	cmd.Flags().StringVar(&advertise, "advertise-remote-api", "", "HOST:PORT at which others will reach this manager (default: the address that this machine uses to reach others)")
-	cmd.Flags().BoolVar(&noControllers, "no-controllers", false, "leave the tasks of services to a controller of your own; ctl cluster update --controllers changes it later")
-	cmd.Flags().StringSliceVar(&pools, "default-addr-pool", []string{"10.0.0.0/8"}, "subnets from which the cluster's networks get theirs")
-	cmd.Flags().Uint32Var(&subnetSize, "default-addr-pool-mask-length", 24, "size of these networks' subnets")
+	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "state directory of the first manager; must be empty")
+	cmd.Flags().StringVar(&advertise, "advertise-remote-api", "",
+		"HOST:PORT at which other nodes will reach this manager (default: this machine's outbound address)")
+	cmd.Flags().BoolVar(&noControllers, "no-controllers", false,
+		"leave orchestration to your own controller; change this later with ctl cluster update --controllers")
+	cmd.Flags().StringSliceVar(&pools, "default-addr-pool", []string{"10.0.0.0/8"}, "address pools from which network subnets are allocated")
+	cmd.Flags().Uint32Var(&subnetSize, "default-addr-pool-mask-length", 24,
+		"prefix length of the subnets that are allocated from --default-addr-pool")
 	cmd.Flags().Uint32Var(&dataPathPort, "data-path-port", 0, "UDP `port` for the traffic between containers, 1024 to 49151 (default 4789)")
 	return cmd
 }

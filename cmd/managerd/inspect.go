@@ -24,9 +24,9 @@ func (p *program) inspectCommand() *cobra.Command {
 	var unlockKey, format string
 	cmd := &cobra.Command{
 		Use:   "inspect-swarm DIR",
-		Short: "Show a Docker swarm from a manager's disk",
-		Long: `Show the Docker swarm of which an engine is a manager, from the engine's data root or a copy of it. The engine may
-run, or not start anymore. Nothing is changed.
+		Short: "Inspect a Docker swarm's state on a manager's disk",
+		Long: `Show the state of a Docker swarm. DIR is the data root of one of the swarm's managers, or a copy of it. The command
+works whether the engine is running or can no longer start. It changes nothing.
 
 If the swarm is locked, the unlock key is read from the terminal or from standard input.`,
 		Example: `  managerd inspect-swarm /var/lib/docker
@@ -50,7 +50,7 @@ If the swarm is locked, the unlock key is read from the terminal or from standar
 		},
 	}
 	cmd.Flags().StringVar(&unlockKey, "unlock-key", "", "unlock key of the swarm; other users of this machine can see it while the command runs")
-	cmd.Flags().StringVarP(&format, "output", "o", string(cli.Table), "table, or json for all objects without what is secret")
+	cmd.Flags().StringVarP(&format, "output", "o", string(cli.Table), "output format: table, or json for all objects with secret data omitted")
 	return cmd
 }
 

@@ -7,19 +7,21 @@ import (
 	"holdfast/manager"
 )
 
-const joinHelp = `Join a cluster with an empty --state-dir, and exit. Then start the manager with systemctl enable --now holdfast,
-or as managerd with the same --state-dir. It gets its vote once it runs and has caught up. Its addresses and its
---hostname are stored in the state directory.
+const joinHelp = `Join a cluster as a manager, and exit. The --state-dir must be empty. The manager's addresses and its --hostname are
+stored in the state directory.
 
-The token, which ctl cluster token manager -q prints, is read from standard input or from --join-token-file, so that it is in no list
-of processes.`
+Then start the manager with "systemctl enable --now holdfast", or run managerd with the same --state-dir. It becomes
+a voting manager once it is running and has caught up.
+
+Get the join token with "ctl cluster token manager -q". The token is read from standard input or from
+--join-token-file, so that it does not appear in the process list.`
 
 // joinCommand returns the command that joins a cluster without serving, so that the service that serves needs no token.
 func (p *program) joinCommand() *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
 		Use:   "join HOST:PORT",
-		Short: "Join a cluster as a manager, without starting to serve",
+		Short: "Join a cluster as a manager, without starting the manager",
 		Long:  joinHelp,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -9,14 +9,16 @@ import (
 	"holdfast/manager"
 )
 
-const migrateHelp = `Convert the state directory OLD, which is in log format 1, to the current format. OLD is only read. NEW must be
-empty or not exist. Stop all managers first, the leader last, and migrate the leader's directory.
+const migrateHelp = `Convert the state directory OLD from log format 1 to the current format, and write the result to NEW. OLD is not
+modified. NEW must be empty or not exist. First stop all managers, the leader last. Then migrate the leader's state
+directory.
 
-NEW holds a cluster of one manager, with all objects and their IDs, the specs in the history, and the
-releases of stacks. Other managers join it with empty directories. An interrupted migration can be repeated.
+NEW contains a single-manager cluster with all objects and their IDs, the specs in the history, and the stack
+releases. The other managers join it with empty state directories. If the migration is interrupted, run it again.
 
-If the old managers ran with --release-driver sql=… or memory, OLD has only the deployed releases. Save all
-of them with the old "ctl stack export" before you stop the managers, and name that file with --releases.`
+If the old managers ran with --release-driver sql=… or memory, OLD contains only the deployed releases. To keep all
+releases, save them with the old "ctl stack export" before you stop the managers. Then pass that file with
+--releases.`
 
 // migrateCommand returns the command that converts a state directory in log format 1.
 func (p *program) migrateCommand() *cobra.Command {
@@ -40,7 +42,8 @@ func (p *program) migrateCommand() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&o.Advertise, "advertise-remote-api", "", "HOST:PORT at which others will reach this manager (default: as before)")
+	cmd.Flags().StringVar(&o.Advertise, "advertise-remote-api", "",
+		"HOST:PORT at which other nodes will reach this manager (default: its previous address)")
 	cmd.Flags().StringVar(&o.Releases, "releases", "", "`FILE` with the output of the old \"ctl stack export\"")
 	return cmd
 }

@@ -32,21 +32,26 @@ type refounding struct {
 }
 
 func (r *refounding) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&r.stateDir, "state-dir", defaultStateDir, "folder for the state of this manager")
-	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do it without asking")
-	cmd.Flags().BoolVar(&r.Force, "force", false, "make the other managers stop, even if they have a quorum")
+	cmd.Flags().StringVar(&r.stateDir, "state-dir", defaultStateDir, "state directory of this manager")
+	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&r.Force, "force", false, "force the other managers to stop, even if they have a quorum")
 }
 
-const restoreHelp = `Restore a cluster from a backup that "ctl cluster snapshot save" has made, on any machine, at any address. The folder must be empty.
+const restoreHelp = `Restore a cluster from a backup that was saved with "ctl cluster snapshot save". You can restore on any machine and
+at any address. The state directory must be empty.
 
-The cluster is as it was when the backup was made, with its services, secrets, keys and join tokens, and has this one manager. It is refused
-while the managers that the backup names have a quorum, unless --force is given. Earlier managers stop when they meet this one, and
-keep their state. But if they had a quorum now and could only not be reached, this one stops instead, unless --force is given.
+The cluster returns to its state at the time of the backup, including its services, secrets, keys and join tokens.
+This manager is its only manager.
 
---trial tests a backup beside the running cluster. The copy gets a new certificate authority, so no manager, engine or client mistakes it.
+Without --force, the restore is refused while the managers listed in the backup have a quorum. The old managers stop
+when they contact the restored manager, and keep their state. However, if they had a quorum during the restore and
+were merely unreachable, the restored manager stops instead, unless you used --force.
 
-Docker Engines find the new manager if it has the address of one that they know. They keep the containers that the backup has, and remove those
-that were started later.`
+Use --trial to test a backup alongside the running cluster. The trial copy has a new CA, so no manager, engine or
+client can mistake it for the real cluster.
+
+Docker Engines find the restored manager if it has the address of a manager that they already know. They keep the
+containers that are in the backup, and remove those that were started later.`
 
 // restoreCommand returns the command that restores a cluster from a backup.
 func (p *program) restoreCommand() *cobra.Command {
@@ -54,7 +59,7 @@ func (p *program) restoreCommand() *cobra.Command {
 	keys := backup.Keys{}
 	cmd := &cobra.Command{
 		Use:     "restore FILE",
-		Short:   "Restore a cluster from a backup, in an empty folder",
+		Short:   "Restore a cluster from a backup into an empty state directory",
 		Long:    restoreHelp,
 		Example: "  managerd restore --identity-file key.txt prod.backup\n  managerd",
 		Args:    cobra.ExactArgs(1),
@@ -108,26 +113,32 @@ Docker Engines that know none of this manager's addresses have to join again:
 		},
 	}
 	o.addFlags(cmd)
-	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "", "HOST:PORT at which others will reach this manager (default: the address that this machine uses to reach others)")
-	cmd.Flags().BoolVar(&o.Trial, "trial", false, "restore a copy that displaces nobody, and that no engine connects to")
-	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of a recipient of the backup")
-	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the passphrase of the backup (default: ask for it)")
+	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "",
+		"HOST:PORT at which other nodes will reach this manager (default: this machine's outbound address)")
+	cmd.Flags().BoolVar(&o.Trial, "trial", false,
+		"restore an isolated test copy, which stops no other managers and which no engine connects to")
+	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of one of the backup's recipients")
+	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the backup's passphrase (default: prompt for it)")
 	return cmd
 }
 
-const forceHelp = `Let a cluster go on with one manager, after a majority of its managers was lost for good.
+const forceHelp = `Recover a cluster with a single manager, after a majority of its managers has been permanently lost.
 
-Run it on the machine of a manager that is left, while that is stopped. If several are left, choose the one with the newest revision, which
-"managerd verify" shows. Everything that is in its log is kept: each change that was acknowledged, but those of the last moments that only the lost
-managers had. The other managers stop when they meet this one, and keep their state. It is refused while they have a quorum, unless
---force is given.`
+Stop a surviving manager, and run this command on its machine. If several managers survive, choose the one with the
+newest revision, which "managerd verify" shows.
+
+Everything in this manager's log is kept. You lose only the most recent writes, if they had not reached this
+manager.
+
+The other managers stop when they contact this manager, and keep their state. Without --force, the command is
+refused while they have a quorum.`
 
 // forceCommand returns the command that makes a manager the only one of its cluster.
 func (p *program) forceCommand() *cobra.Command {
 	var o refounding
 	cmd := &cobra.Command{
 		Use:     "force-new-cluster",
-		Short:   "Go on with one manager, after a majority was lost",
+		Short:   "Recover from the loss of quorum with a single manager",
 		Long:    forceHelp,
 		Example: "  systemctl stop holdfast\n  managerd force-new-cluster\n  systemctl start holdfast",
 		Args:    cobra.NoArgs,
@@ -160,7 +171,8 @@ func (p *program) forceCommand() *cobra.Command {
 		},
 	}
 	o.addFlags(cmd)
-	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "", "HOST:PORT at which others reach this manager (default: as before)")
+	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "",
+		"HOST:PORT at which other nodes reach this manager (default: its previous address)")
 	return cmd
 }
 

@@ -12,11 +12,18 @@ func (p *program) reinstateCommand() *cobra.Command {
 	var stateDir string
 	cmd := &cobra.Command{
 		Use:   "reinstate",
-		Short: "Let a manager start again that a restore has displaced",
-		Long: `When managers from before and after a restore or a forced new cluster meet, one side stops, and does not start again.
-Its state stays as it was. To go on with that side after all, stop the other managers for good, and run this on each of its managers.
+		Short: "Allow a manager that was displaced by a restore to start again",
+		Long: `Allow a displaced manager to start again.
 
-If they meet again, the same side stops again. To make it prevail instead, use: managerd force-new-cluster --force`,
+A restore or "managerd force-new-cluster" starts a new incarnation of the cluster. When managers of different
+incarnations contact each other, the managers of one incarnation stop and refuse to start again. Their state is
+unchanged.
+
+To use the displaced managers after all, permanently stop the managers of the other incarnation. Then run this
+command on each displaced manager.
+
+If the two incarnations come into contact again, the same managers stop again. To make them take precedence instead,
+use "managerd force-new-cluster --force".`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
@@ -27,6 +34,6 @@ If they meet again, the same side stops again. To make it prevail instead, use: 
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "folder with the state of the manager")
+	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "state directory of the manager")
 	return cmd
 }

@@ -45,16 +45,17 @@ type options struct {
 
 const serveHelp = `Run one manager of a Holdfast cluster.
 
-A manager keeps its state in --state-dir. If that folder is empty, create a cluster with managerd init,
-or join one with managerd join, or with --join-addr and the token that ctl cluster token manager -q prints.
-To try Holdfast, use managerd dev, which needs neither. Every flag can also be set with an environment
-variable: MANAGERD_STATE_DIR sets --state-dir.
+A manager keeps its state in --state-dir. If that directory is empty, first create a cluster with "managerd init",
+or join one with "managerd join". You can also join with --join-addr and the token that
+"ctl cluster token manager -q" prints. To try Holdfast without any setup, use "managerd dev".
 
-The addresses and the hostname that were given to the command that prepared the state directory, such as
-managerd init or managerd join, are stored in its file settings.json. A flag overrides them for one run.
+Every flag can also be set with an environment variable. For example, MANAGERD_STATE_DIR sets --state-dir.
 
-managerd prints one line to stdout once there is a leader and it has caught up. On SIGTERM or SIGINT it
-transfers leadership, finishes the calls in progress, and exits. On SIGHUP it reopens --audit-log.`
+Commands that prepare the state directory, such as "managerd init" and "managerd join", store the addresses and
+hostname that you give them in settings.json in that directory. A flag overrides a stored setting for one run.
+
+managerd prints one line to stdout once the cluster has a leader and this manager has caught up. On SIGTERM or
+SIGINT, it transfers leadership, finishes the calls in progress, and exits. On SIGHUP, it reopens --audit-log.`
 
 // serveCommand returns the command that runs a manager. It exists under two names, managerd and managerd run.
 func (p *program) serveCommand(use string) *cobra.Command {
@@ -87,34 +88,44 @@ func (p *program) serveCommand(use string) *cobra.Command {
 }
 
 func (o *options) addFlags(f *pflag.FlagSet) {
-	f.StringVar(&o.stateDir, "state-dir", defaultStateDir, "folder for the manager's state; no other process may use it")
-	f.StringVar(&o.control, "listen-control-api", "unix:///var/run/holdfast/control.sock", "unix socket for operators on this machine")
+	f.StringVar(&o.stateDir, "state-dir", defaultStateDir, "state directory of the manager; no other process may use it")
+	f.StringVar(&o.control, "listen-control-api", "unix:///var/run/holdfast/control.sock",
+		"control socket, a Unix socket for ctl and other clients on this machine")
 	f.StringVar(&o.remote, "listen-remote-api", defaultRemote, "HOST:PORT to listen on for other managers and remote clients; without HOST, on all addresses")
-	f.StringVar(&o.advertise, "advertise-remote-api", "", "HOST:PORT at which others reach this manager (default: the address that this machine uses to reach others)")
-	f.StringVar(&o.gossip, "listen-gossip", defaultGossip, "HOST:PORT to listen on for the gossip of Docker Engines, by TCP and UDP, or none; without HOST, at the advertised address")
-	f.StringVar(&o.metrics, "listen-metrics", "", "HOST:PORT to listen on for Prometheus and for health checks, without TLS; without HOST, on this machine only")
+	f.StringVar(&o.advertise, "advertise-remote-api", "",
+		"HOST:PORT at which other nodes reach this manager (default: this machine's outbound address)")
+	f.StringVar(&o.gossip, "listen-gossip", defaultGossip,
+		"HOST:PORT to listen on for overlay network gossip (TCP and UDP), or none; without HOST, on the advertised address")
+	f.StringVar(&o.metrics, "listen-metrics", "",
+		"HOST:PORT to listen on for Prometheus metrics and health checks, without TLS; without HOST, on loopback only")
 	f.StringSliceVar(&o.docker.Listen, "listen-docker-api", nil, "serve Docker's API at `unix://PATH`, or with TLS at tcp://HOST:PORT; can be repeated")
-	f.StringVar(&o.docker.Group, "docker-api-group", "", "`GROUP` whose members may use that socket, and so do everything (default: that of this process)")
-	f.StringVar(&o.docker.Engine, "docker-engine", "", "`unix://PATH` of a Docker Engine that answers what is not about the swarm: containers, images, volumes")
+	f.StringVar(&o.docker.Group, "docker-api-group", "",
+		"`GROUP` whose members can use the --listen-docker-api socket, which grants full access (default: the group of this process)")
+	f.StringVar(&o.docker.Engine, "docker-engine", "",
+		"`unix://PATH` of a Docker Engine that handles non-swarm Docker API requests: containers, images and volumes")
 	f.StringVar(&o.join, "join-addr", "", "HOST:PORT of any manager of the cluster to join")
-	f.StringVar(&o.token, "join-token", "", "that cluster's join token for managers")
-	f.StringVar(&o.tokenFile, "join-token-file", "", "`FILE` with that token, or - for standard input")
-	f.StringVar(&o.replace, "replace", "", "`HOSTNAME` or node ID of a manager that is lost for good; it is removed when this one joins")
+	f.StringVar(&o.token, "join-token", "", "manager join token of the cluster to join")
+	f.StringVar(&o.tokenFile, "join-token-file", "", "`FILE` with the manager join token, or - for standard input")
+	f.StringVar(&o.replace, "replace", "", "`HOSTNAME` or node ID of a permanently lost manager, which is removed when this manager joins")
 	f.StringVar(&o.hostname, "hostname", "", "name to show for this manager (default: the machine's hostname)")
 	f.StringVar(&o.backupDir, "backup-dir", "",
 		"directory for scheduled backups, such as /var/backups/holdfast; it is created if its parent exists")
-	f.StringArrayVar(&o.backupKeys, "backup-key", nil, "public key of somebody who can decrypt them, from age-keygen; can be repeated")
-	f.DurationVar(&o.backupEvery, "backup-every", 24*time.Hour, "time between two of them")
-	f.IntVar(&o.backupKeep, "backup-keep", 14, "number of them to keep")
+	f.StringArrayVar(&o.backupKeys, "backup-key", nil,
+		"public key, from age-keygen, for which scheduled backups are encrypted; can be repeated")
+	f.DurationVar(&o.backupEvery, "backup-every", 24*time.Hour, "interval between scheduled backups")
+	f.IntVar(&o.backupKeep, "backup-keep", 14, "number of scheduled backups to keep")
 	limits := receive.DefaultStrangerLimits()
-	f.DurationVar(&o.anonymous.Handshake, "handshake-timeout", limits.Handshake, "time in which a remote connection must show who is at its other end")
-	f.IntVar(&o.anonymous.Connections, "max-anonymous", limits.Connections, "maximum number of remote connections without a certificate")
-	f.IntVar(&o.anonymous.PerAddress, "max-anonymous-per-address", limits.PerAddress, "maximum number of those from one IP address")
-	f.IntVar(&o.anonymous.Streams, "max-anonymous-streams", limits.Streams, "maximum number of calls at the same time on one of those")
-	f.IntVar(&o.anonymous.Calls, "max-anonymous-calls", limits.Calls, "maximum number of calls without a certificate from one IP address in a minute")
-	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; ctl member log-level changes it while the manager runs")
-	f.StringVar(&o.auditLog, "audit-log", "", "`FILE` that gets a line for each change and each refused call, or stderr")
-	f.StringVar(&o.logFormat, "log-format", "auto", "text, json, or auto: text on a terminal and JSON elsewhere")
+	f.DurationVar(&o.anonymous.Handshake, "handshake-timeout", limits.Handshake,
+		"time limit for a remote connection to complete its handshake")
+	f.IntVar(&o.anonymous.Connections, "max-anonymous", limits.Connections, "maximum number of unauthenticated remote connections")
+	f.IntVar(&o.anonymous.PerAddress, "max-anonymous-per-address", limits.PerAddress,
+		"maximum number of unauthenticated connections per IP address")
+	f.IntVar(&o.anonymous.Streams, "max-anonymous-streams", limits.Streams,
+		"maximum number of concurrent calls per unauthenticated connection")
+	f.IntVar(&o.anonymous.Calls, "max-anonymous-calls", limits.Calls, "maximum number of unauthenticated calls per IP address per minute")
+	f.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error; change it at runtime with ctl member log-level")
+	f.StringVar(&o.auditLog, "audit-log", "", "`FILE` for the audit log, or stderr; each change and each refused call is logged as one line")
+	f.StringVar(&o.logFormat, "log-format", "auto", "log format: text, json or auto; auto uses text on a terminal and JSON otherwise")
 }
 
 // config returns the configuration that the flags describe. The caller sets Ready.

@@ -32,11 +32,17 @@ type takingOver struct {
 	backup, passphraseFile string
 }
 
-const takeOverHelp = `Become the manager of a running Docker swarm. No container restarts, and the swarm's managers become
-manager engines, whose sockets go on working. It takes the arguments of managerd follow. Stop a follower first; its history stays.
+const takeOverHelp = `Take over a running Docker swarm as its manager. No containers restart. The swarm's managers become manager engines,
+and their sockets keep working.
 
-It shows what would change, asks, and saves a backup. Then it serves. If it is interrupted, either Docker goes on, or the same command
-finishes. To go back: ctl cluster hand-back`
+The command takes the same arguments as "managerd follow". If a follower is running, stop it first. Its history is
+kept.
+
+The command shows what would change, asks for confirmation, and saves a backup. It then takes over and keeps running
+as the manager.
+
+If the takeover is interrupted, either Docker's managers continue as before, or you run the same command again to
+complete it. To return to Docker Swarm later, run "ctl cluster hand-back".`
 
 const tookOver = `
 Holdfast leads the swarm, with ONE manager: while it is off, containers run on, and nothing can be changed or repaired. From now on, start
@@ -67,7 +73,7 @@ func (p *program) takeOverCommand() *cobra.Command {
 	var o takingOver
 	cmd := &cobra.Command{
 		Use:   "take-over [HOST:PORT]",
-		Short: "Become the manager of a running Docker swarm",
+		Short: "Take over a running Docker swarm as its manager",
 		Long:  takeOverHelp,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -105,10 +111,11 @@ func (p *program) takeOverCommand() *cobra.Command {
 	deprecate(f, "use --listen-remote-api", "listen-swarm-api")
 	deprecate(f, "use --advertise-remote-api", "advertise-swarm-api")
 	f.Lookup("listen-remote-api").DefValue, o.remote = defaultSwarm, defaultSwarm
-	f.BoolVar(&o.dryRun, "dry-run", false, "only say what would change")
-	f.StringSliceVar(&o.accept, "accept", nil, "go on although the object with this `NAME` does not stay as it is; can be repeated")
+	f.BoolVar(&o.dryRun, "dry-run", false, "only show what would change")
+	f.StringSliceVar(&o.accept, "accept", nil, "continue even though the takeover would change the object with this `NAME`; can be repeated")
 	f.StringVar(&o.backup, "backup", "", "`FILE` for the backup of the swarm (default: swarm-TIME.backup)")
-	f.StringVar(&o.passphraseFile, "passphrase-file", "", "`FILE` with the passphrase for it, if there is no --backup-key (default: ask)")
+	f.StringVar(&o.passphraseFile, "passphrase-file", "",
+		"`FILE` with the passphrase for the swarm's backup, used if there is no --backup-key (default: prompt for it)")
 	return cmd
 }
 

@@ -12,8 +12,8 @@ func (p *program) verifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Check the log and the snapshot of a stopped manager",
-		Long: `Read the whole log and the snapshot of a stopped manager, check each byte, and build the state from them. It changes nothing. If something is
-damaged, it says what and where, and what can be done.`,
+		Long: `Read the entire log and snapshot of a stopped manager, verify every byte, and rebuild the state from them. The
+command changes nothing. If it finds damage, it reports what is damaged, where, and how you can recover.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
@@ -33,6 +33,6 @@ damaged, it says what and where, and what can be done.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "folder with the state of the manager")
+	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "state directory of the manager")
 	return cmd
 }

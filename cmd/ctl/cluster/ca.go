@@ -22,19 +22,25 @@ func newCA(env *command.Env) *cobra.Command {
 	var rotate, force, detach bool
 	cmd := &cobra.Command{
 		Use:   "ca [flags]",
-		Short: "Show or replace the cluster's certificate authority",
-		Long: `Print the certificate of the cluster's authority. With --rotate there will be a new one: nodes get new certificates while
-they run, and when all have theirs, the old authority is not trusted anymore. Then there are new join tokens, and people need new
-certificates. The command waits for that. It can be interrupted: the managers go on, and "ctl cluster status" shows which nodes
-they wait for. Make a new backup afterwards: engines do not trust a cluster that is restored from an earlier one.
+		Short: "Show or rotate the cluster's CA",
+		Long: `Print the cluster's CA certificate.
 
-With --force, a rotation that is under way ends without the engines that it waits for. These must leave and join again.`,
+With --rotate, replace the CA. Nodes receive new certificates while they keep running. When all nodes have a new
+certificate, the old CA is no longer trusted. The join tokens then change, and users need new client certificates.
+
+The command waits for the rotation to finish. If you interrupt the command, the rotation continues, and
+"ctl cluster status" shows the nodes that it is waiting for.
+
+Make a new backup after the rotation. Engines do not trust a cluster that is restored from an older backup.
+
+With --force, finish a rotation in progress without waiting for the remaining engines. Those engines must leave the
+cluster and join it again.`,
 		Example: "  ctl cluster ca --rotate",
 		Args:    command.NoArgs,
 	}
-	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the authority")
+	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the CA with a new one")
 	cmd.Flags().BoolVar(&detach, "detach", false, "do not wait until all nodes have new certificates")
-	cmd.Flags().BoolVar(&force, "force", false, "end the rotation that is under way, without the engines that it waits for")
+	cmd.Flags().BoolVar(&force, "force", false, "finish the rotation in progress without waiting for the remaining engines")
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
 		found, err := find(ctx, c)
 		switch {

@@ -27,20 +27,24 @@ func newClientCert(env *command.Env) *cobra.Command {
 	var ttl time.Duration
 	cmd := &cobra.Command{
 		Use:   "client-cert [flags] NAME",
-		Short: "Make a certificate for a person who uses ctl on another machine",
-		Long: `Make a certificate with which a person can use ctl on another machine. Unless it is --read-only, its owner
-may do everything that a user of a manager's control socket may do, until it expires or is revoked. The history shows NAME.
-If you use a certificate yourself, the new one expires with yours at the latest, and is revoked with it.
+		Short: "Create a client certificate for using ctl on another machine",
+		Long: `Create a client certificate with which a user can run ctl on another machine. Without --read-only, the certificate
+grants the same access as a manager's control socket, until it expires or is revoked. The history records the user's
+changes under NAME.
 
-The file also has the private key, so pass it on like a password.`,
+If you connect with a client certificate yourself, the new certificate expires no later than yours. Revoking your
+certificate also revokes the new one.
+
+The file also contains the private key, so treat it like a password.`,
 		Example: "  ctl cluster client-cert jane\n  ctl --addr 10.0.0.1:2377 --cert jane.pem service ls",
 		Args:    command.ExactArgs(1),
 	}
 	cmd.AddCommand(newClientCertLs(env), newClientCertRevoke(env))
 	cmd.Flags().StringVar(&file, "file", "", "`FILE` to write, which must not exist (default: NAME.pem)")
-	cmd.Flags().StringVar(&dockerDir, "docker-dir", "", "write ca.pem, cert.pem and key.pem for docker into this `FOLDER` instead")
+	cmd.Flags().StringVar(&dockerDir, "docker-dir", "",
+		"write ca.pem, cert.pem and key.pem for the docker CLI to the directory `DIR`, instead of a single file")
 	cmd.Flags().DurationVar(&ttl, "ttl", defaultTTL, "how long the certificate is valid")
-	cmd.Flags().BoolVar(&readOnly, "read-only", false, "its owner can change nothing, and sees neither the data of configs nor join tokens")
+	cmd.Flags().BoolVar(&readOnly, "read-only", false, "grant read-only access, which excludes config data and join tokens")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		if file != "" && dockerDir != "" {
 			return cli.Usagef("--file and --docker-dir cannot be used together")

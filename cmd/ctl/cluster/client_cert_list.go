@@ -17,7 +17,7 @@ import (
 func newClientCertLs(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls [flags]",
-		Short: "List the certificates of people that have not expired",
+		Short: "List unexpired client certificates",
 		Args:  command.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			found, err := find(ctx, c)
@@ -33,15 +33,18 @@ func newClientCertRevoke(env *command.Env) *cobra.Command {
 	var unlisted bool
 	cmd := &cobra.Command{
 		Use:   "revoke [flags] NAME|SERIAL…",
-		Short: "Take certificates back, and close their connections",
-		Long: `Take back one certificate by its serial, or all that have a name now. Certificates that were made with them are revoked, too.
-Managers refuse them at once, and close their connections.
+		Short: "Revoke client certificates and close their connections",
+		Long: `Revoke one certificate by its serial number, or all existing certificates with the given name. Certificates that
+were created using a revoked certificate are also revoked. Managers immediately reject revoked certificates and
+close their connections.
 
-An admin may have made a backup, which has the authority's key. To take that away, too: ctl cluster ca --rotate`,
+A user with admin access may have saved a backup, which contains the CA key. To invalidate that key too, run
+"ctl cluster ca --rotate".`,
 		Example: "  ctl cluster client-cert revoke jane",
 		Args:    command.MinArgs(1),
 	}
-	cmd.Flags().BoolVar(&unlisted, "unlisted", false, "accept a NAME that is not listed, since an earlier release has made its certificate")
+	cmd.Flags().BoolVar(&unlisted, "unlisted", false,
+		"accept a NAME that is not listed because an earlier Holdfast release issued its certificate")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		var revoked []*api.ClientCertificate
 		err := command.Each(args, func(arg string) error {

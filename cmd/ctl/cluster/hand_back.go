@@ -17,18 +17,21 @@ func newHandBack(env *command.Env) *cobra.Command {
 	var yes, dryRun, abort, force bool
 	cmd := &cobra.Command{
 		Use:   "hand-back [flags]",
-		Short: "Give the cluster to its manager engines, as a swarm of Docker's",
-		Long: `Give the present state to the manager engines, which go on as the managers of an ordinary Docker swarm.
-No container restarts, unless this says so before it asks. If it is interrupted, run it again.
-If it cannot be finished, --abort lets the cluster take writes again.
-Without running managers, use: managerd hand-back`,
+		Short: "Hand the cluster back to its manager engines as a Docker swarm",
+		Long: `Transfer the current state to the manager engines, which become the managers of an ordinary Docker swarm. No
+containers restart, unless the command warns you of it before asking for confirmation.
+
+If the command is interrupted, run it again. If the hand-back cannot be completed, use --abort to make the cluster
+accept writes again.
+
+If no managers are running, use "managerd hand-back" instead.`,
 		Example: "  ctl cluster hand-back --dry-run",
 		Args:    command.NoArgs,
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "go on without asking")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only say what would be lost")
-	cmd.Flags().BoolVar(&abort, "abort", false, "end a hand-back that no engine has taken, and go on with Holdfast")
-	cmd.Flags().BoolVar(&force, "force", false, "with --abort, demote the engines that have taken the state or do not answer")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be lost")
+	cmd.Flags().BoolVar(&abort, "abort", false, "cancel a hand-back that no engine has accepted, and keep using Holdfast")
+	cmd.Flags().BoolVar(&force, "force", false, "with --abort, demote the engines that have accepted the state or do not respond")
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
 		switch {
 		case abort:

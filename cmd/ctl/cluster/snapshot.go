@@ -7,5 +7,5 @@ import (
 )
 
 func newSnapshot(env *command.Env) *cobra.Command {
-	return command.Group("snapshot", "Save the cluster in an encrypted file", newSnapshotSave(env), newSnapshotInspect(env))
+	return command.Group("snapshot", "Save and inspect encrypted backups of the cluster", newSnapshotSave(env), newSnapshotInspect(env))
 }

@@ -38,7 +38,7 @@ func newSnapshotInspect(env *command.Env) *cobra.Command {
 	keys := backupfile.Keys{}
 	cmd := &cobra.Command{
 		Use:     "inspect [flags] FILE",
-		Short:   "Check a backup, and show what is in it",
+		Short:   "Verify a backup and show its contents",
 		Example: "  ctl cluster snapshot inspect --identity-file key.txt prod.backup",
 		Args:    command.ExactArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
@@ -48,8 +48,8 @@ func newSnapshotInspect(env *command.Env) *cobra.Command {
 			return runSnapshotInspect(env, args[0], keys)
 		}),
 	}
-	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "`FILE` with the private key of a recipient")
-	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "`FILE` with the passphrase (default: ask for it)")
+	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "`FILE` with the private key of one of the backup's recipients")
+	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "`FILE` with the backup's passphrase (default: prompt for it)")
 	return cmd
 }
 

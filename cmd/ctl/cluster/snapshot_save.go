@@ -28,17 +28,21 @@ func newSnapshotSave(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save [flags] FILE",
 		Short: "Save an encrypted backup of the cluster",
-		Long: `Save the whole cluster at the present revision, with its history, secrets and keys. The cluster goes on meanwhile.
+		Long: `Save a backup of the whole cluster at the current revision, including its history, secrets and keys. The cluster
+stays available during the backup.
 
-The file is encrypted with a passphrase, or for the keys of those who may read it. "age-keygen" makes such keys. It is in place,
-instead of an older one, only once it is complete. Whoever can decrypt it controls the cluster.`,
+The backup is encrypted with a passphrase, or with the public keys of its recipients. Use "age-keygen" to generate a
+key pair. Anyone who can decrypt the backup can control the cluster.
+
+FILE is created, or replaced if it exists, only after the backup is complete.`,
 		Example: "  ctl cluster snapshot save prod.backup\n" +
 			"  ctl cluster snapshot save --recipient age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p prod.backup",
 		Args: command.ExactArgs(1),
 	}
-	cmd.Flags().StringArrayVar(&p.recipients, "recipient", nil, "let the owner of this `KEY` decrypt it; can be repeated")
-	cmd.Flags().StringArrayVar(&p.recipientFiles, "recipients-file", nil, "let the owners of all keys in this `FILE`, one a line, decrypt it")
-	cmd.Flags().StringVar(&p.passphraseFile, "passphrase-file", "", "`FILE` with the passphrase (default: ask for it)")
+	cmd.Flags().StringArrayVar(&p.recipients, "recipient", nil, "encrypt the backup for this public `KEY`; can be repeated")
+	cmd.Flags().StringArrayVar(&p.recipientFiles, "recipients-file", nil,
+		"encrypt the backup for all public keys in this `FILE`, one per line")
+	cmd.Flags().StringVar(&p.passphraseFile, "passphrase-file", "", "`FILE` with the backup's passphrase (default: prompt for it)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		to, err := p.parse(env.Streams)
 		if err != nil {

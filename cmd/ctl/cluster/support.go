@@ -29,17 +29,21 @@ func newSupport(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "support [flags] FILE",
 		Short: "Collect status, metrics, logs and profiles in a file, without secrets",
-		Long: `Collect what helps to find a fault in a tar.gz file: the status, the members and the nodes, and the version, metrics,
-health checks, recent log and profiles of each manager. No leader is needed. Whatever is missing is named, also in problems.txt.
+		Long: `Collect troubleshooting data in a tar.gz file. The file contains the cluster's status, members and nodes. It also
+contains each manager's version, metrics, health checks, recent log and profiles.
 
-The file has no secrets, configs, specs of services, tokens or keys. It does have names, addresses and the labels of nodes.`,
+The command works without a leader. It reports any data that it could not collect, and also lists that data in
+problems.txt.
+
+The file contains no secrets, configs, service specs, tokens or keys. It does contain names, addresses and node
+labels.`,
 		Example: "  ctl cluster support support.tar.gz",
 		Args:    command.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runSupport(ctx, env, c, args[0], cpu)
 		}),
 	}
-	cmd.Flags().DurationVar(&cpu, "cpu-profile", 2*time.Second, "length of the CPU profiles; 0 for none")
+	cmd.Flags().DurationVar(&cpu, "cpu-profile", 2*time.Second, "duration of the CPU profiles; 0 to skip them")
 	return cmd
 }
 

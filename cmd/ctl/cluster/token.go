@@ -27,11 +27,12 @@ func newToken(env *command.Env) *cobra.Command {
 	var rotate bool
 	cmd := &cobra.Command{
 		Use:     "token [flags] [manager|worker]",
-		Short:   "Show or replace the tokens that nodes need to join the cluster",
+		Short:   "Show or rotate the join tokens",
 		Example: "  ctl cluster token manager\n  ctl cluster token --rotate worker",
 		Args:    command.MaxArgs(1),
 	}
-	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the token, so that nobody can join with the old one; nodes that have joined stay")
+	cmd.Flags().BoolVar(&rotate, "rotate", false,
+		"replace the join token and invalidate the old one; nodes that have already joined are not affected")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		return runToken(ctx, env, c, args, rotate)
 	})

@@ -17,9 +17,11 @@ import (
 func newUnlock(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "unlock",
-		Short: "Unlock a manager that has started and does not find the unlock key",
-		Long: `Unlock the manager on this machine. That is necessary after all managers were off, or if this manager's certificate has
-expired: otherwise it gets the key from the others. The key is read from the terminal or from standard input.`,
+		Short: "Unlock a manager that is waiting for the unlock key",
+		Long: `Unlock the manager on this machine. The unlock key is read from the terminal or from standard input.
+
+A manager normally fetches the key from the other managers when it starts. You need this command only if all
+managers were down, or if this manager's certificate has expired.`,
 		Example: "  ctl cluster unlock",
 		Args:    command.NoArgs,
 	}
@@ -40,11 +42,11 @@ func newUnlockKey(env *command.Env) *cobra.Command {
 	var rotate bool
 	cmd := &cobra.Command{
 		Use:     "unlock-key [flags]",
-		Short:   "Show or replace the key that unlocks managers",
+		Short:   "Show or rotate the unlock key",
 		Example: "  ctl cluster unlock-key -q",
 		Args:    command.NoArgs,
 	}
-	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the key")
+	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the unlock key with a new one")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 		if rotate {
 			if _, err := update(ctx, c, nil, &api.KeyRotation{ManagerUnlockKey: true}); err != nil {

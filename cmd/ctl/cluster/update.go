@@ -57,7 +57,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	o := &updateOptions{}
 	cmd := &cobra.Command{
 		Use:     "update [flags]",
-		Short:   "Change cluster settings: history, raft, certificates, upgrades and labels",
+		Short:   "Change cluster settings: history, Raft, certificates, upgrades and labels",
 		Example: "  ctl cluster update --history-revisions 50000 --history-bytes 256m",
 		Args:    command.NoArgs,
 	}
@@ -65,20 +65,22 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.Uint64Var(&o.revisions, flagRevisions, 0, "number of revisions to keep; 0 for the default, 10,000")
 	fs.StringVar(&o.bytes, flagBytes, "", "total `SIZE` of the changes to keep, such as 32m; 0 for the default, 64m")
 	fs.DurationVar(&o.age, flagAge, 0, "delete changes that are older than this; 0 for no limit")
-	fs.DurationVar(&o.recent, flagRecent, 0, "keep changes that are younger than this, even if there are more revisions; 0 for the default, 1h")
-	fs.Uint64Var(&o.versions, flagVersions, 0, "number of earlier versions to keep of each object; 0 for the default, 100")
-	fs.StringVar(&o.versionBytes, flagSpecBytes, "", "`SIZE` of the earlier versions to keep of each kind; 0 for the default, 64m")
+	fs.DurationVar(&o.recent, flagRecent, 0, "keep changes newer than this, even beyond --history-revisions; 0 for the default, 1h")
+	fs.Uint64Var(&o.versions, flagVersions, 0, "number of earlier versions to keep per object; 0 for the default, 100")
+	fs.StringVar(&o.versionBytes, flagSpecBytes, "", "total `SIZE` of the earlier versions to keep per object kind; 0 for the default, 64m")
 	fs.DurationVar(&o.removed, flagRemoved, 0, "how long to keep the versions of a removed object; 0 for the default, 720h")
-	fs.Uint64Var(&o.interval, flagInterval, 0, "number of raft log entries between snapshots; 0 for the default, 10,000")
-	fs.Uint64Var(&o.entries, flagEntries, 0, "number of raft log entries to keep after a snapshot; 0 for the default, 500")
-	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "number of tasks that all services may ask for together; 0 for the default, 120,000")
-	fs.DurationVar(&o.certExpiry, flagExpiry, 0, "how long the certificates of nodes are valid, at least 1h; nodes renew them in time")
-	fs.BoolVar(&o.autolock, flagAutolock, false, "encrypt the state of managers with a key that is not on their machines; "+
-		"a manager that starts gets it from the others, or from: ctl cluster unlock")
+	fs.Uint64Var(&o.interval, flagInterval, 0, "number of Raft log entries between snapshots; 0 for the default, 10,000")
+	fs.Uint64Var(&o.entries, flagEntries, 0, "number of Raft log entries to keep after a snapshot; 0 for the default, 500")
+	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "maximum total number of tasks that services can request; 0 for the default, 120,000")
+	fs.DurationVar(&o.certExpiry, flagExpiry, 0, "validity period of node certificates, at least 1h; nodes renew them automatically")
+	fs.BoolVar(&o.autolock, flagAutolock, false, "encrypt the managers' state with a key that is not stored on their machines; "+
+		"on startup, a manager gets the key from the other managers or from ctl cluster unlock")
 	fs.BoolVar(&o.holdFormat, flagHold, false, "during an upgrade, keep the old data format so that managers can be downgraded again; "+
 		"--"+flagHold+"=false switches to the new format once all managers can read it")
-	fs.BoolVar(&o.controllers, flagControl, false, "let the managers run the services; --"+flagControl+"=false leaves that to a controller of your own")
-	fs.BoolVar(&o.autoReplace, flagReplace, false, "let a manager that has lost its state, and joins again with the same hostname and address, replace its old member")
+	fs.BoolVar(&o.controllers, flagControl, false, "let the managers orchestrate services; --"+flagControl+
+		"=false leaves orchestration to your own controller")
+	fs.BoolVar(&o.autoReplace, flagReplace, false,
+		"let a manager that lost its state replace its old member when it rejoins with the same hostname and address")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	o.given = fs.Changed

@@ -16,16 +16,17 @@ import (
 
 // New returns the command "context" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("context", "Manage the clusters that ctl can call on other machines",
+	return command.Group("context", "Manage contexts, which are named connections to remote clusters",
 		newCreate(env), newLs(env), newRm(env), newUse(env))
 }
 
 func newCreate(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "create --addr HOST:PORT[,...] --cert FILE NAME",
-		Short: "Give a cluster a name, and use it from now on",
-		Long: `Give a cluster a name, and use it from now on. The certificate is copied, so the file can be removed. An
-existing context with this name is replaced.`,
+		Short: "Create a context for a cluster and switch to it",
+		Long: `Create a context for a cluster, and make it the current context. An existing context with the same name is replaced.
+
+The certificate is copied into the context, so you can delete the original file.`,
 		Example: "  ctl context create --addr 10.0.0.1:2377,10.0.0.2:2377 --cert jane.pem prod",
 		Args:    command.ExactArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
@@ -48,7 +49,7 @@ existing context with this name is replaced.`,
 func newUse(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "use [flags] NAME",
-		Short: "Use a cluster from now on; " + contexts.Local + " is this machine's own",
+		Short: "Set the current context; \"" + contexts.Local + "\" is the cluster on this machine",
 		Args:  command.ExactArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
 			if err := env.Contexts().Use(args[0]); err != nil {
@@ -62,7 +63,7 @@ func newUse(env *command.Env) *cobra.Command {
 func newRm(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "rm [flags] NAME...",
-		Short: "Remove contexts with their certificates",
+		Short: "Remove contexts and their certificates",
 		Args:  command.MinArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
 			for _, name := range args {

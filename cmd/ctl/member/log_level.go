@@ -28,10 +28,11 @@ func newLogLevel(env *command.Env) *cobra.Command {
 	var only string
 	cmd := &cobra.Command{
 		Use:   "log-level [flags] [LEVEL]",
-		Short: "Show or change how much the managers log",
-		Long: `Show or change how much the managers log: debug, info, warn or error. A manager keeps the level until it restarts.
+		Short: "Show or change the managers' log level",
+		Long: `Show or change the managers' log level: debug, info, warn or error. A manager keeps the level until it restarts.
 
-No leader is needed. If a manager cannot be reached, the others are changed all the same, and the command fails.`,
+The command works without a leader. If a manager is unreachable, the command still changes the level of the other
+managers, and then fails.`,
 		Example: "  ctl member log-level debug\n  ctl member log-level --member m2 info",
 		Args:    command.MaxArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
@@ -44,7 +45,7 @@ No leader is needed. If a manager cannot be reached, the others are changed all 
 			return runLogLevel(ctx, env, c, only, args[0])
 		}),
 	}
-	cmd.Flags().StringVar(&only, "member", "", "only the manager with this `NAME` or ID (default: all)")
+	cmd.Flags().StringVar(&only, "member", "", "select only the manager with this `NAME` or ID (default: all managers)")
 	return cmd
 }
 

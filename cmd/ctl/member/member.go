@@ -17,7 +17,8 @@ import (
 
 // New returns the command "member" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("member", "Manage the members of the raft group: the managers", newLs(env), newLogLevel(env), newRm(env), newUpdate(env), newMoveLeader(env))
+	return command.Group("member", "Manage the members of the Raft group, which are the managers",
+		newLs(env), newLogLevel(env), newRm(env), newUpdate(env), newMoveLeader(env))
 }
 
 // View returns the columns of a list of members. -q prints raft IDs, and -o name prints hostnames.

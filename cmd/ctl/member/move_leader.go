@@ -14,9 +14,11 @@ import (
 func newMoveLeader(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "move-leader [flags] [HOSTNAME|NODE-ID|RAFT-ID]",
-		Short: "Let another manager lead",
-		Long: "Let another manager lead, such as before the leader's machine is serviced. Without a name, it is the one that has the newest state.\n" +
-			"A manager that is stopped does this by itself.",
+		Short: "Transfer leadership to another manager",
+		Long: `Transfer leadership to another manager, for example before maintenance on the leader's machine. If you do not name a
+manager, the one with the newest state is chosen.
+
+A leader transfers leadership automatically when you stop it.`,
 		Example: "  ctl member move-leader m2",
 		Args:    command.MaxArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {

@@ -15,9 +15,9 @@ func newRm(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "rm [flags] HOSTNAME|NODE-ID|RAFT-ID…",
 		Aliases: []string{"remove"},
-		Short:   "Remove members from the raft group permanently",
-		Long: "Remove members from the raft group permanently. Their managers stop.\n" +
-			"To free the hostnames, remove the nodes too, with ctl node rm.",
+		Short:   "Remove members from the Raft group permanently",
+		Long: `Remove members from the Raft group permanently. The removed managers stop.
+To free their hostnames, also remove their nodes with "ctl node rm".`,
 		Args: command.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runRm(ctx, env, c, args)

@@ -15,12 +15,14 @@ func newUpdate(env *command.Env) *cobra.Command {
 	var addr string
 	cmd := &cobra.Command{
 		Use:   "update --addr HOST:PORT [flags] HOSTNAME|NODE-ID|RAFT-ID",
-		Short: "Change the address at which a running manager is reached",
-		Long: `Change the address at which a running manager is reached, such as after its machine got another one. The manager must answer there.
-This also works without a leader, so that managers that have all moved find each other.
+		Short: "Change the address of a running manager",
+		Long: `Change the address of a running manager, for example after its machine's IP address has changed. The manager must be
+reachable at the new address. The command also works without a leader, so managers can find each other even if all
+their addresses have changed.
 
-At each start, a manager reports its address itself: change its --advertise-remote-api, too.
-Here --addr is the new address. To connect to a remote cluster, use --context.`,
+A manager reports its own address each time it starts, so also change its --advertise-remote-api.
+
+In this command, --addr is the manager's new address. To connect to a remote cluster, use --context.`,
 		Example: "  ctl member update --addr 10.0.0.12:2377 m2",
 		Args:    command.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {

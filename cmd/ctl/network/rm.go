@@ -14,7 +14,7 @@ import (
 
 func newRm(env *command.Env) *cobra.Command {
 	cmd := command.NewRm(env, kinds.Network())
-	force, remove := cmd.Flags().BoolP("force", "f", false, "do not fail for a network that does not exist"), cmd.RunE
+	force, remove := cmd.Flags().BoolP("force", "f", false, "do not fail if a network does not exist"), cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := remove(cmd, args)
 		all, ok := errors.AsType[cli.Errors](err)

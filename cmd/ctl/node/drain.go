@@ -29,23 +29,25 @@ func newDrain(env *command.Env) *cobra.Command {
 	var ids []string
 	cmd := &cobra.Command{
 		Use:   "drain [flags] HOSTNAME|ID…",
-		Short: "Move all tasks away from nodes, and wait until they are empty",
-		Long: `Move all tasks away from nodes, for example before maintenance, and wait until the nodes are empty.
+		Short: "Move all tasks off nodes, and wait until the nodes are empty",
+		Long: `Move all tasks off nodes, for example before maintenance, and wait until the nodes are empty.
 
-A task ends only when another node is ready to take over. Services with --update-order start-first lose nothing
-meanwhile. Of the others, as many tasks are replaced at a time as in an update (--update-parallelism). The tasks of
-global services just end. If nothing changes for 2 times --timeout, or for 10 times --timeout while an engine works on a
-task, the command says what holds up the tasks, and fails. The nodes stay drained.
+A task stops only when another node is ready to take over. Services with --update-order start-first keep their full
+capacity during the drain. For other services, --update-parallelism sets how many tasks are replaced at a time.
+Tasks of global services stop without being replaced.
 
-A task that no other node can take stays, unless --deadline or --force stops it. On a node that is already draining,
-the command replaces the earlier deadline; without these flags, there is none.`,
+If there is no progress for twice the --timeout, the command reports what is blocking the tasks, and fails. While an
+engine is working on a task, the limit is 10 times the --timeout. The nodes stay drained even if the command fails.
+
+A task that cannot be placed on another node keeps running, unless --deadline or --force stops it. If a node is
+already draining, the command replaces its deadline. Without --deadline or --force, the drain has no deadline.`,
 		Example: "  ctl node drain worker-1\n  ctl node drain --deadline 5m worker-1\n  ctl node activate worker-1",
 		Args:    command.MinArgs(1),
 	}
 	fs := cmd.Flags()
 	fs.BoolVarP(&o.detach, "detach", "d", false, "do not wait until the nodes are empty")
-	fs.BoolVar(&o.wait, "wait", true, "wait until the nodes are empty, which is the default")
-	fs.DurationVar(&o.deadline, "deadline", 0, "stop the tasks that are left after this time, even if no other node can take them")
+	fs.BoolVar(&o.wait, "wait", true, "wait until the nodes are empty")
+	fs.DurationVar(&o.deadline, "deadline", 0, "stop the remaining tasks after this time, even if they cannot be placed on another node")
 	fs.BoolVar(&o.force, "force", false, "stop all tasks now, like --deadline 0")
 	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 		o.hasDeadline = fs.Changed("deadline")
@@ -93,9 +95,9 @@ func limited(d *api.Drain) bool { return d.GetDeadline() != nil || d.GetEvict() 
 func newActivate(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "activate HOSTNAME|ID…",
-		Short: "Let nodes have tasks again",
-		Long: "Let nodes have tasks again, after they were drained or paused. Running tasks stay where they are;\n" +
-			"to give the nodes their part of them: ctl service rebalance NAME…",
+		Short: "Make nodes available for tasks again",
+		Long: `Make drained or paused nodes available for tasks again. Running tasks are not moved. To move some of them to the
+activated nodes, run "ctl service rebalance NAME…".`,
 		Example: "  ctl node activate worker-1",
 		Args:    command.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {

@@ -33,17 +33,19 @@ func newJoinEngine(env *command.Env) *cobra.Command {
 	var asManager bool
 	cmd := &cobra.Command{
 		Use:   "join-engine [flags]",
-		Short: "Let the Docker Engine of this machine join the cluster",
-		Long: "Let the Docker Engine of this machine join the cluster, and wait until it is ready to run tasks.\n" +
-			"It does the same as \"docker swarm join\" with the token of \"ctl cluster token worker\".\n\n" +
-			"With --manager it becomes a manager engine, also if it has joined already: see \"ctl node promote --help\".",
+		Short: "Join this machine's Docker Engine to the cluster",
+		Long: `Join this machine's Docker Engine to the cluster, and wait until it is ready to run tasks. This is equivalent to
+"docker swarm join" with the token from "ctl cluster token worker".
+
+With --manager, the engine becomes a manager engine, even if it has already joined. See "ctl node promote --help".`,
 		Example: "  ctl node join-engine --manager\n  ctl --context prod node join-engine",
 		Args:    command.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			return runJoinEngine(ctx, env, c, host, asManager)
 		}),
 	}
-	cmd.Flags().BoolVar(&asManager, "manager", false, "let the engine's own socket serve docker service, stack and node")
+	cmd.Flags().BoolVar(&asManager, "manager", false,
+		"make the engine a manager engine, so that docker service, stack and node work at its socket")
 	addHost(env, cmd.Flags(), &host)
 	return cmd
 }
@@ -171,9 +173,9 @@ func newLeaveEngine(env *command.Env) *cobra.Command {
 	var host string
 	cmd := &cobra.Command{
 		Use:   "leave-engine [flags]",
-		Short: "Let the Docker Engine of this machine leave the cluster",
-		Long: "Let the Docker Engine of this machine leave the cluster, and remove its node. Its containers end at once, and start on other nodes.\n" +
-			"To move them first, run \"ctl node drain HOSTNAME\".",
+		Short: "Remove this machine's Docker Engine from the cluster",
+		Long: `Make this machine's Docker Engine leave the cluster, and remove its node. Its tasks stop immediately and are
+rescheduled on other nodes. To move them first, run "ctl node drain HOSTNAME".`,
 		Args: command.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			return runLeaveEngine(ctx, env, c, host)

@@ -38,9 +38,10 @@ func newRm(env *command.Env) *cobra.Command {
 		}
 		return nil
 	})
-	cmd.Long = `Remove nodes that are down, and end their unfinished tasks.
-Sticky tasks then start on another node, without their data, unless a ready node has the same hostname.
-Remove a manager from the raft group first, with ctl member rm.`
+	cmd.Long = `Remove nodes that are down, and end their unfinished tasks. Sticky tasks then start on another node without their
+data, unless a ready node has the same hostname as the removed node.
+
+Before you remove a manager's node, remove the manager from the Raft group with "ctl member rm".`
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "also remove nodes that are not down")
 	return cmd
 }

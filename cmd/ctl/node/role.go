@@ -13,19 +13,21 @@ import (
 
 func newPromote(env *command.Env) *cobra.Command {
 	e := &edit{role: new(api.NodeRole_MANAGER)}
-	cmd := newRole(env, "promote", "Make engines manager engines, whose own socket serves the swarm", e)
-	cmd.Long = `Make engines manager engines: docker service, stack, node and so on then work at their own socket,
-also for containers that mount it. They get no vote, and no container restarts.
-To add a manager that has a vote, see: ctl cluster token manager
+	cmd := newRole(env, "promote", "Promote engines to manager engines, which accept swarm commands", e)
+	cmd.Long = `Promote engines to manager engines. Swarm commands such as docker service, stack and node then work at the engine's
+own socket, including from containers that mount the socket. No containers restart.
 
-A manager engine listens on a port, 2377 unless it has joined with another --listen-addr. If a managerd on its machine
-has that port, the promotion is refused. Workers do not report their port, so name another one with --listen-port.`
-	cmd.Flags().Uint16Var(&e.listenPort, "listen-port", 0, "`PORT` of the --listen-addr with which the engine has joined")
+Manager engines have no vote. To add a voting manager, see "ctl cluster token manager".
+
+A manager engine listens on port 2377, unless it joined with a different --listen-addr. The promotion is refused if
+a managerd on the same machine uses that port. Workers do not report their port, so use --listen-port if it is not
+2377.`
+	cmd.Flags().Uint16Var(&e.listenPort, "listen-port", 0, "`PORT` of the --listen-addr that the engine joined with")
 	return cmd
 }
 
 func newDemote(env *command.Env) *cobra.Command {
-	return newRole(env, "demote", "Make manager engines plain workers", &edit{role: new(api.NodeRole_WORKER)})
+	return newRole(env, "demote", "Demote manager engines to workers", &edit{role: new(api.NodeRole_WORKER)})
 }
 
 // newRole returns a command that gives nodes a role.

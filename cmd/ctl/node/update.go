@@ -39,7 +39,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.availability, "availability", "", "availability of the node: active|pause|drain")
-	fs.StringVar(&o.role, "role", "", "role of an engine, see promote: worker|manager")
+	fs.StringVar(&o.role, "role", "", "role of the engine (see ctl node promote): worker|manager")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {

@@ -25,7 +25,7 @@ func newCreate(env *command.Env) *cobra.Command {
 		}
 		return command.PrintCreated(env, kinds.Secret(), r.Secret)
 	})
-	cmd.Flags().StringVarP(&driver, "driver", "d", "", "the `PLUGIN` that has the data, in place of FILE (not supported)")
+	cmd.Flags().StringVarP(&driver, "driver", "d", "", "secret driver `PLUGIN` that provides the data instead of FILE (not supported)")
 	withFile := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if driver != "" {

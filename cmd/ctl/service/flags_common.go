@@ -24,18 +24,19 @@ func (e *edits) common() {
 	e.restart()
 	e.rollout("update", func(s *api.ServiceSpec) **api.UpdateConfig { return &s.Update })
 	e.rollout("rollback", func(s *api.ServiceSpec) **api.UpdateConfig { return &s.Rollback })
-	e.bool("rebalance", "", "let tasks move to nodes that have come or have come back, one at a time",
+	e.bool("rebalance", "", "automatically move tasks, one at a time, to nodes that have joined or recovered",
 		func(s *api.ServiceSpec, v bool) { s.Rebalance = v })
-	e.bool("sticky", "", "keep each task on the node where its slot has run, and wait for that node if it is down or drained",
+	e.bool("sticky", "", "keep each task on the node where its slot last ran, and wait for that node if it is down or drained",
 		func(s *api.ServiceSpec, v bool) { s.Sticky = v })
-	e.uint("replicas-max-per-node", "most tasks on one node; 0 for no limit", func(s *api.ServiceSpec, n uint64) error {
+	e.uint("replicas-max-per-node", "maximum number of tasks per node; 0 for no limit", func(s *api.ServiceSpec, n uint64) error {
 		ensure(&s.Task.Placement).MaxReplicas = n
 		return nil
 	})
 	e.uint("replicas", "number of tasks", change.Replicas)
-	e.duration("start-deadline", "time after which a task goes to another node if its node does not get it ready (default: no limit)",
+	e.duration("start-deadline", "time a node has to start a task before the task is rescheduled on another node (default: no limit)",
 		func(s *api.ServiceSpec, d *types.Duration) { s.StartDeadline = d })
-	e.text("replace-after", "", "`TIME` that a node may be down before its tasks are replaced, or \"never\" to wait for it, so that no two tasks run at once",
+	e.text("replace-after", "", "`TIME` that a node may be down before its tasks are replaced; "+
+		"\"never\" waits for the node, so that a task and its successor never run at once",
 		func(s *api.ServiceSpec, v string) (err error) {
 			s.NodeLoss, err = kinds.ParseNodeLoss(v)
 			return err
@@ -136,7 +137,7 @@ func (e *edits) health() {
 		config(s).Retries = *retries
 		return nil
 	})
-	none := e.fs.Bool("no-healthcheck", false, "disable the health check, also that of the image")
+	none := e.fs.Bool("no-healthcheck", false, "disable the health check, including one defined in the image")
 	e.add("no-healthcheck", func(s *api.ServiceSpec) error {
 		for _, name := range []string{"cmd", "interval", "timeout", "start-period", "start-interval", "retries"} {
 			if *none && e.fs.Changed("health-"+name) {
@@ -195,18 +196,18 @@ func (e *edits) rollout(prefix string, field func(*api.ServiceSpec) **api.Update
 		func(s *api.ServiceSpec, d *types.Duration) { config(s).Delay = d })
 	e.duration(prefix+"-monitor", prefix+": time to monitor each new task for failure",
 		func(s *api.ServiceSpec, d *types.Duration) { config(s).Monitor = d })
-	e.duration(prefix+"-progress-deadline", prefix+": time without progress after which it has failed (default: no limit)",
+	e.duration(prefix+"-progress-deadline", prefix+": fail if there is no progress for this long (default: no limit)",
 		func(s *api.ServiceSpec, d *types.Duration) { config(s).ProgressDeadline = d })
 	actions := []string{"pause", "continue", "rollback"}
 	if prefix == "rollback" {
 		actions = actions[:2]
 	} else {
-		e.uint("update-canary", "update: number of tasks after which it is held until ctl service promote; 0 for none",
+		e.uint("update-canary", "update: number of canary tasks to replace before waiting for ctl service promote; 0 for none",
 			func(s *api.ServiceSpec, n uint64) error {
 				config(s).Canary = n
 				return nil
 			})
-		e.duration("update-promote-after", "update: time after which it is promoted unless a canary has failed; 0 for never",
+		e.duration("update-promote-after", "update: promote automatically after this time, unless a canary has failed; 0 for never",
 			func(s *api.ServiceSpec, d *types.Duration) { config(s).PromoteAfter = d })
 	}
 	e.choice(prefix+"-failure-action", prefix+": action if too many tasks fail", actions,

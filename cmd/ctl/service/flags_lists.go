@@ -67,11 +67,11 @@ func collections(env *command.Env) []collection {
 			words(verbatim, func(s *api.ServiceSpec) *[]string { return &ensure(&s.Task.Placement).Constraints }),
 		},
 		{
-			"placement-pref", "", "spread the tasks over the values of a label: `PREFERENCE`, such as spread=node.labels.zone", "a `PREFERENCE`",
+			"placement-pref", "", "add a placement `PREFERENCE`, such as spread=node.labels.zone", "a placement `PREFERENCE`",
 			listEdits{add: addPreferences, remove: removePreferences},
 		},
 		{
-			"generic-resource", "", "reserve a resource that nodes offer for each task, `KIND=NUMBER`", "the reservation of this `KIND`",
+			"generic-resource", "", "reserve a generic node resource for each task, `KIND=NUMBER`", "the reservation of this `KIND`",
 			items(values.ParseGenericResource, func(r *api.GenericResource) string { return r.GetDiscreteResourceSpec().GetKind() },
 				func(s *api.ServiceSpec) *[]*api.GenericResource {
 					return &ensure(&ensure(&s.Task.Resources).Reservations).Generic
@@ -105,11 +105,11 @@ func containerCollections(env *command.Env) []collection {
 			words(values.ParseIP, func(s *api.ServiceSpec) *[]string { return &dns(s).Nameservers }),
 		},
 		{
-			"dns-search", "", "look for names in a `DOMAIN`", "a search `DOMAIN`",
+			"dns-search", "", "add a DNS search `DOMAIN`", "a DNS search `DOMAIN`",
 			words(verbatim, func(s *api.ServiceSpec) *[]string { return &dns(s).Search }),
 		},
 		{
-			"dns-option", "", "set an `OPTION` of the resolver, such as ndots:2", "an `OPTION` of the resolver",
+			"dns-option", "", "set a DNS `OPTION`, such as ndots:2", "a DNS `OPTION`",
 			words(verbatim, func(s *api.ServiceSpec) *[]string { return &dns(s).Options }),
 		},
 		{"host", "", "add `HOST:IP` to /etc/hosts", "`HOST[:IP]` from /etc/hosts", hosts()},

@@ -26,25 +26,27 @@ func newLogs(env *command.Env) *cobra.Command {
 	o := &logsOptions{}
 	cmd := &cobra.Command{
 		Use:   "logs [flags] SERVICE|TASK",
-		Short: "Show what the containers of a service or a task print",
-		Long: `Show what the containers of a service or a task print.
+		Short: "Show the logs of a service or task",
+		Long: `Show the logs of a service or task.
 
-If the logs of a node are missing, those of the others are shown, and then an error that names it. On a terminal, only colours are
-kept of the control characters; --raw prints everything as it is.`,
+If a node's logs are unavailable, the command shows the logs from the other nodes, and then an error that names the
+node.
+
+On a terminal, control characters other than color codes are filtered out. Use --raw to print the logs unchanged.`,
 		Example: `  ctl service logs --since 10m web
   ctl service logs -f -n 0 web`,
 		Args: command.ExactArgs(1),
 		RunE: env.RunLong(func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
 	}
 	fs := cmd.Flags()
-	fs.BoolVarP(&o.follow, "follow", "f", false, "continue with what is printed from now on")
+	fs.BoolVarP(&o.follow, "follow", "f", false, "follow the log output")
 	fs.StringVarP(&o.tail, "tail", "n", "all", "show the last `N` lines of each task")
-	fs.StringVar(&o.since, "since", "", "show only what was printed since this `TIME`, such as 10m (ago), 15:04 or 2006-01-02")
-	fs.BoolVarP(&o.timestamps, "timestamps", "t", false, "show when each line was printed")
+	fs.StringVar(&o.since, "since", "", "only show logs since this `TIME`, such as 10m (ago), 15:04 or 2006-01-02")
+	fs.BoolVarP(&o.timestamps, "timestamps", "t", false, "show timestamps")
 	fs.BoolVar(&o.details, "details", false, "show the labels and variables that the log driver adds to each line")
-	fs.BoolVar(&o.raw, "raw", false, "print the lines as they are, without the names of the tasks")
-	fs.BoolVar(&o.noTrunc, "no-trunc", false, "do not shorten the IDs of the tasks")
-	fs.BoolVar(&o.noTaskIDs, "no-task-ids", false, "do not show the IDs of the tasks")
+	fs.BoolVar(&o.raw, "raw", false, "print log lines unchanged, without task names")
+	fs.BoolVar(&o.noTrunc, "no-trunc", false, "do not truncate task IDs")
+	fs.BoolVar(&o.noTaskIDs, "no-task-ids", false, "do not show task IDs")
 	fs.BoolVar(&o.noResolve, "no-resolve", false, "show the IDs of services and nodes instead of their names")
 	return cmd
 }

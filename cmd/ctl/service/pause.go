@@ -17,9 +17,9 @@ import (
 func newPause(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "pause NAME|ID…",
-		Short: "Pause the updates of services",
-		Long: `Pause the updates of services. Tasks that have been replaced stay, and no others are replaced until
-"ctl service resume", or until the service gets a new spec for its tasks.`,
+		Short: "Pause the rolling updates of services",
+		Long: `Pause the rolling updates of services. Tasks that were already replaced are kept. No more tasks are replaced until
+you run "ctl service resume" or change the service's task spec.`,
 		Example: "  ctl service pause web",
 		Args:    command.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
@@ -51,7 +51,7 @@ func newResume(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "resume [flags] NAME|ID…",
 		Short:   "Resume paused updates of services",
-		Long:    "Resume the updates of services that were paused, by a user or because new tasks failed.\n\n" + rollout.Help,
+		Long:    "Resume service updates that were paused, either by a user or because new tasks failed.\n\n" + rollout.Help,
 		Example: "  ctl service resume web",
 		Args:    command.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
@@ -74,7 +74,7 @@ func newPromote(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "promote [flags] NAME|ID…",
 		Short:   "Continue updates that are held after their canaries",
-		Long:    "Continue updates that are held after their canaries (--update-canary), and replace the other tasks.\n\n" + rollout.Help,
+		Long:    "Continue updates that are held after their canaries (--update-canary), and replace the remaining tasks.\n\n" + rollout.Help,
 		Example: "  ctl service promote web",
 		Args:    command.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {

@@ -18,13 +18,16 @@ func newRebalance(env *command.Env) *cobra.Command {
 	dryRun, wait := false, &rollout.Wait{}
 	cmd := &cobra.Command{
 		Use:   "rebalance [flags] NAME|ID…",
-		Short: "Even out the tasks of services between the nodes",
-		Long: `Even out the tasks of services between the nodes, for example after a node has come or has come back.
+		Short: "Rebalance the tasks of services across nodes",
+		Long: `Rebalance the tasks of services across nodes, for example after a node has joined or recovered.
 
-Tasks move to where they would start now, one of each service at a time. A task stops when its successor is
-prepared on another node, or, with --update-order start-first, when that runs. If the successor fails before then, the
-task stays where it is. Services with local volumes or --sticky do not move.
-To let the managers do this by themselves: ctl service update --rebalance NAME`,
+Tasks move to the nodes where they would be scheduled now. Each service moves one task at a time. A task stops when
+its successor is prepared on another node. With --update-order start-first, it stops when its successor is running.
+If the successor fails before that point, the task stays where it is.
+
+Services with local volumes or --sticky are not rebalanced.
+
+To have the managers rebalance a service automatically, run "ctl service update --rebalance NAME".`,
 		Example: "  ctl service rebalance --dry-run web\n  ctl service rebalance web api",
 		Args:    command.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
@@ -32,7 +35,7 @@ To let the managers do this by themselves: ctl service update --rebalance NAME`,
 		}),
 	}
 	wait.AddFlag(cmd.Flags())
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would move")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show which tasks would move")
 	return cmd
 }
 

@@ -17,8 +17,8 @@ func newRollback(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME|ID",
 		Short: "Roll a service back to an earlier version",
-		Long: "Roll a service back to an earlier version, by default the one before. \"ctl service history\" shows the versions.\n\n" +
-			rollout.Help,
+		Long: "Roll a service back to an earlier version, by default the previous one.\n" +
+			"To list the versions, run \"ctl service history\".\n\n" + rollout.Help,
 		Example: "  ctl service rollback web\n  ctl service rollback web --to 3",
 		Args:    command.ExactArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
@@ -31,6 +31,6 @@ func newRollback(env *command.Env) *cobra.Command {
 	}
 	wait.AddFlag(cmd.Flags())
 	confirm.AddFlag(cmd.Flags())
-	cmd.Flags().Uint64Var(&r.Number, "to", 0, "`NUMBER` of the version")
+	cmd.Flags().Uint64Var(&r.Number, "to", 0, "`NUMBER` of the version to roll back to")
 	return cmd
 }

@@ -18,9 +18,12 @@ import (
 
 func newRuns(env *command.Env) *cobra.Command {
 	return env.WithLocal(&cobra.Command{
-		Use:     "runs [flags] NAME|ID",
-		Short:   "List the last runs of a job",
-		Long:    "List the last 20 runs of a job: when they were due, began and ended, and why they have failed.\n\nWith -q, only the numbers of the runs that have begun are printed.",
+		Use:   "runs [flags] NAME|ID",
+		Short: "List the recent runs of a job",
+		Long: `List the last 20 runs of a job. The list shows when each run was due, when it started and ended, and the reason for
+any failure.
+
+With -q, only the numbers of the runs that have started are printed.`,
 		Example: "  ctl service runs backup",
 		Args:    command.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {

@@ -19,9 +19,10 @@ import (
 func newScale(env *command.Env) *cobra.Command {
 	wait := &rollout.Wait{}
 	cmd := &cobra.Command{
-		Use:     "scale [flags] NAME|ID=REPLICAS…",
-		Short:   "Set the number of tasks of services",
-		Long:    "Set the number of tasks of services. An update that is under way or paused stays so.\n\n" + rollout.Help,
+		Use:   "scale [flags] NAME|ID=REPLICAS…",
+		Short: "Scale services to a number of replicas",
+		Long: "Scale services to a number of replicas. Scaling does not interrupt an update in progress or resume a paused update.\n\n" +
+			rollout.Help,
 		Example: "  ctl service scale web=5 api=3",
 		Args:    command.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {

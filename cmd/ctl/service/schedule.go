@@ -16,9 +16,11 @@ func (e *edits) schedule() {
 		ensure(&s.Schedule).TimeZone = v
 		return nil
 	})
-	e.choice("schedule-overlap", "if a run is due while the last one goes on, leave it out, end the last one, or wait for it", []string{"skip", "replace", "wait"},
+	e.choice("schedule-overlap",
+		"if a run is due while the previous run is active, skip the new run, replace the previous run, or wait for it",
+		[]string{"skip", "replace", "wait"},
 		func(s *api.ServiceSpec, n int) { ensure(&s.Schedule).Overlap = api.Schedule_Overlap(n) }) //nolint:gosec // one of three
-	suspend := e.fs.Bool("schedule-suspend", false, "do not run a job when it is due; --schedule-suspend=false ends that")
+	suspend := e.fs.Bool("schedule-suspend", false, "suspend the job's schedule; --schedule-suspend=false resumes it")
 	e.add("schedule-suspend", func(s *api.ServiceSpec) error {
 		ensure(&s.Schedule).Suspended = *suspend
 		return nil

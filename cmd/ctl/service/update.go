@@ -55,7 +55,7 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 		container(s).Image = v
 		return nil
 	})
-	e.text("args", "", "command arguments, as one string that is split like in a shell",
+	e.text("args", "", "command arguments, as one string that is split into words as in a shell",
 		func(s *api.ServiceSpec, v string) (err error) {
 			container(s).Args, err = values.SplitWords(v)
 			return err

@@ -14,7 +14,7 @@ import (
 func newWhy(env *command.Env) *cobra.Command {
 	return env.WithLocal(&cobra.Command{
 		Use:     "why [flags] NAME|ID",
-		Short:   "Show why a service does not run as it should",
+		Short:   "Explain why a service is not running as specified",
 		Example: "  ctl service why web",
 		Args:    command.ExactArgs(1),
 		RunE:    env.Run(func(ctx context.Context, c *client.Client, args []string) error { return runWhy(ctx, env, c, args[0]) }),

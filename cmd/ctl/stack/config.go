@@ -18,9 +18,10 @@ func newConfig(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config -c FILE [flags] [NAME]",
 		Short: "Check Compose files and print the merged result",
-		Long: "Check Compose files and print them as they would be deployed: merged, with variables replaced and\n" +
-			"without the keys that Holdfast ignores. This needs no manager.\n\n" +
-			"NAME is the name of the stack, which prefixes the names of its objects. With -q, nothing is printed.",
+		Long: `Check Compose files and print them as they would be deployed. The files are merged, variables are substituted, and
+keys that Holdfast ignores are left out. The command works without a manager.
+
+NAME is the stack name, which prefixes the names of the stack's objects. With -q, nothing is printed.`,
 		Example: "  ctl stack config -c app.yml -c prod.yml\n  ctl stack config -c app.yml --strict -q",
 		Args:    command.MaxArgs(1),
 	}

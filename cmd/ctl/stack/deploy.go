@@ -33,11 +33,12 @@ func newDeploy(env *command.Env) *cobra.Command {
 		Aliases: []string{"up"},
 		Short:   "Deploy or update a stack from Compose files, in one transaction",
 		Long: "Deploy or update a stack from Compose files, in one transaction.\n" +
-			"Each deployment that changes something is a release, which ctl stack rollback can deploy again.\n\n" +
-			"If somebody else deploys the stack at the same time, one of the two fails without changing anything.\n" +
+			"Each deployment that changes something creates a release, which \"ctl stack rollback\" can deploy again.\n\n" +
+			"If two users deploy the stack at the same time, one deployment fails without changing anything.\n" +
 			"If a stack is too large for one request, its secrets and configs are stored first.\n\n" + rollout.HelpRelease + "\n\n" +
-			"With --atomic, the managers then deploy the last release that has succeeded again, as a new one. If there is none, or if that one fails,\n" +
-			"the services stay as they are. The command waits for the end of that, and ends with exit code 1.",
+			"With --atomic, if the release fails, the managers redeploy the last successful release as a new release.\n" +
+			"If there is no successful release, or if the rollback also fails, the services are left as they are.\n" +
+			"The command waits for the rollback to finish, and exits with code 1.",
 		Example: `  ctl stack deploy -c app.yml shop
   ctl stack deploy -c app.yml -c prod.yml -m 'new shop front' shop
   ctl stack deploy --atomic -c app.yml shop
@@ -53,7 +54,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 	o.releaseFlags.addFlags(cmd.Flags())
 	o.auth.AddFlag(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
-	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, go back to the last one that succeeded")
+	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, roll back to the last successful release")
 	o.resolve.AddFlag(cmd.Flags())
 	return cmd
 }
@@ -111,9 +112,9 @@ const expectFlag = "expect-revision"
 func (f *releaseFlags) addFlags(fs *pflag.FlagSet) {
 	f.flags = fs
 	fs.BoolVar(&f.dryRun, "dry-run", false, "show what would change, without changing it")
-	fs.Uint32Var(&f.history, "history", 0, "keep only the last `N` releases, and always the deployed one (default 10)")
-	fs.Uint64Var(&f.expected, expectFlag, 0, "fail unless release `N` is still deployed, or none if 0 "+
-		"(default: the release that is deployed when the command starts)")
+	fs.Uint32Var(&f.history, "history", 0, "keep only the last `N` releases; the deployed release is always kept (default 10)")
+	fs.Uint64Var(&f.expected, expectFlag, 0, "fail unless release `N` is still the deployed release; "+
+		"0 expects no deployed release (default: the release that is deployed when the command starts)")
 }
 
 // expect returns the release that must still be deployed when the command changes the stack. By default this is the one

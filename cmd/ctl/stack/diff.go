@@ -44,7 +44,7 @@ func newDiff(env *command.Env) *cobra.Command {
 	o.addFlags(fs)
 	o.addPrune(fs)
 	o.resolve.AddFlag(fs)
-	fs.Uint64Var(&o.from, "from", 0, "older `RELEASE` (default: see above)")
+	fs.Uint64Var(&o.from, "from", 0, "older `RELEASE` (default: the deployed release; with --to or -c, the current stack)")
 	fs.Uint64Var(&o.to, "to", 0, "newer `RELEASE` (default: the current stack)")
 	cmd.RunE = env.RunDiff(func(ctx context.Context, c *client.Client, args []string) error {
 		return runDiff(ctx, env, c, o, fs, args[0])

@@ -16,10 +16,13 @@ func newGet(env *command.Env) *cobra.Command {
 	return env.WithLocal(&cobra.Command{
 		Use:   "get [flags] NAME [RELEASE]",
 		Short: "Print the Compose file of a release",
-		Long: "Print the Compose file of a release, merged and with variables replaced.\n" +
-			"The default is the deployed release, or the newest one if none is deployed.\n" +
-			"If the release has none, such as one of a Docker swarm, print the specs of its objects.\n" +
-			"With -o json, print the whole release. The data of secrets is never shown.",
+		Long: `Print the Compose file of a release, merged and with variables substituted. The default is the deployed release, or
+the newest release if none is deployed.
+
+If the release has no Compose file, the specs of its objects are printed instead. This applies, for example, to
+releases recorded from a Docker swarm.
+
+With -o json, the whole release is printed. Secret data is never shown.`,
 		Args: command.Args(1, 2),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runGet(ctx, env, c, args)

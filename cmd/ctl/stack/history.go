@@ -21,8 +21,10 @@ func newHistory(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history [flags] NAME",
 		Short: "Show the releases of a stack",
-		Long: "Show the releases of a stack, the oldest first: who deployed them, when, what they changed and why, and what became of them.\n" +
-			"With -q, only release numbers are printed.",
+		Long: `Show the releases of a stack, oldest first. Each entry shows who deployed the release and when, what it changed and
+why, and its outcome.
+
+With -q, only release numbers are printed.`,
 		Example: "  ctl stack history shop\n  ctl stack history -n 5 shop",
 		Args:    command.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {

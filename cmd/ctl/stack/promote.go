@@ -20,7 +20,7 @@ func newPromote(env *command.Env) *cobra.Command {
 	wait := &rollout.Wait{}
 	cmd := &cobra.Command{
 		Use:   "promote [flags] NAME",
-		Short: "Continue the updates of a stack that are held after their canaries",
+		Short: "Continue a stack's updates that are held after their canaries",
 		Long: "Continue all updates of a stack that are held after their canaries (the label holdfast.canary), in one transaction.\n\n" +
 			rollout.HelpRelease,
 		Example: "  ctl stack promote shop",

@@ -28,8 +28,8 @@ func newRm(env *command.Env) *cobra.Command {
 		Use:     "rm [flags] NAME…",
 		Aliases: []string{"remove", "down"},
 		Short:   "Remove stacks",
-		Long: "Remove stacks with all their objects and releases, each stack in one transaction.\n" +
-			"With --keep-history, ctl stack rollback can bring a stack back later.",
+		Long: `Remove stacks with all their objects and releases. Each stack is removed in one transaction.
+With --keep-history, you can restore a removed stack later with "ctl stack rollback".`,
 		Args: command.MinArgs(1),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 			return command.Each(args, func(name string) error { return runRm(ctx, env, c, o, name) })
@@ -37,7 +37,7 @@ func newRm(env *command.Env) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&o.keepHistory, "keep-history", false,
 		"keep the releases, and the secrets and configs that they use")
-	cmd.Flags().BoolVarP(&o.detach, "detach", "d", true, "do not wait until the tasks have ended; --detach=false waits, for at most --timeout")
+	cmd.Flags().BoolVarP(&o.detach, "detach", "d", true, "do not wait for the tasks to stop; --detach=false waits up to --timeout")
 	return cmd
 }
 

@@ -23,7 +23,7 @@ func newRollback(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME",
 		Short: "Roll a stack back to an earlier release",
-		Long: "Roll a stack back to an earlier release, by default the last one before the current one that has not failed.\n" +
+		Long: "Roll a stack back to an earlier release. The default is the most recent earlier release that did not fail.\n" +
 			"The rollback is one transaction, and creates a new release.\n\n" + rollout.HelpRelease,
 		Example: "  ctl stack rollback shop\n  ctl stack rollback shop --to 3",
 		Args:    o.checkArgs,
@@ -34,7 +34,7 @@ func newRollback(env *command.Env) *cobra.Command {
 	o.addFlags(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
 	o.confirm.AddFlag(cmd.Flags())
-	cmd.Flags().Uint64Var(&o.to, "to", 0, "`NUMBER` of the release")
+	cmd.Flags().Uint64Var(&o.to, "to", 0, "`NUMBER` of the release to roll back to")
 	return cmd
 }
 

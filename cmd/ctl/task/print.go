@@ -47,7 +47,7 @@ type printer struct {
 }
 
 func (p *printer) flags(fs *pflag.FlagSet) {
-	fs.BoolVar(&p.noResolve, "no-resolve", false, "show the IDs of nodes instead of their names, and with --format those of services")
+	fs.BoolVar(&p.noResolve, "no-resolve", false, "show node IDs instead of names; with --format, also show service IDs instead of names")
 }
 
 func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client, tasks []kinds.Object) error {

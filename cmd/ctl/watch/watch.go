@@ -26,11 +26,11 @@ func New(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [flags] [KIND…]",
 		Short: "Print changes as they happen",
-		Long: `Print changes as they happen, of all objects or only of the given kinds:
+		Long: `Print changes as they happen, for all objects or only for the given kinds:
 ` + strings.Join(command.Nouns(), ", ") + `.
 
-The watch runs until it is interrupted, or for --timeout if given, and then exits with 0.
-If its manager fails, it continues through another one without missing a change.
+The watch runs until it is interrupted or until an explicit --timeout expires, and then exits with 0.
+If the connected manager fails, the watch continues on another manager without missing a change.
 With -o json, it prints one change per line.`,
 		Example: `  ctl watch services tasks
   ctl watch --from 120 -l tier=front -o json`,
@@ -38,7 +38,7 @@ With -o json, it prints one change per line.`,
 	fs := cmd.Flags()
 	env.AddPoint(fs, &o.from, "from", "start with the changes of this `REVISION`")
 	env.AddPoint(fs, &o.after, "after", "start after this `REVISION`")
-	fs.BoolVar(&o.initial, "initial", false, "first print the objects that exist now")
+	fs.BoolVar(&o.initial, "initial", false, "print the existing objects before the changes")
 	fs.BoolVar(&o.previous, "previous", false, "with -o json, also print each object as it was before the change")
 	o.selector.AddFlag(fs)
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, args []string) error {

@@ -21,7 +21,7 @@ type Confirm struct{ yes bool }
 
 // AddFlag adds --yes.
 func (f *Confirm) AddFlag(fs *pflag.FlagSet) {
-	fs.BoolVarP(&f.yes, "yes", "y", false, "do not ask before a Docker swarm is changed that the cluster follows")
+	fs.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation before changing a Docker swarm that the cluster follows")
 }
 
 // Run calls change. If the cluster follows a Docker swarm, it calls show before, which prints what will change to the given Env and reports

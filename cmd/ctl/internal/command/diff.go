@@ -34,8 +34,8 @@ func NewDiff(env *Env, k *kinds.Kind) *cobra.Command {
 		Use:   "diff " + use,
 		Short: "Show " + k.Noun + " changes between two revisions",
 		Long: "Show " + k.Noun + " changes between two revisions, field by field.\n" +
-			"Without --from and --to, show the last change of its spec.\n\n" +
-			"Removed objects are found by name or by full ID.\n" + PointHelp + "\n\n" + DiffExitCodes,
+			"Without --from and --to, show the last change to the object's spec.\n\n" +
+			"To select a removed object, use its name or its full ID.\n" + PointHelp + "\n\n" + DiffExitCodes,
 		Example: "  ctl " + k.Noun + " diff " + example + "\n  ctl " + k.Noun + " diff --from yesterday " + example,
 		Args:    args,
 	}

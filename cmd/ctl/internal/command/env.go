@@ -66,7 +66,8 @@ func (e *Env) AddFlags(fs *pflag.FlagSet) {
 		", else the socket of \"managerd dev\", else "+DefaultSocket+")")
 	fs.StringVar(&e.addrs, "addr", "", "connect to managers at `HOST:PORT[,...]`, with --cert, instead of a socket")
 	fs.StringVar(&e.certificate, "cert", "", "`FILE` with your certificate, from \"ctl cluster client-cert\" (default: $"+certificateVariable+")")
-	fs.StringVar(&e.context, "context", "", "use the cluster with this `NAME`: see \"ctl context\" (default: $"+contextVariable+", else the current one)")
+	fs.StringVar(&e.context, "context", "",
+		"`NAME` of the context to use; see \"ctl context\" (default: $"+contextVariable+", else the current context)")
 	fs.DurationVar(&e.timeout, "timeout", defaultTimeout, "give up after this time; 0 for no limit")
 	e.timeoutGiven = func() bool { return fs.Changed("timeout") }
 	fs.StringVarP(&e.message, "message", "m", "", "record `TEXT` in the history, such as the reason for the change")
@@ -78,7 +79,7 @@ func (e *Env) AddFlags(fs *pflag.FlagSet) {
 // WithLocal adds --local to a command that only reads, and returns the command.
 func (e *Env) WithLocal(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&e.local, "local", false,
-		"read from any one manager, even without a leader; the result may be out of date")
+		"read from any manager, even without a leader; the result may be stale")
 	return cmd
 }
 

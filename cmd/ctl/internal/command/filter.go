@@ -33,8 +33,9 @@ var _ pflag.Value = (*Filter)(nil)
 // AddFlag adds --filter for objects of a kind.
 func (f *Filter) AddFlag(fs *pflag.FlagSet, k *kinds.Kind) {
 	f.kind, f.keys, f.given = k, filterKeys(k), filter.Args{}
-	fs.VarP(f, "filter", "f", "only list objects that match `KEY=VALUE`, with the keys "+strings.Join(f.Keys(), ", ")+
-		"; name and id take a prefix, label takes KEY or KEY=VALUE; values of the same key or label are ORed, the rest is ANDed")
+	fs.VarP(f, "filter", "f", "filter by `KEY=VALUE` (keys: "+strings.Join(f.Keys(), ", ")+
+		"); name and id match a prefix; label takes KEY or KEY=VALUE; "+
+		"filters on the same key or label are ORed, and all others are ANDed")
 }
 
 // Keys returns the keys that the filter takes.

@@ -20,13 +20,15 @@ import (
 
 // AddFormat adds docker's --format to a command that lists.
 func (e *Env) AddFormat(fs *pflag.FlagSet) {
-	fs.StringVar(&e.template, "format", "", "print as docker does, by a `TEMPLATE` such as '{{.ID}}', 'table TEMPLATE', table, or json, which shows the placeholders")
+	fs.StringVar(&e.template, "format", "",
+		"format the output as docker does: a `TEMPLATE` such as '{{.ID}}', 'table TEMPLATE', table, or json; "+
+			"json shows the available placeholders")
 }
 
 // addInspectFormat adds docker's --format and --pretty to inspect.
 func (e *Env) addInspectFormat(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&e.template, "format", "f", "", "print objects in docker's shape, by a `TEMPLATE` such as '{{.ID}}', or as json")
-	pretty := cmd.Flags().Bool("pretty", false, "print objects in docker's shape, as YAML")
+	cmd.Flags().StringVarP(&e.template, "format", "f", "", "print objects in Docker's format, using a `TEMPLATE` such as '{{.ID}}', or json")
+	pretty := cmd.Flags().Bool("pretty", false, "print objects in Docker's format, as YAML")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if !*pretty {
 			return nil
@@ -41,7 +43,7 @@ func (e *Env) addInspectFormat(cmd *cobra.Command) {
 
 // AddNoTrunc adds --no-trunc.
 func (e *Env) AddNoTrunc(fs *pflag.FlagSet) {
-	fs.BoolVar(&e.noTrunc, "no-trunc", false, "do not shorten anything")
+	fs.BoolVar(&e.noTrunc, "no-trunc", false, "do not truncate the output")
 }
 
 // Template returns the value of --format. As in docker, -q overrides "table" but no template.

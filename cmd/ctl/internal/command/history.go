@@ -33,9 +33,9 @@ func NewHistory(env *Env, k *kinds.Kind) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history " + use,
 		Short: "Show " + k.Noun + " history",
-		Long: "Show " + k.Noun + " history: who changed what, when and why, as far back as it is kept.\n\n" +
-			"Removed objects are found by name or by full ID. A name covers every object that had it.\n" +
-			"The table shows changes of the spec. JSON, and the revisions that -q prints, cover changes of the status, too.",
+		Long: "Show the retained " + k.Noun + " history: who changed what, when and why.\n\n" +
+			"To select a removed object, use its name or its full ID. A name selects every object that has had that name.\n" +
+			"The table shows spec changes. The JSON output and the revisions that -q prints also include status changes.",
 		Example: "  ctl " + k.Noun + " history " + exampleOf(k) + "\n  ctl " + k.Noun + " history -n 5 " + exampleOf(k),
 		Args:    args,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {

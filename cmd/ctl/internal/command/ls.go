@@ -72,8 +72,7 @@ func (l Ls) New(env *Env) *cobra.Command {
 	fs.BoolVarP(&o.reverse, "reverse", "r", false, "reverse the order")
 	fs.BoolVar(&o.count, "count", false, "only print the number of objects")
 	fs.BoolVarP(&o.watch, "watch", "w", false,
-		"after the list, print each change until interrupted, or for --timeout if given; "+
-			"with -o json, one event per line")
+		"after listing, print each change until interrupted or until an explicit --timeout expires; with -o json, print one event per line")
 	if l.Flags != nil {
 		l.Flags(fs)
 	}

@@ -38,8 +38,8 @@ func (l Relist) New(env *Env) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false,
-		"print the list again whenever it changes, until interrupted, or for --timeout if given; "+
-			"with -o json, one list per line")
+		"print the list again whenever it changes, until interrupted or until an explicit --timeout expires; "+
+			"with -o json, print one list per line")
 	return env.WithLocal(cmd)
 }
 

@@ -19,9 +19,10 @@ func NewRestore(env *Env, k *kinds.Kind) *cobra.Command {
 	r, confirm := &holdfast.Restore{Kind: k.Number}, &Confirm{}
 	cmd := &cobra.Command{
 		Use:   "restore [flags] NAME|ID",
-		Short: "Bring back a removed " + k.Noun + ", or an earlier version",
-		Long: "Bring back a removed " + k.Noun + ", or an earlier version of one. A removed " + k.Noun + " gets its old ID back, so that references to\n" +
-			"it hold. \"ctl " + k.Noun + " history\" shows the versions.",
+		Short: "Restore a removed " + k.Noun + " or an earlier version",
+		Long: "Restore a removed " + k.Noun + ", or an earlier version of one.\n" +
+			"A removed " + k.Noun + " is restored with its original ID, so references to it remain valid.\n" +
+			"To list the versions, run \"ctl " + k.Noun + " history\".",
 		Example: fmt.Sprintf("  ctl %[1]s restore %[2]s\n  ctl %[1]s restore %[2]s --version 3", k.Noun, exampleOf(k)),
 		Args:    ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
@@ -29,7 +30,7 @@ func NewRestore(env *Env, k *kinds.Kind) *cobra.Command {
 		}),
 	}
 	confirm.AddFlag(cmd.Flags())
-	cmd.Flags().Uint64Var(&r.Number, "version", 0, "`NUMBER` of the version (default: the last one before the present one)")
+	cmd.Flags().Uint64Var(&r.Number, "version", 0, "`NUMBER` of the version to restore (default: the last version before the current one)")
 	return cmd
 }
 

@@ -13,8 +13,8 @@ type Selector struct{ text string }
 
 // AddFlag adds --selector.
 func (s *Selector) AddFlag(fs *pflag.FlagSet) {
-	fs.StringVarP(&s.text, "selector", "l", "", "only objects whose labels and fields match `SELECTOR`, "+
-		"such as 'tier=front, env in (test,prod), !old, .name!=web'")
+	fs.StringVarP(&s.text, "selector", "l", "",
+		"only include objects whose labels and fields match `SELECTOR`, such as 'tier=front, env in (test,prod), !old, .name!=web'")
 }
 
 // Text returns the selector for a request. It checks the syntax only: managers check that the fields exist.

@@ -15,7 +15,7 @@ import (
 
 // AddStatusFlag adds the flag that makes diff and history show more than changes of specs.
 func AddStatusFlag(fs *pflag.FlagSet, status *bool) {
-	fs.BoolVar(status, "status", false, "also show changes of the status, which the managers and engines make")
+	fs.BoolVar(status, "status", false, "also show status changes, which are made by managers and engines")
 }
 
 // hasStatus reports whether the objects of a kind have a spec, and other fields beside it. A task's spec never changes, so its status is

@@ -78,7 +78,7 @@ func NewRm(env *Env, k *kinds.Kind) *cobra.Command {
 		return err
 	})
 	if !k.Passing {
-		cmd.Flags().BoolVar(&purge, "purge", false, "forget all versions of it at once, so that it cannot be restored")
+		cmd.Flags().BoolVar(&purge, "purge", false, "also delete all versions of the object immediately, so that it cannot be restored")
 	}
 	return cmd
 }

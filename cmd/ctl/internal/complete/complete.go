@@ -22,7 +22,7 @@ import (
 func New(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish",
-		Short: "Print the script with which a shell completes commands, flags and names",
+		Short: "Print a shell completion script for commands, flags and names",
 		Example: `  source <(ctl completion bash)    # in ~/.bashrc; needs the package bash-completion
   source <(ctl completion zsh)     # in ~/.zshrc, after compinit
   ctl completion fish | source     # in ~/.config/fish/config.fish`,

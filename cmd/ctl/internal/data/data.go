@@ -68,8 +68,9 @@ func NewRotate(env *command.Env, k *kinds.Kind) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate [flags] NAME|ID FILE|-",
 		Short: "Replace the data of a " + k.Noun + ", for all services that use it",
-		Long: fmt.Sprintf("Replace the data of a %[1]s with that of a file, for all services that use it, in one transaction.\n"+
-			"A new %[1]s gets the name. The old one is renamed and stays, so that services can be rolled back.\n\n%[2]s", k.Noun, rollout.Help),
+		Long: fmt.Sprintf("Replace the data of a %[1]s with the contents of a file, for all services that use it, in one transaction.\n"+
+			"A new %[1]s takes over the name. The old %[1]s is renamed and kept, so that services can be rolled back.\n\n%[2]s",
+			k.Noun, rollout.Help),
 		Example: fmt.Sprintf("  generate-password | ctl %s rotate db-password -", k.Noun),
 		Args:    command.ExactArgs(2), //nolint:mnd // NAME and FILE
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {

@@ -14,7 +14,8 @@ type Flag struct{ given bool }
 
 // AddFlag adds the flag.
 func (f *Flag) AddFlag(fs *pflag.FlagSet) {
-	fs.BoolVar(&f.given, "with-registry-auth", false, "let the nodes pull images with your credentials, as stored by \"docker login\"")
+	fs.BoolVar(&f.given, "with-registry-auth", false,
+		"send your registry credentials from \"docker login\" to the nodes, so that they can pull images")
 }
 
 // Given reports whether the flag was given.

@@ -30,8 +30,8 @@ func newApply(env *command.Env) *cobra.Command {
 		Short: "Create or update resources from files, in one transaction",
 		Long: `Create or update resources from JSON or YAML files, in one transaction.
 
-A file holds one resource, a list of them, or several documents. Each resource has a kind, a name
-and a value, and may have labels, a time to live and a status:
+A file contains one resource, a list of resources, or several documents. Each resource has a kind, a name
+and a value. It may also have labels, a time to live and a status:
 
   kind: widget
   name: a
@@ -39,9 +39,9 @@ and a value, and may have labels, a time to live and a status:
   ttl: 90s
   value: {color: red}
 
-The file replaces the value, the labels and the time to live. The status stays unless the file has
-one. The extension for a kind is created if there is none. The output of "ctl resource inspect" is
-accepted, too.`,
+Applying a file replaces the resource's value, labels and time to live. The status is replaced only if the file
+contains one. If no extension defines the kind yet, the extension is created. The command also accepts the output
+of "ctl resource inspect".`,
 		Example: "  ctl resource apply -f widgets.yml --dry-run\n  ctl resource apply -f widgets.yml -m 'paint them red'",
 		Args:    command.NoArgs,
 	}

@@ -11,10 +11,10 @@ import (
 // New returns the command "resource".
 func New(env *command.Env) *cobra.Command {
 	cmd := command.Group("resource", "Manage resources", append(command.Verbs(env, kinds.Resource()), newApply(env))...)
-	cmd.Long = `Manage resources, which are objects of your own kinds.
+	cmd.Long = `Manage resources, which are objects of user-defined kinds.
 
-A command takes the name of a resource as KIND/NAME, which it splits at the first slash. NAME alone
-is enough if it contains no slash and no other kind has it.`
+Specify a resource as KIND/NAME. The first slash separates the kind from the name. You can omit KIND/ if the name
+contains no slash and no resource of another kind has the same name.`
 	cmd.Example = `  ctl resource apply -f widgets.yml
   ctl resource ls -l .kind=widget --sort name
   ctl resource history widget/a`

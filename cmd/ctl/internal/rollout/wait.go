@@ -18,17 +18,24 @@ import (
 )
 
 // Help describes waiting, for the help of commands that do it.
-const Help = `Then wait until the tasks run and have stayed up for a moment (--update-monitor of the service, 5s by default).
-Waiting ends with an error if tasks keep ending, or if nothing changes for 2 times --timeout, or for 10 times
---timeout while an engine pulls an image or starts a task. The change is made in any case.
-An update with canaries counts as successful once it is held. The next step is printed then.
-For a job, wait until its run has ended. If it has a schedule and does not run now, only show when it is due.`
+const Help = `The command then waits until the tasks are running and have stayed up for the service's --update-monitor period (5s
+by default). It fails if tasks keep exiting, or if there is no progress for twice the --timeout. While an engine is
+pulling an image or starting a task, the limit is 10 times the --timeout. The change remains in effect even if the
+wait fails.
+
+For an update with canaries, the command succeeds once the update is held, and prints the next step.
+
+For a job, the command waits until the run has finished. If a scheduled job is not running, the command only shows
+when the next run is due.`
 
 // HelpRelease describes waiting for a release, for the help of commands that do it.
-const HelpRelease = `Then wait until it is known whether the release has succeeded. It has once the tasks of all services run, those of jobs are
-complete, and all have stayed up for a moment. It has failed if an update was paused or rolled back, if tasks keep ending, or if nothing more
-comes up for 10 minutes. The managers find that out, also if nobody waits: see ctl stack history.
-If updates are held after their canaries, waiting ends with success, and the release stays pending until ctl stack promote.`
+const HelpRelease = `The command then waits until the release succeeds or fails. A release succeeds when the tasks of all services are
+running and have stayed up briefly, and all jobs have completed. It fails if an update is paused or rolled back, if
+tasks keep exiting, or if the stack makes no progress for 10 minutes. The managers record the result even if no
+command is waiting; see "ctl stack history".
+
+If updates are held after their canaries, the command succeeds. The release stays pending until you run
+"ctl stack promote".`
 
 // Wait makes a command wait for the services that it has changed, unless --detach is given.
 type Wait struct {
@@ -41,7 +48,7 @@ type Wait struct {
 
 // AddFlag adds --detach.
 func (w *Wait) AddFlag(fs *pflag.FlagSet) {
-	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait until the tasks run")
+	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait until the tasks are running")
 }
 
 // For adds the ID of a service to wait for.

@@ -25,16 +25,17 @@ func New(env *command.Env) *cobra.Command {
 	o := &options{}
 	cmd := &cobra.Command{
 		Use:   "ui [flags]",
-		Short: "Show the cluster in a browser",
-		Long: `Show the cluster in a browser: what is wrong and why, who changed what, and the way back.
+		Short: "Open the web UI in a browser",
+		Long: `Open the web UI in a browser. It shows problems and their causes, who changed what, and how to undo a change.
 
-The page is served on 127.0.0.1 until ctl is interrupted. Whoever has its address has your rights, so keep it to yourself.`,
+The web UI is served on 127.0.0.1 until ctl is interrupted. Anyone who has its URL has your permissions, so do not
+share the URL.`,
 		Example: "  ctl ui\n  ctl --context prod ui\n  ctl ui --no-browser --port 8377    # behind ssh -L 8377:127.0.0.1:8377",
 		Args:    command.NoArgs,
 		RunE:    env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error { return o.run(ctx, env, c) }),
 	}
-	cmd.Flags().Uint16Var(&o.port, "port", 0, "listen on this `PORT` (default: a free one)")
-	cmd.Flags().BoolVar(&o.noBrowser, "no-browser", false, "only print the address")
+	cmd.Flags().Uint16Var(&o.port, "port", 0, "listen on this `PORT` (default: any free port)")
+	cmd.Flags().BoolVar(&o.noBrowser, "no-browser", false, "print the URL without opening a browser")
 	return cmd
 }
 
