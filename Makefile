@@ -92,11 +92,16 @@ check-script: ## Check the types of the script of ctl ui, and lint it. Needs mic
 	$(PROGRAMS)/bin/deno check --no-config --no-remote cmd/ctl/internal/page/static/*.js
 	$(PROGRAMS)/bin/deno lint --no-config cmd/ctl/internal/page/static
 
+.PHONY: check-prose
+check-prose: ## Check the wording of the README and the manual with Vale. Needs micromamba.
+	@./scripts/programs $(PROGRAMS) vale
+	$(PROGRAMS)/bin/vale --no-global README.md CONTRIBUTING.md CHANGELOG.md contrib/README.md docs
+
 # On a new machine, most of the time goes into compiling, which is faster with more memory.
 lint check-generate check-fmt check-api: export GOGC = 400
 
 .PHONY: lint
-lint: check-generate check-fmt check-api check-script $(TOOLS)/golangci-lint ## Run the four checks, go vet and the linters.
+lint: check-generate check-fmt check-api check-script check-prose $(TOOLS)/golangci-lint ## Run the five checks, go vet and the linters.
 	./scripts/lint $(TOOLS)/golangci-lint $(MODULES)
 
 .PHONY: test
