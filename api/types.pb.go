@@ -2172,7 +2172,7 @@ type UpdateConfig struct {
 	Monitor         *types.Duration            `protobuf:"bytes,4,opt,name=monitor,proto3" json:"monitor,omitempty"`
 	MaxFailureRatio float32                    `protobuf:"fixed32,5,opt,name=max_failure_ratio,json=maxFailureRatio,proto3" json:"max_failure_ratio,omitempty"`
 	Order           UpdateConfig_UpdateOrder   `protobuf:"varint,6,opt,name=order,proto3,enum=docker.swarmkit.v1.UpdateConfig_UpdateOrder" json:"order,omitempty"`
-	// A field of Holdfast's own. How long an update may go on without any progress before it has failed.
+	// A field of Holdfast's own. How long an update may continue without any progress before it fails.
 	ProgressDeadline *types.Duration `protobuf:"bytes,1000,opt,name=progress_deadline,json=progressDeadline,proto3" json:"progress_deadline,omitempty"`
 	// Holdfast's own fields, from cluster format 3 on. The number of slots after which an update is held until it is promoted; 0 for none.
 	Canary uint64 `protobuf:"varint,1001,opt,name=canary,proto3" json:"canary,omitempty"`

@@ -27,7 +27,7 @@ const _ = proto.GoGoProtoPackageIsVersion3 // please upgrade the proto package
 type AbortHandBackRequest struct {
 	// Only check, and say what would happen.
 	DryRun bool `protobuf:"varint,1,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// Go on although some engines have taken the state, or do not answer. They are demoted.
+	// Continue although some engines have taken the state, or do not answer. They are demoted.
 	Force            bool   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

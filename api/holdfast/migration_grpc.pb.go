@@ -30,7 +30,7 @@ const (
 //
 // Migration ends Holdfast's part in a cluster.
 type MigrationClient interface {
-	// HandBack gives the state to the manager engines, which go on as a swarm of Docker's. If it fails, it can be called again.
+	// HandBack gives the state to the manager engines, which continue as a Docker swarm. If it fails, it can be called again.
 	HandBack(ctx context.Context, in *HandBackRequest, opts ...grpc.CallOption) (*HandBackResponse, error)
 }
 
@@ -58,7 +58,7 @@ func (c *migrationClient) HandBack(ctx context.Context, in *HandBackRequest, opt
 //
 // Migration ends Holdfast's part in a cluster.
 type MigrationServer interface {
-	// HandBack gives the state to the manager engines, which go on as a swarm of Docker's. If it fails, it can be called again.
+	// HandBack gives the state to the manager engines, which continue as a Docker swarm. If it fails, it can be called again.
 	HandBack(context.Context, *HandBackRequest) (*HandBackResponse, error)
 	mustEmbedUnimplementedMigrationServer()
 }

@@ -29,7 +29,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type PlacementClient interface {
 	// Rebalance begins to even out the tasks of services between the nodes, one task at a time.
-	// The managers go on with it until nothing is left to move.
+	// The managers continue until nothing is left to move.
 	Rebalance(ctx context.Context, in *RebalanceRequest, opts ...grpc.CallOption) (*RebalanceResponse, error)
 }
 
@@ -56,7 +56,7 @@ func (c *placementClient) Rebalance(ctx context.Context, in *RebalanceRequest, o
 // for forward compatibility.
 type PlacementServer interface {
 	// Rebalance begins to even out the tasks of services between the nodes, one task at a time.
-	// The managers go on with it until nothing is left to move.
+	// The managers continue until nothing is left to move.
 	Rebalance(context.Context, *RebalanceRequest) (*RebalanceResponse, error)
 	mustEmbedUnimplementedPlacementServer()
 }
