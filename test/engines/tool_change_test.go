@@ -100,10 +100,14 @@ func (w *walk) services() map[string]*api.Service {
 	return byName
 }
 
+// deployAfterDocker defines the shell function deploy, which runs ctl stack deploy. The leader records a deployment by docker as a
+// release a few seconds later. If that happens while ctl runs, ctl reports a conflict, and the function repeats it as the hint says.
+const deployAfterDocker = `deploy() { ctl stack deploy "$@" || { test $? = 6 && ctl stack deploy "$@"; }; }; `
+
 // changeTools deploys a stack with docker, ctl and docker, and then anew with ctl and docker, at both of Docker's sockets.
 func (w *walk) changeTools(flags string) {
 	w.t.Helper()
-	const ctl = "ctl stack deploy --detach"
+	const ctl = deployAfterDocker + "deploy --detach"
 	for _, socket := range []string{"m1", "worker1"} {
 		docker := "on " + socket + " docker stack deploy --detach --resolve-image never"
 		for _, tools := range [][]string{{docker, ctl, docker}, {ctl, docker}} {
@@ -155,7 +159,7 @@ func TestChangeOfTools(t *testing.T) {
 			{works, `ctl node activate worker1; on worker1 docker stack deploy --detach --resolve-image never -c running.yml app`, `app_web`},
 			{soon, `docker service ls --format '{{.Replicas}}'`, `^0/1 \(1/1 completed\)\n1/1$`},
 			{works, `on worker1 docker ps --all --quiet >before; ctl stack diff -c running.yml app`, ``},
-			{works, `ctl stack deploy -c running.yml app >&2; ` + same, `^$`},
+			{works, deployAfterDocker + `deploy -c running.yml app >&2; ` + same, `^$`},
 			{works, `on worker1 docker stack deploy --detach --resolve-image never -c running.yml app >&2; ` + same, `^$`},
 		})
 	})
