@@ -117,12 +117,7 @@ func (y *year) replace() {
 	}
 	printed := regexp.MustCompile(`--join-addr (\S+) --join-token (\S+)`).FindStringSubmatch(y.ctl("ctl cluster token manager"))
 	m := y.add()
-	tokenFile := filepath.Join(y.dir, "token")
-	if err := os.WriteFile(tokenFile, []byte(printed[2]), 0o600); err != nil {
-		y.t.Fatal(err)
-	}
-	const replace = "managerd --join-addr HOST:PORT --join-token-file FILE --replace m3"
-	m.Args = append(m.Args, y.args(replace, "HOST:PORT", printed[1], "FILE", tokenFile)...)
+	m.Args = append(m.Args, y.args("managerd --join-addr HOST:PORT --join-token TOKEN --replace m3", "HOST:PORT", printed[1], "TOKEN", printed[2])...)
 	m.Start()
 	if got := y.Ctl("node", "inspect", lost.NodeID); got.Code != 7 {
 		y.t.Errorf("the node of the lost manager is left: %+v", got)
