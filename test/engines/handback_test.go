@@ -66,6 +66,13 @@ func TestAbortHandBack(t *testing.T) {
 	m.unchanged()
 }
 
+// awaitWorker waits until the worker knows the address of the manager that has taken over. If that manager stops earlier, the worker
+// cannot find a hand-back without running managers, which then waits two minutes for it.
+func (m *migration) awaitWorker() {
+	m.t.Helper()
+	m.run([]step{{soon, `on worker2 docker info --format '{{.Swarm.RemoteManagers}}'`, `:2378`}})
+}
+
 // TestAbortOfflineHandBack kills a hand-back without running managers before the engines have the state, and goes on with Holdfast.
 func TestAbortOfflineHandBack(t *testing.T) {
 	prereq.Long(t)
@@ -73,6 +80,7 @@ func TestAbortOfflineHandBack(t *testing.T) {
 	m := newMigration(t, defaultEngine())
 	m.managerd("managerd take-over")
 	m.says(leads)
+	m.awaitWorker()
 	m.end(syscall.SIGTERM)
 	m.managerd("managerd hand-back")
 	// The directory is marked at least a second before the engines get the state.
@@ -101,6 +109,7 @@ func TestHandBackWithoutManager(t *testing.T) {
 	m := newMigration(t, defaultEngine())
 	m.managerd("managerd take-over")
 	m.says(leads)
+	m.awaitWorker()
 	m.run([]step{
 		{soon, `docker service create --detach --no-resolve-image --name later --replicas 0 app:1`, anID},
 		{soon, `docker events --since 0 --until 0s --filter type=service`, `later`},

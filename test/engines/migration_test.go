@@ -70,12 +70,12 @@ func newMigration(t *testing.T, programs ...string) *migration {
 	return m
 }
 
-// started returns all containers that have ever run, but for those of the service idle.
+// started returns all containers that have ever run, but for those of the service idle, which may be removed at any moment.
 func (m *migration) started() (all string) {
 	m.t.Helper()
 	for _, e := range m.engines {
-		out, err := e.shell(`docker ps -aq | xargs -r docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}} {{.State.Running}}' |
-			sed '/^.idle/d; / 0001-/d' | sort`)
+		out, err := e.shell(`docker ps -a --format '{{.Names}}' | sed '/^idle/d' |
+			xargs -r docker container inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}} {{.State.Running}}' | sed '/ 0001-/d' | sort`)
 		if err != nil {
 			m.t.Fatal(err)
 		}
@@ -114,7 +114,7 @@ func (m *migration) managerd(command string, more ...string) {
 // says waits until managerd has printed a text.
 func (m *migration) says(text string) {
 	m.t.Helper()
-	for end := time.Now().Add(2 * within); ; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(3 * within); ; time.Sleep(time.Millisecond) { // a hand-back may wait two minutes for a worker
 		exited := m.process.Exited()
 		if strings.Contains(m.process.Stdout()+m.process.Stderr(), text) {
 			return
