@@ -14,7 +14,7 @@ func readToken(flag, given, file string) (token string, err error) {
 	case file == "":
 		token = strings.TrimPrefix(given, "\uFEFF") // $(cat FILE) keeps the mark
 	case given != "":
-		return "", errkind.Field(flag, "and %s-file cannot be used together", flag)
+		return "", errkind.Field(flag, "cannot be used together with %s-file", flag)
 	case file == "-":
 		token, err = cli.System().ReadSecret("Join token: ")
 	default:

@@ -173,7 +173,7 @@ func (d difference) logging() {
 	}
 }
 
-// emptyValues compares the keys of a service for which Docker cannot tell an empty value from a missing one.
+// emptyValues checks the keys that a later file sets to an empty value. Docker treats such a key as missing, and keeps the earlier value.
 func (d difference) emptyValues() {
 	texts := strings.Fields(`command entrypoint hostname user working_dir stop_signal isolation restart deploy.mode deploy.endpoint_mode
 		deploy.restart_policy.condition`)

@@ -17,7 +17,7 @@ import (
 const (
 	renewalBatch = 30                     // number of workers that renew their certificates at the same time
 	renewalPause = 3 * time.Second        // before the next batch of workers
-	renewalRetry = 30 * time.Second       // until a worker is told again, which has got its certificate and does not use it
+	renewalRetry = 30 * time.Second       // before a worker that does not use its new certificate is told to renew it again
 	issuerPoll   = 200 * time.Millisecond // between two looks at what the managers report
 )
 
