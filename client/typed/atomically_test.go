@@ -112,7 +112,7 @@ func TestTransactionStartsAgainAfterACompaction(t *testing.T) {
 func TestTransactionSeesItsOwnWrites(t *testing.T) {
 	f := newFixture(t)
 	f.add("a", "b", "c")
-	oldID, before, own := f.get("b").ID, f.c.Revision(), errors.New("own")
+	oldID, own := f.get("b").ID, errors.New("own")
 	var leaked context.Context
 	check(t, typed.Atomically(f.ctx, f.c, func(ctx context.Context) error {
 		leaked = ctx //nolint:fatcontext // it is used after the transaction on purpose
@@ -131,7 +131,11 @@ func TestTransactionSeesItsOwnWrites(t *testing.T) {
 		return nil
 	}))
 	want(t, names(f.List(f.ctx, "")), "b c d")
-	want(t, f.c.Revision(), before+1)
+	// The manager has writes of its own, so the test cannot count revisions. All changes must share one.
+	committed := f.get("d").Revision
+	want(t, f.get("b").Revision, committed)
+	want(t, names(f.List(client.ReadAt(f.ctx, committed-1), "")), "a b c")
+	want(t, names(f.List(client.ReadAt(f.ctx, committed), "")), "b c d")
 	if b := f.get("b"); b.ID == oldID || b.Value.Count != 1 {
 		t.Errorf("b was not created again: %+v", b)
 	}

@@ -137,7 +137,7 @@ func TestLifeOfAnItem(t *testing.T) {
 	before := f.c.Revision()
 	check(t, f.Update(client.WithMessage(f.ctx, "sold"), "shop/door", paint("blue")))
 	w := f.get("SHOP/door")
-	want(t, fmt.Sprint(w.Name, w.Labels, w.Value, w.Generation, w.Revision-before), "shop/Doormap[tier:front] {blue 0 } 2 1")
+	want(t, fmt.Sprint(w.Name, w.Labels, w.Value, w.Generation, w.Revision > before), "shop/Doormap[tier:front] {blue 0 } 2 true")
 
 	past := client.ReadAt(f.ctx, before)
 	old, err := f.Get(past, "shop/door")
@@ -166,7 +166,7 @@ func TestStatusIsOutsideTheSpec(t *testing.T) {
 	for _, status := range []string{"dry", "wet"} {
 		check(t, f.Update(f.ctx, "a", func(w *item) error { w.Value.Status = status; return nil }))
 	}
-	revision := f.c.Revision()
+	revision := f.get("a").Revision
 	check(t, f.Update(f.ctx, "a", paint("red")))
 	w := f.get("a")
 	want(t, fmt.Sprint(w.Value, w.Generation, w.Revision), fmt.Sprint(widget{Color: "red", Status: "wet"}, 1, revision))
