@@ -23,9 +23,9 @@ func Problem(c *holdfast.ClockState) string {
 	if !c.GetDistrusted() {
 		return ""
 	}
-	const meanwhile = "it forgets no history, orphans no task and runs no scheduled job"
+	const meanwhile = "it does not discard history, orphan tasks or run scheduled jobs"
 	if difference := seconds(c.Difference); difference != 0 {
-		return fmt.Sprintf("its clock is %v %s the other managers', so it does not lead; correct the clock",
+		return fmt.Sprintf("its clock is %v %s the other managers', so it will not be the leader; correct the clock",
 			difference.Abs(), direction(difference, "ahead of", "behind"))
 	}
 	step := seconds(c.Step)

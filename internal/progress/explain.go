@@ -23,9 +23,9 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	}
 	lines := append([]string{summary(s, tasks, replicas)}, Runs(s)...)
 	if n := clearing(s, tasks); n > 0 {
-		lines = append(lines, fmt.Sprintf("the run begins when %d tasks of the last one have ended", n))
+		lines = append(lines, "the run begins when "+subject(n, "of the previous run has", "of the previous run have")+" stopped")
 	} else if len(tasks) == 0 && replicas.Desired > 0 {
-		lines = append(lines, "no controller has created tasks; the managers do it after: ctl cluster update --controllers")
+		lines = append(lines, "no tasks have been created; to turn orchestration on: ctl cluster update --controllers")
 	}
 	switch s.UpdateStatus.GetState() {
 	case api.UpdateStatus_UNKNOWN, api.UpdateStatus_COMPLETED:
@@ -33,12 +33,12 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 		lines = append(lines, s.UpdateStatus.Message)
 	}
 	if s.Rebalancing {
-		lines = append(lines, "its tasks are being evened out between the nodes")
+		lines = append(lines, "the tasks are being rebalanced across the nodes")
 	}
 	lines = append(lines, Reasons(s, tasks, nodes)...)
 	stops := func(t *api.Task) bool { return !task.Wanted(t) && task.Up(t, nodes[t.NodeID]) && !ofEarlierRun(s, t) }
 	if n := count(tasks, stops); n > 0 {
-		lines = append(lines, fmt.Sprintf("%d running: was told to stop", n))
+		lines = append(lines, subject(n, "is", "are")+" stopping")
 	}
 	return slices.Concat(lines, Unmoved(tasks), leftVolumes(tasks, nodes))
 }
@@ -61,9 +61,9 @@ func summary(s *api.Service, tasks []*api.Task, r Replicas) string {
 		if s.Spec.GetGlobalJob() != nil {
 			total = r.Completed + count(tasks, func(t *api.Task) bool { return task.Current(t) && !task.Complete(t) && !ofEarlierRun(s, t) })
 		}
-		return fmt.Sprintf("%d of %d tasks are complete, %d run", r.Completed, total, r.Running)
+		return fmt.Sprintf("%d of %d tasks are complete, %d running", r.Completed, total, r.Running)
 	}
-	line := fmt.Sprintf("%d of %d tasks run", r.Running, r.Desired)
+	line := fmt.Sprintf("%d of %d tasks are running", r.Running, r.Desired)
 	if n := count(tasks, func(t *api.Task) bool { return task.Current(t) && task.Complete(t) }); n > 0 {
 		line += fmt.Sprintf(", %d complete", n)
 	}
@@ -77,8 +77,8 @@ func Unmoved(tasks []*api.Task) (all []string) {
 		for _, t := range slot {
 			hasSuccessor := newest != t && task.Wanted(newest)
 			if t.Moves && task.Live(t) && !hasSuccessor {
-				why := cmp.Or(newest.Status.Err, "its successor did not run in time")
-				all = append(all, fmt.Sprintf("task %d could not be moved, and runs on where it was: %s", t.Slot, why))
+				why := cmp.Or(newest.Status.Err, "its successor did not start in time")
+				all = append(all, fmt.Sprintf("task %d could not be moved, and keeps running on its node: %s", t.Slot, why))
 			}
 		}
 	}

@@ -32,12 +32,12 @@ func TestExplain(t *testing.T) {
 		"a paused update": {
 			api.Service{Spec: replicated, UpdateStatus: &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: "update paused"}},
 			[]*api.Task{task(api.TaskState_RUNNING), task(api.TaskState_PENDING)},
-			[]string{"1 of 2 tasks run", "update paused", "1 pending: its reason"},
+			[]string{"1 of 2 tasks are running", "update paused", "1 task is pending: its reason"},
 		},
 		"a completed update": {
 			api.Service{Spec: replicated, UpdateStatus: &api.UpdateStatus{State: api.UpdateStatus_COMPLETED, Message: "update completed"}},
 			[]*api.Task{task(api.TaskState_RUNNING), task(api.TaskState_RUNNING)},
-			[]string{"2 of 2 tasks run"},
+			[]string{"2 of 2 tasks are running"},
 		},
 		"a task that could not move": {
 			api.Service{Spec: replicated},
@@ -46,7 +46,7 @@ func TestExplain(t *testing.T) {
 				{ID: "before", Slot: 1, DesiredState: api.TaskState_SHUTDOWN, Status: api.TaskStatus{State: api.TaskState_FAILED, Err: "earlier"}},
 				{ID: "runs", Slot: 1, DesiredState: api.TaskState_RUNNING, Moves: true, Status: api.TaskStatus{State: api.TaskState_RUNNING}},
 			},
-			[]string{"1 of 2 tasks run", "task 1 could not be moved, and runs on where it was: no such image"},
+			[]string{"1 of 2 tasks are running", "task 1 could not be moved, and keeps running on its node: no such image"},
 		},
 		"a job that runs later": {
 			api.Service{Spec: job, JobStatus: &api.JobStatus{}, NextRun: &types.Timestamp{}},
@@ -56,23 +56,23 @@ func TestExplain(t *testing.T) {
 		"a job that has never run": {
 			api.Service{Spec: job, JobStatus: &api.JobStatus{}},
 			nil,
-			[]string{"it has never run; to run it now: ctl service update --force "},
+			[]string{"the job has never run; to run it now: ctl service update --force "},
 		},
 		"a job whose last run has not ended": {
 			api.Service{Spec: job, JobStatus: &api.JobStatus{JobIteration: &api.Version{Index: 2}}, JobRuns: []*api.JobRun{{}}},
 			[]*api.Task{{DesiredState: api.TaskState_REMOVE, Status: api.TaskStatus{State: api.TaskState_RUNNING}}},
-			[]string{"0 of 3 tasks are complete, 0 run", "the run begins when 1 tasks of the last one have ended"},
+			[]string{"0 of 3 tasks are complete, 0 running", "the run begins when 1 tasks of the previous run have stopped"},
 		},
 		"a job": {
-			api.Service{Spec: job}, []*api.Task{task(api.TaskState_COMPLETE), task(api.TaskState_RUNNING)}, []string{"1 of 3 tasks are complete, 1 run"},
+			api.Service{Spec: job}, []*api.Task{task(api.TaskState_COMPLETE), task(api.TaskState_RUNNING)}, []string{"1 of 3 tasks are complete, 1 running"},
 		},
 		"a node that is down": {
 			api.Service{Spec: replicated},
 			[]*api.Task{lost, task(api.TaskState_RUNNING)},
-			[]string{"1 of 2 tasks run", "1 running: its node worker2 is down"},
+			[]string{"1 of 2 tasks are running", "1 task was last reported as running: node worker2 is down"},
 		},
 		"a node that was down": {
-			api.Service{Spec: replicated}, []*api.Task{twice, twice, task(api.TaskState_RUNNING)}, []string{"3 of 2 tasks run"},
+			api.Service{Spec: replicated}, []*api.Task{twice, twice, task(api.TaskState_RUNNING)}, []string{"3 of 2 tasks are running"},
 		},
 	} {
 		if got := Explain(&c.service, c.tasks, testNodes()); !slices.Equal(got, c.want) {

@@ -12,18 +12,18 @@ func Runs(s *api.Service) (lines []string) {
 		at := kinds.FormatTime(last.EndedAt)
 		switch last.Outcome {
 		case api.JobRun_COMPLETE:
-			lines = append(lines, "the last run was complete at "+at)
+			lines = append(lines, "the last run completed at "+at)
 		case api.JobRun_FAILED:
-			lines = append(lines, "the last run has failed at "+at+": "+last.Message)
+			lines = append(lines, "the last run failed at "+at+": "+last.Message)
 		}
 	}
 	switch {
 	case s.Spec.Schedule.GetSuspended():
-		lines = append(lines, "its schedule is suspended")
+		lines = append(lines, "the schedule is suspended")
 	case s.NextRun != nil:
 		lines = append(lines, "the next run is due at "+kinds.FormatTime(s.NextRun))
 	case len(lines) == 0 && kinds.Waits(s):
-		lines = append(lines, "it has never run; to run it now: ctl service update --force "+s.Spec.Annotations.Name)
+		lines = append(lines, "the job has never run; to run it now: ctl service update --force "+s.Spec.Annotations.Name)
 	}
 	return lines
 }

@@ -14,30 +14,78 @@ import (
 // maxReasons is how many reasons are listed. Each task may have one of its own, if it names a node or a container.
 const maxReasons = 20
 
-// Reasons returns why tasks of a service do not run as its spec says: the number of tasks and the reason, each reason once. The tasks must
-// be sorted as by task.Sort. nodes has at least the nodes that are down, by ID.
+// outdatedReason is the reason of a task that runs, but not with the service's current spec.
+const outdatedReason = "the task still runs the previous version"
+
+// A cause is what the tasks of one line of Reasons have in common.
+type cause struct {
+	state  api.TaskState
+	isLost bool // the state is the last one that the node reported before it went down
+	reason string
+}
+
+// Reasons returns why tasks of a service do not run as its spec says: one sentence for each reason, with the number of tasks. The tasks
+// must be sorted as by task.Sort. nodes has at least the nodes that are down, by ID.
 func Reasons(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
-	groups := map[string][]*api.Task{}
-	var reasons []string
+	groups := map[cause][]*api.Task{}
+	var causes []cause
 	for slot := range Slots(tasks) {
 		for i, t := range slot {
 			if !needsReason(s, t, slot[0], nodes) {
 				continue
 			}
-			text := kinds.Word(t.Status.State) + ": " + reason(s, t, slot[i+1:], nodes)
-			if groups[text] == nil {
-				reasons = append(reasons, text)
+			c := cause{t.Status.State, task.Lost(t, nodes[t.NodeID]), reason(s, t, slot[i+1:], nodes)}
+			if groups[c] == nil {
+				causes = append(causes, c)
 			}
-			groups[text] = append(groups[text], t)
+			groups[c] = append(groups[c], t)
 		}
 	}
-	for i, text := range reasons {
-		reasons[i] = fmt.Sprintf("%d %s%s", len(groups[text]), text, nextStart(groups[text]...))
+	var reasons []string
+	for _, c := range causes {
+		reasons = append(reasons, c.sentence(len(groups[c]))+nextStart(groups[c]...))
 	}
 	if more := len(reasons) - maxReasons; more > 1 {
 		return append(reasons[:maxReasons], fmt.Sprintf("and %d more reasons: ctl service ps %s", more, s.Spec.Annotations.Name))
 	}
 	return reasons
+}
+
+// sentence says that n tasks have this cause.
+func (c cause) sentence(n int) string {
+	switch state := kinds.Word(c.state); {
+	case c.reason == outdatedReason:
+		return subject(n, "still runs", "still run") + " the previous version"
+	case c.isLost:
+		return subject(n, "was", "were") + " last reported as " + state + ": " + c.reason
+	case c.reason == state: // an engine's message often only repeats the state
+		return InState(n, c.state)
+	}
+	return InState(n, c.state) + ": " + c.reason
+}
+
+// InState returns a sentence such as "2 tasks are pending" or "1 task has failed".
+func InState[N int | uint64](n N, state api.TaskState) string {
+	switch state {
+	case api.TaskState_FAILED:
+		return subject(n, "has", "have") + " failed"
+	case api.TaskState_REJECTED:
+		return subject(n, "was", "were") + " rejected"
+	case api.TaskState_SHUTDOWN:
+		return subject(n, "was", "were") + " shut down"
+	case api.TaskState_REMOVE:
+		return subject(n, "is", "are") + " being removed"
+	default:
+		return subject(n, "is", "are") + " " + kinds.Word(state)
+	}
+}
+
+// subject returns a number of tasks, followed by the form of a verb that agrees with it.
+func subject[N int | uint64](n N, singular, plural string) string {
+	if n == 1 {
+		return "1 task " + singular
+	}
+	return fmt.Sprintf("%d tasks %s", n, plural)
 }
 
 // needsReason reports whether a task is part of why its slot is not as it should be. newest is the slot's newest task.
@@ -64,9 +112,9 @@ func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 	case task.Lost(t, node) && waitsForNode(s, t):
 		return awaits(node, nodes)
 	case task.Lost(t, node):
-		return fmt.Sprintf("its node %s is down", kinds.Node().Name(node))
+		return fmt.Sprintf("node %s is down", kinds.Node().Name(node))
 	case task.Running(t):
-		return "has an earlier spec, and is still to be replaced"
+		return outdatedReason
 	case task.Final(t):
 		return reported(t) + "; " + whyFinal(t)
 	case task.Ended(t):
@@ -83,18 +131,18 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) s
 	switch waitOf(t, older, nodes) {
 	case api.SlotState_RESTART_DELAY:
 		if len(older) > 0 && older[0].Status.Err != "" {
-			return "starts again after a pause; the last one has ended: " + older[0].Status.Err
+			return "waiting for the restart delay; the previous task ended with: " + older[0].Status.Err
 		}
-		return "starts again after a pause"
+		return "waiting for the restart delay"
 	case api.SlotState_PREDECESSOR:
-		return "starts when the task before it has ended"
+		return "waiting for the previous task to stop"
 	case api.SlotState_NODE_DOWN:
 		for _, o := range older {
 			if task.Lost(o, nodes[o.NodeID]) {
 				return awaits(nodes[o.NodeID], nodes)
 			}
 		}
-		return cmp.Or(t.Status.Err, "waits for a node that is down, where an earlier task may still run; see: ctl node ls")
+		return cmp.Or(t.Status.Err, "waiting for a node that is down, where an earlier task may still run; see: ctl node ls")
 	}
 	return reported(t)
 }
@@ -130,20 +178,20 @@ func awaits(n *api.Node, nodes map[string]*api.Node) string {
 			argument = n.ID
 		}
 	}
-	return fmt.Sprintf("waits for node %s, which is down (if it is gone for good: ctl node rm --force %s)", name, argument)
+	return fmt.Sprintf("waiting for node %s, which is down (if it is gone for good: ctl node rm --force %s)", name, argument)
 }
 
 // whyFinal returns why a task that has ended gets no successor.
 func whyFinal(t *api.Task) string {
 	switch attempts := t.SlotState.GetAttempts(); {
 	case !task.Exited(t): // it was stopped, or lost
-		return "it is not started again"
+		return "the task will not be restarted"
 	case task.RunsOnce(t), task.Complete(t) && t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE, attempts == 0:
-		return "its restart policy allows no restart"
+		return "the restart policy does not allow a restart"
 	case attempts == 1:
-		return "gave up after 1 attempt to restart it"
+		return "gave up after 1 restart attempt"
 	default:
-		return fmt.Sprintf("gave up after %d attempts to restart it", attempts)
+		return fmt.Sprintf("gave up after %d restart attempts", attempts)
 	}
 }
 

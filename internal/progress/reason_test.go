@@ -26,33 +26,33 @@ func parse(text string, state *api.SlotState) *api.Task {
 }
 
 func TestReasons(t *testing.T) {
-	const awaits = "waits for node worker2, which is down (if it is gone for good: ctl node rm --force worker2)"
+	const awaits = "waiting for node worker2, which is down (if it is gone for good: ctl node rm --force worker2)"
 	delay := func(until int64) *api.SlotState {
 		return &api.SlotState{Wait: api.SlotState_RESTART_DELAY, NextStart: &types.Timestamp{Seconds: until}}
 	}
 	nodeDown := &api.SlotState{Wait: api.SlotState_NODE_DOWN}
 	for want, tasks := range map[string][]*api.Task{
 		"":                     {parse("1 RUNNING RUNNING up an old note", nil), parse("1 SHUTDOWN RUNNING down", nil)},
-		"1 running: " + awaits: {parse("1 RUNNING RUNNING down", nodeDown)},
-		"1 pending: " + awaits: {parse("1 RUNNING PENDING - no node", &api.SlotState{Home: "down"})},
-		"1 ready: " + awaits + "|1 running: its node worker2 is down": {
+		"1 task was last reported as running: " + awaits: {parse("1 RUNNING RUNNING down", nodeDown)},
+		"1 task is pending: " + awaits: {parse("1 RUNNING PENDING - no node", &api.SlotState{Home: "down"})},
+		"1 task is ready: " + awaits + "|1 task was last reported as running: node worker2 is down": {
 			parse("1 READY READY up", nodeDown), parse("1 SHUTDOWN RUNNING down", nil),
 		},
-		"1 pending: no node|1 running: its node worker2 is down": {
+		"1 task is pending: no node|1 task was last reported as running: node worker2 is down": {
 			parse("1 READY PENDING - no node", delay(5)), parse("1 RUNNING RUNNING down", nil),
 		},
-		"2 ready: starts again after a pause; the next start is at 1970-01-01T00:00:05Z": {
+		"2 tasks are ready: waiting for the restart delay; the next start is at 1970-01-01T00:00:05Z": {
 			parse("1 READY READY up", delay(9)), parse("2 READY READY up", delay(5)),
 		},
-		"1 rejected: no image; the next start is at 1970-01-01T00:00:05Z": {parse("1 READY REJECTED up no image", delay(5))},
-		"1 ready: starts again after a pause; the last one has ended: exit 1": {
+		"1 task was rejected: no image; the next start is at 1970-01-01T00:00:05Z": {parse("1 READY REJECTED up no image", delay(5))},
+		"1 task is ready: waiting for the restart delay; the previous task ended with: exit 1": {
 			parse("1 READY READY up", nil), parse("1 SHUTDOWN FAILED up exit 1", nil),
 		},
-		"1 ready: starts when the task before it has ended": {parse("1 READY READY up", nil), parse("1 SHUTDOWN RUNNING up", nil)},
-		"1 failed: exit 1; gave up after 3 attempts to restart it": {
+		"1 task is ready: waiting for the previous task to stop": {parse("1 READY READY up", nil), parse("1 SHUTDOWN RUNNING up", nil)},
+		"1 task has failed: exit 1; gave up after 3 restart attempts": {
 			parse("1 SHUTDOWN FAILED down exit 1", &api.SlotState{Final: true, Attempts: 3}),
 		},
-		"1 failed: exit 1; its restart policy allows no restart": {parse("1 SHUTDOWN FAILED up exit 1", &api.SlotState{Final: true})},
+		"1 task has failed: exit 1; the restart policy does not allow a restart": {parse("1 SHUTDOWN FAILED up exit 1", &api.SlotState{Final: true})},
 	} {
 		if got := strings.Join(Reasons(&api.Service{Spec: api.ServiceSpec{Sticky: true}}, tasks, testNodes()), "|"); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

@@ -155,7 +155,7 @@ func TestServiceStatuses(t *testing.T) {
 	for i, s := range wanted {
 		want := ""
 		if s.ServiceID == replicated.ID {
-			want = "1 pending: no reason was given"
+			want = "1 task is pending: no reason was given"
 		}
 		if got := resp.Statuses[i].Note; got != want {
 			t.Errorf("the note of %v is %q, want %q", s, got, want)
@@ -192,7 +192,7 @@ func TestStatusOfALargeService(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := resp.Statuses[0]; (got.RunningTasks == 1) != (state == api.NodeStatus_READY) || got.Note != "300 pending, such as: no node" {
+		if got := resp.Statuses[0]; (got.RunningTasks == 1) != (state == api.NodeStatus_READY) || got.Note != "300 tasks are pending, for example: no node" {
 			t.Errorf("the node is %v, and the status is %v", state, got)
 		}
 	}

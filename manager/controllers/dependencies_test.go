@@ -44,16 +44,16 @@ func TestDependencyConditions(t *testing.T) {
 		why       string
 	}{
 		"it is not healthy yet, and must only run": {running, func(*api.ServiceSpec) {}, api.TaskState_STARTING, ""},
-		"it is not healthy yet":                    {healthy, func(*api.ServiceSpec) {}, api.TaskState_STARTING, "waits until the service DB is healthy"},
+		"it is not healthy yet":                    {healthy, func(*api.ServiceSpec) {}, api.TaskState_STARTING, "waiting until the service DB is healthy"},
 		"it is healthy":                            {healthy, func(*api.ServiceSpec) {}, api.TaskState_RUNNING, ""},
-		"it still works":                           {complete, once, api.TaskState_RUNNING, "waits until the service DB is complete"},
+		"it still works":                           {complete, once, api.TaskState_RUNNING, "waiting until the service DB is complete"},
 		"it has done its work":                     {complete, once, api.TaskState_COMPLETE, ""},
 		"it has done its work, and had to run":     {running, once, api.TaskState_COMPLETE, ""},
-		"it has failed":                            {complete, func(s *api.ServiceSpec) { s.Task.Restart = &api.RestartPolicy{} }, api.TaskState_FAILED, "waits until the service DB is complete"},
+		"it has failed":                            {complete, func(s *api.ServiceSpec) { s.Task.Restart = &api.RestartPolicy{} }, api.TaskState_FAILED, "waiting until the service DB is complete"},
 		"one of its nodes has no room":             {healthy, func(s *api.ServiceSpec) { replicas(2)(s); reserve(3)(s) }, api.TaskState_RUNNING, ""},
-		"not all of its tasks are complete":        {complete, func(s *api.ServiceSpec) { once(s); replicas(2)(s); reserve(5)(s) }, api.TaskState_COMPLETE, "waits until the service DB is complete"},
+		"not all of its tasks are complete":        {complete, func(s *api.ServiceSpec) { once(s); replicas(2)(s); reserve(5)(s) }, api.TaskState_COMPLETE, "waiting until the service DB is complete"},
 		"it is scaled to nothing":                  {healthy, replicas(0), api.TaskState_RUNNING, ""},
-		"no node can have it":                      {running, reserve(5), api.TaskState_RUNNING, "waits until the service DB runs"},
+		"no node can have it":                      {running, reserve(5), api.TaskState_RUNNING, "waiting until the service DB is running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -90,22 +90,22 @@ func TestDependencyLater(t *testing.T) {
 			needs("db", api.Dependency_HEALTHY)(s)
 			s.DependsOn = append(s.DependsOn, &api.Dependency{Service: "cache", Optional: true})
 		})
-		waits("at first", "waits until the service migrate is complete: there is no service migrate")
+		waits("at first", "waiting until the service migrate is complete: there is no service migrate")
 		w.job("migrate", func(s *api.ServiceSpec) {
 			needs("db", api.Dependency_HEALTHY)(s)
 			s.Mode = &api.ServiceSpec_ReplicatedJob{ReplicatedJob: &api.ReplicatedJob{TotalCompletions: 1, MaxConcurrent: 1}}
 		})
-		waits("with a job", "waits until the service migrate is complete")
+		waits("with a job", "waiting until the service migrate is complete")
 		w.exit["db"] = api.TaskState_STARTING
 		w.service("db", image("db"))
-		waits("with a database that is starting", "waits until the service migrate is complete")
+		waits("with a database that is starting", "waiting until the service migrate is complete")
 		for _, service := range []string{"web", "migrate"} {
 			if task := w.tasks(service)[0]; task.Status.State != api.TaskState_READY {
 				t.Errorf("the task of %s is not prepared, but %v", service, task.Status)
 			}
 		}
 		delete(w.exit, "db")
-		waits("with a healthy database", "waits until the service migrate is complete")
+		waits("with a healthy database", "waiting until the service migrate is complete")
 		w.exit["batch"] = api.TaskState_COMPLETE
 		w.want("after the job", "web", "1@a:app:1")
 		w.update(func(tx *store.Tx) error { _, err := store.Services.Delete(tx, "db"); return err })
@@ -161,7 +161,7 @@ func TestDependencyAfterPowerCut(t *testing.T) {
 					}
 					return nil
 				})
-				if why := w.why("web"); why != "waits until the service db is healthy" {
+				if why := w.why("web"); why != "waiting until the service db is healthy" {
 					t.Errorf("web waits because of %q", why)
 				}
 				began := time.Now()
@@ -200,7 +200,7 @@ func TestDependencyDuringUpdate(t *testing.T) {
 				w.change("web", image("app:2"))
 				w.pass(time.Hour)
 				status := func() *api.UpdateStatus { return store.Services.Get(w.store.Root(), "web").UpdateStatus }
-				if got, say := w.running("web"), status().GetMessage(); got != "1@a:app:1 2@a:app:1" || say != "update held up: it waits until the service migrate is complete" {
+				if got, say := w.running("web"), status().GetMessage(); got != "1@a:app:1 2@a:app:1" || say != "update held up: waiting until the service migrate is complete" {
 					t.Errorf("while the job runs: %s, %s", got, say)
 				}
 				w.exit["batch"] = api.TaskState_COMPLETE

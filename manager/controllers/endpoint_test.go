@@ -278,7 +278,7 @@ func TestHostPortMakesAnUpdateStopFirst(t *testing.T) {
 		s.Task.Resources = &api.ResourceRequirements{Reservations: &api.Resources{NanoCPUs: 9e9}}
 	}
 	same := func(*api.ServiceSpec) {}
-	const stopped = "update completed; it stopped tasks first, since no other node had their host port"
+	const stopped = "update completed; old tasks were stopped first, because their host port was not free on any other node"
 	for name, c := range map[string]struct {
 		nodes         string
 		first, change option

@@ -105,7 +105,7 @@ func TestAtMostOne(t *testing.T) {
 				change(w)
 				time.Sleep(26 * time.Hour)
 				w.want("while the node is down", "db", "1@a:app:1")
-				if s := w.status("db"); name == "updated" && !strings.HasPrefix(s.GetMessage(), "update held up: it waits for node a, which is down") {
+				if s := w.status("db"); name == "updated" && !strings.HasPrefix(s.GetMessage(), "update held up: waiting for node a, which is down") {
 					t.Errorf("while the node is down, the update is %v", s)
 				}
 				w.update(func(tx *store.Tx) error { _, err := rules.RemoveNode(tx, "a", true); return err })

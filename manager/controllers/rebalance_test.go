@@ -100,7 +100,7 @@ func TestMoves(t *testing.T) {
 				w.node("c", func(n *api.Node) { n.Spec.Annotations.Labels = map[string]string{"zone": "x"} })
 			}, "2:a>c",
 		},
-		"an update that goes on": {replicas(2), func(w *world) { w.change("web", image("app:2")); synctest.Wait() }, "waits until its update is completed"},
+		"an update that goes on": {replicas(2), func(w *world) { w.change("web", image("app:2")); synctest.Wait() }, "waiting for the update to complete"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -99,7 +99,7 @@ func TestWaitingTasks(t *testing.T) {
 			}, "1 node is excluded by the constraints"},
 			"platform": {func(s *api.ServiceSpec) {
 				s.Task.Placement = &api.Placement{Platforms: []*api.Platform{{Architecture: "arm64"}}}
-			}, "of another platform"},
+			}, "on a different platform"},
 			"ingress": {func(s *api.ServiceSpec) { s.Endpoint = &api.EndpointSpec{Ports: []*api.PortConfig{{TargetPort: 80}}} }, "no ingress network"},
 			"network": {func(s *api.ServiceSpec) { s.Task.Networks = []*api.NetworkAttachmentConfig{{Target: "n"}} }, "network n: not found"},
 		} {

@@ -53,7 +53,7 @@ func (s *Server) Rebalance(ctx context.Context, r *holdfast.RebalanceRequest) (*
 	}
 	if result.Replayed {
 		for range r.ServiceIDs {
-			reply.Services = append(reply.Services, &holdfast.ServiceBalance{Reason: "this request was made before", Waits: true})
+			reply.Services = append(reply.Services, &holdfast.ServiceBalance{Reason: "this request was already carried out", Waits: true})
 		}
 	}
 	return reply, nil

@@ -63,7 +63,7 @@ func TestOutcome(t *testing.T) {
 		},
 		"a new service that keeps failing": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "missing", "db": "good"})},
-			takes:  17 * time.Second, status: "failed", failure: "service shop_web: its tasks keep ending: no such image",
+			takes:  17 * time.Second, status: "failed", failure: "service shop_web: its tasks keep exiting: no such image",
 		},
 		"a new service that waits for another one": { // that comes up after 5 minutes
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "needs", "db": "late"})},
@@ -72,7 +72,7 @@ func TestOutcome(t *testing.T) {
 		"an image that takes too long": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "pulls"})},
 			takes:  10 * time.Minute, status: "failed",
-			failure: "service shop_web: 0 out of 1 tasks run, and no more have come up for 10m0s; 1 preparing: assigned to n",
+			failure: "service shop_web: 0 out of 1 tasks run, and no more have come up for 10m0s; 1 task is preparing: assigned to n",
 		},
 		"a deadline of its own": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "late"}, deadline(time.Minute))},

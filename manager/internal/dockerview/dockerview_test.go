@@ -66,15 +66,15 @@ func TestTask(t *testing.T) {
 		{api.TaskState_NEW, "", "", "created", ""},
 		{api.TaskState_ASSIGNED, "assigned to worker1", "", "scheduler assigned task to node", ""},
 		{api.TaskState_FAILED, "started", "no suitable node: 1 node is down", "started", "no suitable node: 1 node is down"},
-		{api.TaskState_PENDING, "waits for another service", "db does not run", "waits for another service", "db does not run"},
-		{api.TaskState_PENDING, "waits for a node", "no suitable node: odd", scheduling, "no suitable node: odd"},
-		{api.TaskState_PENDING, "waits for a node", "no Docker Engine has joined", scheduling, "no suitable node: no Docker Engine has joined"},
+		{api.TaskState_PENDING, "waiting for another service", "db does not run", "waiting for another service", "db does not run"},
+		{api.TaskState_PENDING, "waiting for a node", "no suitable node: odd", scheduling, "no suitable node: odd"},
+		{api.TaskState_PENDING, "waiting for a node", "no Docker Engine has joined", scheduling, "no suitable node: no Docker Engine has joined"},
 		{
-			api.TaskState_PENDING, "waits for a node", "no suitable node: 1 node is excluded by the constraints, 2 nodes are of another platform",
+			api.TaskState_PENDING, "waiting for a node", "no suitable node: 1 node is excluded by the constraints, 2 nodes are on a different platform",
 			scheduling, "no suitable node (unsupported platform on 2 nodes; scheduling constraints not satisfied on 1 node)",
 		},
 		{
-			api.TaskState_PENDING, "waits for a node", "no suitable node: 1 node is down, 1 node is drained",
+			api.TaskState_PENDING, "waiting for a node", "no suitable node: 1 node is down, 1 node is drained",
 			scheduling, "no suitable node (2 nodes not available for new tasks): 1 node is down, 1 node is drained",
 		},
 	} {

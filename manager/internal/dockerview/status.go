@@ -46,7 +46,7 @@ func taskMessage(s *api.TaskStatus) string {
 	switch m := s.Message; {
 	case s.State == api.TaskState_NEW && m == "":
 		return "created"
-	case s.State == api.TaskState_PENDING && slices.Contains([]string{"", "created", "waits for a node", "waits for an address"}, m):
+	case s.State == api.TaskState_PENDING && isUnscheduled(m):
 		return "pending task scheduling"
 	case s.State == api.TaskState_ASSIGNED && strings.HasPrefix(m, "assigned to "):
 		return "scheduler assigned task to node"
@@ -56,7 +56,15 @@ func taskMessage(s *api.TaskStatus) string {
 	return s.Message
 }
 
-// noSuitableNode rewords the scheduler's reason, such as "no suitable node: 1 node is down, 2 nodes are of another platform". The
+// isUnscheduled reports whether a pending task's message only says that the task has not been scheduled yet.
+func isUnscheduled(message string) bool {
+	return slices.Contains([]string{
+		"", "created", "waiting for a node", "waiting for an address",
+		"waits for a node", "waits for an address", // as stored by managers before 0.4.0
+	}, message)
+}
+
+// noSuitableNode rewords the scheduler's reason, such as "no suitable node: 1 node is down, 2 nodes are on a different platform". The
 // scheduler's own text follows Swarm's if it is more precise.
 func noSuitableNode(reason string) string {
 	const none = "no suitable node"
@@ -95,7 +103,7 @@ func swarmRefusal(why string) (format string, exact bool) {
 	switch why {
 	case "excluded by the constraints":
 		return "scheduling constraints not satisfied on {nodes}", true
-	case "of another platform":
+	case "on a different platform", "of another platform": // managers before 0.4.0 store the second text
 		return "unsupported platform on {nodes}", true
 	case "without enough free resources":
 		return "insufficient resources on {nodes}", true

@@ -72,7 +72,7 @@ func TestBackups(t *testing.T) {
 	failing := &holdfast.Member{Hostname: "b", Upkeep: &holdfast.Upkeep{BackupError: "disk full"}}
 	without := &holdfast.Member{Upkeep: &holdfast.Upkeep{}}
 	for want, members := range map[string][]*holdfast.Member{
-		"not scheduled: managerd --backup-dir schedules them": {without},
+		"not scheduled: to schedule backups, start managerd with --backup-dir": {without},
 		"unknown: not all managers have reported":             {without, {}},
 		"none yet: the log of a says why":                     {without, daily("a", 0)},
 		"up to date: made 30h ago by b":                       {daily("a", 0), daily("b", 30*time.Hour), daily("c", 99*time.Hour)},

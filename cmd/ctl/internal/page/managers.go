@@ -33,7 +33,7 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 	if q.noLeader {
 		m.Quorum = "There is no leader."
 		m.problems = []problem{{state{bad, "no leader"}, link{Text: "Managers"}, []string{
-			"Containers run on, but nothing is changed or restarted until a majority of the managers is back.",
+			"Containers keep running, but nothing can be changed or restarted until the managers have a quorum again.",
 		}}}
 		return m, m.readWithoutLeader(ctx, q.client)
 	}
@@ -53,7 +53,7 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 		}
 	}
 	majority := voters/2 + 1
-	m.Quorum = fmt.Sprintf("%d of %d voters are up, and a quorum needs %d.", reachable, voters, majority)
+	m.Quorum = fmt.Sprintf("%d of %d voting managers are up, and a quorum needs %d.", reachable, voters, majority)
 	for _, row := range m.Rows {
 		if row.State.IsProblem() {
 			m.problems = append(m.problems, problem{row.State, link{Text: "Manager " + row.Name}, []string{m.Quorum}})
@@ -124,7 +124,7 @@ func limits(status *holdfast.StatusResponse) (all []problem) {
 	}
 	add("Task limit", status.WantedTasks, status.MaxTasks, "the services ask for %d tasks, and the limit is %d")
 	for _, n := range status.Networks {
-		add("Network "+n.Name, n.Used, n.Total, "%d of its %d addresses are used; tasks that get none will wait")
+		add("Network "+n.Name, n.Used, n.Total, "%d of its %d addresses are used; tasks will have to wait when no address is free")
 	}
 	return all
 }

@@ -103,7 +103,7 @@ func (v *overviewView) countNodes(nodes map[string]*api.Node) []problem {
 	case 0:
 		return nil
 	case 1:
-		why := cmp.Or(last.Status.Message, "the managers do not hear from it")
+		why := cmp.Or(last.Status.Message, "the managers receive no heartbeats from this node")
 		return []problem{{nodeState(last), link{"Node " + down[0], address("node", "id", last.ID)}, []string{why}}}
 	}
 	shown := first(down, maxNames)

@@ -92,7 +92,7 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 	}
 	number, err := q.number("release")
 	if err != nil || number == 0 {
-		return nil, errkind.Field("release", "must be a number from 1 up")
+		return nil, errkind.Field("release", "must be a positive number")
 	}
 	history, err := q.client.Stacks().History(ctx, &holdfast.StackHistoryRequest{Name: name})
 	if err != nil {

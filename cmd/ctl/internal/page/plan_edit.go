@@ -58,14 +58,14 @@ func planPause(ctx context.Context, q *request, action string) (*plan, error) {
 		return nil, err
 	}
 	next, name := s.Copy(), s.Spec.Annotations.Name
-	title, note := "Pause the update of ", "Tasks that have been replaced stay, and no others are replaced."
+	title, note := "Pause the update of ", "Tasks that were already updated keep running. No further tasks are updated."
 	switch action {
 	case "pause":
 		err = change.Pause(next, q.cluster.Format)
 	case "promote":
 		title, note, err = "Promote the canaries of ", "The update replaces all other tasks.", change.Promote(next)
 	default:
-		title, note, err = "Resume the update of ", "Tasks that have failed so far no longer count against it.", change.Resume(next)
+		title, note, err = "Resume the update of ", "Tasks that have failed so far no longer count as failures of the update.", change.Resume(next)
 	}
 	if err != nil {
 		return nil, err
@@ -86,10 +86,10 @@ func planAvailability(ctx context.Context, q *request, action string) (*plan, er
 		return nil, err
 	}
 	next := n.Copy()
-	title, note := "Activate ", "It gets new tasks again. Running tasks stay where they are."
+	title, note := "Activate ", "New tasks can be scheduled on the node again. Running tasks stay where they are."
 	next.Spec.Availability = api.NodeSpec_ACTIVE
 	if action == "drain" {
-		title, note = "Drain ", "Its tasks move to other nodes. A task that no other node can take stays."
+		title, note = "Drain ", "The node's tasks move to other nodes. A task that cannot be placed elsewhere keeps running on this node."
 		next.Spec.Availability = api.NodeSpec_DRAIN
 	}
 	p, err := editPlan(q, kinds.Node(), n, next)

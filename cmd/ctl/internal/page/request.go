@@ -74,7 +74,7 @@ func (q *request) begin(ctx context.Context, r *http.Request) (context.Context, 
 	q.form = r.Form
 	err := q.readCluster(ctx)
 	if errkind.Is(err, errkind.NoLeader) || errkind.Is(err, errkind.DeadlineReached) {
-		q.noLeader, q.Stale = true, "The managers have no leader. This is what one of them knows, and it may be out of date."
+		q.noLeader, q.Stale = true, "The managers have no leader. This page shows one manager's copy of the state, which may be out of date."
 		ctx = client.ReadLocal(ctx)
 		return ctx, q.readCluster(ctx)
 	}
@@ -100,7 +100,7 @@ func (q *request) followerStale(ctx context.Context) string {
 	status, err := q.client.Cluster().Status(ctx, &holdfast.StatusRequest{})
 	switch {
 	case err != nil:
-		return "It is not known whether the swarm is still followed: " + err.Error()
+		return "It is not known whether the follower is still connected to the swarm: " + err.Error()
 	case !status.Following.GetMember():
 		return "The follower is not connected to the swarm, so this may be out of date."
 	}
@@ -120,7 +120,7 @@ func (q *request) number(name string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(q.form.Get(name), 10, 63)
 	if err != nil {
-		return 0, errkind.Field(name, "%q is not a number from 0 up", q.form.Get(name))
+		return 0, errkind.Field(name, "%q is not a non-negative integer", q.form.Get(name))
 	}
 	return n, nil
 }

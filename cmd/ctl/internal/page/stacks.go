@@ -36,7 +36,7 @@ func stackState(services []*serviceRow) state {
 	for _, s := range services {
 		count[s.State.Level]++
 	}
-	troubled := fmt.Sprintf("%d of %d in trouble", count[bad]+count[warn], len(services))
+	troubled := fmt.Sprintf("%d of %d not healthy", count[bad]+count[warn], len(services))
 	switch {
 	case count[bad] > 0:
 		return state{bad, troubled}

@@ -73,11 +73,11 @@ func backups(members []*holdfast.Member, now time.Time) upkeepRow {
 		return upkeepRow{what, state{idle, "unknown"}, "not all managers have reported"}
 	}
 	if newest == nil {
-		return upkeepRow{what, state{idle, "not scheduled"}, "managerd --backup-dir schedules them"}
+		return upkeepRow{what, state{idle, "not scheduled"}, "to schedule backups, start managerd with --backup-dir"}
 	}
 	u := newest.Upkeep
 	if u.LastBackup == nil {
-		return upkeepRow{what, state{warn, "none yet"}, "the log of " + newest.Hostname + " says why"}
+		return upkeepRow{what, state{warn, "none yet"}, "for the reason, see the log of " + newest.Hostname}
 	}
 	text := "made " + relative(u.LastBackup, now) + " by " + newest.Hostname
 	if now.Sub(timeOf(u.LastBackup)) > 2*time.Duration(u.BackupEvery.Seconds)*time.Second { // as in the manager's log

@@ -72,11 +72,11 @@ func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
 				grace = d
 			}
 		}
-		return fmt.Sprintf("stops; has %v", grace)
+		return fmt.Sprintf("is stopping, with a grace period of %v", grace)
 	}
 	i := slices.IndexFunc(newer, task.Current)
 	if i < 0 {
-		return "stays until other tasks of the service run elsewhere"
+		return "keeps running until other tasks of the service run elsewhere"
 	}
 	next, where := newer[i], ""
 	if n := nodes[next.NodeID]; n != nil {
@@ -84,14 +84,14 @@ func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
 	}
 	switch {
 	case !task.Assigned(next) && next.Status.Err != "":
-		return "stays: its successor " + next.Status.Message + ": " + strings.TrimPrefix(next.Status.Err, "no suitable node: ") +
+		return "keeps running: its successor is " + next.Status.Message + ": " + strings.TrimPrefix(next.Status.Err, "no suitable node: ") +
 			wayOut(nodes[t.NodeID])
 	case task.Ended(next):
-		return "stays: its successor has ended" + where + ": " + next.Status.Err
+		return "keeps running: its successor has ended" + where + ": " + next.Status.Err
 	case task.Held(next) && i+1 < len(newer) && task.Exited(newer[i+1]):
-		return "stays: its successor has ended, and is tried again: " + newer[i+1].Status.Err
+		return "keeps running: its successor failed, and will be retried: " + newer[i+1].Status.Err
 	default:
-		return "stays until its successor runs" + where + ", which is " + kinds.Word(next.Status.State)
+		return "keeps running until its successor starts" + where + "; the successor is " + kinds.Word(next.Status.State)
 	}
 }
 
@@ -136,9 +136,9 @@ func (s *service) judgeLeaving(now time.Time, nodes map[string]*api.Node, timeou
 	case now.Before(end):
 		return end
 	}
-	s.end(errkind.New(errkind.Invalid, "does not leave: nothing has changed for %v; %s", patience, strings.Join(left, "; ")).On("service", s.name).
-		WithHint("the nodes stay drained, and its tasks leave when they can; to stop them: ctl node drain --deadline D or --force; " +
-			"to take that back: ctl node activate HOSTNAME"))
+	s.end(errkind.New(errkind.Invalid, "could not be moved off the node: there was no progress for %v; %s", patience, strings.Join(left, "; ")).On("service", s.name).
+		WithHint("the nodes stay drained, and the tasks move when they can; to stop them: ctl node drain --deadline D or --force; " +
+			"to cancel the drain: ctl node activate HOSTNAME"))
 	return now
 }
 

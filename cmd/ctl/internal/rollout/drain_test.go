@@ -20,30 +20,30 @@ func TestHoldUp(t *testing.T) {
 	}
 	failed := with(newTask("failed", 1, api.TaskState_REJECTED), api.TaskState_SHUTDOWN, "no such image")
 	waiting := with(newTask("next", 1, pending), api.TaskState_READY, "no suitable node: 2 nodes are without a free host port")
-	waiting.Status.Message = "waits for a node"
-	const noNode = "stays: its successor waits for a node: 2 nodes are without a free host port (--deadline or --force stops it)"
+	waiting.Status.Message = "waiting for a node"
+	const noNode = "keeps running: its successor is waiting for a node: 2 nodes are without a free host port (--deadline or --force stops it)"
 	for name, c := range map[string]struct {
 		old   api.TaskState // the desired state of the task
 		tasks []*api.Task   // that came after it
 		want  string
 	}{
-		"its turn comes": {running, nil, "stays until other tasks of the service run elsewhere"},
-		"it stops":       {api.TaskState_SHUTDOWN, []*api.Task{older(2, newTask("next", 1, running))}, "stops; has 10s"},
+		"its turn comes": {running, nil, "keeps running until other tasks of the service run elsewhere"},
+		"it stops":       {api.TaskState_SHUTDOWN, []*api.Task{older(2, newTask("next", 1, running))}, "is stopping, with a grace period of 10s"},
 		"no node":        {running, []*api.Task{older(2, waiting)}, noNode},
 		"another is coming": {
 			running,
 			[]*api.Task{older(2, newTask("next", 1, preparing))},
-			"stays until its successor runs on worker, which is preparing",
+			"keeps running until its successor starts on worker, which is preparing",
 		},
 		"it is tried again": {
 			running,
 			[]*api.Task{older(2, failed), older(3, with(newTask("next", 1, pending), api.TaskState_READY, ""))},
-			"stays: its successor has ended, and is tried again: no such image",
+			"keeps running: its successor failed, and will be retried: no such image",
 		},
 		"of another service": {
 			running,
 			[]*api.Task{older(2, newTask("next", 2, preparing))},
-			"stays until other tasks of the service run elsewhere",
+			"keeps running until other tasks of the service run elsewhere",
 		},
 	} {
 		s := &service{name: "web", leaves: []string{"nold"}, tasks: map[string]*api.Task{

@@ -27,12 +27,12 @@ func (r *release) judge() (over bool, news string, err error) {
 	case now.SucceededAt != nil:
 		return true, "", nil
 	case now.Failure != "" && r.failed != nil:
-		return true, "", r.error("has failed: "+r.failed.Failure+"; and so has the way back: "+now.Failure,
-			"the services stay as they are; to see more: ctl stack ps %s", r.stack)
+		return true, "", r.error("has failed: "+r.failed.Failure+"; the rollback has failed too: "+now.Failure,
+			"the services were left as they are; for details: ctl stack ps %s", r.stack)
 	case now.Failure != "" && now.Atomic && next == nil: // the managers are about to go back
 	case now.Failure != "" && now.Atomic && next.RollbackOf != 0:
 		r.failed, r.number = now, next.Number
-		return false, fmt.Sprintf("release %d has failed; going back to release %d", now.Number, next.RollbackOf), nil
+		return false, fmt.Sprintf("release %d has failed; rolling back to release %d", now.Number, next.RollbackOf), nil
 	case now.Failure != "":
 		return true, "", r.error("has failed: "+now.Failure, "%s", r.advice(next))
 	case next != nil:
@@ -41,7 +41,7 @@ func (r *release) judge() (over bool, news string, err error) {
 			by = ", by " + next.Actor
 		}
 		return true, "", r.error(fmt.Sprintf("was replaced by release %d%s, before its outcome was known", next.Number, by),
-			"to see what became of that one: ctl stack history %s", r.stack)
+			"to see the outcome of that release: ctl stack history %s", r.stack)
 	}
 	return false, "", nil
 }
@@ -53,10 +53,10 @@ func (r *release) advice(next *api.Release) string {
 	}
 	for _, one := range r.all {
 		if one.Number < r.number && one.Failure == "" {
-			return "the services stay as they are; to go back: ctl stack rollback " + r.stack
+			return "the services were left as they are; to roll back: ctl stack rollback " + r.stack
 		}
 	}
-	return "the services stay as they are; to see more: ctl stack ps " + r.stack
+	return "the services were left as they are; for details: ctl stack ps " + r.stack
 }
 
 // neighbours returns the release that is being waited for, and the one after it. Either may be nil.

@@ -23,29 +23,29 @@ func TestRelease(t *testing.T) {
 		"succeeded": {all: []api.Release{{Number: 2, SucceededAt: done}}},
 		"the first one failed": {
 			all: []api.Release{{Number: 2, Failure: "no room"}},
-			err: "release 2 has failed: no room", hint: "the services stay as they are; to see more: ctl stack ps shop",
+			err: "release 2 has failed: no room", hint: "the services were left as they are; for details: ctl stack ps shop",
 		},
 		"failed": {
 			all: []api.Release{{Number: 1}, {Number: 2, Failure: "no room"}},
-			err: "release 2 has failed: no room", hint: "the services stay as they are; to go back: ctl stack rollback shop",
+			err: "release 2 has failed: no room", hint: "the services were left as they are; to roll back: ctl stack rollback shop",
 		},
 		"replaced": {
 			all: []api.Release{{Number: 2}, {Number: 3, Actor: "bob"}},
-			err: "release 2 was replaced by release 3, by bob, before its outcome was known", hint: "to see what became of that one: ctl stack history shop",
+			err: "release 2 was replaced by release 3, by bob, before its outcome was known", hint: "to see the outcome of that release: ctl stack history shop",
 		},
 		"removed":                    {err: "release 2 was removed before its outcome was known", hint: "to see what is left: ctl stack history shop"},
 		"about to go back":           {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}}, waits: true},
-		"going back":                 {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, SucceededAt: open}}, waits: true, news: "release 2 has failed; going back to release 1"},
+		"going back":                 {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, SucceededAt: open}}, waits: true, news: "release 2 has failed; rolling back to release 1"},
 		"failed, then deployed anew": {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3}}, err: "release 2 has failed: no room", hint: "release 3 has replaced it: ctl stack history shop"},
 		"back": {
 			all:  []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, SucceededAt: done}},
-			news: "release 2 has failed; going back to release 1",
+			news: "release 2 has failed; rolling back to release 1",
 			err:  "release 2 has failed: no room", hint: "the stack is back at release 1, as release 3",
 		},
 		"not back": {
 			all:  []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, Failure: "no network"}},
-			news: "release 2 has failed; going back to release 1",
-			err:  "release 2 has failed: no room; and so has the way back: no network", hint: "the services stay as they are; to see more: ctl stack ps shop",
+			news: "release 2 has failed; rolling back to release 1",
+			err:  "release 2 has failed: no room; the rollback has failed too: no network", hint: "the services were left as they are; for details: ctl stack ps shop",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

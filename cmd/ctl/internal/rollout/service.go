@@ -80,7 +80,7 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		return s.judgeDelay(now, nodes, timeout)
 	}
 	if why := progress.Unmoved(s.sorted()); s.rebalancing && len(why) > 0 {
-		s.end(errkind.New(errkind.Invalid, "could not be evened out: %s", strings.Join(why, "; ")).On("service", s.name).
+		s.end(errkind.New(errkind.Invalid, "could not be rebalanced: %s", strings.Join(why, "; ")).On("service", s.name).
 			WithHint("to try again: ctl service rebalance %s", s.name))
 		return now
 	}
@@ -112,7 +112,7 @@ func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout 
 		return now
 	}
 	if s.failures() >= maxFailures {
-		s.fail(nodes, "its tasks keep ending")
+		s.fail(nodes, "its tasks keep exiting")
 		return now
 	}
 	patience, limited := s.patience(nodes, timeout)
@@ -126,7 +126,7 @@ func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout 
 	if end := last.Add(patience); now.Before(end) {
 		return end
 	}
-	s.fail(nodes, fmt.Sprintf("nothing has changed for %v", patience))
+	s.fail(nodes, fmt.Sprintf("there was no progress for %v", patience))
 	return now
 }
 
@@ -160,9 +160,9 @@ func (s *service) end(err error) { s.over, s.err = true, err }
 // fail ends waiting with an error that says what does not run, and why.
 func (s *service) fail(nodes map[string]*api.Node, why string) {
 	lines := progress.Explain(s.now, s.sorted(), nodes)
-	s.end(errkind.New(errkind.Invalid, "does not run as it should: %s; %s", why, strings.Join(lines, "; ")).
+	s.end(errkind.New(errkind.Invalid, "did not converge: %s; %s", why, strings.Join(lines, "; ")).
 		On("service", s.name).
-		WithHint("the service stays as it is; to see more: ctl service ps %s", s.name))
+		WithHint("the service was left as it is; for details: ctl service ps %s", s.name))
 }
 
 func (s *service) sorted() []*api.Task {

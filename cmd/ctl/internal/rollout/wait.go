@@ -66,7 +66,7 @@ func (w *Wait) ForScaling(env *command.Env, s *api.Service) {
 	case progress.AwaitsPromotion(s.UpdateStatus):
 		env.Notef("the update of %s stays held at the canary stage; to continue: ctl service promote %[1]s", s.Spec.Annotations.Name)
 	case progress.IsPaused(s.UpdateStatus):
-		env.Notef("the update of %s stays paused; to go on with it: ctl service resume %[1]s", s.Spec.Annotations.Name)
+		env.Notef("the update of %s stays paused; to continue: ctl service resume %[1]s", s.Spec.Annotations.Name)
 	}
 }
 
@@ -126,7 +126,7 @@ func canRun(ctx context.Context, env *command.Env, c *client.Client) (bool, erro
 		return err == nil, err
 	}
 	if !env.Quiet() {
-		env.Notef("nothing runs yet, since no Docker Engine has joined the cluster")
+		env.Notef("nothing is running yet, because no Docker Engine has joined the cluster")
 		env.Notef("to add the one on this machine: ctl node join-engine; to add others: ctl cluster token worker")
 	}
 	return false, nil

@@ -105,7 +105,7 @@ func (w *waiter) run(ctx context.Context, c watcher) error {
 			soon = false
 			look.Reset(again)
 		case <-ctx.Done():
-			w.env.Notef("stopped waiting; the change was made and goes on: see \"%s\"", w.elsewhere())
+			w.env.Notef("stopped waiting; the change was made, and the rollout continues: see \"%s\"", w.elsewhere())
 			return nil
 		}
 	}
@@ -158,7 +158,7 @@ func follow(ctx context.Context, c watcher, kind holdfast.Kind, selector holdfas
 func (w *waiter) apply(u update, now time.Time) {
 	if u.lost != nil && len(w.lost) == 0 {
 		w.lostAt = now
-		w.display.note("the connection is lost, trying again: " + u.lost.Error())
+		w.display.note("the connection was lost; retrying: " + u.lost.Error())
 	}
 	if w.lost[u.kind] = u.lost; u.lost == nil {
 		delete(w.lost, u.kind)

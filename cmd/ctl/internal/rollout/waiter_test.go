@@ -211,14 +211,14 @@ func TestWait(t *testing.T) {
 				}
 			},
 			took: 6 * time.Second,
-			err: "service web: does not run as it should: its tasks keep ending; 0 of 1 tasks run; " +
-				"1 ready: starts again after a pause; the last one has ended: exit code 1",
+			err: "service web: did not converge: its tasks keep exiting; 0 of 1 tasks are running; " +
+				"1 task is ready: waiting for the restart delay; the previous task ended with: exit code 1",
 		},
 		"a missing dependency": {
 			play: func(c *cluster) {
-				c.has(web(1), with(newTask("a", 1, api.TaskState_NEW), api.TaskState_READY, "waits until the service db runs: there is no service db"))
+				c.has(web(1), with(newTask("a", 1, api.TaskState_NEW), api.TaskState_READY, "waiting until the service db is running: there is no service db"))
 			},
-			took: 5 * time.Minute, err: "0 of 1 tasks run; 1 new: waits until the service db runs: there is no service db",
+			took: 5 * time.Minute, err: "0 of 1 tasks are running; 1 task is new: waiting until the service db is running: there is no service db",
 		},
 		"work that is done once": {
 			play: func(c *cluster) {
@@ -231,15 +231,15 @@ func TestWait(t *testing.T) {
 		},
 		"a task that is not started again": {
 			play: func(c *cluster) { c.has(web(1), with(newTask("a", 1, failure), running, "exit code 1")) },
-			took: 5 * time.Second, err: "0 of 1 tasks run; 1 failed: exit code 1",
+			took: 5 * time.Second, err: "0 of 1 tasks are running; 1 task has failed: exit code 1",
 		},
 		"no room": {
 			play: func(c *cluster) { c.has(web(1), with(newTask("a", 1, pending), running, "no suitable node")) },
-			took: time.Minute, err: "nothing has changed for 1m0s; 0 of 1 tasks run; 1 pending: no suitable node",
+			took: time.Minute, err: "there was no progress for 1m0s; 0 of 1 tasks are running; 1 task is pending: no suitable node",
 		},
 		"a slow image": {
 			play: func(c *cluster) { c.has(web(1), newTask("a", 1, preparing)) },
-			took: 5 * time.Minute, err: "nothing has changed for 5m0s",
+			took: 5 * time.Minute, err: "there was no progress for 5m0s",
 		},
 		"a paused update": {
 			play: func(c *cluster) {
@@ -247,7 +247,7 @@ func TestWait(t *testing.T) {
 				s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: "task a failed"}
 				c.has(s, old(newTask("a", 1, running)))
 			},
-			err: "its update is paused; 1 of 1 tasks run; task a failed; 1 running: has an earlier spec, and is still to be replaced",
+			err: "its update is paused; 1 of 1 tasks are running; task a failed; 1 task still runs the previous version",
 		},
 		"an update that is rolled back": {
 			play: func(c *cluster) {
@@ -258,7 +258,7 @@ func TestWait(t *testing.T) {
 				s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_ROLLBACK_STARTED, Message: "too many failures"}
 				c.change(s)
 			},
-			took: 55 * time.Second, err: "its update was rolled back; 1 of 1 tasks run; too many failures",
+			took: 55 * time.Second, err: "its update was rolled back; 1 of 1 tasks are running; too many failures",
 		},
 		"a rollback": {
 			play: func(c *cluster) {
@@ -298,7 +298,7 @@ func TestWait(t *testing.T) {
 				later()
 				c.change(jobWith(nil, failed))
 			},
-			took: 50 * time.Second, err: "its run has failed; the last run has failed at : exit code 1",
+			took: 50 * time.Second, err: "its run has failed; the last run failed at : exit code 1",
 		},
 		"a job that runs later": {
 			play: func(c *cluster) { c.has(jobWith(daily, failed)) },
@@ -324,7 +324,7 @@ func TestWait(t *testing.T) {
 				time.Sleep(50 * time.Second)
 				c.change(web(1))
 			},
-			took: 55 * time.Second, says: "the connection is lost, trying again: no leader\nweb: 1 out of 1 tasks\n",
+			took: 55 * time.Second, says: "the connection was lost; retrying: no leader\nweb: 1 out of 1 tasks\n",
 		},
 		"lost managers": {
 			play: func(c *cluster) {
@@ -391,7 +391,7 @@ func TestWaitForDependency(t *testing.T) {
 		}
 		web := web(1)
 		web.Spec.DependsOn = []*api.Dependency{{Service: "Migrate", Condition: api.Dependency_COMPLETE}}
-		waiting := with(newTask("a", 1, api.TaskState_READY), api.TaskState_READY, "waits until the service migrate is complete")
+		waiting := with(newTask("a", 1, api.TaskState_READY), api.TaskState_READY, "waiting until the service migrate is complete")
 		start := time.Now()
 		go func() {
 			cluster.has(web, job, waiting, of(running))
@@ -444,7 +444,7 @@ func TestTerminal(t *testing.T) {
 	out.Reset()
 	other := &service{name: "api", now: web(1), tasks: map[string]*api.Task{"c": with(newTask("c", 1, pending), running, "no room")}}
 	d.show(time.Now(), []*service{other, s}, nil, false)
-	if want := "\x1b[4A\x1b[Japi: 0 out of 1 tasks; 1 pending: no room\nweb: 2 out of 2 tasks\n"; out.String() != want {
+	if want := "\x1b[4A\x1b[Japi: 0 out of 1 tasks; 1 task is pending: no room\nweb: 2 out of 2 tasks\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }

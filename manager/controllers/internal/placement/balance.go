@@ -65,7 +65,7 @@ func (b *Balance) All(s *api.Service, movable []*api.Task, now time.Time) *holdf
 		found.Moves = append(found.Moves, &holdfast.TaskMove{TaskID: t.ID, Slot: t.Slot, FromNodeID: from.id, ToNodeID: to.id})
 	}
 	if refused := m.refusals(); len(refused) > 0 {
-		found.Reason = even + " between the nodes that can have them: " + refused.String()
+		found.Reason = even + " across the eligible nodes: " + refused.String()
 	} else if len(found.Moves) == 0 {
 		found.Reason = even
 	}

@@ -19,12 +19,12 @@ const (
 	drained     refusal = "drained"
 	paused      refusal = "paused"
 	constrained refusal = "excluded by the constraints"
-	otherSystem refusal = "of another platform"
+	otherSystem refusal = "on a different platform"
 	full        refusal = "without enough free resources"
 	crowded     refusal = "at the maximum of tasks per node"
 	portTaken   refusal = "without a free host port"
 	inLeftover  refusal = "still in a removed network with the same name or subnet"
-	failing     refusal = "one where its tasks fail"
+	failing     refusal = "known to fail the tasks of this service"
 )
 
 // refuses returns why a node cannot have a task now.

@@ -17,7 +17,7 @@ const (
 )
 
 // What pending tasks say in Status.Message.
-const waitsForNode, waitsForAddress = "waits for a node", "waits for an address"
+const waitsForNode, waitsForAddress = "waiting for a node", "waiting for an address"
 
 // decision gives a node to a task, or tells it why it waits.
 type decision struct {
@@ -77,7 +77,7 @@ func (p *planner) toHome(g *group) lane {
 	p.cluster.count(g.promise, 1)
 	if now != accepted && later == accepted {
 		p.promise(g, d.on(h))
-		reason := fmt.Sprintf("its slot returns to node %s, which is %s until other tasks have stopped there", h.name(), now)
+		reason := fmt.Sprintf("the slot's data is on node %s, which is %s until other tasks have stopped there", h.name(), now)
 		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true, forAnyNode: h.id != g.home.id})
 	}
 	p.promise(g, claim{})
@@ -86,7 +86,7 @@ func (p *planner) toHome(g *group) lane {
 		p.assign(g, h)
 		return blocked
 	case g.sticky && h.isEngine():
-		reason := fmt.Sprintf("its slot is sticky, and waits for node %s, which is %s", h.name(), now)
+		reason := fmt.Sprintf("the slot is sticky, and is waiting for node %s, which is %s", h.name(), now)
 		mayPassOn := now == down || h.id != g.home.id // any node that joins may be the same machine
 		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true, forAnyNode: mayPassOn})
 	case g.lane == returning: // it must not take the room of a task that can return

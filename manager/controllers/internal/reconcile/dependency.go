@@ -39,8 +39,8 @@ func (u Unmet) And(other Unmet) Unmet {
 
 // Dependency checks a dependency on a service with the given tasks. s is nil if there is no such service.
 func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Cluster) Unmet {
-	why := "waits until the service " + need.Service + " " + map[api.Dependency_Condition]string{
-		api.Dependency_RUNNING: "runs", api.Dependency_HEALTHY: "is healthy", api.Dependency_COMPLETE: "is complete",
+	why := "waiting until the service " + need.Service + " " + map[api.Dependency_Condition]string{
+		api.Dependency_RUNNING: "is running", api.Dependency_HEALTHY: "is healthy", api.Dependency_COMPLETE: "is complete",
 	}[need.Condition]
 	switch {
 	case s == nil && need.Optional:
@@ -153,7 +153,7 @@ func showDependency(t *instance, need Unmet) {
 		t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_PENDING, "created", ""
 	case !isNew && !prepared: // the status says how far the scheduler or the engine is
 	case need.Why != "":
-		t.Status.Message, t.Status.Err = "waits for another service", need.Why
+		t.Status.Message, t.Status.Err = "waiting for another service", need.Why
 	case t.Status.Err != "":
 		t.Status.Message, t.Status.Err = "prepared", ""
 	}

@@ -75,11 +75,11 @@ func (r *reconciler) awaitsOtherMode() bool {
 func stoppedFirstNote(why api.UpdateProgress_StoppedFirst) string {
 	switch why {
 	case api.UpdateProgress_HOST_PORT:
-		return "; it stopped tasks first, since no other node had their host port"
+		return "; old tasks were stopped first, because their host port was not free on any other node"
 	case api.UpdateProgress_HOME:
-		return "; it stopped tasks first, since the node with their data had no room for two"
+		return "; old tasks were stopped first, because the node with their data could not fit both the old and the new task"
 	case api.UpdateProgress_ENDPOINT_MODE:
-		return "; it stopped all tasks first, since engines cannot mix endpoint modes"
+		return "; all old tasks were stopped first, because engines cannot mix endpoint modes"
 	default:
 		return ""
 	}

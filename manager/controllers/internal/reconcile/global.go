@@ -7,7 +7,7 @@ import (
 )
 
 // leftNode says why a task of a global service is stopped.
-const leftNode = "the node no longer fits the service"
+const leftNode = "the node is no longer eligible for the service"
 
 // scaleGlobal keeps one slot on each node that fits. It returns those that have a current task.
 func (r *reconciler) scaleGlobal() []*slot {

@@ -143,11 +143,11 @@ func describeFailure(t *instance) string {
 	why := cmp.Or(t.Status.Err, t.Status.Message, "no reason was given")
 	switch {
 	case !task.Ended(t.Task) && isDown(t.node):
-		return which + " is lost, since the node is down"
+		return which + " is lost, because its node is down"
 	case t.Status.State == api.TaskState_ORPHANED:
 		return which + " is lost: " + why
 	case !task.Failed(t.Task):
-		return which + " was ended: " + leftNode
+		return which + " was stopped: " + leftNode
 	case t.SlotState.Attempts > 0:
 		return fmt.Sprintf("%s has failed %d times: %s", which, t.SlotState.Attempts+1, why)
 	}
@@ -171,7 +171,7 @@ func (r *reconciler) schedule() {
 	case overlap == api.Schedule_WAIT: // it stays due until the run that goes on has ended
 		return
 	default:
-		rules.AddRun(s, &api.JobRun{Outcome: api.JobRun_SKIPPED, DueAt: due, Message: "the run before it went on"})
+		rules.AddRun(s, &api.JobRun{Outcome: api.JobRun_SKIPPED, DueAt: due, Message: "the previous run was still in progress"})
 	}
 	s.NextRun = rules.NextRun(&s.Spec, r.Now)
 }

@@ -96,7 +96,7 @@ func (r *reconciler) advanceUnstarted(s *slot) {
 	case s.needsUpdate() && !r.keepsSpec(t):
 		r.replace(s, whyUpdated) // it serves nobody, so it need not wait for its turn
 	case strandedMove:
-		r.replace(s, "its node has no room")
+		r.replace(s, "its node does not have enough capacity")
 	case r.missedStartDeadline(t):
 		r.replace(s, "its node did not start it")
 	case task.Held(t.Task):

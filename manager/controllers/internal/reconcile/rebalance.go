@@ -74,17 +74,17 @@ func (r *reconciler) mobility(slots []*slot, asked bool) (found Mobility) {
 	mayMove := func(s *slot) bool { return !r.hasHomes() || asked && r.mayBeSpread(s.current) }
 	switch {
 	case r.spec.GetReplicated() == nil:
-		return Mobility{Obstacle: "only the tasks of replicated services can run elsewhere"}
+		return Mobility{Obstacle: "only the tasks of replicated services can be moved"}
 	case r.spec.Sticky:
-		return Mobility{Obstacle: "it is sticky"}
+		return Mobility{Obstacle: "the service is sticky"}
 	case r.hasHomes() && !slices.ContainsFunc(slots, mayMove):
 		return Mobility{Obstacle: "its tasks stay with their local volumes"}
 	case r.update().paused, r.update().held:
 		return Mobility{Obstacle: "its update is paused"}
 	case r.update().active:
-		return Mobility{Obstacle: "waits until its update is completed", Temporary: true}
+		return Mobility{Obstacle: "waiting for the update to complete", Temporary: true}
 	case len(slots) != count(r.spec.GetReplicated().Replicas):
-		return Mobility{Obstacle: "waits until it has all its tasks", Temporary: true}
+		return Mobility{Obstacle: "waiting until the service has all its tasks", Temporary: true}
 	}
 	for _, s := range slots {
 		if why, temporary := r.unrest(s); why != "" {
@@ -103,15 +103,15 @@ func (r *reconciler) unrest(s *slot) (why string, temporary bool) {
 	settled := r.phaseOf(s) == phaseRunning && !t.outdated && !isDrained(t.node)
 	switch {
 	case slices.ContainsFunc(s.tasks, func(o *instance) bool { return o != t && !task.Ended(o.Task) && !isDown(o.node) }):
-		return fmt.Sprintf("waits until task %d has moved", t.Slot), true
+		return fmt.Sprintf("waiting until task %d has moved", t.Slot), true
 	case settled && t.Moves:
 		return fmt.Sprintf("task %d could not move", t.Slot), false
 	case settled, t.SlotState.Final, task.Ended(t.Task) && !r.mayRestart(t):
 		return "", false
 	case !task.Assigned(t.Task) && t.Status.Err != "":
-		return fmt.Sprintf("task %d does not run: %s", t.Slot, t.Status.Err), false
+		return fmt.Sprintf("task %d is not running: %s", t.Slot, t.Status.Err), false
 	case isDown(t.node) && r.boundToNode(t):
 		return fmt.Sprintf("the node of task %d is down", t.Slot), false
 	}
-	return fmt.Sprintf("waits until task %d runs", t.Slot), true
+	return fmt.Sprintf("waiting until task %d is running", t.Slot), true
 }

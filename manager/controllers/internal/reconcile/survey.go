@@ -115,7 +115,7 @@ func (r *reconciler) surveyUnplaced(found *survey, s *slot) {
 	found.noRoom = s.current.Status.Err
 	if r.lostItsNode(s) {
 		found.homeless++
-		found.nodeDown = "waits for a node: " + found.noRoom
+		found.nodeDown = "waiting for a node: " + found.noRoom
 	}
 }
 
@@ -165,9 +165,9 @@ func (r *reconciler) surveyNodeDown(found *survey, s *slot) {
 	if !s.current.outdated {
 		found.busy++
 	}
-	found.nodeDown = "waits for a node that is down"
+	found.nodeDown = "waiting for a node that is down"
 	if t := s.onDownNode(); t != nil {
-		found.nodeDown = fmt.Sprintf("waits for node %s, which is down, and where task %s may still run", kinds.Node().Name(t.node), t.ID)
+		found.nodeDown = fmt.Sprintf("waiting for node %s, which is down, and where task %s may still run", kinds.Node().Name(t.node), t.ID)
 	}
 }
 
@@ -196,7 +196,7 @@ func (s *survey) hold(dependency Unmet) (hold api.UpdateProgress_Hold, why strin
 	case s.nodeDown != "" && s.stuck == "":
 		return api.UpdateProgress_NODE_DOWN, s.nodeDown
 	case s.surplus > 0 && s.working+s.failing+s.surplus == s.slots:
-		return api.UpdateProgress_CAPACITY, "waits for room: " + s.noRoom
+		return api.UpdateProgress_CAPACITY, "waiting for capacity: " + s.noRoom
 	}
 	return api.UpdateProgress_NOTHING, ""
 }

@@ -34,11 +34,11 @@ func (r *reconciler) watchProgress(found *survey) (failed *Result) {
 	stalled, message := isStuck && r.passed(deadline), inProgress
 	switch {
 	case hold != api.UpdateProgress_NOTHING:
-		message = "update held up: it " + why
+		message = "update held up: " + why
 	case stalled:
 		message = fmt.Sprintf("no progress for %v: %s", patience, found.stuck)
 	case found.failing == found.slots:
-		message = inProgress + ": all new tasks fail"
+		message = inProgress + ": all new tasks are failing"
 	}
 	if stalled && hasDeadline && u.config.FailureAction != api.UpdateConfig_CONTINUE {
 		return r.failUpdate("after " + message)
@@ -58,7 +58,7 @@ func (r *reconciler) completeUpdate(found *survey) {
 	case r.update().rollback:
 		status.State, status.Message = api.UpdateStatus_ROLLBACK_COMPLETED, was.Message
 	case found.failing > 0:
-		status.Message = fmt.Sprintf("update completed; %d of %d tasks fail", found.failing, found.slots)
+		status.Message = fmt.Sprintf("update completed; %d of %d tasks are failing", found.failing, found.slots)
 	default:
 		status.Message = "update completed" + stoppedFirstNote(r.stoppedFirst)
 	}
@@ -101,5 +101,5 @@ func (r *reconciler) describeFailure(id string) string {
 	if t.Status.Err == "" && t.Status.State <= api.TaskState_RUNNING {
 		return name + ": it did not start in time, or its node was lost"
 	}
-	return name + ": " + cmp.Or(t.Status.Err, "it has ended as "+kinds.Word(t.Status.State))
+	return name + ": " + cmp.Or(t.Status.Err, "it ended in the state "+kinds.Word(t.Status.State))
 }
