@@ -59,7 +59,7 @@ func (a *Allocator) chosen(n *api.Network, text string) (string, error) {
 		ip, err = prefix.Addr(), nil
 	}
 	if err != nil {
-		return "", errkind.Field("addresses", "%q is not an address", text)
+		return "", errkind.Field("addresses", "%q is not an IP address", text)
 	}
 	for _, c := range n.IPAM.GetConfigs() {
 		if subnet, err := netip.ParsePrefix(c.GetSubnet()); err == nil && subnet.Contains(ip) {
@@ -72,7 +72,7 @@ func (a *Allocator) chosen(n *api.Network, text string) (string, error) {
 			return netip.PrefixFrom(ip, subnet.Bits()).String(), nil
 		}
 	}
-	return "", errkind.Field("addresses", "%s is in no subnet of network %s", ip, n.Spec.Annotations.Name)
+	return "", errkind.Field("addresses", "%s is not in any subnet of network %s", ip, n.Spec.Annotations.Name)
 }
 
 // pool is a range of addresses within a subnet.

@@ -38,7 +38,8 @@ func (a *Allocator) Network(n *api.Network) error {
 		ipam = &api.IPAMOptions{}
 	}
 	if name := ipam.Driver.GetName(); name != "" && name != ipamDriver {
-		return errkind.Field("spec.ipam.driver.name", "managers cannot use the IPAM driver %s", name).WithHint("omit it to use the default one")
+		return errkind.Field("spec.ipam.driver.name", "managers cannot use the IPAM driver %s", name).
+			WithHint("omit the driver to use the default IPAM driver")
 	}
 	ipam.Driver = &api.Driver{Name: ipamDriver, Options: ipam.Driver.GetOptions()}
 	used, err := a.used(n.ID)

@@ -43,7 +43,7 @@ func (a *Allocator) ingress() (string, error) {
 	id, err := Ingress(a.tx)
 	if err == nil && id == "" {
 		err = errkind.New(errkind.Refused, "ports cannot be published, because there is no ingress network").
-			WithHint("create one, or publish the ports on the hosts: ctl network create --ingress ingress")
+			WithHint("publish the ports in host mode, or create an ingress network: ctl network create --ingress ingress")
 	}
 	return id, err
 }

@@ -177,7 +177,7 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 		}
 		if store.Nodes.Get(tx, r.NodeID) != nil {
 			return owner, errkind.New(errkind.Refused, "has a certificate already").On(store.Nodes.Noun(), r.NodeID).
-				WithHint("remove the node, or let the machine join with an empty state folder")
+				WithHint("remove the node, or join the machine with an empty state directory")
 		}
 	case ca.SameToken(tokens.Worker, r.Token):
 		owner.Name, owner.Role = tx.NewID(), ca.Worker
@@ -192,7 +192,7 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 			owner.Role = ca.Manager
 		}
 	case caller.Role != ca.Manager:
-		return owner, errkind.New(errkind.NotAllowed, "a certificate needs a join token, or the certificate that it replaces")
+		return owner, errkind.New(errkind.NotAllowed, "a certificate request requires a join token or the node's current certificate")
 	}
 	return owner, nil
 }
@@ -201,8 +201,8 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 // its certificate anymore, but it has the key. If managers are locked, the certificate must not have expired: else whoever
 // finds its disk later could unlock it.
 func checkReturning(tx store.ReadTx, c *api.Cluster, r *api.IssueNodeCertificateRequest, now time.Time) error {
-	refused := errkind.New(errkind.NotAllowed, "a certificate needs a join token, or the certificate or the key that it replaces").
-		WithHint("let the manager join again with an empty state folder")
+	refused := errkind.New(errkind.NotAllowed, "a certificate request requires a join token, or the node's current certificate or key").
+		WithHint("rejoin the manager with an empty state directory")
 	n := store.Nodes.Get(tx, r.NodeID)
 	if n == nil || n.Role != api.NodeRole_MANAGER || kinds.IsManagerEngine(n) {
 		return refused
@@ -221,7 +221,7 @@ func keep(tx *store.Tx, nodeID string, r *api.IssueNodeCertificateRequest, issue
 	case n != nil:
 	case r.Token == "":
 		return errkind.New(errkind.NotFound, "was removed from the cluster").On(store.Nodes.Noun(), nodeID).
-			WithHint("let it join again with a token")
+			WithHint("rejoin the node with a join token")
 	default:
 		spec := api.NodeSpec{DesiredRole: issued.Role, Membership: api.NodeSpec_ACCEPTED, Availability: r.Availability}
 		if n, write = (&api.Node{ID: nodeID, Role: issued.Role, Spec: spec}), store.Nodes.Create; issued.Role == api.NodeRole_MANAGER {

@@ -45,8 +45,9 @@ func (i *Interceptor) checkIncarnation(ctx context.Context) error {
 		return errkind.Field(wire.Incarnation, "is not a number")
 	}
 	if own, _ := i.Position(); own < seen {
-		return errkind.New(errkind.NoLeader, "this manager is from before a restore that the caller has seen").On("cluster", i.Cluster).
-			WithHint("use the managers of the restored cluster; if the restore was taken back, start the client again")
+		return errkind.New(errkind.NoLeader,
+			"the cluster was restored from a backup, and this manager still has the state from before the restore").On("cluster", i.Cluster).
+			WithHint("use the managers of the restored cluster; if the restore was undone, restart the client")
 	}
 	return nil
 }
@@ -79,7 +80,8 @@ func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error)
 	c.via, c.viaProof = via.Identity, via.Proof
 	isEngine := c.Cluster != "" && (c.Role == ca.Worker || c.Role == ManagerEngine)
 	if byEngine && !isEngine && c.Identity != (ca.Identity{}) {
-		return via, errkind.New(errkind.NotAllowed, "a manager engine passes on only the calls of engines").WithHint("call managerd itself")
+		return via, errkind.New(errkind.NotAllowed, "a manager engine forwards only calls from other engines").
+			WithHint("connect to managerd directly")
 	}
 	return c, i.accept(c, class)
 }
@@ -131,12 +133,12 @@ func authorize(c Caller, method string, allowed Callers) error {
 	switch {
 	case !c.expires().IsZero() && !time.Now().Before(c.expires()):
 		return errkind.New(errkind.NotAllowed, "the certificate of %s has expired", c.Name).
-			WithHint("make a new one on a manager: ctl cluster client-cert %s", c.Name)
+			WithHint("create a new certificate on a manager: ctl cluster client-cert %s", c.Name)
 	case allowed&setOf(c.Role) != 0:
 		return nil
 	case c.Role == "":
 		return errkind.New(errkind.NotAllowed, "%s may not be called without a certificate", method).
-			WithHint("make one on a manager: ctl cluster client-cert NAME")
+			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
 	}
 	return errkind.New(errkind.NotAllowed, "%s may not be called by %s, whose role is %s", method, c.Name, c.Role)
 }

@@ -55,7 +55,7 @@ func (c Caller) String() string {
 func peerOf(ctx context.Context) (Caller, error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return Caller{}, errkind.New(errkind.Internal, "a call without a peer")
+		return Caller{}, errkind.New(errkind.Internal, "cannot identify the caller: the call has no peer information")
 	}
 	if local, ok := p.AuthInfo.(socket.Peer); ok {
 		if local.Inner {
@@ -71,7 +71,7 @@ func peerOf(ctx context.Context) (Caller, error) {
 	}
 	host, _, err := net.SplitHostPort(p.Addr.String())
 	if err != nil {
-		return Caller{}, errkind.New(errkind.Internal, "address of the caller: %v", err)
+		return Caller{}, errkind.New(errkind.Internal, "cannot parse the address of the caller: %v", err)
 	}
 	return Caller{Identity: identity, Addr: host, Proof: ca.PeerProof(ctx)}, nil
 }

@@ -180,7 +180,7 @@ func (i *Interceptor) Report(e *Event) { i.audit(*e) }
 
 func (i *Interceptor) panicked(method string, p any) error {
 	i.Logger.Error("call panicked", "method", method, "panic", p, "stack", string(debug.Stack()))
-	return errkind.New(errkind.Internal, "internal error of this manager; its log has the details")
+	return errkind.New(errkind.Internal, "internal error; see the manager's log for details")
 }
 
 // Stream is a grpc.StreamServerInterceptor.

@@ -33,7 +33,7 @@ func (s *Server) IssueCertificate(ctx context.Context, r *holdfast.IssueCertific
 	resp := &holdfast.IssueCertificateResponse{}
 	err = s.cfg.updateAnew(ctx, func(tx *store.Tx) (err error) {
 		if store.Nodes.Get(tx, r.Name) != nil {
-			return errkind.Field("name", "is the ID of a node")
+			return errkind.Field("name", "must not be the ID of a node")
 		}
 		c := store.Clusters.Get(tx, s.cfg.ClusterID)
 		if err := rules.CheckProof(c, caller.Identity, caller.Proof, tx.Now()); err != nil { // its revocation may be just ahead
@@ -55,8 +55,9 @@ func within(caller call.Caller, now time.Time, ttl time.Duration) (valid ca.Peri
 	case caller.Role != ca.Admin:
 		return valid, "", nil
 	case own.IsZero():
-		return valid, "", errkind.New(errkind.Refused, "a manager of an earlier release has forwarded the call without the caller's expiry").
-			WithHint("call the leader, or a manager that is upgraded")
+		return valid, "", errkind.New(errkind.Refused,
+			"the call was forwarded by a manager of an earlier release, which does not report when the caller's certificate expires").
+			WithHint("connect to the leader, or to a manager that has been upgraded")
 	case own.Before(valid.Until):
 		valid.Until = own
 	}

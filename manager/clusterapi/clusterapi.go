@@ -255,13 +255,13 @@ func (s *Server) MoveLeader(ctx context.Context, r *holdfast.MoveLeaderRequest) 
 		case !ok:
 			return nil, errkind.New(errkind.NotFound, "not found").On("member", fmt.Sprint(r.RaftID))
 		case p.Learner:
-			return nil, errkind.New(errkind.Refused, "is still joining, and cannot lead yet").On("member", p.Hostname)
+			return nil, errkind.New(errkind.Refused, "is still joining, and cannot become the leader yet").On("member", p.Hostname)
 		case r.RaftID == s.cfg.RaftID:
 			return &holdfast.MoveLeaderResponse{}, nil // it leads
 		}
 	}
 	if err := s.cfg.Node.TransferTo(ctx, r.RaftID); err != nil {
-		return nil, fmt.Errorf("move the leadership: %w", err)
+		return nil, fmt.Errorf("transfer leadership: %w", err)
 	}
 	return &holdfast.MoveLeaderResponse{}, nil
 }

@@ -98,8 +98,8 @@ func (m *Membership) joinEngine(ctx context.Context, caller call.Caller, addr st
 
 func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest) (holdfast.Peer, error) {
 	if store.Clusters.Get(m.cfg.Store.Root(), m.cfg.ClusterID).GetFollows() != "" {
-		return holdfast.Peer{}, errkind.New(errkind.Refused, "this cluster follows a Docker swarm, and has only one manager").
-			WithHint("to follow the swarm twice, run managerd follow on the other machine, too")
+		return holdfast.Peer{}, errkind.New(errkind.Refused, "this cluster follows a Docker swarm, so no other manager can join it").
+			WithHint("to add a second follower, run managerd follow on the other machine")
 	}
 	at := m.cfg.Store.Applied()
 	peer := holdfast.Peer{
@@ -134,7 +134,7 @@ func (m *Membership) response(raftID uint64) *api.JoinResponse {
 func (m *Membership) checkJoin(r *api.JoinRequest) error {
 	if r.ClusterID != "" && r.ClusterID != m.cfg.ClusterID {
 		return errkind.Field("cluster_id", "the node's state belongs to cluster %s, and this is cluster %s", r.ClusterID, m.cfg.ClusterID).
-			WithHint("to let it join this cluster, use another state folder")
+			WithHint("to join this cluster, use a different state directory")
 	}
 	if len(r.Hostname) > maxHostname {
 		return errkind.Field("hostname", "is longer than %d characters", maxHostname)
@@ -161,15 +161,16 @@ func (c *Config) callBack(ctx context.Context, nodeID, addr string) error {
 		return &errkind.Error{
 			Kind: errkind.Refused, Field: "addr", Err: err,
 			Msg:  fmt.Sprintf("no manager answers at %s: %v", addr, err),
-			Hint: "the other managers must be able to reach it there: see --advertise-remote-api",
+			Hint: "the other managers must be able to reach the joining manager at this address: see --advertise-remote-api",
 		}
 	case who.NodeID != nodeID:
 		return errkind.New(errkind.Refused, "node %s answers at %s, instead of %s", who.NodeID, addr, nodeID).
 			WithHint("give each manager its own address: see --advertise-remote-api")
 	}
 	if now := c.Store.Status().Format; who.Format < now {
-		return errkind.New(errkind.Refused, "the cluster's format is %d, and the manager at %s, version %s, reads formats up to %d only", now, addr, who.Version, who.Format).
-			WithHint("start it with the version of the other managers, or a newer one")
+		return errkind.New(errkind.Refused, "the cluster format is %d, but the manager at %s (version %s) supports only formats up to %d",
+			now, addr, who.Version, who.Format).
+			WithHint("upgrade the joining manager to the version of the other managers, or a newer one")
 	}
 	return nil
 }

@@ -28,18 +28,21 @@ func (m *Membership) makeRoom(ctx context.Context, nodeID string, r *api.JoinReq
 	inTheWay := slices.IndexFunc(peers, func(p holdfast.Peer) bool { return p.Addr == r.Addr })
 	switch {
 	case len(old) == 0 && usedBy != nil:
-		return errkind.New(errkind.Refused, "has joined with --replace %s before, and its disk may only not be mounted", r.Replaces).
-			On("member", usedBy.Hostname).WithHint("if its state is lost for good, too, use: --replace %s", usedBy.NodeID)
+		return errkind.New(errkind.Refused,
+			"already joined with --replace %s, and its state may still exist on a disk that is not mounted", r.Replaces).
+			On("member", usedBy.Hostname).WithHint("if this member's state is also permanently lost, use: --replace %s", usedBy.NodeID)
 	case len(old) == 1 && inTheWay >= 0 && peers[inTheWay].RaftID != old[0].RaftID:
 		return nil // the join is refused for its address, so nobody may be removed for it
 	case len(old) == 0:
 		return m.checkRemoved(r.Replaces, peers)
 	case len(old) > 1:
 		return errkind.New(errkind.Invalid, "%d managers have this hostname", len(old)).On("member", r.Replaces).
-			WithHint("give --replace the node ID, which this shows: ctl member ls")
+			WithHint("pass the node ID to --replace; to list the node IDs: ctl member ls")
 	case spec.EncryptionConfig.AutoLockManagers:
 		// Whoever has missed the new key cannot start the cluster again after a power failure.
-		return errkind.New(errkind.Refused, "has the unlock key, which is replaced when it is removed; a person must keep the new one").On("member", old[0].Hostname).
+		return errkind.New(errkind.Refused,
+			"cannot be replaced automatically while autolock is enabled: removing it rotates the unlock key, and you must save the new key").
+			On("member", old[0].Hostname).
 			WithHint("run ctl member rm %s and ctl cluster unlock-key, then start this manager again", old[0].Hostname)
 	}
 	if err := m.checkLost(ctx, old[0]); err != nil {
@@ -88,11 +91,13 @@ func (m *Membership) checkRemoved(name string, peers []holdfast.Peer) error {
 // checkLost fails if a member still runs.
 func (m *Membership) checkLost(ctx context.Context, p holdfast.Peer) error {
 	if who, err := m.cfg.Hello(ctx, p.Addr); err == nil && who.NodeID == p.NodeID {
-		return errkind.New(errkind.Refused, "still runs at %s", p.Addr).On("member", p.Hostname).WithHint("stop it first, or join without --replace")
+		return errkind.New(errkind.Refused, "is still running at %s", p.Addr).On("member", p.Hostname).
+			WithHint("stop it first, or join without --replace")
 	}
 	st, err := m.cfg.Node.Status(ctx)
 	if err == nil && st.Reachable(p.RaftID) {
-		err = errkind.New(errkind.NoLeader, "was heard from a moment ago").On("member", p.Hostname).WithHint("stop it, and try again")
+		err = errkind.New(errkind.NoLeader, "was in contact with the leader a moment ago, and may still be running").
+			On("member", p.Hostname).WithHint("stop it, and try again")
 	}
 	return err
 }

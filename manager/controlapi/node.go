@@ -52,7 +52,7 @@ func (s *Server) RemoveNode(ctx context.Context, req *api.RemoveNodeRequest) (*a
 		if begun && errkind.Is(err, errkind.NoLeader) { // NoLeader would mean that nothing was done
 			err = (&errkind.Error{
 				Kind: errkind.UnknownOutcome, Msg: "is drained, but not removed yet: " + err.Error(), Err: err,
-				Hint: "remove it again to end its remaining tasks",
+				Hint: "repeat the removal to end the node's remaining tasks",
 			}).On(store.Nodes.Noun(), req.NodeID)
 		}
 		if err != nil {

@@ -155,8 +155,8 @@ func (c *counter) overLimit(s *api.Service) string {
 	if slots >= progress.WantedSlots(s) {
 		return ""
 	}
-	return fmt.Sprintf("it cannot grow beyond %d tasks: the services ask for %d, and the cluster's task limit is %d; "+
-		"scale services down, or: ctl cluster update --max-tasks N", slots, c.wanted, c.limit)
+	return fmt.Sprintf("cannot scale beyond %d tasks: all services together request %d tasks, and the cluster's task limit is %d; "+
+		"scale services down, or raise the limit: ctl cluster update --max-tasks N", slots, c.wanted, c.limit)
 }
 
 // note returns the first reason why tasks do not run.

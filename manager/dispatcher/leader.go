@@ -54,7 +54,7 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 		}
 		changes = append(changes, change{old.Size() + t.Size(), func(tx *store.Tx) error { return updateStatus(tx, t) }})
 	}
-	if err := l.write(ctx, "reports of workers", changes); err != nil {
+	if err := l.write(ctx, "task status updates from workers", changes); err != nil {
 		return nil, err
 	}
 	for _, t := range started {
@@ -141,7 +141,7 @@ func updateStatus(tx *store.Tx, r *holdfast.TaskReport) error {
 }
 
 // Name implements leader.Task.
-func (*Leader) Name() string { return "watch the workers" }
+func (*Leader) Name() string { return "monitor worker heartbeats" }
 
 // Kinds implements leader.Task.
 func (*Leader) Kinds() []holdfast.Kind { return []holdfast.Kind{holdfast.Kind_KIND_NODE} }
@@ -171,7 +171,7 @@ func (l *Leader) Run(ctx context.Context, c leader.Changes) (again time.Duration
 	for _, id := range gone {
 		changes = append(changes, change{store.Nodes.Get(root, id).Size(), func(tx *store.Tx) error { return l.down(tx, id) }})
 	}
-	return again, l.write(ctx, "its heartbeats are missing", changes)
+	return again, l.write(ctx, "the node missed its heartbeats", changes)
 }
 
 // down records that a worker is silent.

@@ -17,14 +17,14 @@ func outgoing(t *api.Task, c *api.Cluster) (*api.Task, error) {
 	switch r := t.Spec.Runtime.(type) {
 	case *api.TaskSpec_Container:
 		if t.ServiceAnnotations.Name == "" && t.Annotations.Name == "" {
-			return nil, fmt.Errorf("it has no name")
+			return nil, fmt.Errorf("the task has no name")
 		}
 		if err := checkContainer(r.Container); err != nil {
 			return nil, err
 		}
 	case *api.TaskSpec_Attachment:
 		if r.Attachment == nil {
-			return nil, fmt.Errorf("it attaches nothing")
+			return nil, fmt.Errorf("the task's network attachment spec is empty")
 		}
 	default:
 		return nil, fmt.Errorf("engines cannot run this kind of task")
@@ -61,12 +61,12 @@ func checkContainer(c *api.ContainerSpec) error {
 	}
 	for _, r := range c.Secrets {
 		if r.GetFile() == nil {
-			return fmt.Errorf("a secret has no file")
+			return fmt.Errorf("a secret reference has no target file")
 		}
 	}
 	for _, r := range c.Configs {
 		if r.GetFile() == nil && r.GetRuntime() == nil {
-			return fmt.Errorf("a config has no file")
+			return fmt.Errorf("a config reference has no target file")
 		}
 	}
 	return nil
@@ -76,7 +76,7 @@ func checkContainer(c *api.ContainerSpec) error {
 func checkNetwork(n *api.Network) error {
 	switch {
 	case n == nil:
-		return fmt.Errorf("it is attached to a network that is not there")
+		return fmt.Errorf("the task is attached to a network that does not exist")
 	case n.DriverState == nil || n.IPAM != nil && n.IPAM.Driver == nil || n.IPAM == nil && n.Spec.Ingress:
 		return fmt.Errorf("network %s has no driver yet", n.Spec.Annotations.Name)
 	}

@@ -94,12 +94,12 @@ func (s *Server) begin(ctx context.Context, node string, r *restart) *session {
 	own := &session{id: r.newSessionID(), node: node, told: make(chan struct{}, 1), restart: r, held: map[string]bool{}}
 	own.ctx, own.end = context.WithCancelCause(ctx)
 	own.silence = time.AfterFunc(missedBeats*s.period(), func() {
-		own.end(errkind.New(errkind.DeadlineReached, "the heartbeats of the worker are missing"))
+		own.end(errkind.New(errkind.DeadlineReached, "the worker missed its heartbeats"))
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if old := s.sessions[node]; old != nil {
-		old.end(errkind.New(errkind.Refused, "the worker has begun another session"))
+		old.end(errkind.New(errkind.Refused, "the worker has started a new session"))
 	}
 	s.sessions[node] = own
 	return own
@@ -220,7 +220,7 @@ func (s *Server) wait(ctx context.Context, own *session, woken <-chan struct{}) 
 			if alone += check; s.cfg.HasLeader() {
 				alone = 0
 			} else if alone > s.period() {
-				return errkind.New(errkind.NoLeader, "this manager has no leader: use another one")
+				return errkind.New(errkind.NoLeader, "this manager has no leader: use another manager")
 			}
 		case <-own.ctx.Done():
 			return context.Cause(own.ctx)

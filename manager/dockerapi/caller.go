@@ -28,12 +28,12 @@ func (q *request) admit(viewers bool) (expires time.Time, err error) {
 		q.caller.Name, err = user()
 		return expires, err
 	}
-	const hint = "make one on a manager: ctl cluster client-cert --docker-dir DIR NAME"
+	const hint = "create a certificate on a manager: ctl cluster client-cert --docker-dir DIR NAME"
 	if q.caller.Addr, _, err = net.SplitHostPort(q.RemoteAddr); err != nil {
 		return expires, err
 	}
 	if len(q.TLS.VerifiedChains) == 0 {
-		return expires, errkind.New(errkind.NotAllowed, "a certificate is needed").WithHint(hint)
+		return expires, errkind.New(errkind.NotAllowed, "a client certificate is required").WithHint(hint)
 	}
 	certificate := q.TLS.VerifiedChains[0][0]
 	if q.caller.Identity, err = ca.IdentityOf(certificate); err != nil {
@@ -42,7 +42,7 @@ func (q *request) admit(viewers bool) (expires time.Time, err error) {
 	q.caller.Proof = ca.ProofOf(q.TLS.VerifiedChains[0])
 	switch who := q.caller; {
 	case who.Cluster != q.state.ClusterID || who.Role != ca.Admin && who.Role != ca.Viewer:
-		err = errkind.New(errkind.NotAllowed, "the certificate of %s is not that of a person in this cluster", who.Name).WithHint(hint)
+		err = errkind.New(errkind.NotAllowed, "the certificate of %s is not a user certificate of this cluster", who.Name).WithHint(hint)
 	case !time.Now().Before(certificate.NotAfter): // since the connection was made
 		err = errkind.New(errkind.NotAllowed, "the certificate of %s has expired", who.Name).WithHint(hint)
 	case who.Role == ca.Viewer && !viewers:
@@ -52,5 +52,6 @@ func (q *request) admit(viewers bool) (expires time.Time, err error) {
 }
 
 func errViewer(name string) error {
-	return errkind.New(errkind.NotAllowed, "%s may only read the objects of the swarm", name).WithHint("ask for a certificate that is not --read-only")
+	return errkind.New(errkind.NotAllowed, "%s may only read the objects of the swarm", name).
+		WithHint("use a certificate that was created without --read-only")
 }

@@ -47,7 +47,9 @@ func (q *request) noEngine() error {
 	if q.caller.Role == ca.Viewer {
 		return failure(http.StatusNotFound, "page not found: %v", errViewer(q.caller.Name))
 	}
-	return failure(http.StatusNotFound, "page not found: this Holdfast manager serves only the API of a swarm; for the rest, start it with --docker-engine")
+	return failure(http.StatusNotFound,
+		"page not found: this Holdfast manager serves only the swarm endpoints of the Docker API; "+
+			"to serve the other endpoints, start it with --docker-engine")
 }
 
 // passOn lets the engine answer a request.
@@ -101,7 +103,7 @@ func (q *request) get(ctx context.Context, path string) (*http.Response, error) 
 			return reply, nil
 		}
 		if errors.Join(json.NewDecoder(reply.Body).Decode(refusal), reply.Body.Close()) != nil {
-			refusal.Message = "the Docker Engine answers " + reply.Status
+			refusal.Message = "the Docker Engine responded with " + reply.Status
 		}
 		if refusal.status = reply.StatusCode; refusal.status != http.StatusBadRequest {
 			break

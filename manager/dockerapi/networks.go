@@ -180,7 +180,9 @@ func (s *Server) createNetwork(ctx context.Context, q *request) error {
 	}
 	switch ours := !in.ConfigOnly && (in.Driver == "overlay" || in.Scope == swarmScope); {
 	case !ours && q.engine == nil:
-		return failure(http.StatusNotFound, "this Holdfast manager has only the networks of a swarm: use --driver overlay or --scope swarm, or start it with --docker-engine")
+		return failure(http.StatusNotFound,
+			"this Holdfast manager manages only swarm-scoped networks: use --driver overlay or --scope swarm, "+
+				"or start it with --docker-engine")
 	case !ours:
 		return s.passOn(ctx, q)
 	case q.isLocal(ctx, in.Name):

@@ -230,7 +230,8 @@ func (s *Server) handle(ctx context.Context, r route, q *request) error {
 			defer func() { <-s.streams }()
 		default:
 			s.cfg.Full()
-			return failure(http.StatusTooManyRequests, "this manager sends %d streams of logs and events, and no more; close some, or use another manager", maxStreams)
+			return failure(http.StatusTooManyRequests,
+				"this manager has reached its limit of %d log and event streams; close some streams, or use another manager", maxStreams)
 		}
 	}
 	if r.traits&endless == 0 {

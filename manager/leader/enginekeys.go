@@ -18,7 +18,7 @@ type EngineKeys struct {
 }
 
 // Name implements Task.
-func (EngineKeys) Name() string { return "renew the keys of the engines" }
+func (EngineKeys) Name() string { return "rotate the engines' network encryption keys" }
 
 // Kinds implements Task.
 func (EngineKeys) Kinds() []holdfast.Kind { return []holdfast.Kind{holdfast.Kind_KIND_CLUSTER} }
@@ -35,7 +35,7 @@ func (k EngineKeys) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 	if wait := rules.EngineKeysDue(c, k.Clock()); wait > 0 {
 		return wait, nil
 	}
-	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "renew the keys of the engines"})
+	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "rotate the engines' network encryption keys"})
 	_, err := k.Store.Update(ctx, func(tx *store.Tx) error {
 		c := store.Clusters.Get(tx, k.ClusterID)
 		if c == nil || rules.EngineKeysDue(c, k.Clock()) > 0 {

@@ -21,7 +21,7 @@ type Format struct {
 }
 
 // Name implements Task.
-func (Format) Name() string { return "raise the format" }
+func (Format) Name() string { return "raise the cluster format" }
 
 // Kinds implements Task.
 func (Format) Kinds() []holdfast.Kind { return []holdfast.Kind{holdfast.Kind_KIND_CLUSTER} }
@@ -39,7 +39,7 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 	if err != nil || to <= c.Format {
 		return 0, err
 	}
-	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "all managers can read the new format"})
+	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "all managers support the new cluster format"})
 	_, err = f.Store.Update(ctx, func(tx *store.Tx) error {
 		c := store.Clusters.Get(tx, f.ClusterID)
 		if c == nil || c.Spec.HoldFormat || c.Format >= to {
@@ -51,7 +51,7 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 		return err
 	})
 	if err == nil {
-		f.Logger.Info("raised the cluster's format", "format", to)
+		f.Logger.Info("raised the cluster format", "format", to)
 	}
 	return 0, err
 }

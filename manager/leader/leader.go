@@ -190,6 +190,6 @@ func (r *runner) succeeded() {
 	r.backoff = minBackoff
 	if r.logged != "" {
 		r.logged = ""
-		r.logger.Info("a leader task succeeds again")
+		r.logger.Info("a leader task succeeded after earlier failures")
 	}
 }

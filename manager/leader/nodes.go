@@ -141,7 +141,7 @@ func asMember(n *api.Node, p holdfast.Peer, st raft.Status) *api.Node {
 	n.Description.Hostname = p.Hostname
 	n.Status.Addr = p.Addr
 	reach := api.RaftMemberStatus_UNREACHABLE
-	n.Status.State, n.Status.Message = api.NodeStatus_DOWN, "the leader cannot reach it"
+	n.Status.State, n.Status.Message = api.NodeStatus_DOWN, "the leader cannot reach this manager"
 	if st.Reachable(p.RaftID) {
 		reach = api.RaftMemberStatus_REACHABLE
 		n.Status.State, n.Status.Message = api.NodeStatus_READY, ""

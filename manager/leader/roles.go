@@ -39,7 +39,7 @@ func (r Roles) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 			ids = append(ids, n.ID)
 		}
 	}
-	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "the cluster's format now stores the value of node.role"})
+	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "the cluster format now stores the value of node.role"})
 	for part := range slices.Chunk(ids, perTransaction) {
 		if _, err := r.Store.Update(ctx, func(tx *store.Tx) error { return decideRoles(tx, part) }); err != nil {
 			return 0, err

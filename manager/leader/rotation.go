@@ -36,7 +36,7 @@ type Issuers interface {
 }
 
 // Name implements Task.
-func (Rotation) Name() string { return "replace the certificate authority" }
+func (Rotation) Name() string { return "rotate the root CA" }
 
 // Kinds implements Task.
 func (Rotation) Kinds() []holdfast.Kind {
@@ -53,7 +53,7 @@ func (r Rotation) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 		return 0, nil
 	}
 	var again time.Duration
-	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "replace the certificate authority"})
+	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "rotate the root CA"})
 	_, err := r.Store.Update(ctx, func(tx *store.Tx) (err error) {
 		again, err = r.step(tx)
 		return err

@@ -98,5 +98,5 @@ func (r *reader) unreachable() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return " that can be reached; not reached: " + strings.Join(names, ", ")
+	return " that can be reached; unreachable: " + strings.Join(names, ", ")
 }

@@ -30,7 +30,7 @@ func (b *Broker) PublishLogs(stream api.LogBroker_PublishLogsServer) error {
 			break
 		}
 		if m, err = stream.Recv(); err == nil && m.SubscriptionID != s.id() {
-			err = errkind.Field("subscription_id", "is another one than in the first message")
+			err = errkind.Field("subscription_id", "differs from the ID in the first message")
 		}
 	}
 	problem := ""
@@ -79,7 +79,7 @@ func (b *Broker) forward(ctx context.Context, s *subscription, m *api.PublishLog
 	case s.relay.lines <- &holdfast.RelayReply{SubscriptionID: s.id(), Messages: lines}:
 		return nil
 	case <-s.relay.ctx.Done():
-		return errkind.New(errkind.Canceled, "the reader has gone")
+		return errkind.New(errkind.Canceled, "the client that was reading the logs has disconnected")
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -89,7 +89,7 @@ func (b *Broker) forward(ctx context.Context, s *subscription, m *api.PublishLog
 func (b *Broker) check(s *subscription, all []api.LogMessage) ([]api.LogMessage, error) {
 	tx := b.cfg.Store.Root()
 	if store.Nodes.Get(tx, s.worker.node) == nil {
-		return nil, errkind.New(errkind.NotAllowed, "it was removed from the cluster")
+		return nil, errkind.New(errkind.NotAllowed, "the worker was removed from the cluster")
 	}
 	kept := all[:0]
 	for _, m := range all {

@@ -187,7 +187,7 @@ func (r *reader) lost(p *part, problem string) {
 	if time.Since(p.asked) > interval {
 		p.missing = 0
 	}
-	p.via, p.pause, p.problem = nil, true, cmp.Or(problem, "it has stopped sending")
+	p.via, p.pause, p.problem = nil, true, cmp.Or(problem, "it has stopped sending logs")
 	if p.position.Begun() && !r.options.Follow {
 		p.done, p.problem = true, "its log is incomplete: "+problem
 	}
@@ -209,7 +209,7 @@ func (r *reader) ask() error {
 		p.via, r.reading[p.subscription] = m, p
 		if p.told {
 			p.told = false
-			if err := r.notify(p, "its logs continue"); err != nil {
+			if err := r.notify(p, "its logs have resumed"); err != nil {
 				return err
 			}
 		}
@@ -227,7 +227,7 @@ func (r *reader) judge(p *part) error {
 	case p.down:
 		problem, limit = "it is down", 2
 	case len(r.at[p.node]) == 0:
-		problem = "it is connected to no manager" + r.unreachable()
+		problem = "it is not connected to any manager" + r.unreachable()
 	}
 	if p.missing++; p.missing < limit {
 		return nil

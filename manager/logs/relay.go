@@ -71,7 +71,7 @@ func (r *relay) Send(q *holdfast.RelayRequest) error {
 	case w == nil:
 		problem = errLost().Error()
 	case len(w.subscriptions) >= maxSubscriptions:
-		problem = "too many clients read logs of this worker"
+		problem = "too many clients are reading logs from this worker"
 	}
 	if problem != "" {
 		r.ended = append(r.ended, &holdfast.RelayReply{SubscriptionID: q.Subscription.ID, Ended: true, Problem: problem})

@@ -45,7 +45,8 @@ func (s *Server) SubscribeLogs(q *api.SubscribeLogsRequest, stream api.Logs_Subs
 	defer s.readers.Add(-1)
 	if s.readers.Add(1) > maxReaders {
 		return &errkind.Error{
-			Kind: errkind.Limit, Max: strconv.Itoa(maxReaders), Msg: fmt.Sprintf("%d clients read logs through this manager", maxReaders), Hint: "use another one",
+			Kind: errkind.Limit, Max: strconv.Itoa(maxReaders),
+			Msg: fmt.Sprintf("this manager has reached its limit of %d clients that read logs", maxReaders), Hint: "use another manager",
 		}
 	}
 	tx, err := s.cfg.Read(stream.Context())
@@ -109,7 +110,7 @@ func named(s *api.LogSelector) int {
 // checkOptions refuses what engines cannot do.
 func checkOptions(o *api.LogSubscriptionOptions) error {
 	if o.Tail > 0 {
-		return errkind.Field("options.tail", "is positive").WithHint("use -N-1 for the last N lines, and 0 for all")
+		return errkind.Field("options.tail", "must not be positive").WithHint("use -N-1 for the last N lines, and 0 for all")
 	}
 	for _, s := range o.Streams {
 		if s != api.LogStreamStdout && s != api.LogStreamStderr {

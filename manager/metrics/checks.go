@@ -51,7 +51,7 @@ func (c *checks) all(ctx context.Context) []check {
 	results, st := c.run(ctx)
 	leader := check{name: "leader"}
 	if st.Leader == 0 {
-		leader.err = errors.New("there is none")
+		leader.err = errors.New("no leader is known")
 	}
 	return append(results, leader)
 }
@@ -70,20 +70,21 @@ func (c *checks) run(ctx context.Context) ([]check, raft.Status) {
 	}
 	disk, store := check{name: "disk"}, check{name: "store"}
 	if st.Stalled {
-		disk.err = errors.New("a write to the log takes too long")
+		disk.err = errors.New("a write to the Raft log is taking too long")
 	}
 	now := c.from.Clock()
 	if st.Applied != c.applied || st.Applied == st.Commit {
 		c.applied, c.since = st.Applied, now
 	}
 	if behind := now.Sub(c.since); behind > maxBehind {
-		store.err = fmt.Errorf("it has applied nothing for %v, and %d entries wait", behind.Round(time.Second), st.Commit-st.Applied)
+		store.err = fmt.Errorf("no log entry has been applied for %v, and %d entries are waiting", behind.Round(time.Second),
+			st.Commit-st.Applied)
 	}
 	if w := c.from.Store.Writer(); w == 0 || w != c.writer {
 		c.writer, c.writing = w, now
 	}
 	if held := now.Sub(c.writing); held > maxBehind {
-		store.err = fmt.Errorf("one write has held up all others for %v", held.Round(time.Second))
+		store.err = fmt.Errorf("one write has blocked all other writes for %v", held.Round(time.Second))
 	}
 	return []check{{name: "raft"}, disk, store}, st
 }

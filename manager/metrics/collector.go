@@ -86,7 +86,7 @@ func truth(is bool) float64 {
 
 func families() []family {
 	return []family{
-		gauge("swarm_manager_leader", "Whether this manager leads.", one(func(v *view) float64 { return truth(v.node.Leading) })),
+		gauge("swarm_manager_leader", "Whether this manager is the leader.", one(func(v *view) float64 { return truth(v.node.Leading) })),
 		gauge("swarm_manager_nodes", "Number of nodes by state.", nodes, "state"),
 		gauge("swarm_manager_tasks_total", "Number of tasks by state.", tasks, "state"),
 		gauge("swarm_manager_services_total", "Number of services.", objects(store.Services.AnyTable)),
@@ -95,35 +95,52 @@ func families() []family {
 		gauge("swarm_manager_configs_total", "Number of configs.", objects(store.Configs.AnyTable)),
 
 		gauge("holdfast_has_leader", "Whether this manager knows a leader.", one(func(v *view) float64 { return truth(v.node.Leader != 0) })),
-		counter("holdfast_raft_term", "Number of the present term: it goes up with each election.", func(v *view) float64 { return float64(v.node.Term) }),
-		counter("holdfast_raft_commit_index", "Newest entry that is committed.", func(v *view) float64 { return float64(v.node.Commit) }),
-		counter("holdfast_raft_applied_index", "Newest entry that is applied here.", func(v *view) float64 { return float64(v.node.Applied) }),
-		gauge("holdfast_member_lag_entries", "Entries that another manager does not have on its disk. Only the leader knows.", lags, "raft"),
-		gauge("holdfast_member_reachable", "Whether the leader hears from another manager. Only the leader knows.", reachable, "raft"),
-		gauge("holdfast_disk_stalled", "Whether a write to the log takes longer than an election timeout.", one(func(v *view) float64 { return truth(v.node.Stalled) })),
-		gauge("holdfast_disk_free_bytes", "Free space on the disk of the state folder.", disk(func(d *unix.Statfs_t) uint64 { return d.Bavail })),
-		gauge("holdfast_disk_size_bytes", "Size of the disk of the state folder.", disk(func(d *unix.Statfs_t) uint64 { return d.Blocks })),
-		counter("holdfast_log_written_bytes_total", "Bytes that were written to the log.", func(v *view) float64 { return float64(v.log.Written) }),
-		gauge("holdfast_log_bytes", "Size of the log on the disk.", one(func(v *view) float64 { return float64(v.log.Bytes) })),
-		counter("holdfast_log_syncs_total", "Number of times that the log was synced to the disk.", func(v *view) float64 { return float64(v.log.Syncs) }),
-		counter("holdfast_log_sync_seconds_total", "Time that this took.", func(v *view) float64 { return v.log.SyncTime.Seconds() }),
+		counter("holdfast_raft_term", "Current Raft term. It increases with each election.",
+			func(v *view) float64 { return float64(v.node.Term) }),
+		counter("holdfast_raft_commit_index", "Index of the latest committed Raft log entry.",
+			func(v *view) float64 { return float64(v.node.Commit) }),
+		counter("holdfast_raft_applied_index", "Index of the latest Raft log entry that this manager has applied.",
+			func(v *view) float64 { return float64(v.node.Applied) }),
+		gauge("holdfast_member_lag_entries",
+			"Number of committed entries that another manager has not yet written to disk. Reported only by the leader.", lags, "raft"),
+		gauge("holdfast_member_reachable", "Whether the leader can reach another manager. Reported only by the leader.",
+			reachable, "raft"),
+		gauge("holdfast_disk_stalled", "Whether a write to the Raft log is taking longer than an election timeout.",
+			one(func(v *view) float64 { return truth(v.node.Stalled) })),
+		gauge("holdfast_disk_free_bytes", "Free space on the file system of the state directory.",
+			disk(func(d *unix.Statfs_t) uint64 { return d.Bavail })),
+		gauge("holdfast_disk_size_bytes", "Size of the file system of the state directory.",
+			disk(func(d *unix.Statfs_t) uint64 { return d.Blocks })),
+		counter("holdfast_log_written_bytes_total", "Total bytes written to the Raft log.",
+			func(v *view) float64 { return float64(v.log.Written) }),
+		gauge("holdfast_log_bytes", "Size of the Raft log on disk.", one(func(v *view) float64 { return float64(v.log.Bytes) })),
+		counter("holdfast_log_syncs_total", "Number of times that the Raft log was synced to disk.",
+			func(v *view) float64 { return float64(v.log.Syncs) }),
+		counter("holdfast_log_sync_seconds_total", "Total time spent syncing the Raft log to disk.",
+			func(v *view) float64 { return v.log.SyncTime.Seconds() }),
 
-		counter("holdfast_revision", "Newest revision that is applied here.", func(v *view) float64 { return float64(v.store.Revision) }),
-		gauge("holdfast_history_revisions", "Number of revisions that can be read.", one(func(v *view) float64 { return float64(v.store.LogEntries) })),
-		gauge("holdfast_history_bytes", "Size of their changes.", one(func(v *view) float64 { return float64(v.store.LogBytes) })),
+		counter("holdfast_revision", "Latest revision that this manager has applied.",
+			func(v *view) float64 { return float64(v.store.Revision) }),
+		gauge("holdfast_history_revisions", "Number of revisions in the change log.",
+			one(func(v *view) float64 { return float64(v.store.LogEntries) })),
+		gauge("holdfast_history_bytes", "Size of the changes in the change log.",
+			one(func(v *view) float64 { return float64(v.store.LogBytes) })),
 		gauge("holdfast_versions_bytes", "Size of the earlier versions of specs.", one(func(v *view) float64 { return float64(v.store.VersionBytes) })),
-		gauge("holdfast_watch_streams", "Number of streams with watchers.", one(func(v *view) float64 { return float64(v.streams) })),
-		gauge("holdfast_watchers", "Number of watchers of clients.", one(func(v *view) float64 { return float64(v.watchers) })),
-		gauge("holdfast_writes_pending", "Number of writes that wait to be committed.", one(func(v *view) float64 { return float64(v.store.Pending) })),
+		gauge("holdfast_watch_streams", "Number of open watch streams.", one(func(v *view) float64 { return float64(v.streams) })),
+		gauge("holdfast_watchers", "Number of watchers that clients have created.",
+			one(func(v *view) float64 { return float64(v.watchers) })),
+		gauge("holdfast_writes_pending", "Number of writes waiting to be committed.",
+			one(func(v *view) float64 { return float64(v.store.Pending) })),
 
 		gauge("holdfast_clock_error_seconds",
-			"How far a distrusted clock is ahead of the majority's, or else has jumped ahead; 0 if it is trusted.", one(clockError)),
+			"Offset of this manager's clock from the majority of managers, or the size of its forward jump; 0 if the clock is trusted.",
+			one(clockError)),
 
-		gauge("holdfast_tasks_wanted", "Number of tasks that the services ask for, as the task limit counts them.",
+		gauge("holdfast_tasks_wanted", "Number of desired tasks of all services, as counted towards the task limit.",
 			one(func(v *view) float64 { return float64(v.wantedTasks) })),
 		gauge("holdfast_tasks_limit", "The cluster's task limit.", one(func(v *view) float64 { return float64(v.maxTasks) })),
 
-		gauge("holdfast_backup_timestamp_seconds", "When this manager made its last good backup; 0 if it made none yet.", func(v *view, emit emit) {
+		gauge("holdfast_backup_timestamp_seconds", "Time of this manager's last successful backup, or 0.", func(v *view, emit emit) {
 			switch {
 			case v.backup == nil:
 			case v.backup.IsZero():
@@ -132,7 +149,7 @@ func families() []family {
 				emit(float64(v.backup.Unix()))
 			}
 		}),
-		gauge("holdfast_backup_failing", "1 if the scheduled backups of this manager fail, else 0.", func(v *view, emit emit) {
+		gauge("holdfast_backup_failing", "Whether this manager's scheduled backups are failing.", func(v *view, emit emit) {
 			switch {
 			case v.failing == nil:
 			case *v.failing:
@@ -142,7 +159,7 @@ func families() []family {
 			}
 		}),
 		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.", func(v *view, emit emit) { expiry(v.until, emit) }),
-		gauge("holdfast_authority_expiry_timestamp_seconds", "When the certificate of the cluster's authority expires.", func(v *view, emit emit) {
+		gauge("holdfast_authority_expiry_timestamp_seconds", "When the cluster's root CA certificate expires.", func(v *view, emit emit) {
 			if v.cluster == nil {
 				return
 			}

@@ -76,26 +76,31 @@ func New() *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
 		handled: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "holdfast_request_duration_seconds", Help: "How long requests to this manager took, but no streams.", Buckets: prometheus.DefBuckets,
+			Name: "holdfast_request_duration_seconds", Help: "Duration of requests to this manager, excluding streams.",
+			Buckets: prometheus.DefBuckets,
 		}, []string{"method", "code"}),
 		streams: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "holdfast_streams", Help: "Number of streams that are open."}, []string{"method"}),
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_streams_ended_total", Help: "Number of streams that have ended.",
 		}, []string{"method", "code"}),
 		bounds: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "holdfast_bound_reached_total", Help: "Number of times that a bound has refused or delayed something.",
+			Name: "holdfast_bound_reached_total",
+			Help: "Number of times that an operation was refused or delayed because a limit was reached.",
 		}, []string{"bound"}),
 		unfed: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "holdfast_manager_engines_unfed", Help: "On the leader: the number of manager engines that take no feed.",
+			Name: "holdfast_manager_engines_unfed",
+			Help: "Number of manager engines that do not accept the leader's feed. Reported only by the leader.",
 		}),
 		feed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_manager_engine_feed_bytes_total", Help: "Bytes that were sent to manager engines, as entries or as snapshots.",
 		}, []string{"form"}),
-		waited:      seconds("holdfast_write_wait_seconds", "How long writes waited for their turn.", tiny),
-		locked:      seconds("swarm_store_memory_store_lock_duration_seconds", "How long writes held the write lock.", tiny),
-		snapshots:   seconds("swarm_raft_snapshot_latency_seconds", "How long it took to write snapshots, with the pauses that leave the disk to writes.", prometheus.ExponentialBuckets(0.01, 2, 15)),
+		waited: seconds("holdfast_write_wait_seconds", "How long writes waited before they were processed.", tiny),
+		locked: seconds("swarm_store_memory_store_lock_duration_seconds", "How long writes held the write lock.", tiny),
+		snapshots: seconds("swarm_raft_snapshot_latency_seconds",
+			"How long it took to write snapshots, including the pauses that throttle disk usage.",
+			prometheus.ExponentialBuckets(0.01, 2, 15)),
 		writes:      seconds("swarm_store_write_tx_latency_seconds", "How long writes took, from the call until they were committed and applied.", short),
-		replication: seconds("swarm_raft_transaction_latency_seconds", "How long it took to replicate writes, which is a part of that.", short),
+		replication: seconds("swarm_raft_transaction_latency_seconds", "How long it took to replicate writes through Raft.", short),
 		started:     seconds("swarm_dispatcher_scheduling_delay_seconds", "How long it took from the creation of a task until it ran.", long),
 	}
 	m.registry.MustRegister(

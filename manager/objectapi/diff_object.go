@@ -82,7 +82,8 @@ func (d *diff) fromBeforeLastChange(k *store.AnyTable, id string, r *holdfast.Di
 	if err := d.log.Check(meta.Version.Index - 1); err != nil {
 		return errkind.Naming(err, k.Noun(), subject(r))
 	}
-	return errkind.New(errkind.Internal, "the log lacks revision %d, which changed it", meta.Version.Index).On(k.Noun(), id)
+	return errkind.New(errkind.Internal, "revision %d changed the object, but is missing from the change log", meta.Version.Index).
+		On(k.Noun(), id)
 }
 
 // resolve returns the ID of the object to compare. If the request has a name, that is the object that has the name in

@@ -127,7 +127,7 @@ func specAt(log store.Log, k *store.AnyTable, id string, revision uint64) (o sta
 // FindRevision returns the revision of a time, or of a version of an object's spec.
 func (s *Server) FindRevision(ctx context.Context, r *holdfast.FindRevisionRequest) (*holdfast.FindRevisionResponse, error) {
 	if (r.At == nil) == (r.ID == "") {
-		return nil, errkind.Field("at", "or an object must be set, but not both")
+		return nil, errkind.Field("at", "either this field or an object ID must be set, but not both")
 	}
 	tx, err := s.reader.Read(ctx)
 	if err != nil {

@@ -47,7 +47,8 @@ func (s *Server) History(ctx context.Context, r *holdfast.HistoryRequest) (*hold
 	}
 	versions := h.versions(r.NewestFirst)
 	if len(versions) == 0 {
-		return nil, errkind.New(errkind.NotFound, "not found, and not in the history either, which begins at revision %d, the floor", h.floor).
+		return nil, errkind.New(errkind.NotFound,
+			"not found in the current state or in the history, which begins at revision %d", h.floor).
 			On(k.Noun(), subject(r))
 	}
 	return h.page(ctx, h.rest(versions, token, r.NewestFirst), pageLimit(r.Limit, maxPage))
@@ -208,7 +209,7 @@ func (h history) describe(ctx context.Context, v version) (*holdfast.Version, er
 	r, _ := h.log.Get(v.revision)
 	c, ok := r.Change(h.kind.Kind(), v.id)
 	if !ok {
-		return nil, errkind.New(errkind.Internal, "the log of revision %d does not contain it", v.revision).On(h.kind.Noun(), v.id)
+		return nil, errkind.New(errkind.Internal, "is missing from revision %d in the change log", v.revision).On(h.kind.Noun(), v.id)
 	}
 	described := &holdfast.Version{
 		Revision: r.Revision, Action: actionOf(c.Old, c.New), Object: query.Public(c.Object()),
@@ -263,7 +264,7 @@ func (h history) describeSpec(ctx context.Context, v version) (*holdfast.Version
 func (h history) describeCompacted(v version) (*holdfast.Version, error) {
 	o := h.base(v.id)
 	if o == nil {
-		return nil, errkind.New(errkind.Internal, "it did not exist at the floor").On(h.kind.Noun(), v.id)
+		return nil, errkind.New(errkind.Internal, "did not exist at the oldest revision in the change log").On(h.kind.Noun(), v.id)
 	}
 	meta := o.GetMeta()
 	action := holdfast.Action_ACTION_UPDATE

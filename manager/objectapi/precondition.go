@@ -18,7 +18,8 @@ func checkPrecondition(path string, p *holdfast.Precondition) error {
 	}
 	if u := p.GetUnchanged(); u != nil {
 		if subject(p) != "" {
-			return errkind.Field(path, "names an object, but unchanged is about a list").WithHint("put the ID or the name into its selector")
+			return errkind.Field(path, "names an object, but the condition unchanged applies to a list").
+				WithHint("put the ID or the name into the condition's selector")
 		}
 		_, err := query.Select(k, path+".unchanged.selector", &u.Selector)
 		return err

@@ -35,7 +35,7 @@ func (s *Server) Read(ctx context.Context, r *holdfast.ReadRequest) (*holdfast.R
 		if bytes += size; bytes > s.pageBytes && i > 0 {
 			return nil, &errkind.Error{
 				Kind: errkind.Limit, Field: readPath(i, operation), Max: "32 MiB",
-				Msg:  "the results up to this one hold more than the 32 MiB of objects that a reply may have",
+				Msg:  "the results up to this operation exceed the reply size limit of 32 MiB",
 				Hint: "set a limit on the lists, or read less at once",
 			}
 		}
@@ -68,7 +68,8 @@ func checkRead(r *holdfast.ReadRequest) error {
 				return err
 			}
 			if op.List.GetContinue() != "" {
-				return errkind.Field(path+".continue", "is set: all operations read the same revision, and the token may be for another one").
+				return errkind.Field(path+".continue",
+					"must not be set: all operations read the same revision, and the token may belong to a different revision").
 					WithHint("get the next page with List")
 			}
 		default:

@@ -128,7 +128,8 @@ func versionOf(log store.Log, r *holdfast.Restore) (state.Object, error) {
 			all = append(all, v)
 		}
 		if v.Until == 0 && v.Number() == r.Number {
-			return nil, errkind.New(errkind.Refused, "version %d is the present one", r.Number).On(t.Noun(), t.Describe().Name(v.Object))
+			return nil, errkind.New(errkind.Refused, "version %d is already the current version", r.Number).
+				On(t.Noun(), t.Describe().Name(v.Object))
 		}
 	}
 	if len(all) > 0 {

@@ -172,7 +172,7 @@ func run(tx *store.Tx, r *holdfast.TxnRequest, restored map[int]state.Object) ([
 		if bytes += results[i].Size(); bytes > maxPageBytes {
 			return nil, &errkind.Error{
 				Kind: errkind.Limit, Field: "operations", Max: "32 MiB",
-				Msg:  "the resulting objects are larger than the 32 MiB that a reply may have",
+				Msg:  "the resulting objects exceed the reply size limit of 32 MiB",
 				Hint: "split the transaction",
 			}
 		}

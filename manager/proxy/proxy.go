@@ -124,10 +124,10 @@ func failed(err error, addr string, sent, lost bool) error {
 		return errkind.New(errkind.UnknownOutcome, "the leader at %s did not answer in time", addr).
 			WithHint("try again with the same request ID to get the outcome")
 	case lost && !sent:
-		return errkind.New(errkind.NoLeader, "the leader at %s was lost before it received the call", addr).
+		return errkind.New(errkind.NoLeader, "the connection to the leader at %s was lost before the leader received the call", addr).
 			WithHint("nothing was done: try again")
 	case lost:
-		return errkind.New(errkind.UnknownOutcome, "the leader at %s was lost before it answered", addr).
+		return errkind.New(errkind.UnknownOutcome, "the connection to the leader at %s was lost before the leader answered", addr).
 			WithHint("try again with the same request ID to get the outcome")
 	}
 	return errkind.FromStatus(err)

@@ -26,7 +26,7 @@ func (n Name) Check(t *store.AnyTable) error {
 	case n.ResourceKind == "":
 		return nil
 	case t.Kind() != holdfast.Kind_KIND_RESOURCE:
-		return errkind.Field("resource_kind", "is set, but %ss are no resources", t.Noun())
+		return errkind.Field("resource_kind", "is set, but %ss are not resources", t.Noun())
 	case n.Name == "":
 		return errkind.Field("resource_kind", "is set, but name is empty").WithHint("to select a kind of resource, use a selector with .kind")
 	}
@@ -71,7 +71,7 @@ func (n Name) Get(tx store.ReadTx, t *store.AnyTable) (state.Object, error) {
 	for _, o := range found {
 		ids.Add(o.GetID())
 	}
-	return nil, errkind.Field("name", "is ambiguous: %d %ss have it: %s", ids.Count(), t.Noun(), ids.String()).
+	return nil, errkind.Field("name", "is ambiguous: %d %ss have this name: %s", ids.Count(), t.Noun(), ids.String()).
 		On(t.Noun(), n.String()).WithHint("use one of the IDs")
 }
 
@@ -89,6 +89,6 @@ func (n Name) CheckOneKind(objects []state.Object) error {
 	for _, kind := range all {
 		names.Add(kinds.QualifiedName(kind, n.Name))
 	}
-	return errkind.Field("name", "is ambiguous: %d kinds of resource have it: %s", names.Count(), names.String()).
-		On(store.Resources.Noun(), n.Name).WithHint("give the kind, too: KIND/NAME for ctl, and resource_kind in a request")
+	return errkind.Field("name", "is ambiguous: %d kinds of resource have this name: %s", names.Count(), names.String()).
+		On(store.Resources.Noun(), n.Name).WithHint("specify the kind as well: KIND/NAME for ctl, and resource_kind in a request")
 }

@@ -70,7 +70,7 @@ func OpenToken(form byte, s string, most int) ([]byte, error) {
 
 // ErrToken returns the error for an invalid page token: errkind.Invalid on the field continue.
 func ErrToken() error {
-	return errkind.Field("continue", "is not a token of this cluster").
+	return errkind.Field("continue", "is not a valid continue token for this cluster").
 		WithHint("start the list again, without a continue token")
 }
 

@@ -147,7 +147,7 @@ func (c *call) content(n int) (mem.BufferSlice, error) {
 	}
 	data.Free()
 	if err == nil {
-		err = errkind.New(errkind.Invalid, "the method takes one message, and got more")
+		err = errkind.New(errkind.Invalid, "the method accepts only one request message, but more were sent")
 	}
 	return nil, err
 }
@@ -167,7 +167,7 @@ func (c *call) decode(data mem.BufferSlice, m any) error {
 	defer buf.Free()
 	size, err := c.size(buf.ReadOnlyData(), m)
 	if errors.Is(err, codec.ErrTooLarge) {
-		return c.tooLarge(fmt.Sprintf("request of %d bytes with too many elements: decoded, it", data.Len()), c.limits.Decoded)
+		return c.tooLarge(fmt.Sprintf("request of %d bytes has too many elements: its decoded size", data.Len()), c.limits.Decoded)
 	}
 	if text, ok := errors.AsType[*codec.TextError](err); ok {
 		return errkind.Field(text.Field, "is not valid UTF-8")
@@ -234,6 +234,6 @@ func (c *call) tooLarge(what string, limit int) error {
 		most = fmt.Sprintf("%d MiB", limit>>20)
 	}
 	return &errkind.Error{
-		Kind: errkind.Limit, Max: most, Msg: fmt.Sprintf("%s is over the limit of %s", what, most), Hint: "split it into several",
+		Kind: errkind.Limit, Max: most, Msg: fmt.Sprintf("%s is over the limit of %s", what, most), Hint: "split it into several requests",
 	}
 }

@@ -192,7 +192,8 @@ func (s *Strangers) count(counter *int, from netip.Prefix) {
 	}
 	if now := time.Now(); now.Sub(s.loggedAt) >= logInterval {
 		s.loggedAt = now
-		s.Logger.Warn("peers without a certificate reached a limit; refused since the start:", "handshakes", s.refused.handshakes,
+		s.Logger.Warn("unauthenticated peers reached a limit; the counts are the refusals since this manager started",
+			"handshakes", s.refused.handshakes,
 			"connections", s.refused.connections, "streams", s.refused.streams, "calls", s.refused.calls, "last", from.Addr())
 	}
 }
@@ -223,7 +224,7 @@ func (s *Strangers) Tap(ctx context.Context, info *tap.Info) (context.Context, e
 	}
 	if !s.Allowed(info.FullMethodName) {
 		err := errkind.New(errkind.NotAllowed, "%s may not be called without a certificate", info.FullMethodName).
-			WithHint("make one on a manager: ctl cluster client-cert NAME")
+			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
 		if s.Refused != nil {
 			s.Refused(p.Addr, info.FullMethodName, err)
 		}
@@ -242,7 +243,7 @@ func (s *Strangers) Tap(ctx context.Context, info *tap.Info) (context.Context, e
 		who.calls.Add(-1)
 		s.count(&s.refused.streams, from)
 		return ctx, errkind.Status(errkind.New(errkind.Limit, "too many calls without a certificate at the same time").
-			WithHint("wait for the others")).Err()
+			WithHint("wait for the other calls to finish, and try again")).Err()
 	}
 	context.AfterFunc(ctx, func() { who.calls.Add(-1) })
 	return ctx, nil

@@ -81,7 +81,7 @@ func CheckOwner(tx store.ReadTx, who ca.Identity) error {
 	}
 	if blocked {
 		return errkind.New(errkind.NotAllowed, "was removed, and its certificate is not accepted anymore").
-			On(store.Nodes.Noun(), who.Name).WithHint("let it join again with an empty state folder")
+			On(store.Nodes.Noun(), who.Name).WithHint("rejoin the node with an empty state directory")
 	}
 	return nil
 }

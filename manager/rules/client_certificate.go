@@ -39,8 +39,9 @@ func RecordClientCertificate(tx *store.Tx, c *api.Cluster, chain []byte, issuedB
 		size += r.Size()
 	}
 	if size > maxRecordBytes {
-		return errkind.New(errkind.Limit, "%d certificates of people have not expired, and no more can be listed", len(c.ClientCertificates)-1).
-			WithHint("give them a shorter --ttl; to end all of them at once: ctl cluster ca --rotate")
+		return errkind.New(errkind.Limit,
+			"the cluster already tracks %d unexpired user certificates, and cannot track more", len(c.ClientCertificates)-1).
+			WithHint("create certificates with a shorter --ttl; to invalidate all existing certificates at once: ctl cluster ca --rotate")
 	}
 	_, err = store.Clusters.Update(tx, c)
 	return err
@@ -98,7 +99,7 @@ func CheckProof(c *api.Cluster, who ca.Identity, p ca.Proof, now time.Time) erro
 	case now.After(p.Expires):
 		why = "has expired"
 	case isRetired(&c.RootCA, p):
-		why = "is of an authority that was replaced"
+		why = "was issued by a root CA that has been replaced"
 	case isPerson && isRevoked(c, who.Name, p.Serial):
 		why = "was revoked"
 	default:
@@ -106,7 +107,7 @@ func CheckProof(c *api.Cluster, who ca.Identity, p ca.Proof, now time.Time) erro
 	}
 	if isPerson {
 		return errkind.New(errkind.NotAllowed, "the certificate of %s %s", who.Name, why).
-			WithHint("make a new one on a manager: ctl cluster client-cert %s", who.Name)
+			WithHint("create a new certificate on a manager: ctl cluster client-cert %s", who.Name)
 	}
 	// A manager engine repeats a call that fails with the words "connection error".
 	return errkind.New(errkind.NotAllowed, "connection error: its certificate %s", why).On(store.Nodes.Noun(), who.Name).

@@ -250,8 +250,8 @@ func checkCA(at string, c *api.CAConfig) error {
 		}
 	}
 	if len(c.SigningCACert) > 0 || len(c.SigningCAKey) > 0 {
-		e := errkind.New(errkind.Refused, "a certificate authority from outside is not supported").
-			WithHint("replace the cluster's own with: ctl cluster ca --rotate")
+		e := errkind.New(errkind.Refused, "supplying your own CA certificate or key is not supported").
+			WithHint("to rotate the cluster's own root CA: ctl cluster ca --rotate")
 		e.Field = at
 		return e
 	}

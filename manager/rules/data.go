@@ -95,7 +95,7 @@ func (k dataKind[T]) checkSame(old, spec dataParts) error {
 	default:
 		return nil
 	}
-	return errkind.Field(field, "cannot be changed: only the labels can").
+	return errkind.Field(field, "cannot be changed: only the labels can be updated").
 		WithHint("create another %s and change the services to use it", k.table.Noun())
 }
 

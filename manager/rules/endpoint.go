@@ -36,7 +36,7 @@ func checkEndpoint(at string, e *api.EndpointSpec) error {
 	}
 	if len(e.Ports) > kinds.MaxPorts {
 		return errkind.Field(at+".ports", "has %d ports, the limit is %d", len(e.Ports), kinds.MaxPorts).
-			WithHint("for more, use the network host")
+			WithHint("to expose more ports, attach the service to the host network")
 	}
 	seen := map[port]bool{}
 	for i, p := range e.Ports {
@@ -46,7 +46,7 @@ func checkEndpoint(at string, e *api.EndpointSpec) error {
 		}
 		if e.Mode == api.EndpointSpec_DNSRR && p.PublishMode == api.PortConfig_INGRESS {
 			return errkind.Field(at+".publish_mode", "a port cannot be published through the ingress network in dnsrr mode").
-				WithHint("publish it on the host, or use vip mode")
+				WithHint("publish it in host mode, or use vip mode")
 		}
 		taken := publishedPort(p)
 		if taken.number == 0 {

@@ -40,7 +40,7 @@ func checkSchedule(tx store.ReadTx, spec *api.ServiceSpec) error {
 		return errkind.Field("spec.schedule.cron", "%v", err)
 	}
 	if !schedule.IsPlain(s.Cron) && store.FormatOf(tx) < store.FormatSlots {
-		return errkind.Field("spec.schedule.cron", "cannot have weekday 7 or a time zone until all managers are upgraded").
+		return errkind.Field("spec.schedule.cron", "cannot contain weekday 7 or a time zone until all managers are upgraded").
 			WithHint("write 0 for Sunday, and use --time-zone")
 	}
 	return checkEnum("spec.schedule.overlap", s.Overlap, api.Schedule_Overlap_name)

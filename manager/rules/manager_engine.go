@@ -26,9 +26,10 @@ func checkRole(tx *store.Tx, old *api.Node, spec *api.NodeSpec) error {
 	case spec.DesiredRole == old.Spec.DesiredRole, kinds.IsManagerEngine(old):
 		return nil
 	case Follows(tx) != "":
-		e = errkind.New(errkind.Refused, "is for the swarm's own managers to change").WithHint("use docker node promote or demote there")
+		e = errkind.New(errkind.Refused, "cannot be changed while this cluster follows a Docker swarm").
+			WithHint("run docker node promote or docker node demote on a manager of the swarm")
 	case !kinds.IsWorker(old):
-		e = errkind.New(errkind.Refused, "cannot be changed: this node is no Docker Engine").
+		e = errkind.New(errkind.Refused, "cannot be changed: this node is not a Docker Engine").
 			WithHint("to remove a manager: ctl member rm %s; to add one: ctl cluster token manager", name)
 	default:
 		if e = checkListenPort(tx, old, spec); e == nil {
@@ -47,9 +48,11 @@ func checkListenPort(tx *store.Tx, n *api.Node, spec *api.NodeSpec) *errkind.Err
 	}
 	for _, p := range tx.Peers() {
 		if _, taken, _ := net.SplitHostPort(p.Addr); taken == cmp.Or(port, defaultEnginePort) && machines.Same(n, p.Hostname, p.Addr) {
-			return errkind.New(errkind.Refused, "cannot be manager: the engine would need port %s, which managerd has on its machine", taken).
-				WithHint("if it has joined with another --listen-addr, say so: ctl node promote --listen-port PORT %s. "+
-					"Else restart managerd there with --listen-remote-api :4242, which restarts no container", nodeName(n))
+			return errkind.New(errkind.Refused,
+				"cannot be set to manager: the engine would need port %s, which managerd uses on the same machine", taken).
+				WithHint("if the engine joined with a different --listen-addr, specify its port: ctl node promote --listen-port PORT %s. "+
+					"Otherwise, restart managerd on that machine with --listen-remote-api :4242; this does not restart any container",
+					nodeName(n))
 		}
 	}
 	return nil
@@ -81,7 +84,7 @@ func KeepCertificate(n *api.Node, issued api.Certificate) error {
 func JoinEngine(tx *store.Tx, nodeID, addr string, raftID uint64) (*api.Node, error) {
 	n := store.Nodes.Get(tx, nodeID).Copy()
 	if n.GetManagerEngine() == nil {
-		return nil, errkind.New(errkind.NotAllowed, "is no manager").On(store.Nodes.Noun(), nodeID)
+		return nil, errkind.New(errkind.NotAllowed, "is not a manager engine").On(store.Nodes.Noun(), nodeID)
 	}
 	n.ManagerEngine.RaftID, n.ManagerEngine.Addr = cmp.Or(n.ManagerEngine.RaftID, raftID), addr
 	return store.Nodes.Update(tx, n)

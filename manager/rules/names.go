@@ -17,12 +17,12 @@ type nameRule struct {
 
 // dnsName returns the rule for services and networks.
 func dnsName() nameRule {
-	return nameRule{63, "-_", "letters and digits, and between them also - and _"}
+	return nameRule{63, "-_", "letters, digits, - and _, and begin and end with a letter or digit"}
 }
 
 // dataName returns the rule for secrets and configs.
 func dataName() nameRule {
-	return nameRule{64, "-_.", "letters and digits, and between them also - _ and ."}
+	return nameRule{64, "-_.", "letters, digits, -, _ and ., and begin and end with a letter or digit"}
 }
 
 func (r nameRule) check(path, name string) error {

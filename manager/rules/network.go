@@ -291,7 +291,7 @@ func checkPool(at string, c *api.IPAMConfig) error {
 	if c.Gateway != "" {
 		g, err := netip.ParseAddr(c.Gateway)
 		if err != nil {
-			return errkind.Field(at+".gateway", "%q is not an address", c.Gateway)
+			return errkind.Field(at+".gateway", "%q is not an IP address", c.Gateway)
 		}
 		if !subnet.Contains(g) {
 			return errkind.Field(at+".gateway", "%s is not within the subnet %s", c.Gateway, c.Subnet)

@@ -104,7 +104,7 @@ func checkNode(n *api.Node) error {
 		},
 		func() error {
 			if n.Spec.ListenPort > math.MaxUint16 {
-				return errkind.Field("spec.listen_port", "%d is no port", n.Spec.ListenPort)
+				return errkind.Field("spec.listen_port", "%d is not a valid port number", n.Spec.ListenPort)
 			}
 			return nil
 		},

@@ -18,7 +18,7 @@ func checkDrain(tx *store.Tx, old, spec *api.NodeSpec) error {
 	if spec.Availability != api.NodeSpec_DRAIN {
 		// A client that ends a drain may send back the one that it has read.
 		if spec.Drain != nil && old.Drain == nil {
-			return errkind.Field("spec.drain", "needs the availability drain")
+			return errkind.Field("spec.drain", "can be set only if the availability is drain")
 		}
 		return nil
 	}

@@ -18,7 +18,7 @@ const minTTL = time.Second
 
 // resourceName returns the rule for resources.
 func resourceName() nameRule {
-	return nameRule{253, "-_./", "letters and digits, and between them also - _ . and /"}
+	return nameRule{253, "-_./", "letters, digits, -, _, . and /, and begin and end with a letter or digit"}
 }
 
 func createResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {

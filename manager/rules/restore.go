@@ -29,7 +29,7 @@ func Restore(tx *store.Tx, t *store.AnyTable, version state.Object, rollback boo
 	case isService:
 		return untyped(Earlier.UpdateService(tx, now.ID, &now.Meta.Version, &service.Spec))
 	case old == nil && t.Kind() == holdfast.Kind_KIND_NODE:
-		return nil, errkind.New(errkind.Refused, "was removed").On(t.Noun(), name).WithHint("let the node join again")
+		return nil, errkind.New(errkind.Refused, "was removed").On(t.Noun(), name).WithHint("join the node to the cluster again")
 	case old == nil:
 		again := t.Describe().Copy(version)
 		again.SetMeta(api.Meta{})

@@ -46,7 +46,7 @@ func (k dataKind[T]) rotate(tx *store.Tx, id string, data []byte) (T, error) {
 	}
 	noun, name := k.table.Noun(), k.table.Name(old)
 	if k.parts(old).driver != nil {
-		return zero, errkind.New(errkind.Refused, "its driver provides the data").On(noun, name).
+		return zero, errkind.New(errkind.Refused, "cannot be rotated, because a secret driver provides its data").On(noun, name).
 			WithHint("change the data where the driver reads it")
 	}
 	users, err := store.Services.FindAll(tx, k.users(id))

@@ -38,8 +38,8 @@ const maxLineage = 20
 // beginRotation makes the next root. From now on it signs all certificates.
 func beginRotation(tx *store.Tx, c *api.Cluster) error {
 	if !tx.ClockIsTrusted() { // a root that is not valid yet would lock everybody out
-		return errkind.New(errkind.Refused, "the certificate authority cannot be replaced while the leader's clock may be wrong").
-			WithHint("ctl cluster status says more")
+		return errkind.New(errkind.Refused, "the root CA cannot be rotated while the leader's clock may be wrong").
+			WithHint("for details, run: ctl cluster status")
 	}
 	next, err := ca.NewRoot(tx.Now())
 	if err != nil {
@@ -72,7 +72,7 @@ func missedRoot(c *api.Cluster, n *api.Node) bool {
 // forceRotation lets the rotation that is under way end without the engines that it waits for.
 func forceRotation(tx *store.Tx, c *api.Cluster) error {
 	if c.RootCA.RootRotation == nil {
-		return errkind.New(errkind.Refused, "the certificate authority is not being replaced").WithHint("begin with: ctl cluster ca --rotate")
+		return errkind.New(errkind.Refused, "no root CA rotation is in progress").WithHint("to start a rotation: ctl cluster ca --rotate")
 	}
 	forced := *c.RootCA.RootRotation
 	forced.Forced = true

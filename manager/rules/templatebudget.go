@@ -18,7 +18,7 @@ const (
 )
 
 var (
-	errTemplateWork = errors.New("the templates of the service take too much work")
+	errTemplateWork = errors.New("the service's templates are too expensive to expand")
 	printfVerb      = regexp.MustCompile(`%[^%a-zA-Z]*`)
 	printfWidth     = regexp.MustCompile(`[0-9]+|\*`)
 )

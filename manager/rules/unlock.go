@@ -67,7 +67,8 @@ func lock(tx *store.Tx, c *api.Cluster, wasLocked, asked bool) error {
 	locked := c.Spec.EncryptionConfig.AutoLockManagers
 	switch {
 	case asked && !locked:
-		e := errkind.New(errkind.Refused, "managers are not locked, so there is no unlock key").WithHint("lock them with: ctl cluster update --autolock")
+		e := errkind.New(errkind.Refused, "autolock is not enabled, so there is no unlock key").
+			WithHint("enable it with: ctl cluster update --autolock")
 		e.Field = "rotation.manager_unlock_key"
 		return e
 	case !locked:

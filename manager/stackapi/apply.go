@@ -101,8 +101,9 @@ func (d *deployment) checkAtomic(r *api.Release) error {
 	if !r.Atomic || allocator.Enabled(d.tx) {
 		return nil
 	}
-	return errkind.New(errkind.Refused, "the deployment cannot be atomic, since the managers do not run its services").On("stack", d.stack).
-		WithHint("deploy it without --atomic, or let the managers run services: ctl cluster update --controllers")
+	return errkind.New(errkind.Refused, "the deployment cannot be atomic, because the cluster's controllers are disabled").
+		On("stack", d.stack).
+		WithHint("deploy it without --atomic, or enable the controllers: ctl cluster update --controllers")
 }
 
 // applyNetworks creates the wanted networks that do not exist.

@@ -20,7 +20,7 @@ func (s *Server) Compare(ctx context.Context, r *holdfast.CompareStackRequest) (
 	var requested *plan
 	switch {
 	case r.Request != nil && r.To != 0:
-		return nil, errkind.Field("to", "is set, and so is request").On("stack", r.Name).
+		return nil, errkind.Field("to", "cannot be set together with request").On("stack", r.Name).
 			WithHint("leave one of them out")
 	case r.Request != nil:
 		if r.Request.Name != r.Name {

@@ -10,7 +10,8 @@ import (
 )
 
 // hintParts is the hint for a deployment that is too large for one transaction.
-const hintParts = "deploy the stack in parts: first with only some of its services, or of the changed secrets and configs"
+const hintParts = "deploy the stack in parts: first with only some of its services, or with only some of the " +
+	"changed secrets and configs"
 
 // tooLarge returns the error for a stack that exceeds a limit.
 func tooLarge(stack, limit, hint, format string, args ...any) error {
@@ -55,7 +56,7 @@ func withHint(err error, stack, hint string) error {
 // nameTaken returns the error for a name that already belongs to an object outside of the stack.
 func (k kind[T, S]) nameTaken(path string, other T) error {
 	noun := k.table.Noun()
-	e := errkind.New(errkind.Exists, "the name is in use by a %s (%s) that belongs to no stack", noun, other.GetID())
+	e := errkind.New(errkind.Exists, "the name is in use by a %s (%s) that does not belong to a stack", noun, other.GetID())
 	if stack := k.labels(other)[store.StackLabel]; stack != "" {
 		e = errkind.New(errkind.Exists, "the name is in use by a %s (%s) of the stack %s", noun, other.GetID(), stack)
 	}

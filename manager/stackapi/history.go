@@ -82,7 +82,7 @@ func (s *Server) GetRelease(ctx context.Context, r *holdfast.GetReleaseRequest) 
 		}
 	case len(all) == 0:
 		return nil, errkind.New(errkind.NotFound, "has no release").On("stack", r.Name).
-			WithHint("its objects were not created by ctl stack deploy; to create a release, deploy it with that")
+			WithHint("its objects were not created by ctl stack deploy; to create a release, deploy the stack with ctl stack deploy")
 	default:
 		found = all[len(all)-1]
 	}

@@ -15,7 +15,7 @@ func SetRequest(r *api.Release, request *holdfast.DeployRequest) error {
 		return err
 	}
 	if size := r.Size() + encoded.Size() + outcomeRoom; size > store.MaxObjectBytes {
-		return errkind.New(errkind.Limit, "it has %d bytes, and the limit is 1 MiB", size)
+		return errkind.New(errkind.Limit, "the release has %d bytes, and the limit is 1 MiB", size)
 	}
 	r.Digest, r.Request = encoded.Digest, encoded.Request
 	return nil

@@ -80,8 +80,9 @@ func (d *deployment) refuseUpdate(n *api.Network, want *api.NetworkSpec) error {
 	if more := len(fields) - len(says); more > 0 {
 		says = append(says, fmt.Sprintf("and %d more", more))
 	}
-	return errkind.Field(path, "engines cannot change this in a network: %s", strings.Join(says, "; ")).
-		WithHint("to move the services by rolling updates, give the network another name (name: %s_2) and, if it has a subnet, another one; "+
+	return errkind.Field(path, "these settings of an existing network cannot be changed: %s", strings.Join(says, "; ")).
+		WithHint("to move the services by rolling updates, give the network another name (name: %s_2) "+
+			"and, if it has a subnet, another subnet; "+
 			"or, with downtime: ctl stack rm --keep-history %s, and deploy again", n.Spec.Annotations.Name, d.stack)
 }
 

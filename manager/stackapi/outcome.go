@@ -33,7 +33,7 @@ type Outcomes struct {
 var _ leader.Task = (*Outcomes)(nil)
 
 // Name implements leader.Task.
-func (*Outcomes) Name() string { return "find out what becomes of releases" }
+func (*Outcomes) Name() string { return "track release outcomes" }
 
 // Kinds implements leader.Task.
 func (*Outcomes) Kinds() []holdfast.Kind {
@@ -122,7 +122,7 @@ func (o *Outcomes) look(ctx context.Context, tx store.ReadTx, stack string, now 
 
 // record stores the outcome of a release, unless something has changed since it was found out. That change makes the task run again.
 func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v verdict) error {
-	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: "the outcome of the release"})
+	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: "record the outcome of the release"})
 	_, err := o.Store.Update(ctx, func(tx *store.Tx) error {
 		all := readReleases(tx, stack)
 		if r := all.deployed(); r == nil || r.ID != t.release.ID || store.Releases.Version(tx, r.ID) != t.release.Meta.Version.Index {
@@ -138,7 +138,7 @@ func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v verdict
 		case v.succeeded:
 			r.SucceededAt = store.Timestamp(tx.Now())
 		case r.Atomic && all.succeeded() == nil:
-			stay(r, "the stack stays as it is, since no release before has succeeded")
+			stay(r, "the stack was not rolled back, because no earlier release has succeeded")
 		}
 		_, err := store.Releases.Update(tx, r)
 		return err
@@ -149,7 +149,7 @@ func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v verdict
 // goBack deploys a release that has succeeded in place of a later one that has failed. If that is not possible, the failed one says why.
 func (o *Outcomes) goBack(ctx context.Context, stack string, failed, good *api.Release) error {
 	if good == nil {
-		return o.keep(ctx, failed, "the release to go back to was removed")
+		return o.keep(ctx, failed, "the release to roll back to was removed")
 	}
 	_, err := o.Stacks.Rollback(state.WithRequest(ctx, state.Request{
 		Caller: leader.Caller, Message: fmt.Sprintf("release %d has failed: %s", failed.Number, failed.Failure),
@@ -163,14 +163,14 @@ func (o *Outcomes) goBack(ctx context.Context, stack string, failed, good *api.R
 	case errkind.OutOfSequence: // somebody has deployed another release meanwhile
 		return nil
 	case errkind.Internal, errkind.Invalid, errkind.NotFound, errkind.Exists, errkind.Refused, errkind.Limit: // it would fail again
-		return o.keep(ctx, failed, fmt.Sprintf("the stack cannot go back to release %d: %v", good.Number, err))
+		return o.keep(ctx, failed, fmt.Sprintf("the stack cannot be rolled back to release %d: %v", good.Number, err))
 	}
 	return err
 }
 
 // keep notes that the managers do not go back from a failed release, and why.
 func (o *Outcomes) keep(ctx context.Context, failed *api.Release, why string) error {
-	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: "the outcome of the release"})
+	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: "record the outcome of the release"})
 	_, err := o.Store.Update(ctx, func(tx *store.Tx) error {
 		r := store.Releases.Get(tx, failed.ID)
 		if r == nil || !r.Atomic {

@@ -156,13 +156,13 @@ func (k kind[T, S]) newWantedData(stack string, specs []S, external []string, st
 		}
 		it.staged = staged[it.name]
 		if it.staged != "" && len(*k.data.data(&it.spec)) > 0 {
-			return want, errkind.Field(it.path+".data", "is set, and so is %s", k.stagedPath(it.name)).
+			return want, errkind.Field(it.path+".data", "cannot be set together with %s", k.stagedPath(it.name)).
 				On(k.table.Noun(), it.name).WithHint("leave one of them out")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(staged)) {
 		if !named[name] || staged[name] == "" {
-			return want, errkind.Field(k.stagedPath(name), "belongs to no %s of the request, or is empty", k.table.Noun()).
+			return want, errkind.Field(k.stagedPath(name), "is empty, or does not match any %s in the request", k.table.Noun()).
 				WithHint("put the spec of the %s into %s, without its data", k.table.Noun(), k.field)
 		}
 	}

@@ -61,7 +61,7 @@ func deployedRequest(r *api.Release) (*holdfast.DeployRequest, error) {
 		}
 	}
 	if err != nil {
-		return nil, errkind.New(errkind.Internal, "its request cannot be decoded: %v", err).
+		return nil, errkind.New(errkind.Internal, "its stored deploy request cannot be decoded: %v", err).
 			On(store.Releases.Noun(), r.Annotations.Name).WithHint("deploy the stack from its Compose file again")
 	}
 	request.StagedSecrets, request.StagedConfigs = objectIDs(r.Secrets), objectIDs(r.Configs)
@@ -263,11 +263,11 @@ func (rs releases) checkExpected(stack string, expect *uint64) error {
 	}
 	expected := fmt.Sprintf("release %d was expected", *expect)
 	if *expect == 0 {
-		expected = "none was expected"
+		expected = "no release was expected"
 	}
 	says := "no release is deployed"
 	if now != nil {
-		says = fmt.Sprintf("release %d came first", now.Number)
+		says = fmt.Sprintf("release %d is already deployed", now.Number)
 		if now.Actor != "" {
 			says += ", by " + now.Actor
 		}

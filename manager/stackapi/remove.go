@@ -12,7 +12,7 @@ import (
 )
 
 // hintFewer is the hint for a stack that is too large to be removed in one transaction.
-const hintFewer = "first deploy it with fewer services, secrets and configs, and with a history of 1"
+const hintFewer = "first deploy it with fewer services, secrets and configs, and with a history limit of 1"
 
 // Remove removes all objects of a stack.
 func (s *Server) Remove(ctx context.Context, r *holdfast.RemoveStackRequest) (*holdfast.RemoveStackResponse, error) {

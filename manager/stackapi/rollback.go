@@ -122,7 +122,7 @@ func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 		}
 	}
 	if found == nil {
-		return nil, errkind.New(errkind.NotFound, "no release before release %d was deployed and has not failed", now.Number).
+		return nil, errkind.New(errkind.NotFound, "there is no release before release %d that was deployed without failing", now.Number).
 			On("stack", d.stack).WithHint("to list the releases: ctl stack history %s", d.stack)
 	}
 	return found, nil

@@ -126,7 +126,8 @@ func (t *trial) verdict() verdict {
 		case stuck != nil:
 			since := latest(t.begins, store.Time(cmp.Or(stuck.EndedAt, stuck.Meta.CreatedAt)))
 			if settled = false; t.over(since.Add(restartTime)) {
-				why = fmt.Sprintf("a task is %s for good: %s", kinds.Word(stuck.Status.State), cmp.Or(stuck.Status.Err, stuck.Status.Message))
+				why = fmt.Sprintf("a task is stuck in the state %s: %s", kinds.Word(stuck.Status.State),
+					cmp.Or(stuck.Status.Err, stuck.Status.Message))
 			}
 		case kinds.AwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
 			why = "its run has failed: " + kinds.LastRun(s.Service).Message
@@ -198,7 +199,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 	}
 	for _, s := range late {
 		if s.ends(others) >= maxEnds {
-			failures = append(failures, s.says("its tasks keep ending"+t.cause(s)))
+			failures = append(failures, s.says("its tasks keep exiting"+t.cause(s)))
 		}
 	}
 	if len(failures) == len(late) {
@@ -214,7 +215,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 		deadline := s.deadline()
 		if deadline > 0 && t.over(latest(last, store.Time(store.SpecAt(&s.Meta))).Add(deadline)) {
 			why := progress.Reasons(s.Service, s.tasks, t.nodes)
-			why = slices.Insert(why, 0, fmt.Sprintf("%v run, and no more have come up for %v", s.count, deadline))
+			why = slices.Insert(why, 0, fmt.Sprintf("%v are running, with no progress for %v", s.count, deadline))
 			failures = append(failures, s.says(strings.Join(why, "; ")))
 		}
 	}

@@ -152,5 +152,5 @@ func (l *leaderCheck) tick() error {
 		return nil
 	}
 	return errkind.New(errkind.NoLeader, "this manager has had no leader for %v, and may miss changes", l.cfg.LeaderTimeout).
-		WithHint("continue with another manager, from the last revision of this stream")
+		WithHint("resume the watch on another manager, from the last revision of this stream")
 }

@@ -72,7 +72,7 @@ func (s *Server) newWatcher(ctx context.Context, r *holdfast.CreateWatcher) (*wa
 		return w, nil
 	}
 	if r.Initial {
-		return nil, errkind.Field("create.initial", "is set, and so is a start").
+		return nil, errkind.Field("create.initial", "cannot be set together with after or from").
 			WithHint("initial objects are sent only to a watcher that starts now")
 	}
 	return w, nil
@@ -211,7 +211,7 @@ func (w *watcher) take(cfg *Config, e store.Entry) ([]*holdfast.WatchResponse, e
 				Kind: errkind.Limit, Field: "create.fragment", Max: fmt.Sprintf("%d bytes", cfg.MessageBytes),
 				Seen: revision - 1,
 				Msg:  fmt.Sprintf("the events of revision %d have %d bytes, too many for one message", revision, bytes),
-				Hint: "continue after the previous revision, with fragment or without previous",
+				Hint: "resume the watch after the preceding revision, and either set fragment or unset previous",
 			}
 		}
 		all = append(all, &holdfast.WatchResponse{

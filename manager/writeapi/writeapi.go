@@ -101,7 +101,7 @@ func (s *Server) begin(ctx context.Context, w *holdfast.Write, result *holdfast.
 		// Larger requests, and errors that name the field, are the business of the receiver of single calls.
 		if _, err := s.sizes.Of(w.Request, request, receive.SmallDecoded); err != nil {
 			result.Alone = true
-			return errkind.Field("request", "of %s cannot be decoded: %v", w.Method, err).WithHint("call it directly")
+			return errkind.Field("request", "cannot be decoded for %s: %v", w.Method, err).WithHint("call it directly")
 		}
 		into, ok := request.(interface{ Unmarshal(data []byte) error })
 		if !ok {

@@ -78,7 +78,7 @@ func overlay(body []byte, old swarm.Spec) (swarm.Spec, error) {
 	s.Orchestration.TaskHistoryRetentionLimit, s.Raft.KeepOldSnapshots = nil, nil
 	if err := json.Unmarshal(body, &s); err != nil {
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			return s, errkind.Field(wrong.Field, "invalid JSON: %s does not fit the type %s", wrong.Value, wrong.Type)
+			return s, errkind.Field(wrong.Field, "invalid JSON: cannot decode %s into type %s", wrong.Value, wrong.Type)
 		}
 		return s, errkind.New(errkind.Invalid, "invalid JSON: %v", err)
 	}

@@ -46,7 +46,8 @@ func Network(n *api.Network) network.Inspect {
 func NetworkSpec(in *network.CreateRequest) (*api.NetworkSpec, error) {
 	switch {
 	case in.ConfigOnly:
-		return nil, errkind.Field("ConfigOnly", "such a network belongs to one engine, not to the cluster").WithHint("create it on each node")
+		return nil, errkind.Field("ConfigOnly", "a config-only network is local to one engine, and cannot be created in the cluster").
+			WithHint("create it on each node")
 	case in.EnableIPv4 != nil && !*in.EnableIPv4:
 		return nil, errkind.Field("EnableIPv4", "IPv4 cannot be disabled in a network of the cluster")
 	}

@@ -60,7 +60,7 @@ func (r *reader) taskSpec(at string, t *swarm.TaskSpec) api.TaskSpec {
 	case t.Runtime != "" && t.Runtime != swarm.RuntimeContainer:
 		r.fail(errkind.Field(at+".Runtime", "%q is not supported", t.Runtime).WithHint("use container"))
 	case t.NetworkAttachmentSpec != nil:
-		r.fail(errkind.Field(at+".NetworkAttachmentSpec", "is not for services").WithHint(hint))
+		r.fail(errkind.Field(at+".NetworkAttachmentSpec", "cannot be set for a service").WithHint(hint))
 	case t.ContainerSpec == nil:
 		r.fail(errkind.Field(at+".ContainerSpec", "is missing").WithHint(hint))
 	}

@@ -98,7 +98,7 @@ func (a *applier) checkReceived(marker storage.Marker) error {
 		return fmt.Errorf("read snapshot at entry %d: %w", marker.Index, err)
 	}
 	if !has {
-		return errAhead(fmt.Sprintf("the leader's snapshot at entry %d lacks them", marker.Index))
+		return errAhead(fmt.Sprintf("the leader's snapshot at entry %d does not contain these entries", marker.Index))
 	}
 	return nil
 }

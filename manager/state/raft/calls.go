@@ -111,7 +111,7 @@ func (n *Node) Remove(ctx context.Context, raftID uint64) error {
 		return nil // already done: repeating the call does no harm
 	}
 	if !st.Leading {
-		return errkind.New(errkind.NoLeader, "this manager does not lead").WithHint("nothing was done: try again")
+		return errkind.New(errkind.NoLeader, "this manager is not the leader").WithHint("nothing was done: try again")
 	}
 	if err := membership.CheckRemove(raftID, at.Peers, st.Reachable); err != nil {
 		return err

@@ -58,7 +58,7 @@ func (c *core) startTransfer(to uint64, done *state.Outcome) {
 		c.updateLeadership()
 	default:
 		c.transferTo = 0
-		done.Set(errkind.New(errkind.Refused, "no other voter can be reached to take over").
+		done.Set(errkind.New(errkind.Refused, "no other voting manager is reachable to take over leadership").
 			WithHint("see which managers cannot be reached with: ctl member ls"))
 	}
 }
@@ -69,7 +69,7 @@ func (c *core) retryTransfer() {
 		c.transferTries++
 		return
 	}
-	c.endTransfers(errkind.New(errkind.Refused, "the voter that was asked to lead did not take over in time").
+	c.endTransfers(errkind.New(errkind.Refused, "the chosen manager did not take over leadership in time").
 		WithHint("try again"))
 }
 

@@ -12,7 +12,7 @@ import (
 
 // ErrLogLost is returned by Run if the log lacks entries that this member has acknowledged. The acknowledgement
 // counted for a quorum, so the member must not continue without them.
-var ErrLogLost = errors.New("entries that this manager acknowledged are gone from its log")
+var ErrLogLost = errors.New("entries that this manager acknowledged are missing from its log")
 
 // ErrAhead is returned by Run if this member has committed entries that the cluster has lost. Another member
 // must have forgotten them, and then helped to elect a leader that never had them.
@@ -22,19 +22,19 @@ func errLogLost(commit, last uint64) error {
 	return (&errkind.Error{
 		Kind: errkind.Refused, Err: ErrLogLost,
 		Msg: fmt.Sprintf("%v: it acknowledged entries up to %d, but its log ends at entry %d", ErrLogLost, commit, last),
-	}).WithHint("remove this manager from the cluster, and let it join again with an empty state folder")
+	}).WithHint("remove this manager from the cluster, and rejoin it with an empty state directory")
 }
 
 func errAhead(why string) error {
 	return (&errkind.Error{
 		Kind: errkind.Refused, Err: ErrAhead,
-		Msg: fmt.Sprintf("%v: %s; the state folder of another manager was probably replaced by an older copy", ErrAhead, why),
-	}).WithHint("keep a copy of this manager's state folder, which may be the only one with these entries; " +
-		"then remove this manager from the cluster, and let it join again with an empty state folder")
+		Msg: fmt.Sprintf("%v: %s; the state directory of another manager was probably replaced by an older copy", ErrAhead, why),
+	}).WithHint("keep a copy of this manager's state directory, which may be the only one with these entries; " +
+		"then remove this manager from the cluster, and rejoin it with an empty state directory")
 }
 
 func errConflict(index, term uint64) error {
-	return errAhead(fmt.Sprintf("the leader has another entry %d, of term %d", index, term))
+	return errAhead(fmt.Sprintf("the leader has a different entry at index %d, with term %d", index, term))
 }
 
 // receive handles a message from a peer. It drops messages that are only valid within a member, and proposals,

@@ -85,7 +85,7 @@ func (n *Node) saveSnapshot(image state.Image, rest func(time.Duration)) bool {
 	last := n.snapshots.last
 	n.snapshots.mu.Unlock()
 	if err := storage.RemoveOldSnapshots(n.cfg.Dir, last); err != nil {
-		n.cfg.Logger.Error("old snapshots stay", "before", last, "err", err)
+		n.cfg.Logger.Error("cannot remove old snapshots", "before", last, "err", err)
 		return false
 	}
 	marker, err := save(n.cfg.Dir, image, rest)

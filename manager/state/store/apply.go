@@ -54,7 +54,7 @@ func (s *MemoryStore) failEarlierTerms(term uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(q.waiting) > 0 && q.waiting[0].entry.term < term {
-		q.popLocked(errNotLeading("another leader was elected before it was replicated"))
+		q.popLocked(errNotLeading("another leader was elected before the write was replicated"))
 	}
 }
 
@@ -73,7 +73,7 @@ func (s *MemoryStore) acceptWrites(term uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.head == nil || s.head.term < term {
-		s.resetHead(term, errNotLeading("another term began"))
+		s.resetHead(term, errNotLeading("a new Raft term began"))
 	}
 }
 
@@ -199,7 +199,7 @@ func (a *applying) fits(t *holdfast.Transaction, term uint64) bool {
 func (s *MemoryStore) refuse(t *holdfast.Transaction, term uint64) {
 	s.queue.mu.Lock()
 	if s.queue.firstLocked(t.ID) != nil {
-		s.queue.popLocked(errNotLeading("it was based on a state that was not committed"))
+		s.queue.popLocked(errNotLeading("the write was based on a state that was not committed"))
 	}
 	own := s.queue.leadsLocked(term)
 	s.queue.mu.Unlock()

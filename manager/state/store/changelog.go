@@ -220,7 +220,7 @@ func (l changeLog) check(revision, now uint64) error {
 	case revision < l.floor:
 		return &errkind.Error{
 			Kind: errkind.OutOfRange, Seen: revision, Now: l.floor,
-			Msg:  fmt.Sprintf("compacted: revision %d is below the floor, %d", revision, l.floor),
+			Msg:  fmt.Sprintf("compacted: revision %d is older than the oldest available revision, %d", revision, l.floor),
 			Hint: "start again from the current revision",
 		}
 	}

@@ -63,7 +63,7 @@ func (q *queue) requestCompaction(revision uint64) (*state.Outcome, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.leadsLocked(q.opened) {
-		return nil, errNotLeading("this manager does not lead")
+		return nil, errNotLeading("this manager is not the leader")
 	}
 	if q.compact == nil {
 		q.compact = &compaction{outcome: state.NewOutcome()}

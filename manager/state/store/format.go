@@ -51,7 +51,8 @@ func (tx *Tx) Needs(format uint32, what string) error {
 	if format <= now {
 		return nil
 	}
-	return errkind.New(errkind.Refused, "%s need format %d, but the cluster uses format %d: some managers cannot read a newer format, or it is held back",
+	return errkind.New(errkind.Refused,
+		"%s need cluster format %d, but the cluster uses format %d: some managers cannot read a newer format, or --hold-format is set",
 		what, format, now).
 		WithHint("upgrade all managers (ctl cluster status shows which formats each can read), then run ctl cluster update --hold-format=false")
 }

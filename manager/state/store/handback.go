@@ -13,7 +13,7 @@ func HandedBack(c *api.Cluster) bool { return c.GetHandBack().GetIndex() != 0 }
 func ErrHandedBack() error {
 	return errkind.New(errkind.Refused, "this cluster was handed back to Docker").
 		WithHint("use docker on one of the swarm's managers; if they have no leader, finish with: ctl cluster hand-back, " +
-			"or go on with Holdfast: ctl cluster hand-back --abort")
+			"or return to Holdfast: ctl cluster hand-back --abort")
 }
 
 // abortsHandBack reports whether a transaction ends the hand-back. That is the only write that a cluster takes after one.

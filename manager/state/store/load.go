@@ -68,7 +68,7 @@ func (l *loader) record(section string, data []byte) error {
 	case l.header == nil:
 		return errors.New("is before the header")
 	case section == state.SectionHeader:
-		return errors.New("is there twice")
+		return errors.New("appears twice")
 	case at < l.section:
 		return errors.New("is unknown to this version, or out of order")
 	}
@@ -149,7 +149,7 @@ func (l *loader) loadKeys(data []byte) error {
 	}
 	for _, key := range k.Keys {
 		if key <= l.last[t] {
-			return fmt.Errorf("key %q of a %s is there twice, or out of order", key, t.Noun())
+			return fmt.Errorf("key %q of a %s appears twice, or out of order", key, t.Noun())
 		}
 		l.next.keys[t.position].Load(key, struct{}{})
 		l.last[t] = key
@@ -198,7 +198,7 @@ func (l *loader) loadVersion(data []byte) error {
 	}
 	key := versionsOf(v.Kind, v.ID) + ordered(v.Number)
 	if key <= l.version {
-		return fmt.Errorf("version %d of %s %s is there twice, or out of order", v.Number, t.Noun(), v.ID)
+		return fmt.Errorf("version %d of %s %s appears twice, or out of order", v.Number, t.Noun(), v.ID)
 	}
 	l.version = key
 	l.next.versions.add(v)
@@ -217,7 +217,7 @@ func (l *loader) loadRequest(data []byte) error {
 	}
 	stored := storeRequest(r)
 	if known := l.requests[stored.key]; known != 0 {
-		return fmt.Errorf("the request of revision %d is there again at revision %d", known, r.Revision)
+		return fmt.Errorf("the request of revision %d appears again at revision %d", known, r.Revision)
 	}
 	l.requests[stored.key] = r.Revision
 	l.request = r.Revision
@@ -234,7 +234,7 @@ func (l *loader) check() error {
 	case n.revision != h.Revision:
 		return fmt.Errorf("the log ends at revision %d, but the header says %d", n.revision, h.Revision)
 	case len(n.log.entries) > 0 && (string(n.hash) != string(h.Hash) || string(n.txnID) != string(h.TransactionID)):
-		return fmt.Errorf("the log ends in another state than its header says, at revision %d", n.revision)
+		return fmt.Errorf("the log ends in a state that differs from its header, at revision %d", n.revision)
 	}
 	n.hash, n.txnID, n.at = h.Hash, h.TransactionID, Time(h.At)
 	return nil
@@ -269,7 +269,7 @@ func (r *root) completeLog() error {
 				now = c.table.objects.get(txn, key.id)
 			}
 			if !now.exists() && !c.old.exists() {
-				return fmt.Errorf("%s %s is not there, but revision %d made it", c.table.Noun(), key.id, e.revision)
+				return fmt.Errorf("%s %s is missing, but revision %d wrote it", c.table.Noun(), key.id, e.revision)
 			}
 			later[key], c.now = c.old, now
 		}

@@ -188,7 +188,7 @@ func (s *MemoryStore) Lost(term uint64) {
 	defer q.mu.Unlock()
 	q.lost = max(q.lost, term)
 	if q.proposed < len(q.waiting) && q.waiting[q.proposed].entry.term <= term {
-		q.cutLocked(q.proposed, func(*pending) error { return errNotLeading("leadership was lost before it was proposed") })
+		q.cutLocked(q.proposed, func(*pending) error { return errNotLeading("leadership was lost before the write was proposed") })
 	}
 	if q.lost >= q.opened {
 		q.endCompaction(errCompaction("leadership was lost", nil))
@@ -243,13 +243,13 @@ func (s *MemoryStore) Refused(term uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.compact != nil && q.compact.proposed {
-		q.endCompaction(errCompaction("raft did not accept it", nil))
+		q.endCompaction(errCompaction("raft did not accept the proposal", nil))
 	}
 	n := q.proposed - q.lastProposed
 	if q.lastProposed == 0 || n < 0 || n >= len(q.waiting) || q.waiting[n].entry.term != term {
 		return // a newer term has already failed them
 	}
-	q.cutLocked(n, func(*pending) error { return errNotLeading("raft did not accept it") })
+	q.cutLocked(n, func(*pending) error { return errNotLeading("raft did not accept the write") })
 	if s.head == nil || s.head.term != term {
 		return
 	}
@@ -283,8 +283,8 @@ func (s *MemoryStore) Stop() {
 	defer q.mu.Unlock()
 	q.lost = math.MaxUint64
 	q.endCompaction(errCompaction("this manager stopped", nil))
-	q.cutLocked(q.proposed, func(*pending) error { return errNotLeading("this manager stopped before it was proposed") })
-	q.cutLocked(0, func(*pending) error { return errUnknown("this manager stopped before it was committed", nil) })
+	q.cutLocked(q.proposed, func(*pending) error { return errNotLeading("this manager stopped before the write was proposed") })
+	q.cutLocked(0, func(*pending) error { return errUnknown("this manager stopped before the write was committed", nil) })
 }
 
 func errNotLeading(why string) error {

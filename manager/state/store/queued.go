@@ -59,7 +59,7 @@ func (s *MemoryStore) Settle(ctx context.Context, queued []*Queued) []error {
 		case q.run.term != 0:
 			again, err := s.confirm(ctx, q.run, read)
 			if again {
-				err = errNotLeading("the state that it had read was replaced")
+				err = errNotLeading("the state that the write had read was replaced")
 			}
 			errs[i] = err
 		}

@@ -235,7 +235,7 @@ func (s *MemoryStore) settle(next *root) {
 		case e != nil && e.part(partTxnID) == p.entry.part(partTxnID):
 			p.outcome.Set(nil)
 		case e != nil || next.term > p.entry.term:
-			p.outcome.Set(errNotLeading("another leader was elected before it was replicated"))
+			p.outcome.Set(errNotLeading("another leader was elected before the write was replicated"))
 		default:
 			keep = append(keep, p)
 			continue

@@ -170,7 +170,7 @@ type filler struct {
 
 func (f *filler) add(r record) error {
 	if r.id <= f.last {
-		return fmt.Errorf("%s %q is there twice, or out of order", f.tree.table, r.id)
+		return fmt.Errorf("%s %q appears twice, or out of order", f.tree.table, r.id)
 	}
 	if len(f.records) == pageSize {
 		if err := f.flush(f.last); err != nil {

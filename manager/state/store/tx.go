@@ -197,7 +197,7 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 	if len(tx.changes) == MaxOperations {
 		return &errkind.Error{
 			Kind: errkind.Limit, Max: "512 operations", Msg: "transaction changes more than 512 objects",
-			Hint: "split it",
+			Hint: "split it into smaller transactions",
 		}
 	}
 	if tx.position == nil {

@@ -107,7 +107,7 @@ type run struct {
 }
 
 // errLost is the error of a transaction that could not be proposed.
-var errLost = errors.New("leadership was lost before it was proposed")
+var errLost = errors.New("leadership was lost before the write was proposed")
 
 // atHead calls transact with the write lock, unless the request is known. It takes the changes back if nothing was proposed.
 func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, error)) (r run, err error) {
@@ -125,7 +125,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	defer s.writer.Store(0)
 	h := s.head
 	if h == nil || !s.queue.leads(h.term) {
-		return run{}, errNotLeading("this manager does not lead")
+		return run{}, errNotLeading("this manager is not the leader")
 	}
 	if s.queue.full() {
 		return run{full: true}, nil
@@ -135,7 +135,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	r.dependsOn, r.resets = s.queue.newest()
 	root := s.root.Load()
 	if !h.ahead.follow(root.position) {
-		return run{}, errNotLeading("it was made on a state that was replaced") // Apply is about to reset HEAD
+		return run{}, errNotLeading("the write was based on a state that was replaced") // Apply is about to reset HEAD
 	}
 	if req.ID != "" {
 		if p, record := s.known(req); record != nil {
@@ -190,7 +190,7 @@ func (s *MemoryStore) checkRequest(req state.Request, head uint64) (newer, err e
 		return nil, err
 	}
 	if seen > head {
-		return errkind.Field(wire.RequestID, "was made at revision %d, the newest is %d", seen, head).
+		return errkind.Field(wire.RequestID, "refers to revision %d, but the latest revision is %d", seen, head).
 			WithHint("begin the ID with a revision that the cluster has returned"), nil
 	}
 	if r := s.root.Load(); seen < r.requests.floor {
@@ -221,7 +221,7 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 		return nil, &errkind.Error{
 			Kind: errkind.Limit, Max: "4 MiB",
 			Msg:  fmt.Sprintf("transaction of %d bytes is over the limit of 4 MiB", e.size),
-			Hint: "split it",
+			Hint: "split it into smaller transactions",
 		}
 	}
 	if !s.queue.push(p) {

@@ -29,7 +29,7 @@ func CheckChange(change state.ChangeType, peer holdfast.Peer, peers []holdfast.P
 	case gone:
 		return false, errkind.New(errkind.Refused, "was removed, and its ID is never used again").
 			On("member", fmt.Sprint(peer.RaftID)).
-			WithHint("to let the machine join again, move its state folder aside")
+			WithHint("to rejoin the machine, move its state directory aside")
 	case i >= 0 && peers[i].NodeID != peer.NodeID:
 		return false, errkind.New(errkind.Refused, "is node %s, not %s", peers[i].NodeID, peer.NodeID).
 			On("member", fmt.Sprint(peer.RaftID))
@@ -70,5 +70,6 @@ func checkFree(peer holdfast.Peer, peers []holdfast.Peer) error {
 
 func errAddrTaken(p holdfast.Peer) error {
 	return errkind.New(errkind.Refused, "address %s belongs to member %d, node %s", p.Addr, p.RaftID, p.NodeID).
-		WithHint("if that member is lost for good, start this manager with --replace %s, or remove it first: ctl member rm %d", p.Hostname, p.RaftID)
+		WithHint("if that member is permanently lost, start this manager with --replace %s, or remove it first: ctl member rm %d",
+			p.Hostname, p.RaftID)
 }

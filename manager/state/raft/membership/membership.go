@@ -53,7 +53,7 @@ func CheckJoin(j Join, peers []holdfast.Peer) (Plan, holdfast.Peer, error) {
 			return Replace, p, nil
 		case !j.HasState:
 			return 0, holdfast.Peer{}, errkind.New(errkind.Refused,
-				"node %s is voter %d already, and has lost its log", p.NodeID, p.RaftID).
+				"node %s is already voting member %d, but has lost its Raft log", p.NodeID, p.RaftID).
 				WithHint("remove it first: ctl member rm %d", p.RaftID)
 		case p.Addr == j.Addr && p.Hostname == j.Hostname:
 			return Keep, p, nil
@@ -63,7 +63,7 @@ func CheckJoin(j Join, peers []holdfast.Peer) (Plan, holdfast.Peer, error) {
 	}
 	if j.HasState {
 		return 0, holdfast.Peer{}, errkind.New(errkind.Refused, "node %s is not a member any more", j.NodeID).
-			WithHint("to let the machine join again, move its state folder aside")
+			WithHint("to rejoin the machine, move its state directory aside")
 	}
 	return Add, holdfast.Peer{}, nil
 }
@@ -104,14 +104,15 @@ func CheckRemove(target uint64, peers []holdfast.Peer, reachable func(raftID uin
 		return errkind.New(errkind.NotFound, "is not a member").On("member", fmt.Sprint(target)).
 			WithHint("see the members with: ctl member ls")
 	case voters == 0:
-		return errkind.New(errkind.Refused, "is the last voter: without it there is no cluster").
+		return errkind.New(errkind.Refused, "is the last voting manager, and cannot be removed").
 			On("member", fmt.Sprint(target))
 	case online < voters/2+1:
 		return errkind.New(errkind.Refused,
-			"removing it would break the quorum: of the %d voters that would remain, %d can be reached, and %d are needed; not reached: %s",
+			"removing it would break the quorum: of the %d voting managers that would remain, "+
+				"%d can be reached, and %d are needed; unreachable: %s",
 			voters, online, voters/2+1, strings.Join(away, ", ")).
 			On("member", fmt.Sprint(target)).
-			WithHint("bring a member back first, or remove one that is gone")
+			WithHint("first restart an unreachable manager, or remove one that is permanently lost")
 	}
 	return nil
 }

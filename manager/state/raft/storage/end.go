@@ -78,7 +78,7 @@ func checkEnd(d Dir, numbers []uint64) (logEnd, error) {
 		if _, err := ReadIdentity(d); err != nil { // older versions did not create the file: report the version
 			return end, err
 		}
-		return gone("the file %s is missing, which says how far the log reached", endName)
+		return gone("the file %s, which records where the log ends, is missing", endName)
 	case end.segment > 0 && (n == 0 || numbers[n-1] < end.segment):
 		return gone("the newest segment, %s, is missing", segmentName(end.segment))
 	case n > 0:
@@ -88,7 +88,7 @@ func checkEnd(d Dir, numbers []uint64) (logEnd, error) {
 		if f.kind == snapTemporary {
 			return nil
 		}
-		_, err := gone("it is missing, but the snapshot %s exists", f.name)
+		_, err := gone("the log is missing, but the snapshot %s exists", f.name)
 		return err
 	})
 }
@@ -101,6 +101,6 @@ func checkSnapshots(d Dir, last uint64) error {
 			return nil
 		}
 		return &InconsistentError{Dir: logDir(d.Path), Reason: fmt.Sprintf(
-			"it ends at entry %d, but the snapshot %s is of entry %d: newer entries are gone", last, f.name, f.index)}
+			"it ends at entry %d, but the snapshot %s is at entry %d: the newer entries are missing", last, f.name, f.index)}
 	})
 }

@@ -10,9 +10,9 @@ import (
 // Errors that callers can check for with errors.Is.
 var (
 	// ErrNoLog is returned by Open and Verify if the folder has no log.
-	ErrNoLog = errors.New("no raft log here")
+	ErrNoLog = errors.New("no raft log found")
 	// ErrLogExists is returned by Create if the folder has a log.
-	ErrLogExists = errors.New("a raft log is already here")
+	ErrLogExists = errors.New("a raft log already exists")
 	// ErrClosed is returned by every call after Close, Commit or Abort.
 	ErrClosed = errors.New("closed")
 )
@@ -25,8 +25,8 @@ func WithRemedy(err error) error {
 		return err
 	}
 	return (&errkind.Error{Msg: err.Error(), Err: err}).WithHint(
-		"remove this member from the cluster and let it join again with an empty state folder, " +
-			"or restore a backup; do not edit or delete single files")
+		"remove this member from the cluster and rejoin it with an empty state directory, " +
+			"or restore a backup; do not edit or delete individual files")
 }
 
 // DamageError reports that the bytes on disk are not those that were written: a checksum does not match, or a
@@ -54,7 +54,7 @@ type VersionError struct {
 func (e *VersionError) Error() string {
 	if e.What == "version" && e.Have < formatVersion {
 		return fmt.Sprintf("%s has format version %d, but this version reads only %d: use the version that wrote it, "+
-			"or let this manager join again with an empty state folder", e.File, e.Have, formatVersion)
+			"or rejoin this manager with an empty state directory", e.File, e.Have, formatVersion)
 	}
 	return fmt.Sprintf("%s has format %s %d, which this version does not read: use the version that wrote it or a newer one",
 		e.File, e.What, e.Have)

@@ -76,7 +76,7 @@ func (p *position) consistent() error {
 	switch {
 	case p.commit > p.last:
 		return refuse("the hard state says that entries up to %d are committed, and the log ends at entry %d: "+
-			"entries that were acknowledged are gone", p.commit, p.last)
+			"acknowledged entries are missing", p.commit, p.last)
 	case p.marker.Index > p.commit:
 		return refuse("the snapshot marker is at index %d, and the hard state says that entries only up to %d are committed",
 			p.marker.Index, p.commit)

@@ -105,7 +105,7 @@ func DecodeKeys(b []byte, lock *Key) (*Keys, error) {
 		}
 	}
 	if len(b) == 0 || len(b)%keySize != 0 {
-		return nil, fmt.Errorf("%d bytes are no data keys", len(b))
+		return nil, fmt.Errorf("invalid length of the data keys: %d bytes", len(b))
 	}
 	k := NewKeys()
 	for key := range slices.Chunk(b, keySize) {
@@ -139,7 +139,7 @@ func (k *Keys) open(sealed, header []byte) (file, with Key, err error) {
 			return Key(file), key, nil
 		}
 	}
-	return Key{}, Key{}, errors.New("none of this member's data keys opens it")
+	return Key{}, Key{}, errors.New("none of this member's data keys can decrypt it")
 }
 
 // sealer encrypts in place.
@@ -160,7 +160,7 @@ func (s sealer) open(b, context []byte) ([]byte, error) {
 	}
 	text, err := s.aead.Open(b[nonceSize:nonceSize], b[:nonceSize], b[nonceSize:], context)
 	if err != nil {
-		return nil, errors.New("it was changed by somebody who does not have its key")
+		return nil, errors.New("authentication failed: the encrypted data was modified")
 	}
 	return text, nil
 }

@@ -87,7 +87,7 @@ func eachSnapshot(d Dir, do func(snapFile) error) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read snapshot folder: %w", err)
+		return fmt.Errorf("read snapshot directory: %w", err)
 	}
 	for _, name := range names {
 		if f, ok := parseSnapName(name); ok {

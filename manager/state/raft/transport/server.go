@@ -33,13 +33,13 @@ func (s *Server) check(clusterID string, from, to uint64) error {
 	cfg := s.t.cfg
 	switch {
 	case clusterID != cfg.ClusterID:
-		return errkind.New(errkind.Invalid, "message of cluster %s, this is %s", clusterID, cfg.ClusterID)
+		return errkind.New(errkind.Invalid, "the message is for cluster %s, but this is cluster %s", clusterID, cfg.ClusterID)
 	case cfg.IsRemoved(from): // before the next, since it may know this manager from before the cluster was restored
 		return (&errkind.Error{
 			Kind: errkind.Refused, Msg: errRemoved.Error(), Hint: hintRemoved, Err: errRemoved,
 		}).On("member", fmt.Sprint(from))
 	case to != cfg.RaftID:
-		return errkind.New(errkind.Invalid, "message for member %d, this is %d", to, cfg.RaftID)
+		return errkind.New(errkind.Invalid, "the message is for member %d, but this is member %d", to, cfg.RaftID)
 	case from == 0 || from == cfg.RaftID:
 		return errkind.New(errkind.Invalid, "message from member %d to member %d", from, to)
 	}
@@ -60,7 +60,8 @@ func (s *Server) Messages(stream grpc.ClientStreamingServer[holdfast.Batch, hold
 		b := &in.header
 		// Members of an earlier incarnation count as removed, but must not be told so: it may be this one that has to stop.
 		if own := s.t.cfg.Position().Incarnation; own != 0 && b.Incarnation != 0 && b.Incarnation != own {
-			return errkind.New(errkind.Invalid, "message of incarnation %d, this is %d", b.Incarnation, own)
+			return errkind.New(errkind.Invalid,
+				"the message is from incarnation %d of the cluster, but this manager is in incarnation %d", b.Incarnation, own)
 		}
 		if err := s.check(b.ClusterID, b.From, b.To); err != nil {
 			return err
