@@ -50,8 +50,8 @@ func newEndpoint(name string, remote credentials.TransportCredentials, dial func
 		authority = "localhost"           // the default would be the path of the socket, which is not a valid authority
 	}
 	if creds == nil {
-		return nil, errkind.Field("certificate", "is required to call %s", name).
-			WithHint("make one on a manager: ctl cluster client-cert NAME")
+		return nil, errkind.Field("certificate", "is required to connect to %s", name).
+			WithHint("create one on a manager: ctl cluster client-cert NAME")
 	}
 	conn, err := connection.New("passthrough:///"+name, creds, maxDialBackoff,
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, name) }),

@@ -11,7 +11,7 @@ import (
 	"holdfast/errkind"
 )
 
-const hintNewCertificate = "make a new one on a manager: ctl cluster client-cert NAME"
+const hintNewCertificate = "create a new certificate on a manager: ctl cluster client-cert NAME"
 
 // isRefusal reports whether a connection has failed because of a certificate. gRPC keeps nothing of that but the text.
 func isRefusal(err error) bool {
@@ -56,7 +56,8 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 	switch {
 	case l.suspect():
 		e.Kind = errkind.UnknownOutcome
-		e.Msg = fmt.Sprintf("the connection to %d managers was lost while they handled the request, so it was not sent to another one", l.lost)
+		e.Msg = fmt.Sprintf("the connection to %d managers was lost while they were handling the request, "+
+			"so the request was not sent to another manager", l.lost)
 		if l.write {
 			e.Msg += fmt.Sprintf("; its outcome is unknown (request ID %s)", l.requestID)
 		}
@@ -64,7 +65,7 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 	case l.write && l.uncertain:
 		e.Kind = errkind.UnknownOutcome
 		e.Msg = fmt.Sprintf("no answer; the outcome is unknown (request ID %s)", l.requestID)
-		e.Hint = "check whether it was done before you repeat it"
+		e.Hint = "check whether the change was made before you try again"
 	case noLeader != nil:
 		e.Kind, e.Msg, e.Hint = errkind.NoLeader, "the cluster has no leader", noLeader.Hint
 		switch {
@@ -76,7 +77,7 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 	case ctx.Err() == context.Canceled:
 		e.Kind, e.Msg = errkind.Canceled, "canceled"
 	case l.refused():
-		e.Kind, e.Msg = errkind.NotAllowed, "the certificate is refused: it has expired, or is not of the cluster's present authority"
+		e.Kind, e.Msg = errkind.NotAllowed, "the certificate is refused: it has expired, or was not issued by the cluster's current CA"
 		e.Hint = hintNewCertificate
 	case len(l.tried) > 0 && !l.reached():
 		e.Kind, e.Msg = errkind.NoLeader, "cannot connect to any manager"

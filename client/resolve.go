@@ -90,7 +90,7 @@ func isFormer(o *holdfast.Object) bool { return kinds.IsFormerManager(o.GetNode(
 func ambiguous(found []*holdfast.Object) *errkind.Error {
 	kind := found[0].GetResource().GetKind()
 	ofSeveralKinds := slices.ContainsFunc(found, func(o *holdfast.Object) bool { return !strings.EqualFold(o.GetResource().GetKind(), kind) })
-	hint := "use the full ID, or more of it"
+	hint := "use the full ID, or a longer prefix"
 	var candidates []string
 	for _, o := range found[:min(len(found), maxListed)] {
 		candidate := objectID(o)

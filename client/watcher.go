@@ -131,7 +131,7 @@ func (w *watcher) receive(s holdfast.Watch_WatchClient, handle func(*holdfast.Wa
 	}
 	ofAll := r.WatcherID == 0 && r.GetProgress() != nil
 	if r.WatcherID != watcherID && !ofAll {
-		return w.protocolError("a message for watcher %d", r.WatcherID)
+		return w.protocolError("received a message for unknown watcher %d", r.WatcherID)
 	}
 	w.c.sawRevision(r.Revision)
 	return handle(r)
@@ -176,7 +176,7 @@ func (w *watcher) handleNext(r *holdfast.WatchResponse) error {
 	switch m := r.Message.(type) {
 	case *holdfast.WatchResponse_Objects:
 		if !listing {
-			return w.protocolError("objects that were not requested")
+			return w.protocolError("received objects that were not requested")
 		}
 		w.emitObjects(r.Revision, m.Objects.Objects)
 	case *holdfast.WatchResponse_Synced:
@@ -195,14 +195,14 @@ func (w *watcher) handleNext(r *holdfast.WatchResponse) error {
 		w.emitProgress()
 	case *holdfast.WatchResponse_Events:
 		if listing || r.Revision <= w.position {
-			return w.protocolError("changes of revision %d out of order, after revision %d", r.Revision, w.position)
+			return w.protocolError("received the changes of revision %d out of order, after revision %d", r.Revision, w.position)
 		}
 		w.stream.pending, w.stream.pendingOf = append(w.stream.pending, m.Events.Events...), r.Revision
 		if !m.Events.More {
 			w.emitChanges(r.Revision, m.Events)
 		}
 	default:
-		return w.protocolError("a message of an unknown type, at revision %d", r.Revision)
+		return w.protocolError("received a message of an unknown type, at revision %d", r.Revision)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 			return err
 		}
 		if !pause(ctx, rand.N(bound)) {
-			return ended(ctx, "the transaction had a conflict with others each time, and nothing was written")
+			return ended(ctx, "every attempt of the transaction conflicted with concurrent writes, and nothing was written")
 		}
 	}
 }

@@ -95,7 +95,7 @@ func unmarshal(path string, a *types.Any, into any) error {
 		return errkind.Field(path, "is not JSON: it has the type %q", a.TypeUrl)
 	}
 	if err := json.Unmarshal(a.Value, into); err != nil {
-		return &errkind.Error{Kind: errkind.Invalid, Field: path, Msg: fmt.Sprintf("does not fit the Go type: %v", err), Err: err}
+		return &errkind.Error{Kind: errkind.Invalid, Field: path, Msg: fmt.Sprintf("cannot be decoded into the Go type: %v", err), Err: err}
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (tx *transaction) check(c *client.Client) error {
 	case tx.ended:
 		return errkind.New(errkind.Invalid, "the context belongs to a transaction that has ended")
 	case c != tx.c:
-		return errkind.New(errkind.Invalid, "the table was opened with another client than the transaction has")
+		return errkind.New(errkind.Invalid, "the table and the transaction use different clients")
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (b *bounds) check(name, dir string, content []byte) error {
 		}
 		root := document.Content[0]
 		if b.depth(root) > maxDepth {
-			return fmt.Errorf("%s: it is nested more than %d levels deep", name, maxDepth)
+			return fmt.Errorf("%s: the file is nested more than %d levels deep", name, maxDepth)
 		}
 		others := pathsOf(valueOf(root, "include"))
 		for _, service := range valueOf(root, "services").Content {

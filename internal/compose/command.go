@@ -63,7 +63,7 @@ func splitWords(text string) ([]any, error) {
 		}
 	}
 	if inWord { // not ended by the newline that was added to the text
-		return nil, errors.New("it has unclosed quotes, or a backslash at the end")
+		return nil, errors.New("the command has unclosed quotes, or ends with a backslash")
 	}
 	return words, nil
 }

@@ -52,11 +52,11 @@ func envFault(text string) string {
 	line := envLine.FindString(text)
 	switch text = text[len(line):]; {
 	case strings.HasPrefix(text, "unexpected character"), strings.HasPrefix(text, "key cannot"):
-		return line + "it is not KEY=VALUE"
+		return line + "expected KEY=VALUE"
 	case strings.HasPrefix(text, "unterminated quoted value"):
 		return line + "a quote is not closed"
 	}
-	return line + "it is not KEY=VALUE, or has an invalid $"
+	return line + "expected KEY=VALUE, with $ only before a variable name"
 }
 
 // readServiceFiles adds the variables of env_file and the labels of label_file to the services.
@@ -103,7 +103,7 @@ func readLines(name string, env func(string) (string, bool)) (map[string]string,
 	found := map[string]string{}
 	for i, line := range strings.Split(text, "\n") {
 		if !utf8.ValidString(line) {
-			return nil, fmt.Errorf("%s: line %d: it is not UTF-8", name, i+1)
+			return nil, fmt.Errorf("%s: line %d: invalid UTF-8", name, i+1)
 		}
 		line = strings.TrimLeftFunc(line, unicode.IsSpace)
 		if line == "" || line[0] == '#' {
@@ -111,7 +111,7 @@ func readLines(name string, env func(string) (string, bool)) (map[string]string,
 		}
 		key, value, given := strings.Cut(line, "=")
 		if key == "" || strings.ContainsAny(key, " \t") {
-			return nil, fmt.Errorf("%s: line %d: it is not KEY=VALUE: the key is empty or has a space", name, i+1)
+			return nil, fmt.Errorf("%s: line %d: expected KEY=VALUE, but the key is empty or contains whitespace", name, i+1)
 		}
 		if value == "" {
 			if inherited, ok := env(key); ok {

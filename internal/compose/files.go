@@ -152,7 +152,7 @@ func (c *converter) secretReferences(f *firstError, path string, list []types.Se
 		at := fmt.Sprintf("%s.secrets[%d]", path, i)
 		s, ok := c.project.Secrets[ref.Source]
 		if !ok {
-			f.fail("%s.source: the files declare no secret %s", at, ref.Source)
+			f.fail("%s.source: secret %s is not declared in the Compose files", at, ref.Source)
 		}
 		refs = append(refs, &api.SecretReference{
 			SecretName: c.objectName(ref.Source, types.FileObjectConfig(s)),
@@ -172,7 +172,7 @@ func (c *converter) configReferences(f *firstError, path string, s types.Service
 	add := func(at, key string, ref *api.ConfigReference) {
 		declared, ok := c.project.Configs[key]
 		if !ok {
-			f.fail("%s: the files declare no config %s", at, key)
+			f.fail("%s: config %s is not declared in the Compose files", at, key)
 		}
 		ref.ConfigName = c.objectName(key, types.FileObjectConfig(declared))
 		refs = append(refs, ref)
@@ -209,7 +209,7 @@ func fileTarget(f *firstError, path string, ref types.FileReferenceConfig) *api.
 	}
 	if m := ref.Mode; m != nil {
 		if *m < 0 || *m > 0o7777 {
-			f.fail("%s.mode: %d is not a file's mode", path, int64(*m))
+			f.fail("%s.mode: %d is not a valid file mode", path, int64(*m))
 		}
 		target.Mode = uint32(*m & 0o7777)
 	}

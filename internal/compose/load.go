@@ -166,7 +166,9 @@ func (o Options) read(name, dir string) ([]byte, error) {
 	var err error
 	switch {
 	case name != "-":
-		text, err = textfile.Read(under(dir, name))
+		if text, err = textfile.Read(under(dir, name)); err != nil {
+			err = fmt.Errorf("cannot read the Compose file: %w", err)
+		}
 	case o.Stdin == nil:
 		err = errors.New("-: there is no standard input")
 	default:

@@ -29,7 +29,7 @@ func locate(err error, files []types.ConfigFile, get template.Mapping) error {
 			entries, _ := list.([]any)
 			for i, entry := range entries {
 				text, substituted := quiet.substitute(fmt.Sprint(entry), get)
-				if e := parse(text); substituted == nil && e != nil && e.Error() == err.Error() {
+				if e := parse(text); substituted == nil && e != nil && tidy(e).Error() == err.Error() {
 					return fmt.Errorf("%s[%d]: %w", path, i, err)
 				}
 			}
@@ -93,7 +93,7 @@ func tidy(err error) error {
 		if at, unknown := strings.CutSuffix(line, " false schema"); unknown {
 			line = at + ": Compose has no such key"
 		}
-		parts = append(parts, decodedKey.ReplaceAllString(line, "$1.$2.$3:"))
+		parts = append(parts, plainly(decodedKey.ReplaceAllString(line, "$1.$2.$3:")))
 	}
 	return &reworded{msg: strings.ReplaceAll(strings.Join(parts, "; "), ":; ", ": "), err: err}
 }

@@ -150,7 +150,7 @@ func (c *converter) volume(f *firstError, path string, v types.ServiceVolumeConf
 func (c *converter) volumeName(f *firstError, path, key string) string {
 	declared, ok := c.project.Volumes[key]
 	if !ok {
-		f.fail("%s.source: the files declare no volume %s", path, key)
+		f.fail("%s.source: volume %s is not declared in the Compose files", path, key)
 	}
 	c.usedVolumes[key] = true
 	if declared.External && declared.Name == "" {

@@ -42,7 +42,7 @@ func (c *converter) attachments(path, key string, s types.ServiceConfig) ([]*api
 	for _, network := range sortedKeys(networks) {
 		declared, ok := c.project.Networks[network]
 		if !ok && network != defaultNetwork {
-			return nil, fmt.Errorf("%s.networks.%s: the files declare no such network", path, network)
+			return nil, fmt.Errorf("%s.networks.%s: the network is not declared in the Compose files", path, network)
 		}
 		c.usedNetworks[network] = true
 		attachment := &api.NetworkAttachmentConfig{Target: c.networkName(network, declared)}

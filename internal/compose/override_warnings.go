@@ -30,7 +30,7 @@ func (ls layers) warnOfDifferences(model map[string]any, project *types.Project,
 		d.logging()
 		d.environment(service.Environment, project.Environment)
 		if test := d.below("healthcheck", "test"); len(test.values()) > 1 {
-			test.warn("the last file replaces the test", "join the tests of all files into one command")
+			test.warn("only the test of the last file is used", "join the tests of all files into one command")
 		}
 	}
 }

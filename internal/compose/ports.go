@@ -75,7 +75,7 @@ func port(f *firstError, path string, p types.ServicePortConfig) *api.PortConfig
 		if err != nil {
 			// In Compose, a range means any free port in it. A service has one fixed port, or
 			// the cluster chooses one.
-			f.fail("%s.published: %q is not one port", path, p.Published)
+			f.fail("%s.published: %q is not a single port number", path, p.Published)
 		}
 		spec.PublishedPort = uint32(n)
 	}

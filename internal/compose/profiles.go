@@ -31,12 +31,12 @@ func selectProfiles(model map[string]any, wanted []string, rep *report) {
 		}
 		if !on {
 			delete(services, key)
-			rep.warn(fmt.Sprintf("services.%s: skipped: it is only in the profiles %s", key, strings.Join(profiles, ", ")))
+			rep.warn(fmt.Sprintf("services.%s: skipped: none of its profiles is selected (%s)", key, strings.Join(profiles, ", ")))
 		}
 	}
 	for _, p := range wanted {
 		if !known[p] {
-			rep.warn(fmt.Sprintf("profile %s: no service has it", p))
+			rep.warn(fmt.Sprintf("profile %s: no service uses this profile", p))
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (r *report) ignoredBecause(path, why string) {
 
 // refused reports a key that can be converted and compared, but not deployed.
 func (r *report) refused(path string) {
-	r.warn(path + ": not supported, the managers refuse it")
+	r.warn(path + ": not supported, the managers will reject the deployment")
 	r.keys = append(r.keys, path)
 }
 

@@ -31,11 +31,11 @@ func (c *converter) schedule(f *firstError, path string, d types.DeployConfig, s
 		var untranslatable firstError
 		spec.Schedule, replicas = c.cronjob(&untranslatable, at, d.Labels, spec)
 		if untranslatable.err != nil {
-			c.report.warn(untranslatable.err.Error() + "; the labels are left to swarm-cronjob")
+			c.report.warn(untranslatable.err.Error() + "; the swarm-cronjob labels are not converted to a schedule")
 		}
 		if spec.Schedule == nil {
 			if d.Labels[servicelabel.TimeZone] != "" || d.Labels[servicelabel.Overlap] != "" {
-				f.fail("%s: is missing; the other labels say more about it", at(servicelabel.Schedule))
+				f.fail("%s: this label is required when a time zone or overlap label is set", at(servicelabel.Schedule))
 			}
 			return
 		}
@@ -57,13 +57,13 @@ func (c *converter) cronjob(f *firstError, at func(string) string, labels types.
 		return nil, 0
 	}
 	if r := spec.GetReplicated(); !kinds.IsJob(spec) && (r == nil || r.Replicas > 0) {
-		f.fail("%s: only jobs and services without replicas get a schedule", at(cronjobSchedule))
+		f.fail("%s: only jobs and services with 0 replicas can have a schedule", at(cronjobSchedule))
 	}
 	cron, replicas := labels[cronjobSchedule], uint64(1)
 	const withSeconds = 6
 	if fields := strings.Fields(cron); len(fields) == withSeconds && !strings.Contains(fields[0], "=") {
 		if fields[0] != "0" {
-			f.fail("%s: %q has seconds; a job can run once a minute at most", at(cronjobSchedule), cron)
+			f.fail("%s: the seconds field of %q must be 0; a job can run at most once a minute", at(cronjobSchedule), cron)
 		}
 		cron = strings.Join(fields[1:], " ")
 	}

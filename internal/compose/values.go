@@ -83,7 +83,7 @@ func (f *firstError) nanoCPUs(path string, raw any) int64 {
 	}
 	nano := math.Round(n * 1e9)
 	if math.Abs(n*1e9-nano) > 0.01 {
-		f.fail("%s: %v has more than 9 decimals", path, raw)
+		f.fail("%s: %v has more than 9 decimal places", path, raw)
 	}
 	return int64(nano)
 }

@@ -16,7 +16,7 @@ func ParseNodeLoss(text string) (*api.NodeLoss, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 {
-		return nil, fmt.Errorf("%q is neither a time, such as 30s, nor \"never\"", text)
+		return nil, fmt.Errorf("%q is neither a duration, such as 30s, nor \"never\"", text)
 	}
 	return &api.NodeLoss{Delay: types.DurationProto(d)}, nil
 }

@@ -20,7 +20,7 @@ func (k *Kind) ParseSelector(text string) (selector.Selector, error) {
 	}
 	err = s.Check(func(field string) bool { return k.Field(strings.TrimPrefix(field, ".")) != nil })
 	if e, ok := errors.AsType[*errkind.Error](err); ok {
-		e.Hint = fmt.Sprintf("%ss have %s; a key without a dot is a label", k.Noun, k.fieldNames())
+		e.Hint = fmt.Sprintf("the fields of %ss are %s; a key without a dot is a label", k.Noun, k.fieldNames())
 	}
 	if k.Number == holdfast.Kind_KIND_RESOURCE { // a kind is the name of an extension, and names ignore case
 		s = s.Lower("." + FieldResourceKind)

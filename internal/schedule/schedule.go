@@ -54,7 +54,7 @@ func Parse(text string, zone *time.Location) (*Schedule, error) {
 	}
 	named, fields := splitZone(text)
 	if strings.Contains(fields, "=") { // the parser would take a time zone from it
-		return bad(errors.New("it has a =, which belongs only in CRON_TZ=ZONE at its beginning"))
+		return bad(errors.New("\"=\" is allowed only in a leading CRON_TZ=ZONE"))
 	}
 	if named != "" {
 		own, err := Zone(named)
@@ -62,13 +62,13 @@ func Parse(text string, zone *time.Location) (*Schedule, error) {
 			return bad(err)
 		}
 		if zone != time.UTC && zone.String() != own.String() {
-			return bad(fmt.Errorf("it names another time zone than %s", zone))
+			return bad(fmt.Errorf("its time zone conflicts with the configured time zone %s", zone))
 		}
 		zone = own
 	}
 	parsed, err := cron.ParseStandard(withoutWeekday7(fields))
 	if err != nil {
-		return bad(err)
+		return bad(plainly(err))
 	}
 	s := &Schedule{cron: parsed, zone: zone, hourly: true}
 	switch c := parsed.(type) {
@@ -80,13 +80,25 @@ func Parse(text string, zone *time.Location) (*Schedule, error) {
 		s.hourly = c.Hour&all == all
 	case cron.ConstantDelaySchedule:
 		if c.Delay < time.Minute {
-			return bad(errors.New("a minute is the shortest time between two runs"))
+			return bad(errors.New("the interval must be at least one minute"))
 		}
 	}
 	if leap := time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC); s.Next(leap).IsZero() {
 		return bad(errors.New("no month has such a day"))
 	}
 	return s, nil
+}
+
+// plainly rewords the errors of the cron parser that quote Go's own parsers.
+func plainly(err error) error {
+	if number, ok := strings.CutPrefix(err.Error(), "failed to parse int from "); ok {
+		number, _, _ = strings.Cut(number, ": ")
+		return fmt.Errorf("%q is not a valid value for its field", number)
+	}
+	if strings.HasPrefix(err.Error(), "failed to parse duration ") {
+		return errors.New("@every must be followed by a duration with a unit")
+	}
+	return err
 }
 
 // Next returns the first time after another one at which the job is due.

@@ -84,7 +84,7 @@ func (s Selector) Check(known func(field string) bool) error {
 			continue
 		}
 		return errkind.Field(path, "column %d: no such field: %s", r.column, shown(r.key)).
-			WithHint("every kind has %s, %s, %s and %s; a key without a dot is a label",
+			WithHint("all kinds have the fields %s, %s, %s and %s; a key without a dot is a label",
 				FieldID, FieldName, FieldVersion, FieldGeneration)
 	}
 	return nil

@@ -75,7 +75,7 @@ func (o setting) text(s *api.ServiceSpec) (text string, given bool) {
 // read returns a shallow copy of a spec with the value of a label.
 func (o setting) read(s *api.ServiceSpec, text string) (*api.ServiceSpec, error) {
 	if text == "" {
-		return nil, fmt.Errorf("is empty; give it a value as for --%s, or remove it", o.flag)
+		return nil, fmt.Errorf("is empty; set it to a value that --%s accepts, or remove the label", o.flag)
 	}
 	next := *s
 	return &next, o.set(&next, text)

@@ -31,7 +31,7 @@ func Ignored(spec *api.ServiceSpec) (all []Finding) {
 		case err != nil:
 			all = append(all, Finding{o.label, err.Error()})
 		case !o.inEffect(spec):
-			all = append(all, Finding{o.label, "it applies from the next change of the service, if the cluster's format allows it"})
+			all = append(all, Finding{o.label, "it takes effect at the next update of the service, if the cluster format supports it"})
 		}
 	}
 	return all
@@ -39,12 +39,12 @@ func Ignored(spec *api.ServiceSpec) (all []Finding) {
 
 // Misplaced returns the labels that look like ours, among those of a container or of another object than a service.
 func Misplaced(labels map[string]string) (all []Finding) {
-	const where = "it works only as a label of a service: use deploy.labels, or --label"
+	const where = "it works only as a service label: use deploy.labels or --label"
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
 		if slices.Contains(known(), label) {
 			all = append(all, Finding{label, where})
 		} else if why := misspelt(label); why != "" {
-			all = append(all, Finding{label, "only the labels of a service are read, and " + why})
+			all = append(all, Finding{label, "only service labels are read, and " + why})
 		}
 	}
 	return all
@@ -54,7 +54,7 @@ func Misplaced(labels map[string]string) (all []Finding) {
 func Overridden(old, spec *api.ServiceSpec) (all []Finding) {
 	for _, o := range settings() {
 		if was := o.get(old); was != "" && was != o.get(spec) && o.inEffect(spec) && !o.inEffect(old) {
-			all = append(all, Finding{o.label, fmt.Sprintf("replaces --%s %s", o.flag, was)})
+			all = append(all, Finding{o.label, fmt.Sprintf("overrides the previous setting --%s %s", o.flag, was)})
 		}
 	}
 	return all

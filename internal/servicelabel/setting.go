@@ -209,7 +209,7 @@ func setDuration(field **types.Duration, text string) error {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 {
-		return fmt.Errorf("%q is not a time, such as 10m", text)
+		return fmt.Errorf("%q is not a duration such as 10m", text)
 	}
 	*field = types.DurationProto(d)
 	return nil

@@ -24,11 +24,14 @@ func senseless(s *api.ServiceSpec) (all []string) {
 		text    string
 	}{
 		{kinds.IsJob(s) && s.Rollback != nil, "the rollback config has no effect: a job has no tasks to replace"},
-		{s.Rollback.GetFailureAction() == api.UpdateConfig_ROLLBACK, "a rollback is not rolled back: if it fails, it pauses"},
-		{ratio < 0 || ratio > 1, "the max failure ratio of the rollback config is not from 0 to 1"},
-		{slices.ContainsFunc(reserved, isNamed), "no task will start: a generic resource is reserved by its name; reserve a number"},
+		{
+			s.Rollback.GetFailureAction() == api.UpdateConfig_ROLLBACK,
+			"the failure action rollback has no effect in the rollback config: a failed rollback pauses",
+		},
+		{ratio < 0 || ratio > 1, "the max failure ratio of the rollback config is not between 0 and 1"},
+		{slices.ContainsFunc(reserved, isNamed), "no task will start: generic resources must be reserved by count, not by name"},
 		{slices.ContainsFunc(s.Task.Placement.GetPreferences(), isBlank), "an empty placement preference has no effect"},
-		{listed > len(kinds.NetworksOf(s)), "a network is listed twice: the first entry counts"},
+		{listed > len(kinds.NetworksOf(s)), "a network is listed twice: only the first entry is used"},
 	} {
 		if w.applies {
 			all = append(all, w.text)

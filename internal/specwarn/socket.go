@@ -42,7 +42,8 @@ func Socket(spec *api.ServiceSpec, nodes iter.Seq2[*api.Node, error]) []string {
 		return nil
 	}
 	slices.Sort(names)
-	return []string{fmt.Sprintf("it mounts docker.sock, which is a worker's and has no swarm API on %s; to change that: ctl node promote %s",
+	return []string{fmt.Sprintf("the service mounts docker.sock, but may run on workers, where that socket does not serve "+
+		"the swarm API (%s); to make a worker a manager engine, run: ctl node promote %s",
 		strings.Join(names, ", "), names[0])}
 }
 

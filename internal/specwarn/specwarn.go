@@ -35,15 +35,15 @@ func Fields(s *api.ServiceSpec) (all []string) {
 	global := s.GetGlobal() != nil || s.GetGlobalJob() != nil
 	startFirst := s.Update.GetOrder() == api.UpdateConfig_START_FIRST || s.Rollback.GetOrder() == api.UpdateConfig_START_FIRST
 	warn(s.NodeLoss.GetWait() && startFirst,
-		"replace-after never wins over the order start-first: each old task stops before its successor starts")
-	warn(s.Rebalance && s.GetReplicated() == nil, "rebalance has no effect: only the tasks of replicated services move")
-	warn(s.Rebalance && s.Sticky, "sticky wins over rebalance: no task moves")
-	warn(s.Sticky && global, "sticky has no effect: global tasks never change their node")
-	warn(s.NodeLoss.GetDelay() != nil && s.GetGlobal() != nil, "replace-after has no effect: global tasks never change their node")
+		"replace-after=never overrides the order start-first: each old task stops before its successor starts")
+	warn(s.Rebalance && s.GetReplicated() == nil, "rebalance has no effect: only replicated services are rebalanced")
+	warn(s.Rebalance && s.Sticky, "sticky overrides rebalance: no tasks will be moved")
+	warn(s.Sticky && global, "sticky has no effect: global tasks never move to another node")
+	warn(s.NodeLoss.GetDelay() != nil && s.GetGlobal() != nil, "replace-after has no effect: global tasks never move to another node")
 	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetType() == api.Mount_CLUSTER }),
 		"no task will start: cluster volumes cannot be mounted yet")
 	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetBindOptions().GetCreatemountpoint() }),
 		"create_host_path has no effect: engines do not create the source of a service's bind mount, so create it on each node")
-	warn(len(s.Task.ResourceReferences) > 0, "resource_references have no effect: engines get only the secrets and configs of the container")
+	warn(len(s.Task.ResourceReferences) > 0, "resource_references have no effect: engines receive only the secrets and configs of the container")
 	return append(all, senseless(s)...)
 }

@@ -28,7 +28,7 @@ func IncomingFormat(ctx context.Context) (uint32, error) {
 	}
 	format, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, errkind.Field(Format, "%q is not the number of a cluster format", text)
+		return 0, errkind.Field(Format, "%q is not a cluster format number", text)
 	}
 	return uint32(format), nil
 }

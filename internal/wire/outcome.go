@@ -14,8 +14,8 @@ const leader = "leader"
 // connection was lost before the answer. Clients count these errors, because the request itself
 // may have crashed the leader.
 func BrokeOff(addr string, cause error) *errkind.Error {
-	return errkind.New(errkind.UnknownOutcome, "the connection was lost while it handled the call: %v", cause).On(leader, addr).
-		WithHint("try again with the same request ID to get the first outcome")
+	return errkind.New(errkind.UnknownOutcome, "the connection was lost while the leader was handling the call: %v", cause).On(leader, addr).
+		WithHint("try again with the same request ID to get the result of the first attempt")
 }
 
 // IsBrokeOff reports whether err was returned by BrokeOff, here or at the other end of a gRPC call.
@@ -30,8 +30,9 @@ func IsBrokeOff(err error) bool {
 func ForgottenID(seen, floor, now uint64) *errkind.Error {
 	return &errkind.Error{
 		Kind: errkind.UnknownOutcome, Field: RequestID, Seen: seen, Now: now,
-		Msg:  fmt.Sprintf("unknown outcome: the request ID was made at revision %d, and requests before revision %d are forgotten", seen, floor),
-		Hint: "if the request was sent before, check whether it was done; if not, send it with a new ID",
+		Msg: fmt.Sprintf("unknown outcome: the request ID was created at revision %d, "+
+			"and the cluster no longer keeps the results of requests before revision %d", seen, floor),
+		Hint: "if the request was sent before, check whether it took effect; if not, send it with a new ID",
 	}
 }
 

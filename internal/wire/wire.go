@@ -98,10 +98,10 @@ func ParseFreshness(s string) (Freshness, error) {
 	case "at":
 		f.Mode = At
 	default:
-		return f, errkind.Field(Read, "%q is none of linearizable, local, min=REV, at=REV", s)
+		return f, errkind.Field(Read, "%q is not one of linearizable, local, min=REV, at=REV", s)
 	}
 	if hasNumber != (f.Mode == Min || f.Mode == At) {
-		return f, errkind.Field(Read, "%q is none of linearizable, local, min=REV, at=REV", s)
+		return f, errkind.Field(Read, "%q is not one of linearizable, local, min=REV, at=REV", s)
 	}
 	if hasNumber {
 		n, err := strconv.ParseUint(number, 10, 64)
@@ -197,7 +197,7 @@ func ParseRequestID(id string) (seen uint64, err error) {
 	}
 	for _, r := range random {
 		if r < '!' || r > '~' {
-			return 0, errkind.Field(RequestID, "holds a character that is not printable ASCII")
+			return 0, errkind.Field(RequestID, "contains a character that is not printable ASCII")
 		}
 	}
 	if seen, err = strconv.ParseUint(number, 10, 64); err != nil {

@@ -1,0 +1,148 @@
+package compose
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	"go.yaml.in/yaml/v4"
+)
+
+const (
+	// goType matches the name of a Go type that a YAML value can have.
+	goType = `(time\.Time|<?nil>?|bool|string|u?int\d*|float\d+|slice|\[\]interface \{\}|map\[[\w {}]+\]interface \{\})`
+
+	wrongType    = "the value has the wrong type: "
+	unquotedDate = "a date; put it in quotes to use it as a string"
+)
+
+// rewording replaces a part of a message. In the replacement, a Go type between « and » is replaced by its name in YAML.
+type rewording struct {
+	pattern     *regexp.Regexp
+	replacement string
+}
+
+func reword(pattern, replacement string) rewording {
+	return rewording{regexp.MustCompile(pattern), replacement}
+}
+
+var (
+	markedType = regexp.MustCompile(`«[^»]*»`)
+
+	// rewordings are applied in this order.
+	rewordings = []rewording{
+		reword(`\.\[(\d+)\]`, "[$1]"),
+		reword(`\.\[\]`, ""),
+
+		// wrong types
+		reword(`^interface conversion: .* is `+goType+`, not .*`, "a value has the wrong type: «$1»"),
+		reword(`^interface conversion: .*`, "a value has the wrong type"),
+		reword(`expected type '[^']+', got unconvertible type '`+goType+`'.*`, wrongType+"«$1»"),
+		reword(`: (?:invalid|unexpected|unexpected value) type `+goType+`(?: for [\w. ]+)?$`, ": "+wrongType+"«$1»"),
+		reword(`extra_hosts: `+wrongType+`«map.*`, "extra_hosts: each address must be a string"),
+		reword(`unsupported expose value .*`, "must be a string or a mapping"),
+		reword("^`include` must be a list, got .*", "include must be a list"),
+		reword(`^'(\[\d+\])' expected a map or struct, got .*`, "include$1 must be a string or a mapping"),
+		reword(`^cannot override (\S+)$`, "$1: cannot merge values of different types; check its type in each definition"),
+		reword(`^(non-string key .*?): time\.Date\(.*`, "$1: "+unquotedDate),
+		reword(`json: unsupported value: (?:[+-]Inf|NaN)`, "the numbers .inf and .nan are not allowed; put them in quotes"),
+
+		// the schema, which names only one of the allowed types
+		reword(`\.(command|entrypoint) must be a null$`, ".$1 must be a string or a list"),
+		reword(`must be a array`, "must be a list"),
+		reword(`must be a integer`, "must be an integer"),
+
+		// strings that cannot be parsed
+		reword(`^error while interpolating (\S+): failed to cast to expected type: `, "$1: "),
+		reword(`strconv\.\w+: parsing (".*"): value out of range`, "$1 is out of range"),
+		reword(`\.mode: strconv\.\w+: parsing (".*"): invalid syntax`, ".mode: $1 is not a file mode such as 0444"),
+		reword(`strconv\.ParseFloat: parsing (".*"): invalid syntax`, "$1 is not a number"),
+		reword(`strconv\.\w+: parsing (".*"): invalid syntax`, "$1 is not an integer"),
+		reword(`cannot parse value as 'uint\d*': \S+ overflows uint`, "must not be negative"),
+		reword(`cannot parse value as '\w+': `, ""),
+		reword(`time: (?:invalid|missing unit in|unknown unit ".*" in) duration (".*")`, "$1 is not a duration such as 30s or 1m30s"),
+		reword(`invalid size: '(.*)'`, `"$1" is not a size such as 512m or 1g`),
+
+		// YAML syntax; the line after "construct errors" is that of the document
+		reword(`yaml: construct errors:$`, "invalid YAML:"),
+		reword(`^line \d+: (?:yaml: |(line \d+: ))`, "$1"),
+		reword(`^(failed to parse .*?): yaml: `, "$1: invalid YAML: "),
+		reword(`found character that cannot start any token$`,
+			"$0 (indent with spaces, not tabs; quote values that begin with @ or %)"),
+	}
+)
+
+// plainly rewords one line of an error of compose-go, so that it speaks of YAML and not of Go's types and functions.
+func plainly(line string) string {
+	for _, r := range rewordings {
+		line = r.pattern.ReplaceAllString(line, r.replacement)
+	}
+	return markedType.ReplaceAllStringFunc(line, yamlType)
+}
+
+// yamlType returns the name in YAML of a Go type between « and ». It returns other text unchanged.
+func yamlType(marked string) string {
+	switch name := strings.Trim(marked, "«<>»"); {
+	case name == "time.Time":
+		return unquotedDate
+	case name == "nil":
+		return "null"
+	case name == "bool":
+		return "a boolean"
+	case name == "string":
+		return "a string"
+	case name == "slice", name == "[]interface {}":
+		return "a list"
+	case strings.HasPrefix(name, "map["):
+		return "a mapping"
+	case strings.HasPrefix(name, "int"), strings.HasPrefix(name, "uint"), strings.HasPrefix(name, "float"):
+		return "a number"
+	}
+	return marked
+}
+
+// findDate returns an error with the position of the first unquoted date that compose-go cannot convert, or nil if there is none.
+func findDate(files []types.ConfigFile) error {
+	for _, f := range files {
+		var document yaml.Node
+		if yaml.Unmarshal(f.Content, &document) != nil || len(document.Content) == 0 {
+			continue
+		}
+		if path, date := dateBelow(document.Content[0], "", map[*yaml.Node]bool{}); date != nil {
+			return fmt.Errorf("%s: line %d: %s: %s", f.Filename, date.Line, path, wrongType+unquotedDate)
+		}
+	}
+	return nil
+}
+
+// dateBelow searches the node at path. It skips extensions, and the mappings whose values compose-go converts to strings.
+func dateBelow(n *yaml.Node, path string, seen map[*yaml.Node]bool) (string, *yaml.Node) {
+	if n.Alias != nil {
+		n = n.Alias
+	}
+	if seen[n] {
+		return "", nil
+	}
+	seen[n] = true
+	if n.ShortTag() == "!!timestamp" {
+		return strings.TrimPrefix(path, "."), n
+	}
+	for i, child := range n.Content {
+		at := fmt.Sprintf("%s[%d]", path, i)
+		if n.Kind == yaml.MappingNode {
+			key := n.Content[i-i%2].Value
+			if i%2 == 0 || isExtension(key) || slices.Contains([]string{"environment", "labels", "sysctls"}, key) {
+				continue
+			}
+			if at = path; key != "<<" {
+				at += "." + key
+			}
+		}
+		if at, date := dateBelow(child, at, seen); date != nil {
+			return at, date
+		}
+	}
+	return "", nil
+}
