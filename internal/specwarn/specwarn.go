@@ -44,6 +44,7 @@ func Fields(s *api.ServiceSpec) (all []string) {
 		"no task will start: cluster volumes cannot be mounted yet")
 	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetBindOptions().GetCreatemountpoint() }),
 		"create_host_path has no effect: engines do not create the source of a service's bind mount, so create it on each node")
-	warn(len(s.Task.ResourceReferences) > 0, "resource_references have no effect: engines receive only the secrets and configs of the container")
+	warn(len(s.Task.ResourceReferences) > 0,
+		"resource_references have no effect: engines receive only the secrets and configs of the container")
 	return append(all, senseless(s)...)
 }

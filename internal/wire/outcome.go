@@ -14,8 +14,8 @@ const leader = "leader"
 // connection was lost before the answer. Clients count these errors, because the request itself
 // may have crashed the leader.
 func BrokeOff(addr string, cause error) *errkind.Error {
-	return errkind.New(errkind.UnknownOutcome, "the connection was lost while the leader was handling the call: %v", cause).On(leader, addr).
-		WithHint("try again with the same request ID to get the result of the first attempt")
+	return errkind.New(errkind.UnknownOutcome, "the connection was lost while the leader was handling the call: %v", cause).
+		On(leader, addr).WithHint("try again with the same request ID to get the result of the first attempt")
 }
 
 // IsBrokeOff reports whether err was returned by BrokeOff, here or at the other end of a gRPC call.
