@@ -70,7 +70,7 @@ func (b Bundle) Issuer() (subject, publicKey []byte, err error) {
 			return c.RawSubject, c.RawSubjectPublicKeyInfo, nil
 		}
 	}
-	return nil, nil, errors.New("the certificate is not signed by a trusted root")
+	return nil, nil, errors.New("the certificate is not signed by a trusted root CA")
 }
 
 // HasKeyOf reports whether a request is signed with the certificate's own key.
@@ -112,7 +112,7 @@ func ParseBundle(data []byte) (Bundle, error) {
 		}
 	}
 	if len(bytes.TrimSpace(data)) > 0 {
-		return Bundle{}, errors.New("the file has more than PEM")
+		return Bundle{}, errors.New("the file contains data that is not PEM")
 	}
 	return b, nil
 }

@@ -32,7 +32,7 @@ type Identity struct {
 func IdentityOf(c *x509.Certificate) (Identity, error) {
 	s := c.Subject
 	if s.CommonName == "" || len(s.OrganizationalUnit) != 1 || len(s.Organization) != 1 {
-		return Identity{}, errkind.New(errkind.NotAllowed, "the certificate does not name one owner, one role and one cluster")
+		return Identity{}, errkind.New(errkind.NotAllowed, "the certificate does not name exactly one owner, one role and one cluster")
 	}
 	i := Identity{Name: s.CommonName, Role: Role(s.OrganizationalUnit[0]), Cluster: s.Organization[0]}
 	switch i.Role {

@@ -44,7 +44,7 @@ func NewKeychain(clock func() time.Time) *Keychain {
 func (k *Keychain) Replace(b Bundle) error {
 	certificates, err := parse(b.Roots)
 	if err != nil {
-		return fmt.Errorf("trusted roots: %w", err)
+		return fmt.Errorf("trusted root CA certificates: %w", err)
 	}
 	h := &held{roots: x509.NewCertPool()}
 	for _, c := range certificates {
@@ -189,7 +189,7 @@ func (c tlsCredentials) Clone() credentials.TransportCredentials { return c }
 
 // OverrideServerName implements credentials.TransportCredentials.
 func (tlsCredentials) OverrideServerName(string) error {
-	return errors.New("the server's name is that of its role")
+	return errors.New("the server name cannot be overridden: it is always the server's role")
 }
 
 // PeerOf returns who is at the other end of a call's connection: nobody, if the peer has no certificate. A connection

@@ -49,7 +49,7 @@ func CheckDescent(root, lineage, trusted []byte) error {
 	}
 	isRoot := func(c *x509.Certificate) bool { return c != nil && sameKey(c, roots[0]) }
 	if len(roots) > 1 || !isRoot(reached) && !slices.ContainsFunc(anchors, isRoot) {
-		return errors.New("the root does not descend from a trusted one")
+		return errors.New("the root CA is not a successor of a trusted root CA")
 	}
 	return nil
 }

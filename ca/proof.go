@@ -52,7 +52,7 @@ func serialOf(c *x509.Certificate) string {
 func KeyID(root []byte) (string, error) {
 	all, err := parse(root)
 	if err != nil {
-		return "", fmt.Errorf("the root: %w", err)
+		return "", fmt.Errorf("root CA: %w", err)
 	}
 	return keyID(all[0]), nil
 }

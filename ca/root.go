@@ -42,7 +42,7 @@ type Root struct {
 func NewRoot(now time.Time) (*Root, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("key of the root: %w", err)
+		return nil, fmt.Errorf("generate the root CA key: %w", err)
 	}
 	template, err := template(Period{now.Add(-backdate), now.Add(rootLife)})
 	if err != nil {
@@ -53,7 +53,7 @@ func NewRoot(now time.Time) (*Root, error) {
 	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("certificate of the root: %w", err)
+		return nil, fmt.Errorf("create the root CA certificate: %w", err)
 	}
 	encoded, err := encodeKey(key)
 	if err != nil {
@@ -81,7 +81,7 @@ func (r *Root) CrossSign(next *Root) error {
 	child.AuthorityKeyId = nil // x509 takes it from the parent
 	der, err := x509.CreateCertificate(rand.Reader, child, parent, child.PublicKey, key)
 	if err != nil {
-		return fmt.Errorf("sign the next root: %w", err)
+		return fmt.Errorf("sign the next root CA certificate: %w", err)
 	}
 	next.Cross = append(encode(pemCertificate, der), r.Cross...)
 	return nil
@@ -130,7 +130,7 @@ func (r *Root) Issue(request []byte, owner Identity, valid Period) ([]byte, erro
 func parseRequest(data []byte) (*x509.CertificateRequest, error) {
 	block, _ := pem.Decode(data)
 	if block == nil {
-		return nil, errkind.Field("csr", "is not a certificate request in PEM")
+		return nil, errkind.Field("csr", "is not a PEM-encoded certificate request")
 	}
 	r, err := x509.ParseCertificateRequest(block.Bytes)
 	if err == nil {
@@ -150,11 +150,11 @@ func (r *Root) signer() (*x509.Certificate, crypto.Signer, error) {
 	}
 	signer, err := parseKey(r.Key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("the root: %w", err)
+		return nil, nil, fmt.Errorf("root CA: %w", err)
 	}
 	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(certificates[0].PublicKey) {
-		return nil, nil, errors.New("the root's key does not belong to its certificate")
+		return nil, nil, errors.New("the root CA key does not match the root CA certificate")
 	}
 	return certificates[0], signer, nil
 }
@@ -164,7 +164,7 @@ func (r *Root) signer() (*x509.Certificate, crypto.Signer, error) {
 func NewRequest() (key, request []byte, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("key of a certificate: %w", err)
+		return nil, nil, fmt.Errorf("generate a private key: %w", err)
 	}
 	if key, err = encodeKey(private); err != nil {
 		return nil, nil, err
@@ -189,7 +189,7 @@ func Request(key []byte) ([]byte, error) {
 func parseKey(data []byte) (crypto.Signer, error) {
 	block, _ := pem.Decode(data)
 	if block == nil {
-		return nil, errors.New("there is no private key in PEM")
+		return nil, errors.New("no PEM-encoded private key found")
 	}
 	var key any
 	var err error
@@ -246,7 +246,7 @@ func parse(data []byte) ([]*x509.Certificate, error) {
 			break
 		}
 		if block.Type != pemCertificate {
-			return nil, fmt.Errorf("a certificate was expected, and this is a %s", block.Type)
+			return nil, fmt.Errorf("expected a certificate, but found a PEM block of type %s", block.Type)
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -255,7 +255,7 @@ func parse(data []byte) ([]*x509.Certificate, error) {
 		all = append(all, c)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("there is no certificate in PEM")
+		return nil, errors.New("no PEM-encoded certificate found")
 	}
 	return all, nil
 }

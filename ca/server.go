@@ -33,7 +33,7 @@ func (r *Root) Serving(now time.Time, hosts ...string) (*tls.Config, error) {
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("key of a certificate: %w", err)
+		return nil, fmt.Errorf("generate a private key: %w", err)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, leaf, root, key.Public(), rootKey)
 	if err != nil {

@@ -48,11 +48,11 @@ func base36(b []byte, length int) string {
 func CheckRoot(token string, root []byte) error {
 	rest, ok := strings.CutPrefix(token, tokenPrefix)
 	if !ok || len(rest) != digestLength+1+secretLength || rest[digestLength] != '-' {
-		return errkind.Field("token", "is not a join token: %sDIGEST-SECRET", tokenPrefix).
+		return errkind.Field("token", "is not a join token: expected the form %sDIGEST-SECRET", tokenPrefix).
 			WithHint("ctl cluster token prints the tokens of a cluster")
 	}
 	if rest[:digestLength] != digest(root) {
-		return errkind.Field("token", "is for another cluster, or was replaced since").
+		return errkind.Field("token", "is for another cluster, or has been rotated").
 			WithHint("ctl cluster token prints the current tokens")
 	}
 	return nil

@@ -23,8 +23,8 @@ func ParseUnlockKey(text string) ([]byte, error) {
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), unlockPrefix)
 	key, err := base64.RawStdEncoding.DecodeString(encoded)
 	if !ok || err != nil || len(key) != UnlockKeySize {
-		return nil, errkind.Field("key", "is not an unlock key, which looks like %s…", unlockPrefix).
-			WithHint("print it on a manager that runs: ctl cluster unlock-key")
+		return nil, errkind.Field("key", "is not an unlock key: expected the form %s…", unlockPrefix).
+			WithHint("print the key on a running manager: ctl cluster unlock-key")
 	}
 	return key, nil
 }

@@ -78,7 +78,8 @@ func warnOfRefusals(logger *slog.Logger) func(net.Addr, error) {
 	few := &rate.Sometimes{First: 3, Interval: time.Minute}
 	return func(peer net.Addr, reason error) {
 		few.Do(func() {
-			logger.Warn("refused a peer's certificate; if it should be valid, compare the clocks", "peer", peer, "err", reason)
+			logger.Warn("refused a peer's certificate; if the certificate should be valid, check that the clocks of both machines agree",
+				"peer", peer, "err", reason)
 		})
 	}
 }
@@ -169,16 +170,17 @@ func (m *Manager) openLog(ctx context.Context, self *peers.Self) error {
 	case err != nil:
 		return err
 	case !hasLog && !joins:
-		return errkind.Field("--state-dir", "%s holds no manager's state", path).
+		return errkind.Field("--state-dir", "%s contains no manager state", path).
 			WithHint("if this manager has run before, check that its disk is mounted. "+
 				"Create a new cluster with: managerd init --state-dir %s, or join one with managerd join, "+
 				"or with --join-addr and --join-token", shell.Quote(path))
 	case !hasLog && m.cfg.Token == "":
 		return errkind.Field("--join-token", "is required to join a cluster").WithHint("get it on a manager with: ctl cluster token manager -q")
 	case other:
-		return errkind.Field("--join-token", "is of another cluster than the state folder %s, which belongs to cluster %s",
+		return errkind.Field("--join-token", "is for a different cluster: the state directory %s belongs to cluster %s",
 			path, m.dir.ClusterID()).
-			WithHint("to continue in that cluster, start without --join-addr and --join-token; to join another one, use another state folder")
+			WithHint("to stay in that cluster, start without --join-addr and --join-token; to join a different cluster, " +
+				"use another state directory")
 	}
 	if self.NodeID, err = m.dir.NodeID(); err != nil || !hasLog {
 		return err

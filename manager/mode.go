@@ -74,10 +74,10 @@ func (m *mode) run(ctx context.Context) error {
 	case m.member.Node.WaitFor(ctx, m.member.Loaded) != nil:
 		return nil
 	case !m.fits() && m.follows:
-		return errkind.Field("--state-dir", "%s is of a cluster that does not follow a swarm", m.stateDir).WithHint("use another folder")
+		return errkind.Field("--state-dir", "%s is not a follower's state directory", m.stateDir).WithHint("use another state directory")
 	case !m.fits():
-		return errkind.Field("--state-dir", "%s is of a cluster that follows a Docker swarm", m.stateDir).
-			WithHint("start it with: managerd follow --state-dir %s", shell.Quote(m.stateDir))
+		return errkind.Field("--state-dir", "%s is the state directory of a follower of a Docker swarm", m.stateDir).
+			WithHint("start the follower with: managerd follow --state-dir %s", shell.Quote(m.stateDir))
 	case m.follows:
 		return m.follower(ctx)
 	}
@@ -92,7 +92,7 @@ func (s *services) lead(ctx context.Context) error {
 		if err != nil || s.member.Node.WaitFor(ctx, func() bool { return !store.HandedBack(s.member.Cluster()) }) != nil || ctx.Err() != nil {
 			return err
 		}
-		s.member.Logger.Warn("the hand-back was aborted; this manager takes writes again")
+		s.member.Logger.Warn("the hand-back was aborted; this manager accepts writes again")
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (s *services) leadUntilHandBack(ctx context.Context) error {
 	leading, stop := context.WithCancel(ctx)
 	group.Go(func() error { return s.member.Lead(leading, s.leaderTasks) })
 	if s.member.Node.WaitFor(ctx, func() bool { return store.HandedBack(s.member.Cluster()) }) == nil {
-		s.member.Logger.Warn("the cluster is handed back to Docker; this manager only serves its history")
+		s.member.Logger.Warn("the cluster was handed back to Docker; this manager now serves only the cluster's history")
 	}
 	stop()
 	return group.Wait()
@@ -123,7 +123,7 @@ func (s *services) confirmLead(ctx context.Context) error {
 	if err := s.member.Node.ReadIndex(ctx); err != nil || s.calls.Leads() {
 		return err
 	}
-	return errkind.New(errkind.NoLeader, "this manager does not lead")
+	return errkind.New(errkind.NoLeader, "this manager is not the leader")
 }
 
 // leaderTasks returns the tasks for one term.

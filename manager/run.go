@@ -194,7 +194,8 @@ func (m *Manager) noteRotations(ctx context.Context) error {
 	rotatedAt := func() time.Time { return store.Time(m.member.Cluster().GetRootCA().RotatedAt) }
 	for m.member.Node.WaitFor(ctx, func() bool { return rotatedAt().After(seen) }) == nil {
 		if seen = rotatedAt(); seen.After(began) {
-			m.cfg.Logger.Warn("the certificate authority was replaced: engines do not trust earlier backups, so make a new one")
+			m.cfg.Logger.Warn("the root CA was rotated: engines will not trust a cluster restored from an earlier backup, " +
+				"so save a new backup")
 		}
 		if m.cfg.Backups != nil {
 			m.cfg.Backups.Outdate(seen)

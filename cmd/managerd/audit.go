@@ -29,7 +29,7 @@ func openAuditLog(path string, stderr io.Writer) (io.Writer, error) {
 	}
 	a := &auditFile{path: path}
 	if err := a.reopen(); err != nil {
-		return nil, errkind.Field("--audit-log", "%v", err)
+		return nil, errkind.Field("--audit-log", "cannot open the audit log: %v", err)
 	}
 	return a, nil
 }

@@ -16,12 +16,13 @@ func (p *program) confirm(question string, yes bool) error {
 		return nil
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) { //nolint:gosec // a file descriptor
-		return errkind.New(errkind.Refused, "nobody can be asked: %s", question).WithHint("to go on without a question, add --yes")
+		return errkind.New(errkind.Refused, "cannot ask for confirmation without a terminal: %s", question).
+			WithHint("add --yes to skip the confirmation")
 	}
 	p.printf("%s [y/N] ", question)
 	answer, err := bufio.NewReader(os.Stdin).ReadString('\n')
 	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || answer != "y" && answer != "yes" {
-		return errkind.New(errkind.Refused, "the answer was not yes, so nothing was done")
+		return errkind.New(errkind.Refused, "not confirmed, so nothing was done")
 	}
 	return nil
 }

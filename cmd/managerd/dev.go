@@ -33,7 +33,7 @@ flags, and ctl finds it automatically. It listens on loopback only, and keeps it
 			own := stateDir == ""
 			if own {
 				if stateDir = devdir.Folder(os.Getenv); stateDir == "" {
-					return errkind.Field("--state-dir", "is needed: neither HOME nor XDG_STATE_HOME is set")
+					return errkind.Field("--state-dir", "is required, because neither HOME nor XDG_STATE_HOME is set")
 				}
 			}
 			return p.dev(cmd, stateDir, own)
@@ -74,7 +74,8 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 	}
 	cfg.Ready = func(r manager.Ready) {
 		if err := os.WriteFile(address, []byte(r.Remote), 0o600); err != nil {
-			cfg.Logger.Warn("engines that have joined will not find this manager after a restart", "error", err)
+			cfg.Logger.Warn("could not save this manager's address, so engines that have joined will not find it after a restart",
+				"error", err)
 		}
 		export := ""
 		if !own {
@@ -84,14 +85,14 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 
 Holdfast is running with one manager on this machine. In another terminal, try:
 
-%s    ctl node join-engine       # lets the Docker Engine of this machine run the containers
+%s    ctl node join-engine       # run containers on this machine's Docker Engine
     ctl service create --name web --publish 8080:80 nginx
     ctl service ps web
     ctl service logs web
     ctl --help
     docker -H %s service ls
 
-Press Ctrl-C to stop it. Its state is kept in %s; remove that folder to start over.
+Press Ctrl-C to stop it. Its state is kept in %s; remove that directory to start over.
 `, r, export, shell.Quote(docker), stateDir)
 	}
 	ctx := cmd.Context()

@@ -51,8 +51,8 @@ become workers. The surviving nodes find the new manager only if it has an addre
 			if err := swarmdir.Write(args[1], s, swarmdir.WriteOptions{Addr: advertise}); err != nil {
 				return err
 			}
-			p.printf(`Wrote %s: %s. Start the engine that it belongs to. Then it is
-the manager of swarm %s at %s, and this adds others:
+			p.printf(`Wrote %s: %s. Now start the Docker Engine that uses this directory.
+It becomes the manager of swarm %s at %s. To add more managers, run:
 
     docker swarm join-token manager
 `, args[1], objectCounts(s), s.Clusters[0].ID, advertise)
@@ -86,7 +86,7 @@ func readBackup(path string, keys backup.Keys) (_ *api.StoreSnapshot, err error)
 	}
 	if len(s.Clusters) == 0 {
 		return nil, errkind.New(errkind.Refused, "%s is a backup of cluster %s, which does not follow a Docker swarm", path, f.Header.ClusterID).
-			WithHint("only swarms can be exported")
+			WithHint("only a follower's backup can be exported as a swarm")
 	}
 	return s, nil
 }

@@ -80,7 +80,7 @@ func (p *program) followCommand() *cobra.Command {
 		},
 	}
 	o.addSwarmFlags(cmd.Flags())
-	deprecate(cmd.Flags(), "a follower runs no containers, so it needs no gossip", "listen-gossip")
+	deprecate(cmd.Flags(), "a follower runs no containers, so it does not take part in gossip", "listen-gossip")
 	cmd.Flags().Lookup("listen-remote-api").DefValue = defaultFollowRemote
 	o.remote, o.gossip = defaultFollowRemote, noGossip
 	cmd.Flags().BoolVar(&o.leave, "leave", false, "stop following, and remove the follower's node from the swarm")
@@ -97,7 +97,8 @@ func (o *following) addSwarmFlags(f *pflag.FlagSet) {
 		"HOST:PORT on which a follower from release 0.2.0 listens until it gives up its vote")
 	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "HOST:PORT at which the swarm's managers reach a follower from release 0.2.0")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
-	deprecate(f, "name the swarm with the argument HOST:PORT, and with --token or --token-file", "join-addr", "join-token", "join-token-file")
+	deprecate(f, "pass the address of a swarm manager as the HOST:PORT argument, and the token with --token or --token-file",
+		"join-addr", "join-token", "join-token-file")
 }
 
 func exists(path string) bool {
@@ -141,9 +142,10 @@ func whereAndWho(cfg manager.Config) (addr, hostname string, err error) {
 	return addr, hostname, err
 }
 
-const enrollNote = `This gets a manager's certificate from the swarm, which then has one more node, drained and without a vote.
-If the swarm's log does not reach back to its beginning, each secret and the swarm's settings get one update that changes nothing.
-Only so does a manager hand out their data. On a manager's machine, neither is necessary: leave out the address and the token.
+const enrollNote = `This command requests a manager certificate from the swarm, which adds one drained node without a vote.
+If the swarm's log has been compacted, the command also makes one no-op update to each secret and to the swarm's settings,
+because there is no other way to read their data.
+To avoid both changes, run the command on a manager node of the swarm, without the address and the token.
 `
 
 // enroll gets a certificate from a manager of the swarm, after the user has agreed. It returns the swarm's ID.
@@ -153,11 +155,11 @@ func (p *program) enroll(ctx context.Context, o *following, addr string) (string
 		return "", err
 	}
 	if token == "" {
-		return "", errkind.Field("--token", "is required on another machine").
+		return "", errkind.Field("--token", "is required when you pass the address of a swarm manager").
 			WithHint("get it on a manager of the swarm: docker swarm join-token -q manager")
 	}
 	p.printf("%s", enrollNote)
-	if err := p.confirm("Go on?", o.yes); err != nil {
+	if err := p.confirm("Continue?", o.yes); err != nil {
 		return "", err
 	}
 	swarm, err := member.Enroll(ctx, manager.SwarmDir(o.stateDir), addr, token)
@@ -181,6 +183,7 @@ func (p *program) leaveSwarm(ctx context.Context, stateDir string) error {
 			return err
 		}
 	}
-	p.printf("Left the swarm. Its history stays in %s; to read it: managerd follow --state-dir %[1]s\n", shell.Quote(stateDir))
+	p.printf("Left the swarm. The recorded history is kept in %s. To read it, run: managerd follow --state-dir %[1]s\n",
+		shell.Quote(stateDir))
 	return nil
 }

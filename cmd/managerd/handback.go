@@ -89,7 +89,7 @@ func (p *program) abortHandBack(ctx context.Context, o manager.HandBackOptions, 
 	if err := o.Abort(ctx); err != nil {
 		return err
 	}
-	p.printf("The hand-back is aborted. Start the managers again.\n")
+	p.printf("The hand-back was aborted. Start the managers again.\n")
 	return nil
 }
 

@@ -30,7 +30,7 @@ directory may mean that a disk is not mounted.`,
 			p.started = true
 			hostname, err := os.Hostname()
 			if err != nil {
-				return err
+				return fmt.Errorf("read this machine's hostname: %w", err)
 			}
 			addr := advertise
 			if addr == "" {
@@ -70,11 +70,11 @@ func (p *program) printNext(stateDir, addr, token string) {
 	p.printf(`To start its first manager:
 
 %s
-Once it is running, join other managers, each with an empty folder:
+Once it is running, join other managers, each with an empty state directory:
 
     managerd --state-dir DIR --join-addr %[2]s --join-token %[3]s
 
-Or, where the package is installed:
+Or, if the Holdfast package is installed:
 
     echo %[3]s | managerd join %[2]s
     systemctl enable --now holdfast
@@ -88,6 +88,7 @@ func startCommands(stateDir string) string {
 	if stateDir != defaultStateDir {
 		return byHand
 	}
-	return byHand + "\nOr, where the package is installed, as a service that runs containers on this machine's Docker Engine:\n\n" +
+	return byHand + "\nOr, if the Holdfast package is installed, " +
+		"start it as a systemd service and join this machine's Docker Engine:\n\n" +
 		"    systemctl enable --now holdfast\n    ctl node join-engine --manager\n"
 }

@@ -104,10 +104,11 @@ func (p *program) printSwarm(s *swarmdir.State) error {
 	for _, m := range s.Members {
 		managers = append(managers, strings.TrimSpace(hosts[m.NodeID]+" "+m.Addr))
 	}
-	p.printf("%s\n", cli.Clean(fmt.Sprintf("Swarm %s (%s), as node %s has it at entry %d", s.Store.Clusters[0].Spec.Annotations.Name, s.ClusterID,
+	p.printf("%s\n", cli.Clean(fmt.Sprintf("Swarm %s (%s), as stored on node %s at log entry %d",
+		s.Store.Clusters[0].Spec.Annotations.Name, s.ClusterID,
 		cmp.Or(hosts[s.NodeID], s.NodeID), s.Index)))
 	if s.Pending > 0 {
-		p.printf("It has %d later entries, and does not know yet whether the other managers have them, too.\n", s.Pending)
+		p.printf("The node's log contains %d later entries that are not yet known to be committed.\n", s.Pending)
 	}
 	p.printf("Managers: %s\n", cli.Clean(strings.Join(managers, ", ")))
 	p.printf("Objects:  %s\n", objectCounts(s.Store))

@@ -33,7 +33,7 @@ func (p *program) joinCommand() *cobra.Command {
 				return err
 			}
 			if cfg.Token == "" {
-				return errkind.Field("token", "is empty").WithHint("get it on a manager with: ctl cluster token manager -q")
+				return errkind.Field("join token", "is empty").WithHint("get it on a manager with: ctl cluster token manager -q")
 			}
 			p.started = true
 			if err := useStored(&cfg, cmd.Flags()); err != nil {
@@ -50,7 +50,7 @@ func (p *program) joinCommand() *cobra.Command {
 		},
 	}
 	o.addFlags(cmd.Flags())
-	deprecate(cmd.Flags(), "the argument names the manager to join", "join-addr")
+	deprecate(cmd.Flags(), "pass the manager's address as the HOST:PORT argument", "join-addr")
 	deprecate(cmd.Flags(), "pass it to managerd when you start the manager",
 		"listen-gossip", "listen-metrics", "listen-docker-api", "docker-api-group", "docker-engine", "audit-log",
 		"backup-dir", "backup-key", "backup-every", "backup-keep",

@@ -14,7 +14,7 @@ import (
 func (o *options) logger(stderr io.Writer) (*slog.Logger, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(o.logLevel)); err != nil {
-		return nil, errkind.Field("--log-level", "%q is none of debug, info, warn, error", o.logLevel)
+		return nil, errkind.Field("--log-level", "%q is not one of debug, info, warn, error", o.logLevel)
 	}
 	var handler slog.Handler
 	switch auto := o.logFormat == "auto"; {
@@ -23,7 +23,7 @@ func (o *options) logger(stderr io.Writer) (*slog.Logger, error) {
 	case o.logFormat == "json", auto:
 		handler = slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: level})
 	default:
-		return nil, errkind.Field("--log-format", "%q is none of auto, text, json", o.logFormat)
+		return nil, errkind.Field("--log-format", "%q is not one of auto, text, json", o.logFormat)
 	}
 	return slog.New(support.NewLog(handler)), nil
 }

@@ -54,17 +54,18 @@ func (p *program) printMigrated(oldDir, newDir string, o manager.MigrateOptions,
 		p.printf("* %s\n", cli.Clean(note))
 	}
 	for _, other := range m.Others {
-		p.printf("* Manager %s at %s must join again, with an empty directory.\n", cli.Clean(other.Hostname), cli.Clean(other.Addr))
+		p.printf("* Manager %s at %s must join again, with an empty state directory.\n", cli.Clean(other.Hostname), cli.Clean(other.Addr))
 	}
 	if len(m.Others) > 0 {
-		p.printf("* This log ends in term %d at revision %d. If another manager's ends later, migrate that one instead.\n", m.Term, m.Revision)
+		p.printf("* This manager's log ends in term %d at revision %d. If another manager's log ends later, "+
+			"migrate that manager instead.\n", m.Term, m.Revision)
 	}
 	if o.Releases == "" {
-		p.printf("* Releases that --release-driver kept outside of the cluster are not included without --releases.\n")
+		p.printf("* Releases that --release-driver stored outside the cluster were not migrated. To include them, use --releases.\n")
 	}
 	p.printf("* Watches cannot resume from earlier revisions. The join tokens are new.\n")
 	p.printf("* Controllers are off, as before. To let the managers run services: ctl cluster update --controllers\n")
 	p.printf("\nThe cluster is now in %s. ", newDir)
 	p.printNext(newDir, m.Addr, "TOKEN")
-	p.printf("\nThis prints the token: ctl cluster token manager -q\n")
+	p.printf("\nTo print the join token, run: ctl cluster token manager -q\n")
 }

@@ -70,7 +70,7 @@ func (p *program) restoreCommand() *cobra.Command {
 			}
 			hostname, err := os.Hostname()
 			if err != nil {
-				return err
+				return fmt.Errorf("read this machine's hostname: %w", err)
 			}
 			addr := o.advertise
 			if addr == "" {
@@ -86,11 +86,11 @@ func (p *program) restoreCommand() *cobra.Command {
 				return err
 			}
 			kept, err := manager.RestoreWith(o.Refounding, o.stateDir, addr, hostname, args[0], with, func(k manager.Kept) error {
-				p.printf("%s has %s.\n", args[0], describe(k, time.Now()))
+				p.printf("%s contains %s.\n", args[0], describe(k, time.Now()))
 				if !o.Trial {
 					p.printUndone(k)
 				}
-				return p.agree(k, "Restore it?", o.yes)
+				return p.agree(k, "Restore this backup?", o.yes)
 			})
 			if err != nil {
 				return err
@@ -104,7 +104,7 @@ func (p *program) restoreCommand() *cobra.Command {
 			p.printf("\nRestored cluster %s in %s. ", kept.ClusterID, o.stateDir)
 			p.printNext(o.stateDir, addr, kept.Tokens.Manager)
 			p.printf(`
-Docker Engines that know none of this manager's addresses have to join again:
+Docker Engines that do not know any of this manager's addresses must join again:
 
     docker swarm leave --force && docker swarm join --token %s %s
 `, kept.Tokens.Worker, addr)
@@ -148,14 +148,15 @@ func (p *program) forceCommand() *cobra.Command {
 				return err
 			}
 			kept, err := manager.ForceNewClusterWith(o.Refounding, o.stateDir, o.advertise, askUnlockKey, func(k manager.Kept) error {
-				p.printf("%s has %s.\n", o.stateDir, describe(k, time.Now()))
+				p.printf("%s contains %s.\n", o.stateDir, describe(k, time.Now()))
 				for _, other := range k.Others {
-					p.printf("Manager %s at %s will not be able to come back.\n", other.Hostname, other.Addr)
+					p.printf("Manager %s at %s will not be able to rejoin with its current state.\n", other.Hostname, other.Addr)
 				}
 				if len(k.Others) > 0 {
-					p.printf("What only they have is lost. If a majority of all managers can still be started, do that instead.\n")
+					p.printf("Writes that reached only those managers will be lost. If you can still start a majority of the managers, " +
+						"do that instead.\n")
 				}
-				return p.agree(k, "Go on with this manager alone?", o.yes)
+				return p.agree(k, "Continue with this manager as the only manager?", o.yes)
 			})
 			if err != nil {
 				return err
@@ -163,9 +164,10 @@ func (p *program) forceCommand() *cobra.Command {
 			if err := storeAdvertised(o.stateDir, o.advertise); err != nil {
 				return err
 			}
-			p.printf("\nThis manager is now the only one of cluster %s. ", kept.ClusterID)
+			p.printf("\nThis manager is now the only manager of cluster %s. ", kept.ClusterID)
 			p.printNext(o.stateDir, "HOST:PORT", kept.Tokens.Manager)
-			p.printf("\nThe old log is in %s/raft.old. It is the way back: keep it until all is well.\n", o.stateDir)
+			p.printf("\nThe previous Raft log is in %s/raft.old. You need it to undo this command, "+
+				"so keep it until the cluster is healthy.\n", o.stateDir)
 			p.printLock(kept)
 			return nil
 		},
@@ -179,14 +181,15 @@ func (p *program) forceCommand() *cobra.Command {
 // agree asks whether to go on. After a yes it shows the unlock key, before anything is written that needs it.
 func (p *program) agree(k manager.Kept, question string, yes bool) error {
 	if len(k.Serving) > 0 {
-		p.printf("The managers at %s have a quorum. They will stop, and what only they have will be lost to the cluster.\n",
+		p.printf("The managers at %s have a quorum. They will stop, and the cluster will lose the writes that only they have stored.\n",
 			cli.Clean(strings.Join(k.Serving, ", ")))
 	}
 	if err := p.confirm(question, yes); err != nil {
 		return err
 	}
 	if k.UnlockKey != nil {
-		p.printf("\nManagers are locked with this key, which may not be the last one that you have. Keep it:\n\n    %s\n",
+		p.printf("\nAutolock is enabled with the following unlock key, which may differ from your most recent key. "+
+			"Store it safely:\n\n    %s\n",
 			ca.FormatUnlockKey(k.UnlockKey))
 	}
 	return nil
@@ -198,7 +201,7 @@ func (p *program) printTrial(stateDir string) error {
 		return err
 	}
 	p.printf(`
-Restored a trial copy in %[1]s. It has a certificate authority of its own, so use ctl through its socket:
+Restored a trial copy in %[1]s. The copy has its own CA, so connect ctl to its control socket:
 
     managerd --state-dir %[1]s --listen-gossip none --listen-control-api %[2]s
     ctl --socket %[2]s service ls
@@ -210,7 +213,7 @@ Restored a trial copy in %[1]s. It has a certificate authority of its own, so us
 func askUnlockKey() ([]byte, error) {
 	text, err := cli.System().ReadSecret("Unlock key: ")
 	if err == nil && text == "" {
-		err = errkind.New(errkind.Refused, "its unlock key is needed").WithHint("type the key, or give it on the standard input")
+		err = errkind.New(errkind.Refused, "the unlock key is required").WithHint("type the key, or pass it on standard input")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("this manager is locked: %w", err)
@@ -220,13 +223,15 @@ func askUnlockKey() ([]byte, error) {
 
 // printUndone says what a restore undoes. A backup cannot name what came after it, so this lists what stays.
 func (p *program) printUndone(k manager.Kept) {
-	p.printf("\nWhat was changed later is lost. Later services are removed, and nodes that joined later must join again.\n")
-	p.printf("Certificates and join tokens that were taken back later are valid again.\n")
+	p.printf("\nAll changes since the backup will be lost. Services created since then are removed, " +
+		"and nodes that joined since then must join again.\n")
+	p.printf("Certificates and join tokens that were revoked since the backup become valid again.\n")
 	if len(k.Services) == 0 {
-		p.printf("The backup has no services: engines remove the containers of all services.\n\n")
+		p.printf("The backup contains no services, so the engines will remove all service containers.\n\n")
 		return
 	}
-	p.printf("Services go back to these images. Engines keep these containers, if they still run, and remove all others of services:\n\n")
+	p.printf("Services revert to the images below. Engines keep the listed containers if they are still running, " +
+		"and remove all other service containers:\n\n")
 	for _, s := range k.Services {
 		var places []string
 		for _, node := range slices.Sorted(maps.Keys(s.Containers)) {
@@ -240,7 +245,8 @@ func (p *program) printUndone(k manager.Kept) {
 // printLock reminds of the unlock key, without which the only manager would not start again.
 func (p *program) printLock(k manager.Kept) {
 	if k.Locked {
-		p.printf("\nThe lost managers had the unlock key, too. Once this one runs, replace it: ctl cluster unlock-key --rotate\n")
+		p.printf("\nThe lost managers also knew the unlock key. Once this manager is running, rotate the key: " +
+			"ctl cluster unlock-key --rotate\n")
 	}
 }
 
@@ -252,6 +258,6 @@ func describe(k manager.Kept, now time.Time) string {
 			objects = append(objects, counted(n, kind.Noun))
 		}
 	}
-	return fmt.Sprintf("cluster %s as of %s, which is %v ago: revision %d, with %s",
+	return fmt.Sprintf("cluster %s as of %s (%v ago), at revision %d, with %s",
 		k.ClusterID, k.At.UTC().Format(time.RFC3339), now.Sub(k.At).Round(time.Second), k.Revision, strings.Join(objects, ", "))
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -149,7 +150,7 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 		{"--max-anonymous-calls", int64(o.anonymous.Calls)},
 	} {
 		if limit.value <= 0 {
-			return manager.Config{}, errkind.Field(limit.flag, "must be above 0, or no node could join")
+			return manager.Config{}, errkind.Field(limit.flag, "must be greater than 0, or no node could join")
 		}
 	}
 	if o.gossip == noGossip {
@@ -183,11 +184,12 @@ func (o *options) backups() (*backup.Schedule, error) {
 	to, err := backup.Recipients(o.backupKeys, nil)
 	switch {
 	case err != nil:
-		return nil, errkind.Field("--backup-key", "is not the public key of a recipient, which begins with age1")
+		return nil, errkind.Field("--backup-key", "is not an age public key, which begins with age1")
 	case len(to) == 0:
-		return nil, errkind.Field("--backup-key", "is required: a backup is always encrypted").WithHint("make a key with: age-keygen -o key.txt, and keep the file elsewhere")
+		return nil, errkind.Field("--backup-key", "is required: a backup is always encrypted").
+			WithHint("create a key with: age-keygen -o key.txt, and store that file on another machine")
 	case o.backupEvery <= 0 || o.backupKeep <= 0:
-		return nil, errkind.Field("--backup-every", "and --backup-keep must be above 0")
+		return nil, errkind.New(errkind.Invalid, "--backup-every and --backup-keep must be greater than 0")
 	}
 	return &backup.Schedule{Dir: o.backupDir, To: to, Every: o.backupEvery, Keep: o.backupKeep}, nil
 }
@@ -196,18 +198,18 @@ func serve(ctx context.Context, cfg manager.Config) (err error) {
 	defer reopenOnHangup(cfg)()
 	ownLogs(cfg.Logger)
 	build := version.Read()
-	cfg.Logger.Info("managerd starts", "version", build.Version, "go", build.GoVersion, "state", cfg.StateDir)
+	cfg.Logger.Info("managerd is starting", "version", build.Version, "go", build.GoVersion, "state", cfg.StateDir)
 	defer func() {
 		if err != nil {
-			cfg.Logger.Error("managerd stops", "err", err)
+			cfg.Logger.Error("managerd is stopping", "err", err)
 		} else {
-			cfg.Logger.Info("managerd stops")
+			cfg.Logger.Info("managerd is stopping")
 		}
 	}()
 	defer tellSystemd(ctx, &cfg)()
 	loaded, err := tuneMemory(ctx)
 	if err != nil {
-		return err
+		return fmt.Errorf("determine the memory limit: %w", err)
 	}
 	m, err := manager.Open(ctx, cfg)
 	if err != nil {
@@ -217,7 +219,7 @@ func serve(ctx context.Context, cfg manager.Config) (err error) {
 	if err := m.Run(ctx); err != nil {
 		if errors.Is(err, raft.ErrRemoved) && errkind.Hint(err) == "" {
 			return (&errkind.Error{Kind: errkind.Refused, Msg: err.Error(), Err: err}).
-				WithHint("to let the machine join again, move its state folder aside")
+				WithHint("to let the machine join again, move its state directory aside")
 		}
 		return err
 	}

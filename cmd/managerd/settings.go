@@ -84,7 +84,8 @@ func storeAdvertised(stateDir, advertise string) error {
 		err = settings.Update(stateDir, settings.Values{settings.Advertise: advertise, settings.Listen: ""})
 	}
 	if err != nil {
-		return fmt.Errorf("the state directory is ready, but its manager needs --advertise-remote-api %s: %w", advertise, err)
+		return fmt.Errorf("the state directory is ready, but the address could not be stored, "+
+			"so start the manager with --advertise-remote-api %s: %w", advertise, err)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func tellSystemd(ctx context.Context, cfg *manager.Config) (stop func() bool) {
 	logger, ready := cfg.Logger, cfg.Ready
 	u := unit{systemState: systemState, tell: func(state string) {
 		if _, err := daemon.SdNotify(false, state); err != nil {
-			logger.Warn("systemd cannot be told the state", "err", err)
+			logger.Warn("could not notify systemd", "err", err)
 		}
 	}}
 	serving := u.start(ctx)
@@ -46,7 +46,7 @@ type unit struct {
 // finish while a unit is starting, and a quorum or the unlock key may never come. So during a boot, the unit counts as started after
 // bootPatience at the latest.
 func (u unit) start(ctx context.Context) (serving func(addr string)) {
-	u.tell("STATUS=Loading the state, or waiting for a quorum or for: ctl cluster unlock")
+	u.tell("STATUS=Loading the state, or waiting for a quorum or for the unlock key (ctl cluster unlock)")
 	timer := time.AfterFunc(bootPatience, func() {
 		if state := u.systemState(ctx); state != "running" && state != "degraded" && ctx.Err() == nil {
 			u.tell(daemon.SdNotifyReady)

@@ -45,24 +45,24 @@ If the takeover is interrupted, either Docker's managers continue as before, or 
 complete it. To return to Docker Swarm later, run "ctl cluster hand-back".`
 
 const tookOver = `
-Holdfast leads the swarm, with ONE manager: while it is off, containers run on, and nothing can be changed or repaired. From now on, start
-it with the same command, or with:
+Holdfast now leads the swarm, with ONE manager. While this manager is down, containers keep running, but nothing can be changed
+and failed tasks are not replaced. From now on, start the manager with the same command, or with:
 
     managerd --state-dir %s
 
-Where the package is installed, end this process and run:
+If the Holdfast package is installed, stop this process and run:
 
     systemctl disable holdfast-follow; systemctl enable --now holdfast
 %s
-To add two more managers, run what this prints on two other machines:
+To add two more managers, print the join command, and run it on two other machines:
 
     ctl cluster token manager
 
-To go back to Docker:
+To return to Docker Swarm:
 
     ctl cluster hand-back
 
-The disks of the former managers still have the swarm's old state, with its secrets and the key of its CA. To make that key useless:
+The former managers' disks still contain the swarm's old state, including its secrets and its CA key. To invalidate that key:
 
     ctl cluster ca --rotate
 
@@ -123,9 +123,9 @@ func (p *program) takeOverCommand() *cobra.Command {
 // would take the manager for the swarm's leader.
 func (p *program) serveAgain(ctx context.Context, cfg manager.Config) error {
 	cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
-	cfg.IfHandedBack = errkind.Field("--state-dir", "%s is of a cluster that was handed back to Docker", cfg.StateDir).
-		WithHint("to take the swarm over again, use an empty directory. To read the history, or to finish or abort the hand-back, "+
-			"start: managerd --state-dir %s --listen-remote-api %s", shell.Quote(cfg.StateDir), cfg.Remote)
+	cfg.IfHandedBack = errkind.Field("--state-dir", "%s belongs to a cluster that was handed back to Docker", cfg.StateDir).
+		WithHint("to take over the swarm again, use an empty state directory. To read the history, or to finish or abort the hand-back, "+
+			"run: managerd --state-dir %s --listen-remote-api %s", shell.Quote(cfg.StateDir), cfg.Remote)
 	return serve(ctx, cfg)
 }
 
@@ -137,7 +137,7 @@ func storeOnce(cfg manager.Config, flags *pflag.FlagSet) {
 		err = storeConfig(cfg, flags)
 	}
 	if err != nil {
-		cfg.Logger.Error("this manager's addresses are not stored, so pass them as flags at each start", "err", err)
+		cfg.Logger.Error("could not store this manager's addresses, so pass them as flags at each start", "err", err)
 	}
 }
 
@@ -159,7 +159,7 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 		Show: func(plan manager.TakeOverPlan) { p.showPlan(plan, backupFile) },
 		Step: func(text string) { p.printf("%s.\n", cli.Clean(text)) },
 		Agree: func() (string, []age.Recipient, error) {
-			if err := p.confirm("Take the swarm over?", o.yes); err != nil {
+			if err := p.confirm("Take over the swarm?", o.yes); err != nil {
 				return "", nil, err
 			}
 			to, err := o.recipients()
@@ -189,7 +189,8 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 func checkFree(addr string) error {
 	l, err := net.Listen("tcp", addr) //nolint:noctx // it does not wait
 	if err != nil {
-		return errkind.Field("--listen-remote-api", "%v", err).WithHint("if a follower runs here, stop it first")
+		return errkind.Field("--listen-remote-api", "cannot listen on %s: %v", addr, err).
+			WithHint("if a follower is running on this machine, stop it first")
 	}
 	return l.Close()
 }
@@ -200,7 +201,8 @@ func (p *program) openSwarm(
 ) (_ *manager.Swarm, leave func() error, _ error) {
 	dir, leave := manager.SwarmDir(o.stateDir), func() error { return nil }
 	if votes, err := member.Joined(dir); err != nil || votes {
-		return nil, leave, cmp.Or[error](err, errkind.New(errkind.Refused, "this follower still has a vote").WithHint("run managerd follow once"))
+		return nil, leave, cmp.Or[error](err, errkind.New(errkind.Refused, "this follower is still a voting member of the swarm").
+			WithHint("run managerd follow once, so that the follower gives up its vote"))
 	}
 	switch {
 	case exists(dir):
@@ -236,11 +238,12 @@ func (p *program) openSwarm(
 }
 
 func (p *program) showPlan(plan manager.TakeOverPlan, backupFile string) {
-	lines := []string{fmt.Sprintf("Swarm %s has %d nodes, %d services and %d running tasks. These become manager engines: %s.",
+	lines := []string{fmt.Sprintf("Swarm %s has %d nodes, %d services and %d running tasks. "+
+		"These managers will become manager engines: %s.",
 		plan.Swarm, plan.Nodes, plan.Services, plan.Running, strings.Join(plan.Managers, ", "))}
 	lines = append(lines,
 		"All nodes must reach the new manager at "+plan.Addr+". The swarm's managers are at "+strings.Join(plan.ManagerAddrs, ", ")+".",
-		"The backup of the swarm will be "+backupFile+".")
+		"The swarm will be backed up to "+backupFile+".")
 	for _, f := range plan.Findings {
 		lines = append(lines, "  "+cmp.Or(f.Subject, "swarm")+": "+f.Text)
 	}
@@ -261,13 +264,13 @@ func (o *takingOver) recipients() ([]age.Recipient, error) {
 	case o.passphraseFile != "":
 		passphrase, err = backup.ReadPassphrase(o.passphraseFile)
 	case !in.InIsTerminal():
-		err = errkind.Field("--passphrase-file", "or --backup-key is required: a backup is always encrypted")
+		err = errkind.New(errkind.Invalid, "--passphrase-file or --backup-key is required: a backup is always encrypted")
 	default:
 		if passphrase, err = in.ReadSecret("Passphrase for the backup: "); err == nil {
-			again, err = in.ReadSecret("The same again: ")
+			again, err = in.ReadSecret("Repeat the passphrase: ")
 		}
 		if err == nil && again != passphrase {
-			err = errkind.New(errkind.Invalid, "the passphrases differ")
+			err = errkind.New(errkind.Invalid, "the passphrases do not match")
 		}
 	}
 	if err != nil {

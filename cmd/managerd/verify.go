@@ -21,14 +21,15 @@ command changes nothing. If it finds damage, it reports what is damaged, where, 
 			if err != nil {
 				return err
 			}
-			p.printf("The state of manager %s in %s is sound.\n\n", v.NodeID, stateDir)
+			p.printf("The state of manager %s in %s is intact.\n\n", v.NodeID, stateDir)
 			p.printf("  cluster      %s\n  revision     %d\n", v.ClusterID, v.Revision)
 			if v.SnapshotIndex > 0 {
 				p.printf("  snapshot     at entry %d\n", v.SnapshotIndex)
 			}
 			p.printf("  log          entries %d to %d, known to be committed up to %d\n", v.First, v.Last, v.Committed)
 			if v.Torn > 0 {
-				p.printf("  torn end     %d bytes of a write that a crash interrupted, and that nobody was told of; the next start drops them\n", v.Torn)
+				p.printf("  torn write   %d bytes of an unacknowledged write that a crash interrupted; they are discarded at the next start\n",
+					v.Torn)
 			}
 			return nil
 		},

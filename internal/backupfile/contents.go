@@ -42,7 +42,7 @@ func (r *Reader) ReadAll(object func(kinds.Object) error) (*Contents, error) {
 		case SectionLog:
 			var l holdfast.LogRecord
 			if err = l.Unmarshal(record); err != nil {
-				err = damaged("its change log: %v", err)
+				err = damaged("its change log cannot be decoded: %v", err)
 			} else if l.Transaction != nil { // else it continues the record before
 				c.Revisions++
 			}
@@ -63,7 +63,8 @@ func (c *Contents) addHeader(b holdfast.BackupHeader, record []byte) error {
 		return damaged("%v", err)
 	}
 	if h.ClusterID != b.ClusterID || h.Revision != b.Revision {
-		return damaged("it has revision %d of cluster %s, and not revision %d of cluster %s", h.Revision, h.ClusterID, b.Revision, b.ClusterID)
+		return damaged("it contains revision %d of cluster %s, but its header says revision %d of cluster %s",
+			h.Revision, h.ClusterID, b.Revision, b.ClusterID)
 	}
 	c.Members = len(h.Peers)
 	return nil

@@ -2,6 +2,7 @@ package backupfile
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -15,7 +16,7 @@ import (
 // Create writes an encrypted file, and returns its size. It replaces an older one only once it is complete.
 func Create(path string, to []age.Recipient, write func(io.Writer) error) (size int64, err error) {
 	if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {
-		return 0, errkind.New(errkind.Exists, "%s exists, and is no file that can be replaced", path)
+		return 0, errkind.New(errkind.Exists, "%s exists and is not a regular file", path)
 	}
 	err = durable.Write(path, func(f *os.File) error {
 		w, err := age.Encrypt(f, to...)
@@ -47,7 +48,7 @@ func (f *File) Close() error { return f.file.Close() }
 func Open(path string, with ...age.Identity) (_ *File, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	defer func() {
 		if err != nil {
@@ -78,10 +79,10 @@ func notDecrypted(path string, err error) error {
 	case !ok:
 		return errkind.New(errkind.Invalid, "%s cannot be decrypted: %v", path, err)
 	case slices.Contains(none.StanzaTypes, "scrypt"):
-		return errkind.New(errkind.NotAllowed, "%s is encrypted with another passphrase", path)
+		return errkind.New(errkind.NotAllowed, "%s is encrypted with a different passphrase", path)
 	}
-	return errkind.New(errkind.NotAllowed, "%s is encrypted for other keys", path).
-		WithHint("give the file of one that fits with --identity-file")
+	return errkind.New(errkind.NotAllowed, "%s is encrypted for different keys", path).
+		WithHint("pass the private key of one of the backup's recipients with --identity-file")
 }
 
 // decrypted is what age has decrypted. It returns errors that say what is wrong with the backup.
@@ -94,7 +95,7 @@ func (d decrypted) Read(p []byte) (int, error) {
 	case err == nil, errors.Is(err, io.EOF):
 		return n, err
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return n, damaged("its end is missing")
+		return n, damaged("the file is truncated")
 	}
 	return n, damaged("%v", err)
 }

@@ -20,14 +20,15 @@ func Recipients(keys, files []string) ([]age.Recipient, error) {
 	for _, key := range keys {
 		found, err := age.ParseRecipients(trimmedLines(key))
 		if err != nil {
-			return nil, errkind.Field("--recipient", "is not the key of a recipient, which begins with age1") // without the key: it may be a private one
+			// without the key: it may be a private one
+			return nil, errkind.Field("--recipient", "is not an age public key, which begins with age1")
 		}
 		all = append(all, found...)
 	}
 	for _, name := range files {
 		text, err := textfile.Read(name)
 		if err != nil {
-			return nil, errkind.Field("--recipients-file", "%v", err)
+			return nil, errkind.Field("--recipients-file", "cannot read the public keys: %v", err)
 		}
 		found, err := age.ParseRecipients(trimmedLines(text))
 		if err != nil {
@@ -60,7 +61,7 @@ func ReadPassphrase(file string) (string, error) {
 func passphrasesIn(file string) ([]string, error) {
 	data, err := textfile.Raw(file)
 	if err != nil {
-		return nil, errkind.Field("--passphrase-file", "%v", err)
+		return nil, errkind.Field("--passphrase-file", "cannot read the passphrase: %v", err)
 	}
 	text, err := textfile.Decode(data)
 	if err != nil { // random bytes are a good passphrase
@@ -86,7 +87,7 @@ func (k Keys) Identities() ([]age.Identity, error) {
 	if k.IdentityFile != "" {
 		text, err := textfile.Read(k.IdentityFile)
 		if err != nil {
-			return nil, errkind.Field("--identity-file", "%v", err)
+			return nil, errkind.Field("--identity-file", "cannot read the private key: %v", err)
 		}
 		if all, err = age.ParseIdentities(trimmedLines(text)); err != nil {
 			return nil, errkind.Field("--identity-file", "%s: %v", k.IdentityFile, err)
@@ -114,7 +115,8 @@ func (p passphrase) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 		return nil, fmt.Errorf("%w: no passphrase is needed", age.ErrIncorrectIdentity)
 	}
 	if p.ask == nil {
-		return nil, errkind.New(errkind.Invalid, "a passphrase is needed").WithHint("give the file that has it with --passphrase-file")
+		return nil, errkind.New(errkind.Invalid, "the backup's passphrase is required").
+			WithHint("pass a file that contains the passphrase with --passphrase-file")
 	}
 	texts, err := p.ask()
 	if err != nil {

@@ -35,7 +35,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 		return nil, err
 	}
 	if string(begin) != magic {
-		return nil, damaged("it does not begin like a backup")
+		return nil, damaged("the file does not start with the signature of a Holdfast backup")
 	}
 	kind, err := r.frame()
 	if err != nil {
@@ -87,7 +87,7 @@ func (r *Reader) Next() (section string, record []byte, err error) {
 func (r *Reader) end() error {
 	_, err := r.in.ReadByte()
 	if err == nil {
-		return damaged("something follows its end")
+		return damaged("there is extra data after the end of the backup")
 	}
 	return err
 }
@@ -117,7 +117,7 @@ func (r *Reader) read(b []byte) error {
 // cut returns the error for a part that is not there.
 func cut(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return damaged("its end is missing")
+		return damaged("the file is truncated")
 	}
 	return err
 }

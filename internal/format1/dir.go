@@ -53,7 +53,8 @@ func anyBeginsWith(files fs.FS, pattern, magic string) bool {
 // a manager runs there, and with errkind.Invalid if the directory is damaged or has another format.
 func Read(dir string) (*State, error) {
 	if _, err := os.ReadDir(dir); err != nil {
-		return nil, errkind.New(errkind.Invalid, "%v", err).WithHint("name the old manager's --state-dir, as a user who can read it")
+		return nil, errkind.New(errkind.Invalid, "cannot read the old state directory: %v", err).
+			WithHint("pass the old manager's state directory, and run the command as a user who can read it")
 	}
 	if !Holds(dir) {
 		return nil, errkind.New(errkind.Invalid, "%s holds no readable state in log format 1", dir).
@@ -74,7 +75,7 @@ func Read(dir string) (*State, error) {
 	s, err := read(os.DirFS(dir))
 	if err != nil {
 		return nil, errkind.New(errkind.Invalid, "cannot read %s: %v", dir, err).
-			WithHint("keep this directory, and migrate that of another manager of the cluster, or an intact copy")
+			WithHint("keep this directory, and migrate another manager's state directory or an intact copy")
 	}
 	return s, nil
 }

@@ -59,7 +59,7 @@ func (l *raftLog) addSegment(data []byte, previous *segment, newest bool) (*segm
 		return nil, err
 	}
 	if previous != nil && (s.number != previous.number+1 || s.previousChain != previous.chain) {
-		return nil, damaged("the segment before it is missing, truncated, or of another log")
+		return nil, damaged("the segment before it is missing, truncated, or from another log")
 	}
 	l.identity = s.identity
 	l.torn, err = s.scan(newest, l.add)

@@ -77,7 +77,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 		wait, err := s.attempt()
 		s.setFailure(err)
 		if err != nil {
-			s.Logger.Error("the backup failed, and is tried again", "dir", s.Dir, "last", s.Last(), "err", err)
+			s.Logger.Error("the scheduled backup failed, will retry", "dir", s.Dir, "last", s.Last(), "err", err)
 			wait = retry
 		}
 		select {
@@ -108,12 +108,12 @@ func (s *Schedule) warn(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		since, text := s.Last(), "the last good backup is too old"
+		since, text := s.Last(), "the last successful backup is too old"
 		if since.IsZero() {
-			since, text = began, "there is still no good backup"
+			since, text = began, "no scheduled backup has succeeded yet"
 		}
 		if s.Clock().Sub(since) > 2*s.Every {
-			s.Logger.Warn(text+"; check the folder and its disk", "dir", s.Dir, "since", since, "every", s.Every.String())
+			s.Logger.Warn(text+"; check the backup directory and its disk", "dir", s.Dir, "since", since, "every", s.Every.String())
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (s *Schedule) save() error {
 	if err != nil {
 		return err
 	}
-	s.Logger.Info("made a backup", "file", name, "bytes", size)
+	s.Logger.Info("saved a backup", "file", name, "bytes", size)
 	files, err := s.files()
 	for _, old := range files[:max(0, len(files)-s.Keep)] {
 		err = errors.Join(err, os.Remove(filepath.Join(s.Dir, old)))

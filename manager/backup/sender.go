@@ -39,7 +39,7 @@ func (s *Sender) GetBackup(_ *holdfast.GetBackupRequest, stream grpc.ServerStrea
 		return err
 	}
 	if fresh.Mode == wire.At {
-		return errkind.Field(wire.Read, "a backup is always of the present revision, with the history before it")
+		return errkind.Field(wire.Read, "cannot back up a past revision: a backup always contains the current revision and its history")
 	}
 	if err := s.Wait(stream.Context()); err != nil {
 		return err

@@ -24,7 +24,8 @@ type calls struct{ api.ControlClient }
 // change makes one change. It returns the object as the swarm has it then, or nil if it was removed.
 func (l calls) change(ctx context.Context, c state.Change) (state.Object, error) {
 	if name := store.KindOf(c.Object()).Name; c.Action() == update && name(c.Old) != name(c.New) {
-		return nil, errkind.New(errkind.Refused, "another one needs its name, and a Docker swarm cannot rename it").
+		return nil, errkind.New(errkind.Refused, "must be renamed because another object needs its name, "+
+			"but a Docker swarm cannot rename objects").
 			WithHint("remove it first, and restore it afterwards if you need it")
 	}
 	switch o := c.Object().(type) {
@@ -46,7 +47,7 @@ func (l calls) change(ctx context.Context, c state.Change) (state.Object, error)
 }
 
 func impossible() error {
-	return errkind.New(errkind.Refused, "a Docker swarm has no call for this change")
+	return errkind.New(errkind.Refused, "Docker Swarm's API does not support this change")
 }
 
 // version returns the swarm's version of the object that a change is based on.
@@ -62,7 +63,7 @@ func answer[T kinds.Typed[T]](o T, err error) (state.Object, error) {
 	case err != nil:
 		return nil, err
 	case any(o) == any(none):
-		return nil, errkind.New(errkind.Internal, "the reply has no object")
+		return nil, errkind.New(errkind.Internal, "the swarm's response contains no object")
 	}
 	return o, nil
 }
@@ -79,7 +80,8 @@ func (l calls) service(ctx context.Context, c state.Change, o *api.Service) (sta
 	}
 	// The version of the whole object would not do: it also counts the steps of a running update, which one may want to undo.
 	if now.GetService() == nil || now.Service.SpecVersion.GetIndex() != old.SpecVersion.GetIndex() {
-		return nil, errkind.New(errkind.OutOfSequence, "has changed in the swarm at the same moment").WithHint("look at it and try again")
+		return nil, errkind.New(errkind.OutOfSequence, "was modified concurrently in the swarm").
+			WithHint("check its current state, and try again")
 	}
 	if c.New == nil {
 		_, err := l.RemoveService(ctx, &api.RemoveServiceRequest{ServiceID: o.ID})

@@ -111,7 +111,7 @@ func (s *Store) stored(ctx context.Context, made []state.Change) (uint64, error)
 			case <-ctx.Done():
 				w.Wake()
 				return 0, errkind.New(errkind.UnknownOutcome, "the swarm has made the changes, but this manager has not received them in time").
-					WithHint("look at the history before you try again")
+					WithHint("check the history before you try again")
 			}
 		}
 		w.Wake()
@@ -134,16 +134,16 @@ func isStored(tx store.ReadTx, c state.Change) bool {
 // stopped adds to the error of the first of the open changes what was done before it, and what was not done.
 func stopped(e *errkind.Error, done, open []state.Change) error {
 	if e.Hint == "" {
-		e.Hint = "look at what has changed, and try again"
+		e.Hint = "check what has changed, and try again"
 	}
 	if len(done)+len(open) == 1 {
 		return e
 	}
 	if len(done) > 0 {
-		e.Msg += "; done before: " + list(done)
+		e.Msg += "; already done: " + list(done)
 	}
 	if e.Kind == errkind.UnknownOutcome {
-		e.Msg += "; perhaps done: " + list(open[:1])
+		e.Msg += "; possibly done: " + list(open[:1])
 		open = open[1:]
 	}
 	if len(open) > 0 {
@@ -174,8 +174,9 @@ func asError(err error) *errkind.Error {
 	}
 	at := *e
 	if strings.Contains(at.Msg, "update out of sequence") { // SwarmKit sends no code for it
-		at.Kind, at.Msg, at.Hint = errkind.OutOfSequence, "has changed in the swarm at the same moment", "look at it and try again"
+		at.Kind, at.Msg, at.Hint = errkind.OutOfSequence, "was modified concurrently in the swarm",
+			"check its current state, and try again"
 	}
-	at.Msg = "the swarm's leader says: " + at.Msg
+	at.Msg = "error from the swarm's leader: " + at.Msg
 	return &at
 }

@@ -33,7 +33,7 @@ type Store struct {
 func (s *Store) Importer() Importer { return Importer{Store: s.MemoryStore, asked: &s.asked} }
 
 // errSwarms ends a transaction that would change objects of the swarm.
-var errSwarms = errors.New("these objects are the swarm's")
+var errSwarms = errors.New("these objects belong to the swarm")
 
 // Update is store.MemoryStore.Update, unless fn changes objects of a swarm that the cluster follows. Then it returns once the swarm has made
 // these changes and they are stored here, and result.Given is set.
@@ -60,7 +60,7 @@ func (s *Store) Update(ctx context.Context, fn func(*store.Tx) error) (store.Res
 	}
 	if !request.GoesBack {
 		return store.Result{}, on(swarms[0], errkind.New(errkind.Refused, "this cluster follows a Docker swarm and is read-only")).
-			WithHint("change it with docker, on one of the swarm's managers")
+			WithHint("make the change with docker, on one of the swarm's managers")
 	}
 	if len(own) == 0 { // otherwise the request is recorded below
 		if err := checkSeen(request.ID, swarms); err != nil {
@@ -100,9 +100,10 @@ func checkSeen(requestID string, changes []state.Change) error {
 			continue
 		}
 		if m := c.Old.GetMeta(); m.SpecVersion.Index > seen {
-			e := errkind.New(errkind.OutOfSequence, "has changed at revision %d, after this request was made; it may have been this request", m.SpecVersion.Index)
+			e := errkind.New(errkind.OutOfSequence, "was changed at revision %d, after this request was first sent, "+
+				"possibly by an earlier attempt of this request", m.SpecVersion.Index)
 			e.Seen, e.Now = seen, m.SpecVersion.Index
-			return on(c, e).WithHint("look at its history before you try again")
+			return on(c, e).WithHint("check its history before you try again")
 		}
 	}
 	return nil

@@ -156,12 +156,13 @@ func (g *Gossip) step(tx store.ReadTx) {
 	}
 	problem := ""
 	if store.HandedBack(c) || g.isBesideEngine(tx) {
-		problem = errors.Join(errors.New("the port is left to Docker"), g.leave()).Error()
+		problem = errors.Join(errors.New("the gossip port is reserved for the Docker Engine"), g.leave()).Error()
 	} else if err := g.takePart(tx, keys); err != nil {
 		problem = err.Error()
 	}
 	if problem != "" && problem != g.problem {
-		g.cfg.Logger.Info("takes no part in the gossip of the Docker Engines; one on this machine does if it has the port", "err", problem)
+		g.cfg.Logger.Info("not taking part in overlay network gossip; if a Docker Engine on this machine uses the gossip port, "+
+			"it takes part instead", "err", problem)
 	}
 	g.problem = problem
 }
@@ -199,7 +200,7 @@ func (g *Gossip) takePart(tx store.ReadTx, keys [][]byte) error {
 			return err
 		}
 		g.met = time.Time{}
-		g.cfg.Logger.Info("takes part in the gossip of the Docker Engines", "addr", g.member.address())
+		g.cfg.Logger.Info("taking part in overlay network gossip", "addr", g.member.address())
 	}
 	now := time.Now()
 	if now.Sub(g.met) < meetPause {
@@ -247,7 +248,7 @@ func (g *Gossip) LeavePort(addr string) error {
 	}
 	g.left = time.Now().Add(startTime)
 	if g.member != nil {
-		g.cfg.Logger.Info("leaves the gossip to a Docker Engine that starts on this machine", "engine", addr)
+		g.cfg.Logger.Info("releasing the gossip port for a Docker Engine that is starting on this machine", "engine", addr)
 	}
 	return g.leave()
 }

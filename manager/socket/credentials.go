@@ -46,13 +46,13 @@ type serverCredentials struct{ config *tls.Config }
 func NewCredentials() (credentials.TransportCredentials, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("certificate of the control socket: %w", err)
+		return nil, fmt.Errorf("create the certificate of the control socket: %w", err)
 	}
 	// The certificate is valid at any time, so that a wrong clock locks nobody out.
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<33, 0)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("certificate of the control socket: %w", err)
+		return nil, fmt.Errorf("create the certificate of the control socket: %w", err)
 	}
 	return serverCredentials{&tls.Config{
 		Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}},
@@ -72,7 +72,7 @@ func (c serverCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials
 	}
 	name, err := UserOf(conn)
 	if err != nil {
-		return nil, nil, fmt.Errorf("user of the control socket: %w", err)
+		return nil, nil, fmt.Errorf("identify the user who connected to the control socket: %w", err)
 	}
 	return secured, Peer{CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: level}, User: name}, nil
 }

@@ -36,7 +36,7 @@ func ListenShared(flag, path, group string) (net.Listener, error) {
 
 func listen(flag, path string, mode fs.FileMode, gid int) (net.Listener, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o711); err != nil { // a group may have to reach another socket there
-		return nil, fmt.Errorf("%s: %w", flag, err)
+		return nil, fmt.Errorf("%s: cannot create the socket %s: %w", flag, path, err)
 	}
 	if info, err := os.Lstat(path); err == nil {
 		// Connecting to a file of another kind fails in the same way as connecting to a socket that no process
@@ -48,20 +48,20 @@ func listen(flag, path string, mode fs.FileMode, gid int) (net.Listener, error) 
 		conn, err := net.DialTimeout("unix", path, time.Second)
 		if err == nil {
 			conn.Close() //nolint:errcheck,gosec // nothing was sent
-			return nil, errkind.Field(flag, "another process serves unix://%s", path)
+			return nil, errkind.Field(flag, "another process is listening on unix://%s", path)
 		}
 		if !errors.Is(err, unix.ECONNREFUSED) {
 			return nil, errkind.Field(flag, "cannot check whether unix://%s is in use: %v", path, err)
 		}
 		if err := os.Remove(path); err != nil {
-			return nil, fmt.Errorf("%s: %w", flag, err)
+			return nil, fmt.Errorf("%s: cannot create the socket %s: %w", flag, path, err)
 		}
 	}
 	// Create the socket in a private folder, and move it once its mode is set, so that nobody else can connect in
 	// between.
 	tmp, err := os.MkdirTemp(filepath.Dir(path), ".s")
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", flag, err)
+		return nil, fmt.Errorf("%s: cannot create the socket %s: %w", flag, path, err)
 	}
 	made := filepath.Join(tmp, "s")
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: made, Net: "unix"})
@@ -72,7 +72,7 @@ func listen(flag, path string, mode fs.FileMode, gid int) (net.Listener, error) 
 		}
 	}
 	if err = errors.Join(err, os.RemoveAll(tmp)); err != nil {
-		return nil, fmt.Errorf("%s: %w", flag, err)
+		return nil, fmt.Errorf("%s: cannot create the socket %s: %w", flag, path, err)
 	}
 	return listener{UnixListener: l, path: path}, nil
 }

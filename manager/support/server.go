@@ -90,7 +90,7 @@ func (s *Server) setLevel(ctx context.Context, level slog.Level) {
 	}
 	// Pass through a level that shows the change: it explains why the log is silent afterwards.
 	s.cfg.Log.level.Store(new(min(level, slog.LevelInfo)))
-	s.logger.Info("the log level is set", "to", level, "by", call.CallerFrom(ctx).String())
+	s.logger.Info("changed the log level", "to", level, "by", call.CallerFrom(ctx).String())
 	s.cfg.Log.level.Store(&level)
 	select {
 	case s.changed <- struct{}{}:
@@ -103,7 +103,8 @@ func (s *Server) isOther(raftID uint64) bool { return raftID != 0 && raftID != s
 // relay passes a call on to another member. Its errors are of kinds that clients do not retry: a lost member must not hold them up.
 func (s *Server) relay(ctx context.Context, raftID uint64, patience time.Duration, method string, request, reply any) error {
 	if wire.Incoming(ctx, wire.Forwarded) != "" {
-		return errkind.New(errkind.Refused, "member %d answers at its address", s.cfg.RaftID)
+		return errkind.New(errkind.Refused, "the request reached member %d, "+
+			"because that member now has the address of the requested member", s.cfg.RaftID)
 	}
 	peer, ok := s.cfg.Store.Applied().Peer(raftID)
 	if !ok {
@@ -119,10 +120,11 @@ func (s *Server) relay(ctx context.Context, raftID uint64, patience time.Duratio
 		return nil
 	}
 	if status.Code(err) == codes.Unimplemented {
-		return errkind.New(errkind.Refused, "runs a release before 0.2.0, which cannot do this").On("member", peer.Hostname).WithHint("upgrade it")
+		return errkind.New(errkind.Refused, "runs a release before 0.2.0, which does not support this command").
+			On("member", peer.Hostname).WithHint("upgrade that manager")
 	}
 	return errkind.New(errkind.Refused, "cannot be reached: %v", errkind.FromStatus(err)).On("member", peer.Hostname).
-		WithHint("check that managerd runs at %s, or run ctl on that machine", peer.Addr)
+		WithHint("check that managerd is running at %s, or run ctl on that machine", peer.Addr)
 }
 
 // Explain returns a client's error with the name of the member that it asked about, and in plain words if its manager lacks the service.

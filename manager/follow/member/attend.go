@@ -69,7 +69,7 @@ func (a *attendance) session(ctx context.Context) error {
 	return group.Wait()
 }
 
-var errChanged = errors.New("the certificate, or the root, has changed")
+var errChanged = errors.New("the certificate or the root CA has changed")
 
 // untilChanged does what messages ask for, and renews the certificate when it is time. It returns errChanged after either has changed something.
 func (a *attendance) untilChanged(ctx context.Context, b ca.Bundle, messages <-chan *api.SessionMessage) error {

@@ -53,8 +53,9 @@ func checkManager(chain []byte) ([]byte, error) {
 		return nil, errkind.New(errkind.Refused, "the swarm has sent a certificate that cannot be read: %v", err)
 	}
 	if c.Owner.Role != ca.Manager {
-		return nil, errkind.New(errkind.Refused, "the swarm takes node %s for a worker, and this must be a manager", c.Owner.Name).
-			WithHint("join with the token for managers: docker swarm join-token manager")
+		return nil, errkind.New(errkind.Refused, "the swarm issued a worker certificate to node %s, but a manager certificate is required",
+			c.Owner.Name).
+			WithHint("use the manager join token: docker swarm join-token manager")
 	}
 	return chain, nil
 }

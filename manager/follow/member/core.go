@@ -156,12 +156,12 @@ func (c *core) step(m *pb.Message) (err error) {
 // refused turns a panic of raft into an error.
 func refused(err *error) {
 	if p := recover(); p != nil {
-		*err = errkind.New(errkind.Refused, "the swarm's managers contradict what this manager has recorded: %v", p).
+		*err = errkind.New(errkind.Refused, "the swarm's Raft log conflicts with the log that this manager has recorded: %v", p).
 			WithHint(hintRejoin)
 	}
 }
 
-const hintRejoin = "leave the swarm and follow it again; the history stays"
+const hintRejoin = "run managerd follow --leave, and then follow the swarm again; the recorded history is kept"
 
 func errLogLost(commit, last uint64) error {
 	return errkind.New(errkind.Refused, "this manager acknowledged the swarm's changes up to %d, but its log ends at %d", commit, last).

@@ -27,7 +27,8 @@ func decodeChange(e *pb.Entry) (*pb.ConfChange, error) {
 		}
 		return change, nil
 	}
-	return nil, errkind.New(errkind.Refused, "entry %d in the swarm's log is of the unknown type %v", e.GetIndex(), e.GetType()).WithHint(hintUpdate)
+	return nil, errkind.New(errkind.Refused, "entry %d in the swarm's log has the unknown type %v", e.GetIndex(), e.GetType()).
+		WithHint(hintUpdate)
 }
 
 // decodeActions returns the changes of objects in an entry.
@@ -61,7 +62,8 @@ func decodeSnapshot(data []byte) (*api.Snapshot, error) {
 	return s, nil
 }
 
-const hintUpdate = "the swarm's managers may be newer than this one: look for a newer version of Holdfast"
+const hintUpdate = "the swarm's managers may run a newer version of Docker than this release supports: " +
+	"check for a newer release of Holdfast"
 
 func unreadable(e *pb.Entry, err error) error {
 	return errkind.New(errkind.Refused, "entry %d in the swarm's log cannot be read: %v", e.GetIndex(), err).WithHint(hintUpdate)

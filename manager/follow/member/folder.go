@@ -60,11 +60,13 @@ func (f folder) credentials() (*ca.Keychain, ca.Bundle, error) {
 	}
 	if err := keys.Replace(b); err != nil {
 		return nil, b, errkind.New(errkind.Refused, "the swarm does not accept this manager's certificate any more: %v", err).
-			WithHint("on a manager of the swarm, remove its node: docker node demote NODE && docker node rm --force NODE; then follow the swarm again")
+			WithHint("on a manager of the swarm, remove the follower's node: docker node demote NODE && docker node rm --force NODE; " +
+				"then follow the swarm again")
 	}
 	return keys, b, nil
 }
 
 func errNotJoined() error {
-	return errkind.New(errkind.Refused, "this manager has not joined a swarm").WithHint("managerd follow HOST:2377 --token TOKEN")
+	return errkind.New(errkind.Refused, "this manager has not joined a swarm").
+		WithHint("to follow a swarm, run: managerd follow HOST:2377 --token TOKEN")
 }

@@ -96,7 +96,8 @@ func (f *forwarder) stream(who ca.Identity, in grpc.ServerStream) error {
 		return errkind.New(errkind.Internal, "the call has no method")
 	}
 	if md, _ := metadata.FromIncomingContext(in.Context()); len(md.Get(keyRedirect)) > 0 {
-		return errkind.New(errkind.NoLeader, "the call was passed on to this manager, which never leads").WithHint("try again")
+		return errkind.New(errkind.NoLeader, "the call was forwarded to a follower, which is never the swarm's leader").
+			WithHint("try again")
 	}
 	ctx, end := context.WithCancelCause(metadata.NewOutgoingContext(in.Context(), callerOf(in.Context(), who)))
 	defer end(nil)

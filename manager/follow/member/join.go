@@ -55,7 +55,8 @@ func join(ctx context.Context, cfg *Config, addr, token string) error {
 	}
 	if joined, err := Joined(cfg.Dir); err != nil || joined {
 		if err == nil && ca.CheckRoot(token, b.Roots) != nil {
-			err = errkind.New(errkind.Exists, "this manager follows another swarm").WithHint("leave that first: managerd follow --leave")
+			err = errkind.New(errkind.Exists, "this manager follows another swarm").
+				WithHint("leave that swarm first: managerd follow --leave")
 		}
 		return err
 	}
@@ -76,7 +77,8 @@ func enter(ctx context.Context, cfg *Config, addr string, b ca.Bundle) error {
 		return err
 	}
 	if cfg.Swarm != "" && cfg.Swarm != c.Owner.Cluster {
-		return errkind.New(errkind.Refused, "this is swarm %s, and the history here is that of swarm %s", c.Owner.Cluster, cfg.Swarm).
+		return errkind.New(errkind.Refused, "connected to swarm %s, but the state directory contains the history of swarm %s",
+			c.Owner.Cluster, cfg.Swarm).
 			WithHint("use another --state-dir for this swarm")
 	}
 	r, err := openRoster(dir.rosterFile())
@@ -130,7 +132,7 @@ func (m *Member) announce(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		m.cfg.Logger.Debug("could not tell the swarm this manager's address", "addr", m.cfg.Advertise, "err", err)
+		m.cfg.Logger.Debug("could not report this manager's address to the swarm", "addr", m.cfg.Advertise, "err", err)
 		select {
 		case <-time.After(joinPause):
 		case <-ctx.Done():

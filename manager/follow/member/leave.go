@@ -53,7 +53,8 @@ func Leave(ctx context.Context, dir string) error {
 		case <-time.After(leavePause):
 		case <-ctx.Done():
 			return errkind.New(errkind.Refused, "could not leave the swarm: %v", err).
-				WithHint("if the swarm has no leader without this manager, start it and try again. On a manager of the swarm, this does the same: "+
+				WithHint("if the swarm has no quorum without this follower, start the follower and try again. "+
+					"Or remove its node on a manager of the swarm: "+
 					"docker node demote %s && docker node rm --force %[1]s", l.nodeID)
 		}
 	}

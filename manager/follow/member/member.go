@@ -42,11 +42,13 @@ type Config struct {
 var ErrRemoved = errors.New("this manager was removed from the swarm")
 
 func errRemoved() error {
-	return (&errkind.Error{Kind: errkind.Refused, Msg: ErrRemoved.Error(), Err: ErrRemoved}).WithHint("its history stays")
+	return (&errkind.Error{Kind: errkind.Refused, Msg: ErrRemoved.Error(), Err: ErrRemoved}).WithHint("the recorded history is kept")
 }
 
 func errStoreBehind(have, want uint64) error {
-	return errkind.New(errkind.Refused, "the store has the swarm's changes up to %d, but had them up to %d before", have, want).WithHint(hintRejoin)
+	return errkind.New(errkind.Refused, "the store contains the swarm's changes only up to entry %d, "+
+		"but previously contained them up to entry %d", have, want).
+		WithHint(hintRejoin)
 }
 
 // Member is a member of a swarm's Raft group.

@@ -162,7 +162,7 @@ func Resign(ctx context.Context, cfg Config) error {
 	if err := group.Wait(); !errors.Is(err, ErrRemoved) {
 		return err
 	}
-	cfg.Logger.Info("has given up its vote in the swarm, and follows without one")
+	cfg.Logger.Info("this follower has given up its vote in the swarm, and continues as a non-voting follower")
 	log := folder(cfg.Dir).log(nil).Path
 	if err := os.Rename(log, log+".old"); err != nil { // a part of a log would be taken for a damaged one
 		return err

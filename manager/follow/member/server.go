@@ -190,7 +190,7 @@ func extend(whole, part *pb.Message) error {
 		return errkind.New(errkind.Invalid, "only a snapshot may have several parts")
 	}
 	if len(whole.Snapshot.Data)+len(part.GetSnapshot().GetData()) > maxAssembled {
-		return errkind.New(errkind.Limit, "the snapshot has more than %d MiB", maxAssembled>>20)
+		return errkind.New(errkind.Limit, "the snapshot is larger than %d MiB", maxAssembled>>20)
 	}
 	whole.Snapshot.Data = append(whole.Snapshot.Data, part.GetSnapshot().GetData()...)
 	return nil
@@ -222,7 +222,7 @@ func listen(addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, errkind.New(errkind.Refused, "cannot listen for the swarm's managers and engines: %v", err).
-			WithHint("choose another port, which all of them can reach: a Docker manager on this machine has 2377")
+			WithHint("choose another port that all nodes can reach; a Docker manager on this machine uses port 2377")
 	}
 	return l, nil
 }

@@ -17,8 +17,9 @@ func checkEmpty(dir string) error {
 		return nil
 	}
 	if err == nil && len(entries) > 0 {
-		return errkind.New(errkind.Exists, "it is not empty").On("folder", dir).
-			WithHint("name the folder swarm in the data root of an engine that is in no swarm: docker swarm leave empties it")
+		return errkind.New(errkind.Exists, "is not empty").On("directory", dir).
+			WithHint("pass the \"swarm\" directory in the data root of an engine that is not part of a swarm; " +
+				"docker swarm leave empties that directory")
 	}
 	return err
 }

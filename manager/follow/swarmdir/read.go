@@ -54,7 +54,7 @@ func Read(dir, unlockKey string) (*State, error) {
 	}
 	file, err := readFile(filepath.Join(dir, keyFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errkind.Naming(errNoManager(), "folder", dir)
+		return nil, errkind.Naming(errNoManager(), "directory", dir)
 	}
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func (r *replay) readLog(dir string) (damage, err error) {
 		return nil, err
 	}
 	if len(names) == 0 {
-		return nil, errkind.New(errkind.NotFound, "there is no log of a swarm's manager in %s", dir)
+		return nil, errkind.New(errkind.NotFound, "%s contains no Raft log of a swarm manager", dir)
 	}
 	for _, name := range names {
 		file, err := readFile(name)
@@ -176,7 +176,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxFile {
-		return nil, errkind.New(errkind.Limit, "%s is not a file of up to %d MiB", path, maxFile>>20)
+		return nil, errkind.New(errkind.Limit, "%s is not a regular file, or is larger than %d MiB", path, maxFile>>20)
 	}
 	return os.ReadFile(path)
 }

@@ -34,7 +34,7 @@ const (
 )
 
 // errDamaged reports a record that is not as it was written, or cut off.
-var errDamaged = errors.New("it is cut off or damaged")
+var errDamaged = errors.New("a record is truncated or damaged")
 
 // logReader reads the records of a log, whose checksum runs on from one file to the next.
 type logReader struct{ sum uint32 }

@@ -87,13 +87,13 @@ func (r *replay) record(kind uint64, data []byte) error {
 	case recordEntry:
 		e := &raftpb.Entry{}
 		if err := proto.Unmarshal(data, e); err != nil {
-			return fmt.Errorf("an entry: %w", err)
+			return fmt.Errorf("decode a log entry: %w", err)
 		}
 		return r.append(e)
 	case recordHardState:
 		state := &raftpb.HardState{}
 		if err := proto.Unmarshal(data, state); err != nil {
-			return fmt.Errorf("the state of Raft: %w", err)
+			return fmt.Errorf("decode the Raft state: %w", err)
 		}
 		return r.commit(state.GetCommit())
 	}
@@ -173,7 +173,7 @@ func (r *replay) changeMember(c *raftpb.ConfChange) error {
 	}
 	m := &api.RaftMember{}
 	if err := m.Unmarshal(c.GetContext()); err != nil {
-		return fmt.Errorf("a member: %w", err)
+		return fmt.Errorf("decode a Raft member: %w", err)
 	}
 	switch {
 	case m.RaftID == 0: // engines ignore it, too

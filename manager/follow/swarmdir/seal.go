@@ -28,7 +28,7 @@ const (
 // ErrLocked is the cause of the error that Read returns if it needs the unlock key, or another one.
 var ErrLocked = errors.New("the swarm is locked")
 
-var errKey = errors.New("no key fits")
+var errKey = errors.New("none of the keys can decrypt the data")
 
 func newKey() *[keySize]byte {
 	var key [keySize]byte
@@ -70,20 +70,20 @@ func open(sealed []byte, keys ...*[keySize]byte) ([]byte, error) {
 	case api.MaybeEncryptedRecord_FERNET_AES_128_CBC:
 		return nil, errkind.New(errkind.Refused, "the engine runs in FIPS mode and encrypts its state with Fernet, which is not supported")
 	}
-	return nil, errkind.New(errkind.Refused, "the state is encrypted with an algorithm that is not known: %d", r.Algorithm)
+	return nil, errkind.New(errkind.Refused, "the state is encrypted with the unknown algorithm %d", r.Algorithm)
 }
 
 // dataKeys returns the keys of the log and the snapshots from the headers of the node's key.
 func dataKeys(file []byte, unlockKey string) ([]*[keySize]byte, error) {
 	block, _ := pem.Decode(file)
 	if block == nil {
-		return nil, errors.New("there is no private key in PEM")
+		return nil, errors.New("no PEM-encoded private key found")
 	}
 	var unlock []*[keySize]byte
 	if unlockKey != "" {
 		key, err := ca.ParseUnlockKey(unlockKey)
 		if err != nil {
-			return nil, locked("this is not an unlock key, which looks like SWMKEY-1-…")
+			return nil, locked("invalid unlock key: expected the form SWMKEY-1-…")
 		}
 		unlock = append(unlock, (*[keySize]byte)(key))
 	}
@@ -101,7 +101,7 @@ func dataKeys(file []byte, unlockKey string) ([]*[keySize]byte, error) {
 		case errors.Is(err, errKey) && unlock == nil:
 			return nil, locked("the swarm's managers are locked, and the unlock key is needed to read their state")
 		case errors.Is(err, errKey):
-			return nil, locked("the unlock key does not fit")
+			return nil, locked("the unlock key is incorrect")
 		case err != nil:
 			return nil, err
 		case len(key) != keySize:
@@ -117,12 +117,13 @@ func dataKeys(file []byte, unlockKey string) ([]*[keySize]byte, error) {
 
 func locked(format string) error {
 	err := errkind.New(errkind.NotAllowed, "%s", format).
-		WithHint("print the key on a manager that runs: docker swarm unlock-key; after it was replaced, a manager that was off still has the one before")
+		WithHint("print the key on a running manager: docker swarm unlock-key. " +
+			"A manager that was down when the key was rotated needs the previous key")
 	err.Err = ErrLocked
 	return err
 }
 
 func errNoManager() error {
-	return errkind.New(errkind.NotFound, "there is no state of a swarm's manager").
-		WithHint("give the data root of an engine that is a manager, such as /var/lib/docker; workers do not have the swarm's state")
+	return errkind.New(errkind.NotFound, "contains no state of a swarm manager").
+		WithHint("pass the data root of a manager node, such as /var/lib/docker; workers do not store the swarm's state")
 }

@@ -107,12 +107,12 @@ func address(s string) (netip.AddrPort, error) {
 // join makes the certificate of the manager, and returns the objects of the swarm with the manager in it.
 func (m *manager) join(s *api.StoreSnapshot) (*api.StoreSnapshot, error) {
 	if len(s.Clusters) != 1 {
-		return nil, errkind.New(errkind.Invalid, "a swarm has one cluster object, and this one has %d", len(s.Clusters))
+		return nil, errkind.New(errkind.Invalid, "the swarm's state contains %d cluster objects, expected 1", len(s.Clusters))
 	}
 	c := s.Clusters[0]
 	if len(c.RootCA.CAKey) == 0 {
 		return nil, errkind.New(errkind.Refused, "the key of the swarm's CA is missing, so a new manager cannot get a certificate").On("cluster", c.ID).
-			WithHint("swarms with an external CA cannot be written")
+			WithHint("a swarm with an external CA cannot be exported")
 	}
 	key, request, err := ca.NewRequest()
 	if err != nil {

@@ -129,7 +129,7 @@ func ready(ctx context.Context, client api.NodeCAClient, nodeID string, csr []by
 	defer cancel()
 	resp, err := client.NodeCertificateStatus(ctx, &api.NodeCertificateStatusRequest{NodeID: nodeID})
 	if errkind.Is(errkind.FromStatus(err), errkind.NotFound) {
-		return nil, errkind.New(errkind.Refused, "node %s was removed before it got its certificate", nodeID)
+		return nil, errkind.New(errkind.Refused, "node %s was removed before its certificate was issued", nodeID)
 	}
 	if err != nil {
 		return nil, nil //nolint:nilnil,nilerr // it took too long, or the leader changes: ask again

@@ -78,10 +78,10 @@ func (s *Server) Serve(inner socket.Inner, cfg dockerapi.Config) (stop func() er
 		if err != nil {
 			return stop, err
 		}
-		cfg.Logger.Info("serves Docker's API", "addr", addr)
+		cfg.Logger.Info("serving the Docker API", "addr", addr)
 		serving.Go(func() {
 			if err := server.Serve(ctx, l); err != nil {
-				cfg.Logger.Error("Docker's API is no longer served", "addr", addr, "err", err)
+				cfg.Logger.Error("stopped serving the Docker API", "addr", addr, "err", err)
 			}
 		})
 		if sameFile(strings.TrimPrefix(addr, "unix://"), engine) {
@@ -105,7 +105,7 @@ func (s *Server) listen(addr string) (net.Listener, error) {
 	case scheme == "tcp" && place != "":
 		l, err := net.Listen("tcp", place)
 		if err != nil {
-			return nil, errkind.Field(dockerFlag, "%v", err)
+			return nil, errkind.Field(dockerFlag, "cannot listen on %s: %v", addr, err)
 		}
 		return listen.Secured(l, s.Guard(listen.HTTPS(&tls.Config{GetConfigForClient: s.dockerTLS}))), nil
 	}

@@ -41,7 +41,7 @@ func Load(dir *statedir.Dir, self *peers.Self) (*Identity, error) {
 	b, err := dir.Certificate()
 	if err == nil && len(b.Roots) > 0 {
 		if invalid := self.Keys.Replace(b); invalid != nil {
-			self.Logger.Warn("this manager's certificate is not valid, and is replaced", "err", invalid)
+			self.Logger.Warn("this manager's certificate is not valid, and will be replaced", "err", invalid)
 			err = self.Keys.Replace(ca.Bundle{Roots: b.Roots})
 		}
 	}
@@ -101,8 +101,8 @@ func (i *Identity) enroll(ctx context.Context, token string) error {
 		return nil // from an attempt to join that was interrupted
 	}
 	if caclient.At(i.self.JoinAddr).IsEngine(ctx) { // it would pass the request on, and the node of a manager that cannot join would stay
-		return errkind.Field("--join-addr", "is the address of a Docker Engine, and a manager must join through a managerd").
-			WithHint("ctl cluster token manager prints the address; if Docker leads that swarm, use managerd take-over")
+		return errkind.Field("--join-addr", "is the address of a Docker Engine, but a manager must join through another Holdfast manager").
+			WithHint("ctl cluster token manager prints the address to use; if Docker still manages that swarm, use managerd take-over")
 	}
 	b, err = caclient.At(i.self.JoinAddr).Enroll(ctx, i.self.Keys, api.IssueNodeCertificateRequest{Token: token, NodeID: i.self.NodeID})
 	if err != nil {
@@ -152,7 +152,7 @@ func (i *Identity) returnToCluster(ctx context.Context, addr string) error {
 		err = i.use(b)
 	}
 	if err == nil {
-		i.self.Logger.Info("got a certificate of the cluster's new authority", "through", addr)
+		i.self.Logger.Info("received a certificate from the cluster's new root CA", "through", addr)
 	}
 	return err
 }

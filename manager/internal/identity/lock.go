@@ -31,7 +31,7 @@ func (i *Identity) Unlock(ctx context.Context) error {
 			}
 			err := i.unlockThrough(ctx, addr)
 			if err == nil {
-				i.self.Logger.Info("unlocked", "through", addr)
+				i.self.Logger.Info("unlocked this manager", "through", addr)
 				break
 			}
 			// The authority may have been replaced. With a certificate of the new one, the next attempt succeeds.
@@ -62,7 +62,7 @@ func (i *Identity) unlockThrough(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	err = errors.New("it has no unlock key")
+	err = errors.New("that manager has no unlock key")
 	for _, key := range append([][]byte{r.UnlockKey}, r.OlderKeys...) {
 		if len(key) == 0 { // managers are not locked anymore
 			continue

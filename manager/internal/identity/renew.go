@@ -197,7 +197,7 @@ func (k *Keeper) FollowAuthority(ctx context.Context) error {
 				break
 			}
 			if err := k.returnToCluster(ctx, addr); err != nil {
-				k.self.Logger.Debug("could not ask for the cluster's authority", "through", addr, "err", err)
+				k.self.Logger.Debug("could not fetch the cluster's root CA", "through", addr, "err", err)
 			}
 		}
 	}

@@ -37,7 +37,7 @@ func (k *Keeper) ConfirmShown(ctx context.Context) error {
 	unshown := func() bool { return k.Member.Cluster().GetUnshownUnlockKey() != nil }
 	for k.Member.Node.WaitFor(ctx, unshown) == nil {
 		warning := time.AfterFunc(unshownPatience, func() {
-			k.self.Logger.Warn("the new unlock key is not in force until somebody has got it: ctl cluster unlock-key")
+			k.self.Logger.Warn("the new unlock key does not take effect until it has been retrieved; run: ctl cluster unlock-key")
 		})
 		for ctx.Err() == nil && unshown() {
 			k.confirm(ctx)

@@ -204,8 +204,9 @@ func CheckDisplaced(dir *statedir.Dir) error {
 func errDisplaced(dir *statedir.Dir, why statedir.Displacement) error {
 	return &errkind.Error{
 		Kind: errkind.Refused, Msg: fmt.Sprintf("%v: %s", raft.ErrRemoved, why.Reason), Err: raft.ErrRemoved,
-		Hint: fmt.Sprintf("keep %[1]s: it may have changes that no other manager has. To join the others, use another state folder. "+
-			"To go on with this state instead, stop the others for good, and run: managerd reinstate --state-dir %[1]s",
+		Hint: fmt.Sprintf("keep %[1]s: it may have changes that no other manager has. To join the other managers, "+
+			"use a new state directory. "+
+			"To continue with this state instead, stop the other managers permanently, and run: managerd reinstate --state-dir %[1]s",
 			shell.Quote(dir.Path())),
 	}
 }

@@ -35,7 +35,7 @@ type service struct {
 func (s *service) load(started time.Time) {
 	served, err := s.dir.Served()
 	if err != nil {
-		s.member.Logger.Warn("does not know when it had a quorum", "err", err)
+		s.member.Logger.Warn("could not read the record of when this manager had a quorum", "err", err)
 	}
 	st := s.member.Store.Status()
 	if served.Incarnation != st.Incarnation {
@@ -115,7 +115,7 @@ func (s *service) save(extend bool) {
 		err = s.dir.ExtendServed(periods[len(periods)-1].Until)
 	}
 	if err != nil { // a manager with a bad disk stops for better reasons
-		s.member.Logger.Debug("could not record that it has a quorum", "err", err)
+		s.member.Logger.Debug("could not record that this manager has a quorum", "err", err)
 		s.mu.Lock()
 		s.unsaved = true
 		s.mu.Unlock()

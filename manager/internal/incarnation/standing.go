@@ -56,7 +56,7 @@ func open(c *api.Cluster, signed *holdfast.SignedStanding, now time.Time) (met, 
 		return met{}, err
 	}
 	if other.ClusterID != c.ID || now.Sub(store.Time(other.At)).Abs() > maxSkew {
-		return met{}, errors.New("the standing is of another cluster, or too old")
+		return met{}, errors.New("the peer's incarnation status is for another cluster, or is too old")
 	}
 	other.laterRoot = ca.CheckSigned(c.RootCA.CACert, signed.Standing, signed.Signature) != nil
 	return other, nil
@@ -68,14 +68,17 @@ func yields(own *holdfast.Standing, other met) string {
 	case own.Incarnation == other.Incarnation:
 	case other.laterRoot:
 		if other.Serving {
-			return fmt.Sprintf("another incarnation of the cluster serves at %s, and has replaced this one's certificate authority", other.Addr)
+			return fmt.Sprintf("another incarnation of the cluster is running at %s, and has rotated the root CA that this manager uses",
+				other.Addr)
 		}
 	case own.Incarnation < other.Incarnation:
 		if !outlasts(own, other.Standing) {
-			return fmt.Sprintf("a restore or a forced new cluster%s has gone on without it, at %s", since(other.Standing), other.Addr)
+			return fmt.Sprintf("a restore or force-new-cluster%s started a new incarnation of the cluster at %s, without this manager",
+				since(other.Standing), other.Addr)
 		}
 	case outlasts(other.Standing, own):
-		return fmt.Sprintf("the manager at %s had a quorum when this one was restored or made the only one%s, and that was not forced",
+		return fmt.Sprintf("the manager at %s still had a quorum when restore or force-new-cluster was run on this manager%s "+
+			"without --force",
 			other.Addr, since(own))
 	}
 	return ""

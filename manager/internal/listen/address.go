@@ -18,7 +18,7 @@ func Advertised(listen string) (string, error) {
 		return listen, nil
 	}
 	if host, err = defaultHost(); err != nil {
-		return "", errkind.Field("--advertise-remote-api", "is required, since this machine has no route to others: %v", err).
+		return "", errkind.Field("--advertise-remote-api", "is required, since this machine has no route to other machines: %v", err).
 			WithHint("for a cluster on this machine only, use 127.0.0.1:%s", port)
 	}
 	return net.JoinHostPort(host, port), nil

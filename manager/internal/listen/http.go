@@ -21,14 +21,14 @@ func Metrics(addr string, handler http.Handler, logger *slog.Logger) (stop func(
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port))
 	if err != nil {
-		return nil, errkind.Field("--listen-metrics", "%v", err)
+		return nil, errkind.Field("--listen-metrics", "cannot listen on %s: %v", addr, err)
 	}
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: headers}
-	logger.Info("serves metrics and health checks", "addr", l.Addr().String())
+	logger.Info("serving metrics and health checks", "addr", l.Addr().String())
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			logger.Error("metrics are no longer served", "err", err)
+			logger.Error("stopped serving metrics and health checks", "err", err)
 		}
 	})
 	return func() error {

@@ -58,7 +58,7 @@ func Open(control, remote string, strangers *receive.Strangers) (_ *Listeners, e
 		return nil, err
 	}
 	if l.remote.Listener, err = net.Listen("tcp", remote); err != nil {
-		return nil, errors.Join(errkind.Field("--listen-remote-api", "%v", err), l.control.Close())
+		return nil, errors.Join(errkind.Field("--listen-remote-api", "cannot listen on %s: %v", remote, err), l.control.Close())
 	}
 	return l, nil
 }

@@ -80,7 +80,8 @@ func (s *startupServer) refuse(_ any, stream grpc.ServerStream) error {
 	}
 	if s.vault.Locked() {
 		return errkind.Status(errkind.New(errkind.NoLeader, "this manager is locked").
-			WithHint("unlock it on its machine: ctl cluster unlock. If another manager runs, that unlocks it within seconds")).Err()
+			WithHint("run ctl cluster unlock on this manager's machine. If another manager is running, " +
+				"it unlocks this manager within seconds")).Err()
 	}
 	return errkind.Status(errkind.New(errkind.NoLeader, "this manager is starting").
 		WithHint("nothing was done: try again, or try another manager")).Err()

@@ -39,7 +39,8 @@ func (c *conversion) convertReleases(exported []*format1.Release) error {
 		all := stacks[stack]
 		slices.SortFunc(all, func(a, b *format1.Release) int { return cmp.Compare(a.Number, b.Number) })
 		if len(exported) == 0 && len(all) == 1 && all[0].Number > 1 {
-			c.notef("Stack %s has only release %d here. If --release-driver kept the others, migrate again with --releases.", stack, all[0].Number)
+			c.notef("The state directory contains only release %[2]d of stack %[1]s. If --release-driver stored the other releases, "+
+				"migrate again with --releases.", stack, all[0].Number)
 		}
 		c.convertStack(all, apijson.New(files))
 	}

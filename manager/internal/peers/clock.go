@@ -29,7 +29,7 @@ func (m *Member) WatchClock(ctx context.Context) error {
 		if v := m.checkClock(); v.Successor != 0 && m.Node.Leading() {
 			limited, cancel := context.WithTimeout(ctx, HandoverTimeout)
 			if err := m.Node.TransferTo(limited, v.Successor); err != nil {
-				m.Logger.Debug("could not hand leadership over", "err", err)
+				m.Logger.Debug("could not transfer leadership", "err", err)
 			}
 			cancel()
 			changed = nil // do not try again at once

@@ -72,10 +72,11 @@ func (m *Member) CompareHashes(ctx context.Context) error {
 			return errStateDiffers(self, f)
 		case f.Split:
 			m.Logger.Error("the managers' states differ, and no majority agrees: "+
-				"make a backup on each, go on with one (managerd force-new-cluster), and let the others join again with new state folders",
+				"save a backup on each manager, run managerd force-new-cluster on one of them, "+
+				"and join the others again with empty state directories",
 				"revision", f.Revision, "differ", f.Differ)
 		case len(f.Differ) > 0:
-			m.Logger.Warn("the state of a manager differs from this one's", "revision", f.Revision, "differ", f.Differ)
+			m.Logger.Warn("another manager's state differs from this manager's state", "revision", f.Revision, "differ", f.Differ)
 		}
 	}
 }
@@ -112,7 +113,7 @@ func errStateDiffers(self uint64, f agreement.Finding) error {
 	return errkind.New(errkind.Internal,
 		"its state differs from that of most managers at revision %d, because of a fault in its memory, disk or program", f.Revision).
 		On("member", fmt.Sprint(self)).
-		WithHint("remove it with: ctl member rm %d, move its state folder aside, and let it join again", self)
+		WithHint("remove it with: ctl member rm %d, move its state directory aside, and let it join again", self)
 }
 
 // StateHash returns how a peer's state hash compares with this manager's: "equal", "differs", or "" if unknown.

@@ -39,7 +39,7 @@ func (s *Self) Join(ctx context.Context, enroll func(context.Context) error) (st
 	if err != nil {
 		return storage.Identity{}, joinError(s.JoinAddr, err)
 	}
-	s.Logger.Info("joining", "cluster", resp.ClusterID, "raft", resp.RaftID)
+	s.Logger.Info("joining the cluster", "cluster", resp.ClusterID, "raft", resp.RaftID)
 	return storage.Identity{ClusterID: resp.ClusterID, NodeID: s.NodeID, RaftID: resp.RaftID}, nil
 }
 
@@ -49,7 +49,7 @@ func joinError(addr string, err error) error {
 		Kind: errkind.Of(err), Msg: fmt.Sprintf("join cluster through %s: %v", addr, err), Hint: errkind.Hint(err), Err: err,
 	}
 	if e.Hint == "" {
-		e.Hint = "check that a manager runs at " + addr + ", and that it is up to date: ctl member ls"
+		e.Hint = "check that a manager is running at " + addr + ", and that it is up to date: ctl member ls"
 	}
 	return e
 }

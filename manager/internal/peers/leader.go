@@ -72,7 +72,7 @@ func (m *Member) waitLeading(ctx context.Context, leads bool) bool {
 // HandOver lets another member lead.
 func (m *Member) HandOver(ctx context.Context) {
 	if err := m.Node.Transfer(ctx); err != nil {
-		m.Logger.Warn("could not hand leadership over", "err", err)
+		m.Logger.Warn("could not transfer leadership", "err", err)
 	}
 }
 
@@ -80,7 +80,7 @@ func (m *Member) HandOver(ctx context.Context) {
 func (m *Member) StepDown(ctx context.Context, reason error) {
 	ctx, cancel := context.WithTimeout(ctx, HandoverTimeout)
 	defer cancel()
-	m.Logger.Error("this leader is stuck, and steps down; restart it", "reason", reason)
+	m.Logger.Error("this manager is stuck, and is stepping down as leader; restart it", "reason", reason)
 	m.HandOver(ctx)
 }
 
@@ -106,7 +106,8 @@ func (m *Member) traceForwarded() func(ctx context.Context, method, id string, r
 	line := func(method, id string) {
 		writes := known[method].Class == call.Writing || known[method].Class == call.WritingFirst
 		if _, err := wire.ParseRequestID(id); err == nil && writes { // the leader refuses other IDs
-			m.Logger.Debug("forwards a write", "request", id, "method", strings.TrimPrefix(method, "/"), "leader", m.leaderAddr())
+			m.Logger.Debug("forwarding a write to the leader",
+				"request", id, "method", strings.TrimPrefix(method, "/"), "leader", m.leaderAddr())
 		}
 	}
 	return func(ctx context.Context, method, id string, request any) {

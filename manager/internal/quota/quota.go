@@ -137,8 +137,9 @@ func Admit(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) error {
 	}
 	return &errkind.Error{
 		Kind: errkind.Limit, Max: fmt.Sprint(limit, " tasks"),
-		Msg:  fmt.Sprintf("the cluster's limit is %d tasks: this service asks for %s, and the others for %d", limit, asks, others),
-		Hint: "scale services down, or raise the limit if the managers have the memory: ctl cluster update --max-tasks N",
+		Msg: fmt.Sprintf("the cluster's limit is %d tasks: this service requires %s, and the other services require %d",
+			limit, asks, others),
+		Hint: "scale services down, or raise the limit if the managers have enough memory: ctl cluster update --max-tasks N",
 	}
 }
 

@@ -44,7 +44,7 @@ func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), o 
 	self, member := s.Applied().Peer(st.Identity.RaftID)
 	if cluster == nil || !member {
 		return kept, errkind.New(errkind.Refused, "the manager in %s has not joined its cluster completely, or was removed", stateDir).
-			WithHint("use the state folder of another manager, or a backup: managerd restore FILE")
+			WithHint("use another manager's state directory, or restore a backup: managerd restore FILE")
 	}
 	r, err := planForced(dir, s, cluster, o, self)
 	if err != nil {
@@ -85,7 +85,7 @@ func planForced(dir *statedir.Dir, s *store.MemoryStore, c *api.Cluster, o Optio
 // Reinstate lets a manager start again that has yielded to another incarnation. It returns why it had.
 func Reinstate(stateDir string) (reason string, err error) {
 	if _, err := os.Stat(stateDir); err != nil { // Open would create it
-		return "", errkind.Field("--state-dir", "%v", err)
+		return "", errkind.Field("--state-dir", "cannot open the state directory: %v", err)
 	}
 	dir, err := statedir.Open(stateDir)
 	if err != nil {
@@ -96,7 +96,7 @@ func Reinstate(stateDir string) (reason string, err error) {
 	case err != nil: // the record is damaged, and keeps the manager from starting all the same
 		reason = err.Error()
 	case why == nil:
-		return "", errkind.New(errkind.Refused, "the manager in %s was not displaced", stateDir).WithHint("just start it")
+		return "", errkind.New(errkind.Refused, "the manager in %s was not displaced", stateDir).WithHint("start the manager as usual")
 	default:
 		reason = why.Reason
 	}

@@ -34,8 +34,8 @@ func CheckStopped(s *store.MemoryStore, c *api.Cluster) error {
 		addrs = append(addrs, p.Addr)
 	}
 	if serving, _ := survey(c.ID, addrs); len(serving) > 0 {
-		return errkind.New(errkind.Refused, "the cluster's managers serve at %s", strings.Join(serving, ", ")).
-			WithHint("use: ctl cluster hand-back")
+		return errkind.New(errkind.Refused, "the cluster's managers are still running at %s", strings.Join(serving, ", ")).
+			WithHint("while the managers are running, use: ctl cluster hand-back")
 	}
 	return nil
 }

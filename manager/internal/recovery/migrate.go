@@ -89,9 +89,9 @@ func readExport(path string) ([]*format1.Release, error) {
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, errkind.Field("--releases", "%v", err)
+		return nil, errkind.Field("--releases", "cannot read the exported releases: %v", err)
 	}
-	const hint = `name a file with the unchanged output of the old "ctl stack export"`
+	const hint = `pass a file with the unmodified output of the old "ctl stack export"`
 	all, err := format1.ParseExport(data)
 	if err != nil {
 		return nil, errkind.Field("--releases", "%s: %v", path, err).WithHint(hint)
@@ -116,8 +116,8 @@ func checkOutside(oldDir, newDir string) error {
 	}
 	for below := fs.FileInfo(nil); err == nil && !os.SameFile(at, below); at, err = os.Stat(path) { // the root is its own parent
 		if os.SameFile(at, old) {
-			return errkind.New(errkind.Invalid, "%s is in the old state directory %s, which must stay as it is", newDir, oldDir).
-				WithHint("choose a directory beside it")
+			return errkind.New(errkind.Invalid, "%s is inside the old state directory %s, which must not be modified", newDir, oldDir).
+				WithHint("choose a directory outside the old state directory")
 		}
 		below, path = at, path+"/.." // unlike filepath.Dir, the kernel finds the real parent
 	}

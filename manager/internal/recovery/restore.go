@@ -20,7 +20,7 @@ import (
 // Restore creates a new incarnation of a cluster from a backup.
 func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Options, agree Agree) (kept Kept, err error) {
 	if o.Force && o.Trial {
-		return kept, errkind.Field("--trial", "displaces nobody, and cannot be used with --force")
+		return kept, errkind.Field("--trial", "cannot be used with --force, because a trial restore stops no other managers")
 	}
 	if err := listen.CheckAddress("--advertise-remote-api", addr); err != nil {
 		return kept, err
@@ -65,10 +65,12 @@ func restorable(s *store.MemoryStore, file string) (*api.Cluster, error) {
 	case err != nil:
 		return nil, err
 	case len(clusters) != 1:
-		return nil, errkind.New(errkind.Invalid, "%s has %d cluster objects, and not one", file, len(clusters)).WithHint("use another backup")
+		return nil, errkind.New(errkind.Invalid, "%s contains %d cluster objects, expected 1", file, len(clusters)).
+			WithHint("use another backup")
 	case clusters[0].Follows != "":
-		return nil, errkind.New(errkind.Refused, "%s is a backup of a cluster that follows a Docker swarm, which has the engines", file).
-			WithHint("start the swarm again with: managerd export-swarm %s /var/lib/docker/swarm", shell.QuoteFile(file))
+		return nil, errkind.New(errkind.Refused, "%s is a follower's backup of a Docker swarm, "+
+			"and cannot be restored as a Holdfast cluster", file).
+			WithHint("recreate the swarm with: managerd export-swarm %s /var/lib/docker/swarm", shell.QuoteFile(file))
 	}
 	return clusters[0], nil
 }

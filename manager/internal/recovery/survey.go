@@ -81,7 +81,8 @@ func ask(ctx context.Context, clusterID, addr string) (serves bool, revision uin
 const maxRevision = 1 << 52
 
 func errServing(addrs []string) error {
-	return errkind.New(errkind.Refused, "the cluster still serves, with a quorum, at %s; nothing was changed", strings.Join(addrs, ", ")).
+	return errkind.New(errkind.Refused, "the cluster is still running with a quorum at %s; nothing was changed",
+		strings.Join(addrs, ", ")).
 		WithHint("to replace a lost manager, join with --replace. To test a backup, restore it with --trial. " +
-			"To stop those managers and give up what only they have, add --force")
+			"To stop those managers and lose the writes that only they have stored, add --force")
 }

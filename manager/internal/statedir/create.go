@@ -86,12 +86,13 @@ func (d *Dir) remove(names ...string) (err error) {
 func (d *Dir) checkEmpty() error {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {
-		return fmt.Errorf("state folder: %w", err)
+		return fmt.Errorf("state directory: %w", err)
 	}
 	for _, e := range entries {
 		if e.Name() != lockFile && e.Name() != "lost+found" && e.Name() != swarmFolder {
-			return errkind.New(errkind.Exists, "state folder %s is not empty: it holds %s", d.path, e.Name()).
-				WithHint("a new cluster needs an empty folder. To start the manager whose state is there, run: managerd --state-dir %s",
+			return errkind.New(errkind.Exists, "state directory %s is not empty: it contains %s", d.path, e.Name()).
+				WithHint("a new cluster needs an empty state directory. To start the manager whose state is there, run: "+
+					"managerd --state-dir %s",
 					shell.Quote(d.path))
 		}
 	}

@@ -50,7 +50,7 @@ func Swarm(path string) string { return filepath.Join(path, swarmFolder) }
 // OpenStopped opens the directory of a manager that does not run, with its data keys. It calls unlockKey if they are locked.
 func OpenStopped(path string, unlockKey func() ([]byte, error)) (*Dir, error) {
 	if _, err := os.Stat(path); err != nil { // Open would create it
-		return nil, errkind.Field("--state-dir", "%v", err)
+		return nil, errkind.Field("--state-dir", "cannot open the state directory: %v", err)
 	}
 	d, err := Open(path)
 	if err != nil {
@@ -66,7 +66,7 @@ func OpenStopped(path string, unlockKey func() ([]byte, error)) (*Dir, error) {
 func (d *Dir) Unlock(unlockKey func() ([]byte, error)) error {
 	hasLog, err := d.HasLog(true)
 	if err == nil && !hasLog {
-		err = errkind.Field("--state-dir", "%s holds no manager's state", d.path).WithHint("check that its disk is mounted")
+		err = errkind.Field("--state-dir", "%s contains no manager state", d.path).WithHint("check that its disk is mounted")
 	}
 	if err == nil {
 		err = d.OpenVault()
@@ -99,23 +99,23 @@ func Open(path string) (*Dir, error) {
 // lock is Open for a folder that may be unfinished.
 func lock(path string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, errkind.Field("--state-dir", "%v", err).
-			WithHint("choose a folder that this user may write to, with --state-dir")
+		return nil, errkind.Field("--state-dir", "cannot create the state directory: %v", err).
+			WithHint("use --state-dir to choose a directory that this user can write to")
 	}
 	if err := checkPrivate(path); err != nil {
 		return nil, err
 	}
 	file, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, errkind.Field("--state-dir", "%v", err)
+		return nil, errkind.Field("--state-dir", "cannot open the state directory: %v", err)
 	}
 	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil { //nolint:gosec // a file descriptor
 		file.Close() //nolint:errcheck,gosec // nothing was written
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			return nil, errkind.Field("--state-dir", "%s is in use by another manager", path).
-				WithHint("stop that manager, or choose another folder for this one")
+				WithHint("stop that manager, or choose another state directory for this manager")
 		}
-		return nil, fmt.Errorf("lock state folder %s: %w", path, err)
+		return nil, fmt.Errorf("lock state directory %s: %w", path, err)
 	}
 	d := &Dir{path: path, lock: file}
 	// An unfinished file may have keys in the clear.
@@ -130,11 +130,12 @@ func lock(path string) (*Dir, error) {
 func checkPrivate(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
-		return errkind.Field("--state-dir", "%v", err)
+		return errkind.Field("--state-dir", "cannot open the state directory: %v", err)
 	}
 	if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) != os.Geteuid() {
-		return errkind.Field("--state-dir", "%s belongs to the user with ID %d, and managerd runs as %d", path, s.Uid, os.Geteuid()).
-			WithHint("run managerd as the owner, or change it with: chown -R %d %s", os.Geteuid(), shell.QuoteFile(path))
+		return errkind.Field("--state-dir", "%s belongs to the user with ID %d, but managerd is running as user %d",
+			path, s.Uid, os.Geteuid()).
+			WithHint("run managerd as the owner, or change the owner with: chown -R %d %s", os.Geteuid(), shell.QuoteFile(path))
 	}
 	const private = 0o700
 	if info.Mode().Perm()&^private == 0 {
@@ -142,12 +143,12 @@ func checkPrivate(path string) error {
 	}
 	if _, err := os.Stat(filepath.Join(path, nodeIDFile)); errors.Is(err, fs.ErrNotExist) {
 		if err := os.Chmod(path, private); err != nil {
-			return errkind.Field("--state-dir", "%v", err)
+			return errkind.Field("--state-dir", "cannot restrict access to the state directory: %v", err)
 		}
 		return nil
 	}
-	return errkind.Field("--state-dir", "%s can be opened by other users, and holds secrets", path).
-		WithHint("find out who has read it, and close it with: chmod 700 %s", path)
+	return errkind.Field("--state-dir", "%s contains secrets, but is accessible to other users", path).
+		WithHint("find out who may have read it, and restrict access with: chmod 700 %s", path)
 }
 
 // Path returns where the directory is.
@@ -186,7 +187,7 @@ func (d *Dir) HasLog(joining bool) (bool, error) {
 	_, err = os.Stat(filepath.Join(d.path, nodeIDFile))
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return false, fmt.Errorf("state folder: %w", err)
+		return false, fmt.Errorf("state directory: %w", err)
 	case err != nil && hasLog:
 		return false, errMissing(filepath.Join(d.path, nodeIDFile))
 	case lost || !hasLog && err == nil && !joining:
@@ -197,7 +198,8 @@ func (d *Dir) HasLog(joining bool) (bool, error) {
 
 func errMissing(path string) error {
 	return errkind.Field("--state-dir", "%s is missing, but other parts of the state exist", path).
-		WithHint("check that all disks are mounted. If the file is lost, remove this member from the cluster, and let it join again with an empty folder")
+		WithHint("check that all disks are mounted. If the file is lost, remove this member from the cluster, " +
+			"and let it join again with an empty state directory")
 }
 
 // NodeID returns this node's ID. The first call makes the ID and writes it to disk, before any other node learns it.
@@ -208,9 +210,9 @@ func (d *Dir) NodeID() (string, error) {
 	case err == nil && len(strings.TrimSpace(string(data))) == id.Length:
 		return strings.TrimSpace(string(data)), nil
 	case err == nil:
-		return "", fmt.Errorf("state folder: %s does not contain a node ID", path)
+		return "", fmt.Errorf("state directory: %s does not contain a node ID", path)
 	case !errors.Is(err, fs.ErrNotExist):
-		return "", fmt.Errorf("state folder: %w", err)
+		return "", fmt.Errorf("state directory: %w", err)
 	}
 	made := id.New()
 	return made, d.SetNodeID(made)
@@ -227,12 +229,12 @@ func (d *Dir) Certificate() (ca.Bundle, error) {
 		return ca.Bundle{}, nil
 	}
 	if err != nil {
-		return ca.Bundle{}, fmt.Errorf("state folder: %w", err)
+		return ca.Bundle{}, fmt.Errorf("state directory: %w", err)
 	}
 	b, err := ca.ParseBundle(data)
 	if err != nil {
 		return b, errkind.Field("--state-dir", "%s is damaged: %v", path, err).
-			WithHint("if this manager has joined its cluster, remove the file: the manager makes a new one")
+			WithHint("if this manager has joined its cluster, remove the file: the manager creates a new certificate")
 	}
 	return b, nil
 }
@@ -242,7 +244,7 @@ func (d *Dir) SetCertificate(b ca.Bundle) error { return d.write(certificateFile
 
 func (d *Dir) write(name string, data []byte) error {
 	if err := durable.WriteFile(d.file(name), data); err != nil {
-		return fmt.Errorf("state folder: %w", err)
+		return fmt.Errorf("state directory: %w", err)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func (d *Dir) ReplaceLog(write func(storage.Dir) error) error {
 	next := d.Raft()
 	next.Path = d.file(nextRaftFolder)
 	if err := os.RemoveAll(next.Path); err != nil { // of an attempt that was interrupted
-		return fmt.Errorf("state folder: %w", err)
+		return fmt.Errorf("state directory: %w", err)
 	}
 	if err := write(next); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (d *Dir) ReplaceLog(write func(storage.Dir) error) error {
 		err = durable.SyncDir(d.path)
 	}
 	if err != nil {
-		return fmt.Errorf("state folder: %w", err)
+		return fmt.Errorf("state directory: %w", err)
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func (d *Dir) finishReplacing() error {
 		return err
 	}
 	if err := os.Rename(d.file(nextRaftFolder), d.file(raftFolder)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("state folder: %w", err)
+		return fmt.Errorf("state directory: %w", err)
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func (d *Dir) read(name string, into any) error {
 		err = json.Unmarshal(data, into)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("state folder: %s: %w", d.file(name), err)
+		return fmt.Errorf("state directory: %s: %w", d.file(name), err)
 	}
 	return nil
 }

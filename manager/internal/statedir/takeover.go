@@ -40,7 +40,7 @@ func (d *Dir) has(name string) bool {
 // Adopt makes the prepared state the directory's own.
 func (d *Dir) Adopt() error {
 	if err := errors.Join(os.Rename(d.file(preparedFolder), d.file(acceptedFolder)), durable.SyncDir(d.path)); err != nil {
-		return fmt.Errorf("state folder: %w", err)
+		return fmt.Errorf("state directory: %w", err)
 	}
 	return d.finishAdopting()
 }
@@ -53,7 +53,7 @@ func (d *Dir) finishAdopting() error {
 	for _, name := range []string{nodeIDFile, certificateFile, keysFile, raftFolder} {
 		if next := filepath.Join(acceptedFolder, name); d.has(next) {
 			if err := errors.Join(d.remove(name), os.Rename(d.file(next), d.file(name))); err != nil {
-				return fmt.Errorf("state folder: %w", err)
+				return fmt.Errorf("state directory: %w", err)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func (d *Dir) OpenVault() error {
 		return errMissing(path)
 	}
 	if err != nil {
-		return fmt.Errorf("state folder: %w", err)
+		return fmt.Errorf("state directory: %w", err)
 	}
 	err = json.Unmarshal(data, &v.file)
 	if err == nil && v.file.Format != vaultFormat {
@@ -77,7 +77,7 @@ func (d *Dir) OpenVault() error {
 	}
 	if err != nil {
 		return errkind.Field("--state-dir", "the keys in %s cannot be read: %v", path, err).
-			WithHint("restore the file, or remove this member from the cluster and let it join again with an empty folder")
+			WithHint("restore the file, or remove this member from the cluster and let it join again with an empty state directory")
 	}
 	d.Vault = v
 	return nil
@@ -140,8 +140,8 @@ func (v *Vault) Unlock(key []byte) error {
 	}
 	if err := v.open(key); err != nil {
 		return errkind.New(errkind.NotAllowed, "this is not the key that unlocks this manager").
-			WithHint("print the present one on a manager that runs: ctl cluster unlock-key. " +
-				"If this manager was off while the key was replaced, it needs the one before")
+			WithHint("print the current key on a running manager: ctl cluster unlock-key. " +
+				"If this manager was down when the key was rotated, it needs the previous key")
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ func (v *Vault) Prune() error {
 func (v *Vault) write(keys *storage.Keys, lock Lock, peers []string) error {
 	for _, key := range [][]byte{lock.Key, lock.Former} {
 		if key != nil && len(key) != ca.UnlockKeySize { // Encode would leave the data keys open
-			return fmt.Errorf("state folder: the cluster's unlock key has %d bytes, and must have %d: replace it with: "+
+			return fmt.Errorf("state directory: the cluster's unlock key is %d bytes long, but must be %d; rotate it with: "+
 				"ctl cluster unlock-key --rotate",
 				len(key), ca.UnlockKeySize)
 		}
@@ -212,7 +212,7 @@ func (v *Vault) write(keys *storage.Keys, lock Lock, peers []string) error {
 		err = durable.WriteFile(v.path, append(data, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("state folder: write the data keys: %w", err)
+		return fmt.Errorf("state directory: write the data keys: %w", err)
 	}
 	v.file, v.lock = f, lock
 	return nil

@@ -38,7 +38,7 @@ func (w *Workers) freePort(ctx context.Context, addr string) {
 	var group sync.WaitGroup
 	group.Go(func() {
 		if _, err := w.LeavePort(ctx, r); err != nil {
-			w.member.Logger.Warn("could not free the port for the gossip of the Docker Engines", "err", err)
+			w.member.Logger.Warn("could not release the gossip port for a Docker Engine", "err", err)
 		}
 	})
 	for _, peer := range w.member.Peers() {
@@ -55,7 +55,7 @@ func (w *Workers) freePort(ctx context.Context, addr string) {
 				err = w.insist(ctx, peer, r)
 			}
 			if err != nil {
-				w.member.Logger.Debug("could not ask a manager to leave the port for gossip", "manager", peer, "err", err)
+				w.member.Logger.Debug("could not ask a manager to release the gossip port", "manager", peer, "err", err)
 			}
 		})
 	}
@@ -73,7 +73,7 @@ func (w *Workers) insist(ctx context.Context, peer string, r *holdfast.LeavePort
 		if cancel(); !isSilent || !accepts(ctx, peer) {
 			return err
 		}
-		w.member.Logger.Warn("an engine waits for the manager on its machine to leave the port for gossip", "manager", peer)
+		w.member.Logger.Warn("an engine is waiting for the manager on its machine to release the gossip port", "manager", peer)
 	}
 }
 

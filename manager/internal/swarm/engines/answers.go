@@ -42,7 +42,7 @@ func (f *Feeder) receive(from call.Caller, data []byte) error {
 	}
 	m := &pb.Message{}
 	if len(data) > maxAnswer || proto.Unmarshal(data, m) != nil {
-		return errkind.Field("message", "is not the answer of a follower")
+		return errkind.Field("message", "is not a valid Raft response from a manager engine")
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

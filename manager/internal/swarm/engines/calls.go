@@ -102,7 +102,7 @@ func checkLastEngine(tx store.ReadTx, old *api.Node, spec *api.NodeSpec) error {
 		return err
 	}
 	return errkind.New(errkind.Refused, "attempting to demote the last manager of the swarm").
-		WithHint("to go on without a manager engine: ctl node demote %s", store.Nodes.Name(old))
+		WithHint("to run the cluster without a manager engine, use: ctl node demote %s", store.Nodes.Name(old))
 }
 
 // adaptReply changes a reply.

@@ -29,8 +29,8 @@ const (
 )
 
 var (
-	errForeign  = errors.New("the engine has the state of a swarm of its own, which is left alone")
-	errNewer    = errors.New("a later incarnation of the cluster feeds the engine")
+	errForeign  = errors.New("the engine stores the state of another swarm, which Holdfast does not overwrite")
+	errNewer    = errors.New("the engine receives its feed from a later incarnation of the cluster")
 	errReplaced = errors.New("this manager's state was replaced")
 )
 
@@ -142,7 +142,8 @@ func (f *feed) sendDifference(ctx context.Context, tx store.ReadTx) error {
 	if has, err = f.applied(ctx); err != nil || len(difference(has, tx)) == 0 {
 		return err
 	}
-	f.Logger.Warn("a manager engine has not applied the changes that it had missed, so it gets a snapshot", "node", f.engine.NodeID)
+	f.Logger.Warn("a manager engine has not applied the changes that it had missed, so a snapshot is sent to it",
+		"node", f.engine.NodeID)
 	return f.replace(ctx, tx, f.log.index+1)
 }
 

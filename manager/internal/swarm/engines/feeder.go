@@ -141,7 +141,7 @@ func (f *Feeder) follow(ctx context.Context, id string, n *api.Node) {
 	f.group.Go(func() {
 		defer close(r.ended)
 		if err := f.serve(ctx, r); err != nil {
-			f.Logger.Error("cannot feed a manager engine", "node", id, "err", err)
+			f.Logger.Error("cannot send the feed to a manager engine", "node", id, "err", err)
 		}
 	})
 }
@@ -198,7 +198,7 @@ func (f *Feeder) keepFeeding(ctx context.Context, isFed *atomic.Bool, one *feed)
 	one.takes = func() {
 		isFed.Store(true)
 		if takes(true); warned {
-			log.Info("a manager engine takes its feed again")
+			log.Info("a manager engine is accepting its feed again")
 		}
 		failingSince, warned = time.Time{}, false
 	}
@@ -213,7 +213,7 @@ func (f *Feeder) keepFeeding(ctx context.Context, isFed *atomic.Bool, one *feed)
 		}
 		if !warned && ctx.Err() == nil && time.Since(failingSince) >= warnAfter {
 			warned = true
-			log.Warn("a manager engine takes no feed, so its socket does not serve the swarm", "err", err)
+			log.Warn("a manager engine is not accepting its feed, so swarm commands do not work at its socket", "err", err)
 		}
 		select {
 		case <-time.After(retryPause):

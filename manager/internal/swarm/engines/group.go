@@ -113,7 +113,7 @@ func (g Group) Look(ctx context.Context) error {
 	return g.each(func(_ int, e *Engine) error {
 		var c *api.Cluster
 		if c, e.Unreachable = e.link.cluster(ctx); e.Unreachable == nil && c == nil {
-			e.Unreachable = errors.New("it has no state yet")
+			e.Unreachable = errors.New("the engine has no swarm state yet")
 		}
 		if e.Unreachable == nil {
 			e.mark, e.Newest = markOf(c), c.Meta.Version.Index

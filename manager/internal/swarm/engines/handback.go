@@ -49,7 +49,7 @@ func (g Group) HandBack(ctx context.Context, from uint64, at *api.HandBack, obje
 		if unreachable != nil {
 			why = "; " + strings.ReplaceAll(unreachable.Error(), "\n", "; ")
 		}
-		return 0, fmt.Errorf("not all engines have taken the state: %s%s", strings.Join(rest.Names(), ", "), why)
+		return 0, fmt.Errorf("not all manager engines have accepted the cluster's state: %s%s", strings.Join(rest.Names(), ", "), why)
 	}
 	return term, nil
 }
@@ -69,5 +69,5 @@ func (g Group) Elect(ctx context.Context, from, term uint64) error {
 		}
 		g[:1].tell(ctx, pb.MsgTimeoutNow, from, term) //nolint:errcheck,gosec // it is ignored once the election has begun
 	}
-	return errors.New("the engines have the state, but have not elected a leader")
+	return errors.New("the manager engines have accepted the cluster's state, but have not elected a leader")
 }

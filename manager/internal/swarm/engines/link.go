@@ -60,7 +60,7 @@ func (o onlyNode) ClientHandshake(ctx context.Context, name string, raw net.Conn
 	}
 	tls, _ := info.(credentials.TLSInfo)
 	if found := tls.State.PeerCertificates[0].Subject.CommonName; found != o.id {
-		return nil, nil, errors.Join(fmt.Errorf("node %s answers at the address", found), conn.Close())
+		return nil, nil, errors.Join(fmt.Errorf("a different node, %s, answers at this address", found), conn.Close())
 	}
 	return conn, info, nil
 }

@@ -21,7 +21,7 @@ const (
 
 var (
 	errSilent   = errors.New("the engine does not answer")
-	errRejected = errors.New("the engine has another log, or a later term")
+	errRejected = errors.New("the engine has a different Raft log, or a later term")
 )
 
 // mailbox holds the messages of an engine to the leader.

@@ -67,7 +67,7 @@ func (g Group) Freeze(ctx context.Context, all Group) (f *Frozen, err error) {
 	return f, nil
 }
 
-var errLeads = errors.New("a manager of the swarm still leads")
+var errLeads = errors.New("a Docker manager is still the swarm's leader")
 
 func (e *Engine) awaitNoLeader(ctx context.Context, all Group) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

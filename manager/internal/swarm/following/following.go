@@ -62,7 +62,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 	}
 	if _, err := os.Stat(cfg.Dir); errors.Is(err, fs.ErrNotExist) {
-		m.Logger.Warn("has left the swarm, and only serves its history")
+		m.Logger.Warn("this follower has left the swarm, and serves only the recorded history")
 		ready()
 		return nil
 	}
@@ -79,7 +79,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	group.Go(func() error { return swarm.Run(ctx) })
 	(&mirror.Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger, ready)
 	if err = group.Wait(); errors.Is(err, member.ErrRemoved) {
-		m.Logger.Warn("no longer follows the swarm, but still serves its history", "err", err)
+		m.Logger.Warn("this follower no longer follows the swarm, but still serves the recorded history", "err", err)
 		ready()
 		return os.RemoveAll(cfg.Dir)
 	}
@@ -103,5 +103,5 @@ func (f *Follower) leader(context.Context) (grpc.ClientConnInterface, error) {
 	if swarm := f.swarm.Load(); swarm != nil {
 		return swarm.Conn, nil
 	}
-	return nil, errkind.New(errkind.Refused, "this manager does not follow the swarm now").WithHint("look at its log")
+	return nil, errkind.New(errkind.Refused, "this follower is not currently following the swarm").WithHint("check the follower's log")
 }

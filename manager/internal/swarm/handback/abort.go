@@ -42,11 +42,12 @@ func checkAbort(ctx context.Context, g engines.Group, force bool) (lost engines.
 	switch {
 	case force:
 	case len(taken) > 0:
-		return nil, errkind.New(errkind.Refused, "these engines have taken the state, so Docker may lead: %s", strings.Join(taken.Names(), ", ")).
-			WithHint("finish the hand-back, or add --force to give up these engines and all changes that were made through them")
+		return nil, errkind.New(errkind.Refused, "these engines have accepted the hand-back, so Docker may already lead the swarm: %s",
+			strings.Join(taken.Names(), ", ")).
+			WithHint("finish the hand-back, or add --force to abandon these engines and all changes that were made through them")
 	case unreachable != nil:
-		return nil, errkind.New(errkind.Refused, "cannot tell whether all engines have refused the state: %v", unreachable).
-			WithHint("start them, or add --force to give them up")
+		return nil, errkind.New(errkind.Refused, "cannot verify that no engine has accepted the hand-back: %v", unreachable).
+			WithHint("start the unreachable engines, or add --force to abandon them")
 	}
 	return g.Only(func(e *engines.Engine) bool { return e.Unreachable != nil || e.IsDockers() }), nil
 }

@@ -20,24 +20,29 @@ import (
 // check fails unless the engines can take a state now.
 func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
 	if rules.Follows(tx) != "" {
-		return errkind.New(errkind.Refused, "this cluster only follows a Docker swarm").WithHint("to stop that: managerd follow --leave")
+		return errkind.New(errkind.Refused, "this cluster only follows a Docker swarm").
+			WithHint("to stop following, run: managerd follow --leave")
 	}
 	if len(g) == 0 {
-		return errkind.New(errkind.Refused, "there is no manager engine to take the cluster").WithHint("make some: ctl node promote HOSTNAME")
+		return errkind.New(errkind.Refused, "there is no manager engine to hand the cluster back to").
+			WithHint("promote at least one engine: ctl node promote HOSTNAME")
 	}
 	if err := g.LookClosely(ctx); err != nil {
-		return errkind.New(errkind.Refused, "all manager engines must answer: %v", err).WithHint("start or demote those that do not")
+		return errkind.New(errkind.Refused, "all manager engines must be reachable: %v", err).
+			WithHint("start or demote the unreachable nodes")
 	}
 	if own := g.Only((*engines.Engine).IsDockers); len(own) > 0 {
-		return errkind.New(errkind.Refused, "%s: the engine has the state of a real swarm, which is left alone", strings.Join(own.Names(), ", "))
+		return errkind.New(errkind.Refused, "%s: the engine stores the state of a Docker swarm, which Holdfast does not overwrite",
+			strings.Join(own.Names(), ", "))
 	}
 	if forced := g.Only(func(e *engines.Engine) bool { return e.Leads }); len(forced) > 0 {
-		return errkind.New(errkind.Refused, "%s: the engine was forced to lead a swarm of its own", strings.Join(forced.Names(), ", ")).
-			WithHint("let it leave and join again, or demote it")
+		return errkind.New(errkind.Refused, "%s: the engine was forced to become the leader of a separate swarm",
+			strings.Join(forced.Names(), ", ")).
+			WithHint("make the engine leave and join again, or demote it")
 	}
 	for o := range store.Clusters.After(tx, "") {
 		if c, _ := o.(*api.Cluster); c.RootCA.RootRotation != nil {
-			return errkind.New(errkind.Refused, "a rotation of the root is under way").WithHint("wait for its end")
+			return errkind.New(errkind.Refused, "a root CA rotation is in progress").WithHint("wait for the rotation to finish")
 		}
 	}
 	return nil
@@ -49,16 +54,16 @@ func warnings(tx store.ReadTx) (all []string) {
 		s, _ := o.(*api.Service)
 		spec := &s.Spec
 		for text, applies := range map[string]bool{
-			"its schedule is lost":                       spec.Schedule != nil,
-			"it has not run yet, and would run now":      kinds.IsJob(spec) && len(s.JobRuns) == 0,
-			"its dependencies are lost":                  len(spec.DependsOn) > 0,
-			"its slots no longer stay on their nodes":    spec.Sticky,
-			"its tasks on lost nodes are replaced early": spec.NodeLoss != nil,
-			"its tasks are no longer rebalanced":         spec.Rebalance,
-			"its deadlines are lost":                     spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
-			"its updates no longer have canaries":        spec.Update.GetCanary() > 0,
-			"its restart delay no longer grows":          spec.RestartMaxDelay != nil,
-			"Docker goes on with its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
+			"its schedule is lost":                    spec.Schedule != nil,
+			"it has not run yet, and would run now":   kinds.IsJob(spec) && len(s.JobRuns) == 0,
+			"its dependencies are lost":               len(spec.DependsOn) > 0,
+			"its slots no longer stay on their nodes": spec.Sticky,
+			"its node loss policy is lost":            spec.NodeLoss != nil,
+			"its tasks are no longer rebalanced":      spec.Rebalance,
+			"its deadlines are lost":                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
+			"its updates no longer have canaries":     spec.Update.GetCanary() > 0,
+			"its restart delay no longer grows":       spec.RestartMaxDelay != nil,
+			"Docker continues its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 		} {
 			if applies {
 				all = append(all, fmt.Sprintf("service %s: %s", spec.Annotations.Name, text))
@@ -96,7 +101,7 @@ func evicts(n *api.Node, s *api.Service) string {
 			matches = strings.EqualFold(c.Value, n.Description.GetPlatform().GetArchitecture()) != c.Negated
 		}
 		if !matches {
-			return "for Docker, the node does not meet the constraint on " + c.Key
+			return "under Docker's rules, the node does not meet the constraint on " + c.Key
 		}
 	}
 	return ""
@@ -119,14 +124,17 @@ func undone(tx store.ReadTx, ahead engines.Group) (all []string) {
 			seen[later.ID] = true
 			switch s := store.Services.Get(tx, later.ID); {
 			case s == nil:
-				all = append(all, fmt.Sprintf("service %s: it is not in this state, so its containers would stop", later.Spec.Annotations.Name))
+				all = append(all, fmt.Sprintf("service %s: it is missing from the state being handed back, so its containers would stop",
+					later.Spec.Annotations.Name))
 			case !later.Meta.UpdatedAt.Equal(s.Meta.UpdatedAt):
-				all = append(all, fmt.Sprintf("service %s: it has changed since, so its containers may be replaced", s.Spec.Annotations.Name))
+				all = append(all, fmt.Sprintf("service %s: it was changed after this state was saved, so its containers may be replaced",
+					s.Spec.Annotations.Name))
 			}
 		}
 		for o := range store.Services.After(tx, "") {
 			if !seen[o.GetID()] {
-				all = append(all, fmt.Sprintf("service %s: it was removed since, and its containers would start again", o.Annotated().Name))
+				all = append(all, fmt.Sprintf("service %s: it was removed after this state was saved, and its containers would start again",
+					o.Annotated().Name))
 			}
 		}
 	}

@@ -84,7 +84,7 @@ func (o Offline) load() (p Planned, err error) {
 	}
 	cluster := clusterOf(p.state)
 	if cluster == nil {
-		return p, errkind.New(errkind.Refused, "the state has no cluster object").WithHint("use that of another manager")
+		return p, errkind.New(errkind.Refused, "the state contains no cluster object").WithHint("use another manager's state directory")
 	}
 	p.Addr, p.UnlockKey = cmp.Or(o.Addr, p.Addr), rules.KeyInForce(cluster)
 	return p, nil
@@ -119,7 +119,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 	ahead := g.Only(func(e *engines.Engine) bool { return e.HasSeenMore(tx) || p.ofTakeOver && e.HasOtherObjects(tx) })
 	if len(ahead) > 0 && !o.Force {
 		return p, errkind.New(errkind.Refused, "this state is older than what %s has seen, so later changes would be undone",
-			strings.Join(ahead.Names(), ", ")).WithHint("use the directory of another manager or a newer backup, or add --force")
+			strings.Join(ahead.Names(), ", ")).WithHint("use another manager's state directory or a newer backup, or add --force")
 	}
 	p.Addr = cmp.Or(p.Addr, g[0].ManagerAddr())
 	p.Plan.Warnings = append(p.Plan.Warnings, undone(tx, ahead)...)
@@ -160,8 +160,8 @@ func (o Offline) Abort(ctx context.Context) error {
 		return err
 	}
 	if !p.begun && store.HandedBack(clusterOf(p.state)) {
-		return errkind.New(errkind.Refused, "this hand-back was made while the managers ran").
-			WithHint("start them, and run: ctl cluster hand-back --abort")
+		return errkind.New(errkind.Refused, "this hand-back was started while the managers were running").
+			WithHint("start the managers, and run: ctl cluster hand-back --abort")
 	}
 	g, err := visit(p.state)
 	if err != nil {
@@ -194,9 +194,9 @@ func CheckDirectory(dir *statedir.Dir) error {
 	if !dir.IsHandedBack() {
 		return nil
 	}
-	return errkind.Field("--state-dir", "%s is of a cluster that was handed back to Docker", dir.Path()).
-		WithHint("to take the swarm over again, use an empty directory. If the hand-back has failed, repeat it, "+
-			"or go on with Holdfast: managerd hand-back --abort --state-dir %s", shell.Quote(dir.Path()))
+	return errkind.Field("--state-dir", "%s belongs to a cluster that was handed back to Docker", dir.Path()).
+		WithHint("to take over the swarm again, use an empty state directory. If the hand-back has failed, repeat it, "+
+			"or abort it to keep using Holdfast: managerd hand-back --abort --state-dir %s", shell.Quote(dir.Path()))
 }
 
 // visit returns the manager engines of a state, which the caller closes.

@@ -95,7 +95,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	defer s.Leading.Release(1)
 	// A caller that gives up must not leave the swarm without a leader.
 	if err := s.deliver(context.WithoutCancel(ctx), g); err != nil {
-		return nil, errkind.New(errkind.Refused, "%v", err).WithHint("run the same command again, or add --abort to go on with Holdfast")
+		return nil, errkind.New(errkind.Refused, "%v", err).WithHint("run the same command again, or add --abort to keep using Holdfast")
 	}
 	return reply, nil
 }
@@ -111,8 +111,9 @@ func (s *Server) checkFeeds(ctx context.Context) error {
 			return nil
 		}
 		if time.Now().After(end) || ctx.Err() != nil {
-			return errkind.New(errkind.Refused, "these engines take no feed, so they would not take the state: %s", strings.Join(unfed, ", ")).
-				WithHint("the leader's log says why; let each leave and join again, or demote it")
+			return errkind.New(errkind.Refused, "these engines are not accepting their feed, so they would not accept the hand-back: %s",
+				strings.Join(unfed, ", ")).
+				WithHint("see the leader's log for the cause; make each engine leave and join again, or demote it")
 		}
 	}
 }
@@ -128,7 +129,7 @@ func (s *Server) deliver(ctx context.Context, g engines.Group) error {
 	if err != nil {
 		return err
 	}
-	s.Logger.Info("hand-back: the engines have the state, and elect a leader")
+	s.Logger.Info("hand-back: the manager engines have accepted the state, and are electing a leader")
 	return g.Elect(ctx, s.RaftID, term)
 }
 
@@ -137,7 +138,7 @@ func (s *Server) commit(ctx context.Context, g engines.Group) (missed []string, 
 	if err := s.write(ctx, g, Announcing); err != nil {
 		return nil, err
 	}
-	s.Logger.Info("hand-back: workers are told the addresses of the manager engines")
+	s.Logger.Info("hand-back: sending the addresses of the manager engines to the workers")
 	for end := time.Now().Add(returnTime); len(s.away(false)) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		time.Sleep(returnPoll)
 	}

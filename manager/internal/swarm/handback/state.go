@@ -66,7 +66,7 @@ func (s *Server) Run(ctx context.Context, _ leader.Changes) (again time.Duration
 
 // DockerLeads ends all writes, because the engine of a node is in a swarm that has this cluster's state. Docker would never see them.
 func (s *Server) DockerLeads(ctx context.Context, nodeID string) error {
-	return s.set(ctx, "Docker leads the swarm, as node "+nodeID+" shows", func(c *api.Cluster) {
+	return s.set(ctx, "node "+nodeID+" shows that Docker leads the swarm", func(c *api.Cluster) {
 		if !store.HandedBack(c) {
 			c.HandBack = &api.HandBack{Index: 1}
 		}

@@ -88,5 +88,5 @@ func eventOf[T interface{ GetID() string }](events api.Watch_WatchClient, failed
 			return of(m.Events[i].Object), nil
 		}
 	}
-	return o, errors.Join(errors.New("an update that changes nothing has failed"), failed)
+	return o, errors.Join(errors.New("the no-op update that is needed to read an object's data has failed"), failed)
 }

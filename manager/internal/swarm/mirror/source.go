@@ -135,8 +135,8 @@ func (e Engine) SwarmID() (string, error) {
 		_, err = os.Stat(e.socket())
 	}
 	if err != nil {
-		return "", errkind.New(errkind.Refused, "no manager of a swarm runs on this machine: %v", err).
-			WithHint("run this as root on a manager's machine, or name a manager: HOST:2377 --token TOKEN")
+		return "", errkind.New(errkind.Refused, "no swarm manager is running on this machine: %v", err).
+			WithHint("run the command as root on a manager node, or pass a manager's address and token: HOST:2377 --token TOKEN")
 	}
 	c, err := ca.Describe(chain)
 	return c.Owner.Cluster, err

@@ -38,7 +38,7 @@ func (c *Copy) Follow(ctx context.Context, from *Source, logger *slog.Logger, ca
 	for worked, warned := time.Now(), false; ctx.Err() == nil; {
 		reloaded, err := c.begin(ctx, from)
 		if reloaded {
-			logger.Warn("the swarm was restored or forced, so its state was read again")
+			logger.Warn("the swarm was restored or recreated with --force-new-cluster, so its state was reloaded")
 		}
 		if err == nil {
 			caughtUp()
@@ -51,7 +51,7 @@ func (c *Copy) Follow(ctx context.Context, from *Source, logger *slog.Logger, ca
 		}
 		if !warned && ctx.Err() == nil && time.Since(worked) > warnAfter {
 			warned = true
-			logger.Warn("gets no changes from the swarm", "err", err)
+			logger.Warn("not receiving changes from the swarm", "err", err)
 		}
 		select {
 		case <-time.After(retryPause):
@@ -69,7 +69,8 @@ func (c *Copy) begin(ctx context.Context, from *Source) (reloaded bool, err erro
 	case cluster.Spec.Annotations.Labels[kinds.FeedLabel] != "":
 		return false, errkind.New(errkind.Refused, "this engine is a manager engine of Holdfast")
 	case cluster.ID != c.Swarm:
-		return false, errkind.New(errkind.Refused, "this is swarm %s, and the history here is that of swarm %s", cluster.ID, c.Swarm)
+		return false, errkind.New(errkind.Refused, "connected to swarm %s, but the state directory contains the history of swarm %s",
+			cluster.ID, c.Swarm)
 	}
 	if c.position() > 0 || from.disk == "" {
 		switch err := c.resume(ctx, from.Conn); {

@@ -64,8 +64,8 @@ func FromBackup(followed *store.MemoryStore) (*store.MemoryStore, error) {
 		}
 	}
 	if len(members) == 0 {
-		return nil, errkind.New(errkind.Refused, "this is the backup of a swarm that Docker led, and it does not name the swarm's managers").
-			WithHint("managerd export-swarm turns it into a swarm's directory, and says how to go on")
+		return nil, errkind.New(errkind.Refused, "this is a backup of a Docker swarm, and it does not list the swarm's managers").
+			WithHint("use managerd export-swarm to recreate the swarm from this backup")
 	}
 	c, err := convert(followed, rules.Follows(tx), members, "", time.Now())
 	return c.MemoryStore, err

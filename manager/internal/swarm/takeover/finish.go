@@ -67,11 +67,11 @@ func history(dir *statedir.Dir, unlockKey func() ([]byte, error)) (s *store.Memo
 	if s, _, err = recovery.Replay(dir.Raft()); err != nil || rules.Follows(s.Root()) != "" {
 		return s, err
 	}
-	what := "does not follow a swarm"
+	what := "is not a follower's state directory"
 	if dir.IsHandedBack() || store.HandedBack(store.Clusters.Get(s.Root(), dir.ClusterID())) {
-		what = "was handed back to Docker"
+		what = "belongs to a cluster that was handed back to Docker"
 	}
-	return nil, errkind.Field("--state-dir", "%s is of a cluster that %s", dir.Path(), what).WithHint("use an empty directory")
+	return nil, errkind.Field("--state-dir", "%s %s", dir.Path(), what).WithHint("use an empty state directory")
 }
 
 // prepared is the state with which the manager goes on once the engines accept it.
@@ -125,17 +125,19 @@ func (p prepared) resume(ctx context.Context) (accepted bool, err error) {
 		p.nameRest(g)
 		return true, nil
 	case unreachable != nil: // the next attempt would need them, too
-		return false, errkind.New(errkind.Refused, "cannot tell how far the last attempt has come: %v", unreachable).WithHint("try again")
+		return false, errkind.New(errkind.Refused, "cannot determine how far the previous takeover attempt progressed: %v", unreachable).
+			WithHint("try again")
 	}
 	return false, nil
 }
 
 // convert sends the first snapshots, with the term of the freeze: an engine that has voted since then refuses it.
 func (p prepared) convert(ctx context.Context, g engines.Group, term uint64) error {
-	p.step("Making the swarm's managers manager engines")
+	p.step("Converting the swarm's managers to manager engines")
 	err := g.Convert(ctx, p.MemoryStore, p.clusterID, term)
 	if hasQuorum(g) {
-		return errors.Join(errkind.New(errkind.Refused, "too few engines have accepted").WithHint("run the same command again"), err)
+		return errors.Join(errkind.New(errkind.Refused, "too few of the swarm's managers have accepted the takeover").
+			WithHint("run the same command again"), err)
 	}
 	p.nameRest(g)
 	return nil
@@ -144,6 +146,6 @@ func (p prepared) convert(ctx context.Context, g engines.Group, term uint64) err
 // nameRest names the engines that have not accepted. They are too few to write anything, and the manager's feeds convert them.
 func (p prepared) nameRest(g engines.Group) {
 	if left := g.Only(func(e *engines.Engine) bool { return !e.Accepted(p.incarnation) }); len(left) > 0 {
-		p.step("These managers will be converted when they answer: " + strings.Join(left.Names(), ", "))
+		p.step("These managers will be converted when they are reachable: " + strings.Join(left.Names(), ", "))
 	}
 }

@@ -43,15 +43,16 @@ func unsupported(tx store.ReadTx, c *api.Cluster) (all []Finding) {
 			all = append(all, Finding{subject, text})
 		}
 	}
-	add(len(c.RootCA.CAKey) == 0, "", "only an external CA has the key of the swarm's root; to give it its own: docker swarm ca --rotate")
-	add(c.RootCA.RootRotation != nil, "", "a rotation of the root is under way; wait for its end")
+	add(len(c.RootCA.CAKey) == 0, "", "the swarm's root CA key is held only by an external CA; to give the swarm its own key, run: "+
+		"docker swarm ca --rotate")
+	add(c.RootCA.RootRotation != nil, "", "a root CA rotation is in progress; wait for it to finish")
 	add(c.FIPS, "", "the swarm is in FIPS mode")
 	for o := range store.Volumes.After(tx, "") {
 		add(true, o.Annotated().Name, "is a cluster volume, which Holdfast does not support")
 	}
 	for o := range store.Secrets.After(tx, "") {
 		s, _ := o.(*api.Secret)
-		add(s.Spec.Driver != nil, s.Spec.Annotations.Name, "is a secret from a driver, which new tasks would not get")
+		add(s.Spec.Driver != nil, s.Spec.Annotations.Name, "is a secret from a driver, which new tasks would not receive")
 	}
 	for o := range store.Services.After(tx, "") {
 		s, _ := o.(*api.Service)
@@ -73,14 +74,14 @@ func settle(ctx context.Context, s *store.MemoryStore, clusterID string) error {
 		before := s.Root().Revision()
 		for _, t := range tasks {
 			if _, err := t.Run(ctx, leader.Changes{All: true}); err != nil {
-				return fmt.Errorf("%s, on a copy: %w", t.Name(), err)
+				return fmt.Errorf("simulate the takeover: %s: %w", t.Name(), err)
 			}
 		}
 		if s.Root().Revision() == before {
 			return nil
 		}
 	}
-	return fmt.Errorf("the controllers do not come to rest on a copy in %d rounds", rounds)
+	return fmt.Errorf("simulate the takeover: the controllers did not converge in %d rounds", rounds)
 }
 
 // changes compares the tasks that engines are to run.

@@ -143,7 +143,10 @@ func (a *attempt) sync(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	if a.Step != nil { // a dry run does not need it
-		slow := time.AfterFunc(syncNotice, func() { a.Step("Waiting up to two minutes for the swarm's state, which needs a leader") })
+		slow := time.AfterFunc(syncNotice, func() {
+			a.Step("Waiting up to two minutes for the swarm's state, " +
+				"which can be read only while the swarm has a leader")
+		})
 		defer slow.Stop()
 	}
 	if err = a.mirror.Sync(ctx, a.source); err == nil {
@@ -198,7 +201,8 @@ func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err e
 		return c, nil, err
 	}
 	if err := g.Look(ctx); err != nil {
-		return c, g, errkind.New(errkind.Refused, "all managers of the swarm must answer: %v", err).WithHint("start or demote those that do not")
+		return c, g, errkind.New(errkind.Refused, "all managers of the swarm must be reachable: %v", err).
+			WithHint("start or demote the unreachable nodes")
 	}
 	if !hasQuorum(g) {
 		return c, g, errMovedOn()
@@ -210,8 +214,9 @@ func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err e
 func hasQuorum(g engines.Group) bool { return 2*len(g.Only((*engines.Engine).IsDockers)) > len(g) }
 
 func errMovedOn() error {
-	return errkind.New(errkind.Refused, "the swarm was taken over from another state directory, or has gone on from this one").
-		WithHint("join its managers, with an empty directory")
+	return errkind.New(errkind.Refused, "the swarm was already taken over from another state directory, "+
+		"or this state directory is out of date").
+		WithHint("join the existing managers, with an empty state directory")
 }
 
 func (o Options) checkAccepted(findings []Finding) error {
@@ -227,8 +232,8 @@ func (o Options) checkAccepted(findings []Finding) error {
 	if len(open) == 0 {
 		return nil
 	}
-	return errkind.New(errkind.Refused, "not everything would go on as it is, and Docker still leads").
-		WithHint("change that, try again when the swarm is at rest, or add: --accept %s", strings.Join(open, ","))
+	return errkind.New(errkind.Refused, "the takeover would affect the objects listed above, so nothing was changed").
+		WithHint("resolve the listed problems, try again when the swarm has converged, or add: --accept %s", strings.Join(open, ","))
 }
 
 // run goes as far as the engines' acceptance.
@@ -273,7 +278,7 @@ func (a *attempt) prepare(ctx context.Context, dockers engines.Group, term uint6
 		err = a.mirror.Verify(ctx, conns...)
 	}
 	if err != nil {
-		return errkind.New(errkind.Refused, "cannot read the paused swarm, so Docker goes on: %v", err).
+		return errkind.New(errkind.Refused, "cannot read the state of the paused swarm, so Docker continues to manage it: %v", err).
 			WithHint("run the same command again; if that fails too, use an empty --state-dir")
 	}
 	a.Step("Converting the state")
