@@ -63,11 +63,7 @@ func newRoot(env *command.Env) *cobra.Command {
 	)
 	for _, k := range kinds.All() {
 		if !slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == k.Noun }) {
-			verb := "Manage "
-			if k.ReadOnly {
-				verb = "Show "
-			}
-			root.AddCommand(command.Group(k.Noun, verb+k.Noun+"s", command.Verbs(env, k)...))
+			root.AddCommand(command.Group(k.Noun, command.Summary(k), command.Verbs(env, k)...))
 		}
 	}
 	root.Long = `Manage a Holdfast cluster: its services, stacks, networks, secrets, configs and nodes.

@@ -21,7 +21,7 @@ func ParseTemplate(text string) (*Template, error) {
 		"pad":   pad, "truncate": func(s string, n int) string { return string([]rune(s)[:max(0, min(n, utf8.RuneCountInString(s)))]) },
 	}).Parse(text)
 	if err != nil {
-		return nil, Usagef("%v", err)
+		return nil, Usagef("cannot parse the template: %v", err)
 	}
 	return &Template{t}, nil
 }
@@ -48,7 +48,10 @@ func (t *Template) ForTitles() *Template {
 func (t *Template) Expand(v any) (string, error) {
 	var b strings.Builder
 	if err := t.t.Execute(&b, v); err != nil {
-		return "", &UsageError{Msg: err.Error(), Hint: "the template {{json .}} shows what there is"}
+		return "", &UsageError{
+			Msg:  "cannot execute the template: " + err.Error(),
+			Hint: "to see the available fields, use the template {{json .}}",
+		}
 	}
 	return b.String(), nil
 }

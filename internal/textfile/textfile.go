@@ -58,7 +58,7 @@ func ReadFrom(r io.Reader) (string, error) {
 func readLimited(r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err == nil && len(data) > MaxSize {
-		err = fmt.Errorf("larger than %d MiB", MaxSize>>20)
+		err = fmt.Errorf("the input is larger than %d MiB", MaxSize>>20)
 	}
 	return data, err
 }
@@ -68,7 +68,7 @@ func readLimited(r io.Reader) ([]byte, error) {
 func Decode(data []byte) (string, error) {
 	if order, ok := byteOrder(data); ok {
 		if len(data)%2 != 0 {
-			return "", errors.New("it is UTF-16, but ends in the middle of a character")
+			return "", errors.New("the UTF-16 text ends in the middle of a character")
 		}
 		var err error
 		if data, err = unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder().Bytes(data); err != nil {
@@ -76,7 +76,7 @@ func Decode(data []byte) (string, error) {
 		}
 	}
 	if bytes.IndexByte(data, 0) >= 0 {
-		return "", errors.New("it is not text in UTF-8 or UTF-16")
+		return "", errors.New("the input is not UTF-8 or UTF-16 text")
 	}
 	text := strings.TrimPrefix(string(data), "\uFEFF")
 	if !strings.Contains(text, "\n") {

@@ -58,7 +58,8 @@ cluster and join it again.`,
 			}
 		}
 		if err == nil && changes {
-			env.Notef("engines will not trust backups from before the end of the rotation; make a new one: ctl cluster snapshot save FILE")
+			env.Notef("engines will not trust a cluster restored from a backup made before the rotation finished; " +
+				"make a new backup: ctl cluster snapshot save FILE")
 		}
 		if err != nil {
 			return err
@@ -76,7 +77,8 @@ func forceRotation(ctx context.Context, env *command.Env, c *client.Client) (*ap
 	}
 	found, err := update(ctx, c, nil, &api.KeyRotation{ForceRootRotation: true})
 	if err == nil && len(st.OutdatedNodes) > 0 {
-		env.Notef("no longer waiting for the engines among %s; they must leave and join again: ctl cluster token worker",
+		env.Notef("no longer waiting for %s; engines in this list must leave the cluster and rejoin it; "+
+			"for the join command, run: ctl cluster token worker",
 			cli.Clean(strings.Join(st.OutdatedNodes, ", ")))
 	}
 	return found, err
@@ -99,8 +101,8 @@ func waitRotated(ctx context.Context, env *command.Env, c *client.Client) error 
 		select {
 		case <-time.After(rotationPoll):
 		case <-ctx.Done():
-			return errkind.New(errkind.DeadlineReached, "gave up waiting; the managers go on %s", last).
-				WithHint("to end the rotation without the engines among these: ctl cluster ca --force")
+			return errkind.New(errkind.DeadlineReached, "stopped waiting, but the managers are still %s", last).
+				WithHint("to finish the rotation without waiting for the remaining engines: ctl cluster ca --force")
 		}
 	}
 }
@@ -108,7 +110,7 @@ func waitRotated(ctx context.Context, env *command.Env, c *client.Client) error 
 // rotationText describes how far the replacement of the authority is.
 func rotationText(outdated []string) string {
 	const most = 5
-	text := "replacing the certificate authority"
+	text := "rotating the CA"
 	switch {
 	case len(outdated) > most:
 		return fmt.Sprintf("%s: waiting for %s and %d more nodes", text, strings.Join(outdated[:most], ", "), len(outdated)-most)

@@ -78,7 +78,7 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 		return err
 	}
 	if env.HumanOutput() {
-		return env.Printf("Wrote %s. Use it with --cert, or in $CTL_CERT.", file)
+		return env.Printf("Wrote %s. To use it, pass its path with --cert or in $CTL_CERT.", file)
 	}
 	return env.Printf("%s", file)
 }
@@ -88,14 +88,15 @@ func noteCutShort(env *command.Env, b ca.Bundle, ttl *types.Duration) {
 	const rounding = 2 * time.Second // certificates have whole seconds
 	issued, err := ca.Describe(b.Chain)
 	if err == nil && issued.Valid.Until.Sub(issued.IssuedAt()) < time.Duration(ttl.Seconds)*time.Second-rounding {
-		env.Notef("the certificate expires with the one that has issued it, at %s", issued.Valid.Until.Format(time.RFC3339))
+		env.Notef("the certificate expires at %s, earlier than --ttl requests, because it cannot outlive the certificate that issued it",
+			issued.Valid.Until.Format(time.RFC3339))
 	}
 }
 
 // writeForDocker writes a certificate as the three files that docker reads.
 func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return errkind.Field("--docker-dir", "%v", err)
+		return errkind.Field("--docker-dir", "cannot create the directory: %v", err)
 	}
 	for _, f := range []struct {
 		name string
@@ -116,14 +117,14 @@ func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
 func writeNew(flag, path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return cli.Usagef("%s: %v", flag, err)
+		return cli.Usagef("%s: cannot create the file: %v", flag, err)
 	}
 	_, err = f.Write(data)
 	if closeErr := f.Close(); err == nil {
 		err = closeErr
 	}
 	if err != nil {
-		return errkind.Field(flag, "%v", err)
+		return errkind.Field(flag, "cannot write the file: %v", err)
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 		ID:   func(c certificateJSON) string { return cmp.Or(c.Serial, c.Name) },
 		Name: func(c certificateJSON) string { return c.Name },
 		Columns: []cli.Column[certificateJSON]{
-			{Title: "SERIAL", Value: func(c certificateJSON) string { return cmp.Or(c.Serial, "(all that are not listed)") }},
+			{Title: "SERIAL", Value: func(c certificateJSON) string { return cmp.Or(c.Serial, "(all unlisted)") }},
 			{Title: "NAME", Value: func(c certificateJSON) string { return c.Name }},
 			{Title: "ROLE", Value: func(c certificateJSON) string { return c.Role }},
 			{Title: "EXPIRES", Value: func(c certificateJSON) string { return c.Expires.Format(time.RFC3339) }},

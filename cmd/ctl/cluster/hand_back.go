@@ -62,9 +62,9 @@ func abortHandBack(ctx context.Context, env *command.Env, c *client.Client, aske
 	if err != nil {
 		return err
 	}
-	plan := "No manager engine has taken the state."
+	plan := "No manager engine has accepted the cluster's state."
 	if len(r.Demoted) > 0 {
-		plan = "These engines will be demoted, and changes that were made through them are lost: " + strings.Join(r.Demoted, ", ")
+		plan = "These engines will be demoted, and changes made through them will be lost: " + strings.Join(r.Demoted, ", ")
 	}
 	if err := printLines(env, []string{plan}); err != nil || asked.DryRun {
 		return err
@@ -75,9 +75,10 @@ func abortHandBack(ctx context.Context, env *command.Env, c *client.Client, aske
 	if r, err = c.HandBacks().Abort(ctx, asked); err != nil {
 		return err
 	}
-	lines := []string{"The hand-back is aborted, and the cluster takes writes again."}
+	lines := []string{"The hand-back was aborted, and the cluster accepts writes again."}
 	if len(r.Demoted) > 0 {
-		lines = append(lines, "Run docker swarm leave --force on these engines and on the workers that have followed them, and join again: "+
+		lines = append(lines, "Run \"docker swarm leave --force\" on these engines and on the workers that have connected to them, "+
+			"then rejoin the cluster: "+
 			strings.Join(r.Demoted, ", "))
 	}
 	return printLines(env, lines)

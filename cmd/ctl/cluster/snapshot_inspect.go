@@ -73,7 +73,7 @@ func runSnapshotInspect(env *command.Env, file string, keys backupfile.Keys) (er
 func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupHeader, c *backupfile.Contents) error {
 	at, err := types.TimestampFromProto(h.At)
 	if err != nil {
-		return fmt.Errorf("time of the backup: %w", err)
+		return fmt.Errorf("the backup has an invalid timestamp: %w", err)
 	}
 	s := snapshot{
 		File: file, SizeBytes: size, ClusterID: h.ClusterID, Revision: h.Revision, At: at, Version: h.Version, Follows: c.Follows,

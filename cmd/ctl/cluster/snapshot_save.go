@@ -63,7 +63,7 @@ func (p *protection) parse(s cli.Streams) ([]age.Recipient, error) {
 	}
 	if len(to) > 0 {
 		if p.passphraseFile != "" {
-			return nil, cli.Usagef("a backup is encrypted with a passphrase or for recipients, not both")
+			return nil, cli.Usagef("--passphrase-file cannot be used together with --recipient or --recipients-file")
 		}
 		return to, nil
 	}
@@ -81,20 +81,20 @@ func (p *protection) passphrase(s cli.Streams) (string, error) {
 		return text, usageError(err)
 	}
 	if !s.InIsTerminal() {
-		return "", cli.Usagef("a backup is always encrypted: give --recipient, --recipients-file or --passphrase-file")
+		return "", cli.Usagef("a backup is always encrypted: specify --recipient, --recipients-file or --passphrase-file")
 	}
 	text, err := s.ReadSecret("Passphrase for the backup: ")
 	if err != nil {
 		return "", err
 	}
-	again, err := s.ReadSecret("The same again: ")
+	again, err := s.ReadSecret("Repeat the passphrase: ")
 	switch {
 	case err != nil:
 		return "", err
 	case text == "":
 		return "", cli.Usagef("the passphrase is empty")
 	case text != again:
-		return "", cli.Usagef("the passphrases differ")
+		return "", cli.Usagef("the passphrases do not match")
 	}
 	return text, nil
 }

@@ -108,14 +108,15 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	const warning = 80 // percent
 	switch {
 	case r.WantedTasks > r.MaxTasks:
-		env.Notef("the services ask for %d tasks, and the limit is %d, so the largest get no more; "+
-			"scale them down, or: ctl cluster update --max-tasks N", r.WantedTasks, r.MaxTasks)
+		env.Notef("services request %d tasks, but the limit is %d, so no more tasks are created for the largest services; "+
+			"scale them down, or raise the limit: ctl cluster update --max-tasks N", r.WantedTasks, r.MaxTasks)
 	case r.MaxTasks > 0 && 100*r.WantedTasks/r.MaxTasks >= warning:
-		env.Notef("the services ask for %d tasks, and the limit is %d", r.WantedTasks, r.MaxTasks)
+		env.Notef("services request %d tasks, and the limit is %d", r.WantedTasks, r.MaxTasks)
 	}
 	for _, n := range r.Networks {
 		if n.Total > 0 && 100*n.Used >= warning*n.Total {
-			env.Notef("network %s has used %d of its %d addresses; tasks that get none will wait", cli.Clean(n.Name), n.Used, n.Total)
+			env.Notef("network %s has used %d of its %d addresses; when they run out, new tasks will wait for a free address",
+				cli.Clean(n.Name), n.Used, n.Total)
 		}
 	}
 	if err := env.Printf(""); err != nil {
@@ -179,12 +180,13 @@ func noteBackups(env *command.Env, members []*holdfast.Member) {
 }
 
 func followingText(f *holdfast.Following) string {
-	text := fmt.Sprintf("follows the Docker swarm %s, and has everything up to entry %d of its log", cli.Clean(f.Swarm), f.Index)
+	text := fmt.Sprintf("this cluster follows the Docker swarm %s, and has recorded the swarm's Raft log up to entry %d",
+		cli.Clean(f.Swarm), f.Index)
 	switch {
 	case !f.Member:
-		return text + "; it is not connected to the swarm now, so nothing new arrives"
+		return text + "; the follower is not connected to the swarm, so new changes are not recorded"
 	case f.Leader == "":
-		return text + "; it hears from no leader of the swarm"
+		return text + "; the follower has no contact with the swarm's leader"
 	}
 	return text + "; the swarm's leader is " + cli.Clean(f.Leader)
 }

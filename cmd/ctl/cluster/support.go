@@ -49,10 +49,10 @@ labels.`,
 
 func runSupport(ctx context.Context, env *command.Env, c *client.Client, file string, cpu time.Duration) error {
 	if cpu < 0 || cpu > diagnosis.MaxProfile || env.Timeout() > 0 && cpu >= env.Timeout() {
-		return cli.Usagef("--cpu-profile must be from 0 to %v, and less than --timeout", diagnosis.MaxProfile)
+		return cli.Usagef("--cpu-profile must be between 0 and %v, and shorter than --timeout", diagnosis.MaxProfile)
 	}
 	if old, err := os.Lstat(file); err == nil && !old.Mode().IsRegular() {
-		return errkind.New(errkind.Exists, "%s exists, and is no file that can be replaced", file).WithHint("name another file")
+		return errkind.New(errkind.Exists, "cannot replace %s: it is not a regular file", file).WithHint("choose another file name")
 	}
 	b := &bundle{printer: env.Printer()}
 	b.addJSON("ctl-version.json", version.Read(), nil)
@@ -67,10 +67,11 @@ func runSupport(ctx context.Context, env *command.Env, c *client.Client, file st
 		return err
 	}
 	for _, p := range b.problems {
-		env.Notef("missing: %s", p)
+		env.Notef("could not collect: %s", p)
 	}
 	if err := b.save(file, env.Clock()); err != nil {
-		return errkind.New(errkind.Invalid, "cannot write %s: %v", file, err).WithHint("name a file in a folder that you can write to")
+		return errkind.New(errkind.Invalid, "cannot write %s: %v", file, err).
+			WithHint("choose a file in a directory that you can write to")
 	}
 	env.Notef("saved %s, with the reports of %d of %d managers", file, n, len(members))
 	return nil

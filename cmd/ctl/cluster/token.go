@@ -107,9 +107,10 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 	if t.Role == "worker" {
 		return env.Printf("\nTo add a worker, run this on a machine with a Docker Engine:\n\n    %s", join)
 	}
-	return env.Printf("\nTo make a Docker Engine a manager engine, whose own socket serves the swarm:\n\n    %s\n\n"+
+	return env.Printf("\nTo add a manager engine, which accepts swarm commands, "+
+		"run this on a machine with a Docker Engine:\n\n    %s\n\n"+
 		"To add a manager, run this on its machine:\n\n    managerd --join-addr %[2]s --join-token %[3]s%[4]s\n\n"+
-		"Or, as root where the package is installed, and without the token in the list of processes:\n\n"+
+		"If the Holdfast package is installed, run this as root instead. It keeps the token out of the process list:\n\n"+
 		"    echo %[3]s | managerd join %[2]s%[4]s\n    systemctl enable --now holdfast\n    ctl node join-engine --manager",
 		join, through, t.Token, listenFlag(through))
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"crypto/sha256"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -28,7 +29,7 @@ managers were down, or if this manager's certificate has expired.`,
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 		key, err := env.Streams.ReadSecret("Unlock key: ")
 		if err != nil {
-			return err
+			return fmt.Errorf("cannot read the unlock key: %w", err)
 		}
 		if _, err := c.Cluster().Unlock(ctx, &holdfast.UnlockRequest{Key: key}); err != nil {
 			return err
@@ -65,8 +66,8 @@ func printUnlockKey(ctx context.Context, env *command.Env, c *client.Client) err
 		return err
 	}
 	if len(r.UnlockKey) == 0 {
-		return errkind.New(errkind.Refused, "managers are not locked, so there is no unlock key").
-			WithHint("lock them with: ctl cluster update --autolock")
+		return errkind.New(errkind.Refused, "autolock is disabled, so there is no unlock key").
+			WithHint("to enable autolock: ctl cluster update --autolock")
 	}
 	if err := showUnlockKey(env, ca.FormatUnlockKey(r.UnlockKey)); err != nil {
 		return err
@@ -84,11 +85,11 @@ func showUnlockKey(env *command.Env, key string) error {
 	if !env.HumanOutput() {
 		return env.Printf("%s", key)
 	}
-	return env.Printf(`A manager that starts while another one runs is unlocked by that. After all were off, run
+	return env.Printf(`When a manager restarts, another running manager unlocks it. If all managers were down, run
 
     ctl cluster unlock
 
-and enter this key. Keep it in a safe place that is not one of the managers: without it, their state is lost.
+and enter this key. Store the key in a safe place, not on a manager. Without it, the managers' state cannot be recovered.
 
     %s`, key)
 }

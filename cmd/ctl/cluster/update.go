@@ -75,8 +75,9 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.DurationVar(&o.certExpiry, flagExpiry, 0, "validity period of node certificates, at least 1h; nodes renew them automatically")
 	fs.BoolVar(&o.autolock, flagAutolock, false, "encrypt the managers' state with a key that is not stored on their machines; "+
 		"on startup, a manager gets the key from the other managers or from ctl cluster unlock")
-	fs.BoolVar(&o.holdFormat, flagHold, false, "during an upgrade, keep the old data format so that managers can be downgraded again; "+
-		"--"+flagHold+"=false switches to the new format once all managers can read it")
+	fs.BoolVar(&o.holdFormat, flagHold, false,
+		"during an upgrade, keep the old cluster format so that managers can be downgraded again; "+
+			"--"+flagHold+"=false switches to the new format once all managers can read it")
 	fs.BoolVar(&o.controllers, flagControl, false, "let the managers orchestrate services; --"+flagControl+
 		"=false leaves orchestration to your own controller")
 	fs.BoolVar(&o.autoReplace, flagReplace, false,
@@ -106,7 +107,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		return printUnlockKey(ctx, env, c)
 	}
 	if updated.UnshownUnlockKey != nil {
-		env.Notef("managers lock themselves once you have got the key: ctl cluster unlock-key")
+		env.Notef("autolock takes effect once you have retrieved the unlock key: ctl cluster unlock-key")
 	}
 	return nil
 }

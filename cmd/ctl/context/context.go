@@ -2,6 +2,7 @@
 package context
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -134,11 +135,11 @@ func entries(folder contexts.Folder) ([]entry, error) {
 	for _, c := range saved {
 		b, err := ca.ParseBundle([]byte(c.Certificate))
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("context %s: invalid certificate: %w", c.Name, err)
 		}
 		described, err := ca.Describe(b.Chain)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("context %s: invalid certificate: %w", c.Name, err)
 		}
 		all = append(all, entry{
 			Name: c.Name, Current: c.Name == current, Addrs: slices.Clone(c.Addrs), User: described.Owner.Name, Expires: described.Valid.Until,

@@ -54,7 +54,7 @@ func run(ctx context.Context, env *command.Env, c *client.Client, o *options) er
 	}
 	if r.To == 0 && o.to.Given() {
 		// The API takes 0 for the current revision, which is hardly what somebody who types 0 means.
-		return cli.Usagef("--to: revisions start at 1; leave it out for the current revision")
+		return cli.Usagef("--to: revisions start at 1; omit --to to use the current revision")
 	}
 	if o.kind != "" {
 		k, err := command.KindNamed(o.kind)

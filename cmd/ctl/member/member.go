@@ -96,8 +96,8 @@ func resolve(members []*holdfast.Member, arg string) (*holdfast.Member, error) {
 		case len(found) == 1:
 			return found[0], nil
 		case len(found) > 1:
-			return nil, errkind.New(errkind.Invalid, "is ambiguous: raft IDs %s", strings.Join(ids, ", ")).
-				On("member", arg).WithHint("use its raft ID")
+			return nil, errkind.New(errkind.Invalid, "is ambiguous: it matches the members with the Raft IDs %s", strings.Join(ids, ", ")).
+				On("member", arg).WithHint("specify the member by its Raft ID")
 		}
 	}
 	return nil, errkind.New(errkind.NotFound, "not found").On("member", arg)

@@ -49,7 +49,8 @@ func successor(members []*holdfast.Member, args []string) (best *holdfast.Member
 		}
 	}
 	if best == nil {
-		return nil, errkind.New(errkind.Refused, "no other voter can be reached to take over").WithHint("see the managers with: ctl member ls")
+		return nil, errkind.New(errkind.Refused, "cannot transfer leadership: no other voting manager is reachable").
+			WithHint("to list the managers: ctl member ls")
 	}
 	return best, nil
 }

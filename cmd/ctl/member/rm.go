@@ -40,7 +40,8 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, args []strin
 			return err
 		}
 		if r.NewUnlockKey {
-			env.Notef("%s had the unlock key, so it is replaced. The old one works until you get the new one: ctl cluster unlock-key", m.Hostname)
+			env.Notef("the unlock key is being rotated because %s knew it; "+
+				"the old key works until you retrieve the new one: ctl cluster unlock-key", m.Hostname)
 		}
 		if env.Quiet() {
 			return env.Printf("%d", m.RaftID)

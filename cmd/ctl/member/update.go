@@ -50,7 +50,8 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, name, ad
 		return err
 	}
 	if !r.Recorded {
-		env.Notef("%s uses the address. ctl member ls shows it once a leader has reached it there.", m.Hostname)
+		env.Notef("%s now uses the new address; "+
+			"\"ctl member ls\" will show it once a leader has reached the manager at that address", m.Hostname)
 	}
 	return env.Printf("%s", cli.Clean(name))
 }

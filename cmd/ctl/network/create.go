@@ -68,7 +68,10 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 
 func (o *createOptions) spec(name string) (*api.NetworkSpec, error) {
 	if o.scope != "swarm" {
-		return nil, &cli.UsageError{Msg: "--scope: must be swarm", Hint: "create a network of one engine with docker"}
+		return nil, &cli.UsageError{
+			Msg:  "--scope: must be swarm",
+			Hint: "to create a local network on a single engine, use \"docker network create\"",
+		}
 	}
 	ipamOpts, err := values.ParseLabels(o.ipamOpts)
 	if err != nil {
@@ -133,7 +136,7 @@ func (o *createOptions) pools() ([]*api.IPAMConfig, error) {
 		}
 		pool := within(a)
 		if pool == nil || pool.Gateway != "" {
-			return nil, cli.Usagef("--gateway: %s is not in a --subnet without a gateway", s)
+			return nil, cli.Usagef("--gateway: %s is not in any --subnet, or its subnet already has a gateway", s)
 		}
 		pool.Gateway = s
 	}
@@ -144,7 +147,7 @@ func (o *createOptions) pools() ([]*api.IPAMConfig, error) {
 		}
 		pool := within(p.Addr())
 		if pool == nil || pool.Range != "" {
-			return nil, cli.Usagef("--ip-range: %s is not in a --subnet without a range", s)
+			return nil, cli.Usagef("--ip-range: %s is not in any --subnet, or its subnet already has an IP range", s)
 		}
 		pool.Range = s
 	}
@@ -153,7 +156,7 @@ func (o *createOptions) pools() ([]*api.IPAMConfig, error) {
 		a, err := netip.ParseAddr(ip)
 		pool := within(a)
 		if err != nil || pool == nil {
-			return nil, cli.Usagef("--aux-address: %q is not NAME=IP with an address in a --subnet", s)
+			return nil, cli.Usagef("--aux-address: %q must be NAME=IP, and the IP address must be in a --subnet", s)
 		}
 		pool.Reserved = values.EditLabels(pool.Reserved, nil, map[string]string{name: ip})
 	}

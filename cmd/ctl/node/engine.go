@@ -113,8 +113,8 @@ func memberOf(ctx context.Context, c *client.Client, e *engine.Engine, host stri
 	if s.ControlAvailable || s.LocalNodeState != "active" {
 		leave += " --force"
 	}
-	return "", errkind.New(errkind.Refused, "is in another swarm").On("engine", host).
-		WithHint("to leave that one, which ends what it runs for it: %s", leave)
+	return "", errkind.New(errkind.Refused, "is part of another swarm").On("engine", host).
+		WithHint("to leave that swarm, which stops the swarm's tasks on this engine: %s", leave)
 }
 
 // join lets an engine join through any of the managers. It returns the port that the engine listens on as a manager.
@@ -128,7 +128,7 @@ func join(ctx context.Context, c *client.Client, e *engine.Engine, asManager boo
 		return 0, err
 	}
 	if len(clusters) == 0 || len(r.Members) == 0 {
-		return 0, errkind.New(errkind.Internal, "the managers did not say how to join the cluster")
+		return 0, errkind.New(errkind.Internal, "the managers did not return a join token or their addresses")
 	}
 	token := clusters[0].RootCA.JoinTokens.Worker
 	if asManager {
@@ -142,7 +142,8 @@ func join(ctx context.Context, c *client.Client, e *engine.Engine, asManager boo
 	err = e.Join(ctx, token, port, addrs)
 	if errkind.Is(err, errkind.Refused) && !slices.ContainsFunc(addrs, reachableFromElsewhere) {
 		err = errkind.New(errkind.Refused, "%v", err).
-			WithHint("the managers listen only on loopback, so only engines on their own machine can join; see --advertise-remote-api of managerd")
+			WithHint("the managers listen only on loopback, so only engines on their own machine can join; " +
+				"see managerd's --advertise-remote-api flag")
 	}
 	return port, err
 }
@@ -160,13 +161,13 @@ func untilReady(ctx context.Context, c *client.Client, id string) (*api.Node, er
 	}) {
 		if errkind.Is(err, errkind.DeadlineReached) {
 			return nil, errkind.New(errkind.DeadlineReached, "belongs to the cluster, but is not ready").On("node", id).
-				WithHint("if all managers have other addresses now, it cannot find them: run \"ctl node leave-engine\", and join again")
+				WithHint("if all managers' addresses have changed, the engine cannot find them: run \"ctl node leave-engine\", and join again")
 		}
 		if n := ev.Object.GetNode(); err != nil || n.GetStatus().State == api.NodeStatus_READY {
 			return n, err
 		}
 	}
-	return nil, errkind.New(errkind.Internal, "the watch has ended").On("node", id)
+	return nil, errkind.New(errkind.Internal, "the watch ended before the node became ready").On("node", id)
 }
 
 func newLeaveEngine(env *command.Env) *cobra.Command {
@@ -195,7 +196,7 @@ func runLeaveEngine(ctx context.Context, env *command.Env, c *client.Client, hos
 		return err
 	}
 	if id == "" {
-		return errkind.New(errkind.Refused, "is in no swarm").On("engine", host)
+		return errkind.New(errkind.Refused, "is not part of a swarm").On("engine", host)
 	}
 	if err := e.Leave(ctx); err != nil {
 		return err

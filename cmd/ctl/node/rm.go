@@ -34,7 +34,7 @@ func newRm(env *command.Env) *cobra.Command {
 			return err
 		}
 		if len(lost) > 0 {
-			env.Notef("warning: these sticky tasks start on another node, without their data: %s", strings.Join(lost, ", "))
+			env.Notef("warning: these sticky tasks will start on another node, without their data: %s", strings.Join(lost, ", "))
 		}
 		return nil
 	})

@@ -43,7 +43,7 @@ func newRole(env *command.Env, verb, short string, e *edit) *cobra.Command {
 					return err
 				}
 				if old.Spec.DesiredRole == *e.role {
-					env.Notef("%s has this role already", name)
+					env.Notef("node %s already has the %s role", name, kinds.Word(*e.role))
 					return nil
 				}
 				n, err := setOne(ctx, c, old.ID, *e)

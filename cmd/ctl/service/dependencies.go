@@ -55,7 +55,7 @@ func noteMissing(ctx context.Context, env *command.Env, c *client.Client, s *api
 	}
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
 		if missing[name] {
-			env.Notef("there is no service %s yet; %s starts after it", name, s.Annotations.Name)
+			env.Notef("service %s does not exist yet; %s depends on it and will wait for it", name, s.Annotations.Name)
 		}
 	}
 	return nil

@@ -227,7 +227,7 @@ func (e *edits) rollout(prefix string, field func(*api.ServiceSpec) **api.Update
 func setMaxConcurrent(s *api.ServiceSpec, n uint64) error {
 	job := s.GetReplicatedJob()
 	if job == nil {
-		return errkind.Field("max-concurrent", "is for replicated jobs only")
+		return errkind.Field("max-concurrent", "can only be used with replicated jobs")
 	}
 	job.MaxConcurrent = n
 	return nil

@@ -292,7 +292,7 @@ func addPorts(s *api.ServiceSpec, list []string) error {
 			return err
 		}
 		if all = append(all, ports...); len(all) > kinds.MaxPorts {
-			return fmt.Errorf("a service can publish at most %d ports; for more, use the network host", kinds.MaxPorts)
+			return fmt.Errorf("a service can publish at most %d ports; if you need more, use the host network", kinds.MaxPorts)
 		}
 	}
 	if len(all) == 0 {

@@ -66,7 +66,7 @@ func (p *logPrinter) text(ctx context.Context, s *logStream, m *api.LogMessage) 
 		if p.o.timestamps {
 			at, err := types.TimestampFromProto(m.Timestamp)
 			if err != nil {
-				return nil, errkind.New(errkind.Internal, "the manager sent a line without a valid time: %v", err)
+				return nil, errkind.New(errkind.Internal, "the manager sent a log line with an invalid timestamp: %v", err)
 			}
 			b.WriteString(at.Format(timeFormat) + " ")
 		}

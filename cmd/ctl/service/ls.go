@@ -80,7 +80,7 @@ func addRuns(notes map[string]string, services []kinds.Object) {
 func addCanaries(notes map[string]string, services []kinds.Object) {
 	for _, o := range services {
 		if s, _ := o.(*api.Service); notes[s.ID] == "" && progress.AwaitsPromotion(s.UpdateStatus) {
-			notes[s.ID] = "canary: waits for ctl service promote"
+			notes[s.ID] = "canary: waiting for ctl service promote"
 		}
 	}
 }

@@ -91,9 +91,9 @@ func printBalance(env *command.Env, s *api.Service, found *holdfast.ServiceBalan
 	case found.Reason == "":
 		return nil
 	case found.Waits:
-		return env.Printf("%s: nothing moves yet: %s", name, cli.Clean(found.Reason))
+		return env.Printf("%s: no tasks can move yet: %s", name, cli.Clean(found.Reason))
 	case len(found.Moves) > 0:
-		return env.Printf("%s: then %s", name, cli.Clean(found.Reason))
+		return env.Printf("%s: after these moves, %s", name, cli.Clean(found.Reason))
 	}
 	return env.Printf("%s: nothing to move: %s", name, cli.Clean(found.Reason))
 }

@@ -137,7 +137,7 @@ func (o *updateOptions) checkResolve(env *command.Env) error {
 		return err
 	}
 	if o.resolve.Requested() && !o.edits.fs.Changed("image") {
-		return cli.Usagef("--%s requires --image; to pin the current tag, give it again", pin.FlagName)
+		return cli.Usagef("--%s requires --image; to pin the current tag, pass the current image to --image", pin.FlagName)
 	}
 	return nil
 }
@@ -153,7 +153,8 @@ func changeSpec(
 			return nil, err
 		}
 		if other && s.Spec.Task.GetContainer() != nil {
-			return nil, errkind.New(errkind.Invalid, "does not run containers").On("service", s.Spec.Annotations.Name)
+			return nil, errkind.New(errkind.Invalid, "does not run containers, so container flags cannot be used").
+				On("service", s.Spec.Annotations.Name)
 		}
 		req.ServiceID, req.ServiceVersion, req.Spec = s.ID, &s.Meta.Version, &s.Spec
 		r, err := c.Control().UpdateService(ctx, req)

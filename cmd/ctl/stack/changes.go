@@ -42,13 +42,13 @@ func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse) {
 	if len(removed) == 0 {
 		return
 	}
-	env.Notef("removed, since this release does not have them: %s", strings.Join(removed, ", "))
+	env.Notef("removed objects that are not part of this release: %s", strings.Join(removed, ", "))
 	if r.Release > 1 {
-		env.Notef("to get the release before back: ctl stack rollback %s", shell.Quote(stack))
+		env.Notef("to roll back to the previous release: ctl stack rollback %s", shell.Quote(stack))
 		return
 	}
 	for _, restore := range restores { // the stack was deployed by another tool, so there is no release to go back to
-		env.Notef("to get it back: %s", restore)
+		env.Notef("to restore a removed service: %s", restore)
 	}
 }
 

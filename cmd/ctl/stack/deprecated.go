@@ -36,6 +36,6 @@ func (o *rollbackOptions) checkArgs(cmd *cobra.Command, args []string) (err erro
 	if o.to, err = parseRelease(args); err != nil {
 		return err
 	}
-	cmd.PrintErrf("the release as an argument is deprecated: use --to %d\n", o.to)
+	cmd.PrintErrf("passing the release as an argument is deprecated: use --to %d\n", o.to)
 	return nil
 }

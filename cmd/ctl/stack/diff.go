@@ -131,7 +131,7 @@ func deployedRelease(ctx context.Context, c *client.Client, name string) (uint64
 	n := len(history.Releases)
 	if n == 0 {
 		return 0, errkind.New(errkind.NotFound, "has no release").On("stack", name).
-			WithHint("it was not deployed with ctl stack deploy; do that first")
+			WithHint("to create a release, deploy the stack with \"ctl stack deploy\"")
 	}
 	newest := history.Releases[n-1]
 	return 0, errkind.New(errkind.Refused,

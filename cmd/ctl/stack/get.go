@@ -50,7 +50,7 @@ func runGet(ctx context.Context, env *command.Env, c *client.Client, args []stri
 		env.Notef("release %s has failed: %s", releaseNumber(r.Release), r.Release.Failure)
 	}
 	if r.Compose == "" {
-		env.Notef("release %s has no Compose file; these are its specs, in the form of the API", releaseNumber(r.Release))
+		env.Notef("release %s has no Compose file; showing its specs in the API format instead", releaseNumber(r.Release))
 		return printSpecs(p, r.Request)
 	}
 	// Not cleaned for the terminal, since it may be redirected to a file.

@@ -75,7 +75,7 @@ func promote(ctx context.Context, c *client.Client, name string) (promoted []*ap
 		promoted = append(promoted, s)
 	}
 	if len(promoted) == 0 {
-		return nil, errkind.New(errkind.Refused, "has no update that is held at the canary stage").On("stack", name).
+		return nil, errkind.New(errkind.Refused, "no update is held at the canary stage").On("stack", name).
 			WithHint("to see its services: ctl stack services %s", name)
 	}
 	_, err = c.Objects().Txn(ctx, request)

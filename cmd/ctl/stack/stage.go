@@ -31,14 +31,14 @@ func stage(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.
 		return nil
 	}
 	if rest := r.Size() - bytes + count*stagedBytes; rest > maxRequest {
-		e := errkind.New(errkind.Limit, "is too large: %d bytes without the data of its secrets and configs, the limit is %d",
+		e := errkind.New(errkind.Limit, "is too large: %d bytes without the data of its secrets and configs, but the limit is %d",
 			rest, maxRequest).
-			On("stack", r.Name).WithHint("divide it into several stacks")
+			On("stack", r.Name).WithHint("split it into several stacks")
 		e.Max = fmt.Sprintf("%d bytes", maxRequest)
 		return e
 	}
 	if r.DryRun {
-		env.Notef("the stack is too large for one request: its secrets and configs are stored for the comparison; " +
+		env.Notef("the stack is too large for one request, so its secrets and configs are stored for the comparison; " +
 			"those that no release uses are removed later")
 	}
 	r.StagedSecrets, r.StagedConfigs = map[string]string{}, map[string]string{}
@@ -70,7 +70,7 @@ func stage(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.
 // addStaged adds the ID of a stored object to ids, by its name in the request.
 func addStaged(ids map[string]string, noun, name string, done map[string]string) error {
 	if done[name] == "" {
-		return errkind.New(errkind.Internal, "the manager did not return the ID under which it is stored").On(noun, name)
+		return errkind.New(errkind.Internal, "the manager did not return an ID for the stored object").On(noun, name)
 	}
 	ids[name] = done[name]
 	return nil

@@ -126,7 +126,7 @@ func changed(k *kinds.Kind, o kinds.Object, ev client.Event) string {
 	}
 	switch {
 	case ev.Left:
-		return "no longer selected"
+		return "no longer matches the selector"
 	case ev.Action == holdfast.Action_ACTION_REMOVE:
 		return ""
 	case ev.Action != holdfast.Action_ACTION_UPDATE:

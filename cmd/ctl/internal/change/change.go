@@ -40,7 +40,7 @@ func Pause(s *api.Service, format uint32) error {
 	case u.GetState() == api.UpdateStatus_ROLLBACK_STARTED:
 		u.State, u.Message = api.UpdateStatus_ROLLBACK_PAUSED, progress.RollbackPausedByUser
 	default:
-		return refused(s, "is not being updated")
+		return refused(s, "no update is in progress")
 	}
 	s.UpdateStatus.PausedByUser = format >= pausedByUserFormat
 	return nil
@@ -50,10 +50,10 @@ func Pause(s *api.Service, format uint32) error {
 func Resume(s *api.Service) error {
 	switch name := s.Spec.Annotations.Name; {
 	case progress.AwaitsPromotion(s.UpdateStatus):
-		return errkind.New(errkind.Refused, "its update is held at the canary stage").On("service", name).
+		return errkind.New(errkind.Refused, "the update is held at the canary stage").On("service", name).
 			WithHint("to replace the other tasks: ctl service promote %s", name)
 	case !progress.IsPaused(s.UpdateStatus):
-		return refused(s, "its update is not paused")
+		return refused(s, "the update is not paused")
 	}
 	s.UpdateStatus = progress.Resumed(s.UpdateStatus)
 	return nil
@@ -63,7 +63,7 @@ func Resume(s *api.Service) error {
 func Promote(s *api.Service) error {
 	u := s.UpdateStatus
 	if !progress.AwaitsPromotion(u) {
-		return refused(s, "has no update that is held at the canary stage")
+		return refused(s, "no update is held at the canary stage")
 	}
 	u.State, u.Message, u.Canary = api.UpdateStatus_UPDATING, "update in progress", &api.CanaryStatus{Promoted: true}
 	return nil
@@ -71,5 +71,5 @@ func Promote(s *api.Service) error {
 
 func refused(s *api.Service, why string) error {
 	name := s.Spec.Annotations.Name
-	return errkind.New(errkind.Refused, "%s", why).On("service", name).WithHint("to see how it is: ctl service why %s", name)
+	return errkind.New(errkind.Refused, "%s", why).On("service", name).WithHint("to see the service's status: ctl service why %s", name)
 }

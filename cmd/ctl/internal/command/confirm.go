@@ -47,7 +47,10 @@ func (f *Confirm) Run(
 		return change(ctx)
 	}
 	if !env.Streams.InIsTerminal() {
-		return &cli.UsageError{Msg: "this changes a Docker swarm, and there is no terminal to ask for confirmation", Hint: "to change it without a question, add --yes"}
+		return &cli.UsageError{
+			Msg:  "this changes a Docker swarm, and there is no terminal to ask for confirmation",
+			Hint: "add --yes to change the swarm without confirmation",
+		}
 	}
 	unlimited, ok := ctx.Value(unlimitedKey{}).(context.Context)
 	if !ok {
@@ -83,7 +86,7 @@ func (e *Env) Ask(ctx context.Context, question string, yes bool) error {
 	case yes:
 		return nil
 	case !e.Streams.InIsTerminal():
-		return &cli.UsageError{Msg: "there is no terminal to ask for confirmation", Hint: "to go on without a question, add --yes"}
+		return &cli.UsageError{Msg: "there is no terminal to ask for confirmation", Hint: "add --yes to continue without confirmation"}
 	}
 	return e.ask(ctx, question+" [y/N] ")
 }

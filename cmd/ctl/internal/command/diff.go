@@ -29,14 +29,20 @@ type diffOptions struct {
 func NewDiff(env *Env, k *kinds.Kind) *cobra.Command {
 	o := &diffOptions{}
 	use, args := historyArgs(k)
-	example := exampleOf(k)
+	long := "Show the changes to " + subjectOf(k) + " between two revisions, field by field.\n"
+	if hasStatus(k) {
+		long += "Without --from and --to, show the last change to the spec.\n\n"
+	} else {
+		long += "Without --from and --to, show the last change.\n\n"
+	}
+	if !k.Single {
+		long += "To select a removed " + k.Noun + ", use its name or its full ID.\n"
+	}
 	cmd := &cobra.Command{
-		Use:   "diff " + use,
-		Short: "Show " + k.Noun + " changes between two revisions",
-		Long: "Show " + k.Noun + " changes between two revisions, field by field.\n" +
-			"Without --from and --to, show the last change to the object's spec.\n\n" +
-			"To select a removed object, use its name or its full ID.\n" + PointHelp + "\n\n" + DiffExitCodes,
-		Example: "  ctl " + k.Noun + " diff " + example + "\n  ctl " + k.Noun + " diff --from yesterday " + example,
+		Use:     "diff " + use,
+		Short:   "Show the changes to " + subjectOf(k) + " between two revisions",
+		Long:    long + PointHelp + "\n\n" + DiffExitCodes,
+		Example: examplesOf(k, "diff", "diff --from yesterday"),
 		Args:    args,
 	}
 	fs := cmd.Flags()
@@ -145,10 +151,10 @@ func PrintDiff(env *Env, r *holdfast.DiffResponse) error {
 		return diff{From: r.From, To: r.To, Specs: r.Specs, Objects: all}
 	})
 	if r.Specs {
-		env.Notef("the change log no longer goes back to revision %d: only specs were compared", min(r.From, r.To))
+		env.Notef("revision %d has been compacted, so only specs were compared", min(r.From, r.To))
 	}
 	if r.Unknown > 0 {
-		env.Notef("%d objects are left out: their versions from then are no longer kept", r.Unknown)
+		env.Notef("%d objects were not compared, because their versions at that revision are no longer kept", r.Unknown)
 	}
 	if err == nil && len(r.Objects) > 0 {
 		err = cli.Different{}

@@ -229,7 +229,7 @@ func (e *Env) onWait(ctx context.Context, cmd *cobra.Command) func(error) {
 				text += fmt.Sprintf(" for %v", time.Until(end).Round(time.Second))
 			}
 			if cmd.Flags().Lookup("local") != nil && !e.local {
-				text += "; --local shows the state of one manager and needs no leader"
+				text += "; to read one manager's state without a leader, use --local"
 			}
 			e.Notef("%v", err)
 			e.Notef("%s", text)

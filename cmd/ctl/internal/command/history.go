@@ -30,13 +30,19 @@ type historyOptions struct {
 func NewHistory(env *Env, k *kinds.Kind) *cobra.Command {
 	o := &historyOptions{}
 	use, args := historyArgs(k)
+	long := "Show the retained history of " + subjectOf(k) + ": who changed what, when and why.\n"
+	if !k.Single {
+		long += fmt.Sprintf("\nTo select a removed %[1]s, use its name or its full ID. "+
+			"A name selects every %[1]s that has had that name.", k.Noun)
+	}
+	if hasStatus(k) {
+		long += "\nThe table shows spec changes. The JSON output and the revisions that -q prints also include status changes."
+	}
 	cmd := &cobra.Command{
-		Use:   "history " + use,
-		Short: "Show " + k.Noun + " history",
-		Long: "Show the retained " + k.Noun + " history: who changed what, when and why.\n\n" +
-			"To select a removed object, use its name or its full ID. A name selects every object that has had that name.\n" +
-			"The table shows spec changes. The JSON output and the revisions that -q prints also include status changes.",
-		Example: "  ctl " + k.Noun + " history " + exampleOf(k) + "\n  ctl " + k.Noun + " history -n 5 " + exampleOf(k),
+		Use:     "history " + use,
+		Short:   "Show the history of " + subjectOf(k),
+		Long:    strings.TrimSpace(long),
+		Example: examplesOf(k, "history", "history -n 5"),
 		Args:    args,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runHistory(ctx, env, c, k, o, args)
@@ -57,7 +63,7 @@ func runHistory(
 		r.NewestFirst, r.Fields = o.newest > 0, true
 		found, err = versions(ctx, c, r, o.newest, o.shown(env, k))
 		if err == nil && len(found) == 0 {
-			err = errkind.New(errkind.NotFound, "not found, and not in the history either").On(k.Noun, id+name)
+			err = errkind.New(errkind.NotFound, "not found in the current state or in the history").On(k.Noun, id+name)
 		}
 		return err
 	})

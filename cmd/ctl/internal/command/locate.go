@@ -21,17 +21,6 @@ func historyArgs(k *kinds.Kind) (use string, args cobra.PositionalArgs) {
 	return "[flags] NAME|ID", ExactArgs(1)
 }
 
-// exampleOf returns the argument of a command on the past of an object, for its examples.
-func exampleOf(k *kinds.Kind) string {
-	if k.Single {
-		return ""
-	}
-	if k.Number == holdfast.Kind_KIND_RESOURCE {
-		return "widget/a"
-	}
-	return "web"
-}
-
 // locate calls ask with the ID or the name of an object that may have been removed. It tries arg as a full ID, then as
 // a name, then as the prefix of the ID of an existing object. ask must return errkind.NotFound if it finds nothing.
 func locate(

@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -46,10 +45,9 @@ func (l Ls) New(env *Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls [flags]",
 		Aliases: []string{"list"},
-		Short:   "List " + l.Kind.Noun + "s",
-		Example: fmt.Sprintf("  ctl %[1]s ls -l 'tier=front, env in (test,prod)'\n"+
-			"  ctl %[1]s ls --sort changed --reverse", l.Kind.Noun),
-		Args: NoArgs,
+		Short:   "List " + pluralOf(l.Kind),
+		Example: lsExamples(l.Kind),
+		Args:    NoArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if env.Template() != "" && !cmd.Flags().Changed("sort") {
 				o.sort = "name" // as docker does
@@ -110,7 +108,7 @@ func (l Ls) run(ctx context.Context, env *Env, c *client.Client, o *lsOptions) e
 	if o.at.Given() && !l.Kind.Passing && errkind.Is(err, errkind.OutOfRange) {
 		r.Specs = true
 		if err = l.list(ctx, env, c, o, &r); err == nil {
-			env.Notef("the change log no longer has this revision, so the list shows the specs from then, as far as they are kept")
+			env.Notef("this revision has been compacted, so the list shows only the specs that are still kept from that time")
 		}
 	}
 	return err
@@ -151,7 +149,7 @@ func (l Ls) list(ctx context.Context, env *Env, c *client.Client, o *lsOptions, 
 func (o *lsOptions) check(env *Env) error {
 	switch {
 	case env.Template() != "" && (o.watch || o.count):
-		return cli.Usagef("--format cannot be used with --watch or --count, but -o go-template=TEMPLATE can")
+		return cli.Usagef("--format cannot be used with --watch or --count; use -o go-template=TEMPLATE instead")
 	case o.watch && o.at.Given():
 		return cli.Usagef("--watch and --revision cannot be used together: a past revision does not change")
 	case o.watch && (o.sort != "id" || o.reverse || o.count):

@@ -83,7 +83,7 @@ func (p *Point) Revision(ctx context.Context, c *client.Client, k *kinds.Kind, a
 	case !p.at.IsZero():
 		var err error
 		if r.At, err = types.TimestampProto(p.at); err != nil {
-			return 0, cli.Usagef("%q: %v", p.text, err)
+			return 0, cli.Usagef("%q is not a valid time: %v", p.text, err)
 		}
 	default:
 		return p.revision, nil

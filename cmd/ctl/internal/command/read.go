@@ -22,17 +22,17 @@ func (e *Env) ReadData(name string) (data []byte, err error) {
 	} else {
 		f, err := os.Open(name)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("cannot read the data: %w", err)
 		}
 		defer f.Close()
 		in = f
 	}
 	data, err = io.ReadAll(io.LimitReader(in, maxData+1))
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read the data from %s: %w", name, err)
 	}
 	if len(data) > maxData {
-		e := errkind.Field("spec.data", "%s is larger than %d bytes, the most that fits into a request", name, maxData)
+		e := errkind.Field("spec.data", "%s is larger than %d bytes, the size limit of a request", name, maxData)
 		e.Kind, e.Max = errkind.Limit, fmt.Sprintf("%d bytes", maxData)
 		return nil, e
 	}

@@ -29,6 +29,9 @@ func NewRestore(env *Env, k *kinds.Kind) *cobra.Command {
 			return RunRestore(ctx, env, c, k, r, confirm, args[0])
 		}),
 	}
+	if k.Number == holdfast.Kind_KIND_EXTENSION { // it cannot be changed, so it has no earlier versions
+		cmd.Short, cmd.Long, cmd.Example = "Restore a removed extension", "", examplesOf(k, "restore")
+	}
 	confirm.AddFlag(cmd.Flags())
 	cmd.Flags().Uint64Var(&r.Number, "version", 0, "`NUMBER` of the version to restore (default: the last version before the current one)")
 	return cmd
@@ -135,7 +138,7 @@ func findPast(ctx context.Context, c *client.Client, k *kinds.Kind, args []strin
 				return nil
 			}
 		}
-		return errkind.New(errkind.NotFound, "not found, and not in the history either").On(k.Noun, args[0])
+		return errkind.New(errkind.NotFound, "not found in the current state or in the history").On(k.Noun, args[0])
 	})
 	return id, err
 }

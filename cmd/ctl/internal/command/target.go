@@ -78,7 +78,7 @@ func (e *Env) Remote() (addrs []string, certificate []byte, err error) {
 	if path != "" {
 		text, err := textfile.Read(path)
 		if err != nil {
-			return nil, nil, cli.Usagef("--cert: %v", err)
+			return nil, nil, cli.Usagef("--cert: cannot read the certificate: %v", err)
 		}
 		certificate = []byte(text)
 	}

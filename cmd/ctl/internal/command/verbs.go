@@ -30,7 +30,7 @@ func NewInspect(env *Env, k *kinds.Kind) *cobra.Command {
 	var at At
 	cmd := &cobra.Command{
 		Use:   "inspect [flags] NAME|ID…",
-		Short: "Show all details of " + k.Noun + "s",
+		Short: "Show all details of " + pluralOf(k),
 		Args:  MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			then, err := at.Context(ctx, c)

@@ -22,7 +22,7 @@ func Watch(
 	opts.OnBreak = func(err error) { env.Notef("watch interrupted, reconnecting: %v", err) }
 	opts.OnConnect = func(endpoint string) {
 		if began {
-			env.Notef("watch resumed through %s", endpoint)
+			env.Notef("watch resumed on the manager at %s", endpoint)
 		}
 		began = true
 	}

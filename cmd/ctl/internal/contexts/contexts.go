@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -56,10 +57,11 @@ func Of(lookup func(name string) (string, bool)) Folder {
 func (f Folder) path(name string) (string, error) {
 	switch {
 	case f == "":
-		return "", errkind.New(errkind.Invalid, "there is no place for contexts: neither HOME nor XDG_CONFIG_HOME is set")
+		return "", errkind.New(errkind.Invalid, "cannot locate the directory for contexts: neither HOME nor XDG_CONFIG_HOME is set")
 	case name == Local || !regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_.-]{0,62}$`).MatchString(name):
-		return "", errkind.New(errkind.Invalid, "%q cannot be the name of a context", name).
-			WithHint("use letters, digits, and - _ . between them; %s is this machine's own cluster", Local)
+		return "", errkind.New(errkind.Invalid, "%q is not a valid context name", name).
+			WithHint("use up to 63 letters, digits, '-', '_' and '.', starting with a letter or digit; "+
+				"the name %q is reserved for the cluster on this machine", Local)
 	}
 	return filepath.Join(string(f), name+extension), nil
 }
@@ -73,13 +75,13 @@ func (f Folder) Load(name string) (Context, error) {
 	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return c, errkind.New(errkind.NotFound, "not found").On(noun, name).WithHint("ctl context ls shows the contexts")
+		return c, errkind.New(errkind.NotFound, "not found").On(noun, name).WithHint("to list the contexts: ctl context ls")
 	}
 	if err == nil {
 		err = json.Unmarshal(data, &c)
 	}
 	if err != nil {
-		return c, errkind.New(errkind.Invalid, "%s: %v", path, err).On(noun, name)
+		return c, errkind.New(errkind.Invalid, "cannot read %s: %v", path, err).On(noun, name)
 	}
 	return c, nil
 }
@@ -91,7 +93,7 @@ func (f Folder) List() ([]Context, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot list the contexts: %w", err)
 	}
 	var all []Context
 	for _, e := range entries {
@@ -135,7 +137,10 @@ func (f Folder) Remove(name string) error {
 			return err
 		}
 	}
-	return os.Remove(path)
+	if err := os.Remove(path); err != nil {
+		return fmt.Errorf("cannot remove the context %s: %w", name, err)
+	}
+	return nil
 }
 
 // Current returns the name of the context that is used unless another one is named.
@@ -144,7 +149,10 @@ func (f Folder) Current() (string, error) {
 	if f == "" || errors.Is(err, fs.ErrNotExist) {
 		return Local, nil
 	}
-	return strings.TrimSpace(string(data)), err
+	if err != nil {
+		return "", fmt.Errorf("cannot read the name of the current context: %w", err)
+	}
+	return strings.TrimSpace(string(data)), nil
 }
 
 // Use makes a context the current one.
@@ -160,7 +168,10 @@ func (f Folder) Use(name string) error {
 // write replaces a file at once.
 func (f Folder) write(path string, data []byte) error {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
-		return err
+		return fmt.Errorf("cannot create the directory for contexts: %w", err)
 	}
-	return durable.WriteFile(path, data)
+	if err := durable.WriteFile(path, data); err != nil {
+		return fmt.Errorf("cannot write %s: %w", path, err)
+	}
+	return nil
 }

@@ -34,12 +34,15 @@ type Spec struct {
 func NewCreate(env *command.Env, noun string, create func(context.Context, *client.Client, Spec) error) *cobra.Command {
 	var labels []string
 	var template string
+	example := "  ctl config create site.conf ./site.conf\n  envsubst < site.conf.in | ctl config create site.conf -"
+	if noun == "secret" {
+		example = "  ctl secret create site.key ./site.key\n  generate-password | ctl secret create db-password -"
+	}
 	cmd := &cobra.Command{
-		Use:   "create [flags] NAME FILE|-",
-		Short: "Create a " + noun + " from a file or from standard input",
-		Example: fmt.Sprintf("  ctl %[1]s create site.conf ./site.conf\n"+
-			"  generate-password | ctl %[1]s create db-password -", noun),
-		Args: command.ExactArgs(2), //nolint:mnd // NAME and FILE
+		Use:     "create [flags] NAME FILE|-",
+		Short:   "Create a " + noun + " from a file or from standard input",
+		Example: example,
+		Args:    command.ExactArgs(2), //nolint:mnd // NAME and FILE
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			parsed, err := values.ParseLabels(labels)
 			if err != nil {
@@ -65,13 +68,17 @@ func NewCreate(env *command.Env, noun string, create func(context.Context, *clie
 // NewRotate returns the command "rotate" for secrets or configs.
 func NewRotate(env *command.Env, k *kinds.Kind) *cobra.Command {
 	wait := &rollout.Wait{}
+	example := "  generate-password | ctl secret rotate db-password -"
+	if k.Number == holdfast.Kind_KIND_CONFIG {
+		example = "  ctl config rotate site.conf ./site.conf"
+	}
 	cmd := &cobra.Command{
 		Use:   "rotate [flags] NAME|ID FILE|-",
 		Short: "Replace the data of a " + k.Noun + ", for all services that use it",
 		Long: fmt.Sprintf("Replace the data of a %[1]s with the contents of a file, for all services that use it, in one transaction.\n"+
 			"A new %[1]s takes over the name. The old %[1]s is renamed and kept, so that services can be rolled back.\n\n%[2]s",
 			k.Noun, rollout.Help),
-		Example: fmt.Sprintf("  generate-password | ctl %s rotate db-password -", k.Noun),
+		Example: example,
 		Args:    command.ExactArgs(2), //nolint:mnd // NAME and FILE
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			old, err := command.Resolve(ctx, c, k, args[0])

@@ -37,7 +37,7 @@ const labelKey = ""
 func (r row) Label(key string) (string, error) {
 	label, ok := r[labelKey].(func(string) string)
 	if !ok {
-		return "", errors.New("this list has no labels")
+		return "", errors.New(".Label is not available for this list")
 	}
 	return label(key), nil
 }

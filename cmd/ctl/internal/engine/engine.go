@@ -39,7 +39,8 @@ func New(host string) (*Engine, error) {
 	path, ok := strings.CutPrefix(host, "unix://")
 	if !ok || path == "" {
 		return nil, &cli.UsageError{
-			Msg: fmt.Sprintf("--host %s: must be unix://PATH", host), Hint: "an engine on another machine joins when you run this command there",
+			Msg:  fmt.Sprintf("--host %s: must be unix://PATH", host),
+			Hint: "for an engine on another machine, run this command on that machine",
 		}
 	}
 	e := &Engine{host: host}
@@ -124,7 +125,7 @@ func (e *Engine) call(ctx context.Context, method, path string, request, result 
 		return nil
 	}
 	if err := json.Unmarshal(data, result); err != nil {
-		return errkind.New(errkind.Invalid, "does not answer like a Docker Engine: %v", err).On("engine", e.host)
+		return errkind.New(errkind.Invalid, "the response is not a valid Docker Engine API response: %v", err).On("engine", e.host)
 	}
 	return nil
 }
@@ -134,16 +135,17 @@ func (e *Engine) unreachable(err error) error {
 	var failed *errkind.Error
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		failed = errkind.New(errkind.DeadlineReached, "did not answer in time").WithHint("wait longer, with --timeout")
+		failed = errkind.New(errkind.DeadlineReached, "did not answer in time").WithHint("to wait longer, increase --timeout")
 	case errors.Is(err, context.Canceled):
 		failed = errkind.New(errkind.Canceled, "canceled")
 	case errors.Is(err, os.ErrPermission):
-		failed = errkind.New(errkind.NotAllowed, "you may not use its socket").WithHint("run ctl as root, or as a member of the group docker")
+		failed = errkind.New(errkind.NotAllowed, "cannot connect to the socket: permission denied").
+			WithHint("run ctl as root, or as a member of the docker group")
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		failed = errkind.New(errkind.Invalid, "is not running: nothing listens there").
-			WithHint("start it, such as with \"systemctl start docker\", or name its socket with --host")
+		failed = errkind.New(errkind.Invalid, "is not running: nothing is listening on the socket").
+			WithHint("start Docker, for example with \"systemctl start docker\", or specify its socket with --host")
 	default:
-		failed = errkind.New(errkind.Invalid, "%v", err)
+		failed = errkind.New(errkind.Invalid, "the request failed: %v", err)
 	}
 	failed.Err = err
 	return failed.On("engine", e.host)

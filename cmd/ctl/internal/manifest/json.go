@@ -96,7 +96,7 @@ func (r *jsonReader) object(depth int) (map[string]any, error) {
 		}
 		key, _ := token.(string) // the text is valid
 		if _, seen := object[key]; seen {
-			return nil, errorAt(r.line(), "the key %q is given twice", key)
+			return nil, errorAt(r.line(), "duplicate key %q", key)
 		}
 		if object[key], err = r.next(depth + 1); err != nil {
 			return nil, err

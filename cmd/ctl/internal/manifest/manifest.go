@@ -70,7 +70,7 @@ func Parse(file, text string) ([]Resource, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if len(documents) == 0 {
-		return nil, fmt.Errorf("%s: it has no resources", file)
+		return nil, fmt.Errorf("%s: the file contains no resources", file)
 	}
 	all := make([]Resource, len(documents))
 	for i, d := range documents {
@@ -88,7 +88,7 @@ func CheckUnique(all []Resource) error {
 	for _, r := range all {
 		key := strings.ToLower(r.FullName())
 		if position, seen := first[key]; seen {
-			return fmt.Errorf("%s: %s is also given at %s", r.Position, r.FullName(), position)
+			return fmt.Errorf("%s: %s is already defined at %s", r.Position, r.FullName(), position)
 		}
 		first[key] = r.Position
 	}
@@ -114,7 +114,7 @@ func resourceOf(tree any) (*api.Resource, error) {
 	case r.Annotations.Name == "":
 		return nil, errors.New("name is missing")
 	case r.Payload == nil:
-		return nil, errors.New("value is missing; write {} for an empty one")
+		return nil, errors.New("value is missing; use {} for an empty value")
 	}
 	return r, nil
 }
@@ -138,7 +138,7 @@ func setField(r *api.Resource, key string, value any) (err error) {
 	case "id", "meta":
 	default:
 		known := []string{"kind", "name", "labels", "ttl", "value", "status"}
-		return fmt.Errorf("unknown field; %s", cmp.Or(spelling.DidYouMean(key, known), "a resource has "+strings.Join(known, ", ")))
+		return fmt.Errorf("unknown field; %s", cmp.Or(spelling.DidYouMean(key, known), "the valid fields are "+strings.Join(known, ", ")))
 	}
 	return err
 }
@@ -167,7 +167,7 @@ func textOf(value any) (string, error) {
 	case string, json.Number, bool:
 		return fmt.Sprint(v), nil
 	}
-	return "", errors.New("must be text")
+	return "", errors.New("must be a string")
 }
 
 func labelsOf(value any) (map[string]string, error) {

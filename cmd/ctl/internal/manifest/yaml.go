@@ -26,7 +26,7 @@ func readYAML(text string) (all []document, _ error) {
 		if err := d.Decode(&file); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
-			return nil, fmt.Errorf("it is neither JSON nor YAML: %s", strings.TrimPrefix(err.Error(), "yaml: "))
+			return nil, fmt.Errorf("the file is not valid JSON or YAML: %s", strings.TrimPrefix(err.Error(), "yaml: "))
 		}
 		nodes := file.Content
 		if len(nodes) == 1 && nodes[0].Kind == yaml.SequenceNode {
@@ -46,7 +46,7 @@ func readYAML(text string) (all []document, _ error) {
 
 func (r *yamlReader) value(n *yaml.Node, depth int) (any, error) {
 	if r.budget -= 1 + len(n.Value); r.budget < 0 {
-		return nil, errorAt(n.Line, "the aliases expand to more than a transaction can hold")
+		return nil, errorAt(n.Line, "the YAML aliases expand to more data than a transaction can hold")
 	}
 	switch {
 	case n.Kind == yaml.AliasNode:
@@ -76,12 +76,12 @@ func (r *yamlReader) object(n *yaml.Node, depth int) (map[string]any, error) {
 		_, seen := object[key.Value]
 		switch r.budget -= len(key.Value); {
 		case key.Kind != yaml.ScalarNode:
-			return nil, errorAt(key.Line, "a key must be text")
+			return nil, errorAt(key.Line, "a key must be a string")
 		case key.ShortTag() == "!!merge":
 			merges = append(merges, value)
 			continue
 		case seen:
-			return nil, errorAt(key.Line, "the key %q is given twice", key.Value)
+			return nil, errorAt(key.Line, "duplicate key %q", key.Value)
 		}
 		var err error
 		if object[key.Value], err = r.value(value, depth+1); err != nil {
@@ -109,7 +109,7 @@ func (r *yamlReader) merge(object map[string]any, n *yaml.Node, depth int) error
 	for _, source := range sources {
 		members, ok := source.(map[string]any)
 		if !ok {
-			return errorAt(n.Line, "<< needs an object, or a list of objects")
+			return errorAt(n.Line, "the merge key << requires an object or a list of objects")
 		}
 		for key, value := range members {
 			if _, has := object[key]; !has {
@@ -129,7 +129,7 @@ func scalar(n *yaml.Node) (any, error) {
 	case tag == "!!int", tag == "!!float":
 		return number(n)
 	case tag != "!!str" && tag != "!!timestamp" && tag != "!!merge":
-		return nil, errorAt(n.Line, "JSON has no values with the tag %s", tag)
+		return nil, errorAt(n.Line, "values with the YAML tag %s cannot be converted to JSON", tag)
 	}
 	return n.Value, nil
 }
@@ -142,12 +142,12 @@ func number(n *yaml.Node) (json.Number, error) {
 		return json.Number(text), nil
 	}
 	if len(digits) > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9' {
-		return "", errorAt(n.Line, "%s could be octal, decimal or text; remove the leading 0, or put it in quotes", n.Value)
+		return "", errorAt(n.Line, "%s could be octal, decimal or a string; remove the leading 0, or put it in quotes", n.Value)
 	}
 	var v any
 	err := n.Decode(&v)
 	if f, isFloat := v.(float64); err != nil || isFloat && (math.IsInf(f, 0) || math.IsNaN(f)) {
-		return "", errorAt(n.Line, "JSON has no number %s; put it in quotes if it is text", n.Value)
+		return "", errorAt(n.Line, "%s is not a valid JSON number; put it in quotes if it is a string", n.Value)
 	}
 	return json.Number(fmt.Sprint(v)), nil
 }

@@ -40,7 +40,7 @@ func explain(ctx context.Context, err error) string {
 func explainStatus(code int) string {
 	switch code {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return `access is denied; check the name of the image, and "docker login"`
+		return `access denied; check the image name, or run "docker login"`
 	case http.StatusNotFound:
 		return "no such image"
 	}

@@ -42,7 +42,7 @@ func (f *Flag) Apply(ctx context.Context, env *command.Env, containers ...*api.C
 		container.PullOptions, any = &api.ContainerSpec_PullOptions{RegistryAuth: auth}, any || found
 	}
 	if !any {
-		env.Notef("no credentials were found in %s, so images are pulled without any; to store some: docker login", c.path)
+		env.Notef("no credentials were found in %s, so images are pulled anonymously; to store credentials: docker login", c.path)
 	}
 	return nil
 }

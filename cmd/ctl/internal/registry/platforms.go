@@ -19,7 +19,7 @@ func platformsOf(manifest *remote.Descriptor) ([]*api.Platform, error) {
 	case manifest.MediaType.IsIndex():
 		index, err := v1.ParseIndexManifest(bytes.NewReader(manifest.Manifest))
 		if err != nil {
-			return nil, errors.New("the index of the image is not valid")
+			return nil, errors.New("the image index is invalid")
 		}
 		var all []*api.Platform
 		for _, entry := range index.Manifests {
@@ -32,7 +32,7 @@ func platformsOf(manifest *remote.Descriptor) ([]*api.Platform, error) {
 		return nil, nil
 	}
 	// This may be the login page of a proxy, whose digest no node could pull.
-	return nil, errors.New("the answer is not an image manifest in a supported format")
+	return nil, errors.New("the response is not an image manifest in a supported format")
 }
 
 // configuredPlatform returns the platform in the configuration of a single image, or nil if that cannot be read. The configuration

@@ -73,7 +73,7 @@ func Load(environ []string, lookup func(name string) (string, bool)) (*Config, e
 	if text, _ := lookup(authVariable); text != "" {
 		var given Config
 		if json.Unmarshal([]byte(text), &given) != nil { // the error would quote a part of the secret
-			return nil, errkind.Field(authVariable, `is not JSON such as {"auths": {"REGISTRY": {"auth": "BASE64"}}}`)
+			return nil, errkind.Field(authVariable, `must be JSON such as {"auths": {"REGISTRY": {"auth": "BASE64"}}}`)
 		}
 		c.given = given.Auths
 	}
@@ -88,7 +88,7 @@ func Load(environ []string, lookup func(name string) (string, bool)) (*Config, e
 		err = json.Unmarshal([]byte(text), c)
 	}
 	if err != nil {
-		return nil, errkind.New(errkind.Invalid, "cannot read the credentials for registries: %v", err).On("file", c.path)
+		return nil, errkind.New(errkind.Invalid, "cannot read the registry credentials: %v", err).On("file", c.path)
 	}
 	return c, nil
 }
@@ -141,7 +141,7 @@ func (c *Config) find(ctx context.Context, server string) (credentials, error) {
 	pair, err := base64.StdEncoding.DecodeString(e.Auth)
 	user, password, both := strings.Cut(string(pair), ":")
 	if err != nil || !both { // do not show the value
-		return credentials{}, errkind.New(errkind.Invalid, "the credentials for %s are damaged", server).On("file", source).
+		return credentials{}, errkind.New(errkind.Invalid, "the credentials for %s are malformed", server).On("file", source).
 			WithHint("store them again: docker login")
 	}
 	found.Username, found.Password = user, strings.Trim(password, "\x00")
@@ -196,7 +196,8 @@ func (c *Config) ask(ctx context.Context, helper, server string) (credentials, e
 		return credentials{}, errkind.New(errkind.Invalid, "did not answer in time for %s", server).On("credential helper", program)
 	}
 	if _, malformed := errors.AsType[*json.SyntaxError](err); malformed { // the error would quote a part of the secret
-		return credentials{}, errkind.New(errkind.Invalid, "its answer for %s is not JSON", server).On("credential helper", program)
+		return credentials{}, errkind.New(errkind.Invalid, "the response for %s is not valid JSON", server).
+			On("credential helper", program)
 	}
 	if protocol.IsErrCredentialsNotFound(err) {
 		return credentials{}, nil

@@ -73,7 +73,7 @@ func (o *applyOptions) read(env *command.Env) (all []manifest.Resource, err erro
 			text, err = textfile.Read(name)
 		}
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("cannot read the resources: %w", err)
 		}
 		found, err := manifest.Parse(name, text)
 		if err != nil {
@@ -155,7 +155,7 @@ func (p *plan) located(err error) error {
 		return &at
 	}
 	if e.Field == "operations" || e.Field == "preconditions" {
-		at.Field, at.Msg = "", "the files are too large for one transaction, which can have 512 objects and 4 MiB"
+		at.Field, at.Msg = "", "the files are too large for one transaction, which is limited to 512 objects and 4 MiB"
 		at.Hint = "apply fewer resources at once"
 	}
 	return &at

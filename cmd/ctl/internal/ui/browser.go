@@ -17,7 +17,7 @@ import (
 // openBrowser opens an address without waiting for the browser. Other users can read the arguments of a process, so the browser is given
 // a private file that leads to the address. remove removes that file.
 func openBrowser(env *command.Env, url string) (remove func()) {
-	failed := func(err error) { env.Notef("open the address yourself, since no browser was started: %v", err) }
+	failed := func(err error) { env.Notef("cannot start a browser: %v; open the URL manually", err) }
 	x, _ := env.Lookup("DISPLAY")
 	wayland, _ := env.Lookup("WAYLAND_DISPLAY")
 	if runtime.GOOS == "linux" && x+wayland == "" { // xdg-open would start a text browser

@@ -52,14 +52,17 @@ func (o *options) run(ctx context.Context, env *command.Env, c *client.Client) e
 	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), o.port)
 	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(addr))
 	if err != nil {
-		return &cli.UsageError{Msg: err.Error(), Hint: "choose another --port, or none"}
+		return &cli.UsageError{
+			Msg:  "cannot serve the web UI: " + err.Error(),
+			Hint: "choose another --port, or omit it to use any free port",
+		}
 	}
 	defer l.Close()
 	url := server.URL(l.Addr())
 	if err := env.Printf("%s", url); err != nil {
 		return err
 	}
-	env.Notef("this address has your rights, so keep it to yourself; Ctrl-C ends the page")
+	env.Notef("anyone who has this URL has your permissions, so do not share it; press Ctrl-C to stop the web UI")
 	if !o.noBrowser {
 		defer openBrowser(env, url)()
 	}

@@ -24,7 +24,7 @@ func ParseEnvFile(text string, lookup func(string) (string, bool)) ([]string, er
 		}
 		key, value, ok := strings.Cut(line, "=")
 		if key == "" || strings.ContainsAny(key, " \t") || !utf8.ValidString(line) {
-			return nil, fmt.Errorf("line %d is neither KEY nor KEY=VALUE, in UTF-8", i+1)
+			return nil, fmt.Errorf("line %d must be KEY or KEY=VALUE, encoded in UTF-8", i+1)
 		}
 		if !ok {
 			value, ok = lookup(key)

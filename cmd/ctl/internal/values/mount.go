@@ -136,13 +136,13 @@ func setTmpfs(m *api.Mount, f Pair) (err error) {
 func checkMount(m *api.Mount) error {
 	switch {
 	case m.Target == "":
-		return fmt.Errorf("has no target")
+		return fmt.Errorf("a mount needs a target")
 	case m.BindOptions != nil && m.Type != api.Mount_BIND:
-		return fmt.Errorf("has bind- options but is not a bind mount")
+		return fmt.Errorf("bind-* options require type=bind")
 	case m.VolumeOptions != nil && m.Type != api.Mount_VOLUME:
-		return fmt.Errorf("has volume- options but is not a volume mount")
+		return fmt.Errorf("volume-* options require type=volume")
 	case m.TmpfsOptions != nil && m.Type != api.Mount_TMPFS:
-		return fmt.Errorf("has tmpfs- options but is not a tmpfs mount")
+		return fmt.Errorf("tmpfs-* options require type=tmpfs")
 	case m.Type == api.Mount_TMPFS && m.Source != "":
 		return fmt.Errorf("a tmpfs mount cannot have a source")
 	case m.Type == api.Mount_BIND && m.Source == "":

@@ -33,7 +33,7 @@ func ParsePorts(s string) ([]*api.PortConfig, error) {
 		published, target = "", ports
 	}
 	if strings.ContainsAny(target, ":]") {
-		return nil, fmt.Errorf("%q: ports are published on all addresses of a node; leave the address out", s)
+		return nil, fmt.Errorf("%q: ports are published on all addresses of a node; omit the IP address", s)
 	}
 	to, err := parseRange(target)
 	if err != nil {

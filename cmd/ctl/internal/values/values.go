@@ -85,7 +85,7 @@ func ParseCPUs(s string) (int64, error) {
 	}
 	r.Mul(r, big.NewRat(nanosPerCPU, 1))
 	if !r.IsInt() {
-		return 0, fmt.Errorf("%q is finer than a billionth of a CPU", s)
+		return 0, fmt.Errorf("%q is too precise: the smallest unit is a billionth of a CPU", s)
 	}
 	if !r.Num().IsInt64() {
 		return 0, fmt.Errorf("%q is too large", s)
@@ -210,7 +210,7 @@ func SplitWords(s string) ([]string, error) {
 		}
 	}
 	if quote != 0 || escaped {
-		return nil, fmt.Errorf("%q ends inside quotes or after a backslash", s)
+		return nil, fmt.Errorf("%q has an unclosed quote or a trailing backslash", s)
 	}
 	if inWord {
 		words = append(words, word.String())
