@@ -179,7 +179,7 @@ func (c *counter) note(s *api.Service) (string, error) {
 		}
 		for t := range tasks {
 			if n > manyTasks && task.Live(t) && !task.Running(t) {
-				return fmt.Sprintf("%d %s, such as: %s", n, kinds.Word(t.Status.State), progress.Reason(s, t, nil, c.down)), nil
+				return progress.InState(n, t.Status.State) + ", for example: " + progress.Reason(s, t, nil, c.down), nil
 			}
 			if c.notes--; c.notes < 0 {
 				return "", nil
