@@ -42,9 +42,9 @@ func TestAbortHandBack(t *testing.T) {
 
 	// The engine stands still from before the commit until the manager is gone, so it never gets the state.
 	ctl := m.startHandBack()
-	m.says("workers are told")
+	m.says(logAnnouncing)
 	m.engines[0].signal(syscall.SIGSTOP)
-	m.says("is handed back")
+	m.says(logCommitted)
 	m.end(syscall.SIGKILL)
 	ctl.Signal(syscall.SIGKILL) //nolint:errcheck,gosec // it may have ended
 	m.serve()
@@ -52,14 +52,14 @@ func TestAbortHandBack(t *testing.T) {
 	m.run([]step{
 		{works, `ctl cluster status -o json`, `"handBack": "committed"`},
 		{works, refused(`ctl service rm idle`), `--abort`},
-		{works, refused(abort), `cannot tell`},
+		{works, refused(abort), `cannot verify that no engine has accepted`},
 	})
 	m.engines[0].signal(syscall.SIGCONT)
-	m.run([]step{{soon, abort, `takes writes again`}})
+	m.run([]step{{soon, abort, `accepts writes again`}})
 	m.unchanged()
 
 	m.handBack()
-	m.run([]step{{works, refused(abort), `have taken the state`}})
+	m.run([]step{{works, refused(abort), `these engines have accepted the hand-back`}})
 	m.end(syscall.SIGTERM)
 	m.managerd("managerd take-over")
 	m.says("was handed back")
@@ -117,9 +117,9 @@ func TestHandBackWithoutManager(t *testing.T) {
 	m.end(syscall.SIGKILL)
 	handBack := m.offline("managerd hand-back") + " swarm.backup"
 	m.run([]step{
-		{works, m.offline("managerd hand-back --dry-run"), `(?s)will be worker1.*must reach the managers at ` + m.machines[0].IP + `:2377`},
+		{works, m.offline("managerd hand-back --dry-run"), `(?s)will be worker1.*must be able to reach the managers at ` + m.machines[0].IP + `:2377`},
 		{fails, handBack + ` --yes`, `--force`},
-		{works, handBack + ` --force --dry-run`, `service later: it is not in this state`},
+		{works, handBack + ` --force --dry-run`, `service later: it is missing from the state`},
 		{fails, handBack + ` --force </dev/null`, `--yes`},
 		{works, `ls`, `\nstate\nswarm.backup`},
 		{works, handBack + ` --force --yes`, handedBack},
@@ -127,7 +127,7 @@ func TestHandBackWithoutManager(t *testing.T) {
 	m.unchanged()
 
 	m.serve()
-	m.says("is handed back")
+	m.says(logCommitted)
 	m.run([]step{
 		{soon, `ctl cluster status -o json`, `"handBack": "found"`},
 		{works, refused(`ctl service rm idle`), `handed back`},
@@ -138,7 +138,7 @@ func TestHandBackWithoutManager(t *testing.T) {
 		{works, `ctl service rm later`, `later`},
 		{works, `ctl cluster status -o json`, `"handBack": ""`},
 	})
-	if log := m.process.Stderr(); strings.Count(log, "is handed back") != 1 {
+	if log := m.process.Stderr(); strings.Count(log, logCommitted) != 1 {
 		t.Errorf("the manager has stopped its writes again:\n%s", log)
 	}
 }

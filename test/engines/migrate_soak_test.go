@@ -107,7 +107,7 @@ func TestMigrateWithThreeManagers(t *testing.T) {
 	})
 	m.underLoad("back", func() {
 		ctl := m.at.StartCtl("--socket", "unix://"+filepath.Join(m.dir, "second.control"), "cluster", "hand-back", "--yes")
-		for !strings.Contains(added[0].Stderr()+added[1].Stderr(), "workers are told") {
+		for !strings.Contains(added[0].Stderr()+added[1].Stderr(), logAnnouncing) {
 			if time.Sleep(time.Millisecond); ctl.Exited() {
 				t.Fatal(ctl.Stdout(), ctl.Stderr())
 			}

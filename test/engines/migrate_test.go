@@ -13,7 +13,14 @@ import (
 	"holdfast/test/testcluster"
 )
 
-const leads, handedBack = "managerd: ready", "Docker leads the swarm"
+const leads, handedBack = "managerd: ready", "Docker now manages the swarm"
+
+// These are parts of what the leader logs at the steps of a hand-back.
+const (
+	logAnnouncing = "hand-back: sending the addresses"
+	logCommitted  = "the cluster was handed back to Docker"
+	logAccepted   = "hand-back: the manager engines have accepted the state"
+)
 
 func (m *migration) handBack() {
 	m.t.Helper()
@@ -107,7 +114,7 @@ func TestMigrateKilled(t *testing.T) {
 	onlyInSoak(t)
 	m := newMigration(t, defaultEngine(), oldestEngine, defaultEngine(), oldestEngine, defaultEngine())
 	m.underLoad("there", func() {
-		for _, step := range []string{"Saving", "Pausing", "Converting", "Making", "Starting"} {
+		for _, step := range []string{"Saving", "Pausing", "Converting the state", "Converting the swarm's managers", "Starting"} {
 			if step == "Starting" && m.shell(`test -e state/took-over -o -e state/taken-over`).Code == 0 {
 				break // the last kill came too late
 			}
@@ -119,7 +126,7 @@ func TestMigrateKilled(t *testing.T) {
 		m.says(leads)
 	})
 	m.underLoad("back", func() {
-		for _, step := range []string{"workers are told", "is handed back", "the engines have the state"} {
+		for _, step := range []string{logAnnouncing, logCommitted, logAccepted} {
 			ctl := m.startHandBack()
 			m.says(step)
 			m.end(syscall.SIGKILL)

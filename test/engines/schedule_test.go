@@ -40,7 +40,7 @@ func TestSchedule(t *testing.T) {
 		})
 	}
 	m.ctl("service", "update", "--schedule-suspend", "--force", "good") // this waits until the run has ended
-	if why := m.ctl("service", "why", "good"); !strings.Contains(why, "the last run was complete") || !strings.Contains(why, "the schedule is suspended") {
+	if why := m.ctl("service", "why", "good"); !strings.Contains(why, "the last run completed") || !strings.Contains(why, "the schedule is suspended") {
 		t.Errorf("after a run by hand: %s", why)
 	}
 }

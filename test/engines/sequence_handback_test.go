@@ -15,7 +15,7 @@ const handBackQuestion = `Hand the cluster back to Docker\?`
 // retire stops the managers after a hand-back. The next takeover needs an empty directory.
 func (s *sequence) retire(output string) {
 	s.t.Helper()
-	if !strings.Contains(output, handedBack) || strings.Contains(output, "would stop") || strings.Contains(output, "leave and join") {
+	if !strings.Contains(output, handedBack) || strings.Contains(output, "would stop") || strings.Contains(output, "must leave the swarm") {
 		s.t.Fatalf("want a hand-back that stops no container and misses no worker, got:\n%s", output)
 	}
 	s.former, s.members = s.members, nil
@@ -65,7 +65,7 @@ func (s *sequence) announceHandBack() *testcluster.Process {
 	s.t.Helper()
 	announcements := func() (n int) {
 		for _, d := range s.members {
-			n += strings.Count(d.process.Stderr(), "workers are told")
+			n += strings.Count(d.process.Stderr(), logAnnouncing)
 		}
 		return n
 	}

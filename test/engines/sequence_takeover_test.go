@@ -71,7 +71,7 @@ func (s *sequence) abandonTakeOver() {
 
 func (s *sequence) declineTakeOver() {
 	s.stopFollower()
-	s.decline(managerHost, noChange+`.*Take the swarm over\?`, fmt.Sprintf(
+	s.decline(managerHost, noChange+`.*Take over the swarm\?`, fmt.Sprintf(
 		`managerd take-over --state-dir %s --listen-control-api unix://%s --engine-data-root %[3]s/data --engine-exec-root %[3]s/exec`,
 		s.stateDir, s.path("control"), s.engines[managerHost].dir))
 }
@@ -85,7 +85,7 @@ func (s *sequence) decline(host int, question, command string) {
 // crossInVain checks that neither side gives the cluster away while a manager engine is cut off.
 func (s *sequence) crossInVain() {
 	if s.holdfastLeads() {
-		s.eventually(`! ctl cluster hand-back --yes 2>&1`, `must answer`)
+		s.eventually(`! ctl cluster hand-back --yes 2>&1`, `must be reachable`)
 		return
 	}
 	s.startTakeOver()
@@ -93,7 +93,7 @@ func (s *sequence) crossInVain() {
 	if code, err := s.process.WaitExit(patience); code == 0 || err != nil || strings.Contains(s.process.Stdout(), "Pausing") {
 		s.t.Fatalf("the takeover ends with %d, %v: %s%s", code, err, s.process.Stdout(), s.process.Stderr())
 	}
-	if said := s.process.Stderr(); !strings.Contains(said, "must answer") && !strings.Contains(said, "has a leader") {
+	if said := s.process.Stderr(); !strings.Contains(said, "must be reachable") && !strings.Contains(said, "has a leader") {
 		s.t.Fatalf("the takeover does not say why it fails: %s", said)
 	}
 }

@@ -51,7 +51,7 @@ func TestPageThroughFailures(t *testing.T) {
 	s := newPageSite(t, 3)
 	s.must("service", "create", "--name", "web", "--replicas", "2", "--update-monitor", "3s", "--rollback-monitor", "1s", s.image, "hello")
 	s.open(s.page.URL)
-	s.sees("main", "Nothing is wrong now", "3 of 3 voters are up")
+	s.sees("main", "Nothing is wrong now", "3 of 3 voting managers are up")
 
 	s.must("service", "update", "--detach", "--update-monitor", "1m", "-m", "try another mode", "--args", "exit", "web")
 	s.sees("#problems", "update failed Service web", "non-zero exit (3)")
@@ -81,7 +81,7 @@ func TestPageThroughFailures(t *testing.T) {
 	s.do(chromedp.EmulateViewport(360, 640))
 	s.until(`document.documentElement.scrollWidth <= 360`)
 	s.open(s.page.URL)
-	s.sees("main", "Nothing is wrong now", "3 of 3 voters are up") // the failed tasks are still there
+	s.sees("main", "Nothing is wrong now", "3 of 3 voting managers are up") // the failed tasks are still there
 	s.until(`document.documentElement.scrollWidth <= 360`)
 	s.follow("web")
 	s.sees("#actions", "Scale…")

@@ -93,7 +93,7 @@ func (u *upgrade) checkFormatHeld() {
 	if u.from.Format >= store.FormatSlots {
 		return
 	}
-	if r := u.try("node drain --force worker2"); r.Code == 0 || !strings.Contains(r.Err, "need format 2") {
+	if r := u.try("node drain --force worker2"); r.Code == 0 || !strings.Contains(r.Err, "need cluster format 2") {
 		u.t.Fatalf("a forced drain in format 1: %+v", r)
 	}
 	if found := u.fieldsOfFormat2(); len(found) > 0 {

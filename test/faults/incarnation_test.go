@@ -49,7 +49,7 @@ func TestMajorityIsAsked(t *testing.T) {
 	c.Leader()
 	refused := func(args ...string) {
 		t.Helper()
-		if got := testcluster.Managerd(t, "", args...); got.Code != 1 || !strings.Contains(got.Err, "still serves") {
+		if got := testcluster.Managerd(t, "", args...); got.Code != 1 || !strings.Contains(got.Err, "still running with a quorum") {
 			t.Fatalf("managerd %s: %+v", args[0], got)
 		}
 	}
@@ -72,7 +72,7 @@ func TestMajorityIsAsked(t *testing.T) {
 	}
 	lost.Start()
 	for _, m := range majority {
-		checkEnds(t, m, "has gone on without it")
+		checkEnds(t, m, "started a new incarnation")
 	}
 
 	// They stay out by themselves, until a person takes the restore back.
@@ -143,14 +143,14 @@ func TestLaterManagersStop(t *testing.T) {
 		switch _, err := knows.Control().ListServices(ctx, &api.ListServicesRequest{}); {
 		case err == nil:
 			t.Fatal("the client was served by an earlier incarnation")
-		case !strings.Contains(err.Error(), "before a restore"):
+		case !strings.Contains(err.Error(), "from before the restore"):
 			return err
 		}
 		return nil
 	})
 	first.Launch()
 	for _, m := range later {
-		checkEnds(t, m, "has gone on without it")
+		checkEnds(t, m, "started a new incarnation")
 	}
 	through(t, first, "service", "inspect", "new")
 }

@@ -28,7 +28,7 @@ func TestForwardedToPausedLeader(t *testing.T) {
 	defer old.Resume()
 	began := time.Now()
 	_, err = create(ctx, through.NoRetryClient(), "web", id)
-	if !errkind.Is(err, errkind.UnknownOutcome) || !strings.Contains(err.Error(), "was lost before it answered") {
+	if !errkind.Is(err, errkind.UnknownOutcome) || !strings.Contains(err.Error(), "was lost before the leader answered") {
 		t.Errorf("the forwarded call ended with %v", err)
 	}
 	t.Logf("given up after %v", time.Since(began).Round(time.Millisecond))
@@ -68,7 +68,10 @@ func TestCtlWithoutQuorum(t *testing.T) {
 	ls := []string{"--socket", strings.Join(sockets, ","), "--timeout", "4s", "service", "ls"}
 	r := c.Ctl(ls...)
 	t.Logf("ctl service ls:\n%s", r.Err)
-	for _, text := range []string{"the cluster has no leader: ", "times): connection refused; ", "2 of 3 managers are needed, and ", "still trying for ", "; --local shows"} {
+	for _, text := range []string{
+		"the cluster has no leader: ", "times): connection refused; ", "2 of 3 managers are needed, and ", "still trying for ",
+		"without a leader, use --local",
+	} {
 		if !strings.Contains(r.Err, text) {
 			t.Errorf("ctl does not print %q", text)
 		}

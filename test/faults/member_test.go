@@ -147,7 +147,7 @@ func removeAllButOne(t *testing.T, c *testcluster.Cluster) {
 	last := c.Leader()
 	_, err := last.Client().Cluster().RemoveMember(testcluster.Context(t, testcluster.Timeout),
 		&holdfast.RemoveMemberRequest{RaftID: members(t, c)[last.Name]})
-	refused(t, err, errkind.Refused, "last voter")
+	refused(t, err, errkind.Refused, "last voting manager")
 	if _, err := create(testcluster.Context(t, testcluster.Timeout), last.Client(), "alone", ""); err != nil {
 		t.Error(err)
 	}

@@ -73,7 +73,7 @@ func TestForceNewCluster(t *testing.T) {
 	c.Members[1].Kill()
 	gone.Kill()
 	left.Kill()
-	if got := managerd(t, "verify", "--state-dir", left.StateDir); !strings.Contains(got, "is sound") {
+	if got := managerd(t, "verify", "--state-dir", left.StateDir); !strings.Contains(got, "is intact") {
 		t.Errorf("managerd verify prints\n%s", got)
 	}
 	if got := testcluster.Managerd(t, "", "force-new-cluster", "--state-dir", left.StateDir); got.Code == 0 || !strings.Contains(got.Err, "--yes") {

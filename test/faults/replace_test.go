@@ -38,7 +38,7 @@ func TestReplaceIsRefused(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
 	wiped, other := c.Members[2], c.Add()
-	for name, want := range map[string]string{"m3": "still runs", "m9": "member m9: not found"} {
+	for name, want := range map[string]string{"m3": "is still running at", "m9": "member m9: not found"} {
 		other.Args = []string{"--replace", name}
 		other.Launch()
 		checkEnds(t, other, want)

@@ -150,7 +150,7 @@ func (s *site) restore(i int, force bool) (done bool) {
 	s.swap(i, s.newDisk(b.has))
 	got := s.managerd(i, fmt.Sprintf("restore --yes --force=%v --passphrase-file passphrase %s", force, b.path))
 	if done = got.Code == 0; !done {
-		if !strings.Contains(got.Err, "still serves") || force {
+		if !strings.Contains(got.Err, "still running with a quorum") || force {
 			s.t.Fatalf("restore: %+v", got)
 		}
 		s.swap(i, was)

@@ -152,7 +152,7 @@ func badUsage(fresh string) []badStart {
 		},
 		{
 			name: "no anonymous connections", dir: fresh, code: 2,
-			flags: []string{"--max-anonymous", "-1"}, want: []string{"--max-anonymous", "above 0"},
+			flags: []string{"--max-anonymous", "-1"}, want: []string{"--max-anonymous", "greater than 0"},
 		},
 	}
 }

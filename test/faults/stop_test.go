@@ -31,7 +31,7 @@ func TestLeaderStopped(t *testing.T) {
 		before := w.acknowledged()
 		lead.Stop()
 		w.wait(t, before+200)
-		for _, bad := range []string{"could not hand leadership over", "level=ERROR", "panic"} {
+		for _, bad := range []string{"could not transfer leadership", "level=ERROR", "panic"} {
 			if strings.Contains(lead.Process.Stderr(), bad) {
 				t.Errorf("%s logged %q while it stopped", lead.Name, bad)
 			}

@@ -46,7 +46,7 @@ func TestSupport(t *testing.T) {
 	matches(t, ctl(0, "member", "log-level").Out, third.Name+" +warn", via.Name+" +info", lead.Name+" +info")
 	ctl(0, "member", "log-level", "debug")
 	request := regexp.MustCompile(`request=\S+`).FindString(ctl(0, "-D", "service", "create", "--detach", "--name", "web", "app:1").Err)
-	waitForLine(t, via, `msg="forwards a write" `+request+" ")
+	waitForLine(t, via, `msg="forwarding a write to the leader" `+request+" ")
 	waitForLine(t, lead, `msg="handled a write" `+request+" ")
 	waitForLine(t, lead, fmt.Sprintf(`"request":%q`, strings.TrimPrefix(request, "request=")))
 	for _, m := range c.Members {
@@ -58,7 +58,7 @@ func TestSupport(t *testing.T) {
 	files := readBundle(t, file, canaries)
 	matches(t, files["status.json"]+files["nodes.json"], `"term"`, `"pasted": "REDACTED"`)
 	for name, want := range map[string]string{
-		"version.json": "goVersion", "metrics.txt": "holdfast_has_leader 1", "health.txt": `\[\+\] leader`, "log.txt": "managerd starts(?s:.*)" + request,
+		"version.json": "goVersion", "metrics.txt": "holdfast_has_leader 1", "health.txt": `\[\+\] leader`, "log.txt": "managerd is starting(?s:.*)" + request,
 		"goroutines.txt": "goroutine profile", "heap.pprof": "inuse_space", "cpu.pprof": "nanoseconds",
 	} {
 		matches(t, files[name], "("+want+"(?s:.*)){3}")

@@ -62,7 +62,7 @@ func TestUpgrade(t *testing.T) {
 		}
 		w.wait(t, w.acknowledged()+50)
 		if program == next {
-			testcluster.Wait(t, "a refused write", logged(c, fmt.Sprint(`msg=extra err="extensions need format `, nextFormat)))
+			testcluster.Wait(t, "a refused write", logged(c, fmt.Sprint(`msg=extra err="extensions need cluster format `, nextFormat)))
 		}
 	}
 	if format, reads := formats(t, c); format != store.Format || reads != nextFormat {

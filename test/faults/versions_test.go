@@ -41,7 +41,7 @@ func TestRestoredAfterRestart(t *testing.T) {
 	}
 	testcluster.Wait(t, "a list of services from before the change log", func(context.Context) error {
 		r := c.Ctl("service", "ls", "--revision", then)
-		if r.Code != 0 || !strings.Contains(r.Out, " web ") || !strings.Contains(r.Err, "the change log no longer has this revision") {
+		if r.Code != 0 || !strings.Contains(r.Out, " web ") || !strings.Contains(r.Err, "this revision has been compacted") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil

@@ -239,7 +239,7 @@ func (y *year) force(stopLoad func()) {
 	y.alerts("NoLeader")
 	stopLoad()
 	left.Stop()
-	y.contains(y.offline(left, "managerd verify"), "is sound")
+	y.contains(y.offline(left, "managerd verify"), "is intact")
 	y.contains(y.offline(left, "managerd force-new-cluster", "--yes"), "Manager "+lead.Name, "Manager "+followers[1].Name)
 	left.Start()
 	y.add().Start()
@@ -259,7 +259,7 @@ func (y *year) restore(stopLoad func()) {
 	y.written = kept
 	m := y.add()
 	out := y.offline(m, "managerd restore --identity-file key.txt prod.backup", "--yes", "--advertise-remote-api", m.Remote)
-	y.contains(out, "What was changed later is lost", "web (app:1): ", " on 127.1.0.")
+	y.contains(out, "All changes since the backup will be lost", "web (app:1): ", " on 127.1.0.")
 	m.Start()
 	y.add().Start()
 	y.add().Start()

@@ -240,7 +240,7 @@ var storeMutants = []mutant{
 			Old:  "		case p.entry.revision <= next.log.floor:\n",
 			New: `
 			case next.term > p.entry.term && planted.Has("overtaken-after-jump"):
-				p.outcome.Set(errNotLeading("another leader was elected before it was replicated"))
+				p.outcome.Set(errNotLeading("another leader was elected before the write was replicated"))
 			case p.entry.revision <= next.log.floor:
 `,
 		}},

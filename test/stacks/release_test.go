@@ -99,7 +99,7 @@ func TestReleases(t *testing.T) {
 	s.wantHistory("shop", "1 superseded, 2 pending")
 	if _, err := stacks.Deploy(ctx, &holdfast.DeployRequest{
 		Name: "shop", Services: s.loaded(3).Services, Expect: &holdfast.DeployRequest_ExpectRelease{ExpectRelease: 1},
-	}); !errkind.Is(err, errkind.OutOfSequence) || !strings.Contains(err.Error(), "release 2 came first") {
+	}); !errkind.Is(err, errkind.OutOfSequence) || !strings.Contains(err.Error(), "release 2 is already deployed") {
 		t.Errorf("got %v", err)
 	}
 

@@ -241,7 +241,7 @@ func testTakenNames(s *session) {
 	s.deploy(0, "first", file)
 	s.refused(6, "second", file, "network Common", "in use", "stack first")
 	s.run(0, "service", "create", "--name", "APP_web", "guest:1")
-	s.refused(6, "app", "services: {web: {image: 'web:1'}}", "service APP_web", "in use", "no stack")
+	s.refused(6, "app", "services: {web: {image: 'web:1'}}", "service APP_web", "in use", "does not belong to a stack")
 	s.run(0, "service", "rm", "app_WEB")
 	s.run(0, "stack", "rm", "first")
 }

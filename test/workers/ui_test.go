@@ -54,11 +54,11 @@ func TestPageActions(t *testing.T) {
 	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
 	command := "ctl --socket " + f.Members[0].Endpoint() + " "
 	f.serve(2, "--update-delay", "1h", "--update-monitor", "10ms", "--rollback-monitor", "10ms")
-	p.Await("", "Nothing is wrong now", "web running 2/2", "1 of 1 voters", "Backups not scheduled")
+	p.Await("", "Nothing is wrong now", "web running 2/2", "1 of 1 voting managers", "Backups not scheduled")
 
 	shown := says(t, p.Get("do?action=scale&id=web&replicas=5"), ok, `replicas "2" → "5"`, command+"service scale web=5")
 	f.change("service", "scale", "--detach", "web=3")
-	shown = says(t, p.Confirm(shown, "more users"), conflict, "it has changed since you looked", `replicas "3" → "5"`)
+	shown = says(t, p.Confirm(shown, "more users"), conflict, "changed after this page was loaded", `replicas "3" → "5"`)
 	p.Await(web, "3 of 3 tasks are running")
 	says(t, p.Confirm(shown, "more users"), ok, `more users spec.replicated.replicas "3" → "5"`)
 	says(t, p.Confirm(shown, "twice"), conflict, "There is nothing to change")
@@ -203,7 +203,7 @@ func TestPageIsTold(t *testing.T) {
 	second.Args = []string{"--backup-dir", t.TempDir(), "--backup-key", key.Recipient().String()}
 	second.Start()
 	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
-	p.Await("", "2 of 2 voters", "Backups up to date", "ago by m2")
+	p.Await("", "2 of 2 voting managers", "Backups up to date", "ago by m2")
 
 	count := func() string { return regexp.MustCompile(`data-count="\d+"`).FindString(p.Get("").HTML) }
 	for i := range 3 { // the start of the watch counts, too
