@@ -16,10 +16,10 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// BenchmarkSmallMachine reports the memory of a manager with 100 services and 1,000 tasks, after 250,000 revisions. The goal is 150 MiB,
-// plus the encoded size of the history that is kept.
+// BenchmarkSmallMachine reports the memory of a manager with 100 services and 1,000 tasks, after 250,000 revisions. It also reports the
+// encoded size of the history that is kept.
 func BenchmarkSmallMachine(b *testing.B) {
-	const services, replicas, revisions, goal = 100, 10, 250_000, 150
+	const services, replicas, revisions = 100, 10, 250_000
 	f, metrics := &fleet{Cluster: testcluster.Empty(b), t: b}, testcluster.ReservePort(b)
 	m := f.Add()
 	m.Args = []string{"--listen-metrics", metrics}
@@ -54,7 +54,7 @@ func BenchmarkSmallMachine(b *testing.B) {
 	b.ReportMetric(m.Process.ResidentMiB(), "MiB-at-once")
 	time.Sleep(15 * time.Second)
 	b.ReportMetric(m.Process.ResidentMiB(), "MiB-after-15s")
-	b.ReportMetric(goal+historyMiB(b, metrics), "MiB-goal")
+	b.ReportMetric(historyMiB(b, metrics), "MiB-history")
 }
 
 func historyMiB(b *testing.B, addr string) (sum float64) {

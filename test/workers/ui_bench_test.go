@@ -12,10 +12,10 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// BenchmarkPage reports how long the views of "ctl ui" take with 1,000 services and 95,000 tasks: the longest of five requests, as a part
-// of the goal of one second. A twentieth of the services find no node.
+// BenchmarkPage reports how long the views of "ctl ui" take with 1,000 services and 95,000 tasks: the longest of five requests, in
+// seconds. A twentieth of the services find no node.
 func BenchmarkPage(b *testing.B) {
-	const services, stuck, replicas, engines, goal = 1000, 50, 95, 950, time.Second
+	const services, stuck, replicas, engines = 1000, 50, 95, 950
 	f := &fleet{Cluster: testcluster.New(b, 1), t: b}
 	f.join(engines)
 	var writers errgroup.Group
@@ -53,6 +53,6 @@ func BenchmarkPage(b *testing.B) {
 			}
 			longest = max(longest, time.Since(began))
 		}
-		b.ReportMetric(float64(longest)/float64(goal), name+"/goal")
+		b.ReportMetric(longest.Seconds(), name+"-seconds")
 	}
 }
