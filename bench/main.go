@@ -5,7 +5,7 @@
 //	go run . -rounds 3 -time 5s            # all works
 //	go run . -works create -clients 1,256  # some
 //
-// It prints a table, and writes the figures as JSON and plots as SVG into a folder with -out. These machines are noisy:
+// It prints a table, and writes the figures as JSON and plots as SVG into a directory with -out. These machines are noisy:
 // compare the ratios and the processor time.
 package main
 
@@ -111,7 +111,7 @@ func parse() (options, error) {
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")
 	flag.IntVar(&o.objects, "objects", 20_000, "number of objects for list, get and restart, at least 10,000")
 	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of both systems; empty: their own")
-	flag.StringVar(&o.out, "out", "", "`FOLDER` for the figures and plots")
+	flag.StringVar(&o.out, "out", "", "`DIRECTORY` for the figures and plots")
 	flag.Parse()
 	o.works = strings.Split(works, ",")
 	for _, text := range strings.Split(clients, ",") {

@@ -32,7 +32,7 @@ const (
 
 // Options describe the database. Only DSN is required.
 type Options struct {
-	// DSN is a libpq connection string: "postgres://USER@HOST/DATABASE" or "host=FOLDER user=USER".
+	// DSN is a libpq connection string: "postgres://USER@HOST/DATABASE" or "host=DIRECTORY user=USER".
 	DSN string
 	// Clock gives the times at which records are created and changed; nil means time.Now.
 	Clock func() time.Time

@@ -26,7 +26,7 @@ const defaultBusyWait = 30 * time.Second
 
 // Options describe the file. Only Path is required.
 type Options struct {
-	// Path is the file. It is created if it does not exist, but its folder is not.
+	// Path is the file. It is created if it does not exist, but its directory is not.
 	Path string
 	// Clock gives the times at which records are created and changed; nil means time.Now.
 	Clock func() time.Time
