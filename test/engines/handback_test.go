@@ -117,7 +117,10 @@ func TestHandBackWithoutManager(t *testing.T) {
 	m.end(syscall.SIGKILL)
 	handBack := m.offline("managerd hand-back") + " swarm.backup"
 	m.run([]step{
-		{works, m.offline("managerd hand-back --dry-run"), `(?s)will be worker1.*must be able to reach the managers at ` + m.machines[0].IP + `:2377`},
+		{
+			works, m.offline("managerd hand-back --dry-run"),
+			`(?s)will be worker1.*must be able to reach the managers at ` + m.machines[0].IP + `:2377`,
+		},
 		{fails, handBack + ` --yes`, `--force`},
 		{works, handBack + ` --force --dry-run`, `service later: it is missing from the state`},
 		{fails, handBack + ` --force </dev/null`, `--yes`},

@@ -40,7 +40,8 @@ func TestSchedule(t *testing.T) {
 		})
 	}
 	m.ctl("service", "update", "--schedule-suspend", "--force", "good") // this waits until the run has ended
-	if why := m.ctl("service", "why", "good"); !strings.Contains(why, "the last run completed") || !strings.Contains(why, "the schedule is suspended") {
+	why := m.ctl("service", "why", "good")
+	if !strings.Contains(why, "the last run completed") || !strings.Contains(why, "the schedule is suspended") {
 		t.Errorf("after a run by hand: %s", why)
 	}
 }

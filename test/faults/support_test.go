@@ -58,7 +58,8 @@ func TestSupport(t *testing.T) {
 	files := readBundle(t, file, canaries)
 	matches(t, files["status.json"]+files["nodes.json"], `"term"`, `"pasted": "REDACTED"`)
 	for name, want := range map[string]string{
-		"version.json": "goVersion", "metrics.txt": "holdfast_has_leader 1", "health.txt": `\[\+\] leader`, "log.txt": "managerd is starting(?s:.*)" + request,
+		"version.json": "goVersion", "metrics.txt": "holdfast_has_leader 1", "health.txt": `\[\+\] leader`,
+		"log.txt":        "managerd is starting(?s:.*)" + request,
 		"goroutines.txt": "goroutine profile", "heap.pprof": "inuse_space", "cpu.pprof": "nanoseconds",
 	} {
 		matches(t, files[name], "("+want+"(?s:.*)){3}")
