@@ -53,7 +53,7 @@ func (k *Keychain) Replace(b Bundle) error {
 	if len(b.Chain) > 0 {
 		pair, err := tls.X509KeyPair(b.Chain, b.Key)
 		if err != nil {
-			return fmt.Errorf("certificate and key: %w", err)
+			return fmt.Errorf("cannot use the certificate with its private key: %w", err)
 		}
 		h.certificate, h.leaf = &pair, pair.Leaf
 		if err := h.verify(k.clock()); err != nil {

@@ -250,7 +250,7 @@ func parse(data []byte) ([]*x509.Certificate, error) {
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, fmt.Errorf("certificate: %w", err)
+			return nil, fmt.Errorf("cannot parse the PEM block as a certificate: %w", err)
 		}
 		all = append(all, c)
 	}

@@ -51,7 +51,7 @@ func newEndpoint(name string, remote credentials.TransportCredentials, dial func
 	}
 	if creds == nil {
 		return nil, errkind.Field("certificate", "is required to connect to %s", name).
-			WithHint("create one on a manager: ctl cluster client-cert NAME")
+			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
 	}
 	conn, err := connection.New("passthrough:///"+name, creds, maxDialBackoff,
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, name) }),

@@ -18,7 +18,8 @@ func (c *Client) CheckResourceFormat(ctx context.Context) error {
 			return err
 		}
 		if format := max(1, o.GetCluster().GetFormat()); format < resourceFormat {
-			return errkind.New(errkind.Refused, "resources with JSON values need format %d, but the cluster uses format %d", resourceFormat, format).
+			return errkind.New(errkind.Refused,
+				"resources with JSON values need cluster format %d, but the cluster uses format %d", resourceFormat, format).
 				WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
 		}
 	}

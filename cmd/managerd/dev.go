@@ -75,7 +75,7 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 	cfg.Ready = func(r manager.Ready) {
 		if err := os.WriteFile(address, []byte(r.Remote), 0o600); err != nil {
 			cfg.Logger.Warn("could not save this manager's address, so engines that have joined will not find it after a restart",
-				"error", err)
+				"err", err)
 		}
 		export := ""
 		if !own {

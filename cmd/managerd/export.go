@@ -38,7 +38,7 @@ become workers. The surviving nodes find the new manager only if it has an addre
 			p.started = true
 			if advertise == "" {
 				if advertise, err = manager.Advertised(defaultRemote); err != nil {
-					return err
+					return aboutAdvertiseAddr(err)
 				}
 			}
 			if in := cli.System(); in.InIsTerminal() {
@@ -49,7 +49,7 @@ become workers. The surviving nodes find the new manager only if it has an addre
 				return err
 			}
 			if err := swarmdir.Write(args[1], s, swarmdir.WriteOptions{Addr: advertise}); err != nil {
-				return err
+				return aboutAdvertiseAddr(err)
 			}
 			p.printf(`Wrote %s: %s. Now start the Docker Engine that uses this directory.
 It becomes the manager of swarm %s at %s. To add more managers, run:
@@ -64,6 +64,14 @@ It becomes the manager of swarm %s at %s. To add more managers, run:
 	cmd.Flags().StringVar(&advertise, "advertise-addr", "",
 		"IP[:PORT] at which other nodes reach the engine (default: this machine's outbound address)")
 	return cmd
+}
+
+// aboutAdvertiseAddr makes an error about the engine's address name the flag of export-swarm.
+func aboutAdvertiseAddr(err error) error {
+	if e, ok := errors.AsType[*errkind.Error](err); ok && (e.Field == "addr" || e.Field == "--advertise-remote-api") {
+		return errkind.Field("--advertise-addr", "%s", e.Msg).WithHint("pass the IP[:PORT] at which other nodes reach the engine")
+	}
+	return err
 }
 
 // readBackup returns the objects of the swarm that are in a backup.

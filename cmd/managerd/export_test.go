@@ -49,7 +49,7 @@ func TestExportSwarm(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := storetest.NewLeader(t, "m", store.Options{}).Auto(true).Store
-	export := func() (code int, output string) {
+	export := func(addr string) (code int, output string) {
 		t.Helper()
 		file := filepath.Join(dir, "backup")
 		if _, err := backup.Create(file, []age.Recipient{key.Recipient()}, func(w io.Writer) error {
@@ -59,17 +59,20 @@ func TestExportSwarm(t *testing.T) {
 		}
 		var out bytes.Buffer
 		code = run(t.Context(), []string{
-			"export-swarm", "--identity-file", identity, "--advertise-addr", "192.0.2.1", file, filepath.Join(dataRoot, "swarm"),
+			"export-swarm", "--identity-file", identity, "--advertise-addr", addr, file, filepath.Join(dataRoot, "swarm"),
 		}, &out, &out)
 		return code, out.String()
 	}
-	if code, output := export(); code != exitError || !strings.Contains(output, "does not follow") {
+	if code, output := export("192.0.2.1"); code != exitError || !strings.Contains(output, "does not follow") {
 		t.Fatalf("a cluster that follows no swarm: exit code %d: %s", code, output)
 	}
 	if err := (follow.Importer{Store: s}).Restore(t.Context(), 10, swarm.Copy()); err != nil {
 		t.Fatal(err)
 	}
-	if code, output := export(); code != exitDone || !strings.Contains(output, "swarm at 192.0.2.1") {
+	if code, output := export("0.0.0.0"); code != exitError || !strings.HasPrefix(output, `error: --advertise-addr: "0.0.0.0"`) {
+		t.Fatalf("a wildcard address: exit code %d: %s", code, output)
+	}
+	if code, output := export("192.0.2.1"); code != exitDone || !strings.Contains(output, "swarm at 192.0.2.1") {
 		t.Fatalf("exit code %d: %s", code, output)
 	}
 	got, err := swarmdir.Read(dataRoot, "")

@@ -27,6 +27,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/version"
 )
 
@@ -52,6 +53,7 @@ type program struct {
 func (p *program) rootCommand() *cobra.Command {
 	root := p.serveCommand("managerd")
 	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.ExplainFlagError(err) })
 	root.CompletionOptions.HiddenDefaultCmd = true // packages install its output
 	build := version.Read()
 	if root.Version = build.Version; build.Revision != "" {
@@ -102,7 +104,7 @@ func fromEnvironment(cmd *cobra.Command, _ []string) (err error) {
 			return
 		}
 		if setErr := cmd.Flags().Set(f.Name, value); setErr != nil {
-			err = errkind.Field(name, "%v", setErr)
+			err = errkind.Field(name, "%v", cli.ExplainFlagError(setErr))
 		}
 	})
 	return err

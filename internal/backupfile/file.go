@@ -1,6 +1,7 @@
 package backupfile
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -44,6 +45,9 @@ type File struct {
 // Close closes the file.
 func (f *File) Close() error { return f.file.Close() }
 
+// ageIntro is how every file that age has encrypted begins.
+const ageIntro = "age-encryption.org/"
+
 // Open opens a backup with the first identity that fits, and reads its header.
 func Open(path string, with ...age.Identity) (_ *File, err error) {
 	f, err := os.Open(path)
@@ -59,7 +63,15 @@ func Open(path string, with ...age.Identity) (_ *File, err error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := age.Decrypt(f, with...)
+	in := bufio.NewReader(f)
+	start, err := in.Peek(len(ageIntro))
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("cannot read the backup: %w", err)
+	}
+	if string(start) != ageIntro {
+		return nil, errkind.New(errkind.Invalid, "%s is not a backup: it does not begin with an age encryption header", path)
+	}
+	text, err := age.Decrypt(in, with...)
 	if err != nil {
 		return nil, notDecrypted(path, err)
 	}

@@ -23,7 +23,7 @@ func (o Options) readEnvFiles(environment types.Mapping, dir string) error {
 	for _, name := range o.EnvFiles {
 		text, err := textfile.Read(under(dir, name))
 		if err != nil {
-			return fmt.Errorf("env file: %w", err)
+			return fmt.Errorf("cannot read the env file: %w", err)
 		}
 		err = dotenv.ParseWithFormat(strings.NewReader(text), name, found, func(key string) (string, bool) {
 			value, ok := environment[key]

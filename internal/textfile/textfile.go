@@ -40,7 +40,11 @@ func Raw(name string) ([]byte, error) {
 		return nil, err
 	}
 	data, err := readLimited(f)
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if _, named := errors.AsType[*os.PathError](err); named {
+		return nil, err
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return data, nil

@@ -23,8 +23,8 @@ func TestDecode(t *testing.T) {
 		{name: "UTF-16 without a mark", data: "A\x00=\x001\x00", want: "A=1"},
 		{name: "Latin-1 is the caller's to judge", data: "A=\xeb", want: "A=\xeb"},
 		{name: "half a character", data: "\xff\xfeA\x00=", fails: "middle"},
-		{name: "UTF-32", data: "\xff\xfe\x00\x00A\x00\x00\x00", fails: "not text"},
-		{name: "binary", data: "abc\x00", fails: "not text"},
+		{name: "UTF-32", data: "\xff\xfe\x00\x00A\x00\x00\x00", fails: "not UTF-8 or UTF-16 text"},
+		{name: "binary", data: "abc\x00", fails: "not UTF-8 or UTF-16 text"},
 	} {
 		got, err := textfile.Decode([]byte(c.data))
 		if got != c.want || (err != nil) != (c.fails != "") || err != nil && !strings.Contains(err.Error(), c.fails) {
@@ -38,8 +38,17 @@ func TestReadHasALimit(t *testing.T) {
 	if err := os.WriteFile(name, bytes.Repeat([]byte("x"), textfile.MaxSize+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := textfile.Read(name); err == nil || err.Error() != name+": larger than 4 MiB" {
+	if _, err := textfile.Read(name); err == nil || err.Error() != name+": the input is larger than 4 MiB" {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestErrorsNameTheFileOnce(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{dir, filepath.Join(dir, "missing")} {
+		if _, err := textfile.Read(name); err == nil || strings.Count(err.Error(), name) != 1 {
+			t.Errorf("got %v", err)
+		}
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/quota"

@@ -66,7 +66,7 @@ func printUnlockKey(ctx context.Context, env *command.Env, c *client.Client) err
 		return err
 	}
 	if len(r.UnlockKey) == 0 {
-		return errkind.New(errkind.Refused, "autolock is disabled, so there is no unlock key").
+		return errkind.New(errkind.Refused, "autolock is not enabled, so there is no unlock key").
 			WithHint("to enable autolock: ctl cluster update --autolock")
 	}
 	if err := showUnlockKey(env, ca.FormatUnlockKey(r.UnlockKey)); err != nil {

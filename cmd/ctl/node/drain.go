@@ -82,7 +82,7 @@ func (o *drainOptions) edit(ctx context.Context, c *client.Client) (edit, error)
 		return e, err
 	}
 	if limited(e.drain) {
-		return e, errkind.New(errkind.Refused, "--deadline and --force require cluster format %d, but the cluster uses format %d",
+		return e, errkind.New(errkind.Refused, "--deadline and --force need cluster format %d, but the cluster uses format %d",
 			change.DrainFormat, status.Format).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
 	}
 	e.drain = nil

@@ -199,7 +199,7 @@ func addEnvFiles(env *command.Env) listEdit {
 		for _, name := range names {
 			text, err := textfile.Read(name)
 			if err != nil {
-				return err
+				return fmt.Errorf("cannot read the variables: %w", err)
 			}
 			list, err := values.ParseEnvFile(text, env.Lookup)
 			if err != nil {

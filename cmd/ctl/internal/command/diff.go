@@ -153,7 +153,9 @@ func PrintDiff(env *Env, r *holdfast.DiffResponse) error {
 	if r.Specs {
 		env.Notef("revision %d has been compacted, so only specs were compared", min(r.From, r.To))
 	}
-	if r.Unknown > 0 {
+	if r.Unknown == 1 {
+		env.Notef("1 object was not compared, because its version at that revision is no longer kept")
+	} else if r.Unknown > 1 {
 		env.Notef("%d objects were not compared, because their versions at that revision are no longer kept", r.Unknown)
 	}
 	if err == nil && len(r.Objects) > 0 {

@@ -29,7 +29,7 @@ func (e *Env) ReadData(name string) (data []byte, err error) {
 	}
 	data, err = io.ReadAll(io.LimitReader(in, maxData+1))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the data from %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read the data: %w", err) // err names the file
 	}
 	if len(data) > maxData {
 		e := errkind.Field("spec.data", "%s is larger than %d bytes, the size limit of a request", name, maxData)

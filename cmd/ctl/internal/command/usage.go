@@ -83,7 +83,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 	if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 { // the flag belongs to a mistyped command
 		return NeedsCommand(cmd, args)
 	}
-	e := usage(cmd, "%v", err)
+	e := usage(cmd, "%v", cli.ExplainFlagError(err))
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var known []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })

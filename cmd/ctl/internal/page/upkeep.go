@@ -24,7 +24,7 @@ type upkeepRow struct {
 func upkeepOf(q *request, members []*holdfast.Member) []upkeepRow {
 	rows := []upkeepRow{backups(members, q.At)}
 	if until, err := ca.Expiry(q.cluster.RootCA.CACert); err == nil {
-		rows = append(rows, certificate("Certificate authority", until, authorityNotice, q.At))
+		rows = append(rows, certificate("Root CA certificate", until, authorityNotice, q.At))
 	}
 	var soonest *holdfast.Upkeep
 	for _, m := range members {

@@ -1,6 +1,7 @@
 package values
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strconv"
@@ -66,6 +67,9 @@ func ParseIP(s string) (string, error) {
 // ParseUlimit parses NAME=SOFT[:HARD].
 func ParseUlimit(s string) (*api.ContainerSpec_Ulimit, error) {
 	u, err := units.ParseUlimit(s)
+	if number, ok := errors.AsType[*strconv.NumError](err); ok {
+		err = fmt.Errorf("%q is not a 64-bit integer", number.Num)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%q is not a limit such as nofile=1024:2048: %w", s, err)
 	}

@@ -6,7 +6,9 @@ package values
 
 import (
 	"encoding/csv"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math"
 	"math/big"
@@ -134,8 +136,11 @@ func ParseChoice(s string, choices ...string) (int, error) {
 func fields(s string, switches ...string) ([]Pair, error) {
 	r := csv.NewReader(strings.NewReader(s))
 	parts, err := r.Read()
+	if errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("%q is not KEY=VALUE,…", s)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%q is not KEY=VALUE,…: %w", s, err)
+		return nil, fmt.Errorf("%q is not KEY=VALUE,…: double quotes must enclose a whole KEY=VALUE pair", s)
 	}
 	var all []Pair
 	for _, part := range parts {

@@ -59,8 +59,8 @@ func TestParsePorts(t *testing.T) {
 		{in: "1-3:1-2", err: "differ in length"},
 		{in: "1:1-2", err: "differ in length"},
 		{in: "3-1:3-1", err: "end is lower than its start"},
-		{in: "127.0.0.1:80:80", err: "leave the address out"},
-		{in: "[::1]:80:80", err: "leave the address out"},
+		{in: "127.0.0.1:80:80", err: "omit the IP address"},
+		{in: "[::1]:80:80", err: "omit the IP address"},
 		{in: "published=80", err: "has no target"},
 		{in: "target=80,mode=both", err: "not one of ingress, host"},
 		{in: "target=80,colour=red", err: "not one of published"},
@@ -122,13 +122,14 @@ func TestParseMount(t *testing.T) {
 			},
 		},
 		{in: "target", err: "is not KEY=VALUE"},
-		{in: "source=v", err: "has no target"},
+		{in: `a"b`, err: "double quotes must enclose a whole KEY=VALUE pair"},
+		{in: "source=v", err: "a mount needs a target"},
 		{in: "type=bind,target=/v", err: "needs a source"},
 		{in: "type=tmpfs,source=v,target=/v", err: "cannot have a source"},
 		{in: "type=floppy,target=/v", err: "not one of bind"},
-		{in: "target=/v,tmpfs-size=1m", err: "is not a tmpfs mount"},
-		{in: "target=/v,bind-propagation=shared", err: "is not a bind mount"},
-		{in: "type=bind,source=/v,target=/v,volume-nocopy", err: "is not a volume mount"},
+		{in: "target=/v,tmpfs-size=1m", err: "tmpfs-* options require type=tmpfs"},
+		{in: "target=/v,bind-propagation=shared", err: "bind-* options require type=bind"},
+		{in: "type=bind,source=/v,target=/v,volume-nocopy", err: "volume-* options require type=volume"},
 		{in: "type=tmpfs,target=/v,tmpfs-mode=9", err: "must be a file mode"},
 		{in: "target=/v,readonly=maybe", err: "must be true or false"},
 		{in: "target=/v,volume-colour=red", err: "unknown mount option"},
@@ -193,7 +194,7 @@ func TestAmounts(t *testing.T) {
 		{"1", 1_000_000_000, ""},
 		{"0.5", 500_000_000, ""},
 		{".25", 250_000_000, ""},
-		{"0.0000000001", 0, "finer"},
+		{"0.0000000001", 0, "too precise"},
 		{"-1", 0, "not a number"},
 		{"1e3", 0, "not a number"},
 		{"1/2", 0, "not a number"},
@@ -245,8 +246,8 @@ func TestSplitWords(t *testing.T) {
 		{in: `a "b c" 'd "e' f\ g`, want: []string{"a", "b c", `d "e`, "f g"}},
 		{in: `x"y z"w ''`, want: []string{"xy zw", ""}},
 		{in: `"a\"b" "a\nb" '\'`, want: []string{`a"b`, `a\nb`, `\`}},
-		{in: `"a`, err: "inside quotes"},
-		{in: `a\`, err: "inside quotes"},
+		{in: `"a`, err: "an unclosed quote or a trailing backslash"},
+		{in: `a\`, err: "an unclosed quote or a trailing backslash"},
 	} {
 		got, err := values.SplitWords(c.in)
 		check(t, c.in, got, err, c.want, c.err)
@@ -272,4 +273,11 @@ func FuzzParse(f *testing.F) {
 		values.ParseBytes(s)                 //nolint:errcheck // only panics count
 		values.SplitWords(s)                 //nolint:errcheck // only panics count
 	})
+}
+
+func TestParseUlimitNamesTheBadNumber(t *testing.T) {
+	const want = `"nofile=1:x" is not a limit such as nofile=1024:2048: "x" is not a 64-bit integer`
+	if _, err := values.ParseUlimit("nofile=1:x"); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
 }
