@@ -67,6 +67,7 @@ func (f *fake) Members(context.Context, *holdfast.MembersRequest) (*holdfast.Mem
 }
 
 func (f *fake) IssueCertificate(_ context.Context, r *holdfast.IssueCertificateRequest) (*holdfast.IssueCertificateResponse, error) {
+	f.issued++
 	root, err := ca.NewRoot(time.Now())
 	if err != nil {
 		return nil, err

@@ -48,6 +48,7 @@ type fake struct {
 	floor    uint64
 	format   int // of the cluster, if it is not 1
 	conflict int // the number of updates that fail because somebody else changed the object
+	issued   int // the number of client certificates
 	stacks   stacks
 	past     past
 	watches  watches

@@ -94,6 +94,7 @@ func fill(ts *testscript.TestScript, neg bool, args []string) {
 //	format N                  set the format of the cluster
 //	conflict N                fail the next N updates because of a conflict
 //	task SERVICE SLOT STATE   create a task
+//	issued                    print the number of client certificates that were issued
 //	rival                     let alice deploy after the next read of a stack's history
 //	staged                    print the staged objects, one line per request
 //	watched N                 wait until N watches are in sync
@@ -158,6 +159,9 @@ func cmdFake(ts *testscript.TestScript, _ bool, args []string) {
 			_, err := fmt.Fprintln(ts.Stdout(), part)
 			ts.Check(err)
 		}
+	case "issued":
+		_, err := fmt.Fprintln(ts.Stdout(), f.issued)
+		ts.Check(err)
 	case "fail":
 		f.fail = errkind.New(errkind.Kind(number(args[1])), "told to fail").WithHint("tell it not to")
 	default:

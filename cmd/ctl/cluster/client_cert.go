@@ -60,6 +60,9 @@ The file also contains the private key, so treat it like a password.`,
 }
 
 func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.IssueCertificateRequest, file, dockerDir string) error {
+	if err := checkOutput(file, dockerDir); err != nil {
+		return err
+	}
 	key, request, err := ca.NewRequest()
 	if err != nil {
 		return err
@@ -93,15 +96,41 @@ func noteCutShort(env *command.Env, b ca.Bundle, ttl *types.Duration) {
 	}
 }
 
-// writeForDocker writes a certificate as the three files that docker reads.
-func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+// checkOutput fails if the files cannot be created, so that the cluster does not issue a certificate that nobody receives.
+func checkOutput(file, dockerDir string) error {
+	try := func(flag, path string) error {
+		if err := writeNew(flag, path, nil); err != nil {
+			return err
+		}
+		return os.Remove(path)
+	}
+	if dockerDir == "" {
+		return try("--file", file)
+	}
+	if err := os.MkdirAll(dockerDir, 0o700); err != nil {
 		return errkind.Field("--docker-dir", "cannot create the directory: %v", err)
 	}
-	for _, f := range []struct {
-		name string
-		data []byte
-	}{{"key.pem", b.Key}, {"cert.pem", b.Chain}, {"ca.pem", b.Roots}} {
+	for _, f := range dockerFiles(ca.Bundle{}) {
+		if err := try("--docker-dir", filepath.Join(dockerDir, f.name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type dockerFile struct {
+	name string
+	data []byte
+}
+
+// dockerFiles returns a certificate as the three files that docker reads.
+func dockerFiles(b ca.Bundle) []dockerFile {
+	return []dockerFile{{"key.pem", b.Key}, {"cert.pem", b.Chain}, {"ca.pem", b.Roots}}
+}
+
+// writeForDocker writes the files for docker to a directory that exists.
+func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
+	for _, f := range dockerFiles(b) {
 		if err := writeNew("--docker-dir", filepath.Join(dir, f.name), f.data); err != nil {
 			return err
 		}
