@@ -17,7 +17,8 @@ import (
 // maxDepth is how deeply a Compose file may nest. Its keys need 9 levels, and compose-go's time grows with the square of the depth.
 const maxDepth = 100
 
-// bounds refuses files on which compose-go would spend minutes, before it gets them. It leaves all other faults to compose-go.
+// bounds refuses files on which compose-go would spend minutes, before it gets them, and files with dates that it would
+// change. It leaves all other faults to compose-go.
 type bounds struct {
 	depths map[*yaml.Node]int // so that an anchor is visited once
 	seen   map[string]bool    // files
@@ -35,6 +36,9 @@ func (b *bounds) check(name, dir string, content []byte) error {
 		root := document.Content[0]
 		if b.depth(root) > maxDepth {
 			return fmt.Errorf("%s: the file is nested more than %d levels deep", name, maxDepth)
+		}
+		if err := checkDates(name, root); err != nil {
+			return err
 		}
 		others := pathsOf(valueOf(root, "include"))
 		for _, service := range valueOf(root, "services").Content {

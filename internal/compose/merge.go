@@ -88,11 +88,6 @@ func blame(files []types.ConfigFile, panicked any) error {
 	why := "a value has the wrong type or form"
 	if e, ok := errors.AsType[*runtime.TypeAssertionError](asError(panicked)); ok {
 		why = plainly(e.Error()) // contains types, but no values
-		if strings.Contains(e.Error(), " is time.Time") {
-			if err := findDate(files); err != nil {
-				return err
-			}
-		}
 	}
 	return fmt.Errorf("%s: not a valid Compose file: %s", strings.Join(names, ", "), why)
 }

@@ -1,13 +1,8 @@
 package compose
 
 import (
-	"fmt"
 	"regexp"
-	"slices"
 	"strings"
-
-	"github.com/compose-spec/compose-go/v2/types"
-	"go.yaml.in/yaml/v4"
 )
 
 const (
@@ -101,48 +96,4 @@ func yamlType(marked string) string {
 		return "a number"
 	}
 	return marked
-}
-
-// findDate returns an error with the position of the first unquoted date that compose-go cannot convert, or nil if there is none.
-func findDate(files []types.ConfigFile) error {
-	for _, f := range files {
-		var document yaml.Node
-		if yaml.Unmarshal(f.Content, &document) != nil || len(document.Content) == 0 {
-			continue
-		}
-		if path, date := dateBelow(document.Content[0], "", map[*yaml.Node]bool{}); date != nil {
-			return fmt.Errorf("%s: line %d: %s: %s", f.Filename, date.Line, path, wrongType+unquotedDate)
-		}
-	}
-	return nil
-}
-
-// dateBelow searches the node at path. It skips extensions, and the mappings whose values compose-go converts to strings.
-func dateBelow(n *yaml.Node, path string, seen map[*yaml.Node]bool) (string, *yaml.Node) {
-	if n.Alias != nil {
-		n = n.Alias
-	}
-	if seen[n] {
-		return "", nil
-	}
-	seen[n] = true
-	if n.ShortTag() == "!!timestamp" {
-		return strings.TrimPrefix(path, "."), n
-	}
-	for i, child := range n.Content {
-		at := fmt.Sprintf("%s[%d]", path, i)
-		if n.Kind == yaml.MappingNode {
-			key := n.Content[i-i%2].Value
-			if i%2 == 0 || isExtension(key) || slices.Contains([]string{"environment", "labels", "sysctls"}, key) {
-				continue
-			}
-			if at = path; key != "<<" {
-				at += "." + key
-			}
-		}
-		if at, date := dateBelow(child, at, seen); date != nil {
-			return at, date
-		}
-	}
-	return "", nil
 }
