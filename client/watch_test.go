@@ -216,8 +216,8 @@ func TestWatchProtocolErrors(t *testing.T) {
 	}{
 		"no created":        {step: func(s watchStream) { s.events(5, false, "a") }, text: "did not confirm the watch"},
 		"created twice":     {step: func(s watchStream) { s.created(5).created(5) }, text: "unknown type"},
-		"another watcher":   {step: func(s watchStream) { s.created(5).progress(2, 6) }, text: "a message for watcher 2"},
-		"of no watcher":     {step: func(s watchStream) { s.created(5).send(0, 6, &holdfast.WatchResponse{}) }, text: "for watcher 0"},
+		"another watcher":   {step: func(s watchStream) { s.created(5).progress(2, 6) }, text: "received a message for unknown watcher 2"},
+		"of no watcher":     {step: func(s watchStream) { s.created(5).send(0, 6, &holdfast.WatchResponse{}) }, text: "for unknown watcher 0"},
 		"the past":          {step: func(s watchStream) { s.created(5).events(5, false, "a") }, text: "revision 5 out of order, after revision 5"},
 		"twice":             {step: func(s watchStream) { s.created(5).events(6, false, "a").events(6, false, "a") }, text: "out of order"},
 		"before the start":  {opts: client.WatchOptions{Start: client.From(9)}, step: func(s watchStream) { s.created(5).events(8, false, "a") }, text: "revision 8 out of order, after revision 8"},

@@ -27,7 +27,7 @@ func TestStateFolderIsWhole(t *testing.T) {
 		want []string                       // texts of the error; none if the manager starts
 	}{
 		{name: "whole", lose: func(*testing.T, string) {}},
-		{"all", func(t *testing.T, dir string) { remove(t, dir, "") }, []string{"holds no manager's state", "mounted", "managerd init"}},
+		{"all", func(t *testing.T, dir string) { remove(t, dir, "") }, []string{"contains no manager state", "mounted", "managerd init"}},
 		{"node ID", func(t *testing.T, dir string) { remove(t, dir, "node-id") }, []string{"node-id is missing"}},
 		{name: "certificate", lose: func(t *testing.T, dir string) { remove(t, dir, "certificate.pem") }},
 		{"log", func(t *testing.T, dir string) { remove(t, dir, "raft") }, []string{"raft/log is missing"}},

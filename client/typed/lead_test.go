@@ -95,7 +95,7 @@ func TestCacheAndReconcile(t *testing.T) {
 	paintCache, err := paints.Cache(ctx)
 	check(t, err)
 	_, err = cache.Get("bad")
-	wantError(t, err, errkind.Invalid, "does not fit the Go type")
+	wantError(t, err, errkind.Invalid, "cannot be decoded into the Go type")
 	want(t, len(cache.List()), 2)
 
 	withPaint := paintCache.Triggers(func(p item) (names []string) {

@@ -60,7 +60,7 @@ func (f *fake) expect(name string, number uint64) error {
 	case now == nil && number != 0:
 		return errkind.New(errkind.OutOfSequence, "no release is deployed, %d was expected", number).On("stack", name)
 	case now != nil && now.Number != number:
-		return errkind.New(errkind.OutOfSequence, "release %d came first, by %s", now.Number, now.Actor).On("stack", name).
+		return errkind.New(errkind.OutOfSequence, "release %d is already deployed, by %s", now.Number, now.Actor).On("stack", name).
 			WithHint("see what it changed, and deploy again")
 	}
 	return nil

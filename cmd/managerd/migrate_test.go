@@ -150,7 +150,7 @@ func TestMigrateRefuses(t *testing.T) {
 	noError(t, os.WriteFile(file, nil, 0o600))
 	mustNotChange(t, other)
 	for _, inside := range []string{old, old + "/a/b", link, link + "/new"} {
-		expectRun(t, exitError, "is in the old state directory", "migrate", old, inside)
+		expectRun(t, exitError, "is inside the old state directory", "migrate", old, inside)
 	}
 	expectRun(t, exitError, "is not empty", "migrate", old, other)
 	expectRun(t, exitError, "not a directory", "migrate", old, file)
@@ -175,7 +175,7 @@ func TestMigrateAfterInterruption(t *testing.T) {
 	noError(t, os.RemoveAll(filepath.Join(dir, "raft", "snap")))
 	expectRun(t, exitError, "has not finished", "dev", "--state-dir", dir)
 	expectRun(t, exitDone, "Migrated", "migrate", old, dir)
-	expectRun(t, exitDone, "is sound", "verify", "--state-dir", dir)
+	expectRun(t, exitDone, "is intact", "verify", "--state-dir", dir)
 }
 
 func TestDeprecatedFlags(t *testing.T) {

@@ -199,7 +199,7 @@ networks:
 	}
 	wantWarnings := []string{
 		"networks.unused: ignored: no service uses it",
-		"services.debug: skipped: it is only in the profiles debug",
+		"services.debug: skipped: none of its profiles is selected (debug)",
 		"variable C is not set: services.web.environment lists it without a value",
 		"variable MISSING is not set: using an empty string",
 	}

@@ -33,13 +33,13 @@ var dockerEnvFiles = []struct {
 	}},
 	{name: "one key twice", file: "K=1\nK=2", want: []string{"K=2"}},
 	{name: "empty file"},
-	{name: "export", file: "export K=canary", bad: "line 1: it is not KEY=VALUE"},
-	{name: "space after the key", file: "K =canary", bad: "line 1: it is not KEY=VALUE"},
-	{name: "tab in the key", file: "K\tL=canary", bad: "line 1: it is not KEY=VALUE"},
-	{name: "space and no value", file: "SET ", bad: "line 1: it is not KEY=VALUE"},
-	{name: "YAML", file: "K: canary", bad: "line 1: it is not KEY=VALUE"},
-	{name: "no key", file: "K=1\n=canary", bad: "line 2: it is not KEY=VALUE"},
-	{name: "not UTF-8", file: "K=1\nL=canary\xff", bad: "line 2: it is not UTF-8"},
+	{name: "export", file: "export K=canary", bad: "line 1: expected KEY=VALUE"},
+	{name: "space after the key", file: "K =canary", bad: "line 1: expected KEY=VALUE"},
+	{name: "tab in the key", file: "K\tL=canary", bad: "line 1: expected KEY=VALUE"},
+	{name: "space and no value", file: "SET ", bad: "line 1: expected KEY=VALUE"},
+	{name: "YAML", file: "K: canary", bad: "line 1: expected KEY=VALUE"},
+	{name: "no key", file: "K=1\n=canary", bad: "line 2: expected KEY=VALUE"},
+	{name: "not UTF-8", file: "K=1\nL=canary\xff", bad: "line 2: invalid UTF-8"},
 }
 
 func TestEnvFileLikeDocker(t *testing.T) {

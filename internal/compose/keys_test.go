@@ -237,7 +237,7 @@ func TestKeys(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
 			for _, w := range result.Warnings {
-				onlyConverted := strings.Contains(w, "cluster volumes") || strings.Contains(w, "the managers refuse it") ||
+				onlyConverted := strings.Contains(w, "cluster volumes") || strings.Contains(w, "the managers will reject the deployment") ||
 					strings.Contains(w, "create_host_path has no effect")
 				if !strings.Contains(w, "MISSING") && !onlyConverted {
 					t.Errorf("a supported key causes a warning: %s", w)

@@ -43,8 +43,8 @@ func TestBounds(t *testing.T) {
 		"deep":            {nested(9000), "nested more than 100"},
 		"through anchors": {chain, "nested more than 100"},
 		"second document": {"services: {}\n---\n" + nested(9000), "nested more than 100"},
-		"included":        {"include: [{path: [deep.yml]}]", "deep.yml: it is nested"},
-		"extended":        {"services: {b: {extends: {file: deep.yml, service: a}}}", "deep.yml: it is nested"},
+		"included":        {"include: [{path: [deep.yml]}]", "deep.yml: the file is nested"},
+		"extended":        {"services: {b: {extends: {file: deep.yml, service: a}}}", "deep.yml: the file is nested"},
 		"ports":           {`services: {a: {image: x, ports: ["20000-65535:20000-65535/udp"]}}`, "line 1: a service can publish at most 20000"},
 	} {
 		_, err := Load(t.Context(), Options{Files: []string{"-"}, Dir: dir, Stack: "s", Stdin: strings.NewReader(c.file)})

@@ -100,7 +100,7 @@ var errorTests = []struct {
 	name, file string
 	want       []string // each must be in the error
 }{
-	{"bad YAML", "services:\n  web: [", []string{"-", "yaml"}},
+	{"bad YAML", "services:\n  web: [", []string{"-", "invalid YAML"}},
 	{"not a mapping", "- a", []string{"-: ", "mapping"}},
 	{"empty", "", []string{"-", "empty"}},
 	{"unknown key", web("imagee: x"), []string{"services.web.imagee: Compose has no such key"}},
@@ -137,7 +137,7 @@ var errorTests = []struct {
 	{"overlap", web("deploy: {mode: global-job, labels: {holdfast.schedule: '@daily', holdfast.schedule.overlap: never}}"), []string{"services.web.deploy.labels.holdfast.schedule.overlap: ", "replace, skip, wait"}},
 	{"time of a lost node", web("deploy: {labels: {holdfast.replace-after: soon}}"), []string{"services.web.deploy.labels.holdfast.replace-after: ", "30s", "never"}},
 	{"deadline", web("deploy: {labels: {holdfast.start-deadline: 10}}"), []string{"services.web.deploy.labels.holdfast.start-deadline: ", "10m"}},
-	{"time zone without a schedule", web("deploy: {mode: global-job, labels: {holdfast.schedule.time-zone: UTC}}"), []string{"services.web.deploy.labels.holdfast.schedule: is missing"}},
+	{"time zone without a schedule", web("deploy: {mode: global-job, labels: {holdfast.schedule.time-zone: UTC}}"), []string{"services.web.deploy.labels.holdfast.schedule: this label is required"}},
 	{"replicas of a global service", web("deploy: {mode: global, replicas: 2}"), []string{"services.web.deploy.replicas"}},
 	{"negative replicas", web("deploy: {replicas: -1}"), []string{"services.web.deploy.replicas"}},
 	{"failure action", web("deploy: {update_config: {failure_action: x}}"), []string{"services.web.deploy.update_config.failure_action"}},
@@ -183,8 +183,8 @@ var errorTests = []struct {
 	{"secret without data", web() + "secrets: {x: {name: y}}", []string{"secrets.x"}},
 	{"missing config file", web() + "configs: {x: {file: none.txt}}", []string{"configs.x.file", "none.txt"}},
 	{"empty config", web() + "configs: {x: {content: ''}}", []string{"configs.x.content", "the config is empty"}},
-	{"bad env file", web("env_file: bad.env"), []string{"bad.env: line 2: it is not KEY=VALUE"}},
-	{"bad label file", web("label_file: bad.env"), []string{"services.web.label_file[0]", "bad.env: line 2: it is not KEY=VALUE"}},
+	{"bad env file", web("env_file: bad.env"), []string{"bad.env: line 2: expected KEY=VALUE"}},
+	{"bad label file", web("label_file: bad.env"), []string{"services.web.label_file[0]", "bad.env: line 2: expected KEY=VALUE"}},
 	{"missing env file", web("env_file: [vars.env, none.env]"), []string{"services.web.env_file[1]", "none.env: no such file"}},
 	{"missing label file", web("label_file: none.env"), []string{"services.web.label_file[0]", "none.env: no such file"}},
 	{"format of an env file", web("env_file: [{path: vars.env, format: toml}]"), []string{"services.web.env_file[0].format", "toml", "raw"}},
@@ -236,9 +236,9 @@ func TestEnvFiles(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	for content, want := range map[string]string{
-		"A=1\ncanary here\n": "env file: bad.env: line 2: it is not KEY=VALUE",
+		"A=1\ncanary here\n": "env file: bad.env: line 2: expected KEY=VALUE",
 		"A='canary\nB=1":     "env file: bad.env: line 2: a quote is not closed",
-		"A=\"${canary\"":     "env file: bad.env: it is not KEY=VALUE, or has an invalid $",
+		"A=\"${canary\"":     "env file: bad.env: expected KEY=VALUE, with $ only before a variable name",
 	} {
 		writeFile(t, dir, "bad.env", content)
 		o.EnvFiles, o.Stdin = []string{"bad.env"}, strings.NewReader(web())
@@ -261,14 +261,14 @@ func TestProfiles(t *testing.T) {
 		warnings []string
 	}{
 		{nil, "s_a", []string{
-			"services.b: skipped: it is only in the profiles p", "services.c: skipped: it is only in the profiles p, q",
-			"services.d: skipped: it is only in the profiles r",
+			"services.b: skipped: none of its profiles is selected (p)", "services.c: skipped: none of its profiles is selected (p, q)",
+			"services.d: skipped: none of its profiles is selected (r)",
 		}},
 		{[]string{"q", "zz"}, "s_a s_c", []string{
-			"profile zz: no service has it", "services.b: skipped: it is only in the profiles p",
-			"services.d: skipped: it is only in the profiles r",
+			"profile zz: no service uses this profile", "services.b: skipped: none of its profiles is selected (p)",
+			"services.d: skipped: none of its profiles is selected (r)",
 		}},
-		{[]string{"p"}, "s_a s_b s_c", []string{"services.d: skipped: it is only in the profiles r"}},
+		{[]string{"p"}, "s_a s_b s_c", []string{"services.d: skipped: none of its profiles is selected (r)"}},
 	} {
 		result, err := Load(t.Context(), Options{
 			Files: []string{"-"}, Stdin: strings.NewReader(file), Dir: t.TempDir(), Profiles: test.profiles, Stack: "s",
@@ -335,7 +335,7 @@ func TestOptionErrors(t *testing.T) {
 		{"stack ends in _", Options{Files: []string{"a.yml"}, Stack: "a_"}, `"a_"`},
 		{"no file", Options{Stack: "s"}, "no Compose file"},
 		{"unknown file", Options{Files: []string{"a.yml", "b.yml"}, Stack: "s"}, "b.yml: no such file"},
-		{"large file", Options{Files: []string{"large.yml"}, Stack: "s"}, "large.yml: larger than 4 MiB"},
+		{"large file", Options{Files: []string{"large.yml"}, Stack: "s"}, "large.yml: the input is larger than 4 MiB"},
 		{"no stdin", Options{Files: []string{"-"}, Stack: "s"}, "no standard input"},
 		{"stdin twice", Options{Files: []string{"-", "-"}, Stdin: strings.NewReader(web()), Stack: "s"}, "only once"},
 	} {

@@ -10,7 +10,7 @@ import (
 
 // Labels give jobs a schedule, and also those of swarm-cronjob do.
 func TestSchedule(t *testing.T) {
-	const daily, left = "swarm.cronjob.enable=true, swarm.cronjob.schedule=0 3 * * *", "the labels are left to swarm-cronjob"
+	const daily, left = "swarm.cronjob.enable=true, swarm.cronjob.schedule=0 3 * * *", "the swarm-cronjob labels are not converted to a schedule"
 	for name, c := range map[string]struct {
 		deploy  string
 		mode    string
@@ -32,7 +32,7 @@ func TestSchedule(t *testing.T) {
 			"{replicas: 0, update_config: {delay: 1s}, labels: [swarm.cronjob.enable=true, swarm.cronjob.schedule=0 0 3 * * *, swarm.cronjob.skip-running=true]}",
 			"replicated-job", &api.Schedule{Cron: "0 3 * * *"}, "update_config: ignored: the service is a job",
 		},
-		"swarm-cronjob with replicas":       {"{labels: [" + daily + "]}", "replicated", nil, "without replicas get a schedule; " + left},
+		"swarm-cronjob with replicas":       {"{labels: [" + daily + "]}", "replicated", nil, "with 0 replicas can have a schedule; " + left},
 		"swarm-cronjob on every node":       {"{mode: global, labels: [" + daily + "]}", "global", nil, left},
 		"swarm-cronjob with a wrong count":  {"{replicas: 0, labels: [swarm.cronjob.replicas=x, " + daily + "]}", "replicated", nil, left},
 		"swarm-cronjob with a wrong switch": {"{replicas: 0, labels: [swarm.cronjob.enable=maybe]}", "replicated", nil, left},

@@ -47,7 +47,7 @@ var warningTests = []struct {
 		file: web("depends_on: {db: {condition: service_started, restart: true}, tools: {condition: service_started, required: false}}") +
 			"  db: {image: db}\n  tools: {image: tools, profiles: [debug]}",
 		want: []string{
-			"services.tools: skipped: it is only in the profiles debug",
+			"services.tools: skipped: none of its profiles is selected (debug)",
 			"services.web.depends_on.db.restart: ignored: a service is not restarted when another one is updated",
 		},
 	},
@@ -119,7 +119,7 @@ var warningTests = []struct {
 	{
 		name: "profiles",
 		file: "services: {web: {image: x, profiles: []}, debug: {build: ., profiles: [a, b]}}",
-		want: []string{"services.debug: skipped: it is only in the profiles a, b"},
+		want: []string{"services.debug: skipped: none of its profiles is selected (a, b)"},
 	},
 	{
 		name: "variables",

@@ -61,7 +61,7 @@ func TestExplain(t *testing.T) {
 		"a job whose last run has not ended": {
 			api.Service{Spec: job, JobStatus: &api.JobStatus{JobIteration: &api.Version{Index: 2}}, JobRuns: []*api.JobRun{{}}},
 			[]*api.Task{{DesiredState: api.TaskState_REMOVE, Status: api.TaskStatus{State: api.TaskState_RUNNING}}},
-			[]string{"0 of 3 tasks are complete, 0 running", "the run begins when 1 tasks of the previous run have stopped"},
+			[]string{"0 of 3 tasks are complete, 0 running", "the run begins when 1 task of the previous run has stopped"},
 		},
 		"a job": {
 			api.Service{Spec: job}, []*api.Task{task(api.TaskState_COMPLETE), task(api.TaskState_RUNNING)}, []string{"1 of 3 tasks are complete, 1 running"},

@@ -32,9 +32,9 @@ func TestReasons(t *testing.T) {
 	}
 	nodeDown := &api.SlotState{Wait: api.SlotState_NODE_DOWN}
 	for want, tasks := range map[string][]*api.Task{
-		"":                     {parse("1 RUNNING RUNNING up an old note", nil), parse("1 SHUTDOWN RUNNING down", nil)},
+		"": {parse("1 RUNNING RUNNING up an old note", nil), parse("1 SHUTDOWN RUNNING down", nil)},
 		"1 task was last reported as running: " + awaits: {parse("1 RUNNING RUNNING down", nodeDown)},
-		"1 task is pending: " + awaits: {parse("1 RUNNING PENDING - no node", &api.SlotState{Home: "down"})},
+		"1 task is pending: " + awaits:                   {parse("1 RUNNING PENDING - no node", &api.SlotState{Home: "down"})},
 		"1 task is ready: " + awaits + "|1 task was last reported as running: node worker2 is down": {
 			parse("1 READY READY up", nodeDown), parse("1 SHUTDOWN RUNNING down", nil),
 		},

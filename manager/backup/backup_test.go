@@ -148,7 +148,7 @@ func TestDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range whole {
-		if _, err := readAll(whole[:i]); !errkind.Is(err, errkind.Invalid) || !strings.Contains(err.Error(), "its end is missing") {
+		if _, err := readAll(whole[:i]); !errkind.Is(err, errkind.Invalid) || !strings.Contains(err.Error(), "the file is truncated") {
 			t.Fatalf("cut after %d of %d bytes: %v", i, len(whole), err)
 		}
 		changed := bytes.Clone(whole)
@@ -263,14 +263,14 @@ func TestKeys(t *testing.T) {
 		want string // in the error, or "" for none
 	}{
 		{"keys", backup.Keys{IdentityFile: identity}, ""},
-		{"other", backup.Keys{IdentityFile: identity}, "is encrypted for other keys"},
-		{"keys", backup.Keys{}, "is encrypted for other keys"},
+		{"other", backup.Keys{IdentityFile: identity}, "is encrypted for different keys"},
+		{"keys", backup.Keys{}, "is encrypted for different keys"},
 		{"passphrase", backup.Keys{PassphraseFile: file("good", "correct horse\n")}, ""},
 		{"passphrase", backup.Keys{Ask: func() (string, error) { return "correct horse", nil }}, ""},
-		{"passphrase", backup.Keys{PassphraseFile: file("bad", "battery")}, "is encrypted with another passphrase"},
+		{"passphrase", backup.Keys{PassphraseFile: file("bad", "battery")}, "is encrypted with a different passphrase"},
 		{"passphrase", backup.Keys{PassphraseFile: file("empty", "\n")}, "empty is empty"},
-		{"passphrase", backup.Keys{IdentityFile: identity}, "a passphrase is needed"},
-		{"recipients", backup.Keys{IdentityFile: identity}, "cannot be decrypted"},
+		{"passphrase", backup.Keys{IdentityFile: identity}, "the backup's passphrase is required"},
+		{"recipients", backup.Keys{IdentityFile: identity}, "is not a backup"},
 		{"none", backup.Keys{IdentityFile: identity}, "no such file"},
 	} {
 		with, err := c.keys.Identities()

@@ -31,7 +31,7 @@ func TestWhyAgreesWithLs(t *testing.T) {
 			t.Fatal(err)
 		}
 		ls, why := resp.Statuses[0], strings.Join(progress.Explain(s, tasks, nodes), "\n")
-		want := fmt.Sprintf(`^%d of %d tasks run`, ls.RunningTasks, ls.DesiredTasks)
+		want := fmt.Sprintf(`^%d of %d tasks are running`, ls.RunningTasks, ls.DesiredTasks)
 		if kinds.IsJob(&s.Spec) {
 			want = fmt.Sprintf(`^%d of \d+ tasks are complete, %d run`, ls.CompletedTasks, ls.RunningTasks)
 		}

@@ -312,7 +312,7 @@ func TestEndpointModesDoNotOverlap(t *testing.T) {
 		w.lingers = true
 		w.edit(web, mode(api.EndpointSpec_VIP), image("app:2"), replicas(3))
 		w.want("while the old tasks stop", web, "1@a:app:1 2@a:app:1")
-		w.wantStatus(web, "it stopped all tasks first")
+		w.wantStatus(web, "all old tasks were stopped first")
 		w.lingers = false
 		w.want("after that", web, "1@a:app:2 2@a:app:2 3@a:app:2")
 	})

@@ -76,7 +76,7 @@ func TestMoves(t *testing.T) {
 	}{
 		"a difference of one":     {replicas(1), nil, "its tasks are spread evenly"},
 		"a global service":        {func(s *api.ServiceSpec) { s.Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}} }, nil, "only the tasks of replicated services"},
-		"the new node is drained": {replicas(2), func(w *world) { w.node("b", availability(api.NodeSpec_DRAIN)) }, "between the nodes that can have them: 1 node is drained"},
+		"the new node is drained": {replicas(2), func(w *world) { w.node("b", availability(api.NodeSpec_DRAIN)) }, "across the eligible nodes: 1 node is drained"},
 		"a port is taken there": {
 			func(s *api.ServiceSpec) { s.Endpoint = port }, func(w *world) {
 				w.service("other", func(s *api.ServiceSpec) {

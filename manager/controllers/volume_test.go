@@ -106,7 +106,7 @@ func TestStartFirstPushesNoSlotFromItsHome(t *testing.T) {
 			withVolume(t, 1, limit, func(w *world) {
 				w.deployWeb(image("app:2"), func(s *api.ServiceSpec) { s.Update.Order = api.UpdateConfig_START_FIRST })
 				w.want("after the update", "web", "1@a:app:2")
-				if message := w.web().UpdateStatus.Message; !strings.Contains(message, "update completed; it stopped tasks first") {
+				if message := w.web().UpdateStatus.Message; !strings.Contains(message, "update completed; old tasks were stopped first") {
 					t.Errorf("the message is %q", message)
 				}
 			})

@@ -164,7 +164,7 @@ func TestSessionsEnd(t *testing.T) {
 		second := f.connect("n1")
 		again := second.begin()
 		go second.beat()
-		if _, err := old.Recv(); err == nil || !strings.Contains(err.Error(), "another session") {
+		if _, err := old.Recv(); err == nil || !strings.Contains(err.Error(), "a new session") {
 			t.Errorf("the older session ends with %v", err)
 		}
 		if _, err := first.client.UpdateTaskStatus(first.ctx, &api.UpdateTaskStatusRequest{SessionID: first.session.SessionID}); status.Code(err) != codes.InvalidArgument {

@@ -164,7 +164,7 @@ func TestStreamsAreBounded(t *testing.T) {
 	for range 500 {
 		defer must(f.open("GET /events", "")).Body.Close()
 	}
-	f.want("GET /events", "", 429, "500 streams")
+	f.want("GET /events", "", 429, "limit of 500 log and event streams")
 	f.want("POST /services/create", service("web", "app:1"), 201)
 }
 

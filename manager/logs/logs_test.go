@@ -78,8 +78,8 @@ func TestMissing(t *testing.T) {
 			disconnect()
 			f.node("n2", func(n *api.Node) { n.Status.State = api.NodeStatus_DOWN })
 		}, "node n2: it is down", 2 * time.Second},
-		{"nowhere", func(_ *fixture, disconnect func()) { disconnect() }, "node n2: it is connected to no manager", 11 * time.Second},
-		{"manager lost", func(f *fixture, _ func()) { f.managers["m2"].server.Stop() }, "not reached: manager m2", 11 * time.Second},
+		{"nowhere", func(_ *fixture, disconnect func()) { disconnect() }, "node n2: it is not connected to any manager", 11 * time.Second},
+		{"manager lost", func(f *fixture, _ func()) { f.managers["m2"].server.Stop() }, "unreachable: manager m2", 11 * time.Second},
 		{"on its way", func(f *fixture, disconnect func()) {
 			disconnect()
 			time.AfterFunc(8*time.Second, func() {
@@ -202,7 +202,7 @@ func TestFollow(t *testing.T) {
 		c.want("when a node is down", "node n2: its logs are missing: it is down")
 		n2.prints("t3", "third")
 		f.node("n2", func(n *api.Node) { n.Status.State = api.NodeStatus_READY })
-		c.want("when it is back", "node n2: its logs continue", "t3@n2 third")
+		c.want("when it is back", "node n2: its logs have resumed", "t3@n2 third")
 
 		f.update(func(tx *store.Tx) error {
 			for _, id := range []string{"t1", "t2", "t3"} {
@@ -341,7 +341,7 @@ func TestManyClients(t *testing.T) {
 		}
 		many("m1", 499)
 		many("m2", 1)
-		if _, err := f.read("m1", nil).all(); err == nil || !strings.Contains(err.Error(), "node n1: too many clients read logs of this worker") {
+		if _, err := f.read("m1", nil).all(); err == nil || !strings.Contains(err.Error(), "node n1: too many clients are reading logs from this worker") {
 			t.Errorf("the worker has 500 subscriptions, and the next client gets %v", err)
 		}
 		many("m1", 1)

@@ -22,8 +22,8 @@ func TestStuckLeaderStepsDown(t *testing.T) {
 		reason string
 	}{
 		{"slow writes without a pause", leads, 3 * time.Second, ""},
-		{"a write hangs", leads, time.Hour, "one write has held up all others for 11s"},
-		{"apply hangs", raft.Status{Leader: 1, Leading: true, Commit: 1}, time.Second, "applied nothing for 11s"},
+		{"a write hangs", leads, time.Hour, "one write has blocked all other writes for 11s"},
+		{"apply hangs", raft.Status{Leader: 1, Leading: true, Commit: 1}, time.Second, "no log entry has been applied for 11s"},
 		{"a follower", raft.Status{Leader: 2, Commit: 1}, time.Second, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -224,7 +224,7 @@ func TestHistory(t *testing.T) {
 		}
 	}
 	_, err := f.History(t.Context(), &request{Kind: holdfast.Kind_KIND_SERVICE, ID: "nobody"})
-	wantError(t, err, errkind.NotFound, "", "floor")
+	wantError(t, err, errkind.NotFound, "", "the history, which begins at revision")
 }
 
 // Pages of any size contain the same versions as a single page, in both directions, whatever is written in between.
@@ -371,8 +371,8 @@ func TestHistoryFails(t *testing.T) {
 		{"another kind's", request{Kind: holdfast.Kind_KIND_TASK, ID: first}, errkind.NotFound, "", "task " + first},
 		{"nobody", request{Kind: services, Name: "nobody"}, errkind.NotFound, "", "service nobody"},
 		{"ambiguous", request{Kind: holdfast.Kind_KIND_NODE, Name: "HOST"}, errkind.Invalid, "name", "n1, n2"},
-		{"no token", request{Kind: services, ID: first, Continue: "x"}, errkind.Invalid, "continue", "not a token"},
-		{"a token of a diff", request{Kind: services, ID: first, Continue: diffs.Continue}, errkind.Invalid, "continue", "not a token"},
+		{"no token", request{Kind: services, ID: first, Continue: "x"}, errkind.Invalid, "continue", "not a valid continue token"},
+		{"a token of a diff", request{Kind: services, ID: first, Continue: diffs.Continue}, errkind.Invalid, "continue", "not a valid continue token"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := f.History(t.Context(), &c.r)

@@ -173,7 +173,7 @@ func TestListRefusesFieldsThatAKindLacks(t *testing.T) {
 	_, err := f.List(t.Context(), &holdfast.ListRequest{})
 	wantError(t, err, errkind.Invalid, "kind", "is empty")
 	_, err = f.List(t.Context(), &holdfast.ListRequest{Kind: holdfast.Kind_KIND_NODE, Continue: "nonsense"})
-	wantError(t, err, errkind.Invalid, "continue", "not a token")
+	wantError(t, err, errkind.Invalid, "continue", "not a valid continue token")
 	for where, want := range map[string]string{"a=": "column 3", ".slot=1": ".slot", ".nonsense": ".nonsense"} {
 		_, err = f.List(t.Context(), &holdfast.ListRequest{Kind: holdfast.Kind_KIND_SERVICE, Selector: selector{Where: where}})
 		wantError(t, err, errkind.Invalid, "selector.where", want)

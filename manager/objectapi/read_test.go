@@ -116,7 +116,7 @@ func TestReadFails(t *testing.T) {
 		{
 			"a token",
 			[]*holdfast.ReadOperation{ok, listing(&holdfast.ListRequest{Kind: holdfast.Kind_KIND_NODE, Continue: "x"})},
-			errkind.Invalid, "operations[1].list.continue", "is set",
+			errkind.Invalid, "operations[1].list.continue", "must not be set",
 		},
 		{
 			"a selector field that the kind does not have",

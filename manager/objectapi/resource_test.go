@@ -70,7 +70,7 @@ func TestNameOfTwoKinds(t *testing.T) {
 	wantAmbiguous := func(errs []error) {
 		t.Helper()
 		for _, err := range errs {
-			wantError(t, err, errkind.Invalid, "name", "2 kinds of resource have it: paint/a, widget/a")
+			wantError(t, err, errkind.Invalid, "name", "2 kinds of resource have this name: paint/a, widget/a")
 		}
 	}
 	wantKinds := func(kind, want string) {
@@ -95,7 +95,7 @@ func TestNameOfTwoKinds(t *testing.T) {
 		}
 	}
 	_, err := f.Get(t.Context(), &holdfast.GetRequest{Kind: holdfast.Kind_KIND_SERVICE, ResourceKind: "widget", Name: "a"})
-	wantError(t, err, errkind.Invalid, "resource_kind", "are no resources")
+	wantError(t, err, errkind.Invalid, "resource_kind", "are not resources")
 }
 
 // Earlier releases accepted the same name under two spellings of a kind.

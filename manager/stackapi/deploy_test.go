@@ -267,7 +267,7 @@ func TestDeployRefuses(t *testing.T) {
 		},
 		{"network outside", func(r *request) {
 			r.Networks = append(r.Networks, api.NetworkSpec{Annotations: api.Annotations{Name: "Proxy"}})
-		}, errkind.Exists, "networks[1].annotations.name", []string{"network proxy", "no stack"}},
+		}, errkind.Exists, "networks[1].annotations.name", []string{"network proxy", "does not belong to a stack"}},
 		{"network of another stack", func(r *request) {
 			r.Networks = append(r.Networks, api.NetworkSpec{Annotations: api.Annotations{Name: "b_net"}})
 		}, errkind.Exists, "networks[1].annotations.name", []string{"network b_net", "the stack b"}},

@@ -72,11 +72,11 @@ func TestOutcome(t *testing.T) {
 		"an image that takes too long": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "pulls"})},
 			takes:  10 * time.Minute, status: "failed",
-			failure: "service shop_web: 0 out of 1 tasks run, and no more have come up for 10m0s; 1 task is preparing: assigned to n",
+			failure: "service shop_web: 0 out of 1 tasks are running, with no progress for 10m0s; 1 task is preparing: assigned to n",
 		},
 		"a deadline of its own": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "late"}, deadline(time.Minute))},
-			takes:  time.Minute, status: "failed", failure: "no more have come up for 1m0s",
+			takes:  time.Minute, status: "failed", failure: "with no progress for 1m0s",
 		},
 		"an update that is paused": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "good"}), shop(set{"web": "bad"})},
@@ -105,7 +105,7 @@ func TestOutcome(t *testing.T) {
 		},
 		"a job that fails": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "breaks"}, job)}, takes: 3*time.Hour + 5*time.Second, status: "failed",
-			failure: "service shop_web: a task is failed for good: exit code 2",
+			failure: "service shop_web: a task is stuck in the state failed: exit code 2",
 		},
 		"a scheduled job": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "bad"}, job, func(s *api.ServiceSpec) { s.Schedule = &api.Schedule{Cron: "@yearly"} })},
@@ -355,7 +355,7 @@ func TestAtomicNoWayBack(t *testing.T) {
 			return err
 		})
 		time.Sleep(time.Minute)
-		const want = `the stack cannot go back to release 1: external_configs[0]: config "other" is external and does not exist`
+		const want = `the stack cannot be rolled back to release 1: external_configs[0]: config "other" is external and does not exist`
 		if status, failure := w.outcome(); status != "failed" || !strings.Contains(failure, want) {
 			t.Errorf("%s: %s", status, failure)
 		}
@@ -371,5 +371,5 @@ func TestAtomicWithoutControllers(t *testing.T) {
 	r := app("a")
 	r.Atomic = true
 	_, err := f.Deploy(t.Context(), r)
-	wantError(t, err, errkind.Refused, "", "the managers do not run its services")
+	wantError(t, err, errkind.Refused, "", "the cluster's controllers are disabled")
 }

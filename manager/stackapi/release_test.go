@@ -139,13 +139,13 @@ func TestExpectedRelease(t *testing.T) {
 		r := expect(scaled("a", 3), 1)
 		r.DryRun = dry
 		_, err = f.Deploy(t.Context(), r)
-		wantError(t, err, errkind.OutOfSequence, "expect_release", "release 2 came first", "bob", `"more of it"`)
+		wantError(t, err, errkind.OutOfSequence, "expect_release", "release 2 is already deployed", "bob", `"more of it"`)
 		if e, _ := errors.AsType[*errkind.Error](err); e.Seen != 1 || e.Now != 2 {
 			t.Errorf("seen %d, now %d", e.Seen, e.Now)
 		}
 	}
 	_, err = f.Deploy(t.Context(), expect(scaled("a", 2), 0)) // nothing would differ
-	wantError(t, err, errkind.OutOfSequence, "expect_release", "none was expected")
+	wantError(t, err, errkind.OutOfSequence, "expect_release", "no release was expected")
 	if now := f.store.Root().Revision(); now != before {
 		t.Errorf("the revision moved from %d to %d", before, now)
 	}
@@ -183,7 +183,7 @@ func TestDeployAtOnce(t *testing.T) {
 	}
 	for i, err := range errs {
 		if i != winner {
-			wantError(t, err, errkind.OutOfSequence, "expect_release", "release 2 came first",
+			wantError(t, err, errkind.OutOfSequence, "expect_release", "release 2 is already deployed",
 				fmt.Sprint("caller", winner), fmt.Sprint("why", winner))
 		}
 	}

@@ -104,7 +104,7 @@ func TestRollbackRefuses(t *testing.T) {
 		{&holdfast.RollbackRequest{Name: "a", Number: 7}, errkind.NotFound, "", []string{"stack a", "release 7"}},
 		{&holdfast.RollbackRequest{
 			Name: "a", Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: 1},
-		}, errkind.OutOfSequence, "expect_release", []string{"release 2 came first"}},
+		}, errkind.OutOfSequence, "expect_release", []string{"release 2 is already deployed"}},
 	} {
 		_, err := f.Rollback(t.Context(), c.request)
 		wantError(t, err, c.kind, c.field, c.texts...)

@@ -134,7 +134,7 @@ func TestDeployRefusesStaged(t *testing.T) {
 		}, "secrets[0]", []string{"secret a_key", "differs"}},
 		{"for a config that is not in the request", func(r *holdfast.DeployRequest) {
 			r.StagedConfigs["a_none"] = staged.Configs["a_conf"]
-		}, `staged_configs["a_none"]`, []string{"no config of the request"}},
+		}, `staged_configs["a_none"]`, []string{"does not match any config in the request"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := base.Copy()

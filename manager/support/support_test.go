@@ -67,7 +67,7 @@ func TestLevel(t *testing.T) {
 	}
 	log.Warn("hidden")
 	for _, text := range []string{out.String(), string(file(t, s, "log.txt").Data)} {
-		if strings.Contains(text, "hidden") || !strings.Contains(text, "shown") || strings.Count(text, "level is set") != 2 {
+		if strings.Contains(text, "hidden") || !strings.Contains(text, "shown") || strings.Count(text, "changed the log level") != 2 {
 			t.Error(text)
 		}
 	}
@@ -127,7 +127,7 @@ func TestRelayFails(t *testing.T) {
 		{status.Error(codes.Unimplemented, "unknown service"), "", "member m2: runs a release before 0.2.0"},
 		{errkind.Status(errkind.New(errkind.NoLeader, "is locked")).Err(), "", "member m2: cannot be reached: is locked"},
 		{nil, "", "member m2: cannot be reached: context deadline"},
-		{nil, "3", "member 1 answers at its address"},
+		{nil, "3", "the request reached member 1, because"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			loop := storetest.NewLoop(t, store.Options{})

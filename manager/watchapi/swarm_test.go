@@ -158,7 +158,7 @@ func TestSwarmWatchOldObjectsAndResume(t *testing.T) {
 		f.compact()
 		r.ResumeFrom = &api.Version{Index: 4}
 		_, err := f.swarm(r).stream.Recv()
-		wantEnd(t, err, errkind.OutOfRange, "compacted: revision 4 is below the floor, 5")
+		wantEnd(t, err, errkind.OutOfRange, "compacted: revision 4 is older than the oldest available revision, 5")
 	})
 }
 

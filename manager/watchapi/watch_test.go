@@ -235,7 +235,7 @@ func TestInvalidWatchers(t *testing.T) {
 			{&holdfast.CreateWatcher{Start: from(0)}, "INVALID: create.from: is 0, and the first revision is 1"},
 			{
 				&holdfast.CreateWatcher{Start: from(1), Initial: true},
-				"INVALID: create.initial: is set, and so is a start",
+				"INVALID: create.initial: cannot be set together with after or from",
 			},
 			{
 				&holdfast.CreateWatcher{Selector: holdfast.Selector{IDs: many}},
@@ -267,7 +267,7 @@ func TestCompactedWatchersAreCanceled(t *testing.T) {
 		f.compact()
 		w.create(&holdfast.CreateWatcher{Start: from(2)})
 		w.create(&holdfast.CreateWatcher{Start: after(2), Kinds: []holdfast.Kind{holdfast.Kind_KIND_NETWORK}})
-		w.want("1@1 created", "1@1 canceled OUT_OF_RANGE: compacted: revision 1 is below the floor, 2",
+		w.want("1@1 created", "1@1 canceled OUT_OF_RANGE: compacted: revision 1 is older than the oldest available revision, 2",
 			"2@2 created", "2@2 synced")
 		// Changes that do not concern a watcher cannot make it fall behind the floor.
 		for range 5 {

@@ -84,7 +84,7 @@ var flagCases = []struct{ create, update, want string }{
 	{"--ulimit nofile=2:1", "", "--ulimit: nofile=2:1 is not a limit"},
 	{"--generic-resource gpu=one", "", "is not KIND=NUMBER"},
 	{"--oom-score-adj 1001", "", "is not between -1000 and 1000"},
-	{"--env-file bad.env", "", "--env-file: bad.env: line 2 is neither"},
+	{"--env-file bad.env", "", "--env-file: bad.env: line 2 must be KEY or KEY=VALUE"},
 }
 
 func TestFlagsSetFields(t *testing.T) {

@@ -246,13 +246,13 @@ func TestReadFails(t *testing.T) {
 		want  string
 	}{
 		{"entries are missing", func(f *folder) { f.config(6, "a") }, "6 comes after 3"},
-		{"no log", func(f *folder) { f.log.data = nil; f.put(logs+"/0.tmp", nil) }, "there is no log"},
+		{"no log", func(f *folder) { f.log.data = nil; f.put(logs+"/0.tmp", nil) }, "contains no Raft log"},
 		{"no cluster", func(f *folder) { f.commit(2) }, "0 clusters"},
-		{"no manager", func(f *folder) { f.keys(nil, nil) }, "no state of a swarm's manager"},
+		{"no manager", func(f *folder) { f.keys(nil, nil) }, "no state of a swarm manager"},
 		{"another data key", func(f *folder) {
 			f.keys(map[string]*[keySize]byte{headerDataKey: newKey()}, nil)
 			f.commit(3)
-		}, "no key fits"},
+		}, "none of the keys can decrypt the data"},
 		{"an unknown kind", func(f *folder) { f.change(4, &api.StoreAction{}); f.commit(4) }, "entry 4: it changes an object of an unknown kind"},
 		{"FIPS", func(f *folder) {
 			sealed := f.encode(&api.MaybeEncryptedRecord{Algorithm: api.MaybeEncryptedRecord_FERNET_AES_128_CBC, Data: []byte("x")})

@@ -87,7 +87,7 @@ func TestReleasesOfADatabase(t *testing.T) {
 		releases int
 		notes    []string
 	}{
-		"without export":            {nil, 1, []string{"Stack shop has only release 3"}},
+		"without export":            {nil, 1, []string{"contains only release 3 of stack shop"}},
 		"with export":               {export(), 3, nil},
 		"failed after the deployed": {append(export(), failed), 3, []string{"Release 4 of stack shop (failed) is left out"}},
 	} {

@@ -21,7 +21,7 @@ func TestNeeds(t *testing.T) {
 		if errkind.Is(err, errkind.Refused) != refused || (err != nil) != refused {
 			t.Errorf("format %d: %v", format, err)
 		}
-		if refused && (!strings.Contains(err.Error(), "volumes need format 2") || errkind.Hint(err) == "") {
+		if refused && (!strings.Contains(err.Error(), "volumes need cluster format 2") || errkind.Hint(err) == "") {
 			t.Errorf("the error does not say what is needed: %v", err)
 		}
 	}

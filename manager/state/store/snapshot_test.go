@@ -261,9 +261,9 @@ func TestDamagedSnapshots(t *testing.T) {
 		"header says more":    {header(func(h *holdfast.SnapshotHeader) { h.Revision++ }), "revision"},
 		"header says less":    {header(func(h *holdfast.SnapshotHeader) { h.Revision-- }), "revision"},
 		"another floor":       {header(func(h *holdfast.SnapshotHeader) { h.Floor-- }), "revision"},
-		"another hash":        {header(func(h *holdfast.SnapshotHeader) { h.Hash[0]++ }), "another state"},
-		"another transaction": {header(func(h *holdfast.SnapshotHeader) { h.TransactionID[0]++ }), "another state"},
-		"no objects":          {without(objects, keys-objects), "not there"},
+		"another hash":        {header(func(h *holdfast.SnapshotHeader) { h.Hash[0]++ }), "a state that differs"},
+		"another transaction": {header(func(h *holdfast.SnapshotHeader) { h.TransactionID[0]++ }), "a state that differs"},
+		"no objects":          {without(objects, keys-objects), "is missing"},
 		"object twice":        {again(objects), "twice"},
 		"object twice, apart": {func(s *storetest.Snapshot) {
 			s.Records = slices.Insert(s.Records, keys, s.Records[objects])

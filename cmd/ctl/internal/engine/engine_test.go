@@ -98,7 +98,7 @@ func TestErrors(t *testing.T) {
 	}{
 		{reply(503, `{"message":"This node is already part of a swarm"}`), errkind.Refused, "This node is already part of a swarm"},
 		{reply(500, "oops"), errkind.Refused, "500"},
-		{reply(200, "<html>"), errkind.Invalid, "does not answer like a Docker Engine"},
+		{reply(200, "<html>"), errkind.Invalid, "is not a valid Docker Engine API response"},
 		{missing, errkind.Invalid, "is not running"},
 		{serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), errkind.DeadlineReached, "did not answer in time"},
 	} {

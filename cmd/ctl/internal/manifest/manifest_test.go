@@ -51,26 +51,26 @@ func cases() map[string]string {
 		`{"kind":"w","name":"a\/b","value":"\ud83d\ude00"}` + "\n" + `[{"kind":"w","name":"c","value":1},` + "\n\t" +
 			`{"id":"x","meta":{},"annotations":{"name":"d"},"kind":"w","value":[{}]}]`: `f:1 w/a/b "😀"; f:2 w/c 1; f:3 w/d [{}]`,
 
-		"":                                  "f: it has no resources",
-		"# nothing\n":                       "f: it has no resources",
+		"":                                  "f: the file contains no resources",
+		"# nothing\n":                       "f: the file contains no resources",
 		"text":                              "f:1: a resource must be an object with the fields kind, name and value",
 		"[[1]]":                             "f:1: a resource must be an object with the fields kind, name and value",
 		"name: a\nvalue: 1":                 "f:1: kind is missing",
-		head:                                "f:1: value is missing; write {} for an empty one",
-		head + "spec: {}":                   "f:1: spec: unknown field; a resource has kind, name, labels, ttl, value, status",
+		head:                                "f:1: value is missing; use {} for an empty value",
+		head + "spec: {}":                   "f:1: spec: unknown field; the valid fields are kind, name, labels, ttl, value, status",
 		head + "value: 1\nttl: 90":          `f:1: ttl: "90" is not a duration with a unit, such as 90s or 12h`,
 		head + "value: 1\nlabels: [a=b]":    "f:1: labels: must be an object, such as {tier: front}",
-		head + "value: 1\nvalue: 2":         `f:4: the key "value" is given twice`,
-		"{\"kind\":\"w\",\n\"kind\":\"p\"}": `f:2: the key "kind" is given twice`,
-		head + "value: 0755":                "f:3: 0755 could be octal, decimal or text; remove the leading 0, or put it in quotes",
-		head + "value: .inf":                "f:3: JSON has no number .inf; put it in quotes if it is text",
-		head + "value: !Ref x":              "f:3: JSON has no values with the tag !Ref",
-		head + "value: {[a]: 1}":            "f:3: a key must be text",
+		head + "value: 1\nvalue: 2":         `f:4: duplicate key "value"`,
+		"{\"kind\":\"w\",\n\"kind\":\"p\"}": `f:2: duplicate key "kind"`,
+		head + "value: 0755":                "f:3: 0755 could be octal, decimal or a string; remove the leading 0, or put it in quotes",
+		head + "value: .inf":                "f:3: .inf is not a valid JSON number; put it in quotes if it is a string",
+		head + "value: !Ref x":              "f:3: values with the YAML tag !Ref cannot be converted to JSON",
+		head + "value: {[a]: 1}":            "f:3: a key must be a string",
 		head + "value: &a [*a]":             "f:3: the value is nested more than 100 levels deep",
 		head + "value: &a {<<: *a}":         "f:3: the value is nested more than 100 levels deep",
 		`{"value":` + deep + `}`:            "f:1: the value is nested more than 100 levels deep",
-		laughs:                              "f:4: the aliases expand to more than a transaction can hold",
-		head + "value: 1\n---\nkind: W\nname: A\nvalue: 2": "f:5: W/A is also given at f:1",
+		laughs:                              "f:4: the YAML aliases expand to more data than a transaction can hold",
+		head + "value: 1\n---\nkind: W\nname: A\nvalue: 2": "f:5: W/A is already defined at f:1",
 	}
 }
 
@@ -80,7 +80,7 @@ func TestParse(t *testing.T) {
 			t.Errorf("%.60q:\n got %s\nwant %s", text, got, want)
 		}
 	}
-	if got := parse(`{"kind": "w",`); !strings.HasPrefix(got, "f: it is neither JSON nor YAML: ") {
+	if got := parse(`{"kind": "w",`); !strings.HasPrefix(got, "f: the file is not valid JSON or YAML: ") {
 		t.Errorf("got %s", got)
 	}
 }

@@ -15,10 +15,10 @@ func TestProblemsOfMigration(t *testing.T) {
 		t.Errorf("a healthy cluster has the problems %v", got)
 	}
 	for want, status := range map[string]*holdfast.StatusResponse{
-		"has begun":           {HandBack: "announcing"},
-		"hand-back --abort":   {HandBack: "committed"},
-		"Docker leads":        {HandBack: "found"},
-		"swarm: host1, host2": {UnfedEngines: []string{"host1", "host2"}},
+		"is in progress":        {HandBack: "announcing"},
+		"hand-back --abort":     {HandBack: "committed"},
+		"Docker now manages":    {HandBack: "found"},
+		"sockets: host1, host2": {UnfedEngines: []string{"host1", "host2"}},
 	} {
 		got := migration(status)
 		if len(got) != 1 || !got[0].State.IsProblem() || !strings.Contains(got[0].Why[0], want) {

@@ -55,7 +55,7 @@ func TestAuth(t *testing.T) {
 		"failing.example/app": "error: credential helper docker-credential-test: cannot get the credentials for failing.example: " +
 			"error getting credentials - err: exit status 1, out: `the keychain is locked`",
 		"missing.example/app":      "error: credential helper docker-credential-nowhere: cannot get the credentials for missing.example: ",
-		"bad.example/app":          "error: file " + dir + "/config.json: the credentials for bad.example are damaged",
+		"bad.example/app":          "error: file " + dir + "/config.json: the credentials for bad.example are malformed",
 		"not an image":             "error: image: ",
 		"r.example:5000/app@sha25": "error: image: ",
 	} {

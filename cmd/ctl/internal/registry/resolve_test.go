@@ -114,8 +114,8 @@ func TestResolveCredentials(t *testing.T) {
 		{"registry token", "r.test/team/app:1", Config{Auths: map[string]entry{"r.test": {RegistryToken: "good"}}}, ""},
 		{"helper", "r.test/team/app:1", Config{Store: "good"}, ""},
 		{"missing helper", "r.test/team/app:1", Config{Store: "missing"}, "docker-credential-missing"},
-		{"another registry's", "r.test/team/app:1", Config{Auths: map[string]entry{"other.test": password}}, "access is denied"},
-		{"wrong", "r.test/team/app:1", Config{Auths: map[string]entry{"r.test": {Username: "u", Password: "canary2"}}}, "access is denied"},
+		{"another registry's", "r.test/team/app:1", Config{Auths: map[string]entry{"other.test": password}}, "access denied"},
+		{"wrong", "r.test/team/app:1", Config{Auths: map[string]entry{"r.test": {Username: "u", Password: "canary2"}}}, "access denied"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got := resolveWith(t.Context(), t, &tt.config, withTokens(r), tt.image)[0]
@@ -164,7 +164,7 @@ func TestResolveFailures(t *testing.T) {
 	}{
 		{"unknown tag", http.StatusNotFound, `{"errors": [{"code": "MANIFEST_UNKNOWN", "message": "canary"}]}`, "no such image"},
 		{"rate limit", http.StatusTooManyRequests, "canary", "HTTP status 429 Too Many Requests"},
-		{"login page", http.StatusOK, "<html>canary</html>", "the answer is not an image manifest in a supported format"},
+		{"login page", http.StatusOK, "<html>canary</html>", "the response is not an image manifest in a supported format"},
 		{"no token", http.StatusUnauthorized, `{"refresh_token": "canary"}`, "no token in bearer response"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

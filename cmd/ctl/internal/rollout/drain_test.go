@@ -33,7 +33,7 @@ func TestHoldUp(t *testing.T) {
 		"another is coming": {
 			running,
 			[]*api.Task{older(2, newTask("next", 1, preparing))},
-			"keeps running until its successor starts on worker, which is preparing",
+			"keeps running until its successor starts on worker; the successor is preparing",
 		},
 		"it is tried again": {
 			running,

@@ -20,7 +20,7 @@ func TestJudge(t *testing.T) {
 		scaled bool // during a paused update
 		want   string
 	}{
-		"ended for good":          {final, false, "gave up after 2 attempts"},
+		"ended for good":          {final, false, "gave up after 2 restart attempts"},
 		"rejected before a start": {with(newTask("b", 2, api.TaskState_REJECTED), api.TaskState_READY, "no image"), false, "goes on"},
 		"its node is down":        {newTask("lost", 2, running), false, "goes on"},
 		"scaled":                  {outdated, true, "done"},

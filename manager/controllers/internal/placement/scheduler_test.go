@@ -124,7 +124,7 @@ func TestHome(t *testing.T) {
 	w.task("db.moves", home("b"))
 	w.want("db.moves", "on a")
 	w.task("sticky.1", home("b"))
-	w.want("sticky.1", "sticky, and waiting for node b, which is down")
+	w.want("sticky.1", "sticky, and is waiting for node b, which is down")
 	remove(w, store.Nodes, "b")
 	w.want("sticky.1", "on a")
 }

@@ -53,7 +53,7 @@ func TestGate(t *testing.T) {
 		}, "[{web a container on host would stop}]"},
 		"no key": {
 			func(s *api.StoreSnapshot) { s.Clusters[0].RootCA.CAKey = nil },
-			"[{ only an external CA has the key of the swarm's root; to give it its own: docker swarm ca --rotate}]",
+			"[{ the swarm's root CA key is held only by an external CA; to give the swarm its own key, run: docker swarm ca --rotate}]",
 		},
 		"the URL of a former external CA": {func(s *api.StoreSnapshot) {
 			s.Clusters[0].Spec.CAConfig.ExternalCAs = []*api.ExternalCA{{URL: "https://ca.example"}}

@@ -34,7 +34,7 @@ func TestCheckJoin(t *testing.T) {
 		{"voter lost its log", membership.Join{NodeID: "n2", Addr: "a2"}, 0, 0, "ctl member rm 2"},
 		{"address taken", membership.Join{NodeID: "n4", Addr: "a2"}, 0, 0, "ctl member rm 2"},
 		{"moved to a taken address", membership.Join{NodeID: "n1", Addr: "a2", HasState: true}, 0, 0, "ctl member rm 2"},
-		{"was removed", membership.Join{NodeID: "n5", Addr: "a5", HasState: true}, 0, 0, "move its state folder aside"},
+		{"was removed", membership.Join{NodeID: "n5", Addr: "a5", HasState: true}, 0, 0, "move its state directory aside"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			plan, peer, err := membership.CheckJoin(c.join, peers())

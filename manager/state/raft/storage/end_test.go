@@ -42,11 +42,11 @@ func TestEndIsMissing(t *testing.T) {
 				}
 				must(t, m.Remove(storage.EndFile(dir)))
 			},
-			"it is missing, but the snapshot snap-0000000000000007-0000000000000003.snap exists",
+			"the log is missing, but the snapshot snap-0000000000000007-0000000000000003.snap exists",
 		},
 		"the end file": {
 			func(m *memfs.FS, _ []byte) { must(t, m.Remove(storage.EndFile(dir))) },
-			"the file end is missing",
+			"the file end, which records where the log ends, is missing",
 		},
 		"all but an older log": {
 			func(m *memfs.FS, _ []byte) {
@@ -55,7 +55,7 @@ func TestEndIsMissing(t *testing.T) {
 				}
 				must(t, storage.WriteEnd(in(m, dir), 5))
 			},
-			"it ends at entry 5, but the snapshot snap-0000000000000007-0000000000000003.snap is of entry 7: newer entries are gone",
+			"it ends at entry 5, but the snapshot snap-0000000000000007-0000000000000003.snap is at entry 7: the newer entries are missing",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestOlderVersion(t *testing.T) {
 	m.WriteFile(segmentPath(1), data)
 	must(t, m.Remove(storage.EndFile(dir)))
 	_, _, err = storage.Open(in(m, dir), storage.Options{})
-	if v, ok := errors.AsType[*storage.VersionError](err); !ok || v.Have != 1 || !strings.Contains(err.Error(), "join again") {
+	if v, ok := errors.AsType[*storage.VersionError](err); !ok || v.Have != 1 || !strings.Contains(err.Error(), "rejoin this manager") {
 		t.Errorf("got %v", err)
 	}
 }
