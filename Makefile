@@ -39,7 +39,7 @@ UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
 .PHONY: build
 build: ## Build bin/managerd and bin/ctl.
 	@mkdir -p bin
-	$(GO) build -ldflags '$(STAMP)' -o bin/ ./cmd/managerd ./cmd/ctl
+	relay=$$(./scripts/relay bin/relay); $(GO) build "$$relay" -ldflags '$(STAMP)' -o bin/ ./cmd/managerd ./cmd/ctl
 
 .PHONY: all
 all: bin/share ## Build the programs, their man pages and their completion.
@@ -182,6 +182,10 @@ bench: bench-etcd bench-swarm bench-memory ## Run the three benchmarks below.
 .PHONY: bench-swarm
 bench-swarm: docker ## As root, compare with a stock swarm on the same engines, for about three minutes.
 	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench BesideSwarm -benchtime 1x -v ./test/engines
+
+.PHONY: bench-exec
+bench-exec: docker ## As root, compare ctl service exec and cp with docker at the engine's own socket, for about a minute.
+	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench Exec -benchtime 1x ./test/engines
 
 .PHONY: bench-memory
 bench-memory: ## Measure the memory of a small cluster after a long life, for about a minute.

@@ -106,6 +106,11 @@ func (p Period) Renewal() time.Time {
 // valid.
 func (k *Keychain) Server() credentials.TransportCredentials { return tlsCredentials{chain: k} }
 
+// ServerWith is like Server, but also accepts clients that ask for another protocol than HTTP/2 by ALPN.
+func (k *Keychain) ServerWith(protocol string) credentials.TransportCredentials {
+	return tlsCredentials{chain: k, protocol: protocol}
+}
+
 // Client returns the credentials of a client that calls managers.
 func (k *Keychain) Client() credentials.TransportCredentials {
 	return tlsCredentials{chain: k, name: string(Manager)}
@@ -140,7 +145,8 @@ type tlsCredentials struct {
 	trusting  bool // accept every server
 	anonymous bool // show no certificate
 
-	oldest uint16 // version of TLS; 0: 1.3
+	protocol string // an ALPN name that a server offers beside h2; may be empty
+	oldest   uint16 // version of TLS; 0: 1.3
 }
 
 func (c tlsCredentials) config() *tls.Config {
@@ -149,6 +155,9 @@ func (c tlsCredentials) config() *tls.Config {
 		MinVersion: cmp.Or(c.oldest, tls.VersionTLS13), NextProtos: []string{"h2"}, Time: c.chain.clock,
 		ServerName: c.name, RootCAs: h.roots, ClientCAs: h.roots, ClientAuth: tls.VerifyClientCertIfGiven,
 		InsecureSkipVerify: c.trusting, //nolint:gosec // see FirstContact
+	}
+	if c.protocol != "" {
+		config.NextProtos = append(config.NextProtos, c.protocol)
 	}
 	if h.certificate != nil && !c.anonymous {
 		config.Certificates = []tls.Certificate{*h.certificate}

@@ -175,6 +175,9 @@ func (c *Client) Objects() holdfast.ObjectsClient { return holdfast.NewObjectsCl
 // Expiry returns the service that renews resources with a time to live.
 func (c *Client) Expiry() holdfast.ExpiryClient { return holdfast.NewExpiryClient(conn{c}) }
 
+// Containers returns the service that runs commands in the containers of tasks, and copies files to and from them.
+func (c *Client) Containers() holdfast.ContainersClient { return holdfast.NewContainersClient(conn{c}) }
+
 // Stacks returns the service that deploys and reads stacks.
 func (c *Client) Stacks() holdfast.StacksClient { return holdfast.NewStacksClient(conn{c}) }
 

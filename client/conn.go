@@ -140,6 +140,8 @@ func isWrite(method string) bool {
 	switch name {
 	case "Unlock", "UpdateMember", "LogLevel": // they change one manager, and not the cluster
 		return false
+	case "Open": // a stream is never repeated
+		return false
 	case "Renew": // it is safe to repeat
 		return false
 	case "Status", "Members", "Check", "Watch", "Scan", "Read", "History", "Diff", "Compare", "SubscribeLogs":

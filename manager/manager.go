@@ -23,6 +23,8 @@ import (
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/relay"
+	"holdfast/manager/internal/relay/tunnel"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/metrics"
@@ -43,6 +45,7 @@ type Manager struct {
 	identity  *identity.Identity
 	listeners *listen.Listeners
 	open      listen.Connections
+	relays    relay.Door
 	docker    *dockerserver.Server
 	member    *peers.Member
 	servers   *listen.Servers // made by Run
@@ -129,7 +132,8 @@ func (m *Manager) guard(creds credentials.TransportCredentials) *receive.Strange
 }
 
 func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
-	if m.listeners, err = listen.Open(m.cfg.Control, m.cfg.Remote, m.guard(self.Keys.Server())); err != nil {
+	creds := m.relays.Credentials(self.Keys.ServerWith(tunnel.Protocol))
+	if m.listeners, err = listen.Open(m.cfg.Control, m.cfg.Remote, m.guard(creds)); err != nil {
 		return err
 	}
 	m.onClose(m.listeners.Close)

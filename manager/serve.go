@@ -22,6 +22,7 @@ import (
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/access"
+	"holdfast/manager/internal/containerapi"
 	"holdfast/manager/internal/expiry"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
@@ -56,6 +57,7 @@ type services struct {
 	support *support.Server
 	stacks  *stackapi.Server
 	expiry  *expiry.Server
+	exec    *containerapi.Server
 	watches *watchapi.Server
 	files   *descriptors.Files
 	calls   *call.Interceptor
@@ -84,6 +86,7 @@ func (m *Manager) serve(s *services) (err error) {
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
 	s.expiry = expiry.New(member.Store)
+	s.exec = m.containers(s)
 	s.watches = watchapi.New(watchapi.Config{
 		Store: member.Store, Reader: member.Reader(), Full: m.metrics.Counter(metrics.Watchers), HasLeader: member.HasLeader,
 	})
@@ -109,6 +112,7 @@ func (m *Manager) serve(s *services) (err error) {
 	}
 	holdfast.RegisterRaftServer(batches.Registrar(m.servers.Remote), transport.NewServer(member.Transport))
 	holdfast.RegisterIncarnationsServer(requests.Registrar(m.servers.Remote), s.guard)
+	holdfast.RegisterSessionsServer(requests.Registrar(m.servers.Remote), s.exec)
 	api.RegisterRaftServer(requests.Registrar(m.servers.Remote), s.feeder)
 	api.RegisterLogBrokerServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
 	holdfast.RegisterWorkerLogsServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
@@ -140,6 +144,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	api.RegisterResourceAllocatorServer(r, &dispatcher.Networks{Store: writes})
 	holdfast.RegisterWorkersServer(r, s.workers)
 	api.RegisterLogsServer(r, s.workers.Logs)
+	holdfast.RegisterContainersServer(r, s.exec)
 	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
 	holdfast.RegisterMigrationServer(r, s.handBack)
 	holdfast.RegisterHandBacksServer(r, s.handBack)

@@ -2328,6 +2328,7 @@ func (m *Rotate) GetData() []byte {
 // Operation is one change in a transaction.
 type Operation struct {
 	// Types that are valid to be assigned to Op:
+	//
 	//	*Operation_Create
 	//	*Operation_Update
 	//	*Operation_Remove

@@ -54,6 +54,7 @@ func fileNames() []string {
 		"holdfast/api/holdfast/access.proto",
 		"holdfast/api/holdfast/migration.proto",
 		"holdfast/api/holdfast/cluster.proto",
+		"holdfast/api/holdfast/containers.proto",
 		"holdfast/api/holdfast/entry.proto",
 		"holdfast/api/holdfast/incarnation.proto",
 		"holdfast/api/holdfast/logs.proto",

@@ -63,6 +63,8 @@ type Event struct {
 	Revision uint64 // of the change; 0 if there was none
 	Err      error  // the outcome
 	Reply    any    // of a write that has succeeded; it may have secrets
+	// Container describes an operation on a container. It is nil for all other calls.
+	Container slog.LogValuer
 }
 
 // Unary is a grpc.UnaryServerInterceptor.
@@ -211,6 +213,8 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 			defer cancel()
 		}
 		stream = &peerStream{stream, ctx, i, caller, info.FullMethod, 0}
+	} else {
+		stream = localStream{stream, WithCaller(stream.Context(), caller)}
 	}
 	if class != Internal {
 		if err := stream.SetHeader(metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))); err != nil {
@@ -228,12 +232,21 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 func (i *Interceptor) reveal(srv any, stream grpc.ServerStream, e Event, handle grpc.StreamHandler) (err error) {
 	e.Err = errkind.New(errkind.Internal, "panic")
 	defer func() { i.audit(e) }()
-	if e.Message, err = messageOf(stream.Context()); err == nil {
+	if e.Message, err = MessageOf(stream.Context()); err == nil {
 		err = handle(srv, stream)
 	}
 	e.Err = err
 	return err
 }
+
+// localStream is a stream to somebody without a certificate, such as a user of the control socket.
+type localStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+// Context implements grpc.ServerStream.
+func (s localStream) Context() context.Context { return s.ctx }
 
 // peerStream is a stream to somebody with a certificate. It ends when a person's certificate expires, and sends nothing more
 // to or through somebody whose certificate is no longer accepted.
@@ -270,7 +283,7 @@ func (s *peerStream) SendMsg(reply any) (err error) {
 // transaction, and sets the event's revision.
 func withRequest(ctx context.Context, e *Event, request any) (context.Context, error) {
 	var err error
-	if e.Message, err = messageOf(ctx); err != nil {
+	if e.Message, err = MessageOf(ctx); err != nil {
 		return nil, err
 	}
 	r := state.Request{
@@ -308,8 +321,8 @@ func withRequest(ctx context.Context, e *Event, request any) (context.Context, e
 	return state.WithRequest(ctx, r), nil
 }
 
-// messageOf returns the reason that the caller gives.
-func messageOf(ctx context.Context) (string, error) {
+// MessageOf returns the reason that the caller gives.
+func MessageOf(ctx context.Context) (string, error) {
 	text := wire.UnescapeText(wire.Incoming(ctx, wire.Message))
 	switch {
 	case len(text) > maxMessageText:

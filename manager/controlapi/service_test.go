@@ -192,7 +192,8 @@ func TestStatusOfALargeService(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := resp.Statuses[0]; (got.RunningTasks == 1) != (state == api.NodeStatus_READY) || got.Note != "300 tasks are pending, for example: no node" {
+		if got := resp.Statuses[0]; (got.RunningTasks == 1) != (state == api.NodeStatus_READY) ||
+			got.Note != "300 tasks are pending, for example: no node" {
 			t.Errorf("the node is %v, and the status is %v", state, got)
 		}
 	}

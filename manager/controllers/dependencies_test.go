@@ -44,16 +44,25 @@ func TestDependencyConditions(t *testing.T) {
 		why       string
 	}{
 		"it is not healthy yet, and must only run": {running, func(*api.ServiceSpec) {}, api.TaskState_STARTING, ""},
-		"it is not healthy yet":                    {healthy, func(*api.ServiceSpec) {}, api.TaskState_STARTING, "waiting until the service DB is healthy"},
-		"it is healthy":                            {healthy, func(*api.ServiceSpec) {}, api.TaskState_RUNNING, ""},
-		"it still works":                           {complete, once, api.TaskState_RUNNING, "waiting until the service DB is complete"},
-		"it has done its work":                     {complete, once, api.TaskState_COMPLETE, ""},
-		"it has done its work, and had to run":     {running, once, api.TaskState_COMPLETE, ""},
-		"it has failed":                            {complete, func(s *api.ServiceSpec) { s.Task.Restart = &api.RestartPolicy{} }, api.TaskState_FAILED, "waiting until the service DB is complete"},
-		"one of its nodes has no room":             {healthy, func(s *api.ServiceSpec) { replicas(2)(s); reserve(3)(s) }, api.TaskState_RUNNING, ""},
-		"not all of its tasks are complete":        {complete, func(s *api.ServiceSpec) { once(s); replicas(2)(s); reserve(5)(s) }, api.TaskState_COMPLETE, "waiting until the service DB is complete"},
-		"it is scaled to nothing":                  {healthy, replicas(0), api.TaskState_RUNNING, ""},
-		"no node can have it":                      {running, reserve(5), api.TaskState_RUNNING, "waiting until the service DB is running"},
+		"it is not healthy yet": {
+			healthy, func(*api.ServiceSpec) {}, api.TaskState_STARTING,
+			"waiting until the service DB is healthy",
+		},
+		"it is healthy":                        {healthy, func(*api.ServiceSpec) {}, api.TaskState_RUNNING, ""},
+		"it still works":                       {complete, once, api.TaskState_RUNNING, "waiting until the service DB is complete"},
+		"it has done its work":                 {complete, once, api.TaskState_COMPLETE, ""},
+		"it has done its work, and had to run": {running, once, api.TaskState_COMPLETE, ""},
+		"it has failed": {
+			complete, func(s *api.ServiceSpec) { s.Task.Restart = &api.RestartPolicy{} },
+			api.TaskState_FAILED, "waiting until the service DB is complete",
+		},
+		"one of its nodes has no room": {healthy, func(s *api.ServiceSpec) { replicas(2)(s); reserve(3)(s) }, api.TaskState_RUNNING, ""},
+		"not all of its tasks are complete": {
+			complete, func(s *api.ServiceSpec) { once(s); replicas(2)(s); reserve(5)(s) },
+			api.TaskState_COMPLETE, "waiting until the service DB is complete",
+		},
+		"it is scaled to nothing": {healthy, replicas(0), api.TaskState_RUNNING, ""},
+		"no node can have it":     {running, reserve(5), api.TaskState_RUNNING, "waiting until the service DB is running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -200,7 +209,8 @@ func TestDependencyDuringUpdate(t *testing.T) {
 				w.change("web", image("app:2"))
 				w.pass(time.Hour)
 				status := func() *api.UpdateStatus { return store.Services.Get(w.store.Root(), "web").UpdateStatus }
-				if got, say := w.running("web"), status().GetMessage(); got != "1@a:app:1 2@a:app:1" || say != "update held up: waiting until the service migrate is complete" {
+				if got, say := w.running("web"), status().GetMessage(); got != "1@a:app:1 2@a:app:1" ||
+					say != "update held up: waiting until the service migrate is complete" {
 					t.Errorf("while the job runs: %s, %s", got, say)
 				}
 				w.exit["batch"] = api.TaskState_COMPLETE

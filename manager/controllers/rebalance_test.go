@@ -74,9 +74,15 @@ func TestMoves(t *testing.T) {
 		later  func(*world)
 		want   string
 	}{
-		"a difference of one":     {replicas(1), nil, "its tasks are spread evenly"},
-		"a global service":        {func(s *api.ServiceSpec) { s.Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}} }, nil, "only the tasks of replicated services"},
-		"the new node is drained": {replicas(2), func(w *world) { w.node("b", availability(api.NodeSpec_DRAIN)) }, "across the eligible nodes: 1 node is drained"},
+		"a difference of one": {replicas(1), nil, "its tasks are spread evenly"},
+		"a global service": {
+			func(s *api.ServiceSpec) { s.Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}} }, nil,
+			"only the tasks of replicated services",
+		},
+		"the new node is drained": {
+			replicas(2), func(w *world) { w.node("b", availability(api.NodeSpec_DRAIN)) },
+			"across the eligible nodes: 1 node is drained",
+		},
 		"a port is taken there": {
 			func(s *api.ServiceSpec) { s.Endpoint = port }, func(w *world) {
 				w.service("other", func(s *api.ServiceSpec) {
@@ -100,7 +106,10 @@ func TestMoves(t *testing.T) {
 				w.node("c", func(n *api.Node) { n.Spec.Annotations.Labels = map[string]string{"zone": "x"} })
 			}, "2:a>c",
 		},
-		"an update that goes on": {replicas(2), func(w *world) { w.change("web", image("app:2")); synctest.Wait() }, "waiting for the update to complete"},
+		"an update that goes on": {
+			replicas(2), func(w *world) { w.change("web", image("app:2")); synctest.Wait() },
+			"waiting for the update to complete",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -29,7 +29,7 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 	}
 	a := &assigned{node: own.node, refuse: s.reports.task}
 	interest := store.Interest{Values: []store.Value{{Kind: holdfast.Kind_KIND_TASK, Index: "node", Value: own.node}}}
-	return s.watch(ctx, own, tx, interest, func(tx store.ReadTx) error {
+	return s.watch(ctx, own, tx, interest, own.queued, func(tx store.ReadTx) error {
 		messages, err := a.next(tx, s.cluster(tx))
 		if err != nil {
 			return err
@@ -37,7 +37,7 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 		if err := own.announced.precede(own.ctx, store.Nodes.Version(tx, own.node), messages); err != nil {
 			return err
 		}
-		for _, m := range messages {
+		for _, m := range append(messages, a.split(s.takeQueued(own))...) {
 			if err := stream.Send(m); err != nil {
 				return err
 			}

@@ -81,17 +81,20 @@ type session struct {
 	end      context.CancelCauseFunc
 	silence  *time.Timer
 	told     chan struct{} // has a value once the worker knows all its tasks
+	queued   chan struct{} // has a value if guests has unsent changes
 	restart  *restart
 
 	announced announced
 
 	// Server.mu guards these.
-	beat beat
-	held map[string]bool // tasks whose end is not passed on yet
+	beat   beat
+	held   map[string]bool // tasks whose end is not passed on yet
+	guests guests
 }
 
 func (s *Server) begin(ctx context.Context, node string, r *restart) *session {
 	own := &session{id: r.newSessionID(), node: node, told: make(chan struct{}, 1), restart: r, held: map[string]bool{}}
+	own.queued, own.guests.reports = make(chan struct{}, 1), map[string]chan *api.TaskStatus{}
 	own.ctx, own.end = context.WithCancelCause(ctx)
 	own.silence = time.AfterFunc(missedBeats*s.period(), func() {
 		own.end(errkind.New(errkind.DeadlineReached, "the worker missed its heartbeats"))
@@ -143,7 +146,11 @@ func (s *Server) UpdateTaskStatus(ctx context.Context, r *api.UpdateTaskStatusRe
 	}
 	root := s.cfg.Store.Root()
 	for _, u := range r.Updates {
-		if t := store.Tasks.Get(root, u.GetTaskID()); t != nil && t.NodeID == own.node && u.Status != nil {
+		switch t := store.Tasks.Get(root, u.GetTaskID()); {
+		case u.GetStatus() == nil:
+		case t == nil:
+			s.reportToGuest(own, u.TaskID, bounded(u.Status))
+		case t.NodeID == own.node:
 			s.passOn(own, t, bounded(own.restart.blame(t, u.Status)))
 		}
 	}
@@ -185,8 +192,11 @@ func bounded(s *api.TaskStatus) *api.TaskStatus {
 }
 
 // watch calls send with the newest state, and again whenever something of interest has changed, until the session or ctx ends. It also
-// ends when this manager has had no leader for a heartbeat period, since its state may be old then.
-func (s *Server) watch(ctx context.Context, own *session, tx store.ReadTx, interest store.Interest, send func(store.ReadTx) error) error {
+// ends when this manager has had no leader for a heartbeat period, since its state may be old then. A value in also, which may be nil,
+// causes another call of send.
+func (s *Server) watch(
+	ctx context.Context, own *session, tx store.ReadTx, interest store.Interest, also <-chan struct{}, send func(store.ReadTx) error,
+) error {
 	const gather = 100 * time.Millisecond
 	waker := s.cfg.Store.NewWaker()
 	for {
@@ -194,7 +204,7 @@ func (s *Server) watch(ctx context.Context, own *session, tx store.ReadTx, inter
 			return err
 		}
 		if waker.Sleep(interest, tx.Revision()) {
-			err := s.wait(ctx, own, waker.C)
+			err := s.wait(ctx, own, waker.C, also)
 			waker.Wake()
 			if err != nil {
 				return err
@@ -207,14 +217,16 @@ func (s *Server) watch(ctx context.Context, own *session, tx store.ReadTx, inter
 	}
 }
 
-// wait waits for a value in woken. It fails when the session or ctx ends, or there is no leader for too long.
-func (s *Server) wait(ctx context.Context, own *session, woken <-chan struct{}) error {
+// wait waits for a value in woken or in also. It fails when the session or ctx ends, or there is no leader for too long.
+func (s *Server) wait(ctx context.Context, own *session, woken, also <-chan struct{}) error {
 	const check = time.Second
 	ticker := time.NewTicker(check)
 	defer ticker.Stop()
 	for alone := time.Duration(0); ; {
 		select {
 		case <-woken:
+			return nil
+		case <-also:
 			return nil
 		case <-ticker.C:
 			if alone += check; s.cfg.HasLeader() {

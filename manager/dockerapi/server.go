@@ -3,9 +3,9 @@
 //	s := dockerapi.New(dockerapi.Config{Client: c, State: state, ...})
 //	err := s.Serve(ctx, listener)
 //
-// It keeps no state but a cache of JSON. Each request becomes calls of this manager's gRPC services in the name of its caller, so it passes
-// the same rights, rules, forwarding and audit log as a command of ctl. Package convert translates the objects. Requests that are not about
-// the swarm go to a Docker Engine, if there is one.
+// It keeps no state but a cache of JSON and the execs in progress. Each request becomes calls of this manager's gRPC services in the name
+// of its caller, so it passes the same rights, rules, forwarding and audit log as a command of ctl. Package convert translates the
+// objects. Requests that are not about the swarm or its tasks go to a Docker Engine, if there is one.
 //
 // Never log a URL or an error that has one: dockerode repeats the body of a request in its query, secrets included.
 package dockerapi
@@ -75,6 +75,7 @@ type Server struct {
 	mux     *http.ServeMux
 	streams chan struct{} // has a value for each one
 	listed  listedCache
+	execs   execs
 }
 
 // New returns a server.
@@ -156,6 +157,17 @@ func (s *Server) routes() []route {
 		{"GET /networks/{name}", s.inspectNetwork, viewers},
 		{"POST /networks/create", s.createNetwork, 0},
 		{"DELETE /networks/{name}", s.removeNetwork, 0},
+
+		// These leave viewers, and containers of this manager's own engine, to passOn. The Containers service bounds their streams.
+		{"GET /containers/{name}/json", s.forContainer(s.inspectContainer), viewers | always | endless},
+		{"GET /containers/{name}/top", s.forContainer(s.top), viewers | always | endless},
+		{"GET /containers/{name}/stats", s.forContainer(s.stats), viewers | always | endless},
+		{"GET /containers/{name}/archive", s.forContainer(s.getArchive), viewers | always | endless},
+		{"PUT /containers/{name}/archive", s.forContainer(s.putArchive), viewers | always | endless},
+		{"POST /containers/{name}/exec", s.forContainer(s.createExec), viewers | always | endless},
+		{"POST /exec/{name}/start", s.forExec(s.startExec), viewers | always | endless},
+		{"POST /exec/{name}/resize", s.forExec(s.resizeExec), viewers | always | endless},
+		{"GET /exec/{name}/json", s.forExec(s.inspectExec), viewers | always | endless},
 
 		{"/", s.passOn, viewers | always | endless}, // it has no engine for viewers
 	}

@@ -192,7 +192,8 @@ func TestStopped(t *testing.T) {
 		return nil
 	}
 	_, err := c.objects.Txn(ctx, all)
-	if !errkind.Is(err, errkind.UnknownOutcome) || err.Error() != "secret b: error from the swarm's leader: no leader; already done: create secret a; possibly done: create secret b; not done: create secret c" {
+	if !errkind.Is(err, errkind.UnknownOutcome) || err.Error() != "secret b: error from the swarm's leader: no leader; already done: "+
+		"create secret a; possibly done: create secret b; not done: create secret c" {
 		t.Errorf("got %v", err)
 	}
 }

@@ -341,7 +341,8 @@ func TestManyClients(t *testing.T) {
 		}
 		many("m1", 499)
 		many("m2", 1)
-		if _, err := f.read("m1", nil).all(); err == nil || !strings.Contains(err.Error(), "node n1: too many clients are reading logs from this worker") {
+		if _, err := f.read("m1", nil).all(); err == nil || !strings.Contains(err.Error(),
+			"node n1: too many clients are reading logs from this worker") {
 			t.Errorf("the worker has 500 subscriptions, and the next client gets %v", err)
 		}
 		many("m1", 1)

@@ -33,10 +33,14 @@ func TestChecks(t *testing.T) {
 	}{
 		{"all is well", func(*node) {}, "ok\n", "ok\n"},
 		{"no leader", func(n *node) { n.status.Leader = 0 }, "ok\n", "[-] leader: no leader is known\n"},
-		{"the disk hangs", func(n *node) { n.status.Stalled = true }, "[-] disk: a write to the Raft log is taking too long\n", "[-] disk: a write to the Raft log is taking too long\n"},
+		{
+			"the disk hangs", func(n *node) { n.status.Stalled = true }, "[-] disk: a write to the Raft log is taking too long\n",
+			"[-] disk: a write to the Raft log is taking too long\n",
+		},
 		{
 			"the store hangs", func(n *node) { n.status.Commit = 9 },
-			"[-] store: no log entry has been applied for 1m0s, and 2 entries are waiting\n", "[-] store: no log entry has been applied for 1m0s, and 2 entries are waiting\n",
+			"[-] store: no log entry has been applied for 1m0s, and 2 entries are waiting\n",
+			"[-] store: no log entry has been applied for 1m0s, and 2 entries are waiting\n",
 		},
 		{"the loop hangs", func(n *node) { n.err = errors.New("late") }, "[-] raft: late\n", "[-] raft: late\n"},
 	} {

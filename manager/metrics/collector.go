@@ -84,7 +84,9 @@ func truth(is bool) float64 {
 	return 0
 }
 
-func families() []family {
+func families() []family { return append(stateFamilies(), upkeepFamilies()...) }
+
+func stateFamilies() []family {
 	return []family{
 		gauge("swarm_manager_leader", "Whether this manager is the leader.", one(func(v *view) float64 { return truth(v.node.Leading) })),
 		gauge("swarm_manager_nodes", "Number of nodes by state.", nodes, "state"),
@@ -139,7 +141,12 @@ func families() []family {
 		gauge("holdfast_tasks_wanted", "Number of desired tasks of all services, as counted towards the task limit.",
 			one(func(v *view) float64 { return float64(v.wantedTasks) })),
 		gauge("holdfast_tasks_limit", "The cluster's task limit.", one(func(v *view) float64 { return float64(v.maxTasks) })),
+	}
+}
 
+// upkeepFamilies returns the metrics of backups and certificates.
+func upkeepFamilies() []family {
+	return []family{
 		gauge("holdfast_backup_timestamp_seconds", "Time of this manager's last successful backup, or 0.", func(v *view, emit emit) {
 			switch {
 			case v.backup == nil:

@@ -63,6 +63,8 @@ type Metrics struct {
 	started     prometheus.Histogram
 	unfed       prometheus.Gauge
 	feed        *prometheus.CounterVec
+	relays      prometheus.Gauge
+	carried     *prometheus.CounterVec
 	checks      checks
 }
 
@@ -94,6 +96,12 @@ func New() *Metrics {
 		feed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_manager_engine_feed_bytes_total", Help: "Bytes that were sent to manager engines, as entries or as snapshots.",
 		}, []string{"form"}),
+		relays: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "holdfast_relays", Help: "Number of nodes on which this manager runs a relay for exec, cp, top and stats.",
+		}),
+		carried: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "holdfast_container_stream_bytes_total", Help: "Bytes of input and output of exec, cp, top and stats.",
+		}, []string{"direction"}),
 		waited: seconds("holdfast_write_wait_seconds", "How long writes waited before they were processed.", tiny),
 		locked: seconds("swarm_store_memory_store_lock_duration_seconds", "How long writes held the write lock.", tiny),
 		snapshots: seconds("swarm_raft_snapshot_latency_seconds",
@@ -105,10 +113,12 @@ func New() *Metrics {
 	}
 	m.registry.MustRegister(
 		m.handled, m.streams, m.ended, m.bounds, m.writes, m.waited, m.locked, m.replication, m.snapshots, m.started, m.unfed, m.feed,
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		m.relays, m.carried, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
 	m.Fed("entry", 0)
 	m.Fed("snapshot", 0)
+	m.Carried("input", 0)
+	m.Carried("output", 0)
 	return m
 }
 
@@ -138,7 +148,18 @@ const (
 	Anonymous     Bound = "anonymous"
 	DockerStreams Bound = "docker_streams"
 	EngineFeed    Bound = "engine_feed"
+
+	ContainerStreams Bound = "container_streams"
+	Relays           Bound = "relays"
 )
+
+// Relays records the number of relays that this manager runs.
+func (m *Metrics) Relays(n int) { m.relays.Set(float64(n)) }
+
+// Carried records bytes that were exchanged with a container. direction is "input" or "output".
+func (m *Metrics) Carried(direction string, bytes int) {
+	m.carried.WithLabelValues(direction).Add(float64(bytes))
+}
 
 // Feeding returns the function that records whether one manager engine takes its feed. Call it with true when that needs none any more.
 func (m *Metrics) Feeding() (takes func(bool)) {

@@ -267,7 +267,11 @@ func TestDiffFails(t *testing.T) {
 		"gone before":                   {request{From: 9, Kind: services, ID: idOf(t, f, services, "c")}, errkind.NotFound, "", "not found", 0},
 		"ambiguous":                     {request{From: 6, Kind: holdfast.Kind_KIND_NODE, Name: "host"}, errkind.Invalid, "name", "n1, n2", 0},
 		"no token":                      {request{From: 6, Continue: "x"}, errkind.Invalid, "continue", "not a valid continue token", 0},
-		"a token of a list":             {request{From: 6, Continue: list.Continue}, errkind.Invalid, "continue", "not a valid continue token", 0},
+		"a token of a list": {
+			request{From: 6, Continue: list.Continue},
+			errkind.Invalid, "continue",
+			"not a valid continue token", 0,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := f.Diff(t.Context(), &c.r)

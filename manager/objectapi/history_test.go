@@ -372,7 +372,12 @@ func TestHistoryFails(t *testing.T) {
 		{"nobody", request{Kind: services, Name: "nobody"}, errkind.NotFound, "", "service nobody"},
 		{"ambiguous", request{Kind: holdfast.Kind_KIND_NODE, Name: "HOST"}, errkind.Invalid, "name", "n1, n2"},
 		{"no token", request{Kind: services, ID: first, Continue: "x"}, errkind.Invalid, "continue", "not a valid continue token"},
-		{"a token of a diff", request{Kind: services, ID: first, Continue: diffs.Continue}, errkind.Invalid, "continue", "not a valid continue token"},
+		{
+			"a token of a diff",
+			request{Kind: services, ID: first, Continue: diffs.Continue},
+			errkind.Invalid, "continue",
+			"not a valid continue token",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := f.History(t.Context(), &c.r)

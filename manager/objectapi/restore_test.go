@@ -109,11 +109,14 @@ func TestRestoreRefuses(t *testing.T) {
 		"a service without its secret": {restore(services, using, 0), errkind.Invalid, "key"},
 		"a service that never was":     {restore(services, "nobody", 0), errkind.NotFound, "nobody"},
 		"a version that never was":     {restore(services, using, 9), errkind.NotFound, "no version 9"},
-		"the present version":          {restore(holdfast.Kind_KIND_NETWORK, made[1].GetNetwork().ID, 1), errkind.Refused, "already the current version"},
-		"a task":                       {restore(holdfast.Kind_KIND_TASK, "t", 0), errkind.Invalid, "tasks have no versions"},
-		"roll back a removed service":  {rollback(using, 0), errkind.NotFound, "removed"},
-		"without a kind":               {restore(0, using, 0), errkind.Invalid, "kind"},
-		"without an ID":                {restore(services, "", 0), errkind.Invalid, "id"},
+		"the present version": {
+			restore(holdfast.Kind_KIND_NETWORK, made[1].GetNetwork().ID, 1), errkind.Refused,
+			"already the current version",
+		},
+		"a task":                      {restore(holdfast.Kind_KIND_TASK, "t", 0), errkind.Invalid, "tasks have no versions"},
+		"roll back a removed service": {rollback(using, 0), errkind.NotFound, "removed"},
+		"without a kind":              {restore(0, using, 0), errkind.Invalid, "kind"},
+		"without an ID":               {restore(services, "", 0), errkind.Invalid, "id"},
 	} {
 		_, err := f.Txn(t.Context(), &holdfast.TxnRequest{Operations: []*holdfast.Operation{c.do}})
 		if !errkind.Is(err, c.kind) || !strings.Contains(err.Error(), c.text) {

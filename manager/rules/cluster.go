@@ -73,6 +73,10 @@ func UpdateCluster(
 		spec = new(*spec)
 		keepOwnClusterFields(&old.Spec, spec)
 	}
+	if old.Spec.DisableExec && !tx.CallerKnows(store.FormatExec) { // an older client must not turn exec on by dropping the field
+		spec = new(*spec)
+		spec.DisableExec = true
+	}
 	if err := checkClusterSpec(spec); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}
@@ -178,6 +182,8 @@ func checkNewSettings(tx *store.Tx, old, next *api.ClusterSpec) error {
 		}
 	}
 	switch was, now := old.Orchestration, next.Orchestration; {
+	case next.DisableExec:
+		return tx.Needs(store.FormatExec, "the settings of exec")
 	case now.MaxTasks != 0:
 		return tx.Needs(store.FormatSlots, "task limits")
 	case now.TaskHistoryRetentionLimit < 0 && was.TaskHistoryRetentionLimit >= 0: // earlier managers take it for a damaged spec

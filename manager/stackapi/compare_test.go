@@ -182,7 +182,10 @@ func TestCompareRefuses(t *testing.T) {
 	}{
 		{&holdfast.CompareStackRequest{Name: "a"}, errkind.Invalid, "from", []string{"stack a"}},
 		{&holdfast.CompareStackRequest{From: 1}, errkind.Invalid, "name", []string{"is empty"}},
-		{&holdfast.CompareStackRequest{Name: "a", To: 1, Request: app("a")}, errkind.Invalid, "to", []string{"cannot be set together with request"}},
+		{
+			&holdfast.CompareStackRequest{Name: "a", To: 1, Request: app("a")}, errkind.Invalid, "to",
+			[]string{"cannot be set together with request"},
+		},
 		{&holdfast.CompareStackRequest{Name: "a", Request: app("b")}, errkind.Invalid, "request.name", []string{`"b"`, `"a"`}},
 		{&holdfast.CompareStackRequest{Name: "a", Request: bad}, errkind.Invalid, "request.services[0].annotations.name", nil},
 		{&holdfast.CompareStackRequest{Name: "a", From: 2}, errkind.NotFound, "", []string{"stack a", "release 2"}},

@@ -161,7 +161,10 @@ func TestDataNames(t *testing.T) {
 		field  string
 		texts  []string
 	}{
-		{"name in use by an object without a stack", func(*holdfast.DeployRequest) {}, errkind.Exists, "configs[0].annotations.name", []string{"config b_conf", "does not belong to a stack"}},
+		{
+			"name in use by an object without a stack", func(*holdfast.DeployRequest) {}, errkind.Exists, "configs[0].annotations.name",
+			[]string{"config b_conf", "does not belong to a stack"},
+		},
 		{"much too long", func(r *holdfast.DeployRequest) {
 			r.Secrets[0].Annotations.Name = strings.Repeat("b", 254)
 		}, errkind.Invalid, "secrets[0].annotations.name", []string{"254", "253"}},

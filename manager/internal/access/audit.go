@@ -94,6 +94,9 @@ func (a *Audit) Record(e call.Event) {
 	if e.Message != "" {
 		attrs = append(attrs, "message", e.Message)
 	}
+	if e.Container != nil {
+		attrs = append(attrs, "container", e.Container)
+	}
 	a.log.Info("call", attrs...)
 }
 

@@ -38,6 +38,8 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.WorkerLogs", "Relay", call.Local, call.Managers},
 		// Containers print passwords and what their users send, and viewers may not even see the data of configs.
 		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Reading, call.Operators},
+		{"holdfast.v1.Containers", "Open", call.Local, call.Admins}, // the service writes the audit log itself, with the command
+		{"holdfast.v1.Sessions", "GetSession", call.Local, call.Managers},
 		{"holdfast.v1.Workers", "LeavePort", call.Local, call.Managers},
 
 		{"docker.swarmkit.v1.Health", "Check", call.Local, call.Readers},

@@ -70,7 +70,8 @@ func TestTask(t *testing.T) {
 		{api.TaskState_PENDING, "waiting for a node", "no suitable node: odd", scheduling, "no suitable node: odd"},
 		{api.TaskState_PENDING, "waiting for a node", "no Docker Engine has joined", scheduling, "no suitable node: no Docker Engine has joined"},
 		{
-			api.TaskState_PENDING, "waiting for a node", "no suitable node: 1 node is excluded by the constraints, 2 nodes are on a different platform",
+			api.TaskState_PENDING, "waiting for a node",
+			"no suitable node: 1 node is excluded by the constraints, 2 nodes are on a different platform",
 			scheduling, "no suitable node (unsupported platform on 2 nodes; scheduling constraints not satisfied on 1 node)",
 		},
 		{

@@ -32,6 +32,9 @@ const FormatCanaries = 3
 // limit for the size of versions.
 const FormatResources = 3
 
+// FormatExec is the format that adds the setting that turns exec off. Exec itself needs it too, so that it can always be turned off.
+const FormatExec = 3
+
 // FormatRoles is the format that stores whether an engine counts as a manager for the constraint node.role.
 const FormatRoles = 3
 

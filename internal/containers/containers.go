@@ -1,0 +1,167 @@
+// Package containers is the caller's side of the Containers service. ctl and Docker's API both use it.
+//
+//	s, err := containers.Open(ctx, c.Containers(), begin, notice)
+//	…
+//	go s.SendInput(stdin)
+//	exit, err := s.Wait(stdout, stderr)
+package containers
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+)
+
+// ChunkSize is the most data in one message.
+const ChunkSize = 128 << 10
+
+// PathStatHeader is the header in which Docker's API describes a file, as JSON in base64.
+const PathStatHeader = "X-Docker-Container-Path-Stat"
+
+// Stream is an operation that has begun. One goroutine may call Wait, while others send. Cancel the context of Open to release it.
+type Stream struct {
+	// PathStat is the JSON that describes the file of a stat or copy_from operation.
+	PathStat []byte
+
+	raw     holdfast.Containers_OpenClient
+	sending sync.Mutex
+}
+
+// Open starts an operation, and waits until it has begun. notice is called with the reasons for a delay.
+func Open(ctx context.Context, c holdfast.ContainersClient, begin *holdfast.ContainerBegin, notice func(string)) (*Stream, error) {
+	raw, err := c.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := raw.Send(&holdfast.ContainerRequest{Begin: begin}); err != nil && !errors.Is(err, io.EOF) { // Recv returns the reason for EOF
+		return nil, err
+	}
+	for {
+		response, err := raw.Recv()
+		switch {
+		case status.Code(err) == codes.Unimplemented:
+			return nil, errkind.New(errkind.Refused, "this manager is too old for exec, cp, top and stats").WithHint("upgrade all managers")
+		case err != nil:
+			return nil, Lost(err, "the manager")
+		case response.Begun != nil:
+			return &Stream{PathStat: response.Begun.PathStat, raw: raw}, nil
+		case response.Notice != "":
+			notice(response.Notice)
+		}
+	}
+}
+
+// Wait writes the output until the operation ends. It returns how a command has ended, or nil for other operations.
+func (s *Stream) Wait(stdout, stderr io.Writer) (exit *holdfast.ContainerExit, _ error) {
+	for {
+		response, err := s.raw.Recv()
+		if errors.Is(err, io.EOF) {
+			return exit, nil
+		}
+		if err != nil {
+			return nil, Lost(err, "the manager")
+		}
+		if err := errors.Join(write(stdout, response.Stdout), write(stderr, response.Stderr)); err != nil {
+			return nil, err
+		}
+		if response.Exit != nil {
+			exit = response.Exit
+		}
+	}
+}
+
+func write(w io.Writer, data []byte) (err error) {
+	if len(data) > 0 {
+		_, err = w.Write(data)
+	}
+	return err
+}
+
+// Output returns the standard output, which ends with the operation's error if there is one. Use it instead of Wait, and close it.
+func (s *Stream) Output() io.ReadCloser {
+	r, w := io.Pipe()
+	go func() {
+		_, err := s.Wait(w, io.Discard)
+		w.CloseWithError(err)
+	}()
+	return r
+}
+
+// SendInput sends everything that r yields, and then the end of the input. It returns only the errors of r. If the operation has ended
+// before the input, Wait returns the reason.
+func (s *Stream) SendInput(r io.Reader) error {
+	ended := errors.New("the operation has ended")
+	err := Pump(r, func(data []byte) error {
+		if !s.send(&holdfast.ContainerRequest{Input: data}) {
+			return ended
+		}
+		return nil
+	})
+	if err == nil {
+		s.send(&holdfast.ContainerRequest{EndOfInput: true})
+	}
+	if errors.Is(err, ended) {
+		return nil
+	}
+	return err
+}
+
+// Resize sets the size of a command's terminal.
+func (s *Stream) Resize(size *holdfast.TerminalSize) {
+	s.send(&holdfast.ContainerRequest{Resize: size})
+}
+
+func (s *Stream) send(r *holdfast.ContainerRequest) bool {
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	return s.raw.Send(r) == nil
+}
+
+// Pump calls send with each piece that r yields, until r ends. send must not keep the piece.
+func Pump(r io.Reader, send func([]byte) error) error {
+	for buffer := make([]byte, ChunkSize); ; {
+		n, err := r.Read(buffer)
+		if n > 0 {
+			if err := send(buffer[:n]); err != nil {
+				return err
+			}
+		}
+		if err == io.EOF { // a wrapped EOF is a failure
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// InChunks returns a reader that fills each buffer completely, until r ends.
+func InChunks(r io.Reader) io.Reader { return filler{r} }
+
+type filler struct{ r io.Reader }
+
+// Read implements io.Reader. Unlike io.ReadFull, it returns the errors of r unchanged, so that a broken input differs from a short one.
+func (f filler) Read(buffer []byte) (n int, err error) {
+	for n < len(buffer) && err == nil {
+		var more int
+		more, err = f.r.Read(buffer[n:])
+		n += more
+	}
+	return n, err
+}
+
+// Lost replaces gRPC's text for a broken connection to a manager. It returns the errors that a manager has sent unchanged.
+func Lost(err error, manager string) error {
+	if s, isGRPC := status.FromError(errors.Unwrap(errkind.FromStatus(err))); isGRPC && s.Code() == codes.Unavailable {
+		return errkind.New(errkind.UnknownOutcome, "the connection to %s was lost", manager).
+			WithHint("a command that had started may still be running in the container")
+	}
+	return errkind.FromStatus(err)
+}

@@ -1,0 +1,109 @@
+package containerapi
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/internal/task"
+	"holdfast/manager/state/store"
+)
+
+const (
+	// patience is how long a call waits for a leader, and for an engine to connect to a manager again.
+	patience   = 10 * time.Second
+	retryPause = 100 * time.Millisecond
+)
+
+// checkBegin validates the first request.
+func checkBegin(b *holdfast.ContainerBegin) error {
+	switch {
+	case b.GetOperation() == nil:
+		return errkind.Field("begin", "the first request must select an operation")
+	case (b.TaskID == "") == (b.Container == ""):
+		return errkind.Field("begin", "set either task_id or container")
+	case b.GetExec() != nil && len(b.GetExec().Command) == 0:
+		return errkind.Field("begin.exec.command", "is empty")
+	}
+	return nil
+}
+
+// find returns the running task that a request names.
+func (s *Server) find(ctx context.Context, b *holdfast.ContainerBegin) (*api.Task, error) {
+	if b.Container != "" && !isContainerID(b.Container) && !strings.Contains(b.Container, ".") {
+		return nil, errNoContainer(b.Container) // docker inspect asks this about the name of any object, also while there is no leader
+	}
+	tx, err := s.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t := store.Tasks.Get(tx, b.TaskID)
+	if b.Container != "" {
+		if t, err = taskOfContainer(tx, b.Container); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case t == nil:
+		return nil, errkind.New(errkind.NotFound, "not found").On(store.Tasks.Noun(), b.TaskID)
+	// A task with a health check is STARTING until it is healthy, which is when operators need a shell most.
+	case t.Status.State != api.TaskState_STARTING && !task.Running(t), t.Spec.GetContainer() == nil, containerOf(t) == "":
+		return nil, errkind.New(errkind.Refused, "has no running container; its state is %s", kinds.Word(t.Status.State)).
+			On(store.Tasks.Noun(), kinds.Task().Name(t))
+	// The ID becomes part of a URL, and an engine has reported it.
+	case !isContainerID(containerOf(t)):
+		return nil, errkind.New(errkind.Refused, "its engine has reported an invalid container ID").On(store.Tasks.Noun(), kinds.Task().Name(t))
+	}
+	return t, nil
+}
+
+// read returns the current state, whichever read mode the caller asks for. It waits for the end of an election.
+func (s *Server) read(ctx context.Context) (store.ReadTx, error) {
+	for end := time.Now().Add(patience); ; time.Sleep(retryPause) {
+		tx, err := s.cfg.Read(metadata.NewIncomingContext(ctx, nil))
+		if !errkind.Is(err, errkind.NoLeader) || ctx.Err() != nil || time.Now().After(end) {
+			return tx, err
+		}
+	}
+}
+
+// isContainerID reports whether a text is the ID of a container, or a prefix of one.
+func isContainerID(text string) bool { return regexp.MustCompile(`^[0-9a-f]{1,64}$`).MatchString(text) }
+
+// taskOfContainer returns the task of a container that is given by its name, or by a prefix of its ID.
+func taskOfContainer(tx store.ReadTx, container string) (found *api.Task, err error) {
+	name := strings.TrimPrefix(container, "/")
+	if t := store.Tasks.Get(tx, name[strings.LastIndexByte(name, '.')+1:]); t != nil && kinds.Task().Name(t) == name {
+		return t, nil
+	}
+	if isContainerID(container) {
+		running, err := store.Tasks.Find(tx, store.ByField("state", kinds.Word(api.TaskState_RUNNING)))
+		if err != nil {
+			return nil, err
+		}
+		for t := range running {
+			if !strings.HasPrefix(containerOf(t), container) {
+				continue
+			}
+			if found != nil {
+				return nil, errkind.New(errkind.Invalid, "several containers have an ID with this prefix").On("container", container)
+			}
+			found = t
+		}
+	}
+	if found == nil {
+		return nil, errNoContainer(container)
+	}
+	return found, nil
+}
+
+func errNoContainer(name string) error {
+	return errkind.New(errkind.NotFound, "not found").On("container", name)
+}

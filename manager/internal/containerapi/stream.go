@@ -1,0 +1,90 @@
+package containerapi
+
+import (
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"holdfast/api/holdfast"
+	"holdfast/internal/containers"
+)
+
+// stream is the caller's end of a call. Several goroutines may send, and one may receive.
+type stream struct {
+	raw     holdfast.Containers_OpenServer
+	carried func(direction string, bytes int)
+	sending sync.Mutex
+	closed  atomic.Bool
+}
+
+func (s *stream) send(r *holdfast.ContainerResponse) error {
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	return s.sendLocked(r)
+}
+
+func (s *stream) sendLocked(r *holdfast.ContainerResponse) error {
+	if s.closed.Load() {
+		return io.ErrClosedPipe
+	}
+	s.carried("output", len(r.Stdout)+len(r.Stderr))
+	return s.raw.Send(r)
+}
+
+// close stops all further sending. It does not wait for a send that is blocked, because that ends with the call.
+func (s *stream) close() { s.closed.Store(true) }
+
+// probe sends an empty response in the background, unless a response is being sent already. It calls failed with any error.
+func (s *stream) probe(failed func(error)) {
+	if !s.sending.TryLock() {
+		return
+	}
+	go func() {
+		defer s.sending.Unlock()
+		if err := s.sendLocked(&holdfast.ContainerResponse{}); err != nil {
+			failed(err)
+		}
+	}()
+}
+
+func (s *stream) notice(text string) {
+	s.send(&holdfast.ContainerResponse{Notice: text}) //nolint:errcheck,gosec // the call ends if the caller is gone
+}
+
+func (s *stream) begin(pathStat []byte) error {
+	return s.send(&holdfast.ContainerResponse{Begun: &holdfast.ContainerBegun{PathStat: pathStat}})
+}
+
+func (s *stream) receive() (*holdfast.ContainerRequest, error) {
+	r, err := s.raw.Recv()
+	s.carried("input", len(r.GetInput()))
+	return r, err
+}
+
+// sendOutput sends everything that r yields as standard output.
+func (s *stream) sendOutput(r io.Reader) error {
+	return containers.Pump(r, func(data []byte) error { return s.send(&holdfast.ContainerResponse{Stdout: data}) })
+}
+
+// input returns the caller's input. It ends with io.EOF only if the caller has said that it is complete, so that a part of an archive is
+// never taken for the whole. Closing it discards the rest.
+func (s *stream) input() io.ReadCloser {
+	r, w := io.Pipe()
+	go func() {
+		for {
+			request, err := s.receive()
+			if errors.Is(err, io.EOF) {
+				err = io.ErrUnexpectedEOF
+			}
+			if err == nil && len(request.Input) > 0 {
+				_, err = w.Write(request.Input)
+			}
+			if err != nil || request.EndOfInput {
+				w.CloseWithError(err)
+				return
+			}
+		}
+	}()
+	return r
+}

@@ -1,0 +1,256 @@
+// Package relay connects a manager to the Docker Engines that have a session with it.
+//
+// An engine offers its manager no access to its API. But it runs whatever it is assigned, and a task can mount the engine's socket. So the
+// manager assigns the node a relay: a static program that is delivered as a config, in an image that the node already has. The relay dials
+// the manager, shows a single-use ticket, and joins its connections to the engine's socket. Its task is never stored.
+//
+//	r, release, err := pool.Acquire(ctx, task, notice)
+//	…
+//	defer release()
+//	reply, err := r.RoundTrip(request)
+//
+// One relay serves all callers of a node. It ends when it has been unused for a while, and when the engine's session ends.
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"sync"
+	"time"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/manager/dispatcher"
+	"holdfast/manager/state/store"
+)
+
+const (
+	maxRelays = 128
+	// idleTime is how long an unused relay stays. It leaves the engine time to remove the container within a minute.
+	idleTime = 50 * time.Second
+	// noticeAfter is how long a caller waits before it is told that the registry is the reason.
+	noticeAfter = 2 * time.Second
+)
+
+// Assign gives the engine of a node a task that is not stored.
+type Assign func(nodeID string, u dispatcher.Unstored) (*dispatcher.Guest, error)
+
+// Config configures a Pool. All fields are required.
+type Config struct {
+	Door      *Door
+	Assign    Assign
+	Root      func() store.ReadTx
+	ClusterID string
+	Addr      func() string                             // returns this manager's advertised HOST:PORT
+	Program   func(architecture string) ([]byte, error) // returns the relay's program
+	Count     func(relays int)                          // called when the number of relays changes
+	Full      func()                                    // called when a caller is refused because there are too many relays
+}
+
+// Pool starts relays on demand, and ends those that are unused.
+type Pool struct {
+	cfg Config
+
+	mu     sync.Mutex
+	relays map[string]*Relay // by node ID
+	images map[string]string // by node ID: the ID of an image that an earlier relay has found there
+}
+
+// NewPool returns a pool without relays. It needs no Close, because each relay ends with the session of its engine.
+func NewPool(cfg Config) *Pool {
+	return &Pool{cfg: cfg, relays: map[string]*Relay{}, images: map[string]string{}}
+}
+
+// Acquire returns the relay on a running task's node, and starts one if necessary. The relay stays until release is called. If the start
+// takes long, notice is called with the reason.
+func (p *Pool) Acquire(ctx context.Context, target *api.Task, notice func(string)) (r *Relay, release func(), err error) {
+	if r, err = p.use(target); err != nil {
+		return nil, nil, err
+	}
+	release = sync.OnceFunc(func() { p.release(r) })
+	slow := time.NewTicker(noticeAfter)
+	defer slow.Stop()
+	for {
+		select {
+		case <-r.ready:
+			return r, release, nil
+		case <-slow.C:
+			if r.waitsForRegistry.Load() {
+				notice("waiting for the registry: the node is checking the task's image")
+				slow.Stop()
+			}
+		case <-r.ctx.Done():
+			release()
+			return nil, nil, context.Cause(r.ctx)
+		case <-ctx.Done():
+			release()
+			return nil, nil, context.Cause(ctx)
+		}
+	}
+}
+
+// use returns the relay of a task's node, with one more user.
+func (p *Pool) use(target *api.Task) (*Relay, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.relays[target.NodeID]
+	if r == nil || r.ctx.Err() != nil {
+		if r == nil && len(p.relays) >= maxRelays && !p.evict() {
+			p.cfg.Full()
+			return nil, errkind.New(errkind.Limit, "this manager already uses relays on %d nodes", maxRelays).
+				WithHint("try again when other commands have finished")
+		}
+		r = newRelay()
+		p.relays[target.NodeID] = r
+		p.cfg.Count(len(p.relays))
+		go func() {
+			r.end(p.run(r, target))
+			p.remove(target.NodeID, r)
+		}()
+	}
+	r.users++
+	return r, nil
+}
+
+// evict ends the relay that has been unused for the longest time. It returns false if all are in use.
+func (p *Pool) evict() bool {
+	oldest := ""
+	for node, r := range p.relays {
+		if r.users == 0 && (oldest == "" || r.idleSince.Before(p.relays[oldest].idleSince)) {
+			oldest = node
+		}
+	}
+	if oldest != "" {
+		p.relays[oldest].end(nil)
+		delete(p.relays, oldest)
+	}
+	return oldest != ""
+}
+
+func (p *Pool) release(r *Relay) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r.users--; r.users > 0 {
+		return
+	}
+	r.idleSince = time.Now()
+	time.AfterFunc(idleTime, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if r.users == 0 && time.Since(r.idleSince) >= idleTime {
+			r.end(nil)
+		}
+	})
+}
+
+func (p *Pool) remove(node string, r *Relay) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.relays[node] == r {
+		delete(p.relays, node)
+	}
+	p.cfg.Count(len(p.relays))
+}
+
+// run runs a relay until it ends, and returns why it has ended.
+func (p *Pool) run(r *Relay, target *api.Task) error {
+	l, err := p.prepare(r.ctx, target)
+	if err != nil {
+		return err
+	}
+	go p.learnImage(r, target)
+	if known := p.takeImage(target.NodeID); known != "" {
+		withKnown := l
+		withKnown.image = image{reference: known}
+		// The image may have been removed from the node since it was found.
+		if err := r.run(p.cfg.Door, p.cfg.Assign, withKnown); !isNotStarted(err) {
+			return err
+		}
+	}
+	return r.run(p.cfg.Door, p.cfg.Assign, l)
+}
+
+func isNotStarted(err error) bool {
+	_, ok := errors.AsType[errNotStarted](err)
+	return ok
+}
+
+// prepare returns the launch of a relay, without its ticket.
+func (p *Pool) prepare(ctx context.Context, target *api.Task) (l launch, err error) {
+	tx := p.cfg.Root()
+	l.root = store.Clusters.Get(tx, p.cfg.ClusterID).GetRootCA().CACert
+	if l.node = store.Nodes.Get(tx, target.NodeID); l.node == nil {
+		return l, errkind.New(errkind.NotFound, "was removed")
+	}
+	architecture, err := architectureOf(l.node)
+	if err != nil {
+		return l, err
+	}
+	if l.program, err = p.cfg.Program(architecture); err != nil {
+		return l, err
+	}
+	if l.image, err = borrowedImage(tx, target); err != nil {
+		return l, err
+	}
+	l.managers, err = resolve(ctx, p.cfg.Addr())
+	return l, err
+}
+
+// resolve returns the IP addresses of a HOST:PORT. The relay resolves no names, because the image would determine how.
+func resolve(ctx context.Context, addr string) ([]string, error) {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	if err != nil {
+		return nil, errkind.New(errkind.Refused, "the manager could not resolve its own advertised address: %v", err)
+	}
+	for i, ip := range ips {
+		ips[i] = net.JoinHostPort(ip, port)
+	}
+	return ips, nil
+}
+
+func (p *Pool) takeImage(node string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	known := p.images[node]
+	delete(p.images, node)
+	return known
+}
+
+// learnImage asks the engine for the ID of a task's image, so that the next relay on that node needs no registry. Engines do not report
+// this ID by themselves. A failure only means that the next relay borrows an image as this one did.
+func (p *Pool) learnImage(r *Relay, target *api.Task) {
+	select {
+	case <-r.ready:
+	case <-r.ctx.Done():
+		return
+	}
+	at := &url.URL{Scheme: "http", Host: "engine", Path: "/containers/" + target.Status.GetContainer().GetContainerID() + "/json"}
+	reply, err := r.RoundTrip((&http.Request{URL: at, Header: http.Header{}}).WithContext(r.ctx))
+	if err != nil {
+		return
+	}
+	defer reply.Body.Close()
+	var found struct{ Image string }
+	if json.NewDecoder(io.LimitReader(reply.Body, 4<<20)).Decode(&found) != nil {
+		return
+	}
+	if !regexp.MustCompile(`^sha256:[0-9a-f]{64}$`).MatchString(found.Image) {
+		return
+	}
+	tx := p.cfg.Root()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.images, func(node, _ string) bool { return store.Nodes.Version(tx, node) == 0 })
+	p.images[target.NodeID] = found.Image
+}
