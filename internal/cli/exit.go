@@ -44,6 +44,20 @@ type Different struct{}
 // Error implements error.
 func (Different) Error() string { return "there are differences" }
 
+// ExitStatus is the exit code of a command that has run in a container. Report prints nothing for it.
+type ExitStatus int
+
+// Error implements error.
+func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
+
+// Exited returns the error that makes a program exit with a code, which is nil for 0.
+func Exited(code int) error {
+	if code == ExitOK {
+		return nil
+	}
+	return ExitStatus(code)
+}
+
 // DiffError reports that a comparison failed.
 type DiffError struct{ Err error }
 
@@ -80,6 +94,9 @@ func ExitCode(err error) int {
 	if all, ok := errors.AsType[Errors](err); ok && len(all) > 0 {
 		return ExitCode(all[0])
 	}
+	if status, ok := errors.AsType[ExitStatus](err); ok {
+		return int(status)
+	}
 	if _, ok := errors.AsType[*UsageError](err); ok {
 		return ExitUsage
 	}
@@ -105,7 +122,8 @@ func ExitCode(err error) int {
 // Report prints err as a line "error: …", followed by a line "hint: …" if there is a hint. It
 // prints each of several errors.
 func Report(w io.Writer, err error) {
-	if _, ok := errors.AsType[Different](err); ok || err == nil {
+	_, isStatus := errors.AsType[ExitStatus](err)
+	if _, isDifferent := errors.AsType[Different](err); isDifferent || isStatus || err == nil {
 		return
 	}
 	if all, ok := errors.AsType[Errors](err); ok {

@@ -24,6 +24,7 @@ type updateOptions struct {
 	labelAdd, labelRm            []string
 	holdFormat, autolock         bool
 	controllers, autoReplace     bool
+	exec                         bool
 	given                        func(flag string) bool // reports whether a flag was given
 }
 
@@ -43,6 +44,7 @@ const (
 	flagExpiry    = "cert-expiry"
 	flagReplace   = "auto-replace"
 	flagAutolock  = "autolock"
+	flagExec      = "exec"
 	flagMaxTasks  = "max-tasks"
 )
 
@@ -82,6 +84,8 @@ func newUpdate(env *command.Env) *cobra.Command {
 		"=false leaves orchestration to your own controller")
 	fs.BoolVar(&o.autoReplace, flagReplace, false,
 		"let a manager that lost its state replace its old member when it rejoins with the same hostname and address")
+	fs.BoolVar(&o.exec, flagExec, false, "allow admins to use exec, cp, top and stats on tasks, as a new cluster does; --"+flagExec+
+		"=false refuses these commands")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	o.given = fs.Changed
@@ -153,6 +157,7 @@ func (o *updateOptions) parse() (edit, error) {
 		{flagAutolock, func(s *api.ClusterSpec) { s.EncryptionConfig.AutoLockManagers = o.autolock }},
 		{flagControl, func(s *api.ClusterSpec) { s.Controllers = o.controllers }},
 		{flagReplace, func(s *api.ClusterSpec) { s.AutoReplace = o.autoReplace }},
+		{flagExec, func(s *api.ClusterSpec) { s.DisableExec = !o.exec }},
 		{flagHold, func(s *api.ClusterSpec) { s.HoldFormat = o.holdFormat }},
 	} {
 		if o.given(s.flag) {

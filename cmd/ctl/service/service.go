@@ -5,12 +5,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/taskexec"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "service" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("service", "Manage services",
+	cmd := command.Group("service", "Manage services",
 		newCreate(env),
 		newLs(env),
 		command.NewInspect(env, kinds.Service()),
@@ -30,4 +31,6 @@ func New(env *command.Env) *cobra.Command {
 		command.NewRestore(env, kinds.Service()),
 		command.NewRm(env, kinds.Service()),
 	)
+	cmd.AddCommand(taskexec.ForServices(env)...)
+	return cmd
 }

@@ -75,9 +75,10 @@ func TestBackups(t *testing.T) {
 		"not scheduled: to schedule backups, start managerd with --backup-dir": {without},
 		"unknown: not all managers have reported":                              {without, {}},
 		"none yet: for the reason, see the log of a":                           {without, daily("a", 0)},
-		"up to date: made 30h ago by b":                                        {daily("a", 0), daily("b", 30*time.Hour), daily("c", 99*time.Hour)},
-		"failing: b: disk full":                                                {daily("a", time.Hour), failing},
-		"overdue: made 3d ago by a":                                            {daily("a", 72*time.Hour)},
+		"up to date: made 30h ago by b": {daily("a", 0), daily("b", 30*time.Hour), daily("c",
+			99*time.Hour)},
+		"failing: b: disk full":     {daily("a", time.Hour), failing},
+		"overdue: made 3d ago by a": {daily("a", 72*time.Hour)},
 	} {
 		if row := backups(members, now); row.State.Word+": "+row.Text != want {
 			t.Errorf("got %+v, want %q", row, want)

@@ -65,7 +65,8 @@ func planPause(ctx context.Context, q *request, action string) (*plan, error) {
 	case "promote":
 		title, note, err = "Promote the canaries of ", "The update replaces all other tasks.", change.Promote(next)
 	default:
-		title, note, err = "Resume the update of ", "Tasks that have failed so far no longer count as failures of the update.", change.Resume(next)
+		title, note, err = "Resume the update of ", "Tasks that have failed so far no longer count as failures of the update.",
+			change.Resume(next)
 	}
 	if err != nil {
 		return nil, err

@@ -136,7 +136,8 @@ func (s *service) judgeLeaving(now time.Time, nodes map[string]*api.Node, timeou
 	case now.Before(end):
 		return end
 	}
-	s.end(errkind.New(errkind.Invalid, "could not be moved off the node: there was no progress for %v; %s", patience, strings.Join(left, "; ")).On("service", s.name).
+	s.end(errkind.New(errkind.Invalid, "could not be moved off the node: there was no progress for %v; %s", patience,
+		strings.Join(left, "; ")).On("service", s.name).
 		WithHint("the nodes stay drained, and the tasks move when they can; to stop them: ctl node drain --deadline D or --force; " +
 			"to cancel the drain: ctl node activate HOSTNAME"))
 	return now

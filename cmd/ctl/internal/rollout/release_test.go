@@ -30,12 +30,16 @@ func TestRelease(t *testing.T) {
 			err: "release 2 has failed: no room", hint: "the services were left as they are; to roll back: ctl stack rollback shop",
 		},
 		"replaced": {
-			all: []api.Release{{Number: 2}, {Number: 3, Actor: "bob"}},
-			err: "release 2 was replaced by release 3, by bob, before its outcome was known", hint: "to see the outcome of that release: ctl stack history shop",
+			all:  []api.Release{{Number: 2}, {Number: 3, Actor: "bob"}},
+			err:  "release 2 was replaced by release 3, by bob, before its outcome was known",
+			hint: "to see the outcome of that release: ctl stack history shop",
 		},
-		"removed":                    {err: "release 2 was removed before its outcome was known", hint: "to see what is left: ctl stack history shop"},
-		"about to go back":           {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}}, waits: true},
-		"going back":                 {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, SucceededAt: open}}, waits: true, news: "release 2 has failed; rolling back to release 1"},
+		"removed":          {err: "release 2 was removed before its outcome was known", hint: "to see what is left: ctl stack history shop"},
+		"about to go back": {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}}, waits: true},
+		"going back": {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {
+			Number: 3, RollbackOf: 1,
+			SucceededAt: open,
+		}}, waits: true, news: "release 2 has failed; rolling back to release 1"},
 		"failed, then deployed anew": {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3}}, err: "release 2 has failed: no room", hint: "release 3 has replaced it: ctl stack history shop"},
 		"back": {
 			all:  []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, SucceededAt: done}},
@@ -45,7 +49,8 @@ func TestRelease(t *testing.T) {
 		"not back": {
 			all:  []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, Failure: "no network"}},
 			news: "release 2 has failed; rolling back to release 1",
-			err:  "release 2 has failed: no room; the rollback has failed too: no network", hint: "the services were left as they are; for details: ctl stack ps shop",
+			err:  "release 2 has failed: no room; the rollback has failed too: no network",
+			hint: "the services were left as they are; for details: ctl stack ps shop",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -216,7 +216,8 @@ func TestWait(t *testing.T) {
 		},
 		"a missing dependency": {
 			play: func(c *cluster) {
-				c.has(web(1), with(newTask("a", 1, api.TaskState_NEW), api.TaskState_READY, "waiting until the service db is running: there is no service db"))
+				c.has(web(1), with(newTask("a", 1, api.TaskState_NEW), api.TaskState_READY,
+					"waiting until the service db is running: there is no service db"))
 			},
 			took: 5 * time.Minute, err: "0 of 1 tasks are running; 1 task is new: waiting until the service db is running: there is no service db",
 		},

@@ -1,0 +1,218 @@
+package taskexec
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/moby/moby/api/types/container"
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/archive"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/containers"
+)
+
+type cpOptions struct {
+	noun
+	followLink bool
+
+	c      *client.Client
+	target target
+}
+
+func (n noun) newCp() *cobra.Command {
+	o := &cpOptions{noun: n}
+	cmd := &cobra.Command{
+		Use:   "cp [flags] SOURCE DESTINATION",
+		Short: "Copy files between a task's container and this machine",
+		Long: `Copy a file or a directory between a task's container and this machine. The image needs no programs for this.
+
+Write the path in the container as ` + n.placeholder + `:PATH. If the destination is an existing directory, the source is
+copied into it. To copy only the contents of a directory, end the source with "/.". Use "-" as the local path to read or
+write a tar archive.
+
+The copies belong to root in the container, and to you on this machine.`,
+		Example: fmt.Sprintf("  ctl %s cp %s:/etc/nginx/nginx.conf .\n  ctl %[1]s cp ./site %[2]s:/usr/share/nginx", n.name, n.example),
+		Args:    command.ExactArgs(2),
+		RunE:    n.env.RunLong(o.run),
+	}
+	cmd.Flags().BoolVarP(&o.followLink, "follow-link", "L", false, "if the source is a symbolic link, copy its target instead")
+	return cmd
+}
+
+// splitRemote splits NAME:PATH. A local path that contains a colon must be absolute or begin with a dot.
+func splitRemote(arg string) (name, remote string, ok bool) {
+	name, remote, ok = strings.Cut(arg, ":")
+	return name, remote, ok && !filepath.IsAbs(arg) && !strings.HasPrefix(arg, ".") && !strings.Contains(name, "/")
+}
+
+func (o *cpOptions) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	from, source, isDownload := splitRemote(args[0])
+	to, destination, isUpload := splitRemote(args[1])
+	name, transfer := from, func(ctx context.Context) error { return o.download(ctx, source, args[1]) }
+	if isUpload {
+		name, transfer = to, func(ctx context.Context) error { return o.upload(ctx, args[0], destination) }
+	}
+	switch {
+	case isDownload == isUpload:
+		return cli.Usagef("exactly one of the two paths must be in a container, as %s:PATH", o.placeholder)
+	case args[0] == "" || args[1] == "" || isDownload && source == "" || isUpload && destination == "":
+		return cli.Usagef("a path is empty")
+	case args[1] == "-" && cli.IsTerminal(o.env.Streams.Out):
+		return cli.Usagef("a tar archive is not written to a terminal; redirect the output")
+	}
+	o.c = c
+	if o.target, err = o.findOne(ctx, c, name); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return transfer(ctx)
+}
+
+// stat describes a path in the container. With follow, it describes the target of a link, and returns the target's path.
+func (o *cpOptions) stat(ctx context.Context, at string, follow bool) (stat container.PathStat, resolved string, err error) {
+	begin := &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_Stat{Stat: &holdfast.ContainerPath{Path: at}}}
+	stream, err := o.open(ctx, o.c, o.target, begin)
+	if err == nil {
+		_, err = stream.Wait(io.Discard, io.Discard)
+	}
+	if err != nil {
+		return stat, at, err
+	}
+	if err := json.Unmarshal(stream.PathStat, &stat); err != nil {
+		return stat, at, fmt.Errorf("the engine's description of %s is not valid: %w", at, err)
+	}
+	if follow && stat.Mode&fs.ModeSymlink != 0 { // the engine has resolved all links in LinkTarget
+		return o.stat(ctx, stat.LinkTarget, false)
+	}
+	return stat, at, nil
+}
+
+// nameInside returns the name that a source gets inside an existing directory. It is "." if only the source's contents are copied.
+func nameInside(source string) string {
+	if name := path.Base(source); name != "/" && name != ".." {
+		return name
+	}
+	return "."
+}
+
+func (o *cpOptions) download(ctx context.Context, source, destination string) (err error) {
+	name := nameInside(source)
+	if o.followLink {
+		if _, source, err = o.stat(ctx, source, true); err != nil {
+			return err
+		}
+	}
+	if nameInside(source) == "." {
+		source = strings.TrimSuffix(path.Join("/", source), "/") + "/." // so that the archive has a top directory
+	}
+	begin := &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_CopyFrom{CopyFrom: &holdfast.ContainerPath{Path: source}}}
+	stream, err := o.open(ctx, o.c, o.target, begin)
+	if err != nil {
+		return err
+	}
+	if destination == "-" {
+		_, err := stream.Wait(o.env.Streams.Out, io.Discard)
+		return err
+	}
+	var stat container.PathStat
+	if err := json.Unmarshal(stream.PathStat, &stat); err != nil {
+		return fmt.Errorf("the engine's description of %s is not valid: %w", source, err)
+	}
+	target, err := localTarget(destination, name, stat.Mode.IsDir())
+	if err != nil {
+		return err
+	}
+	in := stream.Output()
+	defer in.Close()
+	if err := archive.Extract(in, target, o.skipped); err != nil {
+		return fmt.Errorf("could not copy to %s: %w", destination, err)
+	}
+	_, err = io.Copy(io.Discard, in) // the end of the stream says whether the archive is complete
+	return err
+}
+
+// localTarget returns the path that a copied file or directory gets. It never depends on a name that the container has sent.
+func localTarget(destination, name string, isDir bool) (string, error) {
+	switch info, err := os.Stat(destination); {
+	case errors.Is(err, fs.ErrNotExist) && !isDir && os.IsPathSeparator(destination[len(destination)-1]):
+		return "", errkind.New(errkind.NotFound, "the directory %s does not exist", destination)
+	case errors.Is(err, fs.ErrNotExist):
+		return filepath.Clean(destination), nil
+	case err != nil:
+		return "", fmt.Errorf("could not use the destination: %w", err)
+	case info.IsDir():
+		target := filepath.Join(destination, name)
+		// An earlier copy may have left a link here that points anywhere.
+		if inside, err := os.Lstat(target); err == nil && name != "." && inside.Mode()&fs.ModeSymlink != 0 {
+			return "", errkind.New(errkind.Refused, "%s is a symbolic link", target).WithHint("remove it, or choose another destination")
+		}
+		return target, nil
+	case !info.Mode().IsRegular():
+		return "", errkind.New(errkind.Invalid, "%s is neither a directory nor a regular file", destination)
+	case isDir:
+		return "", errkind.New(errkind.Invalid, "a directory cannot be copied onto the file %s", destination)
+	}
+	return filepath.EvalSymlinks(destination)
+}
+
+func (o *cpOptions) skipped(name string) {
+	o.env.Notef("skipped %s, which is not a regular file, a directory or a link", name)
+}
+
+func (o *cpOptions) upload(ctx context.Context, source, destination string) (err error) {
+	if source == "-" {
+		return o.send(ctx, destination, o.env.Streams.In, "the standard input")
+	}
+	name := nameInside(filepath.ToSlash(source))
+	if o.followLink {
+		if source, err = filepath.EvalSymlinks(source); err != nil {
+			return fmt.Errorf("could not read the source: %w", err)
+		}
+	}
+	info, err := os.Lstat(source)
+	if err != nil {
+		return fmt.Errorf("could not read the source: %w", err)
+	}
+	stat, dir, err := o.stat(ctx, destination, true)
+	isNew := errkind.Is(err, errkind.NotFound)
+	switch {
+	case isNew && !info.IsDir() && strings.HasSuffix(destination, "/"), err != nil && !isNew:
+		return err
+	case !isNew && !stat.Mode.IsDir() && info.IsDir():
+		return errkind.New(errkind.Invalid, "a directory cannot be copied onto the file %s", destination)
+	case isNew || !stat.Mode.IsDir():
+		dir, name = path.Split(path.Join("/", dir))
+	}
+	r, w := io.Pipe()
+	defer r.Close()
+	go func() { w.CloseWithError(archive.Pack(w, source, name, o.skipped)) }()
+	return o.send(ctx, dir, r, source)
+}
+
+// send extracts an archive into a directory of the container.
+func (o *cpOptions) send(ctx context.Context, dir string, in io.Reader, what string) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	begin := &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_CopyTo{CopyTo: &holdfast.ContainerCopyTo{Path: dir}}}
+	stream, err := o.open(ctx, o.c, o.target, begin)
+	if err != nil {
+		return err
+	}
+	go sendInput(stream, containers.InChunks(in), what, cancel)
+	_, err = stream.Wait(io.Discard, io.Discard)
+	return causeOf(ctx, err)
+}

@@ -1,0 +1,167 @@
+package taskexec
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/values"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/containers"
+)
+
+// exitInterrupted is the exit code that shells report after Ctrl-C.
+const exitInterrupted = 130
+
+type execOptions struct {
+	noun
+	request  holdfast.ContainerExec
+	all      bool
+	parallel int
+}
+
+func (n noun) newExec() *cobra.Command {
+	o := &execOptions{noun: n, parallel: defaultParallel}
+	cmd := &cobra.Command{
+		Use:   "exec [flags] " + n.placeholder + " [--] COMMAND [ARG…]",
+		Short: "Run a command in a task's container, on any node",
+		Long: `Run a command in a task's container, on any node. ctl exits with the command's exit code.
+
+As with docker exec, the command keeps running if ctl is interrupted or loses its connection.`,
+		Example: fmt.Sprintf("  ctl %s exec -it %s -- sh\n  ctl %[1]s exec -i %[2]s -- psql <dump.sql", n.name, n.example),
+		Args:    command.MinArgs(2),
+		RunE:    n.env.RunLong(o.run),
+	}
+	fs := cmd.Flags()
+	fs.SetInterspersed(false) // the command has flags of its own
+	fs.BoolVarP(&o.request.Stdin, "interactive", "i", false, "pass the standard input to the command")
+	fs.BoolVarP(&o.request.TTY, "tty", "t", false, "run the command in a pseudo-terminal")
+	fs.StringVarP(&o.request.User, "user", "u", "", "run the command as `USER[:GROUP]`, given by name or ID")
+	fs.StringVarP(&o.request.Dir, "workdir", "w", "", "run the command in the directory `DIR`")
+	fs.StringArrayVarP(&o.request.Env, "env", "e", nil, "set an environment variable, `KEY[=VALUE]`")
+	fs.StringVar(&o.request.DetachKeys, "detach-keys", "", "the `KEYS` that detach from a command in a terminal (default ctrl-p,ctrl-q)")
+	if n.isService() {
+		cmd.Long += `
+
+SLOT is the number of a task, or the node's hostname in a global service. The default is the lowest slot that is running.
+With --all, ctl exits with the highest exit code of all tasks.`
+		cmd.Example += "\n  ctl service exec --all web -- nginx -s reload"
+		fs.BoolVar(&o.all, "all", false, "run the command in every task, and prefix each line of output with the task's name")
+		fs.IntVar(&o.parallel, "parallel", defaultParallel, "number of tasks in which --all runs the command at the same time")
+	}
+	return cmd
+}
+
+// parse completes the request from the arguments that follow the target.
+func (o *execOptions) parse(args []string) (err error) {
+	if args[0] == "--" {
+		args = args[1:]
+	} else if strings.HasPrefix(args[0], "-") {
+		return cli.Usagef("%s: flags must come before the %s", args[0], o.name)
+	}
+	switch r := &o.request; {
+	case len(args) == 0:
+		return cli.Usagef("the command is missing")
+	case o.all && (r.Stdin || r.TTY):
+		return cli.Usagef("--all cannot be used together with -i or -t")
+	case o.parallel < 1:
+		return cli.Usagef("--parallel must be at least 1")
+	case r.Stdin && r.TTY && !o.env.Streams.InIsTerminal():
+		return &cli.UsageError{Msg: "the input is not a terminal", Hint: "to pipe data into the command, use -i without -t"}
+	}
+	o.request.Command = args
+	if o.request.Env, err = values.ParseEnv(o.request.Env, o.env.Lookup); err != nil {
+		return cli.Usagef("--env: %v", err)
+	}
+	return nil
+}
+
+func (o *execOptions) run(ctx context.Context, c *client.Client, args []string) error {
+	if err := o.parse(args[1:]); err != nil {
+		return err
+	}
+	if o.all {
+		return o.runEverywhere(ctx, c, args[0])
+	}
+	t, err := o.findOne(ctx, c, args[0])
+	if err != nil {
+		return err
+	}
+	if o.request.TTY {
+		var stop context.CancelFunc
+		ctx, stop = untilHangup(ctx)
+		defer stop()
+		o.request.Terminal = terminalSize(o.env.Streams)
+	}
+	exit, err := o.execute(ctx, c, t, o.env.Streams.Out, o.env.Streams.Err)
+	switch {
+	case err != nil && errors.Is(ctx.Err(), context.Canceled):
+		o.env.Notef("interrupted; a command that had started may still be running in the container")
+		return cli.ExitStatus(exitInterrupted)
+	case err != nil:
+		return err
+	case exit.Detached:
+		o.env.Notef("detached; the command is still running")
+	case exit.NotStarted:
+		o.env.Notef("hint: %s", o.hintNotStarted())
+	}
+	return cli.Exited(int(exit.Code))
+}
+
+func (o *execOptions) hintNotStarted() string {
+	return fmt.Sprintf("the command could not be started. If the image has no shell, use ctl %s cp to copy files out or a static program in, "+
+		"and ctl %[1]s top to list the processes", o.name)
+}
+
+// execute runs the command in one task. If it changes the terminal's mode, it restores that before it returns.
+func (o *execOptions) execute(ctx context.Context, c *client.Client, t target, stdout, stderr io.Writer) (*holdfast.ContainerExit, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stream, err := o.open(ctx, c, t, &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_Exec{Exec: &o.request}})
+	if err != nil {
+		return nil, err
+	}
+	if o.request.TTY && o.request.Stdin {
+		restore, err := makeRaw(o.env.Streams)
+		if err != nil {
+			return nil, err
+		}
+		defer restore()
+	}
+	if o.request.TTY {
+		go followSize(ctx, o.env.Streams, o.request.Terminal, stream.Resize)
+	}
+	if o.request.Stdin {
+		go sendInput(stream, o.env.Streams.In, "the standard input", cancel)
+	}
+	exit, err := stream.Wait(stdout, stderr)
+	if err == nil && exit == nil {
+		err = errkind.New(errkind.Internal, "the manager did not send the command's exit code")
+	}
+	return exit, causeOf(ctx, err)
+}
+
+// sendInput ends an operation if its input cannot be read, so that a part is not taken for the whole.
+func sendInput(stream *containers.Stream, in io.Reader, what string, abort context.CancelCauseFunc) {
+	if err := stream.SendInput(in); err != nil {
+		abort(inputError{fmt.Errorf("could not read %s: %w", what, err)})
+	}
+}
+
+type inputError struct{ error }
+
+// causeOf returns the error of sendInput if that has ended an operation, and otherwise err.
+func causeOf(ctx context.Context, err error) error {
+	if cause, ok := errors.AsType[inputError](context.Cause(ctx)); ok && err != nil {
+		return cause.error
+	}
+	return err
+}

@@ -1,0 +1,86 @@
+package taskexec
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/docker/go-units"
+	"github.com/moby/moby/api/types/container"
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+)
+
+func (n noun) newStats() *cobra.Command {
+	return &cobra.Command{
+		Use:     "stats [flags] " + n.placeholder,
+		Short:   "Show the resource usage of running tasks",
+		Long:    "Show one sample of the resource usage of running tasks, as docker stats --no-stream does.",
+		Example: fmt.Sprintf("  ctl %s stats %s", n.name, n.example),
+		Args:    command.ExactArgs(1),
+		RunE: n.env.RunLong(func(ctx context.Context, c *client.Client, args []string) error {
+			stats := &holdfast.ContainerBegin_Stats{Stats: &holdfast.ContainerStats{}}
+			answers, err := ask[container.StatsResponse](ctx, n, c, args[0], holdfast.ContainerBegin{Operation: stats})
+			if len(answers) == 0 {
+				return err
+			}
+			return cmp.Or(cli.PrintList(n.env.Printer(), statsView(), answers), err)
+		}),
+	}
+}
+
+func statsView() cli.View[*answer[container.StatsResponse]] {
+	column := func(title string, value func(*container.StatsResponse) string) cli.Column[*answer[container.StatsResponse]] {
+		return cli.Column[*answer[container.StatsResponse]]{
+			Title: title, Value: func(a *answer[container.StatsResponse]) string { return value(&a.Result) },
+		}
+	}
+	return viewOf(
+		column("CPU %", cpuUsage), column("MEM USAGE / LIMIT", memoryUsage), column("NET I/O", networkIO), column("BLOCK I/O", blockIO),
+		column("PIDS", func(s *container.StatsResponse) string { return fmt.Sprint(s.PidsStats.Current) }),
+	)
+}
+
+// cpuUsage counts one busy processor as 100%.
+func cpuUsage(s *container.StatsResponse) string {
+	own := float64(s.CPUStats.CPUUsage.TotalUsage) - float64(s.PreCPUStats.CPUUsage.TotalUsage)
+	system := float64(s.CPUStats.SystemUsage) - float64(s.PreCPUStats.SystemUsage)
+	if own <= 0 || system <= 0 {
+		return "0.00%"
+	}
+	processors := cmp.Or(int(s.CPUStats.OnlineCPUs), len(s.CPUStats.CPUUsage.PercpuUsage))
+	return fmt.Sprintf("%.2f%%", 100*own/system*float64(processors))
+}
+
+// memoryUsage leaves out the page cache that the kernel can reclaim. Its name differs between cgroup v1 and v2.
+func memoryUsage(s *container.StatsResponse) string {
+	m := s.MemoryStats
+	cache := min(cmp.Or(m.Stats["total_inactive_file"], m.Stats["inactive_file"]), m.Usage)
+	return units.BytesSize(float64(m.Usage-cache)) + " / " + units.BytesSize(float64(m.Limit))
+}
+
+func networkIO(s *container.StatsResponse) string {
+	var received, sent uint64
+	for _, n := range s.Networks {
+		received, sent = received+n.RxBytes, sent+n.TxBytes
+	}
+	return inAndOut(received, sent)
+}
+
+func blockIO(s *container.StatsResponse) string {
+	bytes := map[string]uint64{}
+	for _, entry := range s.BlkioStats.IoServiceBytesRecursive {
+		bytes[strings.ToLower(entry.Op)] += entry.Value
+	}
+	return inAndOut(bytes["read"], bytes["write"])
+}
+
+func inAndOut(in, out uint64) string {
+	const digits = 3
+	return units.HumanSizeWithPrecision(float64(in), digits) + " / " + units.HumanSizeWithPrecision(float64(out), digits)
+}
