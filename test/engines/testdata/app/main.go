@@ -4,6 +4,8 @@
 //	app true        end at once; with false and exit, it fails
 //	app after TIME ARGUMENT…   do any of this later
 //	app cat         print the input, until it ends
+//	app describe    print the user, the directory and $GREETING, and fail
+//	app converse    repeat each line of the input, until it is "exit"
 //	app get URL     ask another one, and print what it says
 //	app ask NAME    go on asking, and print what fails
 //	app poll URL…   ask all the time, each time the first one that answers, and print when nobody does
@@ -25,6 +27,9 @@ import (
 )
 
 func main() {
+	if run := map[string]func(){"describe": describe, "converse": converse}[strings.Join(os.Args[1:], " ")]; run != nil {
+		run()
+	}
 	if len(os.Args) == 2 && os.Args[1] == "serve" {
 		serve(os.Getenv("VERSION"))
 		return
