@@ -9,7 +9,8 @@ import (
 
 func TestLogFormat(t *testing.T) {
 	for args, want := range map[string]string{
-		"": `"msg":"hello"`, "--log-format json": `"msg":"hello"`, "--log-format text": "msg=hello", "--log-format xml": "not one of auto, text, json",
+		"": `"msg":"hello"`, "--log-format json": `"msg":"hello"`, "--log-format text": "msg=hello",
+		"--log-format xml": "not one of auto, text, json",
 	} {
 		var o options
 		flags := pflag.NewFlagSet("managerd", pflag.ContinueOnError)

@@ -137,7 +137,10 @@ var errorTests = []struct {
 	{"overlap", web("deploy: {mode: global-job, labels: {holdfast.schedule: '@daily', holdfast.schedule.overlap: never}}"), []string{"services.web.deploy.labels.holdfast.schedule.overlap: ", "replace, skip, wait"}},
 	{"time of a lost node", web("deploy: {labels: {holdfast.replace-after: soon}}"), []string{"services.web.deploy.labels.holdfast.replace-after: ", "30s", "never"}},
 	{"deadline", web("deploy: {labels: {holdfast.start-deadline: 10}}"), []string{"services.web.deploy.labels.holdfast.start-deadline: ", "10m"}},
-	{"time zone without a schedule", web("deploy: {mode: global-job, labels: {holdfast.schedule.time-zone: UTC}}"), []string{"services.web.deploy.labels.holdfast.schedule: this label is required"}},
+	{
+		"time zone without a schedule", web("deploy: {mode: global-job, labels: {holdfast.schedule.time-zone: UTC}}"),
+		[]string{"services.web.deploy.labels.holdfast.schedule: this label is required"},
+	},
 	{"replicas of a global service", web("deploy: {mode: global, replicas: 2}"), []string{"services.web.deploy.replicas"}},
 	{"negative replicas", web("deploy: {replicas: -1}"), []string{"services.web.deploy.replicas"}},
 	{"failure action", web("deploy: {update_config: {failure_action: x}}"), []string{"services.web.deploy.update_config.failure_action"}},

@@ -23,11 +23,9 @@ func reword(pattern, replacement string) rewording {
 	return rewording{regexp.MustCompile(pattern), replacement}
 }
 
-var (
-	markedType = regexp.MustCompile(`«[^»]*»`)
-
-	// rewordings are applied in this order.
-	rewordings = []rewording{
+// rewordings returns the rewordings in the order in which they are applied.
+func rewordings() []rewording {
+	return []rewording{
 		reword(`\.\[(\d+)\]`, "[$1]"),
 		reword(`\.\[\]`, ""),
 
@@ -67,14 +65,14 @@ var (
 		reword(`found character that cannot start any token$`,
 			"$0 (indent with spaces, not tabs; quote values that begin with @ or %)"),
 	}
-)
+}
 
 // plainly rewords one line of an error of compose-go, so that it speaks of YAML and not of Go's types and functions.
 func plainly(line string) string {
-	for _, r := range rewordings {
+	for _, r := range rewordings() {
 		line = r.pattern.ReplaceAllString(line, r.replacement)
 	}
-	return markedType.ReplaceAllStringFunc(line, yamlType)
+	return regexp.MustCompile(`«[^»]*»`).ReplaceAllStringFunc(line, yamlType)
 }
 
 // yamlType returns the name in YAML of a Go type between « and ». It returns other text unchanged.

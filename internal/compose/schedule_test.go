@@ -10,7 +10,8 @@ import (
 
 // Labels give jobs a schedule, and also those of swarm-cronjob do.
 func TestSchedule(t *testing.T) {
-	const daily, left = "swarm.cronjob.enable=true, swarm.cronjob.schedule=0 3 * * *", "the swarm-cronjob labels are not converted to a schedule"
+	const daily, left = "swarm.cronjob.enable=true, swarm.cronjob.schedule=0 3 * * *",
+		"the swarm-cronjob labels are not converted to a schedule"
 	for name, c := range map[string]struct {
 		deploy  string
 		mode    string

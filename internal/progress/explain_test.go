@@ -64,7 +64,9 @@ func TestExplain(t *testing.T) {
 			[]string{"0 of 3 tasks are complete, 0 running", "the run begins when 1 task of the previous run has stopped"},
 		},
 		"a job": {
-			api.Service{Spec: job}, []*api.Task{task(api.TaskState_COMPLETE), task(api.TaskState_RUNNING)}, []string{"1 of 3 tasks are complete, 1 running"},
+			api.Service{Spec: job},
+			[]*api.Task{task(api.TaskState_COMPLETE), task(api.TaskState_RUNNING)},
+			[]string{"1 of 3 tasks are complete, 1 running"},
 		},
 		"a node that is down": {
 			api.Service{Spec: replicated},

@@ -20,8 +20,9 @@ func Collisions(s *api.Service, networks []*api.Network) (all []string) {
 		told[n.ID] = true
 		for _, other := range balanced {
 			if !told[other.ID] && kinds.LoadBalancerName(other) == kinds.LoadBalancerName(n) {
-				all = append(all, fmt.Sprintf("the IDs of the networks %s and %s have the same prefix, so their virtual IPs fail on nodes that have both; "+
-					"replace one of them with a new network", n.Spec.Annotations.Name, other.Spec.Annotations.Name))
+				all = append(all,
+					fmt.Sprintf("the IDs of the networks %s and %s have the same prefix, so their virtual IPs fail on nodes that have both; "+
+						"replace one of them with a new network", n.Spec.Annotations.Name, other.Spec.Annotations.Name))
 			}
 		}
 	}

@@ -52,7 +52,8 @@ func TestReasons(t *testing.T) {
 		"1 task has failed: exit 1; gave up after 3 restart attempts": {
 			parse("1 SHUTDOWN FAILED down exit 1", &api.SlotState{Final: true, Attempts: 3}),
 		},
-		"1 task has failed: exit 1; the restart policy does not allow a restart": {parse("1 SHUTDOWN FAILED up exit 1", &api.SlotState{Final: true})},
+		"1 task has failed: exit 1; the restart policy does not allow a restart": {parse("1 SHUTDOWN FAILED up exit 1",
+			&api.SlotState{Final: true})},
 	} {
 		if got := strings.Join(Reasons(&api.Service{Spec: api.ServiceSpec{Sticky: true}}, tasks, testNodes()), "|"); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

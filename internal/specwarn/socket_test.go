@@ -36,7 +36,8 @@ func TestSocket(t *testing.T) {
 			Placement: &api.Placement{Constraints: strings.Fields(c.constraints)},
 			Runtime:   &api.TaskSpec_Container{Container: &api.ContainerSpec{Mounts: []*api.Mount{{Source: c.source}}}},
 		}}, nodes)
-		if len(got) > 0 != c.warns || c.warns && !strings.HasSuffix(got[0], "(beside); to make a worker a manager engine, run: ctl node promote beside") {
+		if len(got) > 0 != c.warns || c.warns && !strings.HasSuffix(got[0],
+			"(beside); to make a worker a manager engine, run: ctl node promote beside") {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

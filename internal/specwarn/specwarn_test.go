@@ -17,14 +17,17 @@ func TestService(t *testing.T) {
 		return api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: c}}
 	}
 	for want, spec := range map[string]*api.ServiceSpec{
-		"replace-after=never overrides":             {NodeLoss: never, Rollback: startFirst},
-		"replace-after has no":                      {Mode: global, NodeLoss: &api.NodeLoss{Delay: &types.Duration{}}},
-		"rebalance has no":                          {Mode: global, Rebalance: true},
-		"sticky has no":                             {Mode: global, Sticky: true},
-		"sticky overrides":                          {Mode: replicated, Sticky: true, Rebalance: true},
-		"no task will start":                        {Task: running(&api.ContainerSpec{Mounts: []*api.Mount{{Type: api.Mount_CLUSTER}}})},
-		"container label":                           {Task: running(&api.ContainerSpec{Labels: map[string]string{"holdfast.sticky": "true"}})},
-		"the rollback config":                       {Mode: &api.ServiceSpec_GlobalJob{GlobalJob: &api.GlobalJob{}}, Rollback: &api.UpdateConfig{}},
+		"replace-after=never overrides": {NodeLoss: never, Rollback: startFirst},
+		"replace-after has no":          {Mode: global, NodeLoss: &api.NodeLoss{Delay: &types.Duration{}}},
+		"rebalance has no":              {Mode: global, Rebalance: true},
+		"sticky has no":                 {Mode: global, Sticky: true},
+		"sticky overrides":              {Mode: replicated, Sticky: true, Rebalance: true},
+		"no task will start":            {Task: running(&api.ContainerSpec{Mounts: []*api.Mount{{Type: api.Mount_CLUSTER}}})},
+		"container label":               {Task: running(&api.ContainerSpec{Labels: map[string]string{"holdfast.sticky": "true"}})},
+		"the rollback config": {
+			Mode:     &api.ServiceSpec_GlobalJob{GlobalJob: &api.GlobalJob{}},
+			Rollback: &api.UpdateConfig{},
+		},
 		"the failure action rollback has no effect": {Rollback: &api.UpdateConfig{FailureAction: api.UpdateConfig_ROLLBACK}},
 		"the max failure ratio":                     {Rollback: &api.UpdateConfig{MaxFailureRatio: 30}},
 		"an empty placement":                        {Task: api.TaskSpec{Placement: &api.Placement{Preferences: []*api.PlacementPreference{{}}}}},
