@@ -10,6 +10,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/progress"
 	"holdfast/internal/wire"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -48,6 +49,34 @@ func TestSettingsOfFormat3AreRefusedInFormat2(t *testing.T) {
 		w := newWorld(t).withSlotsFormat()
 		_, err := w.updateService(w.service(serviceSpec("web")), change)
 		want(t, err, errkind.Refused, "")
+	}
+}
+
+func TestSettingOfExec(t *testing.T) {
+	set := func(w *world, knows uint32, disabled bool) (now bool, err error) {
+		w.request.KnownFormat = knows
+		err = w.try(func(tx *store.Tx) error {
+			all, err := store.Clusters.FindAll(tx, store.All())
+			if err != nil {
+				return err
+			}
+			spec := &api.ClusterSpec{Annotations: api.Annotations{Name: "default"}, DisableExec: disabled}
+			updated, err := rules.UpdateCluster(tx, all[0].ID, &all[0].Meta.Version, spec, nil)
+			now = updated.GetSpec().DisableExec
+			return err
+		})
+		return now, err
+	}
+	_, err := set(newWorld(t).withSlotsFormat(), 3, true)
+	want(t, err, errkind.Refused, "")
+	w := newWorld(t).withPresentFormat()
+	for _, step := range []struct {
+		knows        uint32
+		sends, wants bool
+	}{{3, true, true}, {2, false, true}, {3, false, false}} {
+		if now, err := set(w, step.knows, step.sends); err != nil || now != step.wants {
+			t.Errorf("%+v: got %v, %v", step, now, err)
+		}
 	}
 }
 

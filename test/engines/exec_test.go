@@ -209,6 +209,11 @@ func TestExecWithUsernsRemap(t *testing.T) {
 		mount --bind "$0.ids" /etc/subgid
 		chmod 711 "$(dirname "$4")"`, "--userns-remap root"))
 	s.expect("ctl service exec web /app true", 6, "userns-remap.*\nhint: .*ssh NODE docker exec")
+
+	// A manager needs no relay for the containers of its own engine.
+	s.flags[0] = append(s.flags[0], "--docker-engine", "unix://"+s.engines[0].dir+"/docker.sock")
+	s.killLeader()
+	s.eventually("echo hello | ctl service exec -i "+s.task(0)+" /app cat", 0, "hello\n$")
 }
 
 // TestExecWithSilentRegistry uses a node whose only task has an image with a tag, which the engine tries to pull for the relay.
