@@ -93,7 +93,8 @@ func backupsOutsideSandbox(m *machine) {
 }
 
 func lockedBoot(m *machine) {
-	m.run(`ctl cluster update --autolock >/dev/null; ctl cluster unlock-key -q >/root/unlock-key; systemctl stop holdfast`)
+	m.run(`ctl cluster update --autolock >/dev/null; ctl cluster unlock-key -q >/root/unlock-key`)
+	m.run(`timeout 60 sh -c 'until grep -q "locked.: true" /var/lib/holdfast/data-keys.json; do sleep 0.1; done'; systemctl stop holdfast`)
 	m.cutPower()
 	m.boot()
 	m.run(`systemctl status holdfast`, "active (running)", "ctl cluster unlock")
