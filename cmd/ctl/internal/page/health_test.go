@@ -1,7 +1,6 @@
 package page
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -9,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/progress"
+	"holdfast/internal/verdict"
 )
 
 func TestStateOfService(t *testing.T) {
@@ -51,7 +50,7 @@ func TestStateOfService(t *testing.T) {
 		s := &api.Service{UpdateStatus: &c.update, Spec: api.ServiceSpec{
 			Task: spec("new"), Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
 		}}
-		if got := stateOf(s, progress.ReplicasOf(s, slices.Values(c.tasks), nodes), shortfallOf(s, c.tasks, nodes)); got != c.want {
+		if got := stateOf(verdict.Of(s, c.tasks, nodes)); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 		if got := taskStates(s, c.tasks, nodes)(failed); (got.Level == bad) != (name == "a start after a failure") {
@@ -75,8 +74,9 @@ func TestBackups(t *testing.T) {
 		"not scheduled: to schedule backups, start managerd with --backup-dir": {without},
 		"unknown: not all managers have reported":                              {without, {}},
 		"none yet: for the reason, see the log of a":                           {without, daily("a", 0)},
-		"up to date: made 30h ago by b": {daily("a", 0), daily("b", 30*time.Hour), daily("c",
-			99*time.Hour)},
+		"up to date: made 30h ago by b": {
+			daily("a", 0), daily("b", 30*time.Hour), daily("c", 99*time.Hour),
+		},
 		"failing: b: disk full":     {daily("a", time.Hour), failing},
 		"overdue: made 3d ago by a": {daily("a", 72*time.Hour)},
 	} {

@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/verdict"
 )
 
 // A list reads the tasks of so many services, to say what "service why" says. Further ones get the note of "service ls".
@@ -52,7 +53,7 @@ func (row *serviceRow) explain(ctx context.Context, q *request, nodes map[string
 		return nil, err
 	}
 	row.Replicas, row.Count = progress.ReplicasOf(s, slices.Values(tasks), nodes), progress.Of(s, tasks, nodes)
-	row.State = stateOf(s, row.Replicas, shortfallOf(s, tasks, nodes))
+	row.State = stateOf(verdict.Of(s, tasks, nodes))
 	row.Why, err = rollout.Why(ctx, q.client, s, tasks, nodes)
 	return tasks, err
 }
@@ -73,12 +74,9 @@ func serviceRows(ctx context.Context, q *request, selector holdfast.Selector) ([
 	}
 	rows := make([]*serviceRow, len(all))
 	for i, s := range all {
-		row, status, short := rowOf(s), statuses[s.ID], complete
+		row, status := rowOf(s), statuses[s.ID]
 		row.Replicas = progress.Replicas{Running: status.RunningTasks, Desired: status.DesiredTasks, Completed: status.CompletedTasks}
-		if row.Running < row.Desired {
-			short = troubled // unless its tasks say otherwise
-		}
-		if row.State, rows[i] = stateOf(s, row.Replicas, short), row; status.Note != "" {
+		if row.State, rows[i] = stateOf(verdict.OfCounts(s, row.Replicas)), row; status.Note != "" {
 			row.Why = []string{status.Note}
 		}
 	}

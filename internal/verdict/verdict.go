@@ -1,0 +1,163 @@
+// Package verdict summarizes the state of a service in one or two words. The web UI, ctl and the metrics all use it, so that they agree.
+//
+//	task.Sort(tasks)
+//	if state := verdict.Of(service, tasks, nodes); state.Level() == verdict.Failure {
+//		fmt.Println(service.Spec.Annotations.Name, state)
+//	}
+package verdict
+
+import (
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
+)
+
+// State is the state of a service, as it is shown to users.
+type State string
+
+// The states, from the most urgent to the least.
+const (
+	UpdateFailed   State = "update failed"
+	RollbackFailed State = "rollback failed"
+	RunFailed      State = "run failed"
+	Down           State = "down"
+	Degraded       State = "degraded"
+	Canary         State = "canary"
+	Paused         State = "paused"
+	RollingBack    State = "rolling back"
+	Updating       State = "updating"
+	Starting       State = "starting"
+	Running        State = "running"
+	Scheduled      State = "scheduled"
+	Complete       State = "complete"
+	NoTasks        State = "no tasks"
+)
+
+// Level says how much attention a state needs.
+type Level int
+
+// The levels.
+const (
+	Idle Level = iota
+	Good
+	InProgress
+	Warning
+	Failure
+)
+
+// Level returns how much attention a service in this state needs.
+func (s State) Level() Level {
+	switch s {
+	case UpdateFailed, RollbackFailed, RunFailed, Down:
+		return Failure
+	case Degraded:
+		return Warning
+	case Canary, Paused, RollingBack, Updating, Starting:
+		return InProgress
+	case Running, Complete:
+		return Good
+	default:
+		return Idle
+	}
+}
+
+// Of returns the state of a service. The tasks must be sorted as by task.Sort. nodes has the nodes by ID.
+func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) State {
+	return stateOf(s, progress.ReplicasOf(s, slices.Values(tasks), nodes), shortfallOf(s, tasks, nodes))
+}
+
+// OfCounts returns the state of a service whose tasks were only counted, which is much faster. Without the tasks, it cannot tell those that
+// are starting from those that have failed, so it assumes the worse. If the result is Down or Degraded, Of may find a better state.
+func OfCounts(s *api.Service, r progress.Replicas) State {
+	if r.Running < r.Desired {
+		return stateOf(s, r, troubled)
+	}
+	return stateOf(s, r, none)
+}
+
+// shortfall says why a service has fewer tasks than it wants.
+type shortfall int
+
+const (
+	none shortfall = iota // no task is missing, or the missing tasks have completed
+	starting
+	troubled
+)
+
+// shortfallOf judges the tasks that stand for the slots now. The tasks must be sorted as by task.Sort.
+func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) shortfall {
+	if kinds.Waits(s) {
+		return none
+	}
+	found := none
+	for slot := range progress.Slots(tasks) {
+		for i, t := range slot {
+			node := nodes[t.NodeID]
+			if task.Live(t) && task.Lost(t, node) {
+				return troubled
+			}
+			if !progress.Counts(s, t, nodes) || task.Up(t, node) || progress.IsGood(s, t, nodes) {
+				continue
+			}
+			if t.Status.Err != "" || task.Ended(t) || i+1 < len(slot) && HasLetDown(s, slot[i+1], nodes) {
+				return troubled
+			}
+			found = starting
+		}
+	}
+	if progress.LacksSlots(s, tasks) && !kinds.IsJob(&s.Spec) { // a job makes its slots one after the other
+		return troubled
+	}
+	return found
+}
+
+// HasLetDown reports whether a task is being replaced because of a fault that its successor may have, too.
+func HasLetDown(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
+	if kinds.IsJob(&s.Spec) {
+		return task.Failed(t) && task.OfRun(s, t)
+	}
+	return task.Exited(t) && task.UpToDate(s, t) || task.Lost(t, nodes[t.NodeID])
+}
+
+// stateOf summarizes a service. A failure counts only while it is the last thing that has happened.
+func stateOf(s *api.Service, r progress.Replicas, short shortfall) State {
+	u, job := s.UpdateStatus, kinds.IsJob(&s.Spec)
+	switch {
+	case u.GetState() == api.UpdateStatus_PAUSED && progress.HasFailed(u):
+		return UpdateFailed
+	case progress.HasFailed(u):
+		return RollbackFailed
+	case job && kinds.LastRun(s).GetOutcome() == api.JobRun_FAILED:
+		return RunFailed
+	case short == troubled && r.Running == 0:
+		return Down
+	case short == troubled:
+		return Degraded
+	case progress.AwaitsPromotion(u):
+		return Canary
+	case progress.IsPaused(u):
+		return Paused
+	case u.GetState() == api.UpdateStatus_ROLLBACK_STARTED:
+		return RollingBack
+	case u.GetState() == api.UpdateStatus_UPDATING:
+		return Updating
+	case short == starting:
+		return Starting
+	}
+	return atRest(s, r)
+}
+
+func atRest(s *api.Service, r progress.Replicas) State {
+	switch {
+	case r.Running > 0:
+		return Running
+	case s.Spec.Schedule != nil:
+		return Scheduled
+	case r.Completed > 0 && (r.Desired > 0 || kinds.IsJob(&s.Spec)):
+		return Complete
+	}
+	return NoTasks
+}
