@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"holdfast/errkind"
 )
@@ -77,6 +78,20 @@ func Compared(err error) error {
 	return &DiffError{Err: err}
 }
 
+// Detailed is an error with further lines, which Report prints below it.
+type Detailed struct {
+	Err   error
+	Lines []string
+}
+
+// Error returns the message and the details on one line.
+func (e *Detailed) Error() string {
+	return strings.Join(append([]string{e.Err.Error()}, e.Lines...), "; ")
+}
+
+// Unwrap returns the error without the details.
+func (e *Detailed) Unwrap() error { return e.Err }
+
 // Errors are the errors of a command that continued after the first one.
 type Errors []error
 
@@ -136,8 +151,15 @@ func Report(w io.Writer, err error) {
 	if usage, ok := errors.AsType[*UsageError](err); ok {
 		hint = usage.Hint
 	}
+	var details []string
+	if detailed, ok := err.(*Detailed); ok { //nolint:errorlint // the text of an error that wraps it already has the details
+		err, details = detailed.Err, detailed.Lines
+	}
 	// If stderr cannot be written to, there is no other place to report that.
 	fmt.Fprintf(w, "error: %s\n", Clean(err.Error())) //nolint:errcheck // see above
+	for _, line := range details {
+		fmt.Fprintf(w, "  %s\n", Clean(line)) //nolint:errcheck // see above
+	}
 	if hint != "" {
 		fmt.Fprintf(w, "hint: %s\n", Clean(hint)) //nolint:errcheck // see above
 	}

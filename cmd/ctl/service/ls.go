@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/verdict"
 )
 
 func newLs(env *command.Env) *cobra.Command {
@@ -45,7 +46,7 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 			notes[id] = status.Note
 		}
 	}
-	addCanaries(notes, services)
+	addUpdates(notes, services)
 	if addRuns(notes, services); len(notes) > 0 {
 		view.Columns = append(view.Columns, cli.Column[kinds.Object]{
 			Title: "NOTE", Value: func(o kinds.Object) string { return notes[o.GetID()] },
@@ -76,11 +77,21 @@ func addRuns(notes map[string]string, services []kinds.Object) {
 	}
 }
 
-// addCanaries adds a note to services whose update waits for its promotion.
-func addCanaries(notes map[string]string, services []kinds.Object) {
+// addUpdates adds a note to services whose update has stopped. Their old tasks may all be running, so nothing else in the row shows it.
+func addUpdates(notes map[string]string, services []kinds.Object) {
+	texts := map[verdict.State]string{
+		verdict.Canary: "canary: waiting for ctl service promote", verdict.Paused: "update paused: waiting for ctl service resume",
+		verdict.UpdateFailed: "update failed", verdict.RollbackFailed: "rollback failed",
+	}
 	for _, o := range services {
-		if s, _ := o.(*api.Service); notes[s.ID] == "" && progress.AwaitsPromotion(s.UpdateStatus) {
-			notes[s.ID] = "canary: waiting for ctl service promote"
+		s, _ := o.(*api.Service)
+		text := texts[verdict.OfCounts(s, progress.Replicas{})]
+		switch {
+		case text == "":
+		case notes[s.ID] == "":
+			notes[s.ID] = text
+		default:
+			notes[s.ID] = text + "; " + notes[s.ID]
 		}
 	}
 }

@@ -157,14 +157,6 @@ func (s *service) patience(nodes map[string]*api.Node, timeout time.Duration) (d
 
 func (s *service) end(err error) { s.over, s.err = true, err }
 
-// fail ends waiting with an error that says what does not run, and why.
-func (s *service) fail(nodes map[string]*api.Node, why string) {
-	lines := progress.Explain(s.now, s.sorted(), nodes)
-	s.end(errkind.New(errkind.Invalid, "did not converge: %s; %s", why, strings.Join(lines, "; ")).
-		On("service", s.name).
-		WithHint("the service was left as it is; for details: ctl service ps %s", s.name))
-}
-
 func (s *service) sorted() []*api.Task {
 	var all []*api.Task
 	for _, t := range s.tasks {

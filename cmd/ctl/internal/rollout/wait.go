@@ -97,7 +97,11 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			for _, id := range w.scaled {
 				waiter.services[id].scaled = true
 			}
-			return waiter.run(ctx, c)
+			err := waiter.run(ctx, c)
+			if err != nil && !env.Quiet() {
+				waiter.addLogs(ctx, c)
+			}
+			return err
 		}
 		return nil
 	})

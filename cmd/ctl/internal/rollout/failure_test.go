@@ -1,0 +1,61 @@
+package rollout
+
+import (
+	"context"
+	"io"
+	"iter"
+	"strings"
+	"testing"
+
+	"holdfast/api"
+	"holdfast/internal/cli"
+)
+
+// brokenLogs sends one line that names the task, and then fails.
+type brokenLogs struct{}
+
+func (brokenLogs) ReadLogs(_ context.Context, q *api.SubscribeLogsRequest) iter.Seq2[*api.SubscribeLogsMessage, error] {
+	return func(yield func(*api.SubscribeLogsMessage, error) bool) {
+		line := api.LogMessage{Data: []byte("\x1b[2Jpanic in " + q.Selector.TaskIDs[0] + "\n")}
+		if yield(&api.SubscribeLogsMessage{Messages: []api.LogMessage{line}}, nil) {
+			yield(nil, io.ErrUnexpectedEOF)
+		}
+	}
+}
+
+func TestFailureShowsLogsAndNextSteps(t *testing.T) {
+	const since = 10
+	for name, c := range map[string]struct {
+		update   api.UpdateStatus_UpdateState
+		failedAt []uint64 // the revisions at which the tasks a and b have failed
+		log      string
+		hint     string
+	}{
+		"a failed update": {
+			api.UpdateStatus_PAUSED,
+			[]uint64{12, 11},
+			"panic in a",
+			"to see the logs: ctl service logs web; to roll back: ctl service rollback web",
+		},
+		"a failed rollback":  {api.UpdateStatus_ROLLBACK_PAUSED, []uint64{11, 12}, "panic in b", "to see the logs: ctl service logs web"},
+		"an earlier failure": {api.UpdateStatus_COMPLETED, []uint64{9}, "", "the service was left as it is; for details: ctl service ps web"},
+	} {
+		s := newService("web", since)
+		s.now = web(1)
+		s.now.PreviousSpec, s.now.UpdateStatus = &api.ServiceSpec{}, &api.UpdateStatus{State: c.update, Message: "a message"}
+		for i, revision := range c.failedAt {
+			failed := newTask("ab"[i:i+1], 1, api.TaskState_FAILED)
+			failed.Meta.Version.Index, s.tasks[failed.ID] = revision, failed
+		}
+		s.fail(nil, "a reason")
+		(&waiter{services: map[string]*service{"web": s}}).addLogs(t.Context(), brokenLogs{})
+		var out strings.Builder
+		cli.Report(&out, s.err)
+		got := out.String()
+		hasFrame := strings.HasPrefix(got, "error: service web: did not converge: a reason\n  0 of 1 tasks are running\n") &&
+			strings.HasSuffix(got, c.log+"\nhint: "+c.hint+"\n")
+		if !hasFrame || strings.Contains(got, "panic") != (c.log != "") || strings.Contains(got, "\x1b") {
+			t.Errorf("%s: got\n%s", name, got)
+		}
+	}
+}
