@@ -35,7 +35,11 @@ func runLs(ctx context.Context, env *command.Env, c *client.Client) error {
 	if env.Template() != "" {
 		return docker.Stacks().Print(env.Printer(), env.Template(), r.Stacks)
 	}
-	return cli.PrintList(env.Printer(), view(env.Clock(), r.Stacks), r.Stacks)
+	v := view(env.Clock(), r.Stacks)
+	if env.HumanOutput() && !env.Local() { // only the leader can compare
+		v.Columns = append(v.Columns, driftColumns(ctx, env, c, r.Stacks)...)
+	}
+	return cli.PrintList(env.Printer(), v, r.Stacks)
 }
 
 // view returns the columns of a list of stacks. Ages are relative to now. A stack has no ID, but its name is unique.

@@ -93,6 +93,9 @@ func (e *Env) Lookup(name string) (string, bool) {
 	return "", false
 }
 
+// Local reports whether --local was given.
+func (e *Env) Local() bool { return e.local }
+
 // Quiet reports whether -q was given.
 func (e *Env) Quiet() bool { return e.quiet }
 
