@@ -3,6 +3,7 @@ package metrics
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,7 +35,8 @@ type view struct {
 	failing *bool          // whether backups fail; nil if this manager makes none
 	disk    *unix.Statfs_t // of the state folder; nil if the system does not say
 
-	clock *holdfast.ClockState // may be nil
+	clock   *holdfast.ClockState // may be nil
+	objects inventory
 
 	streams, watchers     int64
 	wantedTasks, maxTasks uint64
@@ -84,7 +86,7 @@ func truth(is bool) float64 {
 	return 0
 }
 
-func families() []family { return append(stateFamilies(), upkeepFamilies()...) }
+func families() []family { return slices.Concat(stateFamilies(), upkeepFamilies(), objectFamilies()) }
 
 func stateFamilies() []family {
 	return []family{
@@ -275,6 +277,12 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	if v.node, err = c.from.Node.Status(ctx); err != nil {
 		to <- prometheus.NewInvalidMetric(c.families[0].desc, err)
 		return
+	}
+	if v.node.Leading { // if all managers reported the objects, each series would exist several times
+		if v.objects, err = takeInventory(v.tx, c.from.Clock()); err != nil {
+			to <- prometheus.NewInvalidMetric(c.families[0].desc, err)
+			return
+		}
 	}
 	for _, f := range c.families {
 		f.read(v, func(value float64, labels ...string) {
