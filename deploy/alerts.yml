@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/monitoring.md says what to do about each.
+# Alert rules for Prometheus. docs/monitoring.md explains each alert.
 groups:
   - name: holdfast
     rules:
@@ -7,24 +7,24 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The cluster has no leader, so nothing can be changed. Containers run on.
+          summary: The cluster has no leader, so nothing can be changed. Containers keep running.
       - alert: HoldfastManagerUnreachable
         expr: holdfast_member_reachable == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The leader cannot reach manager {{ $labels.raft }}. Fewer managers may fail until it is back.
+          summary: The leader cannot reach manager {{ $labels.raft }}. Until it is back, the cluster tolerates fewer failures.
       - alert: HoldfastManagerBehind
         expr: holdfast_member_lag_entries > 10000
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Manager {{ $labels.raft }} does not catch up with the leader.
+          summary: Manager {{ $labels.raft }} is not catching up with the leader.
       - alert: HoldfastDiskStalled
         expr: max_over_time(holdfast_disk_stalled[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: The disk of manager {{ $labels.instance }} hangs at times.
+          summary: Writes to the disk of manager {{ $labels.instance }} have stalled in the last five minutes.
       - alert: HoldfastDiskAlmostFull
         expr: holdfast_disk_free_bytes / holdfast_disk_size_bytes < 0.1
         for: 5m
@@ -35,13 +35,13 @@ groups:
         expr: holdfast_backup_failing == 1
         labels: {severity: warning}
         annotations:
-          summary: Manager {{ $labels.instance }} cannot make backups. Its log and ctl cluster status say why.
+          summary: Manager {{ $labels.instance }} cannot make backups. Its log and "ctl cluster status" give the reason.
       - alert: HoldfastBackupTooOld
         expr: time() - holdfast_backup_timestamp_seconds > 2 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Manager {{ $labels.instance }} has made no good backup for two days.
+          summary: Manager {{ $labels.instance }} has not made a successful backup for two days.
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_timestamp_seconds - time() < 7 * 86400 or holdfast_authority_expiry_timestamp_seconds - time() < 30 * 86400
         for: 1h
@@ -53,10 +53,72 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The services ask for more than 90% of the cluster's task limit.
+          summary: The services request more than 90% of the cluster's task limit.
       - alert: HoldfastClockWrong
         expr: holdfast_clock_error_seconds != 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The clock of manager {{ $labels.instance }} is off, or has jumped, by {{ $value | humanizeDuration }}.
+          summary: The clock of manager {{ $labels.instance }} is wrong, or has jumped, by {{ $value | humanizeDuration }}.
+
+  # Only the leader reports these metrics, so they move to another instance when the leader changes. Each rule drops the label instance, and
+  # looks back two minutes to bridge the election. Otherwise, a change of leader would resolve the alerts and restart their timers.
+  - name: holdfast-services
+    rules:
+      - alert: HoldfastServiceDown
+        expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state="down"}[2m]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Service {{ $labels.service }} has no running task.
+          description: To see the reason, run "ctl service why {{ $labels.service }}".
+      - alert: HoldfastServiceDegraded
+        expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state="degraded"}[2m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Service {{ $labels.service }} runs fewer tasks than it should.
+          description: To see the reason, run "ctl service why {{ $labels.service }}".
+      - alert: HoldfastServiceCrashLooping
+        # A restart is reported for five minutes, so the condition only holds for ten if the task fails again.
+        expr: max by (job, stack, service) (max_over_time(holdfast_service_restarts[2m])) >= 3
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A task of service {{ $labels.service }} keeps failing, and has been restarted {{ $value }} times.
+          description: To see its output, run "ctl service logs {{ $labels.service }}".
+      - alert: HoldfastUpdateFailed
+        expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state=~"update failed|rollback failed"}[2m]))
+        labels: {severity: critical}
+        annotations:
+          summary: The update or rollback of service {{ $labels.service }} has failed, and is paused.
+          description: To see the reason, run "ctl service why {{ $labels.service }}".
+      - alert: HoldfastUpdateRolledBack
+        expr: time() - max by (job, stack, service) (max_over_time(holdfast_service_rollback_timestamp_seconds[2m]) != 0) < 2 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: The update of service {{ $labels.service }} has failed, and was rolled back automatically.
+          description: To see the failed tasks, run "ctl service ps {{ $labels.service }}".
+      - alert: HoldfastJobFailed
+        expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state="run failed"}[2m]))
+        labels: {severity: warning}
+        annotations:
+          summary: The last run of job {{ $labels.service }} has failed.
+          description: To see the reason, run "ctl service why {{ $labels.service }}".
+      - alert: HoldfastJobOverdue
+        expr: >-
+          max by (job, stack, service) (max_over_time(holdfast_job_next_run_timestamp_seconds[2m])) < time()
+          or max by (job, stack, service) (max_over_time(holdfast_job_skipped_runs[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A run of job {{ $labels.service }} was due more than 15 minutes ago, and has not started.
+          description: The previous run may still be active. To check, run "ctl service why {{ $labels.service }}".
+      - alert: HoldfastNodeDown
+        # HoldfastManagerUnreachable covers the managers. A drained node may be down for maintenance.
+        expr: max by (job, id, node) (max_over_time(holdfast_node_state{kind="engine",state="down",availability!="drain"}[2m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} is down.
+          description: If it will not come back, run "ctl node rm {{ $labels.id }}".

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -38,34 +39,58 @@ func (y *year) alerts(want ...string) {
 	if _, err := exec.LookPath("promtool"); !prereq.Have(t, "the alerts", err, promtoolRemedy) {
 		return
 	}
-	type object = map[string]any
-	var firing []object
+	var firing []string
 	for _, name := range want {
-		firing = append(firing, object{"labels": fmt.Sprintf(`{alertname="Holdfast%s"}`, name), "value": 1})
+		firing = append(firing, fmt.Sprintf(`{alertname="Holdfast%s"}`, name))
 	}
-	rules, err := filepath.Abs(alertRules)
-	y.check(err)
-	file := filepath.Join(y.dir, "alerts.json")
 	testcluster.Wait(t, fmt.Sprint("the alerts ", want), func(ctx context.Context) error {
 		var all []series
 		for _, m := range y.Running() {
-			some, err := y.scrape(ctx, m)
+			some, err := scrapeSeries(ctx, m.Name, y.metrics[m], "%f+0x70")
 			if err != nil {
 				return err
 			}
+			if m != y.ownDisk {
+				some = withoutFreeSpace(some)
+			}
 			all = append(all, some...)
 		}
-		test, err := json.Marshal(object{"rule_files": []string{rules}, "tests": []object{{
-			"interval": "1m", "input_series": all,
-			"promql_expr_test": []object{{"expr": `group by (alertname) (ALERTS{alertstate="firing"})`, "eval_time": "65m", "exp_samples": firing}},
-		}}})
-		y.check(err)
-		y.check(os.WriteFile(file, test, 0o600))
-		if out, err := exec.CommandContext(ctx, "promtool", "test", "rules", file).CombinedOutput(); err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		return nil
+		return promtool(ctx, y.dir, all, expect(`group by (alertname) (ALERTS{alertstate="firing"})`, "65m", firing...))
 	})
+}
+
+// object is a part of promtool's input.
+type object = map[string]any
+
+// expect returns the check that a query gives exactly these series at a time, each with the value 1.
+func expect(query, at string, labels ...string) object {
+	var samples []object
+	for _, l := range labels {
+		samples = append(samples, object{"labels": l, "value": 1})
+	}
+	return object{"expr": query, "eval_time": at, "exp_samples": samples}
+}
+
+// promtool evaluates the alert rules on series with one sample a minute, and runs checks on the result. It writes its input to dir.
+func promtool(ctx context.Context, dir string, input []series, checks ...object) error {
+	rules, err := filepath.Abs(alertRules)
+	if err != nil {
+		return err
+	}
+	test, err := json.Marshal(object{
+		"rule_files": []string{rules}, "tests": []object{{"interval": "1m", "input_series": input, "promql_expr_test": checks}},
+	})
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(dir, "alerts.json")
+	if err := os.WriteFile(file, test, 0o600); err != nil {
+		return err
+	}
+	if out, err := exec.CommandContext(ctx, "promtool", "test", "rules", file).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
 }
 
 // series is an input of promtool.
@@ -74,10 +99,17 @@ type series struct {
 	Values string `json:"values"`
 }
 
-// scrape returns the metrics of a manager as constant series.
-func (y *year) scrape(ctx context.Context, m *testcluster.Member) (all []series, _ error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+y.metrics[m]+"/metrics", nil)
-	y.check(err)
+// withoutFreeSpace removes the free disk space from the metrics, since the disk of this machine may be full.
+func withoutFreeSpace(all []series) []series {
+	return slices.DeleteFunc(all, func(s series) bool { return strings.HasPrefix(s.Series, "holdfast_disk_free_bytes{") })
+}
+
+// scrapeSeries returns the metrics at an address as series. values is a format in promtool's notation, with one verb for the scraped value.
+func scrapeSeries(ctx context.Context, instance, addr, values string) (all []series, _ error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/metrics", nil)
+	if err != nil {
+		return nil, err
+	}
 	reply, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return nil, err
@@ -85,19 +117,20 @@ func (y *year) scrape(ctx context.Context, m *testcluster.Member) (all []series,
 	defer reply.Body.Close()
 	text, err := io.ReadAll(reply.Body)
 	if err != nil || !strings.Contains(string(text), "holdfast_has_leader") {
-		return nil, fmt.Errorf("%s has no metrics yet: %v", m.Name, err) //nolint:errorlint // it may be nil
+		return nil, fmt.Errorf("%s has no metrics yet: %v", instance, err) //nolint:errorlint // it may be nil
 	}
 	for _, line := range regexp.MustCompile(`(?m)^((?:holdfast|swarm)_\w+)(?:\{(.*)\})? (\S+)$`).FindAllStringSubmatch(string(text), -1) {
 		name, labels := line[1], line[2]
 		value, err := strconv.ParseFloat(line[3], 64)
-		y.check(err)
 		switch {
-		case strings.HasSuffix(name, "_bucket"), name == "holdfast_disk_free_bytes" && m != y.ownDisk: // that of this machine may be full
+		case err != nil:
+			return nil, err
+		case strings.HasSuffix(name, "_bucket"):
 			continue
 		case strings.HasSuffix(name, "_timestamp_seconds"):
 			value -= float64(time.Now().Unix()) // promtool's clock begins at 0
 		}
-		all = append(all, series{fmt.Sprintf(`%s{instance=%q,%s}`, name, m.Name, labels), fmt.Sprintf("%f+0x70", value)})
+		all = append(all, series{fmt.Sprintf(`%s{job="holdfast",instance=%q,%s}`, name, instance, labels), fmt.Sprintf(values, value)})
 	}
 	return all, nil
 }

@@ -4,13 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 
@@ -35,6 +38,7 @@ func TestMetrics(t *testing.T) {
 		m.Start()
 	}
 	must(t, c, "service", "create", "--detach", "--name", "web", "app:1")
+	deployScheduledJob(t, c)
 	get := func(m *testcluster.Member, path string) (int, string) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(testcluster.Context(t, testcluster.Timeout), http.MethodGet, "http://"+at[m]+path, nil)
@@ -57,7 +61,7 @@ func TestMetrics(t *testing.T) {
 	_, all := get(lead, "/metrics")
 	checkMetricNames(t, all)
 	for _, line := range []string{
-		"swarm_manager_leader 1", `swarm_manager_nodes{state="ready"} 3`, "swarm_manager_services_total 1", "holdfast_has_leader 1",
+		"swarm_manager_leader 1", `swarm_manager_nodes{state="ready"} 3`, "swarm_manager_services_total 2", "holdfast_has_leader 1",
 		`holdfast_request_duration_seconds_count{code="OK",method="/docker.swarmkit.v1.Control/CreateService"} 1`,
 		"holdfast_watchers 1", "holdfast_watch_streams 1", `holdfast_streams{method="/docker.swarmkit.v1.Watch/Watch"} 1`,
 		`holdfast_streams_ended_total{code="ResourceExhausted",method="/docker.swarmkit.v1.Watch/Watch"} 1`,
@@ -89,6 +93,17 @@ func TestMetrics(t *testing.T) {
 	if code, text := get(lead, "/livez"); code != http.StatusOK {
 		t.Errorf("it works, and is said not to: %d %s", code, text)
 	}
+}
+
+// deployScheduledJob deploys the stack shop, with a job that is not due for months.
+func deployScheduledJob(t *testing.T, c *testcluster.Cluster) {
+	t.Helper()
+	const stack = `services: {report: {image: "app:1", deploy: {mode: replicated-job, labels: {holdfast.schedule: "0 0 1 %d *"}}}}`
+	file := filepath.Join(t.TempDir(), "shop.yml")
+	if err := os.WriteFile(file, fmt.Appendf(nil, stack, time.Now().AddDate(0, 6, 0).Month()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	must(t, c, "stack", "deploy", "--detach", "-c", file, "shop")
 }
 
 // causeMetrics leaves one watch open, and has another refused for the memory that its request would take.
