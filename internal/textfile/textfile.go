@@ -71,16 +71,17 @@ func readLimited(r io.Reader) ([]byte, error) {
 // A CR inside a line of a file that has LFs is part of that line.
 func Decode(data []byte) (string, error) {
 	if order, ok := byteOrder(data); ok {
-		if len(data)%2 != 0 {
-			return "", errors.New("the UTF-16 text ends in the middle of a character")
-		}
-		var err error
-		if data, err = unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder().Bytes(data); err != nil {
+		whole, err := unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder().Bytes(data[:len(data)&^1])
+		if err != nil {
 			return "", err
 		}
+		if len(data)%2 != 0 {
+			return "", fmt.Errorf("line %d: the UTF-16 text ends in the middle of a character", lineAfter(whole))
+		}
+		data = whole
 	}
-	if bytes.IndexByte(data, 0) >= 0 {
-		return "", errors.New("the input is not UTF-8 or UTF-16 text")
+	if before, _, found := bytes.Cut(data, []byte{0}); found {
+		return "", fmt.Errorf("line %d: the input is not UTF-8 or UTF-16 text", lineAfter(before))
 	}
 	text := strings.TrimPrefix(string(data), "\uFEFF")
 	if !strings.Contains(text, "\n") {
@@ -88,6 +89,9 @@ func Decode(data []byte) (string, error) {
 	}
 	return strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\r"), nil
 }
+
+// lineAfter returns the number of the line in which text ends.
+func lineAfter(text []byte) int { return 1 + bytes.Count(text, []byte("\n")) }
 
 // byteOrder recognizes UTF-16 by its mark, or by the zero byte of a first character that is ASCII.
 func byteOrder(data []byte) (order unicode.Endianness, isUTF16 bool) {

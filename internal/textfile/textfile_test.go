@@ -24,6 +24,8 @@ func TestDecode(t *testing.T) {
 		{name: "Latin-1 is the caller's to judge", data: "A=\xeb", want: "A=\xeb"},
 		{name: "half a character", data: "\xff\xfeA\x00=", fails: "middle"},
 		{name: "UTF-32", data: "\xff\xfe\x00\x00A\x00\x00\x00", fails: "not UTF-8 or UTF-16 text"},
+		{name: "the line of a zero", data: "A=1\nB=\x00", fails: "line 2: "},
+		{name: "the line of half a character", data: "\xff\xfeA\x00\n\x00B", fails: "line 2: "},
 		{name: "binary", data: "abc\x00", fails: "not UTF-8 or UTF-16 text"},
 	} {
 		got, err := textfile.Decode([]byte(c.data))
