@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -38,7 +39,8 @@ func setMode(f *firstError, path string, d types.DeployConfig, spec *api.Service
 		if *d.Replicas < 0 {
 			f.fail("%s.replicas: %d is negative", path, *d.Replicas)
 		}
-		replicas = uint64(max(*d.Replicas, 0))
+		// On some processors, a number that is too large becomes the largest integer instead of a negative one.
+		replicas = f.within(path+".replicas", uint64(max(*d.Replicas, 0)), math.MaxInt64-1)
 	}
 	if !kinds.SetServiceMode(spec, cmp.Or(d.Mode, "replicated"), replicas) {
 		f.fail("%s.mode: %q is not one of global, global-job, replicated, replicated-job", path, d.Mode)

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/errkind"
 )
 
 // These are the limits of the server. Larger files are not read completely.
@@ -110,7 +111,8 @@ func (c *converter) data(kind, key string, s types.FileObjectConfig, most int64)
 			value, ok = c.raw(kind, key, "content").(string)
 		}
 		if !ok {
-			return nil, fmt.Errorf("%s: variable %s is not set", path, s.Environment)
+			return nil, errkind.New(errkind.Invalid, "%s: variable %s is not set", path, s.Environment).
+				WithHint("set the variable in the environment or with --env-file")
 		}
 		data = []byte(value)
 	case c.raw(kind, key, "content") != nil:

@@ -60,66 +60,85 @@ type Result struct {
 	// Compose is an equivalent Compose file, merged and with variables resolved.
 	Request *holdfast.DeployRequest
 	// Warnings are sorted, one line each: variables that are not set, keys that are ignored,
-	// keys that Docker would merge differently, and services that are skipped because of their
-	// profiles. They never contain the value of an environment variable or secret.
+	// keys that Docker would merge differently, unquoted values that YAML changes, and services
+	// that are skipped because of their profiles. They never contain the data of a secret, or a
+	// value from Env or an env file.
 	Warnings []string
 	// Ignored has the paths of the keys that are ignored, with the reason if the key alone does not explain it.
 	Ignored []string
+	// Rewritten has the paths of the unquoted values that YAML changes, such as 1.10 to 1.1.
+	Rewritten []string
 }
 
-// Strict returns an error that lists all ignored keys, or nil if there are none.
+// Strict returns an error that lists all ignored keys and rewritten values, or nil if there are none.
 func (r *Result) Strict() error {
-	if len(r.Ignored) == 0 {
+	var faults, fixes []string
+	add := func(paths []string, one, several, fix string) {
+		if len(paths) == 0 {
+			return
+		}
+		what := several
+		if len(paths) == 1 {
+			what = one
+		}
+		faults = append(faults, fmt.Sprintf("%d %s: %s", len(paths), what, strings.Join(paths, ", ")))
+		fixes = append(fixes, fix)
+	}
+	add(r.Ignored, "key that would be ignored", "keys that would be ignored", "remove these keys")
+	add(r.Rewritten, "value that YAML would change", "values that YAML would change", "put these values in quotes")
+	if len(faults) == 0 {
 		return nil
 	}
-	what := "keys that would be ignored"
-	if len(r.Ignored) == 1 {
-		what = "key that would be ignored"
-	}
-	return errkind.New(errkind.Invalid, "the Compose files have %d %s: %s", len(r.Ignored), what, strings.Join(r.Ignored, ", ")).
-		WithHint("remove these keys, or omit --strict")
+	return errkind.New(errkind.Invalid, "the Compose files have %s", strings.Join(faults, "; and ")).
+		WithHint("%s, or omit --strict", strings.Join(fixes, " and "))
 }
 
-// Load reads the files and converts them. Errors name the file or the key at fault, fit on one
-// line, and contain no secrets.
+// Load reads the files and converts them. Errors name the file and the line or key at fault, fit on
+// one line, and contain no secrets.
 func Load(ctx context.Context, o Options) (*Result, error) {
 	if err := checkStackName(o.Stack); err != nil {
 		return nil, err
 	}
 	logrus.SetOutput(io.Discard) // compose-go always uses this logger
-	details, err := o.details(ctx)
+	rep := &report{}
+	details, err := o.details(ctx, rep)
 	if err != nil {
 		return nil, err
 	}
-	rep := &report{}
+	written, err := readSources(details)
+	if err != nil {
+		return nil, err
+	}
 	files := loadLayers(ctx, details, o.Stack)
 	model, err := merge(ctx, details, files, o.Stack, rep)
 	if err != nil {
-		return nil, err
+		return nil, written.explainMerge(err)
 	}
 	if model["name"] == o.Stack {
 		delete(model, "name")
 	}
 	selectProfiles(model, o.Profiles, rep)
 	supportedKeys().prune(model, "", rep.ignored)
+	written.warnOfRewrites(model, rep)
+	written.warnOfIncludedEnvFiles(rep)
 	project, err := decode(model, details)
 	if err != nil {
-		return nil, err
+		return nil, written.explain(err)
 	}
 	files.warnOfDifferences(model, project, rep)
 	c := newConverter(o.Stack, project, model, rep)
 	req, err := c.request()
 	if err != nil {
-		return nil, err
+		return nil, written.explain(err)
 	}
 	if req.Compose, err = c.effective(); err != nil {
-		return nil, err
+		return nil, written.explain(err)
 	}
-	return &Result{Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys()}, nil
+	return &Result{Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Rewritten: distinct(rep.rewrites)}, nil
 }
 
 // details reads the files and the environment.
-func (o Options) details(ctx context.Context) (types.ConfigDetails, error) {
+func (o Options) details(ctx context.Context, rep *report) (types.ConfigDetails, error) {
 	d := types.ConfigDetails{Environment: types.Mapping{}}
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -147,17 +166,12 @@ func (o Options) details(ctx context.Context) (types.ConfigDetails, error) {
 	if first := o.Files[0]; first != "-" {
 		d.WorkingDir = filepath.Dir(under(dir, first))
 	}
-	for _, f := range d.ConfigFiles {
-		if err := newBounds().check(f.Filename, d.WorkingDir, f.Content); err != nil {
-			return d, err
-		}
-	}
 	for _, entry := range o.Env {
 		if key, value, ok := strings.Cut(entry, "="); ok && key != "" {
 			d.Environment[key] = value
 		}
 	}
-	return d, o.readEnvFiles(d.Environment, dir)
+	return d, o.readEnvFiles(d.Environment, dir, rep)
 }
 
 // read returns the content of a file or of the standard input.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/errkind"
 	"holdfast/internal/textfile"
 
 	"github.com/google/go-cmp/cmp"
@@ -174,7 +175,7 @@ var errorTests = []struct {
 	{"retries", web("healthcheck: {retries: 3000000000}"), []string{"services.web.healthcheck.retries"}},
 	{"gateway", web("networks: [n]") + "networks: {n: {ipam: {config: [{gateway: x}]}}}", []string{"networks.n.ipam.config[0].gateway"}},
 	{"large secret file", web() + "secrets: {x: {file: /dev/zero}}", []string{"secrets.x.file", "511999"}},
-	{"no source", web("volumes: [{type: bind, target: /t}]"), []string{"-: ", "bind", "Source"}},
+	{"no source", web("volumes: [{type: bind, target: /t}]"), []string{"-: line 4: services.web.volumes[0]", "bind", "source"}},
 	{"unknown secret", web("secrets: [x]"), []string{"services.web.secrets[0].source", "x"}},
 	{"unknown config", web("configs: [x]"), []string{"services.web.configs[0].source", "x"}},
 	{"mode of a file", web("secrets: [{source: x, mode: 99999}]") + "secrets: {x: {file: data.txt}}", []string{"services.web.secrets[0].mode"}},
@@ -214,6 +215,9 @@ func TestErrors(t *testing.T) {
 					t.Errorf("%q is not in the error: %v", part, err)
 				}
 			}
+			if text := err.Error() + errkind.Hint(err); !strings.Contains(text, "-: ") {
+				t.Errorf("the error does not name the file: %s", text)
+			}
 			if strings.Contains(err.Error(), "canary") || strings.Contains(err.Error(), "\n") {
 				t.Errorf("the error shows a value or has several lines: %.300q", err)
 			}
@@ -239,9 +243,11 @@ func TestEnvFiles(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	for content, want := range map[string]string{
-		"A=1\ncanary here\n": "env file: bad.env: line 2: expected KEY=VALUE",
-		"A='canary\nB=1":     "env file: bad.env: line 2: a quote is not closed",
-		"A=\"${canary\"":     "env file: bad.env: expected KEY=VALUE, with $ only before a variable name",
+		"A=1\ncanary here\n":            "env file: bad.env: line 2: expected KEY=VALUE",
+		"A='canary\nB=1":                "env file: bad.env: line 1: a quote is not closed",
+		"A=\"${canary\"":                "env file: bad.env: line 1: expected KEY=VALUE, with $ only before a variable name",
+		"A='a\nb'\n\nB=${canary\nC=1\n": "env file: bad.env: line 4: expected KEY=VALUE, with $ only before a variable name",
+		"A=1\nB=${NONE:?canary}\n":      "env file: bad.env: line 2: required variable NONE is missing a value",
 	} {
 		writeFile(t, dir, "bad.env", content)
 		o.EnvFiles, o.Stdin = []string{"bad.env"}, strings.NewReader(web())

@@ -11,12 +11,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// locate adds the position to an error of compose-go that has none. For the short form of ports
-// and volumes, it searches for the entry that causes the same error.
+// locate adds the file and the key to an error about the short form of a port or a volume, by searching for the entry that
+// causes the same error. It returns other errors unchanged.
 func locate(err error, files []types.ConfigFile, get template.Mapping) error {
-	if err == nil {
-		return nil
-	}
 	quiet := &substitution{report: &report{}}
 	for _, file := range files {
 		var raw struct {
@@ -30,7 +27,7 @@ func locate(err error, files []types.ConfigFile, get template.Mapping) error {
 			for i, entry := range entries {
 				text, substituted := quiet.substitute(fmt.Sprint(entry), get)
 				if e := parse(text); substituted == nil && e != nil && tidy(e).Error() == err.Error() {
-					return fmt.Errorf("%s[%d]: %w", path, i, err)
+					return fmt.Errorf("validating %s: %s[%d]: %w", file.Filename, path, i, err)
 				}
 			}
 			return nil
@@ -45,25 +42,7 @@ func locate(err error, files []types.ConfigFile, get template.Mapping) error {
 			}
 		}
 	}
-	return located(err, files)
-}
-
-// located adds the names of the files to an error, unless it already names one of them or a key.
-func located(err error, files []types.ConfigFile) error {
-	text := err.Error()
-	for section := range supportedKeys() {
-		if strings.Contains(text, section+".") {
-			return err
-		}
-	}
-	var names []string
-	for _, f := range files {
-		if strings.Contains(text, f.Filename+": ") {
-			return err
-		}
-		names = append(names, f.Filename)
-	}
-	return fmt.Errorf("%s: %w", strings.Join(names, ", "), err)
+	return err
 }
 
 func parsePort(text string) error {
@@ -95,7 +74,7 @@ func tidy(err error) error {
 		}
 		parts = append(parts, plainly(decodedKey.ReplaceAllString(line, "$1.$2.$3:")))
 	}
-	return &reworded{msg: strings.ReplaceAll(strings.Join(parts, "; "), ":; ", ": "), err: err}
+	return &reworded{msg: withExtendsKey(strings.ReplaceAll(strings.Join(parts, "; "), ":; ", ": ")), err: err}
 }
 
 // reworded is an error with another message.

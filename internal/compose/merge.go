@@ -27,7 +27,7 @@ func merge(ctx context.Context, d types.ConfigDetails, files layers, stack strin
 		return err
 	})
 	files.replaceInServices(model)
-	return model, locate(err, d.ConfigFiles, d.LookupEnv)
+	return model, err
 }
 
 // loaderOptions returns the options with which compose-go loads files.
@@ -89,7 +89,7 @@ func blame(files []types.ConfigFile, panicked any) error {
 	if e, ok := errors.AsType[*runtime.TypeAssertionError](asError(panicked)); ok {
 		why = plainly(e.Error()) // contains types, but no values
 	}
-	return fmt.Errorf("%s: not a valid Compose file: %s", strings.Join(names, ", "), why)
+	return fmt.Errorf("%s: %s%s", strings.Join(names, ", "), notValid, why)
 }
 
 func asError(v any) error {

@@ -11,6 +11,8 @@ const (
 
 	wrongType    = "the value has the wrong type: "
 	unquotedDate = "a date; put it in quotes to use it as a string"
+	notFinite    = "the numbers .inf and .nan are not allowed; put them in quotes"
+	notValid     = "not a valid Compose file: "
 )
 
 // rewording replaces a part of a message. In the replacement, a Go type between « and » is replaced by its name in YAML.
@@ -30,6 +32,8 @@ func rewordings() []rewording {
 		reword(`\.\[\]`, ""),
 
 		// wrong types
+		reword(`^'(\[\d+\]\.\w+)' `, "include$1: "),
+		reword(`: cannot convert `+goType+` into `, ": cannot convert «$1» into "),
 		reword(`^interface conversion: .* is `+goType+`, not .*`, "a value has the wrong type: «$1»"),
 		reword(`^interface conversion: .*`, "a value has the wrong type"),
 		reword(`expected type '[^']+', got unconvertible type '`+goType+`'.*`, wrongType+"«$1»"),
@@ -40,10 +44,11 @@ func rewordings() []rewording {
 		reword(`^'(\[\d+\])' expected a map or struct, got .*`, "include$1 must be a string or a mapping"),
 		reword(`^cannot override (\S+)$`, "$1: cannot merge values of different types; check its type in each definition"),
 		reword(`^(non-string key .*?): time\.Date\(.*`, "$1: "+unquotedDate),
-		reword(`json: unsupported value: (?:[+-]Inf|NaN)`, "the numbers .inf and .nan are not allowed; put them in quotes"),
+		reword(`json: unsupported value: (?:[+-]Inf|NaN)`, notFinite),
 
 		// the schema, which names only one of the allowed types
 		reword(`\.(command|entrypoint) must be a null$`, ".$1 must be a string or a list"),
+		reword(`^(validating .*: ) additional properties '([^']+)'.* not allowed$`, "$1$2: Compose has no such key"),
 		reword(`must be a array`, "must be a list"),
 		reword(`must be a integer`, "must be an integer"),
 
@@ -73,6 +78,21 @@ func plainly(line string) string {
 		line = r.pattern.ReplaceAllString(line, r.replacement)
 	}
 	return regexp.MustCompile(`«[^»]*»`).ReplaceAllStringFunc(line, yamlType)
+}
+
+// withExtendsKey rewords an error about extends, so that it begins with the key as other errors do.
+func withExtendsKey(text string) string {
+	for _, r := range []rewording{
+		reword(`^cannot extend service "(.*?)" in .*: service "" not found$`,
+			"services.$1.extends: must be the name of a service, or a mapping with the keys service and file"),
+		reword(`^cannot extend service "(.*?)" in .*?: (service ".*" not found.*)`, "services.$1.extends: $2"),
+		reword(`^cannot extend service "(.*?)" in `, "services.$1.extends: "),
+		reword(`^extends\.(.*)\.service is required$`, "services.$1.extends.service is required"),
+		reword(`^Circular reference: (\S+) in `, "services.$1.extends: circular reference: $1 in "),
+	} {
+		text = r.pattern.ReplaceAllString(text, r.replacement)
+	}
+	return text
 }
 
 // yamlType returns the name in YAML of a Go type between « and ». It returns other text unchanged.

@@ -3,12 +3,14 @@ package compose
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // report collects the warnings of Load. Repeated warnings are reported once.
 type report struct {
-	lines []string
-	keys  []string // paths of ignored keys
+	lines    []string
+	keys     []string // paths of ignored keys
+	rewrites []string // paths of values that YAML has changed
 }
 
 // ignored reports a key that stacks do not support.
@@ -28,6 +30,15 @@ func (r *report) refused(path string) {
 	r.warn(path + ": not supported, the managers will reject the deployment")
 	r.keys = append(r.keys, path)
 }
+
+// rewritten reports an unquoted value that YAML has changed.
+func (r *report) rewritten(p position, how string) {
+	r.warn(oneLine(p.String() + ": " + how))
+	r.rewrites = append(r.rewrites, oneLine(p.path))
+}
+
+// oneLine escapes the line breaks that a quoted key may contain.
+func oneLine(text string) string { return strings.ReplaceAll(text, "\n", `\n`) }
 
 // unset reports a variable that is not set.
 func (r *report) unset(variable string) {

@@ -107,6 +107,27 @@ func updateKeys() keys {
 	}
 }
 
+// below returns the keys below a key, and whether k has that key.
+func (k keys) below(key string) (keys, bool) {
+	if all, userNames := k[anyKey]; userNames {
+		return all, true
+	}
+	below, ok := k[key]
+	return below, ok
+}
+
+// without removes the innermost keys of other from k, and returns k.
+func (k keys) without(other keys) keys {
+	for key, below := range other {
+		if below == nil {
+			delete(k, key)
+		} else {
+			k[key].without(below)
+		}
+	}
+	return k
+}
+
 // prune removes the keys from node that are not in k, and calls ignored with the path of each,
 // except for extensions (x-*).
 func (k keys) prune(node any, path string, ignored func(path string)) {
@@ -127,12 +148,8 @@ func (k keys) pruneMapping(node map[string]any, path string, ignored func(path s
 	if external, _ := node["external"].(bool); external {
 		k = externalKeys()
 	}
-	all, userNames := k[anyKey]
 	for key, value := range node {
-		below, supported := k[key]
-		if userNames {
-			below, supported = all, true
-		}
+		below, supported := k.below(key)
 		// compose-go adds an OptOut to bind mounts in short form, because Compose creates a
 		// missing folder. Docker's stacks do not. A value from a file is a bool.
 		if _, implied := value.(types.OptOut); implied {
