@@ -119,6 +119,75 @@ func TestPagePromotesCanaries(t *testing.T) {
 	s.sees("#slots", "v2 2 running")
 }
 
+// TestPageSearchesLogs searches and downloads the logs of a service, and then restarts it, with the keyboard alone.
+func TestPageSearchesLogs(t *testing.T) {
+	s := newPageSite(t, 1)
+	s.must("service", "create", "--name", "web", "--update-monitor", "1s", s.image, "one")
+	s.must("service", "update", "--args", "two", "web")
+	s.open(s.page.URL + "logs?service=web")
+	s.sees("#lines", "one open", "two open")
+	s.until(`(document.querySelector("[name=text]").focus(), true)`)
+	s.press("TWO\r")
+	s.sees("#matches", "showing 1 of")
+	s.sees("#lines", "two open")
+
+	file := s.page.Get("logs?service=web&text=two&lines=5000&download=1")
+	if got := file.Header.Get("Content-Disposition"); got != "attachment; filename=web.log" {
+		t.Errorf("the download has the disposition %q", got)
+	}
+	if !strings.Contains(file.HTML, " web.1.") || !strings.Contains(file.HTML, " two ") || strings.Contains(file.HTML, " one ") {
+		t.Errorf("the download is %q", file.HTML)
+	}
+
+	s.follow("web")
+	s.sees("#actions")
+	s.follow("Restart…")
+	s.sees("main", "service update --force web")
+	s.until(`document.activeElement.id == "reason"`)
+	s.press("it hangs\r")
+	s.sees("#slots", "v3 1 running")
+}
+
+// Against a manager of an earlier release, each view works or says that the manager is too old.
+func TestPageWithEarlierReleases(t *testing.T) {
+	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
+		c := testcluster.Empty(t)
+		m := c.Add()
+		m.Program = release.Program(t)
+		m.Start()
+		file := filepath.Join(t.TempDir(), "stack.yml")
+		stack := fmt.Sprintf("services: {api: {image: app, secrets: [key], configs: [key]}}\nsecrets: {key: {file: %q}}\n"+
+			"configs: {key: {file: %[1]q}}", file)
+		if err := os.WriteFile(file, []byte(stack), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, args := range [][]string{
+			{"stack", "deploy", "--detach", "-c", file, "shop"},
+			{"service", "scale", "--detach", "shop_api=2"},
+			{"service", "create", "--detach", "--name", "job", "--mode", "replicated-job", "app"},
+		} {
+			if r := c.Ctl(args...); r.Code != 0 {
+				t.Fatalf("ctl %s: %+v", strings.Join(args, " "), r)
+			}
+		}
+		changes := "created service"
+		if release.Format < 2 {
+			changes = "the manager is too old"
+		}
+		p := testcluster.OpenPage(t, "--socket", m.Endpoint())
+		for path, text := range map[string]string{
+			"": "shop_api", "services": "shop_api", "service?name=shop_api": "Networks shop_default", "stacks": "shop",
+			"stack?name=shop": "has changed since release 1", "nodes": "No engine has joined", "networks?text=shop": "shop_api",
+			"secrets": "shop_api", "configs": "shop_api", "resources?text=widget/": "No resource matches", "changes": changes,
+			"logs?service=shop_api": "No task has started", "do?action=restart&id=shop_api": "--force", "do?action=run&id=job": "--force",
+		} {
+			if v := p.Get(path); !strings.Contains(v.Text(), text) {
+				t.Errorf("the view %q lacks %q: %s", path, text, v.Text())
+			}
+		}
+	})
+}
+
 // TestPageShowsMarkupAsText puts markup into each field that takes it, and visits all views that links lead to.
 func TestPageShowsMarkupAsText(t *testing.T) {
 	s := newPageSite(t, 1)
@@ -137,13 +206,32 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 	label := strings.ReplaceAll(markup("key"), "=", "") + "=" + markup("label")
 	s.must("service", "update", "-d", "-m", markup("message"), "--label-add", label, "--container-label-add", "a="+markup("value"), "web")
 	s.must("node", "update", "--label-add", "a="+markup("node"), s.workerID())
+	s.must("network", "create", "back")
+	s.must("secret", "create", "key", file)
+	s.must("config", "create", "settings", file)
+	s.must("service", "create", "--detach", "--name", "idle", "--replicas", "0", "--env", "A="+markup("environment"), "--user", markup("user"),
+		"--mount", "type=bind,source=/<injected>source,target=/<injected>target", "--network", "name=back,alias=<injected>alias",
+		"--secret", "source=key,target=<injected>secret", "--config", "source=settings,target=<injected>config",
+		"--placement-pref", "spread=node.labels.<injected>preference", s.image)
+	s.must("service", "update", "--detach", "--label-add", "a="+markup("drift"), "shop_api")
+	resource := fmt.Sprintf("{kind: widget, name: door, value: %q, status: %q}", markup("resource"), markup("status"))
+	if err := os.WriteFile(file, []byte(resource), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.must("resource", "apply", "-f", file)
 	s.page.Await("service?name=job", "run failed")
 	s.page.Await("logs?service=web", "log")
+	s.must("node", "drain", "--detach", s.workerID())
+	s.page.Await("", "drain stuck")
 
 	seen, texts := map[string]bool{}, ""
 	query := "?text=" + strings.ReplaceAll(markup("search"), " ", "+") + "&actor=<injected>&id=<injected>"
 	root := s.page.URL
 	open := []string{root, root + "changes" + query, root + "services" + query, root + "service?name=<injected>missing"}
+	for _, view := range []string{"networks", "secrets", "configs", "resources"} {
+		open = append(open, root+view+query)
+	}
+	open = append(open, root+"logs"+query+"&service=web&task=<injected>")
 	for ; len(open) > 0; open = open[1:] {
 		if seen[open[0]] {
 			continue
@@ -164,7 +252,8 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 		}
 		texts, open = texts+found.Text, append(open, found.Links...)
 	}
-	for field := range strings.FieldsSeq("compose release stack log error message key label value node search missing") {
+	for field := range strings.FieldsSeq("compose release stack log error message key label value node search missing " +
+		"environment user source target alias secret config preference drift resource status") {
 		if !strings.Contains(texts, "x>"+field) && !strings.Contains(texts, "<injected>"+field) {
 			t.Errorf("none of %d views shows the markup in %s", len(seen), field)
 		}

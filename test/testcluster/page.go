@@ -23,6 +23,7 @@ type Page struct {
 type View struct {
 	Status int
 	HTML   string
+	Header http.Header
 }
 
 // OpenPage starts "ctl ui" with the flags that choose the cluster.
@@ -68,7 +69,7 @@ func (p *Page) send(method, path string, form url.Values) View {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	return View{r.StatusCode, string(body)}
+	return View{r.StatusCode, string(body), r.Header}
 }
 
 // Await waits until a view has all the texts.

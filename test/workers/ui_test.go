@@ -77,7 +77,7 @@ func TestPageActions(t *testing.T) {
 	}
 
 	shown = says(t, p.Follow(p.Get("nodes"), "Drain…"), ok, `"ACTIVE" → "DRAIN"`, command+"node drain ")
-	says(t, p.Confirm(shown, "new disk"), ok, "drained")
+	says(t, p.Confirm(shown, "new disk"), ok, "Activate…")
 	shown = p.Follow(p.Await("nodes?text=drained", "0 tasks"), "Activate…")
 	says(t, p.Confirm(shown, ""), ok, "ready")
 	says(t, p.Get("changes?kind=node&text=disk"), ok, `new disk spec.availability "ACTIVE" → "DRAIN"`)
@@ -100,6 +100,7 @@ func TestPageActions(t *testing.T) {
 		"do?action=scale&id=web&replicas=-1": http.StatusBadRequest, "do?action=remove": http.StatusBadRequest, "service": http.StatusBadRequest,
 		"do?action=rollback&id=none&version=1": http.StatusNotFound, "do?action=resume&id=web": conflict, "stack?name=none": http.StatusNotFound,
 		"changes?continue=x": http.StatusBadRequest, "changes?kind=task": http.StatusBadRequest, "nodes?skip=x": http.StatusBadRequest,
+		"do?action=run&id=web": conflict, "logs?service=web&lines=7": http.StatusBadRequest,
 	} {
 		says(t, p.Get(path), status, "That did not work")
 	}
@@ -152,7 +153,9 @@ func TestPageRights(t *testing.T) {
 		if viewer != (actions == 0) {
 			t.Errorf("viewer: %v; the views have %d actions and links to logs", viewer, actions)
 		}
+		says(t, p.Get("configs"), http.StatusOK, "shop_settings", "shop_api")
 		if viewer {
+			says(t, p.Get("stack?name=shop"), http.StatusOK, "not known whether the stack still matches release 2", "Release 2 deployed")
 			says(t, p.Post("do?action=scale&id=shop_api&replicas=0", url.Values{}), http.StatusForbidden, "only allows reading")
 		}
 	}

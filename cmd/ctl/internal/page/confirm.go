@@ -86,6 +86,8 @@ func planOf(ctx context.Context, q *request) (*plan, error) {
 		return planScale(ctx, q)
 	case "pause", "resume", "promote":
 		return planPause(ctx, q, action)
+	case "restart", "run":
+		return planForce(ctx, q, action)
 	case "drain", "activate":
 		return planAvailability(ctx, q, action)
 	case "rollback", "restore":

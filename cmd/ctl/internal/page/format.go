@@ -4,6 +4,7 @@ import (
 	"html/template"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,13 +59,51 @@ func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // functions returns what the templates can call.
 func functions(clock func() time.Time) template.FuncMap {
+	// These are the phrases in which the explanations of a service give a time.
+	times := regexp.MustCompile(`(?:^the last run (?:completed|failed)|^the next run is due|; the next start is) (at (\d{4}-\S+Z))`)
 	return template.FuncMap{
+		"timed":   func(line string) sentence { return timed(times, line, clock()) },
 		"when":    func(t *types.Timestamp) string { return relative(t, clock()) },
 		"exactly": kinds.FormatTime,
 		"text":    cli.Clean, // shows control characters, also those that would turn the text around
 		"changed": command.ReleaseChanges,
 		"count":   count,
+		"short":   shortID,
 	}
+}
+
+// sentence is a line of an explanation with a relative time in it. Without a time, only Before is set.
+type sentence struct{ Before, Relative, Exact, After string }
+
+// timed replaces the "at TIME" that a pattern finds in a line. The pattern's groups are those words, and the time alone.
+func timed(pattern *regexp.Regexp, line string, now time.Time) sentence {
+	found := pattern.FindStringSubmatchIndex(line)
+	if found == nil {
+		return sentence{Before: line}
+	}
+	s := sentence{Before: line[:found[2]], Exact: line[found[4]:found[5]], After: line[found[3]:]}
+	at, err := time.Parse(time.RFC3339, s.Exact)
+	if err != nil {
+		return sentence{Before: line}
+	}
+	// A restart is often only seconds away, which relative would take for a difference between clocks.
+	if s.Relative = relative(timestamp(at), now); strings.HasSuffix(s.Before, " is ") || strings.HasSuffix(s.Before, " due ") {
+		s.Relative = "in " + kinds.FormatAge(timestamp(now), at)
+	}
+	return s
+}
+
+// shortID returns the beginning of an ID, as the tables of ctl show it. Commands accept it.
+func shortID(id string) string { return id[:min(len(id), cli.ShortID)] }
+
+// excerpt returns the first n characters of a text, with an ellipsis if there are more.
+func excerpt(text string, n int) string {
+	for i := range text {
+		if n--; n < 0 {
+			return text[:i] + "…"
+		}
+	}
+	return text
 }
 
 // imageOf returns the image of a spec, without most of its digest.

@@ -54,6 +54,7 @@ func taskStates(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) f
 	}
 }
 
+// nodeState sums a node up without regard to its tasks. drains.state also knows whether a drain has finished.
 func nodeState(n *api.Node) state {
 	switch {
 	case n.Status.State == api.NodeStatus_DOWN && n.Spec.Availability == api.NodeSpec_DRAIN: // as planned

@@ -1,9 +1,11 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,21 +14,31 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
 
 // What the view of logs reads at most.
 const (
 	logTasks     = 10
-	logLines     = 200 // of each task
+	logLines     = 200  // of each task, unless the user asks for more
+	logShown     = 2000 // lines in the view; a download has all
+	logBytes     = 32 << 20
 	logLineBytes = 4 << 10
 	logWait      = 5 * time.Second
 )
 
+// logDepths returns the numbers of lines of each task that the user can choose from.
+func logDepths() []int { return []int{logLines, 1000, 5000} }
+
 type logsView struct {
 	Service, Task string // the task is empty for the newest ones
 	Tasks, Tail   int
+	Depths        []int
+	Text          string // the search
 	Lines         []logLine
+	Read, Hidden  int    // the lines before the search, and the older matches that the view has no room for
 	Missing       string // why lines may be missing
 }
 
@@ -45,7 +57,11 @@ func logs(ctx context.Context, q *request) (v logsView, _ error) {
 	if err != nil {
 		return v, err
 	}
-	v = logsView{Service: s.Spec.Annotations.Name, Task: q.form.Get("task"), Tail: logLines}
+	v = logsView{Service: s.Spec.Annotations.Name, Task: q.form.Get("task"), Text: q.form.Get("text"), Depths: logDepths()}
+	if v.Tail, err = strconv.Atoi(cmp.Or(q.form.Get("lines"), strconv.Itoa(logLines))); err != nil || !slices.Contains(v.Depths, v.Tail) {
+		return v, errkind.Field("lines", "%q is not one of %v", q.form.Get("lines"), v.Depths)
+	}
+	q.Still = v.Tail > logLines // the engines would send all those lines again for each refresh
 	q.Title = "Logs of " + v.Service
 	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{ServiceIDs: []string{s.ID}})
 	if err != nil {
@@ -56,20 +72,43 @@ func logs(ctx context.Context, q *request) (v logsView, _ error) {
 	if tasks = first(tasks, logTasks).First; len(tasks) > 0 {
 		v.read(ctx, q, tasks)
 	}
+	if v.search(); q.form.Has("download") {
+		q.download = &download{v.Service + ".log", v.file()}
+	}
+	v.Hidden = max(0, len(v.Lines)-logShown)
+	v.Lines = v.Lines[v.Hidden:]
 	return v, nil
 }
 
+// search keeps the lines that contain the text of the search.
+func (v *logsView) search() {
+	v.Read = len(v.Lines)
+	v.Lines = slices.DeleteFunc(v.Lines, func(line logLine) bool { return !has(v.Text, line.Text) })
+}
+
+// file returns the lines for a download. Control characters are escaped, because the file may be printed in a terminal.
+func (v *logsView) file() string {
+	var b strings.Builder
+	for _, line := range v.Lines {
+		b.WriteString(timeOf(line.At).UTC().Format(time.RFC3339Nano) + " " + line.Task + " " + cli.Clean(line.Text) + "\n")
+	}
+	if v.Missing != "" {
+		b.WriteString("Lines may be missing: " + cli.Clean(v.Missing) + "\n")
+	}
+	return b.String()
+}
+
 func (v *logsView) read(ctx context.Context, q *request, tasks []*api.Task) {
-	const shortID = 6
 	ctx, cancel := context.WithTimeout(ctx, logWait)
 	defer cancel()
-	r := &api.SubscribeLogsRequest{Selector: &api.LogSelector{}, Options: &api.LogSubscriptionOptions{Tail: -logLines - 1}}
+	r := &api.SubscribeLogsRequest{Selector: &api.LogSelector{}, Options: &api.LogSubscriptionOptions{Tail: int64(-v.Tail - 1)}}
 	names := map[string]string{}
 	for _, t := range tasks {
 		r.Selector.TaskIDs = append(r.Selector.TaskIDs, t.ID)
-		names[t.ID] = taskName(t) + "." + t.ID[max(0, len(t.ID)-shortID):]
+		names[t.ID] = taskName(t) + "." + shortID(t.ID)
 	}
 	v.Tasks = len(tasks)
+	size := 0
 	colours := regexp.MustCompile("\x1b\\[[0-9;]*m")
 	for m, err := range q.client.ReadLogs(ctx, r) {
 		if err != nil {
@@ -81,9 +120,10 @@ func (v *logsView) read(ctx context.Context, q *request, tasks []*api.Task) {
 			if text = strings.ReplaceAll(colours.ReplaceAllString(text, ""), "\t", "    "); len(line.Data) > logLineBytes {
 				text += "…"
 			}
+			size += len(text)
 			v.Lines = append(v.Lines, logLine{line.Timestamp, names[line.Context.TaskID], text, line.Stream == api.LogStreamStderr})
 		}
-		if len(v.Lines) > 2*logTasks*logLines { // a long line comes in many parts
+		if len(v.Lines) > 2*logTasks*v.Tail || size > logBytes { // a long line comes in many parts
 			v.Missing = "the lines are too long"
 			break
 		}

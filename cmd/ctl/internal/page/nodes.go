@@ -27,6 +27,7 @@ const (
 type nodeCard struct {
 	ID, Name, Addr, Role, Engine string
 	State                        state
+	Why                          []string // what its drain waits for
 	Gauges                       []gauge
 	Tasks                        some[tile]
 	Action                       *link
@@ -42,12 +43,12 @@ type tile struct {
 	State         state
 }
 
-func nodeName(n *api.Node) string { return cmp.Or(kinds.Node().Name(n), n.ID) }
+func nodeName(n *api.Node) string { return cmp.Or(kinds.Node().Name(n), shortID(n.ID)) }
 
-func cardOf(q *request, n *api.Node, tasks []*api.Task) nodeCard {
+func cardOf(q *request, n *api.Node, tasks []*api.Task, draining drains) nodeCard {
 	card := nodeCard{
-		ID: n.ID, Name: nodeName(n), Addr: n.Status.Addr, Role: kinds.Word(n.Role), State: nodeState(n),
-		Engine: n.Description.GetEngine().GetEngineVersion(),
+		ID: n.ID, Name: nodeName(n), Addr: n.Status.Addr, Role: kinds.Word(n.Role), State: draining.state(n),
+		Engine: n.Description.GetEngine().GetEngineVersion(), Why: draining.why(q, n),
 	}
 	var tiles []tile
 	var cpus, memory int64
@@ -102,7 +103,11 @@ func nodes(ctx context.Context, q *request) (v nodesView, _ error) {
 	if err != nil {
 		return v, err
 	}
-	all = matchingNodes(all, v.Text)
+	draining, err := readDrains(ctx, q, slices.Values(all))
+	if err != nil {
+		return v, err
+	}
+	all = matchingNodes(all, v.Text, draining)
 	shown := first(all[min(skip, uint64(len(all))):], size)
 	v.All, v.To = len(all), len(all)-shown.More
 	if v.From = v.To - len(shown.First) + 1; shown.More > 0 {
@@ -111,18 +116,18 @@ func nodes(ctx context.Context, q *request) (v nodesView, _ error) {
 	if skip > 0 {
 		v.First = address("nodes", "text", v.Text)
 	}
-	v.Cards, err = cardsOf(ctx, q, shown.First)
+	v.Cards, err = cardsOf(ctx, q, shown.First, draining)
 	return v, err
 }
 
 // matchingNodes returns the nodes that a search finds, those in trouble first.
-func matchingNodes(all []*api.Node, text string) []*api.Node {
+func matchingNodes(all []*api.Node, text string, draining drains) []*api.Node {
 	k, names := kinds.Node(), map[*api.Node]string{}
 	for _, n := range all {
 		names[n] = k.Name(n)
 	}
-	rank := func(n *api.Node) int { return slices.Index([]bool{true, false}, nodeState(n).IsProblem()) }
-	all = slices.DeleteFunc(all, func(n *api.Node) bool { return !has(text, names[n], n.Status.Addr, nodeState(n).Word) })
+	rank := func(n *api.Node) int { return slices.Index([]bool{true, false}, draining.state(n).IsProblem()) }
+	all = slices.DeleteFunc(all, func(n *api.Node) bool { return !has(text, names[n], n.Status.Addr, draining.state(n).Word) })
 	slices.SortFunc(all, func(a, b *api.Node) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(names[a], names[b]), cmp.Compare(a.ID, b.ID))
 	})
@@ -135,7 +140,7 @@ func nodesPageSize(ctx context.Context, q *request, nodes int) (int, error) {
 	return int(min(nodesPage, 1+nodesPageWork/each)), err //nolint:gosec // small
 }
 
-func cardsOf(ctx context.Context, q *request, nodes []*api.Node) (cards []nodeCard, _ error) {
+func cardsOf(ctx context.Context, q *request, nodes []*api.Node, draining drains) (cards []nodeCard, _ error) {
 	if len(nodes) == 0 { // an empty selector would select all tasks
 		return nil, nil
 	}
@@ -149,7 +154,7 @@ func cardsOf(ctx context.Context, q *request, nodes []*api.Node) (cards []nodeCa
 		of[t.NodeID] = append(of[t.NodeID], t)
 	}
 	for _, n := range nodes {
-		cards = append(cards, cardOf(q, n, of[n.ID]))
+		cards = append(cards, cardOf(q, n, of[n.ID], draining))
 	}
 	return cards, err
 }
@@ -168,11 +173,15 @@ func node(ctx context.Context, q *request) (v nodeView, _ error) {
 		return v, err
 	}
 	q.Title = nodeName(n)
+	draining, err := readDrains(ctx, q, slices.Values([]*api.Node{n}))
+	if err != nil {
+		return v, err
+	}
 	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{NodeIDs: []string{n.ID}})
 	slices.SortStableFunc(tasks, func(a, b *api.Task) int { return cmp.Compare(a.ServiceAnnotations.Name, b.ServiceAnnotations.Name) })
 	image := func(t *api.Task) string { return imageOf(&t.Spec) }
 	return nodeView{
-		nodeCard: cardOf(q, n, tasks), Labels: labelsOf(n.Spec.Annotations.Labels), Message: n.Status.Message,
+		nodeCard: cardOf(q, n, tasks, draining), Labels: labelsOf(n.Spec.Annotations.Labels), Message: n.Status.Message,
 		Table: tableOf(q, tasks, map[string]*api.Node{n.ID: n}, func(t *api.Task) state { return taskState(t, n) }, image),
 	}, err
 }

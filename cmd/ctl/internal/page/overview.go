@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,6 +31,7 @@ type problem struct {
 type overviewView struct {
 	Problems            some[problem]
 	UnderWay            some[*serviceRow]
+	Draining            some[problem] // the drains that are not stuck
 	Services            some[*serviceRow]
 	Stacks              some[stackRow]
 	Managers            managers
@@ -62,7 +64,11 @@ func overview(ctx context.Context, q *request) (v overviewView, _ error) {
 		return v, err
 	}
 	v.Upkeep = upkeepOf(q, v.Managers.members)
-	problems := append(v.Managers.problems, v.countNodes(nodes)...)
+	stuck, err := v.readDrains(ctx, q, nodes)
+	if err != nil {
+		return v, err
+	}
+	problems := slices.Concat(v.Managers.problems, v.countNodes(nodes), stuck)
 	var underWay []*serviceRow
 	for _, row := range rows {
 		v.Tasks += int(row.Running) //nolint:gosec // limited by the managers
@@ -81,6 +87,28 @@ func overview(ctx context.Context, q *request) (v overviewView, _ error) {
 	v.Problems, v.UnderWay = first(problems, maxProblems), first(underWay, maxProblems)
 	v.Services, v.Stacks = first(rows, maxServices), first(stacks, maxStacks)
 	return v, nil
+}
+
+// readDrains lists the drains that make progress, and returns a problem for each that is stuck.
+func (v *overviewView) readDrains(ctx context.Context, q *request, nodes map[string]*api.Node) (stuck []problem, _ error) {
+	draining, err := readDrains(ctx, q, maps.Values(nodes))
+	if err != nil {
+		return nil, err
+	}
+	var moving []problem
+	for _, n := range matchingNodes(slices.Collect(maps.Values(nodes)), "", draining) {
+		if draining[n.ID] == nil {
+			continue
+		}
+		p := problem{draining.state(n), link{"Node " + nodeName(n), address("node", "id", n.ID)}, draining.why(q, n)}
+		if p.State.IsProblem() {
+			stuck = append(stuck, p)
+		} else {
+			moving = append(moving, p)
+		}
+	}
+	v.Draining = first(moving, maxProblems)
+	return stuck, nil
 }
 
 // countNodes counts the engines, and returns one problem for all that are down.

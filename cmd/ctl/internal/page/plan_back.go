@@ -76,6 +76,9 @@ func askedVersion(ctx context.Context, q *request, action string) (*kinds.Kind, 
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := q.needTimeline(ctx); err != nil {
+		return nil, nil, err
+	}
 	for v, err := range q.client.History(ctx, &holdfast.HistoryRequest{Kind: k.Number, ID: id, Timeline: &holdfast.Timeline{}}) {
 		if err != nil || v.Number == number {
 			return k, v, err

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/change"
+	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
 
@@ -43,13 +44,45 @@ func planScale(ctx context.Context, q *request) (*plan, error) {
 	p, err := editPlan(q, kinds.Service(), s, next)
 	p.Title, p.Back = fmt.Sprintf("Scale %s to %d", name, replicas), address("service", "name", name)
 	p.args = []string{"service", "scale", name + "=" + decimal(replicas)}
-	p.run = func(ctx context.Context) error {
+	p.run = q.updateSpec(next)
+	return p, err
+}
+
+// planForce plans to restart a service or to run a job. Both are an update that changes nothing but a counter.
+func planForce(ctx context.Context, q *request, action string) (*plan, error) {
+	s, err := resolve[*api.Service](ctx, q, kinds.Service(), "id")
+	if err != nil {
+		return nil, err
+	}
+	next, name := s.Copy(), s.Spec.Annotations.Name
+	switch isJob := kinds.IsJob(&s.Spec); {
+	case isJob && action == "restart":
+		return nil, errkind.New(errkind.Refused, "is a job, which can be run but not restarted").On("service", name)
+	case !isJob && action == "run":
+		return nil, errkind.New(errkind.Refused, "is not a job").On("service", name)
+	}
+	next.Spec.Task.ForceUpdate++
+	p, err := editPlan(q, kinds.Service(), s, next)
+	p.Title, p.Note = "Restart "+name, "A rolling update replaces all tasks, following the service's update settings."
+	if action == "run" {
+		p.Title, p.Note = "Run "+name+" now", "A new run of the job starts."
+		if kinds.LastRun(s) != nil && kinds.LastRun(s).Outcome == api.JobRun_RUNNING {
+			// The user must have read this warning, also if the schedule started the run after the plan was shown.
+			p.Note, p.Seen = "The job is running. That run is stopped, and a new run starts.", p.Seen+" running"
+		}
+	}
+	p.Back, p.args, p.run = address("service", "name", name), []string{"service", "update", "--force", name}, q.updateSpec(next)
+	return p, err
+}
+
+// updateSpec returns the function that stores the spec of an edited service, unless the service has changed since it was read.
+func (q *request) updateSpec(s *api.Service) func(context.Context) error {
+	return func(ctx context.Context) error {
 		_, err := q.client.Control().UpdateService(ctx, &api.UpdateServiceRequest{
-			ServiceID: s.ID, ServiceVersion: &s.Meta.Version, Spec: &next.Spec,
+			ServiceID: s.ID, ServiceVersion: &s.Meta.Version, Spec: &s.Spec,
 		})
 		return err
 	}
-	return p, err
 }
 
 func planPause(ctx context.Context, q *request, action string) (*plan, error) {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"html/template"
+	"io"
+	"mime"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -42,7 +44,11 @@ type request struct {
 	noLeader bool
 	status   int
 	location string // where to go instead
+	download *download
 }
+
+// download is a text file that is sent instead of a view.
+type download struct{ name, text string }
 
 // show returns the handler of a view: read returns the data for the template with the name.
 func show[T any](s *Server, name string, read func(context.Context, *request) (T, error)) http.Handler {
@@ -166,6 +172,12 @@ func (q *request) render(w http.ResponseWriter, name string, data any) {
 	if q.location != "" {
 		w.Header().Set("Location", q.location) // http.Redirect would resolve it against the path without the token
 		w.WriteHeader(http.StatusSeeOther)
+		return
+	}
+	if d := q.download; d != nil {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": d.name}))
+		io.WriteString(w, d.text) //nolint:errcheck // the browser has left
 		return
 	}
 	var content, page bytes.Buffer

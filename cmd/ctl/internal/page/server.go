@@ -25,6 +25,7 @@ import (
 	"holdfast/client"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/fielddiff"
+	"holdfast/internal/kinds"
 )
 
 //go:embed static templates
@@ -95,6 +96,10 @@ func (s *Server) routes() http.Handler {
 	mux.Handle("GET /stack", show(s, "stack", stack))
 	mux.Handle("GET /nodes", show(s, "nodes", nodes))
 	mux.Handle("GET /node", show(s, "node", node))
+	mux.Handle("GET /networks", show(s, "objects", objects(kinds.Network(), "Networks", "Driver", "Subnets")))
+	mux.Handle("GET /secrets", show(s, "objects", objects(kinds.Secret(), "Secrets")))
+	mux.Handle("GET /configs", show(s, "objects", objects(kinds.Config(), "Configs")))
+	mux.Handle("GET /resources", show(s, "objects", objects(kinds.Resource(), "Resources", "Value", "Status")))
 	mux.Handle("GET /changes", show(s, "changes", timeline))
 	mux.Handle("GET /do", show(s, "confirm", preview))
 	mux.Handle("POST /do", show(s, "confirm", perform))

@@ -28,6 +28,8 @@ type serviceView struct {
 	Versions     []entry
 	MoreVersions bool
 	Runs         []runRow
+	Settings     []setting
+	TooOld       bool // the manager cannot list the versions
 }
 
 type runRow struct {
@@ -59,11 +61,16 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	if err != nil {
 		return v, err
 	}
-	history, err := q.client.Objects().History(ctx, &holdfast.HistoryRequest{
-		Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Timeline: &holdfast.Timeline{}, Fields: true, Limit: shownVersions,
-	})
-	if err != nil {
+	if v.Settings, err = readSettings(ctx, q, &s.Spec); err != nil {
 		return v, err
+	}
+	history := &holdfast.HistoryResponse{}
+	if v.TooOld = !q.hasTimeline(ctx); !v.TooOld {
+		if history, err = q.client.Objects().History(ctx, &holdfast.HistoryRequest{
+			Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Timeline: &holdfast.Timeline{}, Fields: true, Limit: shownVersions,
+		}); err != nil {
+			return v, err
+		}
 	}
 	versions := &taskVersions{service: s, history: history.Versions, known: map[uint64]string{}}
 	states := taskStates(s, tasks, nodes)
@@ -83,9 +90,10 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 // offer adds what the user can do with the service.
 func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 	s := v.service
-	// By default, back to the last version whose tasks differ: one that was only scaled has the same fault.
+	// By default, back to the last version whose tasks differ: one that was only scaled or restarted has the same fault.
 	if i := slices.IndexFunc(history, func(earlier *holdfast.Version) bool {
-		spec := &earlier.Object.GetService().Spec
+		spec := earlier.Object.GetService().Spec.Copy()
+		spec.Task.ForceUpdate = s.Spec.Task.ForceUpdate
 		return earlier.Number < v.Version && !spec.Equal(&s.Spec) && !kinds.OnlyScales(spec, &s.Spec)
 	}); i >= 0 && q.mayGoBack() && !progress.WasRolledBack(s) { // after an automatic rollback, that is the version which has failed
 		v.Actions = append(v.Actions, rollbackLink(s.ID, history[i].Number))
@@ -100,6 +108,10 @@ func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 		v.Actions = append(v.Actions, link{"Resume…", address("do", "action", "resume", "id", s.ID)})
 	case v.Updating:
 		v.Actions = append(v.Actions, link{"Pause…", address("do", "action", "pause", "id", s.ID)})
+	case kinds.IsJob(&s.Spec):
+		v.Actions = append(v.Actions, link{"Run now…", address("do", "action", "run", "id", s.ID)})
+	default:
+		v.Actions = append(v.Actions, link{"Restart…", address("do", "action", "restart", "id", s.ID)})
 	}
 	if s.Spec.GetReplicated() != nil || s.Spec.GetReplicatedJob() != nil {
 		v.Scale = new(progress.WantedSlots(s))

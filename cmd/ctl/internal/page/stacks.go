@@ -77,6 +77,34 @@ type stackView struct {
 	State    state
 	Services []*serviceRow
 	Releases []releaseRow // the newest first
+	Drift    *drift       // nil if no release is deployed
+}
+
+// drift is how the objects of a stack differ from its deployed release.
+type drift struct {
+	Release uint64
+	Diffs   []diff
+	Unknown string // why the two were not compared
+}
+
+// driftOf compares a stack with its deployed release, as "ctl stack diff STACK" does. The view works without the result.
+func driftOf(ctx context.Context, q *request, stack string, releases []*holdfast.Release) *drift {
+	if len(releases) == 0 || releases[len(releases)-1].Status == uninstalled {
+		return nil
+	}
+	d := &drift{Release: releases[len(releases)-1].Number}
+	switch {
+	case q.Viewer:
+		d.Unknown = "a read-only certificate does not allow comparing them"
+	case q.noLeader:
+		d.Unknown = "only the leader can compare them"
+	default:
+		r, err := q.client.Stacks().Compare(ctx, &holdfast.CompareStackRequest{Name: stack, From: d.Release})
+		if d.Diffs = diffsOf(r.GetObjects()); err != nil {
+			d.Unknown = err.Error()
+		}
+	}
+	return d
 }
 
 type releaseRow struct {
@@ -107,6 +135,7 @@ func stack(ctx context.Context, q *request) (v stackView, err error) {
 	if errkind.Is(err, errkind.NotFound) && len(v.Services) > 0 { // another tool has deployed it
 		return v, nil
 	}
+	v.Drift = driftOf(ctx, q, v.Name, history.GetReleases())
 	for i, r := range slices.Backward(history.GetReleases()) {
 		newest := len(v.Releases) == 0
 		row := releaseRow{Release: r, Outcome: outcomeOf(r, newest && v.State.IsProblem())}

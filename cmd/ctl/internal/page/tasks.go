@@ -48,7 +48,7 @@ func tableOf(
 		for _, t := range shown.First {
 			row := taskRow{
 				ID: t.ID, Service: t.ServiceAnnotations.Name, Name: taskName(t), Version: version(t), Error: t.Status.Err,
-				State: states(t), Since: kinds.InStateSince(t), Node: link{Text: t.NodeID},
+				State: states(t), Since: kinds.InStateSince(t), Node: link{Text: shortID(t.NodeID)},
 			}
 			if n := nodes[t.NodeID]; n != nil {
 				row.Node = link{nodeName(n), address("node", "id", n.ID)}
@@ -65,7 +65,7 @@ func tableOf(
 
 // taskName returns SERVICE.SLOT, or SERVICE for a task without a slot.
 func taskName(t *api.Task) string {
-	name := cmp.Or(t.ServiceAnnotations.Name, t.ID)
+	name := cmp.Or(t.ServiceAnnotations.Name, shortID(t.ID))
 	if t.Slot == 0 {
 		return name
 	}

@@ -37,7 +37,7 @@ type diff struct {
 
 func diffsOf(objects []*holdfast.ObjectDiff) (all []diff) {
 	for _, o := range objects {
-		name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), o.ID)
+		name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), shortID(o.ID))
 		all = append(all, diff{command.KindOf(o.Kind).Noun, name, command.DiffWord(o.Action), command.FieldLines(o.Fields)})
 	}
 	return all
@@ -57,7 +57,7 @@ func entryOf(v *holdfast.Version) entry {
 		return e
 	}
 	e.Key += "-" + k.Noun + "-" + o.GetID()
-	e.Object = link{cmp.Or(command.FullName(k, o), o.GetID()), address("changes", "kind", k.Noun, "id", o.GetID())}
+	e.Object = link{cmp.Or(command.FullName(k, o), shortID(o.GetID())), address("changes", "kind", k.Noun, "id", o.GetID())}
 	if s := v.Object.GetService(); s != nil && v.Action != holdfast.Action_ACTION_UPDATE {
 		e.Image = imageOf(&s.Spec.Task)
 	}
@@ -90,6 +90,9 @@ func timeline(ctx context.Context, q *request) (timelineView, error) {
 			return v, errkind.Field("kind", "%v", err)
 		}
 		r.Kind = k.Number
+	}
+	if err := q.needTimeline(ctx); err != nil {
+		return v, err
 	}
 	found, err := q.client.Objects().History(ctx, r)
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 )
@@ -19,6 +21,7 @@ type upkeepRow struct {
 	What  string
 	State state
 	Text  string
+	At    *types.Timestamp // the time that Text gives as a relative one, if any
 }
 
 func upkeepOf(q *request, members []*holdfast.Member) []upkeepRow {
@@ -46,14 +49,15 @@ func upkeepOf(q *request, members []*holdfast.Member) []upkeepRow {
 }
 
 func certificate(what string, until time.Time, notice time.Duration, now time.Time) upkeepRow {
-	when := relative(timestamp(until), now)
+	at := timestamp(until)
+	when := relative(at, now)
 	switch {
 	case until.Before(now):
-		return upkeepRow{what, state{bad, "expired"}, "expired " + when}
+		return upkeepRow{what, state{bad, "expired"}, "expired " + when, at}
 	case until.Sub(now) < notice:
-		return upkeepRow{what, state{warn, "expires soon"}, "expires " + when}
+		return upkeepRow{what, state{warn, "expires soon"}, "expires " + when, at}
 	}
-	return upkeepRow{what, state{good, "valid"}, "expires " + when}
+	return upkeepRow{what, state{good, "valid"}, "expires " + when, at}
 }
 
 // backups describes the newest backup that a manager has made by itself.
@@ -62,7 +66,7 @@ func backups(members []*holdfast.Member, now time.Time) upkeepRow {
 	var newest *holdfast.Member
 	for _, m := range members {
 		if reason := m.Upkeep.GetBackupError(); reason != "" {
-			return upkeepRow{what, state{warn, "failing"}, m.Hostname + ": " + reason}
+			return upkeepRow{what, state{warn, "failing"}, m.Hostname + ": " + reason, nil}
 		}
 		isNewer := newest == nil || timeOf(m.Upkeep.GetLastBackup()).After(timeOf(newest.Upkeep.LastBackup))
 		if m.Upkeep.GetBackupEvery() != nil && isNewer {
@@ -70,18 +74,18 @@ func backups(members []*holdfast.Member, now time.Time) upkeepRow {
 		}
 	}
 	if newest == nil && slices.ContainsFunc(members, func(m *holdfast.Member) bool { return m.Upkeep == nil }) {
-		return upkeepRow{what, state{idle, "unknown"}, "not all managers have reported"}
+		return upkeepRow{what, state{idle, "unknown"}, "not all managers have reported", nil}
 	}
 	if newest == nil {
-		return upkeepRow{what, state{idle, "not scheduled"}, "to schedule backups, start managerd with --backup-dir"}
+		return upkeepRow{what, state{idle, "not scheduled"}, "to schedule backups, start managerd with --backup-dir", nil}
 	}
 	u := newest.Upkeep
 	if u.LastBackup == nil {
-		return upkeepRow{what, state{warn, "none yet"}, "for the reason, see the log of " + newest.Hostname}
+		return upkeepRow{what, state{warn, "none yet"}, "for the reason, see the log of " + newest.Hostname, nil}
 	}
 	text := "made " + relative(u.LastBackup, now) + " by " + newest.Hostname
 	if now.Sub(timeOf(u.LastBackup)) > 2*time.Duration(u.BackupEvery.Seconds)*time.Second { // as in the manager's log
-		return upkeepRow{what, state{warn, "overdue"}, text}
+		return upkeepRow{what, state{warn, "overdue"}, text, u.LastBackup}
 	}
-	return upkeepRow{what, state{good, "up to date"}, text}
+	return upkeepRow{what, state{good, "up to date"}, text, u.LastBackup}
 }

@@ -1,0 +1,122 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/kinds"
+)
+
+// What a list of networks, secrets, configs or resources shows at most.
+const (
+	maxObjects     = 500
+	maxValueLength = 200 // characters of a resource's value
+)
+
+type objectsView struct {
+	Title, Noun, Text string
+	Columns           []string // the titles of objectRow.Cells
+	HasUsers          bool     // services can use objects of this kind
+	Rows              []objectRow
+	More              uint64
+}
+
+type objectRow struct {
+	ID, Name string
+	Cells    []string
+	Updated  *types.Timestamp
+	Users    some[string] // the names of services
+}
+
+// objects returns the view that lists the objects of a kind. The managers search and sort, because there can be very many resources.
+func objects(k *kinds.Kind, title string, columns ...string) func(context.Context, *request) (objectsView, error) {
+	return func(ctx context.Context, q *request) (objectsView, error) {
+		q.Title, q.Section = title, k.Noun+"s"
+		v := objectsView{Title: title, Noun: k.Noun, Text: q.form.Get("text"), Columns: columns}
+		v.HasUsers = k.Number != holdfast.Kind_KIND_RESOURCE
+		// With KeysOnly, the data of configs does not even reach ctl.
+		r := &holdfast.ListRequest{Kind: k.Number, Sort: holdfast.Sort_SORT_NAME, Limit: maxObjects, KeysOnly: len(columns) == 0}
+		prefix := v.Text
+		if kind, name, ok := strings.Cut(v.Text, "/"); ok && kind != "" && k.Number == holdfast.Kind_KIND_RESOURCE {
+			r.Selector.Where, prefix = kinds.OfResourceKind(kind, ""), name
+		}
+		if prefix != "" {
+			r.Selector.NamePrefixes = []string{prefix}
+		}
+		found, err := q.client.Objects().List(ctx, r)
+		if err != nil {
+			return v, err
+		}
+		var services []*api.Service
+		if v.More = found.Remaining; v.HasUsers && len(found.Objects) > 0 {
+			services, err = command.FindAs[*api.Service](ctx, q.client, kinds.Service(), holdfast.Selector{})
+		}
+		users := usersOf(services, k.Number)
+		for _, wrapped := range found.Objects {
+			if o := wrapped.Value(); o != nil {
+				v.Rows = append(v.Rows, objectRow{
+					ID: o.GetID(), Name: command.FullName(k, o), Cells: cellsOf(o), Updated: o.GetMeta().UpdatedAt,
+					Users: first(users[o.GetID()], maxNames),
+				})
+			}
+		}
+		return v, err
+	}
+}
+
+// cellsOf returns the cells that only the lists of networks and of resources have.
+func cellsOf(o kinds.Object) []string {
+	switch o := o.(type) {
+	case *api.Network:
+		var subnets []string
+		for _, c := range o.IPAM.GetConfigs() {
+			subnets = append(subnets, c.GetSubnet())
+		}
+		return []string{cmp.Or(o.DriverState.GetName(), o.Spec.DriverConfig.GetName()), strings.Join(subnets, ", ")}
+	case *api.Resource:
+		return []string{excerpt(command.ValueText(o.Payload), maxValueLength), excerpt(command.ValueText(o.Status), maxValueLength)}
+	}
+	return nil
+}
+
+// usersOf returns the sorted names of the services that use objects of a kind, by the IDs of these objects.
+func usersOf(services []*api.Service, kind holdfast.Kind) map[string][]string {
+	users := map[string][]string{}
+	for _, s := range services {
+		for _, id := range usedBy(s, kind) {
+			users[id] = append(users[id], s.Spec.Annotations.Name)
+		}
+	}
+	for id, names := range users {
+		slices.Sort(names)
+		users[id] = slices.Compact(names)
+	}
+	return users
+}
+
+// usedBy returns the IDs of the objects of a kind that a service uses. An ID can occur more than once.
+func usedBy(s *api.Service, kind holdfast.Kind) (ids []string) {
+	switch c := s.Spec.Task.GetContainer(); kind {
+	case holdfast.Kind_KIND_NETWORK:
+		ids = kinds.NetworksOf(&s.Spec)
+		for _, ip := range s.Endpoint.GetVirtualIPs() { // the spec does not name the ingress network
+			ids = append(ids, ip.GetNetworkID())
+		}
+	case holdfast.Kind_KIND_SECRET:
+		for _, r := range c.GetSecrets() {
+			ids = append(ids, r.GetSecretID())
+		}
+	case holdfast.Kind_KIND_CONFIG:
+		for _, r := range c.GetConfigs() {
+			ids = append(ids, r.GetConfigID())
+		}
+	}
+	return ids
+}
