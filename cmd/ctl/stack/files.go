@@ -27,7 +27,8 @@ func (f *files) addFlags(fs *pflag.FlagSet) {
 		"read variables for the Compose files from `FILE`, as KEY=VALUE lines; "+
 			"later files override earlier ones, and the environment overrides all")
 	fs.StringArrayVar(&f.profiles, "profile", nil, "also deploy the services of the profile `NAME`; * for all profiles")
-	fs.BoolVar(&f.strict, "strict", false, "fail if a key in the files has no effect, instead of printing a warning")
+	fs.BoolVar(&f.strict, "strict", false,
+		"fail instead of printing a warning if a key in the files has no effect, or if YAML changes an unquoted value")
 }
 
 // addPrune adds --prune. For a command without it, load returns a request that removes nothing.
