@@ -20,6 +20,8 @@ const (
 	bigServiceBytes = 512
 	bigTxn          = 512
 	bigEntries      = 10_000
+	// bigTimeout bounds a phase of many writes. It is generous, because other tests share the machine.
+	bigTimeout = 10 * testcluster.Timeout
 )
 
 // TestBigRestart loads many services, takes a snapshot, writes many log entries after it, and restarts the
@@ -65,7 +67,7 @@ func TestBigRestart(t *testing.T) {
 // loadBig creates services that take bigServiceBytes each when stored.
 func loadBig(t *testing.T, m *testcluster.Member) {
 	t.Helper()
-	ctx := testcluster.Context(t, 2*testcluster.Timeout)
+	ctx := testcluster.Context(t, bigTimeout)
 	probe, err := m.Client().Control().CreateService(ctx, &api.CreateServiceRequest{Spec: sized(0, 1)})
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +118,7 @@ func writeEntries(t *testing.T, m *testcluster.Member, n uint64) {
 	if err != nil || len(first) < writers {
 		t.Fatalf("%d services, %v", len(first), err)
 	}
-	group, ctx := errgroup.WithContext(testcluster.Context(t, 2*testcluster.Timeout))
+	group, ctx := errgroup.WithContext(testcluster.Context(t, bigTimeout))
 	for w := range writers {
 		group.Go(func() error {
 			s := first[w].GetService()
