@@ -44,7 +44,9 @@ type execs struct {
 
 // exec is one command. execs.mu guards the fields after options.
 type exec struct {
-	id, container              string
+	// name is what the client has called the container. containerID is only shown, because it comes from the engine, which
+	// could name any other container.
+	id, name, containerID      string
 	attachStdout, attachStderr bool
 	options                    holdfast.ContainerExec
 
@@ -115,10 +117,10 @@ func (s *Server) createExec(ctx context.Context, q *request) error {
 	}
 	random := make([]byte, 32)
 	rand.Read(random)
-	e := &exec{id: hex.EncodeToString(random), container: containerID, size: terminalSize(r.ConsoleSize), options: holdfast.ContainerExec{
+	e := &exec{id: hex.EncodeToString(random), name: q.name, containerID: containerID, options: holdfast.ContainerExec{
 		Command: r.Cmd, Env: r.Env, User: r.User, Dir: r.WorkingDir, Stdin: r.AttachStdin, TTY: r.Tty, DetachKeys: r.DetachKeys,
 	}}
-	e.attachStdout, e.attachStderr = r.AttachStdout, r.AttachStderr
+	e.attachStdout, e.attachStderr, e.size = r.AttachStdout, r.AttachStderr, terminalSize(r.ConsoleSize)
 	if err := s.execs.add(e); err != nil {
 		return err
 	}
@@ -174,7 +176,7 @@ func (s *Server) startExec(ctx context.Context, q *request, e *exec) error {
 	defer cancel()
 	stopFollowing := context.AfterFunc(ctx, cancel)
 	options.Detach = r.Detach
-	stream, err := s.open(detached, &holdfast.ContainerBegin{Container: e.container, Operation: &holdfast.ContainerBegin_Exec{Exec: &options}})
+	stream, err := s.open(detached, &holdfast.ContainerBegin{Container: e.name, Operation: &holdfast.ContainerBegin_Exec{Exec: &options}})
 	if err != nil {
 		return err
 	}
@@ -198,6 +200,7 @@ func (s *Server) startExec(ctx context.Context, q *request, e *exec) error {
 			cancel()
 		}
 	}()
+	go e.watchClient(detached, conn, cancel)
 	stdout, stderr := e.outputs(conn)
 	if end, err := stream.Wait(stdout, stderr); err != nil {
 		fmt.Fprintf(stderr, "error: %s\r\n", translate(err).Message) //nolint:errcheck // the client may be gone
@@ -205,6 +208,28 @@ func (s *Server) startExec(ctx context.Context, q *request, e *exec) error {
 		exit = end
 	}
 	return nil
+}
+
+// watchClient calls gone when the client has disconnected. The end of its input does not show that, and a command may never print anything.
+// So it writes empty frames. In a terminal there are no frames, and an empty write detects the end only on a Unix socket.
+func (e *exec) watchClient(ctx context.Context, conn io.Writer, gone func()) {
+	const interval = 5 * time.Second
+	var nothing []byte
+	if !e.options.TTY {
+		nothing = []byte{1, 0, 0, 0, 0, 0, 0, 0}
+	}
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if _, err := conn.Write(nothing); err != nil {
+			gone()
+		}
+	}
 }
 
 // upgrade takes over the connection of a request, and returns it with the client's input.
@@ -262,7 +287,7 @@ func (s *Server) resizeExec(_ context.Context, q *request, e *exec) error {
 func (s *Server) inspectExec(_ context.Context, q *request, e *exec) error {
 	o := e.options
 	found := container.ExecInspectResponse{
-		ID: e.id, ContainerID: e.container, OpenStdin: o.Stdin, OpenStdout: e.attachStdout, OpenStderr: e.attachStderr,
+		ID: e.id, ContainerID: e.containerID, OpenStdin: o.Stdin, OpenStdout: e.attachStdout, OpenStderr: e.attachStderr,
 		ProcessConfig: &container.ExecProcessConfig{Tty: o.TTY, Entrypoint: o.Command[0], Arguments: o.Command[1:], User: o.User},
 	}
 	s.execs.locked(func() {

@@ -64,7 +64,7 @@ func (s *execSite) checkTerminal(i int) {
 
 	v = s.converse(i, "--socket", s.sockets[2])
 	v.types("\x10\x11", "")
-	v.ends("detached|escape sequence", 0, 126) // some engines report the keys as a failure, also to docker exec
+	v.ends("") // after the detach keys, Engine 28 reports a failure and hangs up the command, so the exit code varies
 
 	v = s.converse(i, "--socket", s.sockets[2])
 	if err := v.cmd.Process.Signal([]os.Signal{syscall.SIGTERM, syscall.SIGHUP}[i]); err != nil {
@@ -98,6 +98,7 @@ func (s *execSite) checkDocker(i int) {
 	s.eventually("docker top "+id, 0, "/app after 1h")
 	s.expect("docker stats --no-stream --format '{{.Name}}' "+id, 0, "^"+name+"\n$")
 	s.expect("docker cp -q data "+id+":/by-docker && docker cp -q "+id+":/by-docker back && cmp data back", 0, "^$")
+	s.expect("timeout -s KILL 2 docker exec "+id+" /app after 1h; true", 0, "") // this must not keep the relay
 	s.expect("docker exec --privileged "+id+" /app true", 1, "privileged")
 	s.expect("docker exec 0123456789abcdef /app true", 1, "page not found")
 	v := s.inTerminal("docker", "--host", "unix://"+s.dir+"/docker1.sock", "exec", "-it", id, "/app", "converse")

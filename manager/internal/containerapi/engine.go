@@ -42,11 +42,16 @@ func socketTransport(path string) http.RoundTripper {
 	}
 }
 
-// hasContainer reports whether the container exists on this engine.
-func (e engine) hasContainer(ctx context.Context) bool {
+// runsTask reports whether the container exists on this engine, and belongs to a task. The ID alone is not enough, because another node has
+// reported it, and could name any container.
+func (e engine) runsTask(ctx context.Context, taskID string) bool {
 	ctx, cancel := context.WithTimeout(ctx, localTimeout)
 	defer cancel()
-	return e.call(e.request(ctx, http.MethodGet, e.path("json"), nil), nil, nil) == nil
+	var found struct {
+		Config struct{ Labels map[string]string }
+	}
+	err := e.call(e.request(ctx, http.MethodGet, e.path("json"), nil), nil, &found)
+	return err == nil && found.Config.Labels["com.docker.swarm.task.id"] == taskID
 }
 
 // perform carries out the operation of a call.
@@ -102,8 +107,11 @@ func (e engine) upload(ctx context.Context, o *holdfast.ContainerCopyTo, peer *s
 		"path": {o.Path}, "noOverwriteDirNonDir": {strconv.FormatBool(!o.ReplaceOtherType)},
 		"copyUIDGID": {strconv.FormatBool(o.AsContainerUser)},
 	})
-	r.Body, r.ContentLength = peer.input(), -1
-	defer r.Body.Close()
+	archive := peer.input()
+	defer archive.Close()
+	// A request does not end while it waits for its body.
+	defer context.AfterFunc(ctx, func() { archive.Close() })() //nolint:errcheck,gosec // closing a pipe cannot fail
+	r.Body, r.ContentLength = archive, -1
 	r.Header.Set("Content-Type", "application/x-tar")
 	return e.call(r, nil, nil)
 }

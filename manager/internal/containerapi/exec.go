@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
+	"holdfast/errkind"
 	"holdfast/internal/containers"
 )
 
@@ -60,7 +61,7 @@ func (e engine) exec(ctx context.Context, o *holdfast.ContainerExec, peer *strea
 			err = peer.begin(nil)
 		}
 	} else if err = e.attach(ctx, start, path, o, peer); err == nil {
-		exit, err = e.awaitExit(ctx, path)
+		exit, err = e.awaitExit(ctx, path, o.TTY && o.Stdin)
 	}
 	if err != nil {
 		return nil, err
@@ -147,8 +148,9 @@ func demultiplex(r io.Reader, send func(*holdfast.ContainerResponse) error) erro
 	}
 }
 
-// awaitExit returns how a command has ended, once its output has ended. If it keeps running, the caller has typed the detach keys.
-func (e engine) awaitExit(ctx context.Context, path string) (*holdfast.ContainerExit, error) {
+// awaitExit returns how a command has ended, once its output has ended. If it keeps running, the caller has either typed the detach keys,
+// or the connection has broken.
+func (e engine) awaitExit(ctx context.Context, path string, canDetach bool) (*holdfast.ContainerExit, error) {
 	const pause = 10 * time.Millisecond
 	for end := time.Now().Add(exitPatience); time.Now().Before(end); time.Sleep(pause) {
 		var state struct {
@@ -162,6 +164,9 @@ func (e engine) awaitExit(ctx context.Context, path string) (*holdfast.Container
 		if !state.Running && state.ExitCode != nil {
 			return &holdfast.ContainerExit{Code: *state.ExitCode, NotStarted: state.Pid == 0}, nil
 		}
+	}
+	if !canDetach {
+		return nil, errkind.New(errkind.UnknownOutcome, "the connection to the command was lost, and the command is still running")
 	}
 	return &holdfast.ContainerExit{Detached: true}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
@@ -37,7 +38,7 @@ func checkBegin(b *holdfast.ContainerBegin) error {
 
 // find returns the running task that a request names.
 func (s *Server) find(ctx context.Context, b *holdfast.ContainerBegin) (*api.Task, error) {
-	if b.Container != "" && !isContainerID(b.Container) && !strings.Contains(b.Container, ".") {
+	if b.Container != "" && !isIDPrefix(b.Container) && !id.Valid(taskIDIn(b.Container)) {
 		return nil, errNoContainer(b.Container) // docker inspect asks this about the name of any object, also while there is no leader
 	}
 	tx, err := s.read(ctx)
@@ -74,21 +75,31 @@ func (s *Server) read(ctx context.Context) (store.ReadTx, error) {
 	}
 }
 
-// isContainerID reports whether a text is the ID of a container, or a prefix of one.
-func isContainerID(text string) bool { return regexp.MustCompile(`^[0-9a-f]{1,64}$`).MatchString(text) }
+// isContainerID reports whether a text is a whole ID. An engine would take anything shorter for a name or a prefix.
+func isContainerID(text string) bool { return regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString(text) }
+
+// isIDPrefix reports whether a text has at least the 12 digits that docker ps shows. A shorter one, such as the name "db", would often
+// match some container of the cluster by accident.
+func isIDPrefix(text string) bool { return regexp.MustCompile(`^[0-9a-f]{12,64}$`).MatchString(text) }
+
+// taskIDIn returns the last part of a container's name.
+func taskIDIn(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
 // taskOfContainer returns the task of a container that is given by its name, or by a prefix of its ID.
 func taskOfContainer(tx store.ReadTx, container string) (found *api.Task, err error) {
 	name := strings.TrimPrefix(container, "/")
-	if t := store.Tasks.Get(tx, name[strings.LastIndexByte(name, '.')+1:]); t != nil && kinds.Task().Name(t) == name {
+	if t := store.Tasks.Get(tx, taskIDIn(name)); t != nil && kinds.Task().Name(t) == name {
 		return t, nil
 	}
-	if isContainerID(container) {
-		running, err := store.Tasks.Find(tx, store.ByField("state", kinds.Word(api.TaskState_RUNNING)))
+	if !isIDPrefix(container) {
+		return nil, errNoContainer(container)
+	}
+	for _, state := range []api.TaskState{api.TaskState_STARTING, api.TaskState_RUNNING} {
+		tasks, err := store.Tasks.Find(tx, store.ByTaskState(state))
 		if err != nil {
 			return nil, err
 		}
-		for t := range running {
+		for t := range tasks {
 			if !strings.HasPrefix(containerOf(t), container) {
 				continue
 			}

@@ -109,10 +109,13 @@ func (s *Server) forward(ctx context.Context, peer *stream, e *entry, manager *a
 
 // passRequests sends a first request and the caller's further requests to another manager. Errors reach the side that receives.
 func passRequests(request *holdfast.ContainerRequest, from *stream, to holdfast.Containers_OpenClient) {
-	for err := error(nil); err == nil; request, err = from.receive() {
+	var err error
+	for ; err == nil; request, err = from.receive() {
 		if to.Send(request) != nil {
 			return
 		}
 	}
-	to.CloseSend() //nolint:errcheck,gosec // see above
+	if errors.Is(err, io.EOF) { // after any other error, the input is not complete
+		to.CloseSend() //nolint:errcheck,gosec // see above
+	}
 }

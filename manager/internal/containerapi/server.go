@@ -77,7 +77,7 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 	}
 	ctx, cancel := context.WithCancelCause(raw.Context())
 	defer cancel(nil)
-	peer := &stream{raw: raw, carried: s.cfg.Carried}
+	peer := &stream{raw: raw, carried: s.cfg.Carried, abort: cancel}
 	defer peer.close()
 	first, err := raw.Recv()
 	if err != nil {
@@ -95,7 +95,7 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 		entry.end(err)
 		return err
 	}
-	go s.supervise(ctx, cancel, peer)
+	go s.supervise(ctx, peer)
 	if err = s.route(ctx, peer, entry); err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -104,12 +104,13 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 
 // route serves a call here, or passes it to the manager that can.
 func (s *Server) route(ctx context.Context, peer *stream, e *entry) error {
-	if local := (engine{s.local, containerOf(e.task)}); s.local != nil && local.hasContainer(ctx) {
+	if local := (engine{s.local, containerOf(e.task)}); s.local != nil && local.runsTask(ctx, e.task.ID) {
 		return e.during(func() error { return local.perform(ctx, peer, e) })
 	}
 	manager, err := s.locate(ctx, e.task.NodeID)
 	switch {
 	case err != nil:
+		e.end(err)
 		return errkind.Naming(err, store.Nodes.Noun(), e.node)
 	case manager != nil:
 		return s.forward(ctx, peer, e, manager)
@@ -152,7 +153,7 @@ func (s *Server) checkAllowed() error {
 
 // supervise ends a call once it is no longer allowed. Each response that is sent also checks the caller's certificate, so empty responses
 // end a silent stream whose certificate was revoked.
-func (s *Server) supervise(ctx context.Context, end context.CancelCauseFunc, peer *stream) {
+func (s *Server) supervise(ctx context.Context, peer *stream) {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	for {
@@ -162,9 +163,9 @@ func (s *Server) supervise(ctx context.Context, end context.CancelCauseFunc, pee
 		case <-ticker.C:
 		}
 		if err := s.checkAllowed(); err != nil {
-			end(err)
+			peer.abort(err)
 		}
-		peer.probe(end)
+		peer.probe()
 	}
 }
 

@@ -18,6 +18,8 @@ import (
 	"holdfast/manager/state/store/storetest"
 )
 
+const taskID = "0123456789abcdefghijklmno"
+
 // caller sends one request, and discards all responses.
 type caller struct {
 	grpc.ServerStream
@@ -64,13 +66,14 @@ func newWorld() *world {
 		cluster: api.Cluster{ID: "c", Format: store.FormatExec},
 		node:    api.Node{ID: "n", Status: api.NodeStatus{State: api.NodeStatus_READY}},
 		task: api.Task{
-			ID: "t", NodeID: "n", Slot: 1, ServiceAnnotations: api.Annotations{Name: "web"},
+			ID: taskID, NodeID: "n", Slot: 1, ServiceAnnotations: api.Annotations{Name: "web"},
 			Spec: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{}}},
 			Status: api.TaskStatus{
-				State: api.TaskState_RUNNING, RuntimeStatus: &api.TaskStatus_Container{Container: &api.ContainerStatus{ContainerID: "abc123"}},
+				State:         api.TaskState_RUNNING,
+				RuntimeStatus: &api.TaskStatus_Container{Container: &api.ContainerStatus{ContainerID: strings.Repeat("a", 64)}},
 			},
 		},
-		begin: &holdfast.ContainerBegin{TaskID: "t", Operation: &holdfast.ContainerBegin_Top{Top: &holdfast.ContainerTop{}}},
+		begin: &holdfast.ContainerBegin{TaskID: taskID, Operation: &holdfast.ContainerBegin_Top{Top: &holdfast.ContainerTop{}}},
 	}
 }
 
@@ -79,20 +82,20 @@ func TestRefusals(t *testing.T) {
 		return func(w *world) { w.begin.TaskID, w.begin.Container = "", name }
 	}
 	for want, change := range map[string]func(*world){
-		"must select an operation":        func(w *world) { w.begin = nil },
-		"either task_id or container":     func(w *world) { w.begin.Container = "abc" },
-		"command: is empty":               func(w *world) { w.begin.Operation = &holdfast.ContainerBegin_Exec{Exec: &holdfast.ContainerExec{}} },
-		"task other: not found":           func(w *world) { w.begin.TaskID = "other" },
-		"its state is failed":             func(w *world) { w.task.Status.State = api.TaskState_FAILED },
-		"invalid container ID":            func(w *world) { w.task.Status.GetContainer().ContainerID = "../images" },
-		"turned off":                      func(w *world) { w.cluster.Spec.DisableExec = true },
-		"need cluster format 3":           func(w *world) { w.cluster.Format = 2 },
-		"a follower cannot":               func(w *world) { w.follows = true },
-		"node n: is down":                 func(w *world) { w.node.Status.State = api.NodeStatus_DOWN },
-		"not connected to any manager":    byContainer("web.1.t"),
-		"container other.1.t: not found":  byContainer("other.1.t"),
-		"container abd: not found":        byContainer("abd"),
-		"several containers have an ID w": byContainer("abc"),
+		"must select an operation":     func(w *world) { w.begin = nil },
+		"either task_id or container":  func(w *world) { w.begin.Container = "abc" },
+		"command: is empty":            func(w *world) { w.begin.Operation = &holdfast.ContainerBegin_Exec{Exec: &holdfast.ContainerExec{}} },
+		"task other: not found":        func(w *world) { w.begin.TaskID = "other" },
+		"its state is failed":          func(w *world) { w.task.Status.State = api.TaskState_FAILED },
+		"invalid container ID":         func(w *world) { w.task.Status.GetContainer().ContainerID = "db" },
+		"turned off":                   func(w *world) { w.cluster.Spec.DisableExec = true },
+		"need cluster format 3":        func(w *world) { w.cluster.Format = 2 },
+		"a follower cannot":            func(w *world) { w.follows = true },
+		"node n: is down":              func(w *world) { w.node.Status.State = api.NodeStatus_DOWN },
+		"not connected to any manager": byContainer("web.1." + taskID),
+		"container other.1.0123":       byContainer("other.1." + taskID),
+		"container aaaa: not found":    byContainer("aaaa"),
+		"several containers have":      byContainer("aaaaaaaaaaaa"),
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld()

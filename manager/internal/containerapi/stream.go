@@ -14,6 +14,7 @@ import (
 type stream struct {
 	raw     holdfast.Containers_OpenServer
 	carried func(direction string, bytes int)
+	abort   func(error) // ends the call with an error
 	sending sync.Mutex
 	closed  atomic.Bool
 }
@@ -35,15 +36,15 @@ func (s *stream) sendLocked(r *holdfast.ContainerResponse) error {
 // close stops all further sending. It does not wait for a send that is blocked, because that ends with the call.
 func (s *stream) close() { s.closed.Store(true) }
 
-// probe sends an empty response in the background, unless a response is being sent already. It calls failed with any error.
-func (s *stream) probe(failed func(error)) {
+// probe sends an empty response in the background, unless a response is being sent already. An error ends the call.
+func (s *stream) probe() {
 	if !s.sending.TryLock() {
 		return
 	}
 	go func() {
 		defer s.sending.Unlock()
 		if err := s.sendLocked(&holdfast.ContainerResponse{}); err != nil {
-			failed(err)
+			s.abort(err)
 		}
 	}()
 }
@@ -56,8 +57,13 @@ func (s *stream) begin(pathStat []byte) error {
 	return s.send(&holdfast.ContainerResponse{Begun: &holdfast.ContainerBegun{PathStat: pathStat}})
 }
 
+// receive returns the next request. A request that is refused, for example for its size, ends the call, because a part of the input is
+// lost.
 func (s *stream) receive() (*holdfast.ContainerRequest, error) {
 	r, err := s.raw.Recv()
+	if err != nil && !errors.Is(err, io.EOF) {
+		s.abort(err)
+	}
 	s.carried("input", len(r.GetInput()))
 	return r, err
 }

@@ -2,6 +2,7 @@ package listen
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -41,6 +42,14 @@ func (t *trackedConn) Close() error {
 	delete(t.all.open, t)
 	t.all.mu.Unlock()
 	return t.Conn.Close()
+}
+
+// CloseWrite ends the sending direction of a TCP connection.
+func (t *trackedConn) CloseWrite() error {
+	if tcp, ok := t.Conn.(*net.TCPConn); ok {
+		return tcp.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }
 
 // Track returns a server's credentials whose connections are tracked.

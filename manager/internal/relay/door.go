@@ -3,6 +3,7 @@ package relay
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -88,10 +89,11 @@ func (c doorCredentials) Clone() credentials.TransportCredentials { return c }
 // ServerHandshake implements credentials.TransportCredentials.
 func (c doorCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := c.TransportCredentials.ServerHandshake(raw)
-	if secured, _ := info.(credentials.TLSInfo); err != nil || secured.State.NegotiatedProtocol != tunnel.Protocol {
+	secured, ok := conn.(*tls.Conn)
+	if err != nil || !ok || secured.ConnectionState().NegotiatedProtocol != tunnel.Protocol {
 		return conn, info, err
 	}
-	if err := c.door.admit(conn); err != nil {
+	if err := c.door.admit(tunnel.Conn{Conn: secured}); err != nil {
 		return nil, nil, errors.Join(err, conn.Close())
 	}
 	return nil, nil, credentials.ErrConnDispatched

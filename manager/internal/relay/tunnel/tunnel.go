@@ -140,7 +140,19 @@ func (t Tunnel) join(addr string, key Secret) {
 		}
 		io.Copy(io.Discard, manager) //nolint:errcheck,gosec // unread data would reset the connection, and discard the engine's answer
 	}()
-	io.Copy(manager, engine) //nolint:errcheck,gosec // see above
-	manager.CloseWrite()     //nolint:errcheck,gosec // see above
+	io.Copy(manager, engine)   //nolint:errcheck,gosec // see above
+	Conn{manager}.CloseWrite() //nolint:errcheck,gosec // see above
 	<-sent
+}
+
+// Conn is a connection between a relay and a manager.
+type Conn struct{ *tls.Conn }
+
+// CloseWrite ends one direction of the connection below TLS. TLS itself gives up after five seconds if the other side is not reading, and
+// the end of a command's input would then never arrive.
+func (c Conn) CloseWrite() error {
+	if below, ok := c.NetConn().(interface{ CloseWrite() error }); ok {
+		return below.CloseWrite()
+	}
+	return c.Conn.CloseWrite()
 }
