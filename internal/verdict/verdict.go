@@ -69,8 +69,8 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) State {
 	return stateOf(s, progress.ReplicasOf(s, slices.Values(tasks), nodes), shortfallOf(s, tasks, nodes))
 }
 
-// OfCounts returns the state of a service whose tasks were only counted, which is much faster. Without the tasks, it cannot tell those that
-// are starting from those that have failed, so it assumes the worse. If the result is Down or Degraded, Of may find a better state.
+// OfCounts returns the state of a service from the numbers of its tasks, which is much faster than Of. It treats every missing task as
+// failed, even if that task is only starting. If the result is Down or Degraded, Of may return a better state.
 func OfCounts(s *api.Service, r progress.Replicas) State {
 	if r.Running < r.Desired {
 		return stateOf(s, r, troubled)

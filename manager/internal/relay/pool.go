@@ -35,7 +35,7 @@ const (
 	maxRelays = 128
 	// idleTime is how long an unused relay stays. It leaves the engine time to remove the container within a minute.
 	idleTime = 50 * time.Second
-	// noticeAfter is how long a caller waits before it is told that the registry is the reason.
+	// noticeAfter is the delay before a caller gets the notice that the relay is waiting for a registry.
 	noticeAfter = 2 * time.Second
 )
 

@@ -74,7 +74,7 @@ func (n noun) find(ctx context.Context, c *client.Client, arg string) (all []tar
 	return all, err
 }
 
-// findOne returns the preferred task of an argument, and tells the user which it is unless the argument has named it.
+// findOne returns the preferred task of an argument, and prints its name if the user did not choose a slot.
 func (n noun) findOne(ctx context.Context, c *client.Client, arg string) (target, error) {
 	all, err := n.find(ctx, c, arg)
 	if err != nil {

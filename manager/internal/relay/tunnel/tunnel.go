@@ -44,7 +44,7 @@ const (
 	SocketFile  = "docker.sock"
 )
 
-// The exit codes with which a relay tells the manager why it could not connect.
+// A relay that cannot connect exits with one of these codes, from which the manager derives its error message.
 const (
 	ExitDenied      = 10 // it may not use the engine's socket
 	ExitNoEngine    = 11 // no engine listens at the socket
