@@ -1,4 +1,5 @@
-// Package verdict summarizes the state of a service in one or two words. The web UI, ctl and the metrics all use it, so that they agree.
+// Package verdict summarizes the state of a service in one or two words. The web UI, ctl, the metrics and the outcomes of
+// releases and versions all use it, so that they agree.
 //
 //	task.Sort(tasks)
 //	if state := verdict.Of(service, tasks, nodes); state.Level() == verdict.Failure {
@@ -102,6 +103,9 @@ func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) 
 			if !progress.Counts(s, t, nodes) || task.Up(t, node) || progress.IsGood(s, t, nodes) {
 				continue
 			}
+			if slices.ContainsFunc(slot[i+1:], func(o *api.Task) bool { return task.Wanted(o) && task.Up(o, nodes[o.NodeID]) }) {
+				continue // it is to take over from a task that still does the slot's work
+			}
 			if t.Status.Err != "" || task.Ended(t) || i+1 < len(slot) && HasLetDown(s, slot[i+1], nodes) {
 				return troubled
 			}
@@ -124,26 +128,15 @@ func HasLetDown(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 
 // stateOf summarizes a service. A failure counts only while it is the last thing that has happened.
 func stateOf(s *api.Service, r progress.Replicas, short shortfall) State {
-	u, job := s.UpdateStatus, kinds.IsJob(&s.Spec)
-	switch {
-	case u.GetState() == api.UpdateStatus_PAUSED && progress.HasFailed(u):
-		return UpdateFailed
-	case progress.HasFailed(u):
-		return RollbackFailed
-	case job && kinds.LastRun(s).GetOutcome() == api.JobRun_FAILED:
-		return RunFailed
+	switch rollout := OfRollout(s); {
+	case rollout.Level() == Failure:
+		return rollout
 	case short == troubled && r.Running == 0:
 		return Down
 	case short == troubled:
 		return Degraded
-	case progress.AwaitsPromotion(u):
-		return Canary
-	case progress.IsPaused(u):
-		return Paused
-	case u.GetState() == api.UpdateStatus_ROLLBACK_STARTED:
-		return RollingBack
-	case u.GetState() == api.UpdateStatus_UPDATING:
-		return Updating
+	case rollout != "":
+		return rollout
 	case short == starting:
 		return Starting
 	}

@@ -113,7 +113,7 @@ func (o *Outcomes) look(ctx context.Context, tx store.ReadTx, stack string, now 
 	if err != nil {
 		return err
 	}
-	if v := t.verdict(); v.succeeded || v.failure != "" {
+	if v := t.judge(); v.succeeded || v.failure != "" {
 		return o.record(ctx, t, stack, v)
 	}
 	o.open[stack] = t.again
@@ -121,7 +121,7 @@ func (o *Outcomes) look(ctx context.Context, tx store.ReadTx, stack string, now 
 }
 
 // record stores the outcome of a release, unless something has changed since it was found out. That change makes the task run again.
-func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v verdict) error {
+func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v finding) error {
 	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: "record the outcome of the release"})
 	_, err := o.Store.Update(ctx, func(tx *store.Tx) error {
 		all := readReleases(tx, stack)

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
+	"holdfast/internal/verdict"
 	"holdfast/manager/state/store"
 )
 
@@ -20,9 +21,7 @@ const (
 	// defaultDeadline is how long nothing more of a stack may come up before its release has failed. The progress deadline in the update
 	// config of a service takes its place.
 	defaultDeadline = 10 * time.Minute
-	// maxEnds is how many tasks may end in one place, while all other services run, before the release has failed.
-	maxEnds = 3
-	// restartTime is how long the controllers may take to replace a one that has ended.
+	// restartTime is how long the controllers may take to replace a task that has ended.
 	restartTime = 5 * time.Second
 )
 
@@ -44,8 +43,8 @@ type subject struct {
 	up    time.Time // when the last of the tasks that are as wanted came up
 }
 
-// verdict is the outcome of a release, if it is known.
-type verdict struct {
+// finding is the outcome of a release, if it is known.
+type finding struct {
 	succeeded bool
 	failure   string
 }
@@ -102,22 +101,22 @@ func (t *trial) over(at time.Time) bool {
 	return false
 }
 
-// verdict decides whether the release has succeeded or failed, or neither yet.
-func (t *trial) verdict() verdict {
+// judge decides whether the release has succeeded or failed, or neither yet.
+func (t *trial) judge() finding {
 	if len(t.services) == 0 {
-		return verdict{succeeded: true}
+		return finding{succeeded: true}
 	}
 	if t.begins.IsZero() {
-		return verdict{}
+		return finding{}
 	}
 	var failures []string
 	var late []*subject
 	settled := true
 	for _, s := range t.services {
-		why, stuck := "", s.stuck(t.nodes)
+		why, stuck, rollout := "", s.stuck(t.nodes), verdict.OfRollout(s.Service)
 		switch {
 		case s.Spec.Schedule != nil: // its runs are not part of the deployment
-		case progress.IsHeld(s.UpdateStatus): // somebody will resume or promote it, or deploy something else
+		case rollout == verdict.Canary, rollout == verdict.Paused: // somebody will resume or promote it, or deploy something else
 			settled = false
 		case t.isUndone(s):
 			why = t.undone(s)
@@ -143,7 +142,7 @@ func (t *trial) verdict() verdict {
 	if len(failures) == 0 && len(late) > 0 {
 		failures = t.giveUp(late)
 	}
-	return verdict{succeeded: len(failures)+len(late) == 0 && settled, failure: strings.Join(failures, "; ")}
+	return finding{succeeded: len(failures)+len(late) == 0 && settled, failure: strings.Join(failures, "; ")}
 }
 
 func (s *subject) says(why string) string {
@@ -181,8 +180,7 @@ func (s *subject) stuck(nodes map[string]*api.Node) *api.Task {
 
 // isSettled reports whether the tasks have stayed up for long enough, and the controllers have ended the update.
 func (t *trial) isSettled(s *subject) bool {
-	switch s.UpdateStatus.GetState() {
-	case api.UpdateStatus_UPDATING, api.UpdateStatus_ROLLBACK_STARTED:
+	if verdict.OfRollout(s.Service).Level() == verdict.InProgress {
 		return false
 	}
 	return t.over(latest(t.begins, s.up).Add(progress.Stay(s.Service, s.count)))
@@ -198,7 +196,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 		}
 	}
 	for _, s := range late {
-		if s.ends(others) >= maxEnds {
+		if s.keepsExiting(others) {
 			failures = append(failures, s.says("its tasks keep exiting"+t.cause(s)))
 		}
 	}
@@ -224,13 +222,11 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 
 func (t *trial) isUp(one *api.Task) bool { return task.Up(one, t.nodes[one.NodeID]) }
 
-// ends returns the most tasks that began after a time and have ended in one place. It returns 0 if the restart policy still limits their
-// number.
-func (s *subject) ends(after time.Time) int {
-	if s.Spec.Task.Restart.GetMaxAttempts() > 0 {
-		return 0
-	}
-	return progress.Failures(s.Service, s.tasks, func(one *api.Task) bool { return !store.Time(one.Meta.CreatedAt).Before(after) })
+// keepsExiting reports whether too many of the tasks that began after a time have exited. That does not matter while the restart policy
+// limits their number.
+func (s *subject) keepsExiting(after time.Time) bool {
+	beganAfter := func(one *api.Task) bool { return !store.Time(one.Meta.CreatedAt).Before(after) }
+	return s.Spec.Task.Restart.GetMaxAttempts() == 0 && verdict.KeepsExiting(s.Service, s.tasks, beganAfter)
 }
 
 // deadline returns how long nothing may come up, or 0 if that does not matter. For an update, the controllers see to it themselves.

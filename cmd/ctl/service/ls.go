@@ -85,7 +85,7 @@ func addUpdates(notes map[string]string, services []kinds.Object) {
 	}
 	for _, o := range services {
 		s, _ := o.(*api.Service)
-		text := texts[verdict.OfCounts(s, progress.Replicas{})]
+		text := texts[verdict.OfRollout(s)]
 		switch {
 		case text == "":
 		case notes[s.ID] == "":

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -9,6 +10,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
+	"holdfast/internal/verdict"
 )
 
 func newWhy(env *command.Env) *cobra.Command {
@@ -34,7 +36,8 @@ func runWhy(ctx context.Context, env *command.Env, c *client.Client, name string
 	if err != nil {
 		return err
 	}
-	for _, line := range lines {
+	state := fmt.Sprintf("%s: %s", s.Spec.Annotations.Name, verdict.Of(s, tasks, nodes))
+	for _, line := range append([]string{state}, lines...) {
 		if err := env.Printf("%s", cli.Clean(line)); err != nil {
 			return err
 		}

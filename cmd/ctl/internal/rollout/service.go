@@ -12,11 +12,10 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
+	"holdfast/internal/verdict"
 )
 
 const (
-	// maxFailures is the number of tasks that may end in one slot before waiting is given up.
-	maxFailures = 3
 	// busyFactor and idleFactor say how many times --timeout a service may stay as it is, while an engine works on a task and otherwise.
 	busyFactor, idleFactor = 10, 2
 )
@@ -65,7 +64,7 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	case s.isScheduled(), s.awaitsPromotion() && !s.scaled:
 		s.end(nil)
 		return now
-	case kinds.Waits(s.now) && kinds.LastRun(s.now).GetOutcome() == api.JobRun_FAILED:
+	case kinds.Waits(s.now) && verdict.OfRollout(s.now) == verdict.RunFailed:
 		s.fail(nodes, "its run has failed")
 		return now
 	case kinds.Waits(s.now):
@@ -111,7 +110,7 @@ func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout 
 		s.fail(nodes, "its update is paused")
 		return now
 	}
-	if s.failures() >= maxFailures {
+	if s.keepsExiting() {
 		s.fail(nodes, "its tasks keep exiting")
 		return now
 	}
@@ -130,9 +129,9 @@ func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout 
 	return now
 }
 
-// failures returns the most tasks with the present spec that have ended in one place since waiting began.
-func (s *service) failures() int {
-	return progress.Failures(s.now, slices.Collect(maps.Values(s.tasks)), func(t *api.Task) bool { return t.Meta.Version.Index > s.since })
+// keepsExiting reports whether too many tasks with the present spec have exited since waiting began.
+func (s *service) keepsExiting() bool {
+	return verdict.KeepsExiting(s.now, slices.Collect(maps.Values(s.tasks)), func(t *api.Task) bool { return t.Meta.Version.Index > s.since })
 }
 
 // patience returns how long the service may stay as it is. It is not limited if timeout is 0, unless no controller will do anything more.
