@@ -103,8 +103,11 @@ func ParseSet(texts []string) Set {
 }
 
 // Matches reports whether a node meets all constraints, and none of them is malformed.
-func (s Set) Matches(n Node) bool {
-	return !slices.ContainsFunc(s, func(c Constraint) bool { return c.Malformed() || !c.Matches(n) })
+func (s Set) Matches(n Node) bool { return s.Unmet(n) < 0 }
+
+// Unmet returns the position of the first constraint that is malformed or that a node does not meet, or -1.
+func (s Set) Unmet(n Node) int {
+	return slices.IndexFunc(s, func(c Constraint) bool { return c.Malformed() || !c.Matches(n) })
 }
 
 // RunsOn reports whether an image for some platforms runs on a node. An empty list and empty fields fit everything.

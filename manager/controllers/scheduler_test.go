@@ -96,7 +96,7 @@ func TestWaitingTasks(t *testing.T) {
 			}, "1 node is down, 1 node is drained, 1 node is without enough free resources"},
 			"zone": {func(s *api.ServiceSpec) {
 				s.Task.Placement = &api.Placement{Constraints: []string{"node.labels.zone==a"}}
-			}, "1 node is excluded by the constraints"},
+			}, "1 node is excluded by the constraint node.labels.zone==a"},
 			"platform": {func(s *api.ServiceSpec) {
 				s.Task.Placement = &api.Placement{Platforms: []*api.Platform{{Architecture: "arm64"}}}
 			}, "on a different platform"},

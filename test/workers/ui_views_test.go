@@ -19,7 +19,8 @@ func TestPageShowsStuckDrain(t *testing.T) {
 	p.Await("", "Nothing is wrong now", "web running 1/1")
 
 	f.change("node", "drain", "--detach", host)
-	overview := p.Await("", "drain stuck Node "+host, "web.1 cannot move: no suitable node", "ctl node drain --force")
+	overview := p.Await("", "drain stuck Node "+host, "web.1 cannot move: no suitable node",
+		"excluded by the constraint node.labels.disk==ssd", "web running 1/1", "ctl node drain --force")
 	says(t, p.Follow(overview, "Node "+host), http.StatusOK, host+" drain stuck", "web.1 cannot move")
 	says(t, p.Get("nodes"), http.StatusOK, host+" drain stuck")
 	says(t, p.Get("nodes?text=drained"), http.StatusOK, "No node matches")

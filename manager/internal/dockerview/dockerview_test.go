@@ -71,7 +71,7 @@ func TestTask(t *testing.T) {
 		{api.TaskState_PENDING, "waiting for a node", "no Docker Engine has joined", scheduling, "no suitable node: no Docker Engine has joined"},
 		{
 			api.TaskState_PENDING, "waiting for a node",
-			"no suitable node: 1 node is excluded by the constraints, 2 nodes are on a different platform",
+			"no suitable node: 1 node is excluded by the constraint node.labels.a==b, 2 nodes are on a different platform",
 			scheduling, "no suitable node (unsupported platform on 2 nodes; scheduling constraints not satisfied on 1 node)",
 		},
 		{

@@ -100,9 +100,10 @@ func noSuitableNode(reason string) string {
 
 // swarmRefusal returns Swarm's words for why nodes refuse a task, and whether they say as much as the scheduler's.
 func swarmRefusal(why string) (format string, exact bool) {
-	switch why {
-	case "excluded by the constraints":
+	if strings.HasPrefix(why, "excluded by the constraint") { // scripts compare Swarm's whole text, so the constraint is left out
 		return "scheduling constraints not satisfied on {nodes}", true
+	}
+	switch why {
 	case "on a different platform", "of another platform": // managers before 0.4.0 store the second text
 		return "unsupported platform on {nodes}", true
 	case "without enough free resources":

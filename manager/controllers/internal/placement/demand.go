@@ -30,6 +30,7 @@ type demand struct {
 	version
 	placement   *api.Placement
 	constraints constraint.Set
+	unmet       []refusal // for each of the constraints
 	plugins     []plugin
 	amounts     []amount
 	networks    []string
@@ -46,6 +47,7 @@ func (v *view) demandOf(s *api.Service, t *api.Task) *demand {
 	s = task.ServiceFor(s, t)
 	p, ports := t.Spec.Placement, s.Spec.Endpoint.GetPorts()
 	d := &demand{version: versionOf(t), placement: p, constraints: constraint.ParseSet(p.GetConstraints()), amounts: amountsOf(&t.Spec, ports)}
+	d.unmet = unmetConstraints(p.GetConstraints())
 	needs := func(kind, name, builtIn string) {
 		if name != "" && name != builtIn {
 			d.plugins = append(d.plugins, plugin{kind, name})

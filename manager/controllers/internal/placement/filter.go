@@ -18,7 +18,7 @@ const (
 	down        refusal = "down"
 	drained     refusal = "drained"
 	paused      refusal = "paused"
-	constrained refusal = "excluded by the constraints"
+	constrained refusal = "excluded by the constraint" // followed by the constraint
 	otherSystem refusal = "on a different platform"
 	full        refusal = "without enough free resources"
 	crowded     refusal = "at the maximum of tasks per node"
@@ -26,6 +26,14 @@ const (
 	inLeftover  refusal = "still in a removed network with the same name or subnet"
 	failing     refusal = "known to fail the tasks of this service"
 )
+
+// unmetConstraints returns the refusal for each constraint. A comma would end the refusal in a list, and is never part of a valid constraint.
+func unmetConstraints(constraints []string) (all []refusal) {
+	for _, text := range constraints {
+		all = append(all, constrained+" "+refusal(strings.ReplaceAll(strings.TrimSpace(text), ", ", ",")))
+	}
+	return all
+}
 
 // refuses returns why a node cannot have a task now.
 func (h *host) refuses(d *demand) refusal {
@@ -60,9 +68,11 @@ func (h *host) unfit(d *demand) refusal {
 		return drained
 	case !constraint.RunsOn(d.placement.GetPlatforms(), n.Node):
 		return otherSystem
-	case !d.constraints.Matches(n):
-		return constrained
-	case n.Spec.Availability == api.NodeSpec_PAUSE:
+	}
+	if i := d.constraints.Unmet(h.node); i >= 0 {
+		return d.unmet[i]
+	}
+	if h.node.Spec.Availability == api.NodeSpec_PAUSE {
 		return paused
 	}
 	for _, p := range d.plugins {
