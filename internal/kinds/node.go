@@ -1,6 +1,11 @@
 package kinds
 
-import "holdfast/api"
+import (
+	"net"
+	"net/netip"
+
+	"holdfast/api"
+)
 
 func node() Description[*api.Node] {
 	return Description[*api.Node]{
@@ -59,6 +64,17 @@ func IsWorker(n *api.Node) bool {
 // IsManagerEngine reports whether a node is an engine that is a manager in name, so that its socket serves the swarm's API.
 func IsManagerEngine(n *api.Node) bool {
 	return n.GetManagerEngine() != nil && n.Role == api.NodeRole_MANAGER
+}
+
+// SameMachine reports whether an engine is on the machine of a manager, which has a hostname and listens at HOST:PORT.
+func SameMachine(engine *api.Node, hostname, addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	isLoopback := func(text string) bool {
+		ip, err := netip.ParseAddr(text)
+		return err == nil && ip.IsLoopback()
+	}
+	return hostname != "" && engine.Description.GetHostname() == hostname || host != "" && engine.Status.Addr == host ||
+		isLoopback(host) && isLoopback(engine.Status.Addr)
 }
 
 // Dismissed is the status message of a node whose manager was removed from the members.

@@ -9,7 +9,6 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
-	"holdfast/manager/internal/swarm/machines"
 	"holdfast/manager/state/store"
 )
 
@@ -47,7 +46,7 @@ func checkListenPort(tx *store.Tx, n *api.Node, spec *api.NodeSpec) *errkind.Err
 		port = strconv.FormatUint(uint64(spec.ListenPort), 10)
 	}
 	for _, p := range tx.Peers() {
-		if _, taken, _ := net.SplitHostPort(p.Addr); taken == cmp.Or(port, defaultEnginePort) && machines.Same(n, p.Hostname, p.Addr) {
+		if _, taken, _ := net.SplitHostPort(p.Addr); taken == cmp.Or(port, defaultEnginePort) && kinds.SameMachine(n, p.Hostname, p.Addr) {
 			return errkind.New(errkind.Refused,
 				"cannot be set to manager: the engine would need port %s, which managerd uses on the same machine", taken).
 				WithHint("if the engine joined with a different --listen-addr, specify its port: ctl node promote --listen-port PORT %s. "+

@@ -11,7 +11,7 @@ import (
 // New returns the command "node" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	return command.Group("node", "Manage nodes",
-		command.NewLs(env, kinds.Node()),
+		newLs(env),
 		command.NewInspect(env, kinds.Node()),
 		command.NewHistory(env, kinds.Node()),
 		command.NewDiff(env, kinds.Node()),

@@ -4,24 +4,11 @@ package machines
 
 import (
 	"cmp"
-	"net"
-	"net/netip"
 	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
 )
-
-// Same reports whether an engine is on the machine of a manager, which has a hostname and listens at HOST:PORT.
-func Same(engine *api.Node, hostname, addr string) bool {
-	host, _, _ := net.SplitHostPort(addr)
-	isLoopback := func(text string) bool {
-		ip, err := netip.ParseAddr(text)
-		return err == nil && ip.IsLoopback()
-	}
-	return hostname != "" && engine.Description.GetHostname() == hostname || host != "" && engine.Status.Addr == host ||
-		isLoopback(host) && isLoopback(engine.Status.Addr)
-}
 
 // View knows which managers are shown as the engine on their machine.
 type View struct {
@@ -62,7 +49,7 @@ func rank(n *api.Node) int {
 // beside returns the manager engine on a machine, or nil. One that has not joined yet has no status to show in the manager's place.
 func (v View) beside(hostname, addr string) *api.Node {
 	for _, e := range v.engines {
-		if e.ManagerEngine.RaftID != 0 && Same(e, hostname, addr) {
+		if e.ManagerEngine.RaftID != 0 && kinds.SameMachine(e, hostname, addr) {
 			return e
 		}
 	}

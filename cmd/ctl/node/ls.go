@@ -1,0 +1,95 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+)
+
+func newLs(env *command.Env) *cobra.Command {
+	cmd := command.Ls{Kind: kinds.Node(), Print: printNodes}.New(env)
+	cmd.Long = `List nodes.
+
+A manager and the engine on its machine are two nodes. The table shows them in one row, with the ID of the engine's
+node. All other output formats list both nodes.`
+	return cmd
+}
+
+func printNodes(ctx context.Context, env *command.Env, c *client.Client, objects []kinds.Object) error {
+	if !env.HumanOutput() || env.Template() != "" {
+		return command.PrintList(ctx, env, c, kinds.Node(), objects)
+	}
+	members, err := c.Cluster().Members(ctx, &holdfast.MembersRequest{})
+	if err != nil {
+		return err
+	}
+	nodes := make([]*api.Node, len(objects))
+	for i, o := range objects {
+		nodes[i], _ = o.(*api.Node)
+	}
+	var rows []kinds.Object
+	for _, n := range byMachine(nodes) {
+		rows = append(rows, n)
+	}
+	view := command.ViewOf(kinds.Node())
+	view.Columns = append(view.Columns, cli.Column[kinds.Object]{Title: "VOTES", Value: func(o kinds.Object) string {
+		if n, _ := o.(*api.Node); votes(n, members.Members) {
+			return "yes"
+		}
+		return "no"
+	}})
+	return cli.PrintList(env.Printer(), view, rows)
+}
+
+// byMachine replaces each manager and the engine on its machine by one node: that of the engine, with the status of the manager.
+func byMachine(nodes []*api.Node) []*api.Node {
+	rows := slices.Clone(nodes)
+	for m, manager := range nodes {
+		if manager.ManagerStatus == nil {
+			continue
+		}
+		if e := engineBeside(manager, rows); e >= 0 {
+			machine := *rows[e]
+			machine.ManagerStatus, machine.ManagerEngine = manager.ManagerStatus, nil
+			rows[e], rows[m] = &machine, nil
+		}
+	}
+	return slices.DeleteFunc(rows, func(n *api.Node) bool { return n == nil })
+}
+
+// engineBeside returns the position of the engine on a manager's machine, or -1. A machine may also have the node of an engine that has left.
+func engineBeside(manager *api.Node, nodes []*api.Node) int {
+	hostname, best, bestRank := manager.Description.GetHostname(), -1, -1
+	for i, n := range nodes {
+		if n == nil || !kinds.IsWorker(n) || !kinds.SameMachine(n, hostname, manager.ManagerStatus.Addr) {
+			continue
+		}
+		rank := 0
+		if n.Status.State == api.NodeStatus_READY {
+			rank += 2
+		}
+		if n.Description.GetHostname() == hostname {
+			rank++
+		}
+		if rank > bestRank {
+			best, bestRank = i, rank
+		}
+	}
+	return best
+}
+
+// votes reports whether a machine counts towards the quorum. The managers of a followed swarm have only their role to show it.
+func votes(n *api.Node, members []*holdfast.Member) bool {
+	if n.ManagerStatus == nil {
+		return n.Role == api.NodeRole_MANAGER && n.ManagerEngine == nil
+	}
+	return !slices.ContainsFunc(members, func(m *holdfast.Member) bool { return m.RaftID == n.ManagerStatus.RaftID && m.Role == "learner" })
+}
