@@ -165,6 +165,12 @@ func (m *Service) CopyInto(c *Service) {
 		}
 	}
 	c.RolledOut = m.RolledOut.Copy()
+	if m.VersionRecords != nil {
+		c.VersionRecords = make([]*VersionRecord, len(m.VersionRecords))
+		for i := range m.VersionRecords {
+			c.VersionRecords[i] = m.VersionRecords[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -188,6 +194,22 @@ func (m *Service) TakeSpec(from any) {
 	if o, ok := from.(*Service); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *VersionRecord) Copy() *VersionRecord {
+	if m == nil {
+		return nil
+	}
+	c := new(VersionRecord)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *VersionRecord) CopyInto(c *VersionRecord) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

@@ -478,6 +478,23 @@ func (m *Version) CopyInto(c *Version) {
 			m.Fields[i].CopyInto(&c.Fields[i])
 		}
 	}
+	c.Outcome = m.Outcome.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *VersionOutcome) Copy() *VersionOutcome {
+	if m == nil {
+		return nil
+	}
+	c := new(VersionOutcome)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *VersionOutcome) CopyInto(c *VersionOutcome) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -589,6 +606,7 @@ func (m *FieldDiff) Copy() *FieldDiff {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *FieldDiff) CopyInto(c *FieldDiff) {
 	*c = *m
+	c.Lines = slices.Clone(m.Lines)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -21,7 +21,7 @@ func ExplainFlagError(err error) error {
 		why = "must be an integer from 0 to 65535"
 	case errors.Is(err, strconv.ErrRange):
 		why = "the number is out of range"
-	case kind == "uint32", kind == "uint64":
+	case (kind == "uint32" || kind == "uint64") && errors.Is(err, strconv.ErrSyntax):
 		why = "must be a non-negative integer"
 	case kind == "int":
 		why = "must be an integer"

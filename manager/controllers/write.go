@@ -109,7 +109,9 @@ func (p *plan) writeService(tx *store.Tx, s api.Service, rest *unstored) error {
 		if back, err := rules.RollbackService(tx, s.ID, &s.Meta.Version); err != nil { // such as for a secret that was removed
 			s.UpdateStatus.Message += fmt.Sprintf("; it cannot be rolled back: %s", err)
 		} else {
+			failed := s.Meta.SpecVersion.Index
 			s = *back.Copy()
+			rules.RecordFailure(tx, &s, failed, p.RollBack)
 			s.UpdateStatus.Message, s.PreviousSpec = p.RollBack, nil // see progress.WasRolledBack
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -201,6 +202,9 @@ func (d *diff) add(ctx context.Context, n netChange) error {
 		if described.Fields, err = d.server.changedFields(ctx, n.kind, n.before, n.after); err != nil {
 			return err
 		}
+	}
+	if config, ok := n.after.(*api.Config); ok && d.from != 0 {
+		described.Fields = append(described.Fields, replacedData(ctx, d.log, config, d.from)...)
 	}
 	if d.bytes += described.Size(); d.bytes > d.server.pageBytes && len(d.resp.Objects) > 0 {
 		d.countRemaining(1)

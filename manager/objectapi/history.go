@@ -195,7 +195,7 @@ func (h history) page(ctx context.Context, versions []version, limit int) (*hold
 		}
 		resp.Versions = append(resp.Versions, described)
 	}
-	return resp, nil
+	return resp, addOutcomes(h.log, resp.Versions)
 }
 
 // describe returns the description of one version.

@@ -78,7 +78,7 @@ func beforeUpdate(now, last *api.Service) *api.Service {
 	if previous == nil || previous.Equal(&now.Spec) {
 		return last
 	}
-	keptBehindLast := progress.IsUnfinished(now.UpdateStatus) && now.PreviousSpecVersion.GetIndex() < last.SpecVersion.GetIndex()
+	keptBehindLast := progress.IsUnfinished(now.UpdateStatus) && now.PreviousSpecVersion.GetIndex() < last.Meta.SpecVersion.Index
 	if !keptBehindLast && !kinds.OnlyScales(&last.Spec, &now.Spec) {
 		return last
 	}

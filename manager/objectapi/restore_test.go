@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
 	"holdfast/manager/state/store"
 )
 
@@ -122,5 +123,18 @@ func TestRestoreRefuses(t *testing.T) {
 		if !errkind.Is(err, c.kind) || !strings.Contains(err.Error(), c.text) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// A change during an unfinished update belongs to that update, so a rollback takes back both.
+func TestRollbackTakesBackTheWholeUpdate(t *testing.T) {
+	f := newFixture(t)
+	web := f.txn(create(service("web"))).Objects[0].GetService()
+	web.Spec.Task.GetContainer().Image = "busybox:2"
+	web = f.txn(updateSpec(web)).Objects[0].GetService()
+	web.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: progress.UpdatePausedByUser}
+	f.txn(updateSpec(labelled(f.txn(update(web)).Objects[0], "paused")))
+	if got := f.txn(rollback(web.ID, 0)).Objects[0].GetService().Spec.Task.GetContainer().Image; got != "busybox:1" {
+		t.Errorf("after the rollback, the image is %s", got)
 	}
 }

@@ -100,6 +100,9 @@ func (s *Server) timelinePage(
 		if err != nil {
 			return nil, err
 		}
+		if config := described.Object.GetConfig(); config != nil && r.Fields && described.Action != holdfast.Action_ACTION_REMOVE {
+			described.Fields = append(described.Fields, replacedData(ctx, log, config, c.Revision-1)...)
+		}
 		if bytes += described.Size(); i == pageLimit(r.Limit, maxPage) || i > 0 && bytes > s.pageBytes {
 			last := placeOf(all[i-1])
 			resp.Continue = encodeToken(tokenTimeline, last.id, last.revision, last.kind)
@@ -107,5 +110,5 @@ func (s *Server) timelinePage(
 		}
 		resp.Versions = append(resp.Versions, described)
 	}
-	return resp, nil
+	return resp, addOutcomes(log, resp.Versions)
 }

@@ -44,7 +44,7 @@ func (from Source) createService(tx *store.Tx, given *api.Service) (*api.Service
 	}
 	version := next(tx)
 	s.SpecVersion = &version
-	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut = nil, nil, nil
+	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut, s.VersionRecords = nil, nil, nil, nil
 	if err := checkServiceFormat(tx, &s); err != nil {
 		return nil, err
 	}
@@ -63,9 +63,12 @@ func allocate(tx *store.Tx, s *api.Service) error {
 	return errkind.Naming(allocator.New(tx).Service(s), store.Services.Noun(), s.Spec.Annotations.Name)
 }
 
-// storeService stores a changed service, if the cluster's format has all of its fields.
-func storeService(tx *store.Tx, s *api.Service) (*api.Service, error) {
+// storeService stores s in place of old, if the cluster's format has all of its fields.
+func storeService(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
 	if err := checkServiceFormat(tx, s); err != nil {
+		return nil, err
+	}
+	if err := recordOutcome(tx, old, s); err != nil {
 		return nil, err
 	}
 	return store.Services.Update(tx, s)

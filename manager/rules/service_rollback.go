@@ -62,5 +62,6 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
 	}
-	return storeService(tx, &s)
+	recordRollback(tx, old, &s, version.GetIndex())
+	return storeService(tx, old, &s)
 }

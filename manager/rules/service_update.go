@@ -41,12 +41,15 @@ func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, 
 		return old, err
 	}
 	s.UpdateStatus = from.statusAfter(tx, old, &s.Spec)
+	if from == Earlier {
+		recordRollback(tx, old, &s, 0)
+	}
 	if kinds.AwaitsRetry(old) && kinds.AwaitsRetry(&s) {
 		BeginRun(&s, nil, tx.Now())
 	} else if !changed && s.UpdateStatus == old.UpdateStatus {
 		return old, nil
 	}
-	return storeService(tx, &s)
+	return storeService(tx, old, &s)
 }
 
 // effect is what a change of the spec does to an unfinished update.
@@ -182,7 +185,7 @@ func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 	}
 	s := *old
 	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
-	return storeService(tx, &s)
+	return storeService(tx, old, &s)
 }
 
 // UpdateAsDocker is UpdateService with what Docker's clients expect of every update, even of one that changes nothing: the spec becomes
@@ -198,7 +201,7 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 	}
 	again := *s
 	BeginRun(&again, nil, tx.Now())
-	return storeService(tx, &again)
+	return storeService(tx, s, &again)
 }
 
 // rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers
@@ -224,6 +227,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 		return nil, err
 	}
 	s := *given
+	s.VersionRecords = old.VersionRecords
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if s.RolledOut != nil { // it is the reconciler's, and clients get it without its credentials
 		s.RolledOut = old.RolledOut
@@ -252,5 +256,5 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	return storeService(tx, &s)
+	return storeService(tx, old, &s)
 }

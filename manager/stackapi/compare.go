@@ -151,7 +151,10 @@ func (s *Server) fields(a, b *entry) ([]holdfast.FieldDiff, error) {
 			})
 		}
 	}
-	add("data", a.data, b.data)
+	if !a.data.equal(b.data) { // the services that use the data get only its digests
+		add("data", a.data, b.data)
+		fields[len(fields)-1].Lines = a.data.linesTo(b.data)
+	}
 	for _, u := range b.uses { // a secret or config may have the same name, but new data
 		before := slices.IndexFunc(a.uses, func(o use) bool { return o.noun == u.noun && strings.EqualFold(o.name, u.name) })
 		if before < 0 || a.uses[before].data.equal(u.data) {

@@ -12,6 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/kinds"
+	"holdfast/internal/linediff"
 	"holdfast/manager/state/store"
 )
 
@@ -67,8 +68,15 @@ func (d data) digest(key []byte) string {
 		mac.Write(d.bytes)
 		return hex.EncodeToString(mac.Sum(nil))[:length]
 	}
-	sum := sha256.Sum256(d.bytes)
-	return hex.EncodeToString(sum[:])[:length]
+	return linediff.Digest(d.bytes)
+}
+
+// linesTo returns the lines in which other data differs, unless one of the two is secret or unknown.
+func (d data) linesTo(o data) []string {
+	if d.secret || o.secret || d.gone || o.gone {
+		return nil
+	}
+	return linediff.Lines(d.bytes, o.bytes)
 }
 
 // names looks up the names and the data of the objects that services refer to.

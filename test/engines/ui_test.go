@@ -3,6 +3,7 @@ package engines
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -67,7 +68,8 @@ func TestPageThroughFailures(t *testing.T) {
 	s.until(`document.activeElement.id == "reason"`)
 	s.press("it exits\r")
 	s.sees("#slots", "v3 2 running")
-	s.sees("#versions", "it exits")
+	s.sees("#versions", "it exits", "rollback to v1", "Failure: update paused")
+	s.until(`!actions.innerText.includes("Roll back")`) // only the failed version differs
 
 	// What the user has typed and opened outlasts each refresh, and so does the variable, unless the page is loaded again.
 	s.until(`(window.same = true, past.open = true, document.querySelector("[name=replicas]").select(), true)`)
@@ -104,6 +106,39 @@ func TestPageThroughFailures(t *testing.T) {
 	s.until(`lost.hidden && !document.querySelector("#stale") && document.querySelector("#scale")`)
 	kill(s.page.Process)
 	s.sees("#lost", "ctl ui has ended")
+}
+
+// On the way to a version that has failed, the page asks and ctl warns. Then ctl finds the way back to the stable version.
+func TestReturnToAFailedVersion(t *testing.T) {
+	s := newPageSite(t, 1)
+	s.must("service", "create", "--name", "web", "--update-monitor", "1s", "--rollback-monitor", "1m", s.image, "hello")
+	s.page.Await("service?name=web", "v1 present stable")
+	s.must("service", "update", "--detach", "--update-monitor", "1m", "--update-failure-action", "rollback", "--args", "exit", "web")
+	s.open(s.page.URL + "service?name=web")
+	s.sees("#versions", "rollback to v1", "Failure: update rolled back", "non-zero exit (3)")
+	if v := s.page.Confirm(s.page.Follow(s.page.Get("service?name=web"), "Roll back to v2…"), ""); v.Status != http.StatusConflict {
+		t.Errorf("without the user's consent, the page says: %s", v.Text())
+	}
+	s.follow("Roll back to v2…")
+	s.sees("#warning", "Version 2 failed when it was last deployed")
+	s.until(`(anyway.focus(), true)`)
+	s.press(" ")
+	s.until(`(anyway.checked && (reason.focus(), true))`)
+	s.press("one more try\r")
+	s.sees("#versions", "one more try", "rollback to v2")
+
+	ctl := func(args ...string) testcluster.Result {
+		return s.machines[0].Ctl(append([]string{"--socket", s.sockets[0], "service"}, args...)...)
+	}
+	for _, note := range []string{"", "already has the spec of version"} {
+		if r := ctl("rollback", "--to", "stable", "web"); r.Code != 0 || !strings.Contains(r.Err, note) {
+			t.Errorf("the rollback to the stable version: %+v", r)
+		}
+	}
+	s.sees("#slots", "1 running")
+	if r := ctl("rollback", "--detach", "--to", "2", "web"); r.Code != 0 || !strings.Contains(r.Err, "warning: version 2 of web failed") {
+		t.Errorf("the rollback to the failed version: %+v", r)
+	}
 }
 
 func TestPagePromotesCanaries(t *testing.T) {
@@ -194,7 +229,8 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 	markup := func(field string) string { return `"'></title><injected onclick=x>` + field }
 	file := filepath.Join(t.TempDir(), "stack.yml")
 	for _, value := range []string{"one", markup("compose")} {
-		text := fmt.Sprintf("services: {api: {image: %q, environment: {A: %q}, deploy: {update_config: {monitor: 1s}}}}", s.image, value)
+		text := fmt.Sprintf("services: {api: {image: %q, environment: {A: %q}, configs: [site], deploy: {update_config: {monitor: 1s}}}}\n"+
+			"configs: {site: {content: %q}}", s.image, value, strings.Replace(value, "compose", "line", 1))
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -252,7 +288,7 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 		}
 		texts, open = texts+found.Text, append(open, found.Links...)
 	}
-	for field := range strings.FieldsSeq("compose release stack log error message key label value node search missing " +
+	for field := range strings.FieldsSeq("compose line release stack log error message key label value node search missing " +
 		"environment user source target alias secret config preference drift resource status") {
 		if !strings.Contains(texts, "x>"+field) && !strings.Contains(texts, "<injected>"+field) {
 			t.Errorf("none of %d views shows the markup in %s", len(seen), field)

@@ -43,7 +43,7 @@ func BenchmarkPage(b *testing.B) {
 	p.Await("", fmt.Sprint((services-stuck)*replicas, " tasks running"))
 	for name, path := range map[string]string{
 		"overview": "", "services": "services", "service": "service?name=app500", "stacks": "stacks", "stack": "stack?name=stack1",
-		"nodes": "nodes", "changes": "changes",
+		"nodes": "nodes", "changes": "changes", "networks": "networks", "secrets": "secrets", "configs": "configs", "resources": "resources",
 	} {
 		var longest time.Duration
 		for range 5 {

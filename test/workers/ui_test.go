@@ -43,7 +43,7 @@ func (f *fleet) deployShop(image, data string) {
 	f.change("stack", "deploy", "-m", "deploy "+image, "shop", "-c", f.write("shop.yml", fmt.Sprintf(`
 services: {api: {image: %q, secrets: [key], configs: [settings], deploy: {update_config: {monitor: 10ms}}}}
 secrets: {key: {file: %q}}
-configs: {settings: {file: %[2]q}}`, image, f.write("key", data))))
+configs: {settings: {file: %q}}`, image, f.write("key", data), f.write("settings", "config-of-"+image))))
 }
 
 // Each action shows its diff and its command, is refused after another change, and has its reason in the history.
@@ -141,17 +141,18 @@ func TestPageRights(t *testing.T) {
 		f.change("cluster", "client-cert", fmt.Sprint("--read-only=", viewer), "--file", file, "user")
 		p := testcluster.OpenPage(t, "--addr", f.Members[0].Remote, "--cert", file)
 		says(t, p.Get(""), http.StatusOK, "Your certificate valid")
-		actions := 0
+		actions, showsLines := 0, false
 		for path, v := range crawl(t, p) {
 			for _, secret := range []string{data, base64.StdEncoding.EncodeToString([]byte(data[:9])), "SWMTKN", "PRIVATE KEY"} {
 				if strings.Contains(v.HTML, secret) {
 					t.Errorf("%s has %q: %s", path, secret, v.Text())
 				}
 			}
+			showsLines = showsLines || strings.Contains(v.HTML, "config-of-")
 			actions += strings.Count(v.HTML, `"do`) + strings.Count(v.HTML, `"logs?`)
 		}
-		if viewer != (actions == 0) {
-			t.Errorf("viewer: %v; the views have %d actions and links to logs", viewer, actions)
+		if viewer != (actions == 0) || viewer == showsLines {
+			t.Errorf("viewer: %v; the views have %d actions and links to logs; they show the lines of configs: %v", viewer, actions, showsLines)
 		}
 		says(t, p.Get("configs"), http.StatusOK, "shop_settings", "shop_api")
 		if viewer {

@@ -2,35 +2,107 @@ package service
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
 
+type rollbackOptions struct {
+	to      target
+	wait    rollout.Wait
+	confirm command.Confirm
+}
+
 func newRollback(env *command.Env) *cobra.Command {
-	r, wait, confirm := &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE, Rollback: true}, &rollout.Wait{}, &command.Confirm{}
+	o := &rollbackOptions{}
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME|ID",
 		Short: "Roll a service back to an earlier version",
 		Long: "Roll a service back to an earlier version, by default the previous one.\n" +
-			"To list the versions, run \"ctl service history\".\n\n" + rollout.Help,
-		Example: "  ctl service rollback web\n  ctl service rollback web --to 3",
+			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
+		Example: "  ctl service rollback web\n  ctl service rollback web --to 3\n  ctl service rollback web --to stable",
 		Args:    command.ExactArgs(1),
-		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
-			if err := command.RunRestore(ctx, env, c, kinds.Service(), r, confirm, args[0]); err != nil {
-				return err
-			}
-			wait.For(r.ID)
-			return nil
-		}),
+		RunE:    o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
 	}
-	wait.AddFlag(cmd.Flags())
-	confirm.AddFlag(cmd.Flags())
-	cmd.Flags().Uint64Var(&r.Number, "to", 0, "`NUMBER` of the version to roll back to")
+	o.wait.AddFlag(cmd.Flags())
+	o.confirm.AddFlag(cmd.Flags())
+	cmd.Flags().Var(&o.to, "to", "`NUMBER` of the version to roll back to, or \"stable\" for the last version that ran stably")
 	return cmd
 }
+
+func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.Client, name string) error {
+	r := &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE, Rollback: true, Number: o.to.number}
+	if o.to.stable {
+		s, stable, err := lastStable(ctx, c, name)
+		if err != nil {
+			return err
+		}
+		// A script may run this after an automatic rollback, or twice.
+		if stable.Object.GetService().Spec.Equal(&s.Spec) {
+			env.Notef("%s already has the spec of version %d, which is its last stable version", s.Spec.Annotations.Name, stable.Number)
+			o.wait.For(s.ID)
+			return command.PrintCreated(env, kinds.Service(), s)
+		}
+		r.Number = stable.Number
+	}
+	if err := command.RunRestore(ctx, env, c, kinds.Service(), r, &o.confirm, name); err != nil {
+		return err
+	}
+	o.wait.For(r.ID)
+	return nil
+}
+
+// lastStable returns a service, and the newest of its versions that ran stably. That may be the current one.
+func lastStable(ctx context.Context, c *client.Client, name string) (*api.Service, *holdfast.Version, error) {
+	found, err := command.Resolve(ctx, c, kinds.Service(), name)
+	if err != nil {
+		return nil, nil, err
+	}
+	s, _ := found.(*api.Service)
+	versions, err := command.ServiceVersions(ctx, c, s.ID)
+	if err != nil {
+		return nil, nil, err
+	}
+	i := slices.IndexFunc(versions, func(v *holdfast.Version) bool { return v.Outcome.GetResult() == api.VersionRecord_STABLE })
+	if i < 0 {
+		return nil, nil, errkind.New(errkind.NotFound, "has no version that is known to have run stably").On("service", name).
+			WithHint("choose a version from ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
+	}
+	return s, versions[i], nil
+}
+
+// target is the value of --to.
+type target struct {
+	number uint64
+	stable bool
+}
+
+// Set implements pflag.Value.
+func (t *target) Set(text string) error {
+	number, err := strconv.ParseUint(text, 0, 64)
+	if *t = (target{number: number, stable: text == "stable"}); err != nil && !t.stable {
+		return errors.New(`must be the number of a version, or "stable"`)
+	}
+	return nil
+}
+
+// String implements pflag.Value.
+func (t *target) String() string {
+	if t.stable {
+		return "stable"
+	}
+	return strconv.FormatUint(t.number, 10)
+}
+
+// Type implements pflag.Value. The flag was released with this type, and still accepts all of its values.
+func (*target) Type() string { return "uint64" }

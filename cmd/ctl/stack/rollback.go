@@ -43,6 +43,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 	if err != nil {
 		return err
 	}
+	warnOfFailedRelease(ctx, env, c, name, o.to)
 	rollback := func(ctx context.Context, dryRun bool) (*holdfast.DeployResponse, error) {
 		return c.Stacks().Rollback(ctx, &holdfast.RollbackRequest{
 			Name: name, Number: o.to, DryRun: dryRun, MaxHistory: o.history,
@@ -69,4 +70,20 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		}
 		return true, printDryRun(preview, name, planned)
 	}, change)
+}
+
+// warnOfFailedRelease prints a warning if the release with a number has failed. If the history cannot be read, the rollback says why.
+func warnOfFailedRelease(ctx context.Context, env *command.Env, c *client.Client, name string, number uint64) {
+	if number == 0 { // the default is never a failed release
+		return
+	}
+	history, err := c.Stacks().History(ctx, &holdfast.StackHistoryRequest{Name: name})
+	if err != nil {
+		return
+	}
+	for _, r := range history.Releases {
+		if r.Number == number && hasFailed(r) {
+			env.Notef("warning: release %d of %s failed when it was deployed: %s", number, name, r.Failure)
+		}
+	}
 }

@@ -38,6 +38,9 @@ const FormatExec = 3
 // FormatRoles is the format that stores whether an engine counts as a manager for the constraint node.role.
 const FormatRoles = 3
 
+// FormatOutcomes is the format that stores the outcomes of a service's versions.
+const FormatOutcomes = 3
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	format := uint32(1) // if there is no cluster object

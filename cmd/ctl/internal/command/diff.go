@@ -123,12 +123,13 @@ type field struct {
 	Old    json.RawMessage `json:"old,omitempty"`
 	New    json.RawMessage `json:"new,omitempty"`
 	Secret bool            `json:"secret,omitempty"`
+	Lines  []string        `json:"lines,omitempty"` // the changed lines of a config
 }
 
 func fields(all []holdfast.FieldDiff) []field {
 	var found []field
 	for _, f := range all {
-		found = append(found, field{Path: f.Path, Old: rawJSON(f.Old), New: rawJSON(f.New), Secret: f.Secret})
+		found = append(found, field{Path: f.Path, Old: rawJSON(f.Old), New: rawJSON(f.New), Secret: f.Secret, Lines: f.Lines})
 	}
 	return found
 }
@@ -209,6 +210,9 @@ func (o ObjectDiff) text(p cli.Printer) string {
 	for _, f := range shown {
 		l := f.line()
 		lines = append(lines, change(p, "  ", l.Action, fmt.Sprintf("%-*s   %s", width, l.Path, l.values())))
+		for _, one := range l.Text {
+			lines = append(lines, "      "+one.paint(p)+"\n")
+		}
 	}
 	return strings.Join(lines, "")
 }
@@ -228,8 +232,39 @@ func change(p cli.Printer, indent, action, text string) string {
 // FieldLine is a changed field, as people are shown it.
 type FieldLine struct {
 	Path     string
-	Action   string // added, changed or removed
-	Old, New string // both are empty if the values are secret
+	Action   string     // added, changed or removed
+	Old, New string     // both are empty if the values are secret
+	Text     []TextLine // the changed lines of a config, and those around them
+}
+
+// TextLine is a line of a diff in the unified format.
+type TextLine struct {
+	Text   string // with its sign
+	Action string // added, removed or empty
+}
+
+func textLines(lines []string) (all []TextLine) {
+	for _, line := range lines {
+		l := TextLine{Text: cli.Clean(strings.ReplaceAll(line, "\t", "    "))}
+		switch {
+		case strings.HasPrefix(line, "+"):
+			l.Action = wordAdded
+		case strings.HasPrefix(line, "-"):
+			l.Action = wordRemoved
+		}
+		all = append(all, l)
+	}
+	return all
+}
+
+func (l TextLine) paint(p cli.Printer) string {
+	switch l.Action {
+	case wordAdded:
+		return p.Paint(cli.Green, l.Text)
+	case wordRemoved:
+		return p.Paint(cli.Red, l.Text)
+	}
+	return l.Text
 }
 
 // FieldLines returns the lines that diff prints for the fields of an object.
@@ -258,7 +293,7 @@ func (f field) line() FieldLine {
 		}
 		return cli.Clean(string(v))
 	}
-	l := FieldLine{Path: cli.Clean(f.Path), Action: wordChanged}
+	l := FieldLine{Path: cli.Clean(f.Path), Action: wordChanged, Text: textLines(f.Lines)}
 	switch {
 	case len(f.Old)+len(f.New) == 0: // the values are secret, or folded
 	case len(f.Old) == 0 && !f.Secret:

@@ -127,6 +127,7 @@ type version struct {
 	Actor     string          `json:"actor,omitempty"`
 	Message   string          `json:"message,omitempty"`
 	Compacted bool            `json:"compacted,omitempty"`
+	Outcome   *outcome        `json:"outcome,omitempty"`
 	Fields    []field         `json:"fields,omitempty"`
 	Object    json.RawMessage `json:"object"`
 
@@ -144,14 +145,18 @@ func printHistory(env *Env, k *kinds.Kind, found []*holdfast.Version) error {
 		}
 		all[i] = version{
 			Revision: v.Revision, Number: v.Number, Action: ActionWord(v.Action), At: kinds.FormatTime(v.At), Actor: v.Actor,
-			Message: v.Message, Compacted: v.Compacted, Fields: fields(v.Fields), id: o.GetID(),
+			Message: v.Message, Compacted: v.Compacted, Outcome: outcomeOf(v), Fields: fields(v.Fields), id: o.GetID(),
 		}
 		if all[i].Object, err = p.Encode(o); err != nil {
 			return err
 		}
 		ids[o.GetID()] = true
 	}
-	return cli.PrintList(p, historyView(k, len(ids) > 1), all)
+	view := historyView(k, len(ids) > 1)
+	if slices.ContainsFunc(all, func(v version) bool { return v.Outcome != nil }) {
+		view.Columns = append(view.Columns, cli.Column[version]{Title: "OUTCOME", Value: func(v version) string { return v.Outcome.text() }})
+	}
+	return cli.PrintList(p, view, all)
 }
 
 // historyView returns the columns of a history, with the IDs if it covers several objects.

@@ -96,6 +96,9 @@ func restore(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, r *
 	if err != nil {
 		return err
 	}
+	if s := done.Objects[0].GetService(); s != nil {
+		warnOfFailedVersion(ctx, env, c, s, r.Number)
+	}
 	return PrintCreated(env, k, o)
 }
 

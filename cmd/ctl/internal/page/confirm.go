@@ -16,6 +16,7 @@ import (
 // plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if Seen is the same.
 type plan struct {
 	Title, Note string
+	Warning     string // set if the action deploys something that has failed, which the user must accept separately
 	Diffs       []diff // none if there is nothing to do
 	Seen        string // the state that the diffs start from
 	Back        string // the view of the object
@@ -59,7 +60,7 @@ func perform(ctx context.Context, q *request) (confirmView, error) {
 		if err != nil {
 			return v, err
 		}
-		if v.Changed = v.Seen != q.form.Get("seen"); v.Changed || len(v.Diffs) == 0 {
+		if v.Changed = v.Seen != q.form.Get("seen"); v.Changed || len(v.Diffs) == 0 || v.Warning != "" && !q.form.Has("anyway") {
 			q.status = http.StatusConflict
 			return v, nil
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
@@ -47,6 +48,9 @@ func planRestore(ctx context.Context, q *request, action string) (*plan, error) 
 	p.Title, p.args = fmt.Sprintf("Restore %s %s as in v%s", k.Noun, name, number), []string{k.Noun, "restore", arg, "--version", number}
 	if action == "rollback" {
 		p.Title, p.args = fmt.Sprintf("Roll %s back to v%s", name, number), []string{"service", "rollback", arg, "--to", number}
+	}
+	if version.Outcome.GetResult() == api.VersionRecord_FAILED {
+		p.Warning = fmt.Sprintf("Version %s failed when it was last deployed: %s", number, version.Outcome.Reason)
 	}
 	if k.Noun == "service" {
 		p.Back = address("service", "name", k.Name(then))
@@ -117,6 +121,11 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 			_, err := q.client.Stacks().Rollback(ctx, &holdfast.RollbackRequest{Name: name, Number: number, Expect: expect})
 			return err
 		},
+	}
+	for _, r := range history.Releases {
+		if r.Number == number && r.Failure != "" {
+			p.Warning = fmt.Sprintf("Release %d failed when it was deployed: %s", number, r.Failure)
+		}
 	}
 	// A service of the stack can change without a new release, so the changes themselves are compared.
 	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))

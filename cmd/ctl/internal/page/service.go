@@ -2,7 +2,6 @@ package page
 
 import (
 	"context"
-	"slices"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -90,13 +89,8 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 // offer adds what the user can do with the service.
 func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 	s := v.service
-	// By default, back to the last version whose tasks differ: one that was only scaled or restarted has the same fault.
-	if i := slices.IndexFunc(history, func(earlier *holdfast.Version) bool {
-		spec := earlier.Object.GetService().Spec.Copy()
-		spec.Task.ForceUpdate = s.Spec.Task.ForceUpdate
-		return earlier.Number < v.Version && !spec.Equal(&s.Spec) && !kinds.OnlyScales(spec, &s.Spec)
-	}); i >= 0 && q.mayGoBack() && !progress.WasRolledBack(s) { // after an automatic rollback, that is the version which has failed
-		v.Actions = append(v.Actions, rollbackLink(s.ID, history[i].Number))
+	if back := wayBack(s, history); back != nil && q.mayGoBack() {
+		v.Actions = append(v.Actions, rollbackLink(s.ID, back.Number))
 	}
 	if !q.mayChange() {
 		return
@@ -116,6 +110,28 @@ func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 	if s.Spec.GetReplicated() != nil || s.Spec.GetReplicatedJob() != nil {
 		v.Scale = new(progress.WantedSlots(s))
 	}
+}
+
+// wayBack returns the version that a service's first button leads to, or nil. That is the last stable version whose tasks differ from the
+// present ones, because a version that was only scaled or restarted has the same fault. If no such version is stable, it is the last one
+// that has not failed.
+func wayBack(s *api.Service, history []*holdfast.Version) *holdfast.Version {
+	if progress.WasRolledBack(s) { // the way back has been taken
+		return nil
+	}
+	var untried *holdfast.Version
+	for _, earlier := range history {
+		spec := earlier.Object.GetService().Spec.Copy()
+		spec.Task.ForceUpdate = s.Spec.Task.ForceUpdate
+		switch result := earlier.Outcome.GetResult(); {
+		case earlier.Number >= s.Meta.Generation, spec.Equal(&s.Spec), kinds.OnlyScales(spec, &s.Spec):
+		case result == api.VersionRecord_STABLE:
+			return earlier
+		case result == api.VersionRecord_UNKNOWN && untried == nil:
+			untried = earlier
+		}
+	}
+	return untried
 }
 
 func rollbackLink(id string, version uint64) link {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gogo/protobuf/types"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
@@ -26,6 +27,8 @@ type entry struct {
 	At                         *types.Timestamp
 	Lines                      []command.FieldLine
 	Present                    bool
+	Outcome                    *state // of a version of a service, if it is known
+	Failure, Rollback          string
 	Action                     *link
 }
 
@@ -52,6 +55,15 @@ func entryOf(v *holdfast.Version) entry {
 	e := entry{
 		Key: "r" + decimal(v.Revision), Noun: k.Noun, Verb: command.ActionWord(v.Action), Actor: v.Actor, Message: v.Message,
 		Number: v.Number, At: v.At, Lines: command.FieldLines(v.Fields),
+	}
+	switch v.Outcome.GetResult() {
+	case api.VersionRecord_STABLE:
+		e.Outcome = &state{good, "stable"}
+	case api.VersionRecord_FAILED:
+		e.Outcome, e.Failure = &state{bad, "failed"}, v.Outcome.Reason
+	}
+	if v.Outcome.GetRollback() {
+		e.Rollback = command.RollbackText(v.Outcome.RollbackTo)
 	}
 	if o == nil { // of a newer manager
 		return e
