@@ -27,7 +27,8 @@ const (
 	failing     refusal = "known to fail the tasks of this service"
 )
 
-// unmetConstraints returns the refusal for each constraint. A comma would end the refusal in a list, and is never part of a valid constraint.
+// unmetConstraints returns the refusal for each constraint. A comma would end the refusal in a list, and is never part of a valid
+// constraint.
 func unmetConstraints(constraints []string) (all []refusal) {
 	for _, text := range constraints {
 		all = append(all, constrained+" "+refusal(strings.ReplaceAll(strings.TrimSpace(text), ", ", ",")))
