@@ -47,6 +47,8 @@ require (
 
 require github.com/aymanbagabas/go-udiff v0.4.1
 
+require github.com/container-storage-interface/spec v1.11.0 // indirect
+
 require (
 	filippo.io/hpke v0.4.0 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect

@@ -58,6 +58,12 @@ func (m *DeployRequest) CopyInto(c *DeployRequest) {
 		w := &DeployRequest_ExpectRelease{ExpectRelease: v.ExpectRelease}
 		c.Expect = w
 	}
+	if m.Volumes != nil {
+		c.Volumes = make([]api.VolumeSpec, len(m.Volumes))
+		for i := range m.Volumes {
+			m.Volumes[i].CopyInto(&c.Volumes[i])
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

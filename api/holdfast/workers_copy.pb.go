@@ -33,6 +33,28 @@ func (m *WorkersReport) CopyInto(c *WorkersReport) {
 			c.Tasks[i] = m.Tasks[i].Copy()
 		}
 	}
+	if m.Volumes != nil {
+		c.Volumes = make([]*VolumeReport, len(m.Volumes))
+		for i := range m.Volumes {
+			c.Volumes[i] = m.Volumes[i].Copy()
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *VolumeReport) Copy() *VolumeReport {
+	if m == nil {
+		return nil
+	}
+	c := new(VolumeReport)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *VolumeReport) CopyInto(c *VolumeReport) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

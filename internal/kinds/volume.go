@@ -1,6 +1,8 @@
 package kinds
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 
 	"holdfast/api"
@@ -14,14 +16,59 @@ func volume() Description[*api.Volume] {
 		Fields: []Field[*api.Volume]{
 			{Name: "group", Values: func(o *api.Volume) []string { return one(o.Spec.Group) }},
 			{Name: "driver", Values: func(o *api.Volume) []string { return one(o.Spec.Driver.GetName()) }},
+			{Name: FieldVolumeNode, Values: volumeNodes, Scan: true},
 		},
 		Columns: []Column[*api.Volume]{
 			{"GROUP", func(o *api.Volume) string { return o.Spec.Group }},
 			{"DRIVER", func(o *api.Volume) string { return o.Spec.Driver.GetName() }},
 			{"AVAILABILITY", func(o *api.Volume) string { return Word(o.Spec.Availability) }},
+			{"STATUS", VolumeStatus},
 		},
 		Check: checkVolume,
 	}
+}
+
+// FieldVolumeNode is the field with the IDs of the nodes on which a volume has a status.
+const FieldVolumeNode = "node"
+
+func volumeNodes(o *api.Volume) []string {
+	return unique(len(o.PublishStatus), func(i int) string { return o.PublishStatus[i].GetNodeID() })
+}
+
+// VolumeStatus describes the state of a volume in the words of "docker volume ls --cluster", followed by its failure.
+func VolumeStatus(o *api.Volume) string {
+	state := "created"
+	switch n := len(o.PublishStatus); {
+	case o.PendingDelete:
+		state = "pending deletion"
+	case o.VolumeInfo == nil:
+		state = "pending creation"
+	case n == 1:
+		state = "in use (1 node)"
+	case n > 1:
+		state = fmt.Sprintf("in use (%d nodes)", n)
+	}
+	if why := VolumeFailure(o); why != "" {
+		return state + ": " + why
+	}
+	return state
+}
+
+// VolumeFailure returns why the last call of a volume's driver has failed, or "".
+func VolumeFailure(o *api.Volume) string {
+	why := o.Failure
+	for _, status := range o.PublishStatus {
+		why = cmp.Or(why, status.GetMessage())
+	}
+	return why
+}
+
+// PluginName returns the name of a plugin with its tag, as engines report it.
+func PluginName(name string) string {
+	if strings.ContainsAny(name[strings.LastIndex(name, "/")+1:], ":@") {
+		return name
+	}
+	return name + ":latest"
 }
 
 func checkVolume(v View, old, now *api.Volume) error {

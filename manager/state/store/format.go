@@ -41,6 +41,10 @@ const FormatRoles = 3
 // FormatOutcomes is the format that stores the outcomes of a service's versions.
 const FormatOutcomes = 3
 
+// FormatPlugins is the format from which the managers call secret drivers and attach cluster volumes. An earlier manager would not send
+// such tasks to their engines.
+const FormatPlugins = 3
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	format := uint32(1) // if there is no cluster object
