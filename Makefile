@@ -31,7 +31,7 @@ TOOLS := $(CACHE)/tools/$(TOOLS_HASH)
 # Programs of other projects that tests run. Remove the directory to get newer ones.
 export PROGRAMS := $(CACHE)/programs
 
-MODULES := . tools contrib test/swarmkit test/moby bench
+MODULES := . tools contrib test/swarmkit test/moby test/plugins bench
 GENERATORS := $(addprefix $(TOOLS)/,protogen protoc-gen-gogofaster protoc-gen-go-grpc protoc-gen-holdfast)
 PROTOGEN = $(TOOLS)/protogen -root . -plugins $(TOOLS)
 UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
