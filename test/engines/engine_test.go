@@ -16,7 +16,7 @@ import (
 	"holdfast/test/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "app", "web", "releases")) }
+func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "app", "web", "plugin", "releases")) }
 
 // engine is a Docker Engine on a machine.
 type engine struct {
@@ -59,13 +59,22 @@ func (e *engine) start() {
 
 func (e *engine) launch() {
 	e.t.Helper()
-	hostname := "worker" + e.machine.IP[strings.LastIndex(e.machine.IP, ".")+1:]
 	e.process = testcluster.StartProgram(e.t, "nsenter", "dockerd", "--net=/run/netns/"+e.machine.Namespace(),
-		"unshare", "--mount", "--uts", "../../scripts/engine", e.dir, hostname, e.dockerd)
+		"unshare", "--mount", "--uts", "../../scripts/engine", e.dir, e.hostname(), e.dockerd)
+	if e.machine.MountsOf != nil {
+		e.shareMounts()
+	}
 	e.stopped = false
 	// After each start, so that it runs before StartProgram's clean-up kills the process, which would leave the containers running.
 	e.t.Cleanup(e.shutDown)
 }
+
+func (e *engine) hostname() string {
+	return "worker" + e.machine.IP[strings.LastIndex(e.machine.IP, ".")+1:]
+}
+
+// shareMounts lets the managers that start on the engine's machine from now on reach its plugins. The engine must run when they start.
+func (e *engine) shareMounts() { e.machine.MountsOf = e.process }
 
 func (e *engine) await() {
 	e.t.Helper()

@@ -19,6 +19,8 @@ const namespacesRemedy = "run make test as root"
 // Machine is a network namespace with an address of its own. Programs that run in it see nothing of the real network.
 type Machine struct {
 	Program string // path of the managerd that Start runs; empty for that of this tree
+	// MountsOf is a running process, such as an engine, in whose mount namespace Start, StartCtl and Shell run their programs. It may be nil.
+	MountsOf *Process
 
 	t    testing.TB
 	name string // of the namespace
@@ -147,7 +149,16 @@ func (m *Machine) Start(args ...string) *Process {
 
 func (m *Machine) startProgram(path, name string, args ...string) *Process {
 	m.t.Helper()
-	return StartProgram(m.t, "ip", name, append([]string{"netns", "exec", m.name, path}, args...)...)
+	command := m.enter(append([]string{path}, args...)...)
+	return StartProgram(m.t, command[0], name, command[1:]...)
+}
+
+// enter returns a command line that runs the given one on the machine.
+func (m *Machine) enter(command ...string) []string {
+	if m.MountsOf == nil {
+		return append([]string{"ip", "netns", "exec", m.name}, command...)
+	}
+	return append([]string{"nsenter", "--net=/run/netns/" + m.name, fmt.Sprintf("--mount=/proc/%d/ns/mnt", m.MountsOf.PID())}, command...)
 }
 
 // StartCtl starts ctl on the machine, for commands that run until they are interrupted.
@@ -160,7 +171,8 @@ func (m *Machine) StartCtl(args ...string) *Process {
 func (m *Machine) Shell(dir, command string) Result {
 	m.t.Helper()
 	const in = `PATH=$1:$PATH; cd "$2"; eval "$3"`
-	return run(m.t, "", "ip", "netns", "exec", m.name, "bash", "-c", in, "bash", filepath.Dir(program(m.t, "ctl")), dir, command)
+	line := m.enter("bash", "-c", in, "bash", filepath.Dir(program(m.t, "ctl")), dir, command)
+	return run(m.t, "", line[0], line[1:]...)
 }
 
 // Ctl runs ctl on the machine.

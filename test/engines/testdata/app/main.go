@@ -6,6 +6,7 @@
 //	app cat         print the input, until it ends
 //	app describe    print the user, the directory and $GREETING, and fail
 //	app converse    repeat each line of the input, until it is "exit"
+//	app visit FILE  append the hostname to a file, print the file, and run until the end
 //	app get URL     ask another one, and print what it says
 //	app ask NAME    go on asking, and print what fails
 //	app poll URL…   ask all the time, each time the first one that answers, and print when nobody does
@@ -36,6 +37,10 @@ func main() {
 	}
 	if len(os.Args) > 2 && os.Args[1] == "send" {
 		send(os.Args[2:])
+		return
+	}
+	if len(os.Args) == 3 && os.Args[1] == "visit" {
+		visit(os.Args[2])
 		return
 	}
 	if len(os.Args) == 2 && os.Args[1] == "cat" {
