@@ -24,6 +24,7 @@ import (
 	"holdfast/cmd/ctl/stack"
 	"holdfast/cmd/ctl/task"
 	"holdfast/cmd/ctl/version"
+	"holdfast/cmd/ctl/volume"
 	"holdfast/cmd/ctl/watch"
 	"holdfast/internal/kinds"
 )
@@ -49,6 +50,7 @@ func newRoot(env *command.Env) *cobra.Command {
 		member.New(env),
 		service.New(env),
 		network.New(env),
+		volume.New(env),
 		resource.New(env),
 		secret.New(env),
 		config.New(env),

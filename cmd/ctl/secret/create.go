@@ -25,7 +25,8 @@ func newCreate(env *command.Env) *cobra.Command {
 		}
 		return command.PrintCreated(env, kinds.Secret(), r.Secret)
 	})
-	cmd.Flags().StringVarP(&driver, "driver", "d", "", "secret driver `PLUGIN` that provides the data instead of FILE (not supported)")
+	cmd.Flags().StringVarP(&driver, "driver", "d", "", "secret driver `PLUGIN` that provides the data instead of FILE")
+	cmd.Example += "\n  ctl secret create --driver vault db-password"
 	withFile := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if driver != "" {
