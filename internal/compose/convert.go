@@ -36,7 +36,7 @@ func newConverter(stack string, project *types.Project, model map[string]any, re
 func (c *converter) request() (*holdfast.DeployRequest, error) {
 	r := &holdfast.DeployRequest{Name: c.stack}
 	// Convert the services first: that records which networks and volumes are used.
-	for _, step := range []func(*holdfast.DeployRequest) error{c.services, c.networks, c.secrets, c.configs} {
+	for _, step := range []func(*holdfast.DeployRequest) error{c.services, c.networks, c.secrets, c.configs, c.volumes} {
 		if err := step(r); err != nil {
 			return nil, err
 		}

@@ -61,6 +61,11 @@ func (c *converter) sections() (map[string]any, error) {
 	for _, network := range mappings(sections, "networks") {
 		dropEmpty(network, "ipam")
 	}
+	for key, volume := range mappings(sections, "volumes") {
+		if c.isClusterVolume(key) {
+			volume[clusterSpec] = copyTree(c.raw("volumes", key, clusterSpec))
+		}
+	}
 	for _, secret := range mappings(sections, "secrets") {
 		delete(secret, "content") // in case compose-go ever includes it
 	}
@@ -96,6 +101,25 @@ func (c *converter) tidyService(key string, service map[string]any) {
 		}
 		dropEmpty(v, "bind", "volume")
 	}
+}
+
+// copyTree returns a deep copy. Volumes can share a spec through an alias, and escapeDollars must not change it twice.
+func copyTree(node any) any {
+	switch node := node.(type) {
+	case []any:
+		list := make([]any, len(node))
+		for i, element := range node {
+			list[i] = copyTree(element)
+		}
+		return list
+	case map[string]any:
+		copied := make(map[string]any, len(node))
+		for key, value := range node {
+			copied[key] = copyTree(value)
+		}
+		return copied
+	}
+	return node
 }
 
 // dropEmpty removes empty mappings.

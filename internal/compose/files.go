@@ -39,7 +39,6 @@ func (c *converter) secrets(r *holdfast.DeployRequest) error {
 			Templating:  templating(s),
 		}
 		if s.Driver != "" {
-			c.report.refused("secrets." + key + ".driver")
 			spec.Driver = &api.Driver{Name: s.Driver, Options: s.DriverOpts}
 		} else if spec.Data, err = c.data("secrets", key, s, maxSecret); err != nil {
 			return err

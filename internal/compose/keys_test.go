@@ -204,6 +204,7 @@ var keyTests = []struct{ key, file, want string }{
 	{"volumes.*", web(`volumes: ["data:/t"]`) + "volumes: {data: }", `"source":"s_data"`},
 	{"volumes.*.name", web(`volumes: ["data:/t"]`) + "volumes: {data: {name: own}}", `"source":"own","target":"/t","type":"VOLUME","volumeOptions":{"labels":{"com.docker.stack.namespace":"s"}}`},
 	{"volumes.*.external", web(`volumes: ["data:/t"]`) + "volumes: {data: {external: true}}", `"mounts":[{"source":"data","target":"/t","type":"VOLUME","volumeOptions":{}}]`},
+	{"volumes.*.x-cluster-spec", web() + clusterVolume("group: g"), `"group":"g"`},
 	{"volumes.*.driver", web(`volumes: ["data:/t"]`) + "volumes: {data: {driver: d}}", `"driverConfig":{"name":"d"}`},
 	{"volumes.*.driver_opts", web(`volumes: ["data:/t"]`) + "volumes: {data: {driver_opts: {type: nfs, n: 1}}}", `"driverConfig":{"options":{"n":"1","type":"nfs"}}`},
 	{"volumes.*.labels", web(`volumes: ["data:/t"]`) + "volumes: {data: {labels: [a=b]}}", `"volumeOptions":{"labels":{"a":"b","com.docker.stack.namespace":"s"}}`},
@@ -237,8 +238,7 @@ func TestKeys(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
 			for _, w := range result.Warnings {
-				onlyConverted := strings.Contains(w, "cluster volumes") || strings.Contains(w, "the managers will reject the deployment") ||
-					strings.Contains(w, "create_host_path has no effect")
+				onlyConverted := strings.Contains(w, "cluster volumes") || strings.Contains(w, "create_host_path has no effect")
 				if !strings.Contains(w, "MISSING") && !onlyConverted {
 					t.Errorf("a supported key causes a warning: %s", w)
 				}

@@ -56,7 +56,7 @@ type Options struct {
 
 // Result is the result of Load.
 type Result struct {
-	// Request has the services, networks, secrets and configs, sorted by name. Its field
+	// Request has the services, networks, secrets, configs and cluster volumes, sorted by name. Its field
 	// Compose is an equivalent Compose file, merged and with variables resolved.
 	Request *holdfast.DeployRequest
 	// Warnings are sorted, one line each: variables that are not set, keys that are ignored,

@@ -135,6 +135,9 @@ func (c *converter) volume(f *firstError, path string, v types.ServiceVolumeConf
 		}
 		return
 	}
+	if c.isClusterVolume(v.Source) {
+		f.fail("%s: volume %s has an %s, so the mount needs the long syntax with type: cluster", path, v.Source, clusterSpec)
+	}
 	m.VolumeOptions = options
 	m.Source = c.volumeName(f, path, v.Source)
 	declared := c.project.Volumes[v.Source]

@@ -25,12 +25,6 @@ func (r *report) ignoredBecause(path, why string) {
 	r.keys = append(r.keys, fmt.Sprintf("%s (%s)", path, why))
 }
 
-// refused reports a key that can be converted and compared, but not deployed.
-func (r *report) refused(path string) {
-	r.warn(path + ": not supported, the managers will reject the deployment")
-	r.keys = append(r.keys, path)
-}
-
 // rewritten reports an unquoted value that YAML has changed.
 func (r *report) rewritten(p position, how string) {
 	r.warn(oneLine(p.String() + ": " + how))

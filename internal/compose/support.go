@@ -26,7 +26,7 @@ func supportedKeys() keys {
 				"config": {"subnet": nil, "ip_range": nil, "gateway": nil, "aux_addresses": nil},
 			},
 		}},
-		"volumes": {anyKey: {"name": nil, "external": nil, "driver": nil, "driver_opts": nil, "labels": nil}},
+		"volumes": {anyKey: {"name": nil, "external": nil, "driver": nil, "driver_opts": nil, "labels": nil, clusterSpec: nil}},
 		"secrets": {anyKey: {
 			"name": nil, "external": nil, "file": nil, "environment": nil, "labels": nil,
 			"driver": nil, "driver_opts": nil, "template_driver": nil,
@@ -41,7 +41,7 @@ func supportedKeys() keys {
 
 // externalKeys returns the supported keys of an external network, volume, secret or config.
 func externalKeys() keys {
-	return keys{"name": nil, "external": nil}
+	return keys{"name": nil, "external": nil, clusterSpec: nil} // the spec still says how a volume must be mounted
 }
 
 // serviceKeys returns the supported keys of a service.

@@ -84,6 +84,7 @@ func (d *deployment) apply(p *plan) error {
 		func() error { return d.applyNetworks(p.networks) },
 		func() (err error) { r.Secrets, err = secrets().applyData(d, p.secrets); return err },
 		func() (err error) { r.Configs, err = configs().applyData(d, p.configs); return err },
+		func() error { return d.applyVolumes(p.volumes, source) },
 		func() error { return d.applyServices(p.services, source) },
 		func() error { return d.retry(p.services) },
 		func() error { return d.networks().removeOthers(d, p.networks, p.keepOthers) },

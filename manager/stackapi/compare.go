@@ -44,13 +44,16 @@ func (s *Server) Compare(ctx context.Context, r *holdfast.CompareStackRequest) (
 	}
 	resp := &holdfast.CompareStackResponse{Revision: tx.Revision()}
 	if requested != nil {
-		resp.Objects, err = s.diff(from, requestedObjects(tx, requested), requested.keepOthers)
+		to := requestedObjects(tx, requested)
+		alignVolumes(tx, from, to, r.From == 0, false)
+		resp.Objects, err = s.diff(from, to, requested.keepOthers)
 		return resp, err
 	}
 	to, err := objectsOf(tx, r.Name, all, r.To)
 	if err != nil {
 		return nil, err
 	}
+	alignVolumes(tx, from, to, r.From == 0, r.To == 0)
 	resp.Objects, err = s.diff(from, to, false)
 	return resp, err
 }

@@ -172,6 +172,10 @@ func requestedObjects(tx store.ReadTx, p *plan) objectSet {
 	}
 	secrets().addRequestedData(tx, set, p.secrets)
 	configs().addRequestedData(tx, set, p.configs)
+	for i := range p.volumes.items {
+		it := &p.volumes.items[i]
+		set.add(holdfast.Kind_KIND_VOLUME, &entry{name: it.name, object: fixedPart(tx, &it.spec)})
+	}
 	n := names{tx: tx, requested: set}
 	for i := range p.services.items {
 		set.add(holdfast.Kind_KIND_SERVICE, serviceEntry("", &p.services.items[i].spec, n))

@@ -30,6 +30,7 @@ type plan struct {
 	networks   wanted[api.NetworkSpec]
 	secrets    wanted[api.SecretSpec]
 	configs    wanted[api.ConfigSpec]
+	volumes    wanted[api.VolumeSpec]
 	keepOthers bool
 	expect     *uint64 // number of the release that must be deployed now; nil for any
 	maxHistory int
@@ -57,7 +58,7 @@ func newPlan(r *holdfast.DeployRequest) (*plan, error) {
 		return nil, err
 	}
 	switch data := len(r.Secrets) + len(r.Configs); {
-	case len(r.Services)+len(r.Networks)+data == 0:
+	case len(r.Services)+len(r.Networks)+len(r.Volumes)+data == 0:
 		return nil, errkind.Field("services", "is empty, and so are networks, secrets and configs").
 			On("stack", r.Name).WithHint("to remove the stack: ctl stack rm %s", r.Name)
 	case data > maxDataObjects:
@@ -70,11 +71,12 @@ func newPlan(r *holdfast.DeployRequest) (*plan, error) {
 	if e, ok := r.Expect.(*holdfast.DeployRequest_ExpectRelease); ok {
 		p.expect = &e.ExpectRelease
 	}
-	var errs [4]error
+	var errs [5]error
 	p.services, errs[0] = services().newWanted(r.Name, r.Services, nil)
 	p.networks, errs[1] = networks().newWanted(r.Name, r.Networks, r.ExternalNetworks)
 	p.secrets, errs[2] = secrets().newWantedData(r.Name, r.Secrets, r.ExternalSecrets, r.StagedSecrets)
 	p.configs, errs[3] = configs().newWantedData(r.Name, r.Configs, r.ExternalConfigs, r.StagedConfigs)
+	p.volumes, errs[4] = volumes().newWanted(r.Name, r.Volumes, nil)
 	return p, cmp.Or(errs[:]...)
 }
 

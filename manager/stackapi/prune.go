@@ -1,6 +1,7 @@
 package stackapi
 
 import (
+	"maps"
 	"strings"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 // stagedFor is how long staged secrets and configs are kept for a deployment.
 const stagedFor = time.Hour
 
-// removeUnused removes the secrets and configs that neither a kept release nor a service uses. Staged objects that no
+// removeUnused removes the secrets and configs that no kept release, service or volume uses. Staged objects that no
 // release has used yet are removed after an hour. What does not fit into the transaction is removed by the next
 // deployment. Those of a stack that docker deploys are kept: whoever does that may still need them.
 func (d *deployment) removeUnused(p *plan, kept, gone releases) error {
@@ -19,6 +20,7 @@ func (d *deployment) removeUnused(p *plan, kept, gone releases) error {
 		return nil
 	}
 	used, dropped := usedBy(kept), usedBy(gone)
+	maps.Copy(used, volumeSecrets(d.tx))
 	if err := secrets().removeUnused(d, p.secrets, p.keepOthers, used, dropped); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func newRelease(r *holdfast.DeployRequest) (api.Release, error) {
 	kept := &holdfast.DeployRequest{
 		Name: r.Name, Services: slices.Clone(r.Services), Networks: r.Networks, Secrets: slices.Clone(r.Secrets), Configs: slices.Clone(r.Configs),
 		ExternalNetworks: r.ExternalNetworks, ExternalSecrets: r.ExternalSecrets, ExternalConfigs: r.ExternalConfigs,
-		KeepOthers: r.KeepOthers, Compose: r.Compose,
+		Volumes: r.Volumes, KeepOthers: r.KeepOthers, Compose: r.Compose,
 	}
 	for i := range kept.Services {
 		kept.Services[i].Task = *kinds.WithoutCredentials(&kept.Services[i].Task)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"holdfast/api/holdfast"
@@ -31,14 +32,15 @@ func (s *Server) Remove(ctx context.Context, r *holdfast.RemoveStackRequest) (*h
 }
 
 // removeAll removes all objects of the stack: services before the objects that they refer to, and then the releases.
-// If the history is kept, the secrets and configs that the releases use are kept, too.
+// If the history is kept, the secrets and configs that the releases use are kept, too. Volumes and their secrets always stay.
 func (d *deployment) removeAll(keepHistory bool) error {
 	if len(d.releases) == 0 && size(d.tx, d.stack, nil) == 0 {
 		return notFound(d.stack)
 	}
-	gone, kept := d.releases, map[string]bool{}
+	gone, kept := d.releases, volumeSecrets(d.tx)
 	if keepHistory {
-		gone, kept = nil, d.released
+		gone = nil
+		maps.Copy(kept, d.released)
 	}
 	if total := size(d.tx, d.stack, kept) + len(gone); total > store.MaxOperations {
 		return tooLarge(d.stack, fmt.Sprintf("%d objects", store.MaxOperations), hintFewer,

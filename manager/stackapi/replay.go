@@ -46,6 +46,7 @@ func (s *Server) replay(stack string, result store.Result) (changes []*holdfast.
 	networks().addPast(&p)
 	secrets().addPast(&p)
 	configs().addPast(&p)
+	p.addVolumes()
 	if p.before == nil && !p.compacted && known {
 		for _, id := range ids {
 			if p.changed[id] { // the object does not exist after the transaction
@@ -67,6 +68,16 @@ type pastTxn struct {
 	used      map[string]bool // IDs of the secrets and configs that its release uses
 	released  map[string]bool // IDs of those that earlier releases use; nil if before is nil
 	changes   []*holdfast.StackChange
+}
+
+// addVolumes adds the volumes that the transaction created. It cannot have changed or removed any.
+func (p *pastTxn) addVolumes() {
+	for id := range p.changed {
+		if o := store.Volumes.Get(p.after, id); o != nil {
+			delete(p.changed, id)
+			p.changes = append(p.changes, volumes().change(holdfast.StackChange_CREATED, o))
+		}
+	}
 }
 
 // addPast adds the changes to the stack's objects of one kind.

@@ -29,6 +29,7 @@ func newRm(env *command.Env) *cobra.Command {
 		Aliases: []string{"remove", "down"},
 		Short:   "Remove stacks",
 		Long: `Remove stacks with all their objects and releases. Each stack is removed in one transaction.
+Cluster volumes are never removed, and neither are the secrets that they need.
 With --keep-history, you can restore a removed stack later with "ctl stack rollback".`,
 		Args: command.MinArgs(1),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
@@ -51,6 +52,7 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions
 			o.services = append(o.services, change.ID)
 		}
 	}
+	defer noteKeptVolumes(ctx, env, c, name)
 	if p := env.Printer(); p.Format == cli.JSON {
 		return p.JSON(r)
 	}

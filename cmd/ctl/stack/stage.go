@@ -27,7 +27,7 @@ const (
 // r by the IDs of the stored objects. It may be repeated: what is stored already is found again.
 func stage(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest) error {
 	bytes, count := stageable(r)
-	if all := count + len(r.Services) + len(r.Networks); bytes <= maxPart && all <= maxObjects && r.Size() <= maxRequest {
+	if all := count + len(r.Services) + len(r.Networks) + len(r.Volumes); bytes <= maxPart && all <= maxObjects && r.Size() <= maxRequest {
 		return nil
 	}
 	if rest := r.Size() - bytes + count*stagedBytes; rest > maxRequest {
