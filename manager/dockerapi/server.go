@@ -158,6 +158,13 @@ func (s *Server) routes() []route {
 		{"POST /networks/create", s.createNetwork, 0},
 		{"DELETE /networks/{name}", s.removeNetwork, 0},
 
+		// Local volumes are the engine's, whatever the state of this manager is, and their drivers may take any time.
+		{"GET /volumes", s.listVolumes, viewers | always},
+		{"GET /volumes/{name}", s.inspectVolume, viewers | always},
+		{"POST /volumes/create", s.createVolume, always | endless},
+		{"PUT /volumes/{name}", s.updateVolume, 0},
+		{"DELETE /volumes/{name}", s.removeVolume, always | endless},
+
 		// These leave viewers, and containers of this manager's own engine, to passOn. The Containers service bounds their streams.
 		{"GET /containers/{name}/json", s.forContainer(s.inspectContainer), viewers | always | endless},
 		{"GET /containers/{name}/top", s.forContainer(s.top), viewers | always | endless},

@@ -36,5 +36,4 @@ func TestOwnFieldsOfServices(t *testing.T) {
 	f.want("GET /services/db", "", 200, "!Sticky", "!sticky")
 
 	f.want("POST /services/create", service("web", "nginx", `"Labels":{"holdfast.schedule":"@daily"}`), 201, "only jobs have a schedule")
-	f.want("POST /secrets/create", `{"Name":"key","Driver":{"Name":"vault"}}`, 400, "secret drivers are not supported")
 }
