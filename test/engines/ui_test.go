@@ -214,6 +214,7 @@ func TestPageWithEarlierReleases(t *testing.T) {
 			"": "shop_api", "services": "shop_api", "service?name=shop_api": "Networks shop_default", "stacks": "shop",
 			"stack?name=shop": "has changed since release 1", "nodes": "No engine has joined", "networks?text=shop": "shop_api",
 			"secrets": "shop_api", "configs": "shop_api", "resources?text=widget/": "No resource matches", "changes": changes,
+			"volumes":               "There are no cluster volumes",
 			"logs?service=shop_api": "No task has started", "do?action=restart&id=shop_api": "--force", "do?action=run&id=job": "--force",
 		} {
 			if v := p.Get(path); !strings.Contains(v.Text(), text) {
@@ -243,6 +244,7 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 	s.must("service", "update", "-d", "-m", markup("message"), "--label-add", label, "--container-label-add", "a="+markup("value"), "web")
 	s.must("node", "update", "--label-add", "a="+markup("node"), s.workerID())
 	s.must("network", "create", "back")
+	s.must("volume", "create", "--driver", "<injected>driver", "--group", markup("group"), "data")
 	s.must("secret", "create", "key", file)
 	s.must("config", "create", "settings", file)
 	s.must("service", "create", "--detach", "--name", "idle", "--replicas", "0", "--env", "A="+markup("environment"), "--user", markup("user"),
@@ -264,7 +266,7 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 	query := "?text=" + strings.ReplaceAll(markup("search"), " ", "+") + "&actor=<injected>&id=<injected>"
 	root := s.page.URL
 	open := []string{root, root + "changes" + query, root + "services" + query, root + "service?name=<injected>missing"}
-	for _, view := range []string{"networks", "secrets", "configs", "resources"} {
+	for _, view := range []string{"networks", "volumes", "secrets", "configs", "resources"} {
 		open = append(open, root+view+query)
 	}
 	open = append(open, root+"logs"+query+"&service=web&task=<injected>")
@@ -289,7 +291,7 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 		texts, open = texts+found.Text, append(open, found.Links...)
 	}
 	for field := range strings.FieldsSeq("compose line release stack log error message key label value node search missing " +
-		"environment user source target alias secret config preference drift resource status") {
+		"environment user source target alias secret config preference drift resource status driver group") {
 		if !strings.Contains(texts, "x>"+field) && !strings.Contains(texts, "<injected>"+field) {
 			t.Errorf("none of %d views shows the markup in %s", len(seen), field)
 		}

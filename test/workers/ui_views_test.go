@@ -96,3 +96,24 @@ func TestPageRestartsAndRuns(t *testing.T) {
 	says(t, p.Confirm(shown, "twice"), conflict, "changed after this page was loaded")
 	says(t, p.Get("do?action=restart&id=job"), conflict, "can be run but not restarted")
 }
+
+// The list of volumes shows the services that mount them, and the overview shows a volume whose driver is missing.
+func TestPageShowsVolumes(t *testing.T) {
+	t.Parallel()
+	const ok = http.StatusOK
+	f := &fleet{Cluster: testcluster.New(t, 1), t: t}
+	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
+	says(t, p.Get("volumes"), ok, "There are no cluster volumes")
+	f.change("volume", "create", "--driver", "absent", "--type", "mount", "--group", "<b>fast", "data")
+	f.change("volume", "create", "--driver", "absent", "--availability", "pause", "spare")
+	f.serve(0, "--mount", "type=cluster,source=group:<b>fast,target=/data")
+
+	web := says(t, p.Get("service?name=web"), ok, "group:<b>fast → /data cluster")
+	list := says(t, p.Follow(web, "group:&lt;b&gt;fast → /data"), ok,
+		"data absent <b>fast mount, single node, one task active pending creation", "web")
+	if strings.Contains(list.Text(), "spare") {
+		t.Errorf("the search for a group finds another volume: %s", list.Text())
+	}
+	says(t, p.Get("volumes?text=sp"), ok, "block, single node, one task pause", "no service")
+	says(t, p.Follow(p.Await("", "pending creation Volume data"), "Volume data"), ok, "data absent")
+}

@@ -113,6 +113,12 @@ func usedBy(s *api.Service, kind holdfast.Kind) (ids []string) {
 		for _, r := range c.GetSecrets() {
 			ids = append(ids, r.GetSecretID())
 		}
+	case holdfast.Kind_KIND_VOLUME: // a mount has no ID, so its source stands for one
+		for _, m := range c.GetMounts() {
+			if m.GetType() == api.Mount_CLUSTER {
+				ids = append(ids, strings.ToLower(m.Source))
+			}
+		}
 	case holdfast.Kind_KIND_CONFIG:
 		for _, r := range c.GetConfigs() {
 			ids = append(ids, r.GetConfigID())

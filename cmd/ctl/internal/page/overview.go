@@ -68,7 +68,11 @@ func overview(ctx context.Context, q *request) (v overviewView, _ error) {
 	if err != nil {
 		return v, err
 	}
-	problems := slices.Concat(v.Managers.problems, v.countNodes(nodes), stuck)
+	failing, err := volumeProblems(ctx, q)
+	if err != nil {
+		return v, err
+	}
+	problems := slices.Concat(v.Managers.problems, v.countNodes(nodes), stuck, failing)
 	var underWay []*serviceRow
 	for _, row := range rows {
 		v.Tasks += int(row.Running) //nolint:gosec // limited by the managers

@@ -97,6 +97,7 @@ func (s *Server) routes() http.Handler {
 	mux.Handle("GET /nodes", show(s, "nodes", nodes))
 	mux.Handle("GET /node", show(s, "node", node))
 	mux.Handle("GET /networks", show(s, "objects", objects(kinds.Network(), "Networks", "Driver", "Subnets")))
+	mux.Handle("GET /volumes", show(s, "volumes", volumes))
 	mux.Handle("GET /secrets", show(s, "objects", objects(kinds.Secret(), "Secrets")))
 	mux.Handle("GET /configs", show(s, "objects", objects(kinds.Config(), "Configs")))
 	mux.Handle("GET /resources", show(s, "objects", objects(kinds.Resource(), "Resources", "Value", "Status")))

@@ -139,6 +139,9 @@ func mountValues(mounts []*api.Mount) (values []settingValue) {
 		if m.GetSource() != "" {
 			v.Text = m.Source + " → " + m.Target
 		}
+		if m.GetType() == api.Mount_CLUSTER {
+			v.URL = address("volumes", "text", m.Source)
+		}
 		if m.GetReadonly() {
 			v.Note += ", read-only"
 		}

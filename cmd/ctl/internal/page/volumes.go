@@ -1,0 +1,124 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/internal/kinds"
+)
+
+// groupPrefix begins the source of a mount that accepts any volume of a group.
+const groupPrefix = "group:"
+
+type volumesView struct {
+	Text string
+	Rows some[volumeRow]
+}
+
+// volumeRow leaves out the options of the driver, which can contain passwords.
+type volumeRow struct {
+	ID, Name, Driver, Group, Access, Availability, Failure string
+	State                                                  state
+	Nodes                                                  some[link]
+	Users                                                  some[string] // the names of services
+}
+
+func readVolumes(ctx context.Context, q *request) ([]*api.Volume, error) {
+	all, err := command.FindAs[*api.Volume](ctx, q.client, kinds.Volume(), holdfast.Selector{})
+	slices.SortFunc(all, func(a, b *api.Volume) int { return strings.Compare(a.Spec.Annotations.Name, b.Spec.Annotations.Name) })
+	return all, err
+}
+
+func volumes(ctx context.Context, q *request) (volumesView, error) {
+	q.Title, q.Section = "Volumes", "volumes"
+	v := volumesView{Text: q.form.Get("text")}
+	all, err := readVolumes(ctx, q)
+	all = slices.DeleteFunc(all, func(o *api.Volume) bool {
+		if group, ok := strings.CutPrefix(v.Text, groupPrefix); ok {
+			return o.Spec.Group != group
+		}
+		return !strings.HasPrefix(strings.ToLower(o.Spec.Annotations.Name), strings.ToLower(v.Text))
+	})
+	if err != nil || len(all) == 0 {
+		return v, err
+	}
+	services, err := command.FindAs[*api.Service](ctx, q.client, kinds.Service(), holdfast.Selector{})
+	if err != nil {
+		return v, err
+	}
+	nodes, err := rollout.NodesByID(ctx, q.client)
+	users, shown := usersOf(services, holdfast.Kind_KIND_VOLUME), first(all, maxObjects)
+	v.Rows = some[volumeRow]{All: shown.All, More: shown.More}
+	for _, o := range shown.First {
+		v.Rows.First = append(v.Rows.First, volumeRowOf(o, nodes, users))
+	}
+	return v, err
+}
+
+// volumeRowOf returns the row of a volume. users has the names of services by the sources of their cluster mounts, in lower case.
+func volumeRowOf(o *api.Volume, nodes map[string]*api.Node, users map[string][]string) volumeRow {
+	row := volumeRow{
+		ID: o.ID, Name: o.Spec.Annotations.Name, Driver: o.Spec.Driver.GetName(), Group: o.Spec.Group,
+		Access: accessText(o.Spec.AccessMode), Availability: kinds.Word(o.Spec.Availability),
+		State: volumeState(o), Failure: kinds.VolumeFailure(o),
+	}
+	var attached []link
+	for _, status := range o.PublishStatus {
+		to := link{Text: shortID(status.GetNodeID())}
+		if n := nodes[status.GetNodeID()]; n != nil {
+			to = link{nodeName(n), address("node", "id", n.ID)}
+		}
+		attached = append(attached, to)
+	}
+	names := slices.Clone(users[strings.ToLower(row.Name)])
+	if row.Group != "" {
+		names = append(names, users[groupPrefix+strings.ToLower(row.Group)]...)
+	}
+	slices.Sort(names)
+	row.Nodes, row.Users = first(attached, maxNames), first(slices.Compact(names), maxNames)
+	return row
+}
+
+func accessText(m *api.VolumeAccessMode) string {
+	access, scope := "mount", "single node"
+	if m.GetBlock() != nil {
+		access = "block"
+	}
+	if m.GetScope() == api.VolumeAccessMode_MULTI_NODE {
+		scope = "multiple nodes"
+	}
+	sharing := map[api.VolumeAccessMode_Sharing]string{
+		api.VolumeAccessMode_READ_ONLY: "read-only", api.VolumeAccessMode_ONE_WRITER: "one writer", api.VolumeAccessMode_ALL: "shared",
+	}
+	return access + ", " + scope + ", " + cmp.Or(sharing[m.GetSharing()], "one task")
+}
+
+func volumeState(o *api.Volume) state {
+	word, _, _ := strings.Cut(kinds.VolumeStatus(o), ":")
+	switch {
+	case kinds.VolumeFailure(o) != "":
+		return state{bad, word}
+	case o.PendingDelete, o.VolumeInfo == nil:
+		return state{busy, word}
+	case len(o.PublishStatus) == 0:
+		return state{idle, word}
+	}
+	return state{good, word}
+}
+
+// volumeProblems returns a problem for each volume whose driver's last call has failed.
+func volumeProblems(ctx context.Context, q *request) (problems []problem, _ error) {
+	all, err := readVolumes(ctx, q)
+	for _, o := range all {
+		if why, name := kinds.VolumeFailure(o), o.Spec.Annotations.Name; why != "" {
+			problems = append(problems, problem{volumeState(o), link{"Volume " + name, address("volumes", "text", name)}, []string{why}})
+		}
+	}
+	return problems, err
+}
