@@ -122,3 +122,10 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} is down.
           description: If it will not come back, run "ctl node rm {{ $labels.id }}".
+      - alert: HoldfastVolumeFailing
+        expr: max by (job, volume, driver) (max_over_time(holdfast_volume_failing[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The driver {{ $labels.driver }} keeps failing to create, attach, detach or delete volume {{ $labels.volume }}.
+          description: To see the driver's error, run "ctl volume ls".

@@ -86,7 +86,9 @@ func truth(is bool) float64 {
 	return 0
 }
 
-func families() []family { return slices.Concat(stateFamilies(), upkeepFamilies(), objectFamilies()) }
+func families() []family {
+	return slices.Concat(stateFamilies(), upkeepFamilies(), objectFamilies(), volumeFamilies())
+}
 
 func stateFamilies() []family {
 	return []family{

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxObjects is the number of services, of stacks and of nodes that get their own series.
+	// maxObjects is the number of services, of stacks, of nodes and of volumes that get their own series.
 	maxObjects = 2000
 	// maxLabel is the number of bytes of a name that a label keeps.
 	maxLabel = 255
@@ -25,6 +25,7 @@ type inventory struct {
 	services  []*serviceHealth
 	releases  []*api.Release // the newest of each stack
 	nodes     []*api.Node
+	volumes   []*api.Volume
 	omitted   map[string]int // the number of objects beyond maxObjects, by kind
 	estimated int            // the number of services whose state is an estimate
 }
@@ -42,10 +43,15 @@ func takeInventory(tx store.ReadTx, now time.Time) (inventory, error) {
 	if err != nil {
 		return inventory{}, err
 	}
+	volumes, err := store.Volumes.FindAll(tx, store.All())
+	if err != nil {
+		return inventory{}, err
+	}
 	in := inventory{omitted: map[string]int{}, estimated: estimated}
 	in.services, in.omitted["service"] = mostUrgent(services, serviceUrgency)
 	in.releases, in.omitted["stack"] = mostUrgent(releases, releaseUrgency)
 	in.nodes, in.omitted["node"] = mostUrgent(nodes, nodeUrgency)
+	in.volumes, in.omitted["volume"] = mostUrgent(volumes, volumeUrgency)
 	return in, nil
 }
 

@@ -18,8 +18,8 @@ import (
 	"holdfast/test/workers"
 )
 
-// Each fault of a service, a job or a node fires its alert, and no other one. The alerts keep firing while the leader changes, and the
-// queries of the dashboard show the faults.
+// Each fault of a service, a job, a node or a volume fires its alert, and no other one. The alerts keep firing while the leader changes,
+// and the queries of the dashboard show the faults.
 func TestServiceAlerts(t *testing.T) {
 	t.Parallel()
 	prereq.Program(t, "promtool", promtoolRemedy)
@@ -87,6 +87,7 @@ func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) 
 	create("broken", "--mode", "replicated-job", "--restart-condition", "none", "fails:1")
 	create("late", "--mode", "replicated-job", "--schedule", "* * * * *", "app:1") // promtool's time passes its next run
 	deployScheduledJob(t, c)
+	must(t, c, "volume", "create", "--driver", "absent", "data")
 	for _, a := range [][2]string{
 		{"ServiceDown", "unplaced"},
 		{"ServiceDown", "crashes"},
@@ -99,7 +100,7 @@ func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) 
 	} {
 		alerts = append(alerts, fmt.Sprintf(`{alertname="Holdfast%s",service=%q}`, a[0], a[1]))
 	}
-	return append(alerts, `{alertname="HoldfastNodeDown",node="127.1.0.2"}`)
+	return append(alerts, `{alertname="HoldfastNodeDown",node="127.1.0.2"}`, `{alertname="HoldfastVolumeFailing"}`)
 }
 
 // runWorker joins a simulated engine, whose hostname is its address, and waits for its session. It runs until stop, or the end of the test.
@@ -141,7 +142,7 @@ func dashboardChecks(t *testing.T, at string) (checks []object) {
 		t.Fatal(err)
 	}
 	variables := strings.NewReplacer("$job", "holdfast", "$__rate_interval", "5m")
-	ofObjects := regexp.MustCompile(`holdfast_(services?|job|stack|node|objects)_`)
+	ofObjects := regexp.MustCompile(`holdfast_(services?|job|stack|node|volume|objects)_`)
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
 			query := "group(" + variables.Replace(target.Expr) + ")"
