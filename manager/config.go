@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"time"
 
 	"holdfast/errkind"
@@ -28,6 +29,10 @@ type Config struct {
 	Logger    *slog.Logger // default: slog.Default()
 
 	Docker Docker
+
+	// PluginEngine is the unix://PATH of the Docker Engine on this machine whose secret drivers and CSI controllers the managers call.
+	// Without it, this manager uses only the plugins of the other managers.
+	PluginEngine string
 
 	// Follow is set if the cluster follows a Docker swarm.
 	Follow *Follow
@@ -106,6 +111,9 @@ func (c *Config) check() error {
 		if err := listen.CheckAddress("--advertise-remote-api", c.Advertise); err != nil {
 			return err
 		}
+	}
+	if c.PluginEngine != "" && c.PluginEngine != c.Docker.Engine && !strings.HasPrefix(c.PluginEngine, "unix://") {
+		return errkind.Field("--plugin-engine", "%q is not unix://PATH", c.PluginEngine)
 	}
 	if c.Hostname == "" {
 		name, err := os.Hostname()

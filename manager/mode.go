@@ -14,6 +14,7 @@ import (
 	"holdfast/manager/controllers"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/following"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/leader"
@@ -155,6 +156,10 @@ func (s *services) leaderTasks() []leader.Task {
 		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts},
 		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
+		&controllers.Volumes{
+			Store: m.Store, Driver: plugins.CSI{Dial: s.plugins.Dial}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
+			Go: func(call func()) { go call() },
+		},
 		&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock},
 	)
 }

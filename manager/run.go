@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/pprof"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -14,6 +15,7 @@ import (
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/internal/workers"
@@ -67,12 +69,16 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 // build makes the components of a manager that runs, by their names.
 func (m *Manager) build() (map[string]component, error) {
 	member := m.member
-	serving, err := workers.New(member, m.cfg.Gossip, m.metrics.Started)
+	dialer := &plugins.Dialer{
+		Engine: strings.TrimPrefix(m.cfg.PluginEngine, "unix://"), Peers: member.Peers,
+		Connect: func(addr string) (grpc.ClientConnInterface, error) { return member.Proxy.ConnTo(addr) },
+	}
+	serving, err := workers.New(member, m.cfg.Gossip, m.metrics.Started, plugins.NewSecrets(dialer.Dial).Get)
 	if err != nil {
 		return nil, err
 	}
 	s := &services{member: member, mode: m.chooseMode(), workers: serving, guard: incarnation.NewGuard(member, m.dir)}
-	s.handsBack, s.leading = m.cfg.handsBack, semaphore.NewWeighted(1)
+	s.handsBack, s.leading, s.plugins = m.cfg.handsBack, semaphore.NewWeighted(1), dialer
 	s.handBack = &handback.Server{
 		Store: member.Store, ClusterID: member.ClusterID, RaftID: member.RaftID, Keys: member.Keys, Logger: member.Logger, Leading: s.leading,
 	}

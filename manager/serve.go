@@ -28,6 +28,7 @@ import (
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/internal/swarm/following"
 	"holdfast/manager/internal/swarm/handback"
@@ -58,6 +59,7 @@ type services struct {
 	stacks  *stackapi.Server
 	expiry  *expiry.Server
 	exec    *containerapi.Server
+	plugins *plugins.Dialer
 	watches *watchapi.Server
 	files   *descriptors.Files
 	calls   *call.Interceptor
@@ -113,6 +115,7 @@ func (m *Manager) serve(s *services) (err error) {
 	holdfast.RegisterRaftServer(batches.Registrar(m.servers.Remote), transport.NewServer(member.Transport))
 	holdfast.RegisterIncarnationsServer(requests.Registrar(m.servers.Remote), s.guard)
 	holdfast.RegisterSessionsServer(requests.Registrar(m.servers.Remote), s.exec)
+	holdfast.RegisterPluginsServer(requests.Registrar(m.servers.Remote), &plugins.Server{Dialer: s.plugins})
 	api.RegisterRaftServer(requests.Registrar(m.servers.Remote), s.feeder)
 	api.RegisterLogBrokerServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
 	holdfast.RegisterWorkerLogsServer(lines.Registrar(m.servers.Remote), s.workers.Broker)

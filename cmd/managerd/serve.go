@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ const (
 	defaultStateDir = "/var/lib/holdfast"
 	defaultRemote   = ":2377" // Docker Engines assume the port
 	defaultGossip   = ":7946" // Docker Engines know no other port
+	defaultEngine   = "unix:///var/run/docker.sock"
 	noGossip        = settings.NoGossip
 )
 
@@ -38,7 +40,7 @@ type options struct {
 	backupEvery                    time.Duration
 	backupKeep                     int
 	join, token, hostname, replace string
-	tokenFile                      string
+	tokenFile, pluginEngine        string
 	logLevel, logFormat, auditLog  string
 	docker                         manager.Docker
 	anonymous                      receive.StrangerLimits
@@ -104,6 +106,8 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 		"`GROUP` whose members can use the --listen-docker-api socket, which grants full access (default: the group of this process)")
 	f.StringVar(&o.docker.Engine, "docker-engine", "",
 		"`unix://PATH` of a Docker Engine that handles non-swarm Docker API requests: containers, images and volumes")
+	f.StringVar(&o.pluginEngine, "plugin-engine", "",
+		"`unix://PATH` of the Docker Engine with the secret drivers and CSI plugins (default: --docker-engine, or "+defaultEngine+")")
 	f.StringVar(&o.join, "join-addr", "", "HOST:PORT of any manager of the cluster to join")
 	f.StringVar(&o.token, "join-token", "", "manager join token of the cluster to join")
 	f.StringVar(&o.tokenFile, "join-token-file", "", "`FILE` with the manager join token, or - for standard input")
@@ -169,7 +173,7 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 		return manager.Config{}, err
 	}
 	return manager.Config{
-		AuditLog: audit, Backups: backups,
+		AuditLog: audit, Backups: backups, PluginEngine: cmp.Or(o.pluginEngine, o.docker.Engine, defaultEngine),
 		StateDir: o.stateDir, Control: path, Remote: o.remote, Advertise: o.advertise, Gossip: o.gossip, Metrics: o.metrics,
 		Join: o.join, Token: token, Replace: o.replace, Hostname: o.hostname, Logger: logger,
 		Anonymous: o.anonymous, Docker: o.docker,

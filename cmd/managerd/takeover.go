@@ -156,8 +156,9 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 	}
 	t := manager.TakeOverOptions{
 		StateDir: o.stateDir, Addr: cfg.Advertise, Hostname: cfg.Hostname, Accept: o.accept, UnlockKey: askUnlockKey,
-		Show: func(plan manager.TakeOverPlan) { p.showPlan(plan, backupFile) },
-		Step: func(text string) { p.printf("%s.\n", cli.Clean(text)) },
+		PluginEngine: cfg.PluginEngine,
+		Show:         func(plan manager.TakeOverPlan) { p.showPlan(plan, backupFile) },
+		Step:         func(text string) { p.printf("%s.\n", cli.Clean(text)) },
 		Agree: func() (string, []age.Recipient, error) {
 			if err := p.confirm("Take over the swarm?", o.yes); err != nil {
 				return "", nil, err

@@ -34,7 +34,7 @@ func layers() [][]string {
 		{"manager/internal/access", "manager/internal/swarm/mirror"},
 		{"manager/follow", "manager/dockerapi", "manager/internal/migrate"},
 		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
-		{"manager/internal/expiry"},
+		{"manager/internal/expiry", "manager/internal/plugins"},
 		{"manager/leader"},
 		{"manager/rules"},
 		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/swarm/machines", "manager/internal/caclient"},

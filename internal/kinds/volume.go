@@ -71,6 +71,27 @@ func PluginName(name string) string {
 	return name + ":latest"
 }
 
+// CSIInfoOf returns what a node reports about the driver of a volume, or nil if it does not have the driver. n may be nil.
+func CSIInfoOf(n *api.Node, v *api.Volume) *api.NodeCSIInfo {
+	driver := PluginName(v.Spec.Driver.GetName())
+	for _, info := range n.GetDescription().GetCSIInfo() {
+		if PluginName(info.GetPluginName()) == driver {
+			return info
+		}
+	}
+	return nil
+}
+
+// VolumeStatusOn returns the status of a volume on a node, or nil. v may be nil.
+func VolumeStatusOn(v *api.Volume, nodeID string) *api.VolumePublishStatus {
+	for _, status := range v.GetPublishStatus() {
+		if status.GetNodeID() == nodeID {
+			return status
+		}
+	}
+	return nil
+}
+
 func checkVolume(v View, old, now *api.Volume) error {
 	if now == nil {
 		for t := range v.Having(holdfast.Kind_KIND_TASK, "volume", old.ID) {

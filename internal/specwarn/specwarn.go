@@ -40,8 +40,6 @@ func Fields(s *api.ServiceSpec) (all []string) {
 	warn(s.Rebalance && s.Sticky, "sticky overrides rebalance: no tasks will be moved")
 	warn(s.Sticky && global, "sticky has no effect: global tasks never move to another node")
 	warn(s.NodeLoss.GetDelay() != nil && s.GetGlobal() != nil, "replace-after has no effect: global tasks never move to another node")
-	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetType() == api.Mount_CLUSTER }),
-		"no task will start: cluster volumes cannot be mounted yet")
 	warn(slices.ContainsFunc(s.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return m.GetBindOptions().GetCreatemountpoint() }),
 		"create_host_path has no effect: engines do not create the source of a service's bind mount, so create it on each node")
 	warn(len(s.Task.ResourceReferences) > 0,

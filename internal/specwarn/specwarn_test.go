@@ -22,7 +22,6 @@ func TestService(t *testing.T) {
 		"rebalance has no":              {Mode: global, Rebalance: true},
 		"sticky has no":                 {Mode: global, Sticky: true},
 		"sticky overrides":              {Mode: replicated, Sticky: true, Rebalance: true},
-		"no task will start":            {Task: running(&api.ContainerSpec{Mounts: []*api.Mount{{Type: api.Mount_CLUSTER}}})},
 		"container label":               {Task: running(&api.ContainerSpec{Labels: map[string]string{"holdfast.sticky": "true"}})},
 		"the rollback config": {
 			Mode:     &api.ServiceSpec_GlobalJob{GlobalJob: &api.GlobalJob{}},

@@ -35,7 +35,10 @@ func running(image string, seconds int64, crashes uint32) *api.Task {
 func TestOfVersion(t *testing.T) {
 	const unknown, stable, failed = api.VersionRecord_UNKNOWN, api.VersionRecord_STABLE, api.VersionRecord_FAILED
 	steady, crashing := running("new", 10, 0), running("new", 10, 3)
-	exited := &api.Task{Spec: specOf("new"), DesiredState: api.TaskState_SHUTDOWN, Status: api.TaskStatus{State: api.TaskState_FAILED, Err: "exit 1"}}
+	exited := &api.Task{Spec: specOf("new"), DesiredState: api.TaskState_SHUTDOWN, Status: api.TaskStatus{
+		State: api.TaskState_FAILED,
+		Err:   "exit 1",
+	}}
 	givenUp := exited.Copy()
 	givenUp.SlotState = &api.SlotState{Final: true}
 	for name, c := range map[string]struct {

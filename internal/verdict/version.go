@@ -21,8 +21,8 @@ const (
 )
 
 // OfVersion returns how the current version of a service's spec is doing, and the reason if it has failed. A version has failed if its
-// update or its run has, or if most of its tasks keep exiting. It is stable if its update is over, none of its tasks keeps exiting, and most
-// of them have been running for the monitor period.
+// update or its run has, or if most of its tasks keep exiting. It is stable if its update is over, none of its tasks keeps exiting, and
+// most of them have been running for the monitor period.
 func OfVersion(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (_ api.VersionRecord_Outcome, reason string) {
 	if kinds.IsJob(&s.Spec) {
 		return ofJobVersion(s)

@@ -43,12 +43,13 @@ func (s *Server) UpdateVolume(ctx context.Context, req *api.UpdateVolumeRequest)
 	return &api.UpdateVolumeResponse{Volume: o}, nil
 }
 
-// RemoveVolume removes a volume that no task uses, or any volume if force is set.
+// RemoveVolume removes a volume that no task uses, with its data. With force, it removes any volume, and leaves the data.
 func (s *Server) RemoveVolume(ctx context.Context, req *api.RemoveVolumeRequest) (*api.RemoveVolumeResponse, error) {
-	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		_, err := rules.Remove(tx, store.Volumes.AnyTable, req.VolumeID, 0)
-		if req.Force && errkind.Is(err, errkind.Refused) {
-			_, err = store.Volumes.Delete(tx, req.VolumeID)
+	_, err := s.store.Update(ctx, func(tx *store.Tx) (err error) {
+		if req.Force {
+			_, err = rules.ForgetVolume(tx, req.VolumeID)
+		} else {
+			_, err = rules.Remove(tx, store.Volumes.AnyTable, req.VolumeID, 0)
 		}
 		return err
 	})

@@ -122,6 +122,12 @@ func concernedBy(tx store.ReadTx, c leader.Changes) concerned {
 		case *api.Node:
 			old, _ := change.Old.(*api.Node)
 			found.addNode(tx, old, o, change.New == nil)
+		case *api.Volume:
+			if o.Spec.Availability == api.VolumeSpec_DRAIN {
+				for _, t := range find(tx, store.Tasks, store.ByField("volume", o.ID)) {
+					found.addTask(t)
+				}
+			}
 		case *api.Cluster:
 			old, _ := change.Old.(*api.Cluster)
 			found.all = found.all || old == nil || old.Format != o.Format || !old.Spec.Equal(&o.Spec)

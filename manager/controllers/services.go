@@ -41,7 +41,9 @@ func (*Services) Name() string { return "run services" }
 
 // Kinds implements leader.Task.
 func (*Services) Kinds() []holdfast.Kind {
-	return []holdfast.Kind{holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_CLUSTER}
+	return []holdfast.Kind{
+		holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_CLUSTER, holdfast.Kind_KIND_VOLUME,
+	}
 }
 
 // Signal implements leader.Task.

@@ -51,17 +51,22 @@ func TestLargeServiceStarvesNoOther(t *testing.T) {
 	})
 }
 
-// Such a secret can only have been stored by an earlier version.
+// Before cluster format 3, such a secret can only have been stored by an earlier version.
 func TestSecretDriverHoldsTheTaskBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "a")
 		w.update(func(tx *store.Tx) error {
 			spec := api.SecretSpec{Annotations: api.Annotations{Name: "key"}, Driver: &api.Driver{Name: "vault"}}
+			c := store.Clusters.Get(tx, "c").Copy()
+			c.Format = store.FormatSlots
+			if _, err := store.Clusters.Update(tx, c); err != nil {
+				return err
+			}
 			_, err := store.Secrets.Create(tx, &api.Secret{ID: "key", Spec: spec})
 			return err
 		})
 		w.service("web", func(s *api.ServiceSpec) { s.Task.GetContainer().Secrets = []*api.SecretReference{{SecretID: "key"}} })
-		if why := w.why("web"); why != "secret key has a driver, and secret drivers are not implemented" {
+		if why := w.why("web"); why != "secret key has a driver, and secret drivers need cluster format 3; upgrade all managers" {
 			t.Errorf("it waits because of %q", why)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/internal/quota"
@@ -112,15 +113,24 @@ func (v *view) Unsupported(s *api.Service) string {
 	if c == nil {
 		return "Docker Engines run only containers"
 	}
-	if slices.ContainsFunc(c.Mounts, func(m *api.Mount) bool { return m.GetType() == api.Mount_CLUSTER }) {
-		return "cluster volumes cannot be mounted yet"
+	if v.format >= store.FormatPlugins {
+		return ""
+	}
+	const remedy = " need cluster format 3; upgrade all managers"
+	if len(task.ClusterMounts(&s.Spec.Task)) > 0 {
+		return "cluster volumes" + remedy
 	}
 	for _, ref := range c.Secrets {
 		if secret := store.Secrets.Get(v.tx, ref.GetSecretID()); secret != nil && secret.Spec.Driver.GetName() != "" {
-			return fmt.Sprintf("secret %s has a driver, and secret drivers are not implemented", secret.Spec.Annotations.Name)
+			return fmt.Sprintf("secret %s has a driver, and secret drivers%s", secret.Spec.Annotations.Name, remedy)
 		}
 	}
 	return ""
+}
+
+// IsVolumeDrained implements reconcile.Cluster.
+func (v *view) IsVolumeDrained(id string) bool {
+	return store.Volumes.Get(v.tx, id).GetSpec().Availability == api.VolumeSpec_DRAIN
 }
 
 // CanStillRun implements reconcile.Cluster.

@@ -1,6 +1,7 @@
 package dispatcher
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -27,10 +29,14 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 	if err != nil {
 		return err
 	}
-	a := &assigned{node: own.node, refuse: s.reports.task}
-	interest := store.Interest{Values: []store.Value{{Kind: holdfast.Kind_KIND_TASK, Index: "node", Value: own.node}}}
+	a := newAssigned(own.node, s.reports.task, s.reports.volume)
+	a.providers.ctx, a.providers.provide, a.providers.wake = ctx, s.cfg.Provide, func() { signal(own.queued) }
+	interest := store.Interest{Values: []store.Value{
+		{Kind: holdfast.Kind_KIND_TASK, Index: "node", Value: own.node},
+		{Kind: holdfast.Kind_KIND_VOLUME, Index: kinds.FieldVolumeNode, Value: own.node},
+	}}
 	return s.watch(ctx, own, tx, interest, own.queued, func(tx store.ReadTx) error {
-		messages, err := a.next(tx, s.cluster(tx))
+		messages, err := a.next(tx, s.cluster(tx), s.takeUnpublished(own))
 		if err != nil {
 			return err
 		}
@@ -53,11 +59,20 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 // assigned is what a worker has been sent on one stream.
 type assigned struct {
 	node   string
-	refuse func(*holdfast.TaskReport) // reports a task that cannot be sent
+	report func(*holdfast.TaskReport) // reports why a task cannot be sent or started
 	sent   int                        // number of messages
-	tasks  map[string]*sentTask
+	holdings
+	mounts    mounts
+	providers providers
+}
+
+// holdings are the tasks, secrets and configs that a worker has.
+type holdings struct {
+	tasks map[string]*sentTask
 	// The value is true if a task that has not started yet needs it.
 	secrets, configs map[string]bool
+	// provided has the secrets with values from drivers, while they are being sent. Each is for one task.
+	provided map[string]*api.Secret
 }
 
 // sentTask is what the manager remembers of a task that a worker has. The tasks themselves would take much memory, and time to compare.
@@ -65,11 +80,21 @@ type sentTask struct {
 	version          uint64            // revision of the last change that was looked at
 	digest           [sha256.Size]byte // of what was sent
 	secrets, configs []string          // that the task may still need
+	provided         []string          // IDs of the secrets that drivers have provided for it
 	running          bool
+	awaitsDriver     bool // it was sent as held, until a driver has answered
 }
 
-// next returns the messages that bring the worker up to date. A stream always has a first one, even if it is empty.
-func (a *assigned) next(tx store.ReadTx, c *api.Cluster) ([]*api.AssignmentsMessage, error) {
+func newAssigned(node string, task func(*holdfast.TaskReport), volume func(*holdfast.VolumeReport)) *assigned {
+	return &assigned{
+		node: node, report: task, mounts: mounts{node: node, report: volume, all: map[string]*mount{}},
+		providers: providers{open: map[string]*provision{}},
+	}
+}
+
+// next returns the messages that bring the worker up to date. A stream always has a first one, even if it is empty. unpublished has the
+// volumes that the worker has reported.
+func (a *assigned) next(tx store.ReadTx, c *api.Cluster, unpublished []string) ([]*api.AssignmentsMessage, error) {
 	found, err := store.Tasks.Versions(tx, store.ByNodeID(a.node))
 	if err != nil {
 		return nil, err
@@ -77,11 +102,12 @@ func (a *assigned) next(tx store.ReadTx, c *api.Cluster) ([]*api.AssignmentsMess
 	if store.Nodes.Version(tx, a.node) == 0 {
 		found = nil // its tasks are left only to show what became of them
 	}
-	now := &assigned{tasks: map[string]*sentTask{}, secrets: map[string]bool{}, configs: map[string]bool{}}
+	a.provided = map[string]*api.Secret{}
+	now := &holdings{tasks: map[string]*sentTask{}, secrets: map[string]bool{}, configs: map[string]bool{}}
 	var changed []*api.Task
 	for _, id := range slices.Sorted(maps.Keys(found)) {
 		before := a.tasks[id]
-		if before == nil || before.version != found[id] {
+		if before == nil || before.version != found[id] || before.awaitsDriver {
 			t, next, err := a.look(tx, store.Tasks.Get(tx, id), c)
 			if err != nil {
 				return nil, err
@@ -97,8 +123,11 @@ func (a *assigned) next(tx store.ReadTx, c *api.Cluster) ([]*api.AssignmentsMess
 		now.tasks[id] = before
 		now.need(tx, before)
 	}
-	messages := a.split(a.changes(tx, now, changed))
-	a.tasks, a.secrets, a.configs = now.tasks, now.secrets, now.configs
+	a.providers.sweep()
+	volumes := a.mounts.next(tx, unpublished)
+	now.need(tx, &sentTask{secrets: a.mounts.secrets()})
+	messages := a.split(a.changes(tx, now, volumes, changed))
+	a.holdings = *now
 	return messages, nil
 }
 
@@ -128,41 +157,75 @@ func (a *assigned) split(changes []*api.AssignmentChange) (all []*api.Assignment
 
 // look returns a task as the worker gets it, and what to remember of it, or nil if the worker must not have it.
 func (a *assigned) look(tx store.ReadTx, t *api.Task, c *api.Cluster) (*api.Task, *sentTask, error) {
-	if !task.Assigned(t) {
+	// An engine would wait for volumes with a busy processor. It does get a task that is to stop, because it must report the end.
+	if !task.Assigned(t) || task.AwaitsVolumes(t) && task.Live(t) {
 		return nil, nil, nil
 	}
 	s := &sentTask{version: t.Meta.Version.Index, running: task.Running(t)}
 	out, err := outgoing(t, c)
 	if err == nil && !task.Ended(t) {
-		s.secrets, err = a.secretsOf(tx, t)
+		err = a.addSecrets(tx, t, s)
 		for _, r := range t.Spec.GetContainer().GetConfigs() {
 			s.configs = append(s.configs, r.GetConfigID())
 		}
 	}
 	if err != nil {
-		a.refuse(refusal(t, err))
+		a.report(refusal(t, err))
 		return nil, nil, nil
+	}
+	if s.awaitsDriver { // the engine can pull the image meanwhile, and keeps a container that it has
+		out.DesiredState = api.TaskState_READY
 	}
 	s.digest, err = digest(out)
 	return out, s, err
 }
 
-// secretsOf returns the IDs of the secrets to send with a task. A secret with a driver has no data here, and would become an empty file.
-// It is left out, which is an error if the task is about to start.
-func (a *assigned) secretsOf(tx store.ReadTx, t *api.Task) (ids []string, err error) {
-	starts := task.Wanted(t) && !task.Held(t) && t.Status.State < api.TaskState_STARTING
+// addSecrets notes the secrets of a task. Those with a driver have no stored data, and are asked for once, when the task is about to start.
+func (a *assigned) addSecrets(tx store.ReadTx, t *api.Task, s *sentTask) error {
+	var withDriver []*api.Secret
 	for _, r := range t.Spec.GetContainer().GetSecrets() {
-		driver := ""
+		var secret *api.Secret
 		if _, sent := a.secrets[r.SecretID]; !sent { // the driver of a secret never changes
-			driver = store.Secrets.Get(tx, r.SecretID).GetSpec().Driver.GetName()
+			secret = store.Secrets.Get(tx, r.SecretID)
 		}
-		if driver == "" {
-			ids = append(ids, r.SecretID)
-		} else if starts {
-			return nil, fmt.Errorf("secret %s has the driver %s, and secret drivers are not supported", r.SecretName, driver)
+		if secret.GetSpec().Driver.GetName() == "" {
+			s.secrets = append(s.secrets, r.SecretID)
+		} else if !slices.ContainsFunc(withDriver, func(other *api.Secret) bool { return other.ID == secret.ID }) {
+			withDriver = append(withDriver, secret)
 		}
 	}
-	return ids, nil
+	if before := a.tasks[t.ID]; before != nil {
+		s.provided = before.provided
+	}
+	starts := task.Wanted(t) && !task.Held(t) && t.Status.State < api.TaskState_STARTING
+	if !starts || len(withDriver) == 0 || len(s.provided) > 0 {
+		return nil
+	}
+	return a.addProvided(t, withDriver, s)
+}
+
+// addProvided notes the values that drivers have provided for a task, or that it still waits for them.
+func (a *assigned) addProvided(t *api.Task, secrets []*api.Secret, s *sentTask) error {
+	if a.providers.provide == nil {
+		return fmt.Errorf("secret %s has a driver, which this manager cannot call", secrets[0].Spec.Annotations.Name)
+	}
+	request := a.providers.of(t, secrets)
+	if s.awaitsDriver = !request.isDone(); s.awaitsDriver {
+		if why := request.waitsFor.Load(); why != nil && *why != t.Status.Message {
+			status := t.Status
+			status.Message = *why
+			a.report(&holdfast.TaskReport{TaskID: t.ID, NodeID: t.NodeID, Status: &status})
+		}
+		return nil
+	}
+	if request.err != nil {
+		return request.err
+	}
+	for _, secret := range request.secrets {
+		s.provided, a.provided[secret.ID] = append(s.provided, secret.ID), secret
+	}
+	a.providers.forget(t.ID)
+	return nil
 }
 
 // digest returns the digest of a task, without what the worker itself has reported.
@@ -174,22 +237,27 @@ func digest(t *api.Task) ([sha256.Size]byte, error) {
 }
 
 // need adds the secrets and configs that a task uses.
-func (a *assigned) need(tx store.ReadTx, t *sentTask) {
+func (h *holdings) need(tx store.ReadTx, t *sentTask) {
+	for _, id := range t.provided {
+		h.secrets[id] = true
+	}
 	for _, id := range t.secrets {
 		if store.Secrets.Version(tx, id) != 0 {
-			a.secrets[id] = a.secrets[id] || !t.running
+			h.secrets[id] = h.secrets[id] || !t.running
 		}
 	}
 	for _, id := range t.configs {
 		if store.Configs.Version(tx, id) != 0 {
-			a.configs[id] = a.configs[id] || !t.running
+			h.configs[id] = h.configs[id] || !t.running
 		}
 	}
 }
 
 // changes returns the differences between what the worker has and what it must have. What a task needs to start comes before it, and
 // goes after it. What only running tasks use can follow them, which keeps the first message small.
-func (a *assigned) changes(tx store.ReadTx, now *assigned, changed []*api.Task) (all []*api.AssignmentChange) {
+func (a *assigned) changes(
+	tx store.ReadTx, now *holdings, volumes []*api.AssignmentChange, changed []*api.Task,
+) (all []*api.AssignmentChange) {
 	add := func(action api.AssignmentChange_AssignmentAction, item *api.Assignment) {
 		all = append(all, &api.AssignmentChange{Assignment: item, Action: action})
 	}
@@ -197,7 +265,7 @@ func (a *assigned) changes(tx store.ReadTx, now *assigned, changed []*api.Task) 
 	addData := func(neededToStart bool) {
 		for _, id := range added(a.secrets, now.secrets) {
 			if now.secrets[id] == neededToStart {
-				add(update, &api.Assignment{Item: &api.Assignment_Secret{Secret: store.Secrets.Get(tx, id)}})
+				add(update, &api.Assignment{Item: &api.Assignment_Secret{Secret: cmp.Or(a.provided[id], store.Secrets.Get(tx, id))}})
 			}
 		}
 		for _, id := range added(a.configs, now.configs) {
@@ -207,6 +275,7 @@ func (a *assigned) changes(tx store.ReadTx, now *assigned, changed []*api.Task) 
 		}
 	}
 	addData(true)
+	all = append(all, volumes...)
 	for _, t := range changed {
 		add(update, &api.Assignment{Item: &api.Assignment_Task{Task: t}})
 	}

@@ -2,7 +2,6 @@ package dispatcher_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,26 +39,6 @@ func TestSlotStateIsNotSent(t *testing.T) {
 		}
 		if got := m.Changes[0].Assignment.GetTask(); got.DesiredState != api.TaskState_SHUTDOWN || got.SlotState != nil || got.AssignedAt != nil {
 			t.Errorf("the next message has %v", got)
-		}
-	})
-}
-
-func TestSecretWithDriver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
-		w := f.join("n")
-		w.begin()
-		for _, id := range []string{"new", "held", "runs"} {
-			f.secretOf(id, api.SecretSpec{Driver: &api.Driver{Name: "vault"}})
-			f.assign(id, "n")
-		}
-		f.change("held", func(t *api.Task) { t.DesiredState = api.TaskState_READY })
-		f.change("runs", func(t *api.Task) { t.Status.State = api.TaskState_RUNNING })
-		w.apply(w.assignments())
-		w.want("at first", map[string]string{"task held": "READY", "task runs": "RUNNING"})
-		time.Sleep(time.Second)
-		if s := f.task("new").Status; s.State != api.TaskState_REJECTED || !strings.Contains(s.Err, "driver vault") {
-			t.Errorf("the status of the new task is %v", &s)
 		}
 	})
 }

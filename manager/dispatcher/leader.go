@@ -54,6 +54,9 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 		}
 		changes = append(changes, change{old.Size() + t.Size(), func(tx *store.Tx) error { return updateStatus(tx, t) }})
 	}
+	for _, v := range r.Volumes {
+		changes = append(changes, change{store.Volumes.Get(root, v.VolumeID).Size(), func(tx *store.Tx) error { return noteUnmounted(tx, v) }})
+	}
 	if err := l.write(ctx, "task status updates from workers", changes); err != nil {
 		return nil, err
 	}

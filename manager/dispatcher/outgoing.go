@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/task"
 )
 
 // outgoing returns a task as it is sent to an engine. An engine crashes on a task that lacks some fields, and again whenever it starts,
@@ -29,8 +30,8 @@ func outgoing(t *api.Task, c *api.Cluster) (*api.Task, error) {
 	default:
 		return nil, fmt.Errorf("engines cannot run this kind of task")
 	}
-	if len(t.Volumes) > 0 { // the engine would wait for them with a busy processor
-		return nil, fmt.Errorf("cluster volumes cannot be mounted yet")
+	if len(t.Volumes) != len(task.ClusterMounts(&t.Spec)) && task.Live(t) {
+		return nil, fmt.Errorf("the task's cluster volumes do not match its mounts")
 	}
 	for _, n := range t.Networks {
 		if err := checkNetwork(n.GetNetwork()); err != nil {

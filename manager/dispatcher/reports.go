@@ -32,6 +32,7 @@ type reports struct {
 	mu      sync.Mutex
 	nodes   map[string]*holdfast.NodeReport
 	tasks   map[string]*holdfast.TaskReport
+	volumes []*holdfast.VolumeReport
 	waiting []chan error // for the outcome of the next report
 }
 
@@ -77,6 +78,14 @@ func (r *reports) task(t *holdfast.TaskReport) {
 	if r.hurry(); t.Status.GetState() >= api.TaskState_RUNNING {
 		signal(r.awaited)
 	}
+}
+
+// volume reports that a worker has unmounted a volume.
+func (r *reports) volume(v *holdfast.VolumeReport) {
+	r.mu.Lock()
+	r.volumes = append(r.volumes, v)
+	r.mu.Unlock()
+	r.hurry()
 }
 
 // add keeps a report, unless it is out of date.
@@ -132,7 +141,7 @@ func (r *reports) run(ctx context.Context, collect func()) {
 		if pause = gatherReports; len(report.Tasks) > many {
 			pause = gatherMany
 		}
-		if len(report.Nodes)+len(report.Tasks) == 0 {
+		if len(report.Nodes)+len(report.Tasks)+len(report.Volumes) == 0 {
 			continue
 		}
 		err := r.sendParts(ctx, report)
@@ -148,7 +157,7 @@ func (r *reports) run(ctx context.Context, collect func()) {
 // sendParts sends a report in parts that are not too large for one message.
 func (r *reports) sendParts(ctx context.Context, all *holdfast.WorkersReport) error {
 	const most = 1 << 20
-	part, size := &holdfast.WorkersReport{}, 0
+	part, size := &holdfast.WorkersReport{Volumes: all.Volumes}, 0
 	next := func(n int) (err error) {
 		if size += n; size > most {
 			err = r.send(ctx, part)
@@ -175,8 +184,8 @@ func (r *reports) sendParts(ctx context.Context, all *holdfast.WorkersReport) er
 func (r *reports) take() (*holdfast.WorkersReport, []chan error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	report, waiting := &holdfast.WorkersReport{}, r.waiting
-	r.waiting = nil
+	report, waiting := &holdfast.WorkersReport{Volumes: r.volumes}, r.waiting
+	r.volumes, r.waiting = nil, nil
 	select {
 	case <-r.awaited: // it is about this report
 	default:
@@ -197,10 +206,12 @@ func (r *reports) take() (*holdfast.WorkersReport, []chan error) {
 	return report, waiting
 }
 
-// giveBack keeps the tasks of a report that failed for the next one. Workers that have begun a session got the error, and try again.
+// giveBack keeps the tasks and volumes of a report that failed for the next one. Workers that have begun a session got the error, and try
+// again.
 func (r *reports) giveBack(report *holdfast.WorkersReport) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.volumes = append(r.volumes, report.Volumes...)
 	for _, t := range report.Tasks {
 		if later := r.tasks[t.TaskID]; later == nil || later.NodeID == t.NodeID && !supersedes(later.Status, t.Status) {
 			r.tasks[t.TaskID] = t

@@ -31,7 +31,7 @@ type Store interface {
 	NewWaker() *store.Waker
 }
 
-// Config configures a Server. All fields are required.
+// Config configures a Server. All fields but Provide are required.
 type Config struct {
 	Store Store
 	// Read returns a linearizable view.
@@ -43,6 +43,8 @@ type Config struct {
 	Report func(ctx context.Context, r *holdfast.WorkersReport) error
 	// Starts is called with the IP address of an engine that has just started, before the engine gets its first message.
 	Starts func(ctx context.Context, addr string)
+	// Provide asks secret drivers. Without it, the tasks that need one are rejected.
+	Provide ProvideFunc
 }
 
 // Server implements api.DispatcherServer.
@@ -81,15 +83,16 @@ type session struct {
 	end      context.CancelCauseFunc
 	silence  *time.Timer
 	told     chan struct{} // has a value once the worker knows all its tasks
-	queued   chan struct{} // has a value if guests has unsent changes
+	queued   chan struct{} // has a value if the assignments have changes that are not in the store
 	restart  *restart
 
 	announced announced
 
 	// Server.mu guards these.
-	beat   beat
-	held   map[string]bool // tasks whose end is not passed on yet
-	guests guests
+	beat        beat
+	held        map[string]bool // tasks whose end is not passed on yet
+	guests      guests
+	unpublished []string // IDs of volumes that the worker has reported
 }
 
 func (s *Server) begin(ctx context.Context, node string, r *restart) *session {

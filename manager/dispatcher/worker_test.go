@@ -34,11 +34,12 @@ type fixture struct {
 	leader  atomic.Pointer[dispatcher.Leader]
 	resign  func() // ends the term of the leader
 	conn    *grpc.ClientConn
-	alone   atomic.Bool   // the manager has no leader
-	refuses atomic.Bool   // linearizable reads fail
-	loses   atomic.Bool   // reports do not reach the leader
-	reports atomic.Uint64 // that the leader got
-	started chan string   // addresses of engines that have started
+	alone   atomic.Bool            // the manager has no leader
+	refuses atomic.Bool            // linearizable reads fail
+	loses   atomic.Bool            // reports do not reach the leader
+	reports atomic.Uint64          // that the leader got
+	provide dispatcher.ProvideFunc // the secret drivers
+	started chan string            // addresses of engines that have started
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -53,7 +54,8 @@ func newFixture(t *testing.T) *fixture {
 			}
 			return s.Root(), nil
 		},
-		Starts: func(_ context.Context, addr string) { f.started <- addr },
+		Provide: func(ctx context.Context, s *api.Secret, t *api.Task) ([]byte, error) { return f.provide(ctx, s, t) },
+		Starts:  func(_ context.Context, addr string) { f.started <- addr },
 		Report: func(ctx context.Context, r *holdfast.WorkersReport) error {
 			if f.loses.Load() {
 				return errkind.New(errkind.NoLeader, "no leader")
@@ -228,6 +230,9 @@ func (w *worker) apply(s api.Dispatcher_AssignmentsClient) {
 			key, value = "secret "+i.Secret.ID, string(i.Secret.Spec.Data)
 		case *api.Assignment_Config:
 			key, value = "config "+i.Config.ID, string(i.Config.Spec.Data)
+		case *api.Assignment_Volume:
+			w.has["volume "+i.Volume.ID] = c.Action.String()
+			continue
 		}
 		if c.Action == api.AssignmentChange_REMOVE {
 			delete(w.has, key)

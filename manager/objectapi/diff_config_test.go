@@ -27,7 +27,10 @@ func TestDiffOfReplacedConfig(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			timeline, err := f.History(ctx, &holdfast.HistoryRequest{Kind: kind, ID: diff.Objects[0].ID, Fields: true, Timeline: &holdfast.Timeline{}})
+			timeline, err := f.History(ctx, &holdfast.HistoryRequest{
+				Kind: kind, ID: diff.Objects[0].ID, Fields: true,
+				Timeline: &holdfast.Timeline{},
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -37,7 +37,7 @@ func (k dataKind[T]) create(tx *store.Tx, o T) (T, error) {
 	return k.table.Create(tx, o)
 }
 
-func (k dataKind[T]) check(tx store.ReadTx, p dataParts) error {
+func (k dataKind[T]) check(tx *store.Tx, p dataParts) error {
 	if err := checkAnnotations("spec.annotations", p.annotations, dataName()); err != nil {
 		return err
 	}
@@ -48,7 +48,10 @@ func (k dataKind[T]) check(tx store.ReadTx, p dataParts) error {
 		if err := checkDriver("spec.driver", p.driver); err != nil || store.Verbatim(tx) { // a swarm's managers ask the driver for the data
 			return err
 		}
-		return errkind.Field("spec.driver", "secret drivers are not supported").WithHint(hintNoDriver)
+		if len(*p.data) > 0 {
+			return errkind.Field("spec.data", "must be empty, because the driver provides the value")
+		}
+		return needsSecretDrivers(tx)
 	}
 	switch n := len(*p.data); {
 	case n == 0:

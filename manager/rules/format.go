@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -36,6 +37,9 @@ func hasStatusOfFormat3(s *api.Service) bool {
 
 // checkTaskFormat refuses the fields of a task that some managers could not read yet.
 func checkTaskFormat(tx *store.Tx, t *api.Task) error {
+	if task.AwaitsVolumes(t) {
+		return tx.Needs(store.FormatPlugins, "tasks with a volume_wait")
+	}
 	if t.AssignedAt == nil && t.SlotState == nil {
 		return nil
 	}
@@ -54,4 +58,13 @@ func checkResourceFormat(tx *store.Tx, r *api.Resource) error {
 		return tx.Needs(store.FormatResources, "names with a slash or more than 64 characters")
 	}
 	return nil
+}
+
+// checkVolumeFormat refuses the fields of a volume that some managers could not read yet.
+func checkVolumeFormat(tx *store.Tx, v *api.Volume) error {
+	isOwn := func(s *api.VolumePublishStatus) bool { return s.GetCSINodeID() != "" || s.GetRevision() != 0 }
+	if v.Failure == "" && !slices.ContainsFunc(v.PublishStatus, isOwn) {
+		return nil
+	}
+	return tx.Needs(store.FormatPlugins, "the fields failure, publish_status.csi_node_id and publish_status.revision")
 }

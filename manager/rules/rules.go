@@ -62,6 +62,8 @@ func rulesOf(t *store.AnyTable) rules {
 				return UpdateConfig(tx, o.ID, v, &o.Spec)
 			}),
 		}
+	case holdfast.Kind_KIND_VOLUME:
+		return rules{create: writeFunc(createVolume), update: writeFunc(updateVolume), remove: removeFunc(removeVolume)}
 	case holdfast.Kind_KIND_CLUSTER:
 		return rules{
 			create: func(*store.Tx, state.Object) (state.Object, error) {

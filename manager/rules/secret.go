@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"fmt"
 	"slices"
 
 	"holdfast/api"
@@ -11,8 +10,6 @@ import (
 
 // maxSecret is the size that a secret's data must stay below.
 const maxSecret = 512_000
-
-const hintNoDriver = "create a secret with the value itself: ctl secret create NAME FILE"
 
 func secrets() dataKind[*api.Secret] {
 	return dataKind[*api.Secret]{
@@ -51,19 +48,25 @@ func UpdateSecret(tx *store.Tx, id string, version *api.Version, spec *api.Secre
 
 // RemoveSecret removes a secret that no service uses. The result contains the data: redact it before you return it to a
 // client.
-func RemoveSecret(tx *store.Tx, id string) (*api.Secret, error) { return secrets().remove(tx, id) }
+func RemoveSecret(tx *store.Tx, id string) (*api.Secret, error) {
+	if err := notUsedByVolumes(tx, id); err != nil {
+		return nil, err
+	}
+	return secrets().remove(tx, id)
+}
 
-// checkSecretDrivers refuses references to secrets with a driver, which an earlier release has stored: the container would get an empty
-// file. Those that old has, too, may stay, so that such a service can still be scaled and repaired.
-func checkSecretDrivers(tx store.ReadTx, at string, old, spec *api.TaskSpec) error {
-	for i, r := range spec.GetContainer().GetSecrets() {
+// checkSecretDrivers refuses references to secrets with a driver while a manager of an earlier release may send the task: its container
+// would get an empty file. Those that old has, too, may stay, so that such a service can still be scaled and repaired.
+func checkSecretDrivers(tx *store.Tx, old, spec *api.TaskSpec) error {
+	for _, r := range spec.GetContainer().GetSecrets() {
 		if slices.ContainsFunc(old.GetContainer().GetSecrets(), func(o *api.SecretReference) bool { return o.GetSecretID() == r.GetSecretID() }) {
 			continue
 		}
-		if driver := store.Secrets.Get(tx, r.GetSecretID()).GetSpec().Driver; driver != nil {
-			return errkind.Field(fmt.Sprintf("%s.container.secrets[%d]", at, i),
-				"secret %s has the driver %s, and secret drivers are not supported", r.SecretName, driver.Name).WithHint(hintNoDriver)
+		if store.Secrets.Get(tx, r.GetSecretID()).GetSpec().Driver != nil {
+			return needsSecretDrivers(tx)
 		}
 	}
 	return nil
 }
+
+func needsSecretDrivers(tx *store.Tx) error { return tx.Needs(store.FormatPlugins, "secret drivers") }

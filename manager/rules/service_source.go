@@ -26,7 +26,7 @@ const (
 
 // admit applies the labels of a spec, and refuses what is not implemented. old is the spec that it replaces, or nil. spec must be a
 // shallow copy of the caller's.
-func (from Source) admit(tx store.ReadTx, old, spec *api.ServiceSpec) error {
+func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	next := *spec
 	if from == Earlier {
 		old = spec // nothing in it is new
@@ -37,7 +37,7 @@ func (from Source) admit(tx store.ReadTx, old, spec *api.ServiceSpec) error {
 	err := applyLabels(tx, old, &next)
 	if err == nil {
 		before := old.GetTask()
-		err = checkSecretDrivers(tx, "spec.task", &before, &next.Task)
+		err = checkSecretDrivers(tx, &before, &next.Task)
 	}
 	if err == nil && next.Equal(spec) || store.Verbatim(tx) {
 		return nil

@@ -108,6 +108,7 @@ func TestFollowedSwarmHasItsOwnRules(t *testing.T) {
 	}
 }
 
+// Before cluster format 3, no further service or task may use a secret with a driver.
 func TestStoredSecretWithDriver(t *testing.T) {
 	w := newWorld(t)
 	w.must(func(tx *store.Tx) (err error) {
@@ -120,10 +121,10 @@ func TestStoredSecretWithDriver(t *testing.T) {
 	}
 	s, spec := w.service(serviceSpec("web")), serviceSpec("new")
 	use(spec)
-	want(t, w.try(writeAll(&api.Service{Spec: *spec})), errkind.Invalid, "spec.task.container.secrets[0]")
-	want(t, w.try(writeAll(&api.Task{Spec: spec.Task})), errkind.Invalid, "spec.container.secrets[0]")
+	want(t, w.try(writeAll(&api.Service{Spec: *spec})), errkind.Refused, "")
+	want(t, w.try(writeAll(&api.Task{Spec: spec.Task})), errkind.Refused, "")
 	_, err := w.updateService(s, use)
-	want(t, err, errkind.Invalid, "spec.task.container.secrets[0]")
+	want(t, err, errkind.Refused, "")
 	if _, err := w.updateService(w.stored(s, func(s *api.Service) { use(&s.Spec) }), fiveReplicas); err != nil {
 		t.Errorf("a service that has the secret cannot be scaled: %v", err)
 	}

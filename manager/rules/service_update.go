@@ -62,7 +62,7 @@ const (
 )
 
 // effectOn returns what a new spec does to the update of a service.
-func (from Source) effectOn(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) effect {
+func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) effect {
 	status := old.UpdateStatus
 	// If the managers do not run the services, a rollback may stay "started" for ever.
 	unfinished := progress.IsPaused(status) || progress.IsUnfinished(status) && allocator.Enabled(tx)
@@ -92,7 +92,7 @@ func hasCanaries(s *api.Service) bool {
 }
 
 // statusAfter returns the status of a service's update once the service has another spec, or the same again.
-func (from Source) statusAfter(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) *api.UpdateStatus {
+func (from Source) statusAfter(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) *api.UpdateStatus {
 	status := old.UpdateStatus
 	switch from.effectOn(tx, old, spec) {
 	case keeps:

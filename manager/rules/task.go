@@ -24,7 +24,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		func() error { return checkTask(t) },
 		func() error { return checkTaskFormat(tx, t) },
 		func() error { return checkTaskSpec(tx, "spec", &t.Spec, false) },
-		func() error { return checkSecretDrivers(tx, "spec", nil, &t.Spec) },
+		func() error { return checkSecretDrivers(tx, nil, &t.Spec) },
 		func() error { return checkTaskPlace(tx, t, &api.Task{}) },
 	)
 	if err != nil {
@@ -46,6 +46,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	keepCredentials(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
 	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), keptSlotState(tx, old.SlotState, c.SlotState)
+	c.VolumeWait = cmp.Or(c.VolumeWait, old.VolumeWait)         // only the volume controller lets a task use its volumes
 	if task.Ended(&c) && !task.Ended(old) && c.EndedAt == nil { // restart delays count from it
 		c.EndedAt = store.Timestamp(tx.Now())
 	}
@@ -59,7 +60,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 			}
 			return checkTaskSpec(tx, "spec", &t.Spec, false)
 		},
-		func() error { return checkSecretDrivers(tx, "spec", &old.Spec, &t.Spec) },
+		func() error { return checkSecretDrivers(tx, &old.Spec, &t.Spec) },
 		func() error {
 			if t.ServiceID != old.ServiceID {
 				return errkind.Field("service_id", "cannot be changed")

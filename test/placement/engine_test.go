@@ -10,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -62,6 +63,7 @@ func (e *engine) connect() {
 	e.connected = e.report(&holdfast.WorkersReport{Nodes: []*holdfast.NodeReport{{NodeID: e.id, Addr: "10.0.0.1", Description: &api.NodeDescription{
 		Hostname: e.id, Platform: &api.Platform{Os: "linux", Architecture: "x86_64"},
 		Resources: &api.Resources{NanoCPUs: cpus, Generic: gpus("a", "b", "c", "d")},
+		CSIInfo:   []*api.NodeCSIInfo{{PluginName: "csi:latest", NodeID: "machine-" + e.id}},
 	}}}})
 	for _, id := range slices.Sorted(maps.Keys(e.containers)) {
 		e.tell(id)
@@ -91,6 +93,8 @@ func (e *engine) work() {
 			c.state = api.TaskState_REJECTED
 		case breaks:
 			c.state = api.TaskState_FAILED
+		case c.state == api.TaskState_RUNNING && e.storage != nil:
+			e.storage.checkStart(e, c.task)
 		case c.state == api.TaskState_RUNNING:
 			e.started(c.task)
 		}
@@ -163,9 +167,12 @@ func (e *engine) assignments() {
 		return
 	}
 	e.revision = e.store.Root().Revision()
+	if e.storage != nil {
+		e.storage.tell(e)
+	}
 	has := map[string]bool{}
 	for _, t := range find(e.store.Root(), store.ByNodeID(e.id)) {
-		if t.Status.State < api.TaskState_ASSIGNED {
+		if t.Status.State < api.TaskState_ASSIGNED || task.AwaitsVolumes(t) && task.Live(t) {
 			continue
 		}
 		has[t.ID] = true

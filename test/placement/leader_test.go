@@ -2,6 +2,7 @@ package placement
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/errkind"
@@ -21,11 +22,12 @@ type leadership struct {
 
 // job is a task of the leader, with what the package leader knows of it.
 type job struct {
-	task leader.Task
-	all  bool      // it must do a full pass
-	seen uint64    // the revision up to which it knows the changes
-	due  time.Time // when it must run again, or zero
-	busy bool
+	task      leader.Task
+	all       bool      // it must do a full pass
+	seen      uint64    // the revision up to which it knows the changes
+	due       time.Time // when it must run again, or zero
+	busy      bool
+	signalled bool // it must run for a reason outside of the store
 }
 
 // elect begins a term with tasks that know nothing. The new leader may not have applied yet what the last one has committed.
@@ -40,6 +42,9 @@ func (w *world) elect() {
 		&controllers.Networks{Store: l, ClusterID: clusterID}, l.reports,
 	} {
 		l.tasks = append(l.tasks, &job{task: t, all: true, seen: l.Root().Revision()})
+	}
+	if w.storage != nil {
+		l.tasks = slices.Insert(l.tasks, 0, w.storage.controller(l))
 	}
 	w.leader = l
 }
@@ -112,9 +117,10 @@ func (l *leadership) run(j *job) {
 		}
 	}
 	j.seen = root.Revision()
-	if !changes.All && len(changes.Objects) == 0 && (j.due.IsZero() || l.now.Before(j.due)) {
+	if !changes.All && len(changes.Objects) == 0 && !j.signalled && (j.due.IsZero() || l.now.Before(j.due)) {
 		return
 	}
+	j.signalled = false
 	before := l.store.Root().Revision()
 	j.busy = true
 	again, err := j.task.Run(context.Background(), changes)

@@ -39,6 +39,7 @@ type world struct {
 	trace   []string
 	past    past
 	rested  uint64             // the revision that checkAtRest has seen last
+	storage *storage           // nil unless the run is about cluster volumes
 	specs   []*api.ServiceSpec // of the services that this run uses
 }
 
@@ -62,18 +63,7 @@ func runWith(t testing.TB, steps int, pick func(n int) int, happen func(*world))
 	w := &world{pick: pick, now: storetest.Start(), past: newPast()}
 	w.specs = w.someServices()
 	w.store = storetest.NewLeader(t, "m", store.Options{ClusterID: clusterID, Clock: w.clock, Distrusts: w.distrusts}).Auto(true).Store
-	defer func() {
-		if p := recover(); p != nil {
-			f, ok := p.(failure)
-			if !ok {
-				panic(p)
-			}
-			for _, t := range find(w.store.Root(), store.All()) {
-				w.tracef("has %s", describe(t))
-			}
-			failed = f.text + "\n" + strings.Join(w.trace[max(0, len(w.trace)-100):], "\n")
-		}
-	}()
+	defer w.explainFailure(&failed)
 	w.seen = w.store.Root()
 	w.elect()
 	format, history := []uint32{store.Format, store.Format, store.Format, 2, 1}[w.pick(5)], []int64{3, 0, -1}[w.pick(3)]
@@ -107,6 +97,22 @@ func runWith(t testing.TB, steps int, pick func(n int) int, happen func(*world))
 	return ""
 }
 
+// explainFailure must be deferred. It turns the panic of a failed check into a text with the last events and all tasks.
+func (w *world) explainFailure(failed *string) {
+	p := recover()
+	if p == nil {
+		return
+	}
+	f, ok := p.(failure)
+	if !ok {
+		panic(p)
+	}
+	for _, t := range find(w.store.Root(), store.All()) {
+		w.tracef("has %s", describe(t))
+	}
+	*failed = f.text + "\n" + strings.Join(w.trace[max(0, len(w.trace)-100):], "\n")
+}
+
 // update makes a change that is not the leader's own. It is refused if there are no addresses for it.
 func (w *world) update(what string, fn func(tx *store.Tx) error) {
 	w.tracef("%s", what)
@@ -124,12 +130,14 @@ func (w *world) check() {
 	if now.Revision() == w.seen.Revision() {
 		return
 	}
-	for _, c := range w.checksInForce() {
-		if wrong := c.wrong(w.seen, now); wrong != "" {
-			w.fail("%s: %s", c.name, wrong)
+	if w.storage == nil { // a slot with a cluster volume has other rules, which the storage checks
+		for _, c := range w.checksInForce() {
+			if wrong := c.wrong(w.seen, now); wrong != "" {
+				w.fail("%s: %s", c.name, wrong)
+			}
 		}
+		w.remember(w.seen, now)
 	}
-	w.remember(w.seen, now)
 	const most = 6
 	w.roots = append(w.roots, now)
 	w.roots = w.roots[max(0, len(w.roots)-most):]
@@ -140,6 +148,10 @@ func (w *world) check() {
 func (w *world) happen() {
 	w.depth++
 	defer func() { w.depth-- }()
+	if w.storage != nil {
+		w.storage.happen()
+		return
+	}
 	switch n := w.pick(20); {
 	case n < 5:
 		w.leader.work()

@@ -68,7 +68,10 @@ func StartProgram(t testing.TB, path, name string, args ...string) *Process {
 
 // environment returns this process's environment without the variables that configure managerd and ctl.
 func environment() []string {
-	env := []string{"MANAGERD_LOG_FORMAT=text"} // tests search the logs, and people read them
+	env := []string{
+		"MANAGERD_LOG_FORMAT=text",                   // tests search the logs, and people read them
+		"MANAGERD_PLUGIN_ENGINE=unix:///nonexistent", // the default is the engine of the machine that runs the tests
+	}
 	for _, e := range os.Environ() {
 		if !strings.HasPrefix(e, "MANAGERD_") && !strings.HasPrefix(e, "CTL_") {
 			env = append(env, e)

@@ -65,7 +65,8 @@ func byMachine(nodes []*api.Node) []*api.Node {
 	return slices.DeleteFunc(rows, func(n *api.Node) bool { return n == nil })
 }
 
-// engineBeside returns the position of the engine on a manager's machine, or -1. A machine may also have the node of an engine that has left.
+// engineBeside returns the position of the engine on a manager's machine, or -1. A machine may also have the node of an engine that
+// has left.
 func engineBeside(manager *api.Node, nodes []*api.Node) int {
 	hostname, best, bestRank := manager.Description.GetHostname(), -1, -1
 	for i, n := range nodes {

@@ -40,6 +40,7 @@ func Methods() map[string]call.Method {
 		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Reading, call.Operators},
 		{"holdfast.v1.Containers", "Open", call.Local, call.Admins}, // the service writes the audit log itself, with the command
 		{"holdfast.v1.Sessions", "GetSession", call.Local, call.Managers},
+		{"holdfast.v1.Plugins", "Dial", call.Local, call.Managers},
 		{"holdfast.v1.Workers", "LeavePort", call.Local, call.Managers},
 
 		{"docker.swarmkit.v1.Health", "Check", call.Local, call.Readers},

@@ -36,6 +36,7 @@ type demand struct {
 	networks    []string
 	attached    []*api.Network // those that its spec names
 	shuns       string         // the ID of a node that it gets only if no other will do
+	volumes     *volumeNeed    // set during the turn of a task with cluster volumes
 	// shape is the same for demands that the same nodes refuse, also between services, apart from nodes with a leftover.
 	shape string
 }

@@ -13,18 +13,20 @@ import (
 type refusal string
 
 const (
-	accepted    refusal = ""
-	removed     refusal = "no longer in the cluster"
-	down        refusal = "down"
-	drained     refusal = "drained"
-	paused      refusal = "paused"
-	constrained refusal = "excluded by the constraint" // followed by the constraint
-	otherSystem refusal = "on a different platform"
-	full        refusal = "without enough free resources"
-	crowded     refusal = "at the maximum of tasks per node"
-	portTaken   refusal = "without a free host port"
-	inLeftover  refusal = "still in a removed network with the same name or subnet"
-	failing     refusal = "known to fail the tasks of this service"
+	accepted       refusal = ""
+	removed        refusal = "no longer in the cluster"
+	down           refusal = "down"
+	drained        refusal = "drained"
+	paused         refusal = "paused"
+	constrained    refusal = "excluded by the constraint" // followed by the constraint
+	otherSystem    refusal = "on a different platform"
+	full           refusal = "without enough free resources"
+	crowded        refusal = "at the maximum of tasks per node"
+	portTaken      refusal = "without a free host port"
+	inLeftover     refusal = "still in a removed network with the same name or subnet"
+	tooManyVolumes refusal = "at the maximum of cluster volumes"
+	tooFewVolumes  refusal = "without enough volumes of the group"
+	failing        refusal = "known to fail the tasks of this service"
 )
 
 // unmetConstraints returns the refusal for each constraint. A comma would end the refusal in a list, and is never part of a valid
@@ -81,7 +83,8 @@ func (h *host) unfit(d *demand) refusal {
 			return refusal("without the " + strings.ToLower(p.kind) + " plugin " + p.name)
 		}
 	}
-	return accepted
+	_, why := d.volumes.on(h)
+	return why
 }
 
 // lacks returns what a node has too little of for a task, beside what is taken.

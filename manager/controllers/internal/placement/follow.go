@@ -33,6 +33,7 @@ type news struct {
 	freed    map[string]bool // nodes that have got resources or ports back
 	services map[string]bool // that have fewer tasks on a node
 	stopped  bool            // a task on a node is no longer live
+	volumes  bool            // a cluster volume or its use may have changed
 }
 
 func noNews() news {
@@ -53,6 +54,9 @@ func (n news) replaced(old, next claim) {
 func (n news) concern(g *group) bool {
 	among := func(nodes map[string]bool) bool {
 		return g.wait.forAnyNode && len(nodes) > 0 || nodes[cmp.Or(g.node, g.home.id)]
+	}
+	if g.hasVolumes && (n.volumes || len(n.nodes) > 0) {
+		return true
 	}
 	return among(n.nodes) || g.wait.forRoom && (among(n.freed) || n.services[g.service])
 }
@@ -92,6 +96,9 @@ func (s *summary) follow(v *view) (ok bool, err error) {
 		}
 	}
 	s.followNetworks(v, nodes)
+	if volumes, _ := store.Volumes.ChangedSince(v.tx, s.revision); len(volumes) > 0 {
+		s.news.volumes = true
+	}
 	seen := map[string]bool{}
 	for _, id := range s.changedTasks(v) {
 		if seen[id] {
@@ -142,6 +149,7 @@ func (s *summary) see(v *view, id string, t *api.Task) error {
 	s.news.replaced(old, next)
 	// A pending task has had a claim only because of a decision that was not written.
 	s.news.stopped = s.news.stopped || old.stays && !next.stays && (t == nil || task.Assigned(t))
+	s.news.volumes = s.news.volumes || t == nil || len(task.ClusterMounts(&t.Spec)) > 0
 	if p := s.queue.tasks[id]; p != nil {
 		s.queue.remove(p)
 	}
@@ -184,7 +192,7 @@ func (s *summary) wake(v *view) {
 	}
 	watched := len(s.networks)
 	maps.DeleteFunc(s.networks, func(id string, was networkStamp) bool { return v.stampOf(id) != was })
-	if len(s.networks) == watched && len(s.news.nodes) == 0 && len(s.news.services) == 0 {
+	if len(s.networks) == watched && len(s.news.nodes) == 0 && len(s.news.services) == 0 && !s.news.volumes {
 		return
 	}
 	changed := func(id string) bool { _, same := s.networks[id]; return !same }

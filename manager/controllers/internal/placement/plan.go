@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/manager/state/store"
 )
 
 // The bounds of a batch, and of one group's turn in it.
@@ -17,13 +18,14 @@ const (
 )
 
 // What pending tasks say in Status.Message.
-const waitsForNode, waitsForAddress = "waiting for a node", "waiting for an address"
+const waitsForNode, waitsForAddress, waitsForVolume = "waiting for a node", "waiting for an address", "waiting for a volume"
 
 // decision gives a node to a task, or tells it why it waits.
 type decision struct {
 	task      *pending
 	host      *host // nil if it waits
 	resources []*api.GenericResource
+	volumes   []*api.VolumeAttachment
 	wait      wait
 }
 
@@ -31,14 +33,15 @@ type decision struct {
 type planner struct {
 	*summary
 	now           time.Time
+	volumes       *volumeUse
 	bytes, looked int
 	turnEnds      int             // at this number of decisions
 	refused       map[string]wait // by the shape of the demand: many services often wait for the same
 }
 
 // plan decides for the next tasks of the queue, and counts them on their nodes.
-func (s *summary) plan(now time.Time) []decision {
-	p := planner{summary: s, now: now, refused: map[string]wait{}}
+func (s *summary) plan(v *view) []decision {
+	p := planner{summary: s, now: v.now, volumes: newVolumeUse(v.tx), refused: map[string]wait{}}
 	for g := s.queue.next(); g != nil; g = s.queue.next() {
 		if p.turnEnds = min(len(s.decided)+turnTasks, batchTasks); !p.goesOn() || p.looked >= batchNodes {
 			break
@@ -52,6 +55,15 @@ func (p *planner) goesOn() bool { return len(p.decided) < p.turnEnds && p.bytes 
 
 // turn decides for some tasks of a group, and returns the lane where the group goes.
 func (p *planner) turn(g *group) lane {
+	if g.hasVolumes && g.tasks.Len() > 0 {
+		need, reason := p.volumes.needOf(p.cluster, store.Tasks.Get(p.volumes.tx, g.task))
+		if need == nil {
+			p.promise(g, claim{})
+			return p.explain(g, wait{message: waitsForVolume, reason: reason})
+		}
+		g.demand.volumes = need
+		defer func() { g.demand.volumes = nil }()
+	}
 	switch why, lacks := p.unaddressed[g]; {
 	case lacks:
 		return p.explain(g, wait{message: waitsForAddress, reason: why.Error()})
@@ -110,8 +122,11 @@ func (p *planner) toNode(g *group) lane {
 
 // toBest assigns each task to the best node.
 func (p *planner) toBest(g *group) lane {
-	if w, known := p.refused[g.demand.shape]; known {
+	if w, known := p.refused[g.demand.shape]; known && !g.hasVolumes {
 		return p.explain(g, w)
+	}
+	if h := g.demand.volumes.attachedHost(g.demand, p.now); h != nil {
+		p.assign(g, h)
 	}
 	c := chooser{cluster: p.cluster, demand: g.demand, now: p.now}
 	defer func() { p.looked += c.looked }()
@@ -123,7 +138,7 @@ func (p *planner) toBest(g *group) lane {
 		if h == nil {
 			refused := c.refusals()
 			w := noNode(refused)
-			if w.forAnyNode = true; refused[inLeftover] == 0 {
+			if w.forAnyNode = true; refused[inLeftover] == 0 && !g.hasVolumes {
 				p.refused[g.demand.shape] = w
 			}
 			return p.explain(g, w)
@@ -143,6 +158,12 @@ func noNode(r refusals) wait {
 // assign gives a node to the first task of a group.
 func (p *planner) assign(g *group, h *host) {
 	d := decision{task: valueOf[pending](g.tasks.Front()), host: h, resources: h.pick(g.demand.amounts)}
+	if need := g.demand.volumes; need != nil {
+		user := *need.task
+		d.volumes, _ = need.on(h) // the node was checked
+		user.NodeID, user.Volumes = h.id, d.volumes
+		p.volumes.add(&user)
+	}
 	c := g.demand.on(h)
 	c.holds, c.amounts = true, slices.Concat(c.amounts, unitsOf(d.resources))
 	p.cluster.setClaim(d.task.id, c)

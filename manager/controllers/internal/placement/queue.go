@@ -6,6 +6,7 @@ import (
 	"unique"
 
 	"holdfast/api"
+	"holdfast/internal/task"
 )
 
 // queue has the pending tasks, in groups that take turns.
@@ -34,7 +35,8 @@ type groupKey struct {
 	node         string                // the only one that may have them
 	shuns        string                // the home that they are to leave
 	home         origin
-	task         string // a task with a home is alone in its group
+	task         string // a task with a home or with cluster volumes is alone in its group
+	hasVolumes   bool
 }
 
 // group is pending tasks that get the same answer from each node.
@@ -87,6 +89,9 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 	key := groupKey{specRevision: s.Meta.SpecVersion.Index, version: versionOf(t), asks: unique.Make(string(asks)), node: t.NodeID}
 	if at.id != "" {
 		key.home, key.task = at, t.ID
+	}
+	if len(task.ClusterMounts(&t.Spec)) > 0 {
+		key.hasVolumes, key.task = true, t.ID
 	}
 	if t.SlotState.GetLeavesHome() {
 		key.shuns = t.SlotState.Home

@@ -40,7 +40,7 @@ func (s *Scheduler) Run(ctx context.Context, to Store, changes []state.Change, n
 		if s.known.queue.next() == nil {
 			return false, nil
 		}
-		if decisions := s.known.plan(now); len(decisions) > 0 {
+		if decisions := s.known.plan(v); len(decisions) > 0 {
 			if stale, err := s.known.write(ctx, to, v, decisions); stale || err != nil {
 				return stale, err
 			}

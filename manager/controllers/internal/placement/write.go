@@ -70,6 +70,10 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 			continue
 		}
 		t := *store.Tasks.Get(w.tx, d.task.id)
+		if len(d.volumes) > 0 && !newVolumeUse(w.tx).allows(&t, d.host.id, d.volumes) {
+			w.stale = true
+			continue
+		}
 		if d.host == nil {
 			t.Status.Message, t.Status.Err = d.wait.message, d.wait.reason
 		} else if err := w.assign(&t, service, d); isStoreLimit(err) {
@@ -91,6 +95,9 @@ func (w *writer) assign(t *api.Task, s *api.Service, d decision) error {
 	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_ASSIGNED, "assigned to "+d.host.name(), ""
 	if w.head.format >= store.FormatSlots {
 		t.AssignedAt = store.Timestamp(w.tx.Now())
+	}
+	if t.Volumes = d.volumes; len(d.volumes) > 0 {
+		t.VolumeWait = api.VolumeWait_VOLUME_WAIT_ATTACHMENT
 	}
 	return w.addresses.Task(t, s)
 }

@@ -41,6 +41,9 @@ func (r *reconciler) inTransit(s *slot) bool {
 	if task.Running(t.Task) || t.SlotState.Final || task.Unplaced(t.Task) || isDown(t.node) {
 		return false
 	}
+	if t.VolumeWait == api.VolumeWait_VOLUME_WAIT_OTHER_TASK { // tasks that share a single-node volume must all leave before any can run
+		return false
+	}
 	return t.SlotState.Crashes <= transitCrashes && store.Time(t.SlotState.NextStart).Sub(r.Now) <= transitDelay
 }
 

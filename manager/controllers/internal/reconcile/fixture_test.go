@@ -51,6 +51,8 @@ func (f *fixture) Node(id string) *api.Node        { return f.nodes[id] }
 func (f *fixture) MaxSlots(*api.Service) uint64    { return f.maxSlots }
 func (f *fixture) Unsupported(*api.Service) string { return f.unsupported }
 
+func (*fixture) IsVolumeDrained(string) bool { return false }
+
 func (f *fixture) CanStillRun(string, *api.TaskSpec, *api.EndpointSpec) bool { return !f.lacksSecret }
 
 func (f *fixture) Workers() []*api.Node {

@@ -44,6 +44,9 @@ func (r *reconciler) settleHandover(s *slot) {
 		}
 		switch r.fateOf(t, s.current) {
 		case stays:
+			if needsVolumesOf(s.current, t) {
+				r.stop(t, "replaced")
+			}
 		case stops:
 			r.stop(t, "replaced")
 		case reinstated:
@@ -91,6 +94,14 @@ func (r *reconciler) fateOnUsableNode(incumbent, successor *instance) fate {
 		return stays
 	}
 	return reinstated // the reason for the handover has gone away
+}
+
+// needsVolumesOf reports whether a successor has a node, and cannot be prepared until the incumbent has given up its cluster volumes. An
+// incumbent on a node that is down stays: its volumes come free only if the node returns, and then it can go on.
+func needsVolumesOf(successor, incumbent *instance) bool {
+	wait := successor.SlotState.Wait
+	couldStart := task.Live(successor.Task) && wait != api.SlotState_DEPENDENCY && wait != api.SlotState_RESTART_DELAY
+	return successor.VolumeWait == api.VolumeWait_VOLUME_WAIT_INCUMBENT && couldStart && incumbent.runs() && !isDown(successor.node)
 }
 
 func tookOver(successor *instance) bool { return successor.runs() || task.Complete(successor.Task) }

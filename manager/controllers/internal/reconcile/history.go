@@ -62,6 +62,7 @@ func (r *reconciler) neededHistory(s *slot) (n int) {
 func (r *reconciler) orphan(t *instance) {
 	// With replace-after never, nothing may start until the task has reported its end, so it must not look ended.
 	exclusive := r.exclusive() || r.Service == nil && t.SlotState.Exclusive
+	exclusive = exclusive || task.HoldsVolumes(t.Task) // it may still write to them
 	if task.Wanted(t.Task) || task.Ended(t.Task) || exclusive || !r.downFor(t.node, OrphanDelay) {
 		return
 	}

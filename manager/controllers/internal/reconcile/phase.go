@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"holdfast/api"
@@ -115,6 +116,8 @@ func (r *reconciler) displacement(t *instance) string {
 		return "its node was removed"
 	case isDrained(t.node) && !r.outlastsDrain(t):
 		return "its node is drained"
+	case slices.ContainsFunc(t.Volumes, func(a *api.VolumeAttachment) bool { return r.Cluster.IsVolumeDrained(a.GetID()) }):
+		return "its volume is drained"
 	case r.violatesConstraints(t):
 		return "its node no longer meets the constraints"
 	}

@@ -77,6 +77,8 @@ func (r *reconciler) mobility(slots []*slot, asked bool) (found Mobility) {
 		return Mobility{Obstacle: "only the tasks of replicated services can be moved"}
 	case r.spec.Sticky:
 		return Mobility{Obstacle: "the service is sticky"}
+	case len(task.ClusterMounts(&r.spec.Task)) > 0:
+		return Mobility{Obstacle: "its tasks use cluster volumes"}
 	case r.hasHomes() && !slices.ContainsFunc(slots, mayMove):
 		return Mobility{Obstacle: "its tasks stay with their local volumes"}
 	case r.update().paused, r.update().held:

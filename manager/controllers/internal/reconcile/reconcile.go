@@ -51,6 +51,8 @@ type Cluster interface {
 	MaxSlots(s *api.Service) uint64
 	// Unsupported returns what a service asks for that is not implemented, or "".
 	Unsupported(s *api.Service) string
+	// IsVolumeDrained reports whether tasks must stop using a cluster volume.
+	IsVolumeDrained(id string) bool
 	// CanStillRun reports whether the secrets, configs and networks of an earlier spec still exist, and no other service has its ports.
 	CanStillRun(serviceID string, spec *api.TaskSpec, endpoint *api.EndpointSpec) bool
 }

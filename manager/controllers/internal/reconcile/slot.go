@@ -100,12 +100,12 @@ func (t *instance) runs() bool { return task.Running(t.Task) && t.node != nil &&
 
 // mayRun reports whether a task may have a running container now or soon.
 func (t *instance) mayRun() bool {
-	return task.OnNode(t.Task) && t.node != nil && !task.Held(t.Task) && !t.SlotState.Withdrawn
+	return task.OnNode(t.Task) && t.node != nil && !task.Held(t.Task) && !t.SlotState.Withdrawn && !task.AwaitsVolumes(t.Task)
 }
 
 // mayHaveStarted reports whether a task's container may have been started.
 func (t *instance) mayHaveStarted() bool {
-	return task.Assigned(t.Task) && !task.Held(t.Task) && !task.Pruned(t.Task)
+	return task.Assigned(t.Task) && !task.Held(t.Task) && !task.Pruned(t.Task) && !task.AwaitsVolumes(t.Task)
 }
 
 // hasRun reports whether a task's container has worked. A short one may be complete before it was reported as running.

@@ -30,6 +30,8 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 				o.Meta.Version.Index = max(o.Meta.Version.Index, newestSpecVersion(tx, o)+1)
 			case *api.Task:
 				exportTask(o, store.Services.Get(tx, o.ServiceID))
+			case *api.Volume:
+				exportVolume(tx, o)
 			}
 			m := o.GetMeta()
 			m.SwarmVersion = &m.Version
@@ -53,6 +55,12 @@ func newestSpecVersion(tx store.ReadTx, s *api.Service) uint64 {
 
 // exportTask changes a task. s may be nil.
 func exportTask(t *api.Task, s *api.Service) {
+	if task.AwaitsVolumes(t) && task.Live(t) { // SwarmKit attaches volumes only for the tasks that it places itself
+		t.Status.State, t.Status.Message, t.Status.Err, t.Volumes = api.TaskState_PENDING, "pending task scheduling", "", nil
+		if t.Slot != 0 {
+			t.NodeID, t.AssignedGenericResources = "", nil
+		}
+	}
 	if s == nil {
 		return
 	}
@@ -61,5 +69,17 @@ func exportTask(t *api.Task, s *api.Service) {
 	}
 	if task.UpToDate(s, t) { // SwarmKit would replace it for differences that mean nothing
 		t.SpecVersion = s.SpecVersion
+	}
+}
+
+// exportVolume changes a volume. SwarmKit finds its driver only by the name with the tag, and its secrets only by their IDs.
+func exportVolume(tx store.ReadTx, v *api.Volume) {
+	if v.Spec.Driver != nil {
+		v.Spec.Driver.Name = kinds.PluginName(v.Spec.Driver.Name)
+	}
+	for _, ref := range v.Spec.Secrets {
+		if s := rules.VolumeSecret(tx, ref); s != nil {
+			ref.Secret = s.ID
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -45,7 +46,28 @@ func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
 			return errkind.New(errkind.Refused, "a root CA rotation is in progress").WithHint("wait for the rotation to finish")
 		}
 	}
+	for _, need := range plugins.Needs(tx) {
+		if lacking := enginesWithout(tx, need); len(lacking) == len(managerEngines(tx)) {
+			return errkind.New(errkind.Refused, "no manager engine has the plugin %s, which the %s %s needs", need.Plugin, need.Noun, need.Object).
+				WithHint("install the plugin on %s: Docker calls it on its leader", strings.Join(lacking, ", "))
+		}
+	}
 	return nil
+}
+
+func managerEngines(tx store.ReadTx) []*api.Node {
+	managers, _ := store.Nodes.FindAll(tx, store.ByField("role", kinds.Word(api.NodeRole_MANAGER))) // the table has this index
+	return slices.DeleteFunc(managers, func(n *api.Node) bool { return !kinds.IsManagerEngine(n) })
+}
+
+// enginesWithout returns the hostnames of the manager engines that lack a plugin.
+func enginesWithout(tx store.ReadTx, need plugins.Need) (hostnames []string) {
+	for _, n := range managerEngines(tx) {
+		if !need.IsOn(n) {
+			hostnames = append(hostnames, store.Nodes.Name(n))
+		}
+	}
+	return hostnames
 }
 
 // warnings returns what SwarmKit cannot hold, and what it would do to containers.
@@ -68,6 +90,12 @@ func warnings(tx store.ReadTx) (all []string) {
 			if applies {
 				all = append(all, fmt.Sprintf("service %s: %s", spec.Annotations.Name, text))
 			}
+		}
+	}
+	for _, need := range plugins.Needs(tx) {
+		for _, hostname := range enginesWithout(tx, need) {
+			all = append(all, fmt.Sprintf("node %s lacks the plugin %s, which Docker cannot call while that node is the leader", hostname,
+				need.Plugin))
 		}
 	}
 	for o := range store.Resources.After(tx, "") {

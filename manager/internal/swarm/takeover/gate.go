@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/manager/controllers"
+	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/scratch"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
@@ -24,8 +25,8 @@ type Finding struct {
 }
 
 // examine returns what Holdfast cannot run, and what its controllers would do to containers.
-func examine(ctx context.Context, c converted) (all []Finding, err error) {
-	all = unsupported(c.Root(), c.cluster)
+func examine(ctx context.Context, c converted, dial plugins.DialFunc) (all []Finding, err error) {
+	all = append(unsupported(c.Root(), c.cluster), unreachable(ctx, c.Root(), dial)...)
 	err = scratch.With(ctx, c.MemoryStore, func(ctx context.Context, s *store.MemoryStore) error {
 		if err := settle(ctx, s, c.cluster.ID); err != nil {
 			return err
@@ -47,17 +48,28 @@ func unsupported(tx store.ReadTx, c *api.Cluster) (all []Finding) {
 		"docker swarm ca --rotate")
 	add(c.RootCA.RootRotation != nil, "", "a root CA rotation is in progress; wait for it to finish")
 	add(c.FIPS, "", "the swarm is in FIPS mode")
-	for o := range store.Volumes.After(tx, "") {
-		add(true, o.Annotated().Name, "is a cluster volume, which Holdfast does not support")
-	}
-	for o := range store.Secrets.After(tx, "") {
-		s, _ := o.(*api.Secret)
-		add(s.Spec.Driver != nil, s.Spec.Annotations.Name, "is a secret from a driver, which new tasks would not receive")
-	}
 	for o := range store.Services.After(tx, "") {
 		s, _ := o.(*api.Service)
 		add(s.Spec.Task.GetContainer() == nil, s.Spec.Annotations.Name, "runs a plugin, which Holdfast does not support")
 		add(progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus), s.Spec.Annotations.Name, "is being updated")
+	}
+	return all
+}
+
+// unreachable returns the volumes and secrets whose drivers the new manager cannot call. It is the only manager until others join.
+func unreachable(ctx context.Context, tx store.ReadTx, dial plugins.DialFunc) (all []Finding) {
+	tried := map[plugins.Need]error{}
+	for _, need := range plugins.Needs(tx) {
+		plugin := plugins.Need{Plugin: need.Plugin, Capability: need.Capability}
+		if _, known := tried[plugin]; !known {
+			conn, err := dial(ctx, need.Plugin, need.Capability)
+			if tried[plugin] = err; err == nil {
+				tried[plugin] = conn.Close()
+			}
+		}
+		if err := tried[plugin]; err != nil {
+			all = append(all, Finding{need.Object, fmt.Sprintf("is a %s whose driver cannot be called from this machine: %v", need.Noun, err)})
+		}
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/manager/follow"
+	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/scratch"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -51,6 +52,10 @@ func TestGate(t *testing.T) {
 		"a task too many": {func(s *api.StoreSnapshot) {
 			s.Services[0].Spec.GetReplicated().Replicas = 0
 		}, "[{web a container on host would stop}]"},
+		"a secret whose driver is missing": {func(s *api.StoreSnapshot) {
+			s.Secrets = []*api.Secret{{ID: "k", Spec: api.SecretSpec{Annotations: api.Annotations{Name: "key"}, Driver: &api.Driver{Name: "v"}}}}
+		}, "[{key is a secret whose driver cannot be called from this machine: no manager can reach the plugin v:latest; " +
+			"install it in the Docker Engine on a manager's machine}]"},
 		"no key": {
 			func(s *api.StoreSnapshot) { s.Clusters[0].RootCA.CAKey = nil },
 			"[{ the swarm's root CA key is held only by an external CA; to give the swarm its own key, run: docker swarm ca --rotate}]",
@@ -90,7 +95,7 @@ func TestGate(t *testing.T) {
 			if urls := own.cluster.Spec.CAConfig.ExternalCAs; len(urls) > 0 {
 				t.Errorf("%s: the cluster still names %v", name, urls)
 			}
-			findings, err := examine(ctx, own)
+			findings, err := examine(ctx, own, (&plugins.Dialer{}).Dial)
 			if got := fmt.Sprint(findings); got != c.want {
 				t.Errorf("%s: got %s, want %s", name, got, c.want)
 			}

@@ -25,6 +25,7 @@ import (
 	"holdfast/manager/follow"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/listen"
+	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/scratch"
 	"holdfast/manager/internal/statedir"
@@ -57,6 +58,8 @@ type Plan struct {
 type Options struct {
 	// If Addr has only a port, its host is the address from which this machine reaches the swarm's managers.
 	StateDir, Addr, Hostname string
+	// PluginEngine is the unix://PATH of the Docker Engine whose plugins the new manager calls. It may be empty.
+	PluginEngine string
 	// Open returns the way to the swarm. It is not called if the engines have accepted the manager in an earlier run.
 	Open func() (*mirror.Source, error)
 	// UnlockKey is called if the state directory is locked.
@@ -167,7 +170,7 @@ func (a *attempt) examine(ctx context.Context) (converted, []Finding, error) {
 	if err != nil {
 		return c, nil, err
 	}
-	findings, err := examine(ctx, c)
+	findings, err := examine(ctx, c, (&plugins.Dialer{Engine: strings.TrimPrefix(a.PluginEngine, "unix://")}).Dial)
 	return c, findings, err
 }
 

@@ -1,0 +1,167 @@
+package dispatcher
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+// unstageSuffix follows the ID of a volume in a second removal. Engines skip NodeUnstageVolume for a volume that they have staged, so the
+// disk would be detached while it is mounted. They do call it for an ID that they do not know, and this one leads to the same path.
+const unstageSuffix = "/"
+
+// mountState is what a stream has told an engine about a cluster volume.
+type mountState int
+
+const (
+	mounted      mountState = iota // it has got the volume
+	unpublishing                   // it has got the first removal
+	unstaging                      // it has got the second removal
+	unmounted                      // it has confirmed both, and the leader is being told
+)
+
+// mount is a cluster volume on the node of a stream.
+type mount struct {
+	state      mountState
+	revision   uint64 // of the volume's status on the node
+	assignment *api.VolumeAssignment
+}
+
+// mounts tells an engine which cluster volumes to mount and unmount. A new stream repeats everything, which engines and drivers allow.
+type mounts struct {
+	node     string
+	report   func(*holdfast.VolumeReport)
+	revision uint64 // up to which the volumes are known
+	all      map[string]*mount
+}
+
+// next returns the changes for the engine. unpublished has the IDs that the engine has reported since the last call.
+func (m *mounts) next(tx store.ReadTx, unpublished []string) (changes []*api.AssignmentChange) {
+	tell := func(action api.AssignmentChange_AssignmentAction, a *api.VolumeAssignment) {
+		changes = append(changes, &api.AssignmentChange{Action: action, Assignment: &api.Assignment{Item: &api.Assignment_Volume{Volume: a}}})
+	}
+	for _, reported := range unpublished {
+		id, isSecond := strings.CutSuffix(reported, unstageSuffix)
+		switch one := m.all[id]; {
+		case one == nil:
+		case one.state == unpublishing && !isSecond:
+			second := *one.assignment
+			second.ID, one.state = id+unstageSuffix, unstaging
+			tell(api.AssignmentChange_REMOVE, &second)
+		case one.state == unstaging && isSecond:
+			one.state = unmounted
+			m.report(&holdfast.VolumeReport{VolumeID: id, NodeID: m.node, Revision: one.revision})
+		}
+	}
+	for _, id := range m.changed(tx) {
+		v := store.Volumes.Get(tx, id)
+		status, old := kinds.VolumeStatusOn(v, m.node), m.all[id]
+		isPublished := status.GetState() == api.VolumePublishStatus_PUBLISHED
+		if !isPublished && status.GetState() != api.VolumePublishStatus_PENDING_NODE_UNPUBLISH || v.VolumeInfo == nil || v.Spec.AccessMode == nil {
+			delete(m.all, id)
+			continue
+		}
+		one := &mount{revision: status.Revision, assignment: assignmentOf(tx, v, status)}
+		action := api.AssignmentChange_UPDATE
+		if !isPublished {
+			one.state, action = unpublishing, api.AssignmentChange_REMOVE
+		}
+		if old == nil || old.revision != one.revision || (old.state == mounted) != isPublished {
+			m.all[id] = one
+			tell(action, one.assignment)
+		}
+	}
+	m.revision = tx.Revision()
+	return changes
+}
+
+// changed returns the IDs of the volumes that may have changed since the last call.
+func (m *mounts) changed(tx store.ReadTx) []string {
+	if len(m.all) == 0 && !hasVolumes(tx) { // most clusters have none, and need not look at the change log
+		return nil
+	}
+	if ids, ok := store.Volumes.ChangedSince(tx, m.revision); ok && m.revision != 0 {
+		return ids
+	}
+	ids := slices.Sorted(maps.Keys(m.all))
+	for v := range store.Volumes.After(tx, "") {
+		ids = append(ids, v.GetID())
+	}
+	return ids
+}
+
+func hasVolumes(tx store.ReadTx) bool {
+	for range store.Volumes.After(tx, "") {
+		return true
+	}
+	return false
+}
+
+// secrets returns the IDs of the secrets that the engine passes to the drivers of its volumes.
+func (m *mounts) secrets() (ids []string) {
+	for _, one := range m.all {
+		for _, s := range one.assignment.Secrets {
+			ids = append(ids, s.Secret)
+		}
+	}
+	return ids
+}
+
+func assignmentOf(tx store.ReadTx, v *api.Volume, status *api.VolumePublishStatus) *api.VolumeAssignment {
+	a := &api.VolumeAssignment{
+		ID: v.ID, VolumeID: v.VolumeInfo.VolumeID, VolumeContext: v.VolumeInfo.VolumeContext, PublishContext: status.PublishContext,
+		Driver: &api.Driver{Name: kinds.PluginName(v.Spec.Driver.GetName()), Options: v.Spec.Driver.GetOptions()}, AccessMode: v.Spec.AccessMode,
+	}
+	for _, ref := range v.Spec.Secrets {
+		if s := rules.VolumeSecret(tx, ref); s != nil { // engines know secrets only by their IDs
+			a.Secrets = append(a.Secrets, &api.VolumeSecret{Key: ref.Key, Secret: s.ID})
+		}
+	}
+	return a
+}
+
+// UpdateVolumeStatus implements api.DispatcherServer. It ignores the volumes that the caller was not told to unmount.
+func (s *Server) UpdateVolumeStatus(ctx context.Context, r *api.UpdateVolumeStatusRequest) (*api.UpdateVolumeStatusResponse, error) {
+	own, err := s.session(ctx, r.SessionID)
+	if err != nil {
+		return nil, err
+	}
+	root := s.cfg.Store.Root()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, u := range r.Updates {
+		v := store.Volumes.Get(root, strings.TrimSuffix(u.GetID(), unstageSuffix))
+		if u.GetUnpublished() && kinds.VolumeStatusOn(v, own.node) != nil && !slices.Contains(own.unpublished, u.ID) {
+			own.unpublished = append(own.unpublished, u.ID)
+			signal(own.queued)
+		}
+	}
+	return &api.UpdateVolumeStatusResponse{}, nil
+}
+
+// takeUnpublished returns the IDs of the volumes that a worker has reported since the last call.
+func (s *Server) takeUnpublished(own *session) (ids []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids, own.unpublished = own.unpublished, nil
+	return ids
+}
+
+// noteUnmounted records that a worker has unmounted a volume, so that its driver may detach it.
+func noteUnmounted(tx *store.Tx, r *holdfast.VolumeReport) error {
+	v := store.Volumes.Get(tx, r.VolumeID).Copy()
+	status := kinds.VolumeStatusOn(v, r.NodeID)
+	if status.GetState() != api.VolumePublishStatus_PENDING_NODE_UNPUBLISH || status.Revision != r.Revision {
+		return nil
+	}
+	status.State = api.VolumePublishStatus_PENDING_UNPUBLISH
+	_, err := store.Volumes.Update(tx, v)
+	return err
+}
