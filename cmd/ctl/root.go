@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/complete"
 	"holdfast/cmd/ctl/internal/resource"
 	"holdfast/cmd/ctl/internal/ui"
+	"holdfast/cmd/ctl/internal/volume"
 	"holdfast/cmd/ctl/member"
 	"holdfast/cmd/ctl/network"
 	"holdfast/cmd/ctl/node"
@@ -24,7 +25,6 @@ import (
 	"holdfast/cmd/ctl/stack"
 	"holdfast/cmd/ctl/task"
 	"holdfast/cmd/ctl/version"
-	"holdfast/cmd/ctl/volume"
 	"holdfast/cmd/ctl/watch"
 	"holdfast/internal/kinds"
 )

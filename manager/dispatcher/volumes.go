@@ -64,7 +64,8 @@ func (m *mounts) next(tx store.ReadTx, unpublished []string) (changes []*api.Ass
 		v := store.Volumes.Get(tx, id)
 		status, old := kinds.VolumeStatusOn(v, m.node), m.all[id]
 		isPublished := status.GetState() == api.VolumePublishStatus_PUBLISHED
-		if !isPublished && status.GetState() != api.VolumePublishStatus_PENDING_NODE_UNPUBLISH || v.VolumeInfo == nil || v.Spec.AccessMode == nil {
+		concernsEngine := isPublished || status.GetState() == api.VolumePublishStatus_PENDING_NODE_UNPUBLISH
+		if !concernsEngine || v.VolumeInfo == nil || v.Spec.AccessMode == nil {
 			delete(m.all, id)
 			continue
 		}

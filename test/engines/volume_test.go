@@ -34,7 +34,8 @@ func newVolumeSite(t *testing.T) volumeSite {
 	flags[2] = []string{"--plugin-engine", "unix://" + s.engines[0].dir + "/docker.sock"}
 	m := newManagersWith(t, []*testcluster.Machine{machines[2], machines[3], machines[0]}, flags)
 	s.awaitAPI()
-	s.engines[0].must("swarm", "join", "--listen-addr", "0.0.0.0:2400", "--token", s.docker("swarm join-token -q worker"), machines[2].IP+":2377")
+	token := s.docker("swarm join-token -q worker")
+	s.engines[0].must("swarm", "join", "--listen-addr", "0.0.0.0:2400", "--token", token, machines[2].IP+":2377")
 	s.join(machines[2], s.engines[1:])
 	return volumeSite{s, m, p}
 }

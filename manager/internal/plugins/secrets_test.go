@@ -21,11 +21,15 @@ func serve(t *testing.T, socket string, answer func(path string) (status int, bo
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { //nolint:gosec // a test
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		status, body := answer(r.URL.Path)
 		w.WriteHeader(status)
 		fmt.Fprint(w, body) //nolint:errcheck,gosec // the client notices
-	})}}
+	}))
+	if err := s.Listener.Close(); err != nil {
+		t.Fatal(err)
+	}
+	s.Listener = l
 	s.Start()
 	t.Cleanup(s.Close)
 }

@@ -312,7 +312,7 @@ func (w *world) compareWithNew() error {
 	for key, g := range w.scheduler.known.queue.groups { // who came first is not stored
 		fresh.promise(fresh.queue.groups[key], claim{fresh.cluster.hosts[g.home.id], g.service, g.promise.amounts, false, g.promise.stays})
 	}
-	for _, d := range fresh.plan(newView(w.store.Root(), time.Now())) {
+	for _, d := range fresh.plan(newView(w.Root(), time.Now())) {
 		if d.host != nil {
 			return fmt.Errorf("%s could be on node %s", d.task.id, d.host.id)
 		}

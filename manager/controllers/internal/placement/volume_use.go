@@ -73,7 +73,8 @@ func (u *volumeUse) offer(t *api.Task, m *api.Mount, v *api.Volume) (o offer, re
 		return o, name + " is read-only, but the mount is not"
 	}
 	o = offer{Volume: v, rank: unused}
-	if isUnrestricted := !task.IsSingleNode(v) && v.Spec.AccessMode.GetSharing() == api.VolumeAccessMode_ALL; isUnrestricted && v.Spec.Group == "" {
+	isUnrestricted := !task.IsSingleNode(v) && v.Spec.AccessMode.GetSharing() == api.VolumeAccessMode_ALL
+	if isUnrestricted && v.Spec.Group == "" {
 		return o, "" // it may have thousands of users, and none of them matters
 	}
 	for i, other := range u.usersOf(v.ID) {

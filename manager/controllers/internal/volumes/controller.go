@@ -160,7 +160,8 @@ func (c *Controller) concerned(tx store.ReadTx, changes leader.Changes, now time
 
 // sameForVolumes reports whether two versions of a node differ only in what a step does not read. old is nil for a new node.
 func sameForVolumes(old, n *api.Node) bool {
-	return old == nil || old.Status.State == n.Status.State && old.Spec.Availability == n.Spec.Availability && old.Description.Equal(n.Description)
+	return old == nil || old.Status.State == n.Status.State && old.Spec.Availability == n.Spec.Availability &&
+		old.Description.Equal(n.Description)
 }
 
 // settle makes a step for a volume, and returns when the next one is due. Most steps change nothing, and need no transaction.

@@ -89,8 +89,8 @@ func (w *world) nodesOf(v *api.Volume) (holders, waiters []string) {
 	return holders, waiters
 }
 
-// release moves a status towards its removal if no engine has to agree. For a volume that an engine has to unmount, it returns from when on.
-// It returns zero if the status stays.
+// release moves a status towards its removal if no engine has to agree. If the engine must unmount the volume first, it returns the
+// earliest time for that. It returns zero if the status stays.
 //
 // A node that is down keeps its volumes, however long that lasts: its containers may still be writing.
 func (w *world) release(v *api.Volume, status *api.VolumePublishStatus, holders, waiters []string) (from time.Time) {
