@@ -2,6 +2,8 @@ package manager
 
 import (
 	"context"
+	"errors"
+	"net"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -127,6 +129,14 @@ func (s *services) confirmLead(ctx context.Context) error {
 	return errkind.New(errkind.NoLeader, "this manager is not the leader")
 }
 
+// dialCSI connects to the controller of a CSI driver. A trial copy has the volumes of the real cluster, and must not detach or delete them.
+func (s *services) dialCSI(ctx context.Context, name string, c plugins.Capability) (net.Conn, error) {
+	if s.member.Cluster().GetRefounding().GetTrial() {
+		return nil, errors.New("this cluster is a trial copy, which calls no CSI driver")
+	}
+	return s.plugins.Dial(ctx, name, c)
+}
+
 // leaderTasks returns the tasks for one term.
 func (s *services) leaderTasks() []leader.Task {
 	m, distrusts := s.member, s.member.Clocks.Distrusts
@@ -157,7 +167,7 @@ func (s *services) leaderTasks() []leader.Task {
 		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
 		&controllers.Volumes{
-			Store: m.Store, Driver: plugins.CSI{Dial: s.plugins.Dial}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
+			Store: m.Store, Driver: plugins.CSI{Dial: s.dialCSI}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
 			Go: func(call func()) { go call() },
 		},
 		&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock},
