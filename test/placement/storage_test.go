@@ -28,11 +28,24 @@ type mountPoint struct{ volume, machine string }
 
 func machineOf(e *engine) string { return "machine-" + e.id }
 
+// termStore is the store of a leader that hears of no more changes once another one leads.
+type termStore struct {
+	*leadership
+	last store.ReadTx
+}
+
+func (s *termStore) Root() store.ReadTx {
+	if s.leader == s.leadership || s.last == nil {
+		s.last = s.leadership.Root()
+	}
+	return s.last
+}
+
 // controller returns the volume controller of a term.
 func (s *storage) controller(l *leadership) *job {
 	j := &job{all: true, seen: l.Root().Revision()}
 	j.task = &controllers.Volumes{
-		Store: l, Driver: s, Clock: s.clock, Logger: slog.New(slog.DiscardHandler),
+		Store: &termStore{leadership: l}, Driver: s, Clock: s.clock, Logger: slog.New(slog.DiscardHandler),
 		Confirm: func(context.Context) error {
 			if s.leader != l {
 				return errkind.New(errkind.NoLeader, "there is another leader")
