@@ -38,6 +38,7 @@ func TestMetrics(t *testing.T) {
 		m.Start()
 	}
 	must(t, c, "service", "create", "--detach", "--name", "web", "app:1")
+	must(t, c, "volume", "create", "--driver", "csi", "data")
 	deployScheduledJob(t, c)
 	get := func(m *testcluster.Member, path string) (int, string) {
 		t.Helper()
