@@ -4,6 +4,3 @@ import "holdfast/manager/controllers/internal/volumes"
 
 // Volumes creates, attaches, detaches and deletes cluster volumes. It implements leader.Task, for one term.
 type Volumes = volumes.Controller
-
-// VolumeDriver is the CSI controller that Volumes calls.
-type VolumeDriver = volumes.Driver

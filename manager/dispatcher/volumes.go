@@ -17,14 +17,14 @@ import (
 // disk would be detached while it is mounted. They do call it for an ID that they do not know, and this one leads to the same path.
 const unstageSuffix = "/"
 
-// mountState is what a stream has told an engine about a cluster volume.
+// mountState is the last step that a stream has taken for a cluster volume.
 type mountState int
 
 const (
 	mounted      mountState = iota // it has got the volume
 	unpublishing                   // it has got the first removal
 	unstaging                      // it has got the second removal
-	unmounted                      // it has confirmed both, and the leader is being told
+	unmounted                      // it has confirmed both removals
 )
 
 // mount is a cluster volume on the node of a stream.
@@ -34,7 +34,7 @@ type mount struct {
 	assignment *api.VolumeAssignment
 }
 
-// mounts tells an engine which cluster volumes to mount and unmount. A new stream repeats everything, which engines and drivers allow.
+// mounts sends an engine the cluster volumes to mount and unmount. A new stream sends them all again, which is harmless.
 type mounts struct {
 	node     string
 	report   func(*holdfast.VolumeReport)
@@ -128,7 +128,7 @@ func assignmentOf(tx store.ReadTx, v *api.Volume, status *api.VolumePublishStatu
 	return a
 }
 
-// UpdateVolumeStatus implements api.DispatcherServer. It ignores the volumes that the caller was not told to unmount.
+// UpdateVolumeStatus implements api.DispatcherServer. It ignores reports that answer no removal.
 func (s *Server) UpdateVolumeStatus(ctx context.Context, r *api.UpdateVolumeStatusRequest) (*api.UpdateVolumeStatusResponse, error) {
 	own, err := s.session(ctx, r.SessionID)
 	if err != nil {

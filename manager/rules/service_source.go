@@ -24,7 +24,7 @@ const (
 	rotated
 )
 
-// admit applies the labels of a spec, and refuses what is not implemented. old is the spec that it replaces, or nil. spec must be a
+// admit applies the labels of a spec, and checks its secret drivers. old is the spec that it replaces, or nil. spec must be a
 // shallow copy of the caller's.
 func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	next := *spec
