@@ -23,7 +23,7 @@ type appendTask struct {
 // simulator from another.
 type appender struct {
 	log    *storage.Log
-	memory *etcdraft.MemoryStorage // raft's view of the log
+	memory *entryLog // raft's view of the log
 	dir    storage.Dir
 	keep   func() Settings
 
@@ -89,7 +89,7 @@ func (a *appender) writeMessages(messages []*pb.Message) error {
 	var batch storage.Batch
 	sync := false
 	for _, m := range messages {
-		if err := a.memory.Append(m.GetEntries()); err != nil {
+		if err := a.memory.append(m.GetEntries()); err != nil {
 			return err
 		}
 		batch.Entries = merge(batch.Entries, m.GetEntries())
@@ -180,10 +180,10 @@ func (a *appender) receivedSnapshot(ctx context.Context, m *pb.Message) error {
 	if err := storage.RenameReceived(a.dir, marker.Index, marker.Term); err != nil {
 		return err
 	}
-	if err := a.memory.ApplySnapshot(m.GetSnapshot()); err != nil {
-		return err
+	if !a.memory.setSnapshot(marker) {
+		return etcdraft.ErrSnapOutOfDate
 	}
-	if err := a.memory.Append(m.GetEntries()); err != nil {
+	if err := a.memory.append(m.GetEntries()); err != nil {
 		return err
 	}
 	if err := a.install(ctx, marker); err != nil {
@@ -201,20 +201,21 @@ func (a *appender) receivedSnapshot(ctx context.Context, m *pb.Message) error {
 // the leader came first, it is newer, and the local one is dropped. The files of older snapshots stay until the next one is
 // written: to remove a large file takes long, and would hold up the log.
 func (a *appender) localSnapshot(marker storage.Marker) error {
-	switch _, err := a.memory.CreateSnapshot(marker.Index, marker.ConfState, nil); {
-	case errors.Is(err, etcdraft.ErrSnapOutOfDate):
+	var err error
+	switch {
+	case a.memory.setSnapshot(marker):
+		err = a.writeMarker(&marker, nil, nil)
+	case a.log.Damaged():
+		err = a.log.Append(storage.Batch{HardState: a.hard}) // a write ends the damaged segment, so that it can be removed
+	default:
 		a.snapshotDone(marker)
 		return nil
-	case err != nil:
+	}
+	if err != nil {
 		return err
 	}
-	if err := a.writeMarker(&marker, nil, nil); err != nil {
-		return err
-	}
-	upTo := a.compactIndex(marker.Index)
-	if err := a.memory.Compact(upTo); err != nil && !errors.Is(err, etcdraft.ErrCompacted) {
-		return err
-	}
+	upTo := a.compactIndex(a.memory.snapshotIndex(), a.log.Damaged())
+	a.memory.compact(upTo)
 	if err := a.log.Compact(upTo); err != nil {
 		return err
 	}
@@ -223,37 +224,21 @@ func (a *appender) localSnapshot(marker storage.Marker) error {
 }
 
 // compactIndex returns the index up to which the log is compacted after a snapshot. It keeps entries for slow
-// followers, within the limits of Settings. It also keeps entries that raft does not know as applied, since
-// raft searches them for membership changes.
-func (a *appender) compactIndex(snapshot uint64) uint64 {
-	s := a.keep()
+// followers, within the limits of Settings, unless the log is damaged: the manager could not start again with the damaged
+// segment. It always keeps entries that raft does not know as applied, since raft searches them for membership changes.
+func (a *appender) compactIndex(snapshot uint64, damaged bool) uint64 {
 	last := min(snapshot, a.applied())
-	first, err := a.memory.FirstIndex()
-	if err != nil || first > last {
+	if damaged {
 		return last
 	}
-	low := max(first, snapshot-min(snapshot, s.KeepEntries)+1)
-	bytes := uint64(0)
-	for i := snapshot; i >= low; i-- {
-		e, err := a.memory.Entries(i, i+1, 0)
-		if err != nil || len(e) == 0 {
-			return min(i, last)
-		}
-		if bytes += uint64(len(e[0].GetData())); bytes > s.KeepBytes {
-			return min(i, last)
-		}
-	}
-	return min(low-1, last)
+	s := a.keep()
+	return min(a.memory.firstWithin(snapshot, s.KeepEntries, s.KeepBytes)-1, last)
 }
 
 // removeOldSnapshots removes snapshot files that are older than the log's snapshot. Newer ones may be in
 // progress.
 func (a *appender) removeOldSnapshots() error {
-	snap, err := a.memory.Snapshot()
-	if err != nil {
-		return err
-	}
-	if err := storage.RemoveOldSnapshots(a.dir, snap.GetMetadata().GetIndex()); err != nil {
+	if err := storage.RemoveOldSnapshots(a.dir, a.memory.snapshotIndex()); err != nil {
 		return fmt.Errorf("remove old snapshots: %w", err)
 	}
 	return nil

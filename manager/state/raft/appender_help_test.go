@@ -67,7 +67,7 @@ func newBench(t *testing.T, disk *memfs.FS) *bench {
 	if err != nil {
 		t.Fatal(err)
 	}
-	memory, err := newMemoryStorage(st)
+	memory, err := newEntryLog(st, log.Entries, func(err error) { t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}

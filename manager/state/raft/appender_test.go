@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/manager/state"
@@ -231,9 +230,12 @@ func TestKeepFrom(t *testing.T) {
 		{"raft is at the start", 3, 1 << 20, 0, 8, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			memory := etcdraft.NewMemoryStorage()
+			memory, err := newEntryLog(&storage.State{FirstIndex: 1}, nil, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
 			for i := uint64(1); i <= 10; i++ {
-				if err := memory.Append([]*pb.Entry{{Index: new(i), Term: new(uint64(1)), Data: make([]byte, 10)}}); err != nil {
+				if err := memory.append([]*pb.Entry{{Index: new(i), Term: new(uint64(1)), Data: make([]byte, 10)}}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -241,7 +243,7 @@ func TestKeepFrom(t *testing.T) {
 				memory: memory, applied: func() uint64 { return c.applied },
 				keep: func() Settings { return Settings{KeepEntries: c.entries, KeepBytes: c.bytes} },
 			}
-			if got := a.compactIndex(c.snapshot); got != c.want {
+			if got := a.compactIndex(c.snapshot, false); got != c.want {
 				t.Errorf("cut up to %d, want %d", got, c.want)
 			}
 		})
@@ -291,7 +293,7 @@ func TestCrashAtEveryEffect(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := newMemoryStorage(st); err != nil {
+		if _, err := newEntryLog(st, nil, nil); err != nil {
 			t.Errorf("crash at effect %d: %v", n, err)
 		}
 	}

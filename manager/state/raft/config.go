@@ -22,6 +22,7 @@ const (
 	DefaultSnapshotBytes    = 64 << 20
 	DefaultKeepEntries      = 500
 	DefaultKeepBytes        = 64 << 20
+	DefaultMemoryBytes      = 2 << 20
 )
 
 // Transport sends messages to peers. Its methods do not block. A message that cannot be sent is dropped and
@@ -42,6 +43,7 @@ type Settings struct {
 	SnapshotBytes    uint64 // bytes of entries between two snapshots; at least half the size of the last one is used
 	KeepEntries      uint64 // entries to keep in the log after a snapshot, for slow followers
 	KeepBytes        uint64 // bytes of entries to keep after a snapshot
+	MemoryBytes      uint64 // bytes of applied entries to keep in memory; older ones are read from the log's files
 }
 
 func (s Settings) withDefaults() Settings {
@@ -56,6 +58,9 @@ func (s Settings) withDefaults() Settings {
 	}
 	if s.KeepBytes == 0 {
 		s.KeepBytes = DefaultKeepBytes
+	}
+	if s.MemoryBytes == 0 {
+		s.MemoryBytes = DefaultMemoryBytes
 	}
 	return s
 }

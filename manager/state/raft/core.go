@@ -21,7 +21,7 @@ const (
 	maxApplyingBytes    = 16 << 20 // of committed entries that are being applied
 	maxUncommittedBytes = 64 << 20 // raft's own limit, which maxProposed entries never reach
 	maxInflight         = 256      // append messages in flight to one follower
-	maxInflightBytes    = 64 << 20
+	maxInflightBytes    = 16 << 20 // also limits what the loop reads from the log's files at a time
 	learnerCheckTicks   = 5
 )
 
@@ -72,7 +72,7 @@ type core struct {
 type coreConfig struct {
 	id            uint64
 	electionTicks int
-	storage       etcdraft.Storage
+	storage       *entryLog
 	applied       uint64 // index of the machine's state
 	appliedTerm   uint64
 	machine       state.Machine
@@ -98,9 +98,10 @@ func (fx effects) empty() bool {
 }
 
 // logView is the log as raft sees it. It has at least what is on disk. It withholds a snapshot whose file
-// cannot be read, and one that is older than the newest member: raft would refuse it there, again and again.
+// cannot be read, and one that is older than the newest member: raft would refuse it there, again and again. It
+// also withholds one that ends before entries that cannot be read, since the follower could not continue after it.
 type logView struct {
-	etcdraft.Storage
+	*entryLog
 	lastAdded    uint64 // index of the last change that added a member
 	unreadable   bool   // the file of the current snapshot cannot be read
 	wantSnapshot bool   // raft asked for a snapshot and needs a new one
@@ -108,8 +109,8 @@ type logView struct {
 
 // Snapshot implements etcdraft.Storage.
 func (v *logView) Snapshot() (*pb.Snapshot, error) {
-	snap, err := v.Storage.Snapshot()
-	if err == nil && (v.unreadable || snap.GetMetadata().GetIndex() < v.lastAdded) {
+	snap, err := v.entryLog.Snapshot()
+	if err == nil && (v.unreadable || snap.GetMetadata().GetIndex() < max(v.lastAdded, v.lastLost())) {
 		v.wantSnapshot = true
 		return nil, etcdraft.ErrSnapshotTemporarilyUnavailable // raft will ask again
 	}
@@ -117,7 +118,7 @@ func (v *logView) Snapshot() (*pb.Snapshot, error) {
 }
 
 func newCore(cfg coreConfig) (*core, error) {
-	view := &logView{Storage: cfg.storage}
+	view := &logView{entryLog: cfg.storage}
 	raw, err := etcdraft.NewRawNode(&etcdraft.Config{
 		ID: cfg.id, ElectionTick: cfg.electionTicks, HeartbeatTick: heartbeatTicks,
 		Storage: view, Applied: cfg.applied, AsyncStorageWrites: true,

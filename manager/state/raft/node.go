@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sync/errgroup"
 
@@ -33,7 +32,7 @@ type Node struct {
 	transport Transport
 	identity  storage.Identity
 	log       *storage.Log
-	memory    *etcdraft.MemoryStorage
+	memory    *entryLog
 
 	core      *core           // owned by the loop
 	peers     []holdfast.Peer // as the transport knows them; owned by the loop
@@ -144,6 +143,8 @@ func (n *Node) turn() error {
 			n.core.restored(a.index, a.term)
 		} else if err := n.core.appliedEntries(a.entries, a.responses); err != nil {
 			return err
+		} else {
+			n.memory.release(n.core.applied, n.cfg.Settings().MemoryBytes)
 		}
 		wasReplayed := n.Replayed()
 		if n.applied.Store(n.core.applied); !wasReplayed && n.Replayed() {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/manager/state"
@@ -61,7 +60,7 @@ func (c *Config) check(st *storage.State) error {
 
 func (n *Node) load(st *storage.State) error {
 	var err error
-	if n.memory, err = newMemoryStorage(st); err != nil {
+	if n.memory, err = newEntryLog(st, n.log.Entries, n.logUnreadable); err != nil {
 		return err
 	}
 	n.applier = &applier{
@@ -96,25 +95,8 @@ func (n *Node) load(st *storage.State) error {
 	return err
 }
 
-// newMemoryStorage returns raft's view of a log that was read from disk.
-func newMemoryStorage(st *storage.State) (*etcdraft.MemoryStorage, error) {
-	m := etcdraft.NewMemoryStorage()
-	before := st.FirstIndex - 1
-	if before > 0 {
-		first := &pb.Snapshot{Metadata: &pb.SnapshotMetadata{
-			Index: new(before), Term: new(st.PrevTerm), ConfState: st.Snapshot.ConfState,
-		}}
-		if err := m.ApplySnapshot(first); err != nil {
-			return nil, fmt.Errorf("load log: %w", err)
-		}
-	}
-	if err := m.Append(st.Entries); err != nil {
-		return nil, fmt.Errorf("load log: %w", err)
-	}
-	if st.Snapshot.Index > before {
-		if _, err := m.CreateSnapshot(st.Snapshot.Index, st.Snapshot.ConfState, nil); err != nil {
-			return nil, fmt.Errorf("load log: %w", err)
-		}
-	}
-	return m, m.SetHardState(st.HardState)
+// logUnreadable is called when old entries cannot be read from the log's files. A snapshot takes their place.
+func (n *Node) logUnreadable(err error) {
+	n.cfg.Logger.Error("cannot read this manager's own raft log: taking a snapshot to replace the damaged part", "err", err)
+	n.TakeSnapshot()
 }

@@ -106,7 +106,7 @@ func (c *core) checkConflictAt(index, term uint64) error {
 	}
 	own, err := c.log.Term(index)
 	if errors.Is(err, etcdraft.ErrCompacted) {
-		snap, err := c.log.Storage.Snapshot()
+		snap, err := c.log.entryLog.Snapshot()
 		if err == nil && term > snap.GetMetadata().GetTerm() { // terms never decrease
 			return errConflict(index, term)
 		}

@@ -50,8 +50,7 @@ func (c *core) retrySnapshots() {
 // markUnreadable records that a snapshot file cannot be read. It returns false if that is known already, or if
 // there is a newer snapshot. raft gets no snapshot until there is a new file.
 func (c *core) markUnreadable(index uint64) bool {
-	snap, err := c.log.Storage.Snapshot()
-	if err != nil || snap.GetMetadata().GetIndex() != index || c.log.unreadable {
+	if c.log.snapshotIndex() != index || c.log.unreadable {
 		return false
 	}
 	c.log.unreadable = true

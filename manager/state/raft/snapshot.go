@@ -26,8 +26,8 @@ type snapshots struct {
 	queue   *workQueue[state.Image]
 }
 
-// takeSnapshot starts a snapshot if enough was applied since the last one, or if w asks for one. It is called
-// between two calls of Apply, so that the image is the state at one index.
+// takeSnapshot starts a snapshot if enough was applied since the last one, if w asks for one, or if the log has
+// a damaged segment to get rid of. It is called between two calls of Apply, so that the image is the state at one index.
 func (n *Node) takeSnapshot(w applyTask) {
 	s := &n.snapshots
 	s.mu.Lock()
@@ -37,7 +37,7 @@ func (n *Node) takeSnapshot(w applyTask) {
 	}
 	settings := n.cfg.Settings()
 	due := n.machine.Applied().Index-s.last >= settings.SnapshotInterval || s.since >= max(settings.SnapshotBytes, s.size/2)
-	if s.writing || !due && !w.snapshot {
+	if s.writing || !due && !w.snapshot && !n.log.Damaged() {
 		return
 	}
 	s.writing, s.written = true, s.since

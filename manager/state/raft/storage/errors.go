@@ -13,6 +13,8 @@ var (
 	ErrNoLog = errors.New("no raft log found")
 	// ErrLogExists is returned by Create if the folder has a log.
 	ErrLogExists = errors.New("a raft log already exists")
+	// ErrCompacted is returned by Entries if the log does not have the entries.
+	ErrCompacted = errors.New("the entries are not in the raft log")
 	// ErrClosed is returned by every call after Close, Commit or Abort.
 	ErrClosed = errors.New("closed")
 )

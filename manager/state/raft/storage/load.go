@@ -22,6 +22,7 @@ type loaded struct {
 	state    *State
 	pos      position
 	segments []segment // oldest first
+	places   places
 	header   *segmentHeader
 	tail     *scanner // scanner of the newest segment, without the segment's data
 	torn     int64    // bytes after tail.end
@@ -169,8 +170,10 @@ func (ld *loaded) scan(r *replay) error {
 		switch {
 		case rec.kind == kindEntry:
 			noteEntry(ld.segments, rec.index)
+			ld.places = ld.places.add(rec.index, ld.header, ld.tail.end, ld.tail.length)
 		case rec.kind == kindMarker && rec.typ == markerReceived:
 			noteEntry(ld.segments, 0)
+			ld.places = nil
 		}
 		return nil
 	})

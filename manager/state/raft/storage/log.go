@@ -9,28 +9,29 @@ import (
 	"time"
 )
 
-// Log is a log that is open for appending. Append, Compact and Close must be called from one goroutine; Metrics
-// may be called from any.
+// Log is a log that is open for appending. Append, Compact and Close must be called from one goroutine. Entries,
+// Damaged and Metrics may be called from any.
 type Log struct {
 	dir   Dir
 	limit int64 // size at which a new segment is started
 
 	file     File
-	header   segmentHeader // of the newest segment
-	segments []segment     // oldest first; the last one is being written
-	size     int64         // of the newest segment
-	synced   int64         // everything before this offset is synced
+	header   *segmentHeader // of the newest segment
+	segments []segment      // oldest first; the last one is being written
+	size     int64          // of the newest segment
+	synced   int64          // everything before this offset is synced
 	chain    uint32
 	pos      position
 	enc      encoder
 	err      error // final: all later calls return it
 
+	reader  reader
 	metrics counters
 }
 
 // counters are the values behind Metrics, which any goroutine may read.
 type counters struct {
-	bytes, segments, last, writes, written, syncs, syncTime, dirSyncs atomic.Int64
+	bytes, segments, last, writes, written, syncs, syncTime, dirSyncs, reads atomic.Int64
 }
 
 // Metrics returns the current counters. It may be called from any goroutine.
@@ -45,6 +46,7 @@ func (l *Log) Metrics() Metrics {
 		Syncs:    c.syncs.Load(),
 		SyncTime: time.Duration(c.syncTime.Load()),
 		DirSyncs: c.dirSyncs.Load(),
+		Reads:    c.reads.Load(),
 	}
 }
 
@@ -66,8 +68,9 @@ func (l *Log) Append(b Batch) error {
 	if err != nil {
 		return l.fail(fmt.Errorf("append to raft log: %w", err))
 	}
-	if l.size >= l.limit || l.dir.Keys.newest() != l.header.dataKey {
-		err = l.roll(&b)
+	offset := l.size
+	if l.size >= l.limit || l.dir.Keys.newest() != l.header.dataKey || l.reader.damaged.Load() == l.header.number {
+		offset, err = segmentHeaderSize, l.roll(&b)
 	} else {
 		err = l.append(&b)
 	}
@@ -75,6 +78,7 @@ func (l *Log) Append(b Batch) error {
 		return l.fail(fmt.Errorf("append to raft log: %w", err))
 	}
 	l.pos = next
+	l.reader.written(&b, l.header, offset, l.size-offset)
 	if b.Snapshot != nil {
 		if err := l.writeEnd(); err != nil {
 			return l.fail(fmt.Errorf("append to raft log: %w", err))
@@ -105,7 +109,7 @@ func (l *Log) append(b *Batch) error {
 
 // writeBatch writes the encoded batch to the newest segment.
 func (l *Log) writeBatch(sync bool) error {
-	crc := l.enc.finish(&l.header, l.size, l.synced)
+	crc := l.enc.finish(l.header, l.size, l.synced)
 	if err := l.write(l.enc.buf); err != nil {
 		return err
 	}
@@ -164,13 +168,13 @@ func (l *Log) roll(b *Batch) error {
 		}
 		l.synced = l.size
 	}
-	h := segmentHeader{
+	h := &segmentHeader{
 		identity:  l.header.identity,
 		number:    l.header.number + 1,
 		prevSize:  l.size,
 		prevChain: l.chain,
 	}
-	chain, err := l.enc.segment(l.dir.Keys, &h, &l.pos, b)
+	chain, err := l.enc.segment(l.dir.Keys, h, &l.pos, b)
 	if err != nil {
 		return err
 	}
@@ -211,6 +215,7 @@ func (l *Log) Compact(index uint64) error {
 	if index > l.pos.marker.Index {
 		return fmt.Errorf("compact raft log to %d: the latest snapshot is at %d", index, l.pos.marker.Index)
 	}
+	l.reader.compact(index)
 	for len(l.segments) > 1 && l.segments[0].removable(index) {
 		path := filepath.Join(logDir(l.dir.Path), segmentName(l.segments[0].number))
 		if err := l.dir.FS.Remove(path); err != nil {
@@ -220,6 +225,7 @@ func (l *Log) Compact(index uint64) error {
 		if err := l.dir.FS.SyncDir(logDir(l.dir.Path)); err != nil {
 			return l.fail(fmt.Errorf("compact raft log: %w", err))
 		}
+		l.reader.damaged.CompareAndSwap(l.segments[0].number, 0)
 		l.segments = append(l.segments[:0], l.segments[1:]...)
 		l.updateMetrics()
 	}

@@ -156,9 +156,9 @@ func Open(d Dir, opts Options) (*Log, *State, error) {
 	}
 	l := &Log{
 		dir: d, limit: opts.SegmentSize,
-		header: *ld.header, pos: ld.pos, segments: ld.segments,
+		header: ld.header, pos: ld.pos, segments: ld.segments,
 		size: ld.tail.end, synced: ld.tail.synced, chain: ld.tail.chain,
-		enc: encoder{seq: nextRun(ld.tail.next)},
+		enc: encoder{seq: nextRun(ld.tail.next)}, reader: reader{places: ld.places},
 	}
 	l.metrics.dirSyncs.Add(1)
 	if err := l.startRun(ld.torn); err != nil {
@@ -203,7 +203,7 @@ func (l *Log) startRun(torn int64) error {
 	l.enc.reset(0)
 	l.enc.close(l.enc.open(kindOpened, 0, 0, 0))
 	end := from // until the sync, nothing after it is known to be on disk
-	crc := l.enc.finish(&l.header, l.size, end)
+	crc := l.enc.finish(l.header, l.size, end)
 	if err := l.write(append(again, l.enc.buf...)); err != nil {
 		return err
 	}

@@ -80,13 +80,21 @@ func (r *replay) restart(prev, prevTerm uint64, known bool) {
 	r.entries, r.first, r.prevTerm, r.prevKnown = nil, prev+1, prevTerm, known
 }
 
-func (r *replay) entry(rec *record) error {
+func decodeEntry(rec *record) (*raftpb.Entry, error) {
 	e := &raftpb.Entry{}
 	if err := decode(rec, e); err != nil {
-		return err
+		return nil, err
 	}
 	if e.GetIndex() != rec.index || e.GetTerm() != rec.term || e.GetType() != raftpb.EntryType(rec.typ) {
-		return fmt.Errorf("entry differs from its record's header")
+		return nil, fmt.Errorf("entry differs from its record's header")
+	}
+	return e, nil
+}
+
+func (r *replay) entry(rec *record) error {
+	e, err := decodeEntry(rec)
+	if err != nil {
+		return err
 	}
 	if err := r.pos.entry(rec.index, rec.term); err != nil {
 		return err

@@ -21,15 +21,17 @@ type batchHeader struct {
 	seq     uint64
 }
 
-// scanner reads the batches of one segment file held in memory.
+// scanner reads the batches of one segment file held in memory. Except for scan, its methods also work on a part of the file.
 type scanner struct {
 	file   string
 	data   []byte // modified: decrypted as it is read
+	base   int64  // offset of data in the file
 	header *segmentHeader
 	last   bool // this is the newest segment, whose end may be torn
 
 	minSize int64  // bytes that were synced, according to the segment's header and log/end
 	end     int64  // end of the last complete batch
+	length  int64  // of the batch at end, while its records are visited
 	synced  int64  // everything before it is known to be synced; initialized by the caller
 	chain   uint32 // checksum of the checksums of header and batches
 	next    uint64 // sequence number of the next record
@@ -69,11 +71,11 @@ func (s *scanner) damaged(offset int64, format string, args ...any) *DamageError
 // headerAt returns the batch header at an offset, if there is a complete one whose checksum, segment and offset
 // are correct.
 func (s *scanner) headerAt(at int64) (batchHeader, bool) {
-	if at+batchHeaderSize > int64(len(s.data)) {
+	if at-s.base+batchHeaderSize > int64(len(s.data)) {
 		return batchHeader{}, false
 	}
 	le := binary.LittleEndian
-	p := s.data[at:][:batchHeaderSize]
+	p := s.data[at-s.base:][:batchHeaderSize]
 	if le.Uint32(p) != batchMagic || le.Uint32(p[60:]) != checksum(s.header.crc, p[:60]) ||
 		le.Uint64(p[16:]) != s.header.number || le.Uint64(p[24:]) != uint64(at) {
 		return batchHeader{}, false
@@ -95,11 +97,11 @@ func (s *scanner) batchAt(at int64) (batchHeader, *DamageError) {
 	if !ok {
 		return h, s.damaged(at, "invalid batch header")
 	}
-	if h.length > uint64(int64(len(s.data))-at) {
+	if h.length > uint64(s.base+int64(len(s.data))-at) {
 		return h, s.damaged(at, "the file ends within a batch of %d bytes", h.length)
 	}
 	le := binary.LittleEndian
-	b := s.data[at:][:h.length]
+	b := s.data[at-s.base:][:h.length]
 	t := b[len(b)-batchTrailerSize:]
 	if le.Uint32(t[4:]) != trailerMagic || le.Uint64(t[8:]) != h.length {
 		return h, s.damaged(at+int64(h.length)-batchTrailerSize, "invalid batch trailer")
@@ -147,7 +149,8 @@ func (s *scanner) checkTorn(found *DamageError) error {
 
 // records decrypts the batch at s.end and calls visit for its records.
 func (s *scanner) records(h batchHeader, visit func(*record) error) error {
-	b := s.data[s.end : s.end+int64(h.length)-batchTrailerSize] //nolint:gosec // checked by batchAt
+	s.length = int64(h.length) //nolint:gosec // checked by batchAt
+	b := s.data[s.end-s.base:][:s.length-batchTrailerSize]
 	body, err := s.header.cipher.open(b[batchHeaderSize:], b[:batchHeaderSize])
 	if err != nil {
 		return s.damaged(s.end, "%v", err)

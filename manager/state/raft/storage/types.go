@@ -113,4 +113,5 @@ type Metrics struct {
 	Syncs    int64 // syncs of a segment file
 	SyncTime time.Duration
 	DirSyncs int64 // syncs of the folder
+	Reads    int64 // batches that Entries has read
 }
