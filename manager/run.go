@@ -113,6 +113,7 @@ func (m *Manager) build() (map[string]component, error) {
 		"connections":  func(ctx context.Context) error { return member.Evict(ctx, m.open.Sweep) },
 		"monitor":      member.Monitor,
 		"clock":        member.WatchClock,
+		"rest":         member.FreeAtRest,
 		"state hashes": member.CompareHashes,
 		"certificate":  keeper.KeepCertificate,
 		"authority":    keeper.FollowAuthority,

@@ -99,6 +99,7 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 		}
 		changes += len(transactions[i].Changes)
 	}
+	next.log.pack(s.opts.UnpackedLogBytes) // first, so that the new entries are not packed before watchers have seen them
 	a := applying{store: s, next: next, batch: newBatch(next, changes), versions: versionEditor{versions: next.versions}, limits: entry.Versions}
 	for i := range transactions {
 		t := &transactions[i]
@@ -113,9 +114,9 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 	if a.limits != nil {
 		a.versions.trim(a.limits, next.format, next.at, a.batch.exists)
 	}
-	var gone []*logEntry
-	next.log, gone = next.log.trim(min(entry.Compact, next.revision), s.opts.MaxLog, s.opts.MaxLogBytes)
-	a.batch.forget(gone)
+	untrimmed := next.log
+	next.log.trim(min(entry.Compact, next.revision), s.opts.MaxLog, s.opts.MaxLogBytes)
+	a.batch.forget(&untrimmed, next.log.floor)
 	if next.db, err = a.batch.commit(); err != nil {
 		return err
 	}
@@ -172,9 +173,9 @@ func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
 	e.hash = chain(a.next.hash, data)
 	a.next.position, a.next.hash, a.next.format = e.position(), e.hash, max(a.next.format, t.Format)
 	a.next.followed = cmp.Or(t.Followed, a.next.followed) // it goes back if the swarm was restored
-	a.next.log = a.next.log.push(e)
+	a.next.log.push(e)
 	if record := e.record(); record != nil {
-		a.next.requests = a.next.requests.push(record, a.store.opts.MaxRequests)
+		a.next.requests.push(record, a.store.opts.MaxRequests)
 	}
 	a.done = append(a.done, e)
 	return nil

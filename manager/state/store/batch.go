@@ -52,9 +52,9 @@ func (b *batch) edit(t *AnyTable, key string, add bool) {
 	}
 }
 
-// forget removes the traces of revisions that are no longer in the log.
-func (b *batch) forget(gone []*logEntry) {
-	for _, e := range gone {
+// forget removes the traces of a log's revisions up to a new floor.
+func (b *batch) forget(log *changeLog, floor uint64) {
+	for e := range log.forward(0, floor, func(b *block) bool { return b.removes }) {
 		for _, c := range e.changes {
 			if !c.now.exists() {
 				b.edit(c.table, removalKey(c.old.id, e.revision), false)

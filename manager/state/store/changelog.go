@@ -2,214 +2,227 @@ package store
 
 import (
 	"fmt"
+	"iter"
 	"slices"
-	"sync/atomic"
-	"time"
+	"sort"
 
-	"github.com/gogo/protobuf/types"
-
-	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/state"
 )
 
-// changeLog holds the changes of the newest revisions. It is part of the root. Successive roots share one array, of
-// which each sees its own part, and only Apply appends to it.
+// changeLog holds the changes of the newest revisions. It is part of the root. Successive roots share its arrays, of
+// which each sees its own part, and only Apply appends to them.
+//
+// The newest revisions, which are those that watchers and writers need, are in the tail. The older ones are packed into blocks. Where
+// the blocks begin and end differs between members, and has no effect on any result.
 type changeLog struct {
-	entries []*logEntry // revisions floor+1 up to the root's
-	bytes   int
-	floor   uint64 // oldest revision that can be read
+	blocks []*block    // the first one may begin at or below the floor
+	tail   []*logEntry // the revisions after the blocks, up to the root's
+	count  int         // of revisions above the floor
+	bytes  int         // their size
+	floor  uint64      // oldest revision that can be read
+	weight int         // memory that the tail takes
 
 	recent      int // number of the newest entries, whose objects may be kept decoded, too
 	recentBytes int // their size
 }
 
-// Limits of the newest revisions, whose objects are kept decoded: they are those that watchers and writers need. Decoded objects take several
-// times as much memory.
+// Limits of the newest revisions, whose objects are kept decoded. Decoded objects take several times as much memory.
 const (
 	keepDecoded      = 256
 	keepDecodedBytes = 2 << 20
 )
 
-// logEntry is one revision: a transaction and its changes.
-type logEntry struct {
-	revision uint64
-	term     uint64
-	provenance
-	at      *types.Timestamp
-	changes []change
-	recent  atomic.Pointer[[]state.Change] // changes, decoded, if somebody needed them; nil once the entry is old
-	old     atomic.Bool
-	hash    []byte // state hash after the transaction
-	size    int    // encoded size of the proposed transaction, in bytes
-}
+// last returns the newest revision.
+func (l *changeLog) last() uint64 { return l.floor + uint64(l.count) } //nolint:gosec // a count
 
-// entryOf returns the entry of a transaction, without its changes.
-func entryOf(t *holdfast.Transaction, size int) *logEntry {
-	request := state.Request{ID: t.RequestID, Digest: t.Digest, Caller: t.Caller, Message: t.Message, Origin: t.Origin}
-	return &logEntry{
-		revision: t.Revision, term: t.Term, at: t.At, size: size, provenance: newProvenance(t.ID, t.Parent, request),
-	}
-}
+// packedUpTo returns the revision after which the tail begins.
+func (l *changeLog) packedUpTo() uint64 { return l.last() - uint64(len(l.tail)) }
 
-func (e *logEntry) time() time.Time { return Time(e.at) }
-
-// position returns the position after the entry.
-func (e *logEntry) position() position {
-	return position{revision: e.revision, txnID: e.bytes(partTxnID), at: e.time()}
-}
-
-// change is what a revision did to one object. Its records share their memory with the state.
-type change struct {
-	table    *AnyTable
-	old, now record
-}
-
-func (c *change) key() objectKey {
-	if c.now.exists() {
-		return objectKey{c.table.config.Kind.Number, c.now.id}
-	}
-	return objectKey{c.table.config.Kind.Number, c.old.id}
-}
-
-// decode returns the change with the objects.
-func (c change) decode() state.Change {
-	d := state.Change{Kind: c.table.config.Kind.Number}
-	if c.old.exists() {
-		d.Old = c.table.decode(c.old)
-	}
-	if c.now.exists() {
-		d.New = c.table.decode(c.now)
-	}
-	return d
-}
-
-// decoded returns all changes with the objects. They are shared if the entry is recent.
-func (e *logEntry) decoded() []state.Change {
-	if recent := e.recent.Load(); recent != nil {
-		return *recent
-	}
-	all := make([]state.Change, len(e.changes))
-	for i, c := range e.changes {
-		all[i] = c.decode()
-	}
-	if e.old.Load() || !e.recent.CompareAndSwap(nil, &all) {
-		return all
-	}
-	if e.old.Load() { // since the first look
-		e.recent.Store(nil)
-	}
-	return all
-}
-
-// age says that the entry is old: its objects are no longer kept decoded.
-func (e *logEntry) age() {
-	e.old.Store(true)
-	e.recent.Store(nil)
-}
-
-// of returns the position of the change to an object, or -1 if there is none.
-func (e *logEntry) of(key objectKey) int {
-	for i := range e.changes { // not slices.IndexFunc, which copies each change
-		if e.changes[i].key() == key {
-			return i
-		}
-	}
-	return -1
-}
-
-// decodedChange returns the change to an object, with the objects. ok is false if there is none.
-func (e *logEntry) decodedChange(key objectKey) (c state.Change, ok bool) {
-	i := e.of(key)
-	if i < 0 {
-		return c, false
-	}
-	if recent := e.recent.Load(); recent != nil {
-		return (*recent)[i], true
-	}
-	return e.changes[i].decode(), true
-}
-
-func (e *logEntry) ids() []string {
-	var ids []string
-	if recent := e.recent.Load(); recent != nil { // the entry may not be applied yet
-		for _, c := range *recent {
-			ids = append(ids, c.Object().GetID())
-		}
-		return ids
-	}
-	for _, c := range e.changes {
-		ids = append(ids, c.key().id)
-	}
-	return ids
-}
-
-// record returns the record of the entry's request, or nil if it has none.
-func (e *logEntry) record() *holdfast.RequestRecord {
-	if e.part(partRequestID) == "" {
-		return nil
-	}
-	return &holdfast.RequestRecord{
-		ID: e.part(partRequestID), Digest: e.bytes(partDigest), Revision: e.revision, IDs: e.ids(),
-	}
-}
-
-// push returns the log with e added.
-func (l changeLog) push(e *logEntry) changeLog {
-	l.entries = append(l.entries, e)
+// push adds an entry.
+func (l *changeLog) push(e *logEntry) {
+	l.tail = append(l.tail, e)
+	l.count++
 	l.bytes += e.size
+	l.weight += e.weight()
 	l.recent++
 	l.recentBytes += e.size
 	for l.recent > keepDecoded || l.recentBytes > keepDecodedBytes && l.recent > 1 {
-		old := l.entries[len(l.entries)-l.recent]
+		old := l.tail[len(l.tail)-l.recent]
 		old.age()
 		l.recent--
 		l.recentBytes -= old.size
 	}
-	return l
+}
+
+// shift removes the oldest entry from the tail, and returns it.
+func (l *changeLog) shift() *logEntry {
+	e := l.tail[0]
+	if len(l.tail) == l.recent {
+		l.recent--
+		l.recentBytes -= e.size
+	}
+	l.tail, l.weight = l.tail[1:], l.weight-e.weight()
+	return e
+}
+
+// blocksInTail is the size of the tail, in blocks.
+const blocksInTail = 16
+
+// pack moves the oldest entries of the tail into blocks, until the tail takes at most about tailBytes of memory.
+func (l *changeLog) pack(tailBytes int) {
+	if l.weight <= tailBytes {
+		return
+	}
+	for l.weight > tailBytes {
+		entries, rest := l.tail, l.weight-tailBytes/blocksInTail
+		for l.shift(); l.weight > rest; {
+			l.shift()
+		}
+		l.blocks = append(l.blocks, newBlock(entries[:len(entries)-len(l.tail)]))
+	}
+	l.tail = slices.Clone(l.tail) // so that the packed entries can be freed
 }
 
 // trim removes the entries up to a revision, and the oldest ones over the limits. Sizes and counts are the same on every
 // member, so the floor is too.
-func (l changeLog) trim(upTo uint64, maxEntries, maxBytes int) (rest changeLog, gone []*logEntry) {
-	n := 0
-	for n < len(l.entries) {
-		e, left := l.entries[n], len(l.entries)-n
-		if e.revision > upTo && left <= maxEntries && (left == 1 || l.bytes <= maxBytes) {
-			break
+func (l *changeLog) trim(upTo uint64, maxEntries, maxBytes int) {
+	blocks, tail := len(l.blocks), len(l.tail)
+	for l.count > 0 && (l.floor < upTo || l.count > maxEntries || l.count > 1 && l.bytes > maxBytes) {
+		l.bytes -= int(l.stamp(l.floor + 1).size)
+		l.floor++
+		l.count--
+		if len(l.blocks) == 0 {
+			l.shift()
+		} else if l.blocks[0].last() == l.floor {
+			l.blocks = l.blocks[1:]
 		}
-		l.bytes -= e.size
-		if left == l.recent {
-			l.recent--
-			l.recentBytes -= e.size
-		}
-		l.floor = e.revision
-		n++
 	}
-	gone, l.entries = l.entries[:n], l.entries[n:]
-	if l.floor = max(l.floor, upTo); l.floor == upTo && n > 0 {
-		l.entries = slices.Clone(l.entries) // so that the removed entries can be freed
+	l.floor = max(l.floor, upTo)
+	// The arrays are cloned so that what was removed from them can be freed.
+	if len(l.blocks) < blocks {
+		l.blocks = slices.Clone(l.blocks)
 	}
-	return l, gone
+	if len(l.tail) < tail && l.floor == upTo {
+		l.tail = slices.Clone(l.tail)
+	}
 }
 
-// entry returns the entry of a revision, or nil if it is not in the log.
-func (l changeLog) entry(revision uint64) *logEntry {
-	if len(l.entries) == 0 || revision < l.entries[0].revision {
+// blocksFrom returns the block that contains a revision and all later ones.
+func (l *changeLog) blocksFrom(revision uint64) []*block {
+	return l.blocks[sort.Search(len(l.blocks), func(i int) bool { return l.blocks[i].last() >= revision }):]
+}
+
+// unpacked returns the entry of a revision if it is in the tail, and otherwise nil.
+func (l *changeLog) unpacked(revision uint64) *logEntry {
+	if before := l.packedUpTo(); before < revision && revision <= l.last() {
+		return l.tail[revision-before-1]
+	}
+	return nil
+}
+
+// entry returns the entry of a revision, or nil if it is not in the log. It may have to unpack a block.
+func (l *changeLog) entry(revision uint64) *logEntry {
+	if revision <= l.floor || revision > l.packedUpTo() {
+		return l.unpacked(revision)
+	}
+	b := l.blocksFrom(revision)[0]
+	return b.unpack()[revision-b.first]
+}
+
+// stamp returns the time and the size of a revision that is in the log. It unpacks nothing.
+func (l *changeLog) stamp(revision uint64) stamp {
+	if e := l.unpacked(revision); e != nil {
+		return e.stamp()
+	}
+	b := l.blocksFrom(revision)[0]
+	return b.stamps[revision-b.first]
+}
+
+// blockFilter tells from the summary of a block whether it can have an entry that a reader looks for.
+type blockFilter func(*block) bool
+
+func allBlocks(*block) bool { return true }
+
+// forward yields the entries after one revision, up to and including another, oldest first. It skips those that are not in the log,
+// and those in blocks that are not wanted.
+func (l *changeLog) forward(after, upTo uint64, wanted blockFilter) iter.Seq[*logEntry] {
+	return func(yield func(*logEntry) bool) {
+		for _, b := range l.blocksBetween(after, upTo) {
+			if wanted(b) && !yieldAll(l.within(b.unpack(), after, upTo), yield) {
+				return
+			}
+		}
+		yieldAll(l.within(l.tail, after, upTo), yield)
+	}
+}
+
+// backward is like forward, but yields the newest entry first.
+func (l *changeLog) backward(after, upTo uint64, wanted blockFilter) iter.Seq[*logEntry] {
+	return func(yield func(*logEntry) bool) {
+		if !yieldBackward(l.within(l.tail, after, upTo), yield) {
+			return
+		}
+		for _, b := range slices.Backward(l.blocksBetween(after, upTo)) {
+			if wanted(b) && !yieldBackward(l.within(b.unpack(), after, upTo), yield) {
+				return
+			}
+		}
+	}
+}
+
+func (l *changeLog) blocksBetween(after, upTo uint64) []*block {
+	if after >= min(upTo, l.packedUpTo()) {
 		return nil
 	}
-	i := revision - l.entries[0].revision
-	if i >= uint64(len(l.entries)) {
+	blocks := l.blocksFrom(after + 1)
+	return blocks[:sort.Search(len(blocks), func(i int) bool { return blocks[i].first > upTo })]
+}
+
+// within returns those of some successive entries that are above the floor, after one revision, and not after another.
+func (l *changeLog) within(entries []*logEntry, after, upTo uint64) []*logEntry {
+	if len(entries) == 0 {
 		return nil
 	}
-	return l.entries[i]
+	before := entries[0].revision - 1
+	after, upTo = max(after, l.floor, before), min(upTo, before+uint64(len(entries)))
+	if after >= upTo {
+		return nil
+	}
+	return entries[after-before : upTo-before]
+}
+
+func yieldAll(entries []*logEntry, yield func(*logEntry) bool) bool {
+	for _, e := range entries {
+		if !yield(e) {
+			return false
+		}
+	}
+	return true
+}
+
+func yieldBackward(entries []*logEntry, yield func(*logEntry) bool) bool {
+	for _, e := range slices.Backward(entries) {
+		if !yield(e) {
+			return false
+		}
+	}
+	return true
+}
+
+// DropDecoded frees the decoded objects of the newest revisions, which the store keeps for watchers and writers. Call it when the store
+// is at rest. It changes no result: whoever needs such an object afterwards decodes it again.
+func (s *MemoryStore) DropDecoded() {
+	log := &s.root.Load().log
+	for _, e := range log.tail[len(log.tail)-log.recent:] {
+		e.recent.Store(nil)
+	}
 }
 
 // check returns an error if a revision cannot be read.
 func (r *root) check(revision uint64) error { return r.log.check(revision, r.revision) }
 
 // check returns an error if a revision cannot be read. now is the current revision.
-func (l changeLog) check(revision, now uint64) error {
+func (l *changeLog) check(revision, now uint64) error {
 	switch {
 	case revision > now:
 		return &errkind.Error{

@@ -128,7 +128,7 @@ func (t *AnyTable) Touched(tx *Tx, revision uint64, resourceKind string) (all it
 // changesOf yields the changes to a table after a revision, oldest first.
 func (l Log) changesOf(t *AnyTable, after uint64) iter.Seq[*change] {
 	return func(yield func(*change) bool) {
-		for _, e := range l.entries(after, l.revision) {
+		for e := range l.entries(after, func(b *block) bool { return b.kinds.Has(t.Kind()) }) {
 			for i := range e.changes {
 				if c := &e.changes[i]; c.table == t && !yield(c) {
 					return

@@ -59,21 +59,21 @@ func (t *AnyTable) Backdate(tx *Tx, id string) error {
 // Latest returns the latest time of all revisions in the log. That is the time of the last one, unless a clock was wrong.
 func (l Log) Latest() time.Time {
 	latest := l.root.at
-	for _, e := range l.entries(0, l.revision) {
-		if at := e.time(); at.After(latest) {
+	for revision := l.Floor() + 1; revision <= l.revision; revision++ {
+		if at := l.root.log.stamp(revision).time(); at.After(latest) {
 			latest = at
 		}
 	}
 	return latest
 }
 
-// ages returns a function for the age of each entry, which must be asked in the order of the entries. An entry with a time in the future
-// is as old as the next one with a possible time. Otherwise it would keep itself and all later entries from being compacted.
-func ages(entries []*logEntry, now time.Time) func(i int) time.Duration {
-	next := 0
-	return func(i int) time.Duration {
-		for next = max(next, i); next < len(entries); next++ {
-			if at := entries[next].time(); !IsFuture(at, now) {
+// ages returns a function for the age of each revision, which must be asked in ascending order. A revision with a time in the future
+// is as old as the next one with a possible time. Otherwise it would keep itself and all later ones from being compacted.
+func (l *changeLog) ages(now time.Time) func(revision uint64) time.Duration {
+	next := uint64(0)
+	return func(revision uint64) time.Duration {
+		for next = max(next, revision); next <= l.last(); next++ {
+			if at := l.stamp(next).time(); !IsFuture(at, now) {
 				return now.Sub(at)
 			}
 		}

@@ -109,34 +109,35 @@ type Retention struct {
 }
 
 // exceeded reports whether a log is more than 5% over the limit for its length or size.
-func (r Retention) exceeded(log changeLog) bool {
+func (r Retention) exceeded(log *changeLog) bool {
 	over := func(n, limit int) bool { return limit > 0 && n > limit+limit/20 }
-	if over(log.bytes, r.Bytes) || !over(len(log.entries), r.Revisions) {
+	if over(log.bytes, r.Bytes) || !over(log.count, r.Revisions) {
 		return over(log.bytes, r.Bytes)
 	}
-	return log.entries[len(log.entries)-1].time().Sub(log.entries[0].time()) >= r.Recent+r.Recent/20
+	return log.stamp(log.last()).time().Sub(log.stamp(log.floor+1).time()) >= r.Recent+r.Recent/20
 }
 
 // Excess returns the revision up to which the history must be compacted to fit the limits, or 0. It tolerates an excess
 // of 5%, so that a full log is not compacted after every write.
 func (s *MemoryStore) Excess(keep Retention, now time.Time) uint64 {
-	log := s.root.Load().log
-	ageOf := ages(log.entries, now)
-	old := func(i int, age time.Duration) bool { return keep.Age > 0 && ageOf(i) > age }
-	if len(log.entries) == 0 || !keep.exceeded(log) && !old(0, keep.Age+keep.Age/20) {
+	log := &s.root.Load().log
+	ageOf := log.ages(now)
+	old := func(revision uint64, age time.Duration) bool { return keep.Age > 0 && ageOf(revision) > age }
+	if log.count == 0 || !keep.exceeded(log) && !old(log.floor+1, keep.Age+keep.Age/20) {
 		return 0
 	}
 	// Find the first entry to keep: those before it are too many, too large or too old. All may be too old, or the last one too large.
-	i := 0
-	for bytes := log.bytes; i < len(log.entries); i++ {
-		few := keep.Revisions == 0 || len(log.entries)-i <= keep.Revisions || ageOf(i) < keep.Recent
-		if few && (keep.Bytes == 0 || bytes <= keep.Bytes) && !old(i, keep.Age) {
+	first := log.floor + 1
+	for count, bytes := log.count, log.bytes; count > 0; count-- {
+		few := keep.Revisions == 0 || count <= keep.Revisions || ageOf(first) < keep.Recent
+		if few && (keep.Bytes == 0 || bytes <= keep.Bytes) && !old(first, keep.Age) {
 			break
 		}
-		bytes -= log.entries[i].size
+		bytes -= int(log.stamp(first).size)
+		first++
 	}
-	if i == 0 {
+	if first == log.floor+1 {
 		return 0
 	}
-	return log.entries[i-1].revision
+	return first - 1
 }

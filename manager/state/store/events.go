@@ -34,9 +34,8 @@ func (s *MemoryStore) publish(next *root, entries ...*logEntry) {
 	published := *next
 	s.events.mu.Lock()
 	defer s.events.mu.Unlock()
-	s.requests.follow(s.root.Load().requests, published.requests)
 	s.root.Store(&published)
-	s.events.growth.check(published.log)
+	s.events.growth.check(&published.log)
 	for _, e := range entries {
 		if s.events.wanted(e.changes) {
 			for _, c := range e.decoded() {
@@ -71,10 +70,9 @@ func (p *publisher) wanted(changes []change) bool {
 func (s *MemoryStore) reset(next *root) {
 	s.events.mu.Lock()
 	defer s.events.mu.Unlock()
-	s.requests.replace(next.requests)
 	s.events.sleepers.replaced(s.root.Load().revision, next)
 	s.root.Store(next)
-	s.events.growth.check(next.log)
+	s.events.growth.check(&next.log)
 	s.send(state.EventReset{Revision: next.revision})
 }
 

@@ -16,11 +16,11 @@ func (s *MemoryStore) Growth(keep Retention) <-chan struct{} {
 	g.wake()
 	over := make(chan struct{})
 	g.keep, g.over = keep, over
-	g.check(s.root.Load().log)
+	g.check(&s.root.Load().log)
 	return over
 }
 
-func (g *growth) check(log changeLog) {
+func (g *growth) check(log *changeLog) {
 	if g.over != nil && g.keep.exceeded(log) {
 		g.wake()
 	}

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"bytes"
 	"iter"
+	"math"
 	"sync"
 
 	memdb "github.com/hashicorp/go-memdb"
@@ -18,15 +20,15 @@ func (s *MemoryStore) At(revision uint64) (ReadTx, error) {
 // pastTx shows a past revision. It reads the current root, and replaces the objects that have changed since with their
 // old versions from the change log. An object's Meta.Version says whether it has changed.
 //
-// Get follows the object's changes back to the revision. The first search goes through all changes since the revision,
-// which takes some nanoseconds for each. The view holds no memory but the root.
+// Get looks for the object's first change since the revision. The first search in a table goes through all changes since the revision,
+// and unpacks those blocks of the change log that have replaced one of its objects. The view then keeps the old versions in memory.
 type pastTx struct {
 	root     *root
 	txn      *memdb.Txn // reads the root
 	revision uint64
 
-	once   sync.Once
-	before []change // the first change since, of each object that existed
+	mu     sync.Mutex
+	before map[*AnyTable][]record // see replaced
 }
 
 // Revision returns the view's revision.
@@ -42,11 +44,15 @@ func (p *pastTx) get(t *AnyTable, id string, r record) (o state.Object, other bo
 	if r.exists() && !p.hides(t, r) {
 		return nil, false
 	}
-	for e, c := range p.root.changesTo(t, id) {
-		if e.revision <= p.revision {
+	if !r.exists() && p.root.removedBefore(t, id, math.MaxUint64) <= p.revision {
+		return nil, true
+	}
+	key := objectKey{t.Kind(), id}
+	for e := range p.root.log.forward(p.revision, p.root.revision, func(b *block) bool { return b.mayChange(key) }) {
+		if i := e.of(key); i >= 0 {
+			r = e.changes[i].old
 			break
 		}
-		r = c.old
 	}
 	if !r.exists() {
 		return nil, true
@@ -54,33 +60,36 @@ func (p *pastTx) get(t *AnyTable, id string, r record) (o state.Object, other bo
 	return t.object(p.root, r), true
 }
 
-// firstChanges returns the first change since the view's revision, of each object that existed then.
-func (p *pastTx) firstChanges() []change {
-	p.once.Do(func() {
-		for _, e := range p.root.log.after(p.revision) {
-			for _, c := range e.changes {
-				if c.old.exists() && c.old.version <= p.revision {
-					p.before = append(p.before, c)
-				}
+// replaced returns the objects of a table that were changed or removed since the view's revision, as they were then.
+func (p *pastTx) replaced(t *AnyTable) []record {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	found, known := p.before[t]
+	if known {
+		return found
+	}
+	log := &p.root.log
+	for e := range log.forward(p.revision, p.root.revision, func(b *block) bool { return b.replaced.Has(t.Kind()) && b.oldest <= p.revision }) {
+		for i := range e.changes {
+			r := e.changes[i].old
+			if e.changes[i].table != t || !r.exists() || r.version > p.revision {
+				continue
 			}
+			if e.revision <= log.packedUpTo() {
+				r.data = bytes.Clone(r.data) // or it would keep all objects of its block in memory
+			}
+			found = append(found, r)
 		}
-	})
-	return p.before
-}
-
-// after returns the entries after a revision, which must not be below the floor.
-func (l changeLog) after(revision uint64) []*logEntry {
-	return l.entries[min(revision-l.floor, uint64(len(l.entries))):]
+	}
+	p.before = with(p.before, t, found)
+	return found
 }
 
 // matching implements overlay.
 func (p *pastTx) matching(t *AnyTable, x *field, value string, prefix bool) []state.Object {
 	var found []state.Object
-	for _, c := range p.firstChanges() {
-		if c.table != t {
-			continue
-		}
-		if o := t.decode(c.old); matches(x, o, value, prefix) {
+	for _, r := range p.replaced(t) {
+		if o := t.decode(r); matches(x, o, value, prefix) {
 			found = append(found, o)
 		}
 	}

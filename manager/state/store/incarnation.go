@@ -55,7 +55,7 @@ func (s *MemoryStore) RefoundAs(incarnation uint64, member holdfast.Peer, c *api
 func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *root {
 	next := *r
 	traces := newBatch(&next, 0)
-	traces.forget(next.log.entries)
+	traces.forget(&r.log, r.revision)
 	next.keys = traces.keys
 	next.removed = slices.Clone(next.removed)
 	for _, p := range next.peers {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	memdb "github.com/hashicorp/go-memdb"
@@ -19,7 +20,7 @@ func (s *MemoryStore) load(r state.SectionReader) (*root, error) {
 		return nil, err
 	}
 	next := &root{db: db, keys: newIndexes(), versions: newVersions(), single: &s.single, tallies: &rootTallies{}}
-	l := &loader{store: s, next: next, requests: map[requestKey]uint64{}}
+	l := &loader{store: s, next: next, requests: map[string]uint64{}}
 	l.txn, l.objects, l.last = db.Txn(true), map[*AnyTable]*filler{}, map[*AnyTable]string{}
 	for _, t := range tables {
 		l.objects[t] = &filler{tree: t.objects, txn: l.txn}
@@ -53,7 +54,8 @@ type loader struct {
 	last    map[*AnyTable]string // last key of each table
 	derived []string             // keys of the resources that the snapshot does not have
 
-	requests map[requestKey]uint64 // revisions of the requests so far
+	requests map[string]uint64 // revisions of the requests so far, by ID
+	entries  []*logEntry       // of the log
 
 	section int    // position of the last record's section
 	version string // key of the last version
@@ -170,12 +172,12 @@ func (l *loader) loadLog(data []byte) error {
 		e := entryOf(r.Transaction, int(r.SizeBytes)) //nolint:gosec // at most a transaction's size
 		e.hash = r.Hash
 		n.revision, n.hash, n.txnID = e.revision, e.hash, e.bytes(partTxnID)
-		n.log = n.log.push(e)
+		l.entries = append(l.entries, e)
 	}
-	if len(n.log.entries) == 0 {
+	if len(l.entries) == 0 {
 		return errors.New("the first record has no transaction")
 	}
-	e := n.log.entries[len(n.log.entries)-1]
+	e := l.entries[len(l.entries)-1]
 	for i := range r.Before {
 		t, was, err := storedRecord(&r.Before[i])
 		if err != nil {
@@ -215,13 +217,12 @@ func (l *loader) loadRequest(data []byte) error {
 	if r.Revision <= max(l.request, l.header.RequestsFloor) || r.Revision > l.header.Revision {
 		return fmt.Errorf("request of revision %d follows one of revision %d", r.Revision, l.request)
 	}
-	stored := storeRequest(r)
-	if known := l.requests[stored.key]; known != 0 {
+	if known := l.requests[r.ID]; known != 0 {
 		return fmt.Errorf("the request of revision %d appears again at revision %d", known, r.Revision)
 	}
-	l.requests[stored.key] = r.Revision
+	l.requests[r.ID] = r.Revision
 	l.request = r.Revision
-	l.next.requests.records = append(l.next.requests.records, stored)
+	l.next.requests.push(r, math.MaxInt)
 	return nil
 }
 
@@ -233,7 +234,7 @@ func (l *loader) check() error {
 		return errors.New("has no header")
 	case n.revision != h.Revision:
 		return fmt.Errorf("the log ends at revision %d, but the header says %d", n.revision, h.Revision)
-	case len(n.log.entries) > 0 && (string(n.hash) != string(h.Hash) || string(n.txnID) != string(h.TransactionID)):
+	case len(l.entries) > 0 && (string(n.hash) != string(h.Hash) || string(n.txnID) != string(h.TransactionID)):
 		return fmt.Errorf("the log ends in a state that differs from its header, at revision %d", n.revision)
 	}
 	n.hash, n.txnID, n.at = h.Hash, h.TransactionID, Time(h.At)
@@ -252,15 +253,23 @@ func (l *loader) end() error {
 	for _, key := range l.derived {
 		l.next.keys[Resources.position].Load(key, struct{}{})
 	}
-	return l.next.completeLog()
+	if err := l.next.complete(l.entries); err != nil {
+		return err
+	}
+	for i, e := range l.entries {
+		l.next.log.push(e)
+		l.next.log.pack(l.store.opts.UnpackedLogBytes)
+		l.entries[i] = nil
+	}
+	return nil
 }
 
-// completeLog finds what the changes in a loaded log have made of each object: it is what the next change found, or the
+// complete finds what the changes in a loaded log have made of each object: it is what the next change found, or the
 // present version.
-func (r *root) completeLog() error {
+func (r *root) complete(entries []*logEntry) error {
 	txn := r.db.Txn(false)
 	later := map[objectKey]record{}
-	for _, e := range slices.Backward(r.log.entries) {
+	for _, e := range slices.Backward(entries) {
 		for j := range e.changes {
 			c := &e.changes[j]
 			key := c.key()

@@ -48,14 +48,9 @@ func (l Log) At(revision uint64) (ReadTx, error) {
 	return l.root.view(revision), nil
 }
 
-// entries returns the entries after one revision, up to and including another. Both must be within the view.
-func (l Log) entries(after, upTo uint64) []*logEntry {
-	log := l.root.log
-	after = max(after, log.floor)
-	if after >= upTo {
-		return nil
-	}
-	return log.entries[after-log.floor : upTo-log.floor]
+// entries yields the entries after a revision, oldest first. It skips the blocks that are not wanted.
+func (l Log) entries(after uint64, wanted blockFilter) iter.Seq[*logEntry] {
+	return l.root.log.forward(after, l.revision, wanted)
 }
 
 // Get returns one revision. ok is false if it is not in the view.
@@ -71,7 +66,7 @@ func (l Log) Get(revision uint64) (r Revision, ok bool) {
 // view.
 func (l Log) Between(after, upTo uint64) iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
-		for _, e := range l.entries(after, min(upTo, l.revision)) {
+		for e := range l.root.log.forward(after, min(upTo, l.revision), allBlocks) {
 			if !yield(e.public()) {
 				return
 			}
@@ -93,7 +88,7 @@ func (l Log) ThroughDocker(after uint64) iter.Seq[Revision] {
 
 func (l Log) requested(after uint64, matches func(*state.Request) bool) iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
-		for _, e := range l.entries(after, l.revision) {
+		for e := range l.entries(after, allBlocks) {
 			if r := e.request(); matches(&r) && !yield(e.public()) {
 				return
 			}
@@ -104,7 +99,7 @@ func (l Log) requested(after uint64, matches func(*state.Request) bool) iter.Seq
 // Back yields all revisions, newest first.
 func (l Log) Back() iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
-		for _, e := range slices.Backward(l.entries(0, l.revision)) {
+		for e := range l.root.log.backward(0, l.revision, allBlocks) {
 			if !yield(e.public()) {
 				return
 			}
@@ -115,13 +110,14 @@ func (l Log) Back() iter.Seq[Revision] {
 // Of yields the revisions that changed an object, oldest first, each with the change to the object.
 func (l Log) Of(kind holdfast.Kind, id string) iter.Seq2[Revision, state.Change] {
 	return func(yield func(Revision, state.Change) bool) {
-		var found []*logEntry
+		var found []uint64 // not the entries, which would keep all their blocks unpacked
 		for e := range l.root.changesTo(tableOf(kind), id) {
 			if e.revision <= l.revision {
-				found = append(found, e)
+				found = append(found, e.revision)
 			}
 		}
-		for _, e := range slices.Backward(found) {
+		for _, revision := range slices.Backward(found) {
+			e := l.root.log.entry(revision)
 			if c, ok := e.decodedChange(objectKey{kind, id}); ok && !yield(e.public(), c) {
 				return
 			}
@@ -133,7 +129,7 @@ func (l Log) Of(kind holdfast.Kind, id string) iter.Seq2[Revision, state.Change]
 // revision that did it.
 func (l Log) Replaced(kind holdfast.Kind, after uint64) iter.Seq2[uint64, state.Object] {
 	return func(yield func(uint64, state.Object) bool) {
-		for _, e := range slices.Backward(l.entries(after, l.revision)) {
+		for e := range l.root.log.backward(after, l.revision, func(b *block) bool { return b.replaced.Has(kind) }) {
 			for _, c := range e.changes {
 				if c.table.config.Kind.Number == kind && c.old.exists() && !yield(e.revision, c.table.decode(c.old)) {
 					return

@@ -21,6 +21,7 @@ import (
 func TestLogModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		o := store.Options{MaxLog: rapid.SampledFrom([]int{4, 20, 1000}).Draw(rt, "log")}
+		o.UnpackedLogBytes = rapid.SampledFrom([]int{0, 1, 4 << 10, 16 << 10}).Draw(rt, "unpacked")
 		w := newWalk(t, rt, o)
 		kept := []store.Log{w.leader.Store.Log()}
 		for n := range rapid.IntRange(1, 25).Draw(rt, "steps") {

@@ -54,6 +54,7 @@ func newWalk(t *testing.T, rt *rapid.T, o store.Options) *walk {
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		o := store.Options{MaxLog: rapid.SampledFrom([]int{5, 12, 1000}).Draw(rt, "log"), MaxRequests: 4}
+		o.UnpackedLogBytes = rapid.SampledFrom([]int{0, 1, 4 << 10, 16 << 10}).Draw(rt, "unpacked")
 		if rapid.Bool().Draw(rt, "limit bytes") {
 			o.MaxLogBytes = 1500
 		}

@@ -1,130 +1,140 @@
 package store
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"sort"
-	"sync"
+	"hash/crc32"
+	"iter"
+	"slices"
 
 	"holdfast/api/holdfast"
 )
 
 // requestTable holds the records of the last requests that changed something, in the order of their revisions. Each
-// revision has at most one. The table is part of the root. Successive roots share one array, of which each sees its own
-// part, and only Apply appends to it. HEAD needs no table of its own: its further requests are in the queue.
+// revision has at most one. The table is part of the root. Successive roots share its arrays, of which each sees its own
+// part, and only Apply appends to them. HEAD needs no table of its own: its further requests are in the queue.
 type requestTable struct {
-	records []storedRequest
+	full    []*requestChunk
+	open    requestChunk // follows the full ones
+	dropped int          // number of records at the start of the first chunk that are no longer in the table
+	count   int
 	floor   uint64 // revision of the newest request that was dropped
 }
 
-// storedRequest is a RequestRecord, encoded as in a snapshot. A table holds very many records and hardly ever reads
+// Limits of a requestChunk.
+const (
+	chunkRequests = 512
+	chunkBytes    = 256 << 10
+)
+
+// requestChunk holds successive records, encoded as in a snapshot. A table holds very many records and hardly ever reads
 // one. Encoded records take less memory, and contain no pointers for the garbage collector to follow.
-type storedRequest struct {
-	key      requestKey
-	revision uint64
-	encoded  []byte // never changed
+type requestChunk struct {
+	hashes    []uint32 // of the request IDs
+	revisions []uint64
+	ends      []uint32 // in data
+	data      []byte
 }
 
-func storeRequest(r *holdfast.RequestRecord) storedRequest {
-	data, err := r.Marshal()
-	if err != nil { // impossible: every record can be encoded
-		panic(fmt.Sprintf("store: encode request: %v", err))
+func (c *requestChunk) at(i int) storedRequest {
+	if i == 0 {
+		return c.data[:c.ends[0]]
 	}
-	return storedRequest{key: keyOf(r.ID), revision: r.Revision, encoded: data}
+	return c.data[c.ends[i-1]:c.ends[i]]
 }
+
+func (c *requestChunk) clone() *requestChunk {
+	return &requestChunk{slices.Clone(c.hashes), slices.Clone(c.revisions), slices.Clone(c.ends), slices.Clone(c.data)}
+}
+
+// storedRequest is an encoded RequestRecord. It is never changed.
+type storedRequest []byte
 
 // Size returns the length of the record in a snapshot.
-func (s storedRequest) Size() int { return len(s.encoded) }
+func (s storedRequest) Size() int { return len(s) }
 
 // MarshalToSizedBuffer writes the record as it is stored in a snapshot.
-func (s storedRequest) MarshalToSizedBuffer(buffer []byte) (int, error) {
-	return copy(buffer, s.encoded), nil
-}
+func (s storedRequest) MarshalToSizedBuffer(buffer []byte) (int, error) { return copy(buffer, s), nil }
 
 func (s storedRequest) record() *holdfast.RequestRecord {
 	r := &holdfast.RequestRecord{}
-	if err := r.Unmarshal(s.encoded); err != nil { // impossible: it was encoded by storeRequest
+	if err := r.Unmarshal(s); err != nil { // impossible: it was encoded by push
 		panic(fmt.Sprintf("store: decode request: %v", err))
 	}
 	return r
 }
 
-// requestKey is a hash of a request ID, which takes less memory than the ID. The hash is cryptographic, so IDs do not
-// collide. The caller is not part of the key: a retry may arrive through another manager or from another user.
-type requestKey [16]byte
+// hashOfRequest returns the hash of a request ID. The caller is no part of it: a retry may arrive through another manager or from
+// another user.
+func hashOfRequest(id string) uint32 { return crc32.ChecksumIEEE([]byte(id)) }
 
-func keyOf(id string) requestKey {
-	sum := sha256.Sum256([]byte(id))
-	return requestKey(sum[:])
-}
-
-// push returns the table with r added, and without the oldest records over the limit. Every member does this in the
+// push adds a record, and drops the oldest records over the limit. Every member does this in the
 // order of revisions, so all members remember the same requests.
-func (t requestTable) push(r *holdfast.RequestRecord, bound int) requestTable {
-	t.records = append(t.records, storeRequest(r))
-	for len(t.records) > bound {
-		t.floor = t.records[0].revision
-		t.records = t.records[1:]
+func (t *requestTable) push(r *holdfast.RequestRecord, bound int) {
+	c := &t.open
+	if len(c.ends) == chunkRequests || len(c.data) >= chunkBytes {
+		t.full, t.open = append(t.full, c.clone()), requestChunk{} // the clone has no spare capacity
 	}
-	return t
-}
-
-// after returns the index of the first record after a revision.
-func (t requestTable) after(revision uint64) int {
-	return sort.Search(len(t.records), func(i int) bool { return t.records[i].revision > revision })
-}
-
-// requestIndex finds the records of the root's request table.
-type requestIndex struct {
-	mu    sync.Mutex
-	table requestTable
-	byKey map[requestKey]uint64 // revisions
-}
-
-// find returns the record of a request, or nil.
-func (x *requestIndex) find(id string) *holdfast.RequestRecord {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	revision, ok := x.byKey[keyOf(id)]
-	if !ok {
-		return nil
+	start, end := len(c.data), len(c.data)+r.Size()
+	c.data = slices.Grow(c.data, end-start)[:end]
+	if _, err := r.MarshalToSizedBuffer(c.data[start:]); err != nil { // impossible: every record can be encoded
+		panic(fmt.Sprintf("store: encode request: %v", err))
 	}
-	return x.table.records[x.table.after(revision-1)].record()
-}
-
-// follow updates the index from one root's table to the next root's.
-func (x *requestIndex) follow(before, after requestTable) {
-	last := uint64(0)
-	if n := len(before.records); n > 0 {
-		last = before.records[n-1].revision
-	}
-	added := after.after(last)
-	if added == len(after.records) && before.floor == after.floor {
-		return
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.byKey == nil {
-		x.byKey = map[requestKey]uint64{}
-	}
-	for _, s := range before.records[:before.after(after.floor)] {
-		if x.byKey[s.key] == s.revision {
-			delete(x.byKey, s.key)
+	c.hashes, c.revisions = append(c.hashes, hashOfRequest(r.ID)), append(c.revisions, r.Revision)
+	c.ends = append(c.ends, uint32(end)) //nolint:gosec // a chunk is small
+	for t.count++; t.count > bound; t.count-- {
+		oldest, _ := t.chunk(0)
+		t.floor = oldest.revisions[t.dropped]
+		if t.dropped++; len(t.full) > 0 && t.dropped == len(oldest.ends) {
+			t.full, t.dropped = slices.Clone(t.full[1:]), 0 // cloned, so that the chunk can be freed
 		}
 	}
-	for _, s := range after.records[added:] {
-		x.byKey[s.key] = s.revision
-	}
-	x.table = after
 }
 
-// replace rebuilds the index for another table.
-func (x *requestIndex) replace(t requestTable) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.table = t
-	x.byKey = make(map[requestKey]uint64, len(t.records))
-	for _, s := range t.records {
-		x.byKey[s.key] = s.revision
+// chunk returns a chunk, and the position of its first record that is still in the table. The last chunk is the open one.
+func (t *requestTable) chunk(i int) (c *requestChunk, from int) {
+	if i == 0 {
+		from = t.dropped
+	}
+	if i == len(t.full) {
+		return &t.open, from
+	}
+	return t.full[i], from
+}
+
+// find returns the record of a request, or nil. seen is the revision with which the ID begins. A request is only carried out after
+// that revision, and clients use a recent one, so a search usually ends in the newest chunk.
+func (t *requestTable) find(id string, seen uint64) *holdfast.RequestRecord {
+	hash := hashOfRequest(id)
+	for n := len(t.full); n >= 0; n-- {
+		c, from := t.chunk(n)
+		for i := len(c.hashes) - 1; i >= from; i-- {
+			if c.hashes[i] != hash {
+				continue
+			}
+			if r := c.at(i).record(); r.ID == id {
+				return r
+			}
+		}
+		if len(c.revisions) > 0 && c.revisions[0] <= seen {
+			break
+		}
+	}
+	return nil
+}
+
+// all yields the records, oldest first.
+func (t *requestTable) all() iter.Seq[storedRequest] {
+	return func(yield func(storedRequest) bool) {
+		for n := range len(t.full) + 1 {
+			c, from := t.chunk(n)
+			for i := from; i < len(c.ends); i++ {
+				if !yield(c.at(i)) {
+					return
+				}
+			}
+		}
 	}
 }
+
+// detach gives the table arrays of its own to append to.
+func (t *requestTable) detach() { t.full, t.open = slices.Clip(t.full), *t.open.clone() }

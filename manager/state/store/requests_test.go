@@ -1,8 +1,8 @@
 package store
 
 import (
-	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -10,66 +10,61 @@ import (
 	"holdfast/api/holdfast"
 )
 
-// A stored request can be decoded again, and its key depends only on the request ID.
-func TestStoredRequest(t *testing.T) {
-	seen := map[requestKey]string{}
-	for _, id := range []string{"a", "ab", "1.0123456789abcdef", "1.0123456789abcdef/1", string(bytes.Repeat([]byte("x"), 200))} {
-		for _, r := range []*holdfast.RequestRecord{
-			{ID: id},
-			{ID: id, Digest: []byte{0x12, 1, 'b'}, Revision: 7, IDs: []string{"x", "y"}},
-		} {
-			s := storeRequest(r)
-			if s.revision != r.Revision || s.key != keyOf(id) {
-				t.Errorf("%q: revision %d, key %x", id, s.revision, s.key)
+// A table has exactly its newest records, and a copy of it does not change when the table does.
+func TestRequestTable(t *testing.T) {
+	for _, c := range []struct{ bound, pushed, idBytes int }{
+		{1, 5, 1}, {10, 2 * chunkRequests, 1}, {chunkRequests, 3*chunkRequests + 1, 1}, {700, 2000, 1}, {5, 20, chunkBytes / 2},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			record := func(n int) *holdfast.RequestRecord {
+				return &holdfast.RequestRecord{
+					ID: fmt.Sprintf("%d.0123456789abcdef", n/3), Digest: []byte{byte(n)}, Revision: uint64(2 * n),
+					IDs: []string{strings.Repeat("x", c.idBytes)},
+				}
 			}
-			if diff := cmp.Diff(r, s.record()); diff != "" {
-				t.Errorf("%q: record: %s", id, diff)
+			var table requestTable
+			copies := map[int]requestTable{}
+			for n := 1; n <= c.pushed; n++ {
+				table.push(record(3*n), c.bound)
+				if n%97 == 1 || n == c.pushed {
+					copies[n] = table
+				}
 			}
-		}
-		if other, ok := seen[keyOf(id)]; ok {
-			t.Errorf("%q has the key of %q", id, other)
-		}
-		seen[keyOf(id)] = id
+			for newest, table := range copies {
+				var want, got []*holdfast.RequestRecord
+				for n := 1; n <= c.pushed; n++ {
+					r := record(3 * n)
+					if n > newest-c.bound && n <= newest {
+						want = append(want, r)
+					}
+					found, kept := table.find(r.ID, r.Revision-1), len(want) > 0 && want[len(want)-1] == r
+					if kept != (found != nil) || kept && found.Revision != r.Revision || (table.find(r.ID, 0) != nil) != kept {
+						t.Fatalf("after %d records, number %d is %v", newest, n, found)
+					}
+				}
+				for r := range table.all() {
+					got = append(got, r.record())
+				}
+				if diff := cmp.Diff(want, got); diff != "" || table.count != len(want) || table.floor != want[0].Revision-6 {
+					t.Fatalf("after %d records: count %d, floor %d: %s", newest, table.count, table.floor, diff)
+				}
+			}
+		})
 	}
 }
 
-// The index always matches the table, while the table grows, forgets records and is replaced.
-func TestRequestIndexFollowsTable(t *testing.T) {
-	const bound = 10
-	var x requestIndex
-	var before requestTable
-	id := func(n uint64) string { return fmt.Sprintf("%d.0123456789abcdef", n) }
-	check := func(table requestTable, newest uint64) {
-		t.Helper()
-		if len(x.byKey) != len(table.records) {
-			t.Fatalf("index has %d records, table %d", len(x.byKey), len(table.records))
-		}
-		for n := uint64(1); n <= newest; n++ {
-			r := x.find(id(n))
-			switch {
-			case n <= table.floor && r != nil:
-				t.Fatalf("revision %d is still there, floor %d", n, table.floor)
-			case n > table.floor && (r == nil || r.Revision != 2*n):
-				t.Fatalf("revision %d: %v", n, r)
-			}
-		}
+func TestRequestsWithTheSameHashAreApart(t *testing.T) {
+	const one, other = "plumless", "buckeroo"
+	if hashOfRequest(one) != hashOfRequest(other) {
+		t.Fatal("the IDs do not collide")
 	}
-	table := requestTable{}
-	for n := uint64(1); n <= 5*bound; n++ {
-		table = table.push(&holdfast.RequestRecord{ID: id(n), Revision: 2 * n}, bound)
-		if n%3 != 0 { // several revisions may be published at once
-			continue
-		}
-		x.follow(before, table)
-		before = table
-		floor := table
-		floor.floor /= 2 // revisions are 2*n
-		check(floor, n)
+	var table requestTable
+	table.push(&holdfast.RequestRecord{ID: one, Revision: 1}, 10)
+	if r := table.find(other, 0); r != nil {
+		t.Errorf("found %v", r)
 	}
-	x.replace(requestTable{})
-	check(requestTable{floor: 5 * bound}, 5*bound)
-	x.replace(table)
-	floor := table
-	floor.floor /= 2
-	check(floor, 5*bound)
+	table.push(&holdfast.RequestRecord{ID: other, Revision: 2}, 10)
+	if r := table.find(one, 0); r.GetRevision() != 1 {
+		t.Errorf("found %v", r)
+	}
 }

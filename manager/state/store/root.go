@@ -110,6 +110,7 @@ type Status struct {
 	Format        uint32    // of the cluster
 	LogEntries    int
 	LogBytes      int
+	PackedEntries int // those of LogEntries that are compressed
 	Versions      int // of specs
 	VersionBytes  int
 	Requests      int
@@ -124,8 +125,8 @@ func (s *MemoryStore) Status() Status {
 	r := s.root.Load()
 	st := Status{
 		Incarnation: r.incarnation, Revision: r.revision, At: r.at, Floor: r.log.floor, Hash: r.hash, Format: r.format,
-		LogEntries: len(r.log.entries), LogBytes: r.log.bytes, Versions: r.versions.count, VersionBytes: r.versions.bytes, Requests: len(r.requests.records),
-		RequestsFloor: r.requests.floor,
+		LogEntries: r.log.count, LogBytes: r.log.bytes, Versions: r.versions.count, VersionBytes: r.versions.bytes,
+		Requests: r.requests.count, RequestsFloor: r.requests.floor, PackedEntries: r.log.count - len(r.log.tail),
 	}
 	s.queue.mu.Lock()
 	defer s.queue.mu.Unlock()

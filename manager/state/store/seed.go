@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"time"
 
 	"holdfast/api/holdfast"
@@ -65,6 +66,8 @@ func (s *MemoryStore) Fork(o Options) (*MemoryStore, error) {
 	}
 	next := *s.root.Load()
 	next.single, next.tallies = &fork.single, &rootTallies{}
+	next.log.blocks, next.log.tail = slices.Clip(next.log.blocks), slices.Clip(next.log.tail)
+	next.requests.detach()
 	fork.root.Store(&next)
 	return fork, nil
 }

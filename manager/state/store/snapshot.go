@@ -135,7 +135,7 @@ func (m *image) saveKeys(emit func(marshaler) error) error {
 // saveLog writes a record for each revision, or several if it has changed large objects.
 func (m *image) saveLog(emit func(marshaler) error) error {
 	const enough = 1 << 20
-	for _, e := range m.root.log.entries {
+	for e := range m.root.log.forward(0, m.root.revision, allBlocks) {
 		l := &holdfast.LogRecord{Transaction: e.header(), Hash: e.hash, SizeBytes: uint64(e.size)} //nolint:gosec // a length
 		bytes := 0
 		for _, c := range e.changes {
@@ -164,7 +164,7 @@ func (m *image) saveVersions(emit func(marshaler) error) error {
 }
 
 func (m *image) saveRequests(emit func(marshaler) error) error {
-	for _, r := range m.root.requests.records {
+	for r := range m.root.requests.all() {
 		if err := emit(r); err != nil {
 			return err
 		}

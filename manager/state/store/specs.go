@@ -163,13 +163,12 @@ func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
 // RevisionAt returns the last revision whose time is not after a time. Below the floor, it is the last one that changed a spec by then,
 // as far as versions of specs are kept.
 func (l Log) RevisionAt(at time.Time) (last uint64) {
-	entries := l.entries(0, l.revision)
-	for _, e := range slices.Backward(entries) { // the times are not sorted if a clock was wrong
-		if !e.time().After(at) {
-			return e.revision
+	for revision := l.revision; revision > l.Floor(); revision-- { // the times are not sorted if a clock was wrong
+		if !l.root.log.stamp(revision).time().After(at) {
+			return revision
 		}
 	}
-	if len(entries) == 0 && !l.root.at.After(at) {
+	if l.revision <= l.Floor() && !l.root.at.After(at) {
 		return l.revision
 	}
 	note := func(revision uint64, when time.Time) {

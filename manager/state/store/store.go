@@ -27,6 +27,8 @@ type Options struct {
 	MaxPendingBytes int // default 64 MiB
 	MaxRequests     int // request IDs that are remembered; default 100,000
 	MaxEntryBytes   int // size up to which transactions are packed into one entry; default 1 MiB
+	// UnpackedLogBytes is the memory that the newest part of the change log may take; default 2 MiB. The rest is compressed.
+	UnpackedLogBytes int
 
 	// The limits of the change log, which hold even if no leader compacts it. They decide which revisions are kept,
 	// so they must be the same on all members, and there is no flag for them.
@@ -48,6 +50,7 @@ func (o *Options) setDefaults() {
 		{&o.MaxLogBytes, 512 << 20},
 		{&o.MaxRequests, 100_000},
 		{&o.MaxEntryBytes, 1 << 20},
+		{&o.UnpackedLogBytes, 2 << 20},
 	} {
 		if *d.field == 0 {
 			*d.field = d.value
@@ -86,8 +89,6 @@ type MemoryStore struct {
 	writer  atomic.Uint64 // see Writer
 	// distrusted is the revision of the last transaction that this leader has begun with a time that may be wrong.
 	distrusted atomic.Uint64
-
-	requests requestIndex // finds the records of the root's request table
 
 	single atomic.Pointer[decoded] // see root
 

@@ -56,7 +56,7 @@ func (t *AnyTable) object(root *root, r record) state.Object {
 		root.single.Store(&decoded{r.data, o})
 		return o
 	}
-	if e := root.log.entry(r.version); e != nil && e.recent.Load() != nil {
+	if e := root.log.unpacked(r.version); e != nil && e.recent.Load() != nil {
 		if c, ok := e.decodedChange(objectKey{t.Kind(), r.id}); ok {
 			return c.New
 		}

@@ -138,11 +138,15 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 		return run{}, errNotLeading("the write was based on a state that was replaced") // Apply is about to reset HEAD
 	}
 	if req.ID != "" {
-		if p, record := s.known(req); record != nil {
+		seen, err := wire.ParseRequestID(req.ID)
+		if err != nil {
+			return run{}, err
+		}
+		if p, record := s.known(req, seen); record != nil {
 			r.dependsOn, r.replay = p, record
 			return r, nil
 		}
-		newer, err := s.checkRequest(req, h.revision)
+		newer, err := s.checkRequest(seen, h.revision)
 		if err != nil {
 			return run{}, err
 		}
@@ -172,23 +176,19 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 
 // known returns the record of a request that is committed or waiting, and its transaction if it is waiting. The queue
 // must be checked first: a transaction is in the root's table before it leaves the queue.
-func (s *MemoryStore) known(req state.Request) (*pending, *holdfast.RequestRecord) {
+func (s *MemoryStore) known(req state.Request, seen uint64) (*pending, *holdfast.RequestRecord) {
 	if p := s.queue.byRequest(req.ID); p != nil {
 		return p, p.entry.record()
 	}
-	return nil, s.requests.find(req.ID)
+	return nil, s.root.Load().requests.find(req.ID, seen)
 }
 
-// checkRequest checks a request ID that is not known. It fails if the ID is so old that it may have been forgotten,
-// since the request may have been carried out.
+// checkRequest checks the revision in a request ID that is not known. It fails if the ID is so old that it may have been
+// forgotten, since the request may have been carried out.
 //
 // newer is set if the ID claims a revision that does not exist yet, because such an ID would never be forgotten. That
 // error is not final: a member that no longer leads may not know the newest revisions.
-func (s *MemoryStore) checkRequest(req state.Request, head uint64) (newer, err error) {
-	seen, err := wire.ParseRequestID(req.ID)
-	if err != nil {
-		return nil, err
-	}
+func (s *MemoryStore) checkRequest(seen, head uint64) (newer, err error) {
 	if seen > head {
 		return errkind.Field(wire.RequestID, "refers to revision %d, but the latest revision is %d", seen, head).
 			WithHint("begin the ID with a revision that the cluster has returned"), nil

@@ -174,7 +174,7 @@ func (s *sleepers) committed(e *logEntry) {
 			s.wakeAll(wakers, e.revision)
 		}
 	}
-	if len(s.byValue) == 0 {
+	if !s.selectsValues(kinds) {
 		return
 	}
 	for _, c := range e.decoded() {
@@ -189,6 +189,16 @@ func (s *sleepers) committed(e *logEntry) {
 			}
 		}
 	}
+}
+
+// selectsValues reports whether somebody waits for a value in an index of one of these kinds. Only then must objects be decoded.
+func (s *sleepers) selectsValues(kinds KindSet) bool {
+	for kind, byIndex := range s.byValue {
+		if kinds.Has(kind) && len(byIndex) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *sleepers) wakeAll(wakers map[*Waker]struct{}, revision uint64) {
@@ -206,10 +216,15 @@ func (s *sleepers) note(kind holdfast.Kind, revision uint64) {
 // replaced wakes all, after a snapshot has replaced the state. was is the revision before that.
 func (s *sleepers) replaced(was uint64, next *root) {
 	s.changed = nil
-	for i := range tables {
-		s.note(tables[i].Kind(), next.log.floor)
+	for _, t := range tables {
+		s.note(t.Kind(), next.log.floor)
+		for _, b := range next.log.blocks {
+			if b.kinds.Has(t.Kind()) {
+				s.note(t.Kind(), b.last())
+			}
+		}
 	}
-	for _, e := range next.log.entries {
+	for _, e := range next.log.tail {
 		for i := range e.changes {
 			s.note(e.changes[i].table.config.Kind.Number, e.revision)
 		}
@@ -274,7 +289,7 @@ func (s *MemoryStore) Entries(after uint64, buffer []Entry) ([]Entry, uint64, er
 		return buffer, after, err
 	}
 	bytes := 0
-	for _, e := range r.log.after(after) {
+	for e := range r.log.forward(after, r.revision, allBlocks) {
 		if len(buffer) == cap(buffer) || bytes > maxEntriesBytes {
 			return buffer, after, nil
 		}

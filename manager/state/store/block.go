@@ -1,0 +1,232 @@
+package store
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/maphash"
+	"math"
+	"slices"
+	"sync"
+	"weak"
+
+	"github.com/gogo/protobuf/types"
+	"github.com/klauspost/compress/s2"
+
+	"holdfast/api/holdfast"
+)
+
+// The objects of a block are only compressed if that makes them this many times smaller, since the newest version of an object is
+// also in the state, and would then be in memory twice. Apply does not take the time to compress more than maxCompressed bytes.
+const (
+	minCompression = 4
+	maxCompressed  = 4 << 20
+)
+
+// block holds successive entries of the change log in a packed form. It exists only in memory, and never changes.
+type block struct {
+	first   uint64   // revision of the first entry
+	stamps  []stamp  // one for each entry
+	changes int      // in all entries
+	entries []byte   // compressed: the entries without their objects; see appendEntry
+	objects []byte   // compressed: the objects before and after each change, one after another
+	shared  [][]byte // in place of objects, if they are not compressed
+
+	// The summary lets a reader skip the block without unpacking it.
+	kinds    KindSet
+	replaced KindSet // of the objects that were changed or removed
+	oldest   uint64  // lowest version of these objects before their change
+	removes  bool
+	seed     maphash.Seed
+	ids      []uint32 // hashes of the IDs of all changed objects, sorted
+
+	// Readers share the unpacked entries until the next garbage collection.
+	mu     sync.Mutex
+	cached weak.Pointer[[]*logEntry]
+}
+
+func (b *block) last() uint64 { return b.first + uint64(len(b.stamps)) - 1 }
+
+func (b *block) hash(id string) uint32 { return uint32(maphash.String(b.seed, id)) } //nolint:gosec // half of the bits are enough
+
+// mayChange returns false if no entry changes an object.
+func (b *block) mayChange(key objectKey) bool {
+	if !b.kinds.Has(key.kind) {
+		return false
+	}
+	_, found := slices.BinarySearch(b.ids, b.hash(key.id))
+	return found
+}
+
+// newBlock packs successive entries.
+func newBlock(entries []*logEntry) *block {
+	b := &block{first: entries[0].revision, stamps: make([]stamp, len(entries)), oldest: math.MaxUint64, seed: maphash.MakeSeed()}
+	const perEntry, perChange = 96, 56 // enough for the numbers, the hash and an ID, as a rule
+	size := 0
+	for _, e := range entries {
+		b.changes += len(e.changes)
+		size += perEntry + len(e.text) + perChange*len(e.changes)
+	}
+	encoded, objects := make([]byte, 0, size), make([][]byte, 0, 2*b.changes)
+	b.ids = make([]uint32, 0, b.changes)
+	for i, e := range entries {
+		b.stamps[i], encoded = e.stamp(), appendEntry(encoded, e)
+		for j := range e.changes {
+			c := &e.changes[j]
+			b.summarize(c)
+			if c.old.exists() {
+				objects = append(objects, c.old.data)
+			}
+			if c.now.exists() {
+				objects = append(objects, c.now.data)
+			}
+		}
+	}
+	slices.Sort(b.ids)
+	b.ids = slices.Compact(b.ids)
+	b.entries = slices.Clone(s2.Encode(nil, encoded)) // the clone has no spare capacity
+	if b.objects = compressObjects(objects); b.objects == nil {
+		b.shared = slices.Clone(objects)
+	}
+	return b
+}
+
+func (b *block) summarize(c *change) {
+	kind := bit(c.table.Kind())
+	b.kinds |= kind
+	b.ids = append(b.ids, b.hash(c.key().id))
+	b.removes = b.removes || !c.now.exists()
+	if c.old.exists() {
+		b.replaced |= kind
+		b.oldest = min(b.oldest, c.old.version)
+	}
+}
+
+// compressObjects returns nil if the objects are not worth compressing.
+func compressObjects(objects [][]byte) []byte {
+	size := 0
+	for _, o := range objects {
+		size += len(o)
+	}
+	if size > maxCompressed {
+		return nil
+	}
+	compressed := s2.Encode(nil, slices.Concat(objects...))
+	if len(compressed)*minCompression > size {
+		return nil
+	}
+	return slices.Clone(compressed)
+}
+
+// appendEntry encodes an entry, without its objects and without what its stamp has. blockReader.entry is its inverse.
+func appendEntry(to []byte, e *logEntry) []byte {
+	number := func(n uint64) { to = binary.AppendUvarint(to, n) }
+	length := func(n int) { number(uint64(n)) } //nolint:gosec // not negative
+	number(e.term)
+	length(int(e.origin))
+	for _, end := range e.ends {
+		number(uint64(end))
+	}
+	length(len(e.hash))
+	length(len(e.changes))
+	to = append(append(to, e.text...), e.hash...)
+	for i := range e.changes {
+		c := &e.changes[i]
+		id := c.key().id
+		length(c.table.position)
+		length(len(c.old.data))
+		length(len(c.now.data))
+		number(c.old.version)
+		length(len(id))
+		to = append(to, id...)
+	}
+	return to
+}
+
+// unpack returns the entries. Their objects are not kept decoded.
+func (b *block) unpack() []*logEntry {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if cached := b.cached.Value(); cached != nil {
+		return *cached
+	}
+	r := blockReader{rest: decompress(b.entries), objects: decompress(b.objects), shared: b.shared, changes: make([]change, b.changes)}
+	entries, all, times := make([]*logEntry, len(b.stamps)), make([]logEntry, len(b.stamps)), make([]types.Timestamp, len(b.stamps))
+	for i, s := range b.stamps {
+		e := &all[i]
+		e.revision, e.size = b.first+uint64(i), int(s.size) //nolint:gosec // not negative
+		times[i] = types.Timestamp{Seconds: s.seconds, Nanos: s.nanos}
+		e.at = &times[i]
+		e.age()
+		r.entry(e)
+		entries[i] = e
+	}
+	b.cached = weak.Make(&entries)
+	return entries
+}
+
+func decompress(compressed []byte) []byte {
+	if compressed == nil {
+		return nil
+	}
+	data, err := s2.Decode(nil, compressed)
+	if err != nil { // impossible: this process has compressed it
+		panic(fmt.Sprintf("store: unpack the change log: %v", err))
+	}
+	return data
+}
+
+// blockReader decodes what newBlock has encoded. Each field holds what is not used yet.
+type blockReader struct {
+	rest    []byte
+	objects []byte
+	shared  [][]byte
+	changes []change
+}
+
+func (r *blockReader) entry(e *logEntry) {
+	e.term, e.origin = r.number(), holdfast.Origin(r.length()) //nolint:gosec // it was an Origin
+	for i := range e.ends {
+		e.ends[i] = uint32(r.number()) //nolint:gosec // it was an uint32
+	}
+	hash, changes := r.length(), r.length()
+	e.text = string(cut(&r.rest, int(e.ends[parts-1])))
+	e.hash, e.changes = cut(&r.rest, hash), cut(&r.changes, changes)
+	for i := range e.changes {
+		c := &e.changes[i]
+		c.table = tables[r.length()]
+		c.old.data, c.now.data, c.old.version = r.object(), r.object(), r.number()
+		id := string(cut(&r.rest, r.length()))
+		if c.old.exists() {
+			c.old.id = id
+		}
+		if c.now.exists() {
+			c.now.id, c.now.version = id, e.revision
+		}
+	}
+}
+
+func (r *blockReader) number() uint64 {
+	n, size := binary.Uvarint(r.rest)
+	r.rest = r.rest[size:]
+	return n
+}
+
+func (r *blockReader) length() int { return int(r.number()) } //nolint:gosec // it was an int
+
+func (r *blockReader) object() []byte {
+	switch size := r.length(); {
+	case size == 0:
+		return nil
+	case r.objects == nil:
+		return cut(&r.shared, 1)[0]
+	default:
+		return cut(&r.objects, size)
+	}
+}
+
+// cut removes the first n elements from a slice, and returns them.
+func cut[T any](s *[]T, n int) []T {
+	first := (*s)[:n:n]
+	*s = (*s)[n:]
+	return first
+}
