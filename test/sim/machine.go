@@ -19,7 +19,7 @@ const clusterID = "sim"
 
 // folder returns the member's folder on its disk.
 func (m *machine) folder() storage.Dir {
-	return storage.Dir{FS: m.disk, Path: dir, Keys: storage.NewKeys(storage.Key{1})}
+	return storage.Dir{FS: flakyDisk{m.disk, m}, Path: dir, Keys: storage.NewKeys(storage.Key{1})}
 }
 
 // machine is a member's computer: a disk, and a process that dies and is restarted.
@@ -121,6 +121,7 @@ func (m *machine) start() {
 	case m.logDamaged:
 		m.fail("what is gone from a log is missed", "n%d starts with a damaged log", m.id)
 	default:
+		p.checkLog()
 		m.proc = p
 		m.checkStart(p)
 	}
@@ -159,7 +160,6 @@ func (m *machine) checkStart(p *process) {
 				m.id, a.leaderTerm, hard.GetTerm())
 		}
 	}
-	m.checkLog(log)
 	p.poke()
 	p.tick()
 }

@@ -112,9 +112,9 @@ var storeMutants = []mutant{
 		wrong: "the floor goes back when a kept state is published",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
-			Old:  "	a.batch.forget(gone)\n",
+			Old:  "	a.batch.forget(&untrimmed, next.log.floor)\n",
 			New: `
-			a.batch.forget(gone)
+			a.batch.forget(&untrimmed, next.log.floor)
 			if a.kept > 0 && planted.Has("floor-undone") {
 				next.log.floor = s.root.Load().log.floor
 			}
@@ -250,9 +250,9 @@ var storeMutants = []mutant{
 		wrong: "a snapshot has no request records",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/snapshot.go",
-			Old:  "	for _, r := range m.root.requests.records {\n",
+			Old:  "	for r := range m.root.requests.all() {\n",
 			New: `
-			for _, r := range m.root.requests.records {
+			for r := range m.root.requests.all() {
 				if planted.Has("requests-missing") {
 					break
 				}
@@ -282,7 +282,7 @@ var storeMutants = []mutant{
 			New: `
 			n.hash, n.txnID, n.at = h.Hash, h.TransactionID, Time(h.At)
 			if planted.Has("floor-missing") {
-				n.log = changeLog{floor: n.revision}
+				n.log, l.entries = changeLog{floor: n.revision}, nil
 			}
 `,
 		}},

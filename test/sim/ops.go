@@ -238,6 +238,9 @@ func (p *process) read(op Op, tx store.ReadTx) *Reply {
 
 // changes reads the change log after a watcher's cursor.
 func (p *process) changes(op Op) (any, error) {
+	if st := p.store.Status(); op.After >= st.Floor && op.After < st.Floor+uint64(st.PackedEntries) {
+		p.stats.PackedReads++
+	}
 	revisions, err := p.store.Changes(op.After, op.Amount)
 	if err != nil {
 		return nil, err

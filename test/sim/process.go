@@ -35,8 +35,9 @@ type process struct {
 	calls       group
 	waiting     []*rpc // received calls that it has not answered
 
-	elected     uint64 // term in which it was elected, until its log is checked
-	refuseNext  bool   // raft refuses the next proposal
+	elected     uint64            // term in which it was elected, until its log is checked
+	checked     map[uint64]uint64 // terms of the entries that checkLog has seen, by index
+	refuseNext  bool              // raft refuses the next proposal
 	dead        bool
 	pausedUntil time.Duration
 	busy        [4]bool // whether a turn, append, apply or save is running; only one of each may
@@ -51,7 +52,7 @@ const (
 )
 
 func newProcess(m *machine) *process {
-	p := &process{machine: m, number: m.processes}
+	p := &process{machine: m, number: m.processes, checked: map[uint64]uint64{}}
 	p.calls = group{w: m.world, delay: m.profile.taskDelay, ran: p.poke}
 	return p
 }
@@ -182,7 +183,7 @@ func (p *process) append() error {
 	if err := p.steps.Append(most); err != nil {
 		return err
 	}
-	p.checkLog(p.steps.Log())
+	p.checkLog()
 	if p.elected != 0 {
 		p.checkComplete()
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"holdfast/manager/state/raft"
@@ -27,6 +28,7 @@ type profile struct {
 
 	lose, twice, slowMessage, loseCall            int
 	diskFails, diskHangs, crashInStart            int
+	damagedReads                                  int
 	applyFails, refusals, leftovers               int
 	snapBreaks, crashAtSnapshot                   int
 	crashEvery, cutEvery, pauseEvery, strandEvery time.Duration
@@ -85,5 +87,10 @@ func newProfile(w *world) profile {
 		p.net, p.apply, p.patience = 80*ms, 300*ms, 15*time.Second
 		p.loseCall, p.crashEvery, p.lose = 0, pick(0, 20*time.Second), rate(0, 100)
 	}
+	// These come from a source of their own, so that they do not change what else a seed draws.
+	own := rand.New(rand.NewPCG(uint64(p.store.MaxLog), uint64(p.store.MaxRequests))) //nolint:gosec // a simulation
+	p.raft.MemoryBytes = []uint64{1, 2000, 0}[own.IntN(3)]
+	p.store.UnpackedLogBytes = []int{1, 20 << 10, 50 << 10}[own.IntN(3)]
+	p.damagedReads = []int{0, 200, 20}[own.IntN(3)]
 	return p
 }

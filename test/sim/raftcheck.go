@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	etcdraft "go.etcd.io/raft/v3"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -15,8 +14,9 @@ import (
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 // checkLog compares a member's log with all others (log matching): entries with the same index and term must
-// be equal, and so must everything before them.
-func (m *machine) checkLog(log etcdraft.Storage) {
+// be equal, and so must everything before them. It looks at the entries that are new since the last call.
+func (p *process) checkLog() {
+	m, log := p.machine, p.steps.Log()
 	first, err := log.FirstIndex()
 	if err != nil {
 		m.fail("log matching", "n%d: %v", m.id, err)
@@ -25,6 +25,7 @@ func (m *machine) checkLog(log etcdraft.Storage) {
 	if err != nil {
 		m.fail("log matching", "n%d: %v", m.id, err)
 	}
+	first = p.firstUnchecked(first, last)
 	if last < first {
 		return
 	}
@@ -59,8 +60,18 @@ func (m *machine) checkLog(log etcdraft.Storage) {
 		if known && was.before != 0 {
 			now.before = was.before
 		}
-		m.truth.logs[at] = now
+		m.truth.logs[at], p.checked[at.index] = now, at.term
 	}
+}
+
+// firstUnchecked returns the index after the last entry that checkLog has seen in this process.
+func (p *process) firstUnchecked(first, last uint64) uint64 {
+	for index := last; index >= first; index-- {
+		if term, err := p.steps.Log().Term(index); err == nil && term == p.checked[index] {
+			return index + 1
+		}
+	}
+	return first
 }
 
 // checkComplete checks that a leader's log has everything that was committed in earlier terms (leader

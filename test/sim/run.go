@@ -18,6 +18,7 @@ type Stats struct {
 	Ops, Unknown, Revisions                                              int
 	Crashes, Torn, Elections, Snapshots, ConfChanges, Compactions        int
 	DiskFaults, ApplyFaults, Refusals, Leftovers, Cuts, Pauses, Stranded int
+	LogReads, DamagedReads, PackedReads                                  int
 	Simulated                                                            time.Duration
 }
 
@@ -46,6 +47,9 @@ func (s Stats) counts() []count {
 		{"cuts", s.Cuts},
 		{"pauses", s.Pauses},
 		{"stranded", s.Stranded},
+		{"logreads", s.LogReads},
+		{"damagedreads", s.DamagedReads},
+		{"packedreads", s.PackedReads},
 	}
 }
 
@@ -85,6 +89,9 @@ func (s *Stats) Add(o Stats) {
 		{&s.Cuts, o.Cuts},
 		{&s.Pauses, o.Pauses},
 		{&s.Stranded, o.Stranded},
+		{&s.LogReads, o.LogReads},
+		{&s.DamagedReads, o.DamagedReads},
+		{&s.PackedReads, o.PackedReads},
 	} {
 		*c.to += c.n
 	}
