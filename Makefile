@@ -195,6 +195,13 @@ bench-memory: ## Measure the memory of a small cluster after a long life, for ab
 bench-etcd: ## Compare the store with etcd, for about three minutes. BENCH="-rounds 5 -time 10s" takes longer.
 	$(GO) -C bench run . $(or $(BENCH),-rounds 2 -time 2s)
 
+# RELEASE is the commit of the last release.
+RELEASE ?= 1ca2025
+
+.PHONY: bench-release
+bench-release: ## Compare the checkout with the last release, for about four minutes. Run it after a change to the write path.
+	$(GO) -C bench run . -release $(RELEASE) -rounds 7 -time 2s -works create,transaction,get,list $(BENCH)
+
 .PHONY: bench-ui
 bench-ui: ## Measure the views of ctl ui with 1,000 services and 95,000 tasks, for about three minutes.
 	$(GO) test -timeout 30m -run '^$$' -bench Page -benchtime 1x ./test/workers

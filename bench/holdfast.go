@@ -25,6 +25,7 @@ import (
 // holdfast is a cluster of managers. Without controllers, nothing but the clients writes to it, as with etcd.
 type holdfast struct {
 	controllers        bool
+	old                bool // the program is that of an earlier commit
 	program, dir, gogc string
 	ports              []int
 	running            []*exec.Cmd
@@ -38,7 +39,10 @@ type holdfast struct {
 const withControllers = "controllers"
 
 func (h *holdfast) name() string {
-	if h.controllers {
+	switch {
+	case h.old:
+		return released
+	case h.controllers:
 		return withControllers
 	}
 	return "holdfast"

@@ -4,6 +4,7 @@
 //
 //	go run . -rounds 3 -time 5s            # all works
 //	go run . -works create -clients 1,256  # some
+//	go run . -release 1ca2025              # beside an earlier commit instead of etcd
 //
 // It prints a table, and writes the figures as JSON and plots as SVG into a directory with -out. These machines are noisy:
 // compare the ratios and the processor time.
@@ -32,6 +33,7 @@ type options struct {
 	objects int
 	gogc    string
 	out     string
+	release string
 }
 
 func main() {
@@ -61,45 +63,66 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a temporary folder
-	managerd, err := build(ctx, "..", "./cmd/managerd", filepath.Join(dir, "managerd"))
+	systems, err := prepare(ctx, dir, o)
 	if err != nil {
 		return err
 	}
-	swarm := ""
-	if slices.Contains(o.works, "create") {
-		if swarm, err = build(ctx, "swarmkit", ".", filepath.Join(dir, "swarmkit")); err != nil {
-			return err
-		}
-	}
 	var all results
 	for round := range o.rounds {
-		systems := []system{&holdfast{program: managerd}, &etcd{}, &bare{}}
-		if swarm != "" {
-			systems = append(systems, &swarmkit{program: swarm}, &holdfast{program: managerd, controllers: true})
-		}
+		inTurn := slices.Clone(systems)
 		if round%2 == 1 {
-			slices.Reverse(systems)
+			slices.Reverse(inTurn)
 		}
-		for _, s := range systems {
-			at := filepath.Join(dir, fmt.Sprintf("%s%d", s.name(), round))
-			own := o
-			switch s.name() {
-			case "swarmkit", withControllers:
-				own.works = []string{"create"}
-			case "bare":
-				own.works = slices.DeleteFunc(slices.Clone(o.works), func(w string) bool {
-					return !slices.Contains([]string{"create", "transaction", "get", "list"}, w)
-				})
-			}
-			if len(own.works) == 0 {
-				continue
-			}
-			if err := all.measure(ctx, s, at, own); err != nil {
-				return fmt.Errorf("%s: %w", s.name(), err)
+		for _, fresh := range inTurn {
+			name := fresh().name()
+			for i, works := range worksOf(name, o.works) {
+				own := o
+				if own.works = works; len(works) == 0 {
+					continue
+				}
+				if err := all.measure(ctx, fresh(), filepath.Join(dir, fmt.Sprintf("%s%d-%d", name, round, i)), own); err != nil {
+					return fmt.Errorf("%s: %w", name, err)
+				}
 			}
 		}
 	}
 	return all.report(o)
+}
+
+// prepare builds the programs in dir. It returns a function for each system to measure, which returns a new cluster.
+func prepare(ctx context.Context, dir string, o options) ([]func() system, error) {
+	managerd, err := build(ctx, "..", "./cmd/managerd", filepath.Join(dir, "managerd"))
+	if err != nil {
+		return nil, err
+	}
+	systems := []func() system{func() system { return &holdfast{program: managerd} }}
+	if o.release != "" {
+		old, err := buildRelease(ctx, o.release, dir)
+		return append(systems, func() system { return &holdfast{program: old, old: true} }), err
+	}
+	systems = append(systems, func() system { return &etcd{} }, func() system { return &bare{} })
+	if !slices.Contains(o.works, "create") {
+		return systems, nil
+	}
+	swarm, err := build(ctx, "swarmkit", ".", filepath.Join(dir, "swarmkit"))
+	return append(systems,
+		func() system { return &swarmkit{program: swarm} },
+		func() system { return &holdfast{program: managerd, controllers: true} },
+	), err
+}
+
+// worksOf returns those of the chosen works that a system can do. Each list is for a cluster of its own.
+func worksOf(system string, chosen []string) [][]string {
+	only := func(works ...string) []string {
+		return slices.DeleteFunc(works, func(w string) bool { return !slices.Contains(chosen, w) })
+	}
+	switch system {
+	case "swarmkit", withControllers:
+		return [][]string{only("create")}
+	case "bare":
+		return [][]string{only("create", "transaction", "get", "list")}
+	}
+	return [][]string{slices.DeleteFunc(slices.Clone(chosen), func(w string) bool { return w == "memory" }), only("memory")}
 }
 
 func parse() (options, error) {
@@ -107,11 +130,12 @@ func parse() (options, error) {
 	var works, clients string
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each system is measured")
 	flag.DurationVar(&o.time, "time", 3*time.Second, "how long each work runs in a round")
-	flag.StringVar(&works, "works", "create,put,together,transaction,get,list,watch,restart,typed", "what to measure; there is also full")
+	flag.StringVar(&works, "works", "create,put,together,transaction,get,list,watch,restart,typed,memory", "what to measure; there is also full")
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")
 	flag.IntVar(&o.objects, "objects", 20_000, "number of objects for list, get and restart, at least 10,000")
 	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of both systems; empty: their own")
 	flag.StringVar(&o.out, "out", "", "`DIRECTORY` for the figures and plots")
+	flag.StringVar(&o.release, "release", "", "compare with this `COMMIT` of Holdfast instead of other systems")
 	flag.Parse()
 	o.works = strings.Split(works, ",")
 	for _, text := range strings.Split(clients, ",") {

@@ -20,7 +20,8 @@ type spread struct{ median, low, high float64 }
 
 func spreadOf(values []float64) spread {
 	slices.Sort(values)
-	return spread{values[len(values)/2], values[0], values[len(values)-1]}
+	n := len(values)
+	return spread{(values[(n-1)/2] + values[n/2]) / 2, values[0], values[n-1]}
 }
 
 // of returns the figures of one system and work, in the order of the rounds.
@@ -47,11 +48,11 @@ func (r results) keys() []key {
 // report prints the comparisons, and writes them to the folder that the options name.
 func (r results) report(o options) error {
 	var b strings.Builder
-	for i, other := range []string{"etcd", "swarmkit", "bare"} {
+	for _, other := range []string{"etcd", "swarmkit", "bare", released} {
 		if !slices.ContainsFunc(r, func(m measured) bool { return m.System == other }) {
 			continue
 		}
-		if i > 0 {
+		if b.Len() > 0 {
 			b.WriteString("\n")
 		}
 		r.compare(&b, other, "holdfast")

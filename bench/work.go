@@ -19,6 +19,8 @@ const (
 	perTxn      = 100
 	listed      = 10_000
 	watchers    = 1000
+
+	transactionClients = 16
 )
 
 // measured is the result of one work in one round.
@@ -71,6 +73,7 @@ func (r *results) measure(ctx context.Context, s system, dir string, o options) 
 		{"full", b.full},
 		{"restart", b.restarts},
 		{"typed", b.typed},
+		{"memory", b.memory},
 	} {
 		if !slices.Contains(o.works, work.name) {
 			continue
@@ -180,15 +183,16 @@ func (b *bench) together(ctx context.Context) error {
 }
 
 func (b *bench) transactions(ctx context.Context) error {
-	const clients = 16
-	return b.load(ctx, "transaction", clients, perTxn, func(ctx context.Context, c client) error {
-		names := make([]string, perTxn)
-		for i := range names {
-			names[i] = b.fresh()
-		}
-		_, err := c.createAll(ctx, names)
-		return err
-	})
+	return b.load(ctx, "transaction", transactionClients, perTxn, b.transaction)
+}
+
+func (b *bench) transaction(ctx context.Context, c client) error {
+	names := make([]string, perTxn)
+	for i := range names {
+		names[i] = b.fresh()
+	}
+	_, err := c.createAll(ctx, names)
+	return err
 }
 
 // fill creates the objects that are read.
