@@ -49,6 +49,12 @@ func NewQueue() *Queue { return &Queue{broadcaster: events.NewBroadcaster()} }
 // Publish sends an event to all watchers, without waiting for their consumers. It fails after Close.
 func (q *Queue) Publish(e any) error { return q.broadcaster.Write(e) }
 
+// PublishAll is like a call of Publish for each event, but much faster. The caller must not change the slice afterwards.
+func (q *Queue) PublishAll(events []any) error { return q.broadcaster.Write(series(events)) }
+
+// series is several events that pass the broadcaster as one. Each hand-over to it costs a switch to its goroutine.
+type series []any
+
 // Watch returns a watcher for all events that are published after the call. position is the position of the last event
 // before them. The watcher holds at most limit events that its consumer has not received yet.
 func (q *Queue) Watch(limit int, position uint64) (*Watcher, error) {
@@ -105,6 +111,20 @@ func (w *Watcher) Write(e events.Event) error {
 	if w.err != nil {
 		return events.ErrSinkClosed
 	}
+	all, isSeries := e.(series)
+	if !isSeries {
+		return w.deliver(e)
+	}
+	for _, e := range all {
+		if err := w.deliver(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deliver passes one event to the consumer. The caller holds the lock.
+func (w *Watcher) deliver(e any) error {
 	if !w.wants(e) {
 		return nil
 	}

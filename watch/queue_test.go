@@ -179,3 +179,24 @@ func TestConcurrentWatchers(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+func TestPublishAll(t *testing.T) {
+	q := watch.NewQueue()
+	roomy, small := watcher(t, q, 10), watcher(t, q, 2)
+	if err := q.PublishAll([]any{1, 2, 3}); err != nil {
+		t.Fatal(err)
+	}
+	publish(t, q, []any{4}) // a slice is still one event
+	if err := q.Close(); err != nil {
+		t.Fatal(err)
+	}
+	got := rest(roomy)
+	if len(got) != 4 {
+		t.Fatalf("got %v", got)
+	}
+	wantEvents(t, "roomy", got[:3], 1, 2, 3)
+	wantEvents(t, "small", rest(small), 1, 2)
+	if !errors.Is(small.Err(), watch.ErrSlow) {
+		t.Errorf("the small watcher ended with %v", small.Err())
+	}
+}

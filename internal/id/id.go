@@ -6,9 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
-	"math/big"
-	"strconv"
-	"strings"
+	"math/bits"
 	"sync"
 	"time"
 )
@@ -26,13 +24,15 @@ const (
 func New() string {
 	var b [randomBytes]byte
 	rand.Read(b[:]) // never returns an error: it crashes the process instead
-	return pad(new(big.Int).SetBytes(b[:]).Text(base), Length)
+	text := digitsOf(b)
+	return string(text[:])
 }
 
 // Scatter returns an ID that looks random, and depends only on another one. So IDs from a Sequence no longer begin alike.
 func Scatter(id string) string {
 	sum := sha256.Sum256([]byte(id))
-	return pad(new(big.Int).SetBytes(sum[:randomBytes]).Text(base), Length)
+	text := digitsOf([randomBytes]byte(sum[:]))
+	return string(text[:])
 }
 
 // NewTransaction returns a random ID for a transaction.
@@ -51,7 +51,17 @@ func NewName(noun string) string {
 	return noun + "_" + New()[Length-random:]
 }
 
-func pad(digits string, length int) string { return strings.Repeat("0", length-len(digits)) + digits }
+// digitsOf returns a big-endian number in base 36, with leading zeros.
+func digitsOf(number [randomBytes]byte) (text [Length]byte) {
+	const digits = "0123456789abcdefghijklmnopqrstuvwxyz"
+	high, low := binary.BigEndian.Uint64(number[:8]), binary.BigEndian.Uint64(number[8:])
+	for i := Length - 1; i >= 0; i-- {
+		var digit uint64
+		low, digit = bits.Div64(high%base, low, base)
+		high, text[i] = high/base, digits[digit]
+	}
+	return text
+}
 
 // Sequence makes IDs that begin with the time, so that each is above those before it. The store adds such objects faster. An
 // ID has ten digits for the microseconds since 1970, and fifteen random ones. Use New for a secret.
@@ -72,7 +82,12 @@ func (s *Sequence) New() string {
 	s.last = max(s.last+1, s.clock().UnixMicro())
 	now := s.last
 	s.mu.Unlock()
-	return pad(strconv.FormatInt(now, base), timeDigits) + New()[timeDigits:]
+	var micros, random [randomBytes]byte
+	binary.BigEndian.PutUint64(micros[8:], uint64(now)) //nolint:gosec // positive
+	rand.Read(random[:])
+	ofTime, text := digitsOf(micros), digitsOf(random)
+	copy(text[:], ofTime[Length-timeDigits:])
+	return string(text[:])
 }
 
 // Valid reports whether s has the form of an ID.

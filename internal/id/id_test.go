@@ -1,6 +1,9 @@
 package id_test
 
 import (
+	"crypto/sha256"
+	"fmt"
+	"math/big"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +61,16 @@ func TestValid(t *testing.T) {
 		}
 		if got := id.ValidPrefix(c.in); got != c.prefix {
 			t.Errorf("ValidPrefix(%q) = %v", c.in, got)
+		}
+	}
+}
+
+// Scatter decides the IDs of stored objects, so its result is that of a plain conversion.
+func TestScatterIsBase36(t *testing.T) {
+	for n := range 1000 {
+		sum := sha256.Sum256(fmt.Append(nil, n))
+		if got, want := id.Scatter(fmt.Sprint(n)), fmt.Sprintf("%025s", new(big.Int).SetBytes(sum[:16]).Text(36)); got != want {
+			t.Fatalf("%d: got %s, want %s", n, got, want)
 		}
 	}
 }

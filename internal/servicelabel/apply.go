@@ -3,6 +3,7 @@ package servicelabel
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"holdfast/api"
 )
@@ -10,12 +11,25 @@ import (
 // Finding is what is wrong with a label.
 type Finding struct{ Label, Why string }
 
+// Any reports whether a spec has a label that can be one of ours. Most specs have none, and nothing else in this package changes those.
+func Any(spec *api.ServiceSpec) bool {
+	if spec == nil {
+		return false
+	}
+	for label := range spec.Annotations.Labels {
+		if strings.HasPrefix(label, prefix) {
+			return true
+		}
+	}
+	return false
+}
+
 // Apply sets the fields of a spec as its labels say. old is the spec that it replaces, or nil. The spec may be a shallow copy.
 //
 // It skips the labels that have a bad value, or that contradict a new value of their field, and returns them. A bad value that old has,
 // too, is skipped but not returned: earlier releases stored labels without reading them, and those must block no change.
 func Apply(old, spec *api.ServiceSpec) (faults []Finding) {
-	if len(spec.Annotations.Labels) == 0 {
+	if !Any(spec) {
 		return nil
 	}
 	old = cmp.Or(old, &api.ServiceSpec{})

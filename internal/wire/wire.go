@@ -165,7 +165,8 @@ func CheckCaller(name string) error {
 
 // FormatRevision returns the value of the Revision trailer.
 func FormatRevision(incarnation, revision uint64) string {
-	return fmt.Sprintf("%d/%d", incarnation, revision)
+	var room [48]byte
+	return string(strconv.AppendUint(append(strconv.AppendUint(room[:0], incarnation, 10), '/'), revision, 10))
 }
 
 // ParseRevision parses the value of a Revision trailer.

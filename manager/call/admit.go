@@ -55,7 +55,7 @@ func (i *Interceptor) checkIncarnation(ctx context.Context) error {
 // callerOf returns who makes a call. If another manager forwards the call, that is who called the other manager. It
 // fails if the certificate of either is not accepted here.
 func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error) {
-	c, err := peerOf(ctx)
+	c, err := i.connections.peerOf(ctx)
 	if err != nil {
 		return c, err
 	}

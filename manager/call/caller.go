@@ -3,9 +3,12 @@ package call
 import (
 	"context"
 	"net"
+	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
+	"weak"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
@@ -51,20 +54,41 @@ func (c Caller) String() string {
 	return c.Addr
 }
 
+// connections remembers what the certificate and the address of each open connection say, since they never change. Whether the
+// certificate is still accepted is checked for each call.
+type connections struct {
+	peers sync.Map // *Caller by weak.Pointer[peer.Peer]; gRPC has one Peer for each connection
+}
+
 // peerOf returns who is at the other end of a call's connection.
-func peerOf(ctx context.Context) (Caller, error) {
+func (c *connections) peerOf(ctx context.Context) (Caller, error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
 		return Caller{}, errkind.New(errkind.Internal, "cannot identify the caller: the call has no peer information")
 	}
 	if local, ok := p.AuthInfo.(socket.Peer); ok {
 		if local.Inner {
-			c, err := forwardedCaller(ctx)
-			c.docker = true
-			return c, err
+			caller, err := forwardedCaller(ctx)
+			caller.docker = true
+			return caller, err
 		}
 		return Caller{Identity: ca.Identity{Name: local.User, Role: LocalUser}}, nil
 	}
+	key := weak.Make(p)
+	known, _ := c.peers.Load(key)
+	if caller, ok := known.(*Caller); ok {
+		return *caller, nil
+	}
+	caller, err := remotePeer(ctx, p)
+	if err == nil {
+		c.peers.Store(key, new(caller))
+		runtime.AddCleanup(p, func(key weak.Pointer[peer.Peer]) { c.peers.Delete(key) }, key)
+	}
+	return caller, err
+}
+
+// remotePeer reads the certificate and the address of a connection.
+func remotePeer(ctx context.Context, p *peer.Peer) (Caller, error) {
 	identity, _, err := ca.PeerOf(ctx)
 	if err != nil {
 		return Caller{}, err

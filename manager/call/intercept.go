@@ -52,6 +52,8 @@ type Interceptor struct {
 	Handled   func(method string, err error, took time.Duration) // called after each call that is no stream; may be nil
 	Streaming func(method string) (ended func(error))            // called when a stream begins; may be nil
 	Audit     func(Event)                                        // called for each write that this manager has handled, each secret that it has revealed, and each refusal; may be nil
+
+	connections connections
 }
 
 // Event is a call for the audit log.
@@ -84,9 +86,12 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 			reply, err = nil, errkind.Status(err).Err()
 		}
 	}()
-	if err := grpc.SetTrailer(ctx, metadata.Pairs(wire.Cluster, i.Cluster)); err != nil {
-		return nil, err
-	}
+	trailer := metadata.MD{wire.Cluster: {i.Cluster}} // set once, since gRPC copies all trailers each time
+	defer func() {
+		if trailerErr := grpc.SetTrailer(ctx, trailer); trailerErr != nil {
+			reply, err = nil, trailerErr
+		}
+	}()
 	class, caller, err := i.admit(ctx, info.FullMethod)
 	if err != nil {
 		return nil, err
@@ -110,9 +115,7 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 		reply, err = i.ForViewer(reply)
 	}
 	if class != Internal {
-		if trailerErr := grpc.SetTrailer(ctx, metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))); trailerErr != nil {
-			return nil, trailerErr
-		}
+		trailer[wire.Revision] = []string{wire.FormatRevision(i.Position())}
 	}
 	return reply, err
 }

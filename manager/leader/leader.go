@@ -161,6 +161,9 @@ func gather(ctx context.Context, w *watch.Watcher, e any) (Changes, error) {
 		}
 		change, more := e.(state.EventChange)
 		if more {
+			if c.Objects == nil {
+				c.Objects = make([]state.Change, 0, 1+len(w.Events()))
+			}
 			c.Objects = append(c.Objects, change.Change)
 		} else if _, replaced := e.(state.EventReset); replaced {
 			c.All = true

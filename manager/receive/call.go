@@ -34,9 +34,9 @@ type call struct {
 	ctx     context.Context //nolint:containedctx // the call's own
 	stream  transport       // nil if gRPC has none
 	own     func(any) error // gRPC's own reader
-	peer    string
-	message int  // longest message that the peer may send
-	single  bool // the client sends one message only
+	from    *peer.Peer      // nil if gRPC has none
+	message int             // longest message that the peer may send
+	single  bool            // the client sends one message only
 	header  [5]byte
 	release func() // releases the memory of the last message
 }
@@ -45,15 +45,23 @@ func (r *Receiver) newCall(ctx context.Context, single bool, own func(any) error
 	c := &call{Receiver: r, ctx: ctx, own: own, message: r.limits.Message, single: single, release: func() {}}
 	c.stream, _ = grpc.ServerTransportStreamFromContext(ctx).(transport)
 	if p, ok := peer.FromContext(ctx); ok {
-		c.peer = p.Addr.String()
-		if local, ok := p.AuthInfo.(socket.Peer); ok { // all connections of one user share its limits
-			c.peer = local.User
-		}
+		c.from = p
 		if _, ok := p.AuthInfo.(*stranger); ok {
 			c.message = strangerMessage
 		}
 	}
 	return c
+}
+
+// peer returns the name under which the call's memory is counted.
+func (c *call) peer() string {
+	if c.from == nil {
+		return ""
+	}
+	if local, ok := c.from.AuthInfo.(socket.Peer); ok { // all connections of one user share its limits
+		return local.User
+	}
+	return c.from.Addr.String()
 }
 
 // receive reads the next message into m. It returns io.EOF after the last one. All other errors are gRPC statuses.
@@ -214,7 +222,7 @@ func (c *call) reserve(size int) error {
 func (c *call) wait(b *budget, n int) (free func(), err error) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.limits.Time)
 	defer cancel()
-	free, err = b.acquire(ctx, c.peer, n)
+	free, err = b.acquire(ctx, c.peer(), n)
 	if err != nil && c.ctx.Err() == nil {
 		if c.limits.NoMemory != nil {
 			c.limits.NoMemory()

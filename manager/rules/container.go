@@ -12,14 +12,14 @@ import (
 )
 
 // checkContainer checks a container's spec, except for references to other objects.
-func checkContainer(at string, c *api.ContainerSpec) error {
+func checkContainer(c *api.ContainerSpec) error {
 	return first(
-		func() error { return checkImage(at+".image", c.Image) },
-		func() error { return checkEnum(at+".isolation", c.Isolation, api.ContainerSpec_Isolation_name) },
-		func() error { return checkDuration(at+".stop_grace_period", c.StopGracePeriod) },
-		func() error { return checkMounts(at+".mounts", c.Mounts) },
-		func() error { return checkHealth(at+".healthcheck", c.Healthcheck) },
-		func() error { return checkPrivileges(at+".privileges", c.Privileges) },
+		func() error { return checkImage("image", c.Image) },
+		func() error { return checkEnum("isolation", c.Isolation, api.ContainerSpec_Isolation_name) },
+		func() error { return checkDuration("stop_grace_period", c.StopGracePeriod) },
+		func() error { return checkMounts("mounts", c.Mounts) },
+		func() error { return checkHealth("healthcheck", c.Healthcheck) },
+		func() error { return checkPrivileges("privileges", c.Privileges) },
 	)
 }
 

@@ -78,6 +78,9 @@ func checkPort(at string, p *api.PortConfig) error {
 // checkPortsFree checks that no service except the one with the given ID publishes the same ports. Two services may
 // publish the same port only if both publish it on hosts, since a port of the ingress network is taken on every node.
 func checkPortsFree(tx store.ReadTx, at, id string, ports []*api.PortConfig) error {
+	if len(ports) == 0 {
+		return nil
+	}
 	ingressOf := map[string]map[port]bool{} // by service
 	for i, p := range ports {
 		taken := publishedPort(p)

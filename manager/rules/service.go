@@ -28,11 +28,14 @@ func (from Source) CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Serv
 	if spec == nil {
 		return nil, errkind.Field("spec", "is empty").On(store.Services.Noun(), "")
 	}
-	return from.createService(tx, &api.Service{Spec: *spec})
+	return from.create(tx, api.Service{Spec: *spec})
 }
 
 func (from Source) createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
-	s := *given
+	return from.create(tx, *given)
+}
+
+func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
 	if err := from.admit(tx, nil, &s.Spec); err != nil {
 		return nil, err
 	}

@@ -27,23 +27,33 @@ const (
 // admit applies the labels of a spec, and checks its secret drivers. old is the spec that it replaces, or nil. spec must be a
 // shallow copy of the caller's.
 func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
-	next := *spec
+	if store.Verbatim(tx) {
+		return nil
+	}
 	if from == Earlier {
 		old = spec // nothing in it is new
 	}
+	before, err := old.GetTask(), from.readLabels(tx, old, spec)
+	if err == nil {
+		err = checkSecretDrivers(tx, &before, &spec.Task)
+	}
+	return errkind.Naming(err, store.Services.Noun(), spec.Annotations.Name)
+}
+
+// readLabels sets the fields of a spec as its labels say, and resets those whose labels were removed.
+func (from Source) readLabels(tx *store.Tx, old, spec *api.ServiceSpec) error {
+	if !servicelabel.Any(old) && !servicelabel.Any(spec) {
+		return nil
+	}
+	next := *spec
 	if from == Edited && old != nil {
 		servicelabel.Withdraw(old, &next)
 	}
 	err := applyLabels(tx, old, &next)
-	if err == nil {
-		before := old.GetTask()
-		err = checkSecretDrivers(tx, &before, &next.Task)
+	if !next.Equal(spec) {
+		*spec = next
 	}
-	if err == nil && next.Equal(spec) || store.Verbatim(tx) {
-		return nil
-	}
-	*spec = next
-	return errkind.Naming(err, store.Services.Noun(), spec.Annotations.Name)
+	return err
 }
 
 func applyLabels(tx store.ReadTx, old, spec *api.ServiceSpec) error {

@@ -11,46 +11,44 @@ import (
 // checkTaskSpec checks a task's spec. ofService is true for the spec of a service's tasks, which cannot be network
 // attachments.
 func checkTaskSpec(tx store.ReadTx, at string, s *api.TaskSpec, ofService bool) error {
-	return first(
-		func() error { return checkResources(at+".resources", s.Resources) },
-		func() error { return checkRestart(at+".restart", s.Restart) },
-		func() error { return checkPlacement(at+".placement", s.Placement) },
-		func() error { return checkRuntime(tx, at, s, ofService) },
-		func() error {
-			return checkResourceReferences(tx, at+".resource_references", s.ResourceReferences)
-		},
-	)
+	return errkind.Within(first(
+		func() error { return checkResources("resources", s.Resources) },
+		func() error { return checkRestart("restart", s.Restart) },
+		func() error { return checkPlacement("placement", s.Placement) },
+		func() error { return checkRuntime(tx, s, ofService) },
+		func() error { return checkResourceReferences(tx, "resource_references", s.ResourceReferences) },
+	), at)
 }
 
-func checkRuntime(tx store.ReadTx, at string, s *api.TaskSpec, ofService bool) error {
+func checkRuntime(tx store.ReadTx, s *api.TaskSpec, ofService bool) error {
 	switch r := s.Runtime.(type) {
 	case *api.TaskSpec_Container:
-		return checkContainerRuntime(tx, at+".container", r.Container)
+		return errkind.Within(checkContainerRuntime(tx, r.Container), "container")
 	case *api.TaskSpec_Generic:
-		return checkGenericRuntime(at+".generic", r.Generic)
+		return checkGenericRuntime("generic", r.Generic)
 	case *api.TaskSpec_Attachment:
 		if ofService {
-			return errkind.Field(at+".attachment", "cannot be the runtime of a service")
+			return errkind.Field("attachment", "cannot be the runtime of a service")
 		}
 		if r.Attachment.GetContainerID() == "" {
-			return errkind.Field(at+".attachment.container_id", "is empty")
+			return errkind.Field("attachment.container_id", "is empty")
 		}
 		return nil
 	}
-	return errkind.Field(at+".runtime", "is empty").WithHint("set a container or a generic runtime")
+	return errkind.Field("runtime", "is empty").WithHint("set a container or a generic runtime")
 }
 
-func checkContainerRuntime(tx store.ReadTx, at string, c *api.ContainerSpec) error {
+func checkContainerRuntime(tx store.ReadTx, c *api.ContainerSpec) error {
 	if c == nil {
-		return errkind.Field(at, "is empty")
+		return errkind.Field("", "is empty")
 	}
-	if err := checkContainer(at, c); err != nil {
+	if err := checkContainer(c); err != nil {
 		return err
 	}
-	if err := checkReferences(tx, at+".secrets", store.Secrets, secretReferences(c)); err != nil {
+	if err := checkReferences(tx, "secrets", store.Secrets, secretReferences(c)); err != nil {
 		return err
 	}
-	return checkReferences(tx, at+".configs", store.Configs, configReferences(c))
+	return checkReferences(tx, "configs", store.Configs, configReferences(c))
 }
 
 const minRuntimeKind = 3

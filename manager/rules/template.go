@@ -30,7 +30,7 @@ type templateContext struct {
 // checkTemplates refuses templates that a worker could not expand, by expanding them for a made-up task. The container
 // must have passed checkContainer. It is nil for other runtimes.
 func checkTemplates(at string, service *api.Annotations, c *api.ContainerSpec) error {
-	x := newExpansion(at, service)
+	x := expansion{at: at, service: service}
 	x.expand(c.GetHostname(), "hostname")
 	for i, env := range c.GetEnv() {
 		_, value, _ := strings.Cut(env, "=")
@@ -52,25 +52,26 @@ func checkTemplates(at string, service *api.Annotations, c *api.ContainerSpec) e
 	if x.err != nil {
 		return x.err
 	}
-	return checkMounts(at+".mounts", mounts) // expanded targets may be equal
+	return errkind.Within(checkMounts("mounts", mounts), at) // expanded targets may be equal
 }
 
 // expansion expands the templates of one service and keeps the first error.
 type expansion struct {
 	at      string
-	context templateContext
-	budget  templateBudget
+	service *api.Annotations
+	context *templateContext // nil until the first template; most services have none
+	budget  *templateBudget
 	err     error
 }
 
-func newExpansion(at string, service *api.Annotations) *expansion {
-	x := &expansion{at: at, budget: maxTemplateWork}
-	c, anyID := &x.context, strings.Repeat("0", 25)
-	c.Service.ID, c.Service.Name, c.Service.Labels = anyID, service.Name, service.Labels
+// begin makes up the task.
+func (x *expansion) begin() {
+	x.context, x.budget = &templateContext{}, new(templateBudget(maxTemplateWork))
+	c, anyID := x.context, strings.Repeat("0", 25)
+	c.Service.ID, c.Service.Name, c.Service.Labels = anyID, x.service.Name, x.service.Labels
 	c.Node.ID, c.Node.Hostname = anyID, "hostname"
 	c.Node.Platform.Architecture, c.Node.Platform.OS = "x86_64", "linux"
-	c.Task.ID, c.Task.Name, c.Task.Slot = anyID, service.Name+".1."+anyID, "1"
-	return x
+	c.Task.ID, c.Task.Name, c.Task.Slot = anyID, x.service.Name+".1."+anyID, "1"
 }
 
 // expand returns the text of a field, expanded for the made-up task.
@@ -83,7 +84,10 @@ func (x *expansion) expand(text, field string, args ...any) string {
 		x.err = templateLimit(at, fmt.Sprintf("%d bytes", maxTemplate), "the template has %d bytes", len(text))
 		return text
 	}
-	expanded, err := x.budget.execute(text, &x.context)
+	if x.context == nil {
+		x.begin()
+	}
+	expanded, err := x.budget.execute(text, x.context)
 	switch {
 	case errors.Is(err, errTemplateWork):
 		x.err = templateLimit(at, fmt.Sprint(maxTemplateWork), "%v", errTemplateWork)

@@ -97,10 +97,8 @@ func (d demand) total() uint64 { return d.upTo(math.MaxUint64) }
 
 // settings returns the spec of the cluster, which is empty if there is no cluster yet.
 func settings(tx store.ReadTx) *api.ClusterSpec {
-	for o := range store.Clusters.After(tx, "") {
-		if c, ok := o.(*api.Cluster); ok {
-			return &c.Spec
-		}
+	if c := store.ClusterOf(tx); c != nil {
+		return &c.Spec
 	}
 	return &api.ClusterSpec{}
 }

@@ -14,6 +14,7 @@ type ahead struct {
 	objects map[holdfast.Kind]map[string]*newer // by ID; apart by kind, since some finders look at all
 	byValue map[tableValue][]string             // IDs of objects with a value in an index
 	changes int                                 // so far
+	seen    overlay                             // the last result of view
 	log     []step                              // oldest first
 	tallies map[question]tally                  // of all objects of HEAD
 }
@@ -112,7 +113,12 @@ func (a *ahead) follow(now position) bool {
 }
 
 // view returns what a finder that begins now sees, whatever the transaction changes meanwhile.
-func (a *ahead) view() overlay { return aheadView{a, a.changes} }
+func (a *ahead) view() overlay {
+	if seen, ok := a.seen.(aheadView); !ok || seen.until != a.changes { // a new one takes an allocation
+		a.seen = aheadView{a, a.changes}
+	}
+	return a.seen
+}
 
 type aheadView struct {
 	*ahead

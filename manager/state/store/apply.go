@@ -92,17 +92,17 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 	if err != nil {
 		return err
 	}
-	transactions, changes := make([]holdfast.Transaction, len(entry.Transactions)), 0
-	for i, data := range entry.Transactions {
-		if err := transactions[i].Unmarshal(data); err != nil {
-			return fmt.Errorf("decode transaction: %w", err)
-		}
-		changes += len(transactions[i].Changes)
+	transactions, err := s.queue.decode(entry.Transactions)
+	if err != nil {
+		return err
 	}
-	next.log.pack(s.opts.UnpackedLogBytes) // first, so that the new entries are not packed before watchers have seen them
+	changes := 0
+	for _, t := range transactions {
+		changes += len(t.Changes)
+	}
+	next.log.pack(s.opts.UnpackedLogBytes, &s.packer) // first, so that the new entries are not packed before watchers have seen them
 	a := applying{store: s, next: next, batch: newBatch(next, changes), versions: versionEditor{versions: next.versions}, limits: entry.Versions}
-	for i := range transactions {
-		t := &transactions[i]
+	for i, t := range transactions {
 		if !a.fits(t, e.Term) {
 			a.refused = append(a.refused, t)
 			continue
@@ -171,7 +171,8 @@ func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
 		a.versions.follow(e.changes[i], t, t.Changes[i].Purge, a.limits)
 	}
 	e.hash = chain(a.next.hash, data)
-	a.next.position, a.next.hash, a.next.format = e.position(), e.hash, max(a.next.format, t.Format)
+	a.next.position = position{revision: t.Revision, txnID: t.ID, at: e.time()}
+	a.next.hash, a.next.format = e.hash, max(a.next.format, t.Format)
 	a.next.followed = cmp.Or(t.Followed, a.next.followed) // it goes back if the swarm was restored
 	a.next.log.push(e)
 	if record := e.record(); record != nil {

@@ -22,7 +22,7 @@ type batch struct {
 // newBatch returns an empty batch, with room for some changes.
 func newBatch(r *root, changes int) batch {
 	return batch{
-		db: r.db, read: r.db.Txn(false), pages: map[*AnyTable]*page{}, objects: make(map[objectKey]record, changes),
+		db: r.db, read: r.reader(), pages: map[*AnyTable]*page{}, objects: make(map[objectKey]record, changes),
 		keys: slices.Clone(r.keys), copied: make([]bool, len(r.keys)),
 	}
 }

@@ -57,37 +57,71 @@ func (b *block) mayChange(key objectKey) bool {
 	return found
 }
 
-// newBlock packs successive entries.
-func newBlock(entries []*logEntry) *block {
+// packer makes blocks. It keeps its buffers from one block to the next.
+type packer struct {
+	plain, compressed []byte
+	objects           [][]byte
+}
+
+// pack returns a block with successive entries.
+func (p *packer) pack(entries []*logEntry) *block {
+	defer p.shrink()
 	b := &block{first: entries[0].revision, stamps: make([]stamp, len(entries)), oldest: math.MaxUint64, seed: maphash.MakeSeed()}
-	const perEntry, perChange = 96, 56 // enough for the numbers, the hash and an ID, as a rule
-	size := 0
 	for _, e := range entries {
 		b.changes += len(e.changes)
-		size += perEntry + len(e.text) + perChange*len(e.changes)
 	}
-	encoded, objects := make([]byte, 0, size), make([][]byte, 0, 2*b.changes)
+	p.plain = p.plain[:0]
 	b.ids = make([]uint32, 0, b.changes)
 	for i, e := range entries {
-		b.stamps[i], encoded = e.stamp(), appendEntry(encoded, e)
+		b.stamps[i], p.plain = e.stamp(), appendEntry(p.plain, e)
 		for j := range e.changes {
 			c := &e.changes[j]
 			b.summarize(c)
 			if c.old.exists() {
-				objects = append(objects, c.old.data)
+				p.objects = append(p.objects, c.old.data)
 			}
 			if c.now.exists() {
-				objects = append(objects, c.now.data)
+				p.objects = append(p.objects, c.now.data)
 			}
 		}
 	}
 	slices.Sort(b.ids)
 	b.ids = slices.Compact(b.ids)
-	b.entries = slices.Clone(s2.Encode(nil, encoded)) // the clone has no spare capacity
-	if b.objects = compressObjects(objects); b.objects == nil {
-		b.shared = slices.Clone(objects)
+	b.entries = slices.Clone(p.compress())
+	if b.objects = slices.Clone(p.compressObjects()); b.objects == nil {
+		b.shared = slices.Clone(p.objects)
 	}
 	return b
+}
+
+// compress returns plain, compressed. The result is valid until the next call.
+func (p *packer) compress() []byte {
+	p.compressed = s2.Encode(p.compressed[:cap(p.compressed)], p.plain)
+	return p.compressed
+}
+
+// compressObjects is like compress, for the objects. It returns nil if they are not worth compressing.
+func (p *packer) compressObjects() []byte {
+	p.plain = p.plain[:0]
+	for _, o := range p.objects {
+		if len(p.plain)+len(o) > maxCompressed {
+			return nil
+		}
+		p.plain = append(p.plain, o...)
+	}
+	if compressed := p.compress(); len(compressed)*minCompression <= len(p.plain) {
+		return compressed
+	}
+	return nil
+}
+
+// shrink lets go of the objects, and of buffers that a large transaction has made larger than usual.
+func (p *packer) shrink() {
+	const usual = 512 << 10
+	clear(p.objects)
+	if p.objects = p.objects[:0]; cap(p.plain) > usual {
+		*p = packer{}
+	}
 }
 
 func (b *block) summarize(c *change) {
@@ -99,22 +133,6 @@ func (b *block) summarize(c *change) {
 		b.replaced |= kind
 		b.oldest = min(b.oldest, c.old.version)
 	}
-}
-
-// compressObjects returns nil if the objects are not worth compressing.
-func compressObjects(objects [][]byte) []byte {
-	size := 0
-	for _, o := range objects {
-		size += len(o)
-	}
-	if size > maxCompressed {
-		return nil
-	}
-	compressed := s2.Encode(nil, slices.Concat(objects...))
-	if len(compressed)*minCompression > size {
-		return nil
-	}
-	return slices.Clone(compressed)
 }
 
 // appendEntry encodes an entry, without its objects and without what its stamp has. blockReader.entry is its inverse.
@@ -175,7 +193,7 @@ func decompress(compressed []byte) []byte {
 	return data
 }
 
-// blockReader decodes what newBlock has encoded. Each field holds what is not used yet.
+// blockReader decodes what a packer has encoded. Each field holds what is not used yet.
 type blockReader struct {
 	rest    []byte
 	objects []byte

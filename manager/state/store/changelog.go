@@ -69,7 +69,7 @@ func (l *changeLog) shift() *logEntry {
 const blocksInTail = 16
 
 // pack moves the oldest entries of the tail into blocks, until the tail takes at most about tailBytes of memory.
-func (l *changeLog) pack(tailBytes int) {
+func (l *changeLog) pack(tailBytes int, p *packer) {
 	if l.weight <= tailBytes {
 		return
 	}
@@ -78,7 +78,7 @@ func (l *changeLog) pack(tailBytes int) {
 		for l.shift(); l.weight > rest; {
 			l.shift()
 		}
-		l.blocks = append(l.blocks, newBlock(entries[:len(entries)-len(l.tail)]))
+		l.blocks = append(l.blocks, p.pack(entries[:len(entries)-len(l.tail)]))
 	}
 	l.tail = slices.Clone(l.tail) // so that the packed entries can be freed
 }

@@ -36,15 +36,17 @@ func (s *MemoryStore) publish(next *root, entries ...*logEntry) {
 	defer s.events.mu.Unlock()
 	s.root.Store(&published)
 	s.events.growth.check(&published.log)
+	var events []any
 	for _, e := range entries {
 		if s.events.wanted(e.changes) {
 			for _, c := range e.decoded() {
-				s.send(state.EventChange{Revision: e.revision, Change: c})
+				events = append(events, state.EventChange{Revision: e.revision, Change: c})
 			}
-			s.send(state.EventCommit{Revision: e.revision})
+			events = append(events, state.EventCommit{Revision: e.revision})
 		}
 		s.events.sleepers.committed(e)
 	}
+	s.send(events...)
 }
 
 // wanted reports whether anybody watches one of the changed kinds. Other changes are not put into the queue.
@@ -76,12 +78,12 @@ func (s *MemoryStore) reset(next *root) {
 	s.send(state.EventReset{Revision: next.revision})
 }
 
-// send publishes one event if there are watchers. The caller holds events.mu.
-func (s *MemoryStore) send(e any) {
-	if s.events.queue == nil || s.events.closed {
+// send publishes events if there are watchers. The caller holds events.mu.
+func (s *MemoryStore) send(events ...any) {
+	if len(events) == 0 || s.events.queue == nil || s.events.closed {
 		return
 	}
-	if err := s.events.queue.Publish(e); err != nil { // impossible: only Close closes the queue
+	if err := s.events.queue.PublishAll(events); err != nil { // impossible: only Close closes the queue
 		s.events.closed = true
 	}
 }

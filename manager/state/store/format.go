@@ -47,11 +47,7 @@ const FormatPlugins = 3
 
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
-	format := uint32(1) // if there is no cluster object
-	for o := range Clusters.find(tx, All()) {
-		format = max(format, as[*api.Cluster](o).Format)
-	}
-	return format
+	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object
 }
 
 // Needs fails with errkind.Refused if the cluster's format is older than the given one, because some managers could not

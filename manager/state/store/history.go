@@ -101,7 +101,7 @@ func (p *pastTx) matching(t *AnyTable, x *field, value string, prefix bool) []st
 // says which revision made it, and that revision has the version before.
 func (r *root) changesTo(t *AnyTable, id string) iter.Seq2[*logEntry, change] {
 	return func(yield func(*logEntry, change) bool) {
-		txn := r.db.Txn(false)
+		txn := r.reader()
 		version := t.objects.get(txn, id)
 		for next := r.revision + 1; ; {
 			revision := version.version

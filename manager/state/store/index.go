@@ -2,6 +2,8 @@ package store
 
 import (
 	"cmp"
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"iter"
 	"slices"
@@ -110,6 +112,9 @@ func (t *AnyTable) values(o state.Object) []string {
 
 // without returns the values that are not in others. Both are in order.
 func without(values, others []string) (rest []string) {
+	if len(others) == 0 {
+		return values
+	}
 	for _, v := range values {
 		if _, both := slices.BinarySearch(others, v); !both {
 			rest = append(rest, v)
@@ -120,7 +125,8 @@ func without(values, others []string) (rest []string) {
 
 // indexValue returns the beginning of the keys for values that begin with one. at is the field's position.
 func indexValue(at int, value string) string {
-	return string(appendEscaped(append(make([]byte, 0, 1+len(value)), byte(at)), value))
+	var room [128]byte // on the stack
+	return string(appendEscaped(append(room[:0], byte(at)), value))
 }
 
 // indexKey returns the key for an object that has a value, which is made by indexValue.
@@ -131,7 +137,9 @@ func indexKey(value, id string) string { return value + "\x00" + id }
 const removedField = 0x7f
 
 func removalKey(id string, revision uint64) string {
-	return removalsOf(id) + fmt.Sprintf("%016x", revision)
+	var number [8]byte
+	binary.BigEndian.PutUint64(number[:], revision)
+	return removalsOf(id) + hex.EncodeToString(number[:])
 }
 
 // removalsOf returns the beginning of the keys for the removals of an object.

@@ -258,7 +258,7 @@ func (l *loader) end() error {
 	}
 	for i, e := range l.entries {
 		l.next.log.push(e)
-		l.next.log.pack(l.store.opts.UnpackedLogBytes)
+		l.next.log.pack(l.store.opts.UnpackedLogBytes, &l.store.packer)
 		l.entries[i] = nil
 	}
 	return nil
@@ -267,7 +267,7 @@ func (l *loader) end() error {
 // complete finds what the changes in a loaded log have made of each object: it is what the next change found, or the
 // present version.
 func (r *root) complete(entries []*logEntry) error {
-	txn := r.db.Txn(false)
+	txn := r.reader()
 	later := map[objectKey]record{}
 	for _, e := range slices.Backward(entries) {
 		for j := range e.changes {

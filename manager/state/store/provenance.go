@@ -1,8 +1,6 @@
 package store
 
 import (
-	"strings"
-
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
 )
@@ -28,12 +26,13 @@ const (
 
 // newProvenance keeps only what is replicated of a request. Its callback would keep the whole call in memory, with the reply.
 func newProvenance(txnID, parent []byte, r state.Request) provenance {
-	all := [parts]string{string(txnID), string(parent), r.ID, string(r.Digest), r.Caller, r.Message}
-	p, end := provenance{text: strings.Join(all[:], ""), origin: r.Origin}, 0
-	for i, part := range all {
-		end += len(part)
-		p.ends[i] = uint32(end) //nolint:gosec // a transaction has at most 4 MiB
+	var room [256]byte // on the stack
+	p, text := provenance{origin: r.Origin}, room[:0]
+	for i, part := range [parts]string{string(txnID), string(parent), r.ID, string(r.Digest), r.Caller, r.Message} {
+		text = append(text, part...)
+		p.ends[i] = uint32(len(text)) //nolint:gosec // a transaction has at most 4 MiB
 	}
+	p.text = string(text)
 	return p
 }
 

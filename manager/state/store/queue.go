@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math"
@@ -15,8 +16,8 @@ import (
 // pending is a transaction on HEAD that is not committed yet.
 type pending struct {
 	entry   *logEntry // its hash is set when the transaction is applied
-	raw     []byte    // encoded holdfast.Transaction
-	format  uint32    // the cluster format that it sets, or 0
+	made    *holdfast.Transaction
+	raw     []byte // made, encoded
 	outcome *state.Outcome
 }
 
@@ -135,6 +136,28 @@ func (q *queue) waitingAt(n int, txnID []byte) *pending {
 	return q.waiting[n]
 }
 
+// decode returns the transactions of an entry. The leader has made them itself, and need not decode them again.
+func (q *queue) decode(encoded [][]byte) ([]*holdfast.Transaction, error) {
+	all := make([]*holdfast.Transaction, len(encoded))
+	q.mu.Lock()
+	for i, p := range q.waiting[:min(len(q.waiting), len(all))] {
+		if bytes.Equal(p.raw, encoded[i]) {
+			all[i] = p.made
+		}
+	}
+	q.mu.Unlock()
+	for i, data := range encoded {
+		if all[i] != nil {
+			continue
+		}
+		all[i] = &holdfast.Transaction{}
+		if err := all[i].Unmarshal(data); err != nil {
+			return nil, fmt.Errorf("decode transaction: %w", err)
+		}
+	}
+	return all, nil
+}
+
 // firstLocked returns the first transaction in the queue if it has the given ID, or else nil.
 func (q *queue) firstLocked(txnID []byte) *pending {
 	if len(q.waiting) == 0 || q.waiting[0].entry.part(partTxnID) != string(txnID) {
@@ -211,7 +234,7 @@ func (s *MemoryStore) Next(term uint64) []byte {
 		}
 		size += add
 		entry.Transactions = append(entry.Transactions, p.raw)
-		entry.Format = max(entry.Format, p.format)
+		entry.Format = max(entry.Format, p.made.Format)
 	}
 	if q.leadsLocked(term) {
 		entry.Compact = q.takeCompaction()

@@ -46,7 +46,7 @@ func (r *root) view(revision uint64) ReadTx {
 	if revision == r.revision {
 		return r.read()
 	}
-	return &pastTx{root: r, txn: r.db.Txn(false), revision: revision}
+	return &pastTx{root: r, txn: r.reader(), revision: revision}
 }
 
 // head is the leader's newest state, on which the next transaction runs: ROOT, and what is ahead of it.

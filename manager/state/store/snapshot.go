@@ -87,7 +87,7 @@ func (m *image) header() *holdfast.SnapshotHeader {
 }
 
 func (m *image) saveObjects(emit func(marshaler) error) error {
-	txn := m.root.db.Txn(false)
+	txn := m.root.reader()
 	for _, t := range tables {
 		for r := range t.objects.from(txn, "") {
 			o := t.stored(r, r.id)

@@ -89,7 +89,7 @@ type specsTx struct {
 // Revision returns the view's revision.
 func (p *specsTx) Revision() uint64 { return p.revision }
 
-func (p *specsTx) view() view { return view{txn: p.root.db.Txn(false), root: p.root, over: p} }
+func (p *specsTx) view() view { return view{txn: p.root.reader(), root: p.root, over: p} }
 
 // hides implements overlay.
 func (p *specsTx) hides(*AnyTable, record) bool { return true }
@@ -152,7 +152,7 @@ func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
 			changed[v.ID] = true
 		}
 	}
-	for r := range t.objects.from(l.root.db.Txn(false), "") {
+	for r := range t.objects.from(l.root.reader(), "") {
 		if revision, _ := specAt(r.data); revision > after && revision <= l.revision {
 			changed[r.id] = true
 		}
@@ -186,7 +186,7 @@ func (l Log) RevisionAt(at time.Time) (last uint64) {
 		if t.config.Kind.Passing {
 			continue
 		}
-		for r := range t.objects.from(l.root.db.Txn(false), "") {
+		for r := range t.objects.from(l.root.reader(), "") {
 			note(specAt(r.data))
 		}
 	}

@@ -91,6 +91,7 @@ type MemoryStore struct {
 	distrusted atomic.Uint64
 
 	single atomic.Pointer[decoded] // see root
+	packer packer                  // used by Apply and Restore
 
 	events publisher
 }

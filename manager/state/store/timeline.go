@@ -41,7 +41,7 @@ func (l Log) SpecChanges(t *AnyTable, id string) iter.Seq[SpecChange] {
 				return
 			}
 		}
-		txn := l.root.db.Txn(false)
+		txn := l.root.reader()
 		if id != "" {
 			if r := t.objects.get(txn, id); r.exists() {
 				made(id, r.data)

@@ -52,7 +52,7 @@ type readTx struct{ root *root }
 func (tx readTx) Revision() uint64 { return tx.root.revision }
 
 func (tx readTx) view() view {
-	return view{txn: tx.root.db.Txn(false), root: tx.root}
+	return view{txn: tx.root.reader(), root: tx.root}
 }
 
 // Tx is a write transaction on HEAD. It is valid only inside the function that is passed to Update. That function runs

@@ -159,7 +159,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	}
 	now, distrusted := s.stamp(h)
 	tx := &Tx{
-		txn: root.db.Txn(false), root: root, ahead: &h.ahead,
+		txn: root.reader(), root: root, ahead: &h.ahead,
 		base: h.revision, term: h.term, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
 		distrusted: distrusted,
 	}
@@ -211,7 +211,7 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 		t.Format = max(t.Format, raisedFormat(c))
 		t.Changes[i] = holdfast.ObjectChange(actions[i])
 	}
-	p := &pending{entry: e, format: t.Format, outcome: state.NewOutcome()}
+	p := &pending{entry: e, made: t, outcome: state.NewOutcome()}
 	var err error
 	if p.raw, err = t.Marshal(); err != nil {
 		return nil, fmt.Errorf("encode transaction: %w", err)
@@ -227,7 +227,7 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 	if !s.queue.push(p) {
 		return nil, errLost
 	}
-	h.position = e.position()
+	h.position = position{revision: t.Revision, txnID: t.ID, at: e.time()}
 	h.ahead.log = append(h.ahead.log, step{h.position, tx.keys()})
 	return p, nil
 }

@@ -22,10 +22,8 @@ type view struct {
 
 func newView(tx store.ReadTx, now time.Time) *view {
 	v := &view{tx: tx, now: now, services: map[string]*api.Service{}}
-	for o := range store.Clusters.After(tx, "") {
-		if c, ok := o.(*api.Cluster); ok {
-			v.format, v.logDriver = c.Format, c.Spec.TaskDefaults.LogDriver
-		}
+	if c := store.ClusterOf(tx); c != nil {
+		v.format, v.logDriver = c.Format, c.Spec.TaskDefaults.LogDriver
 	}
 	return v
 }
