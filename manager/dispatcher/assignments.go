@@ -25,18 +25,19 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 	if err != nil {
 		return err
 	}
-	tx, err := s.cfg.Read(ctx) // see the package comment
-	if err != nil {
+	if _, err := s.cfg.Read(ctx); err != nil { // see the package comment
 		return err
 	}
 	a := newAssigned(own.node, s.reports.task, s.reports.volume)
 	a.providers.ctx, a.providers.provide, a.providers.wake = ctx, s.cfg.Provide, func() { signal(own.queued) }
-	interest := store.Interest{Values: []store.Value{
-		{Kind: holdfast.Kind_KIND_TASK, Index: "node", Value: own.node},
-		{Kind: holdfast.Kind_KIND_VOLUME, Index: kinds.FieldVolumeNode, Value: own.node},
-	}}
-	return s.watch(ctx, own, tx, interest, own.queued, func(tx store.ReadTx) error {
-		messages, err := a.next(tx, s.cluster(tx), s.takeUnpublished(own))
+	tracker := s.cfg.Store.NewWaker().Track(
+		store.Value{Kind: holdfast.Kind_KIND_TASK, Index: "node", Value: own.node},
+		store.Value{Kind: holdfast.Kind_KIND_VOLUME, Index: kinds.FieldVolumeNode, Value: own.node},
+	)
+	defer tracker.Stop()
+	for {
+		tx, ids, known := tracker.Take(holdfast.Kind_KIND_TASK)
+		messages, err := a.next(tx, s.cluster(tx), changedTasks{ids, known}, s.takeUnpublished(own))
 		if err != nil {
 			return err
 		}
@@ -48,12 +49,12 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 				return err
 			}
 		}
-		select {
-		case own.told <- struct{}{}:
-		default:
+		signal(own.told)
+		if err := s.wait(ctx, own, tracker.C, own.queued); err != nil {
+			return err
 		}
-		return nil
-	})
+		s.gather()
+	}
 }
 
 // assigned is what a worker has been sent on one stream.
@@ -61,14 +62,16 @@ type assigned struct {
 	node   string
 	report func(*holdfast.TaskReport) // reports why a task cannot be sent or started
 	sent   int                        // number of messages
+	tasks  map[string]*sentTask
+	// unsettled has the tasks to look at even if they have not changed: those that were not sent, or wait for a driver.
+	unsettled []string
 	holdings
 	mounts    mounts
 	providers providers
 }
 
-// holdings are the tasks, secrets and configs that a worker has.
+// holdings are the secrets and configs that a worker has.
 type holdings struct {
-	tasks map[string]*sentTask
 	// The value is true if a task that has not started yet needs it.
 	secrets, configs map[string]bool
 	// provided has the secrets with values from drivers, while they are being sent. Each is for one task.
@@ -85,50 +88,101 @@ type sentTask struct {
 	awaitsDriver     bool // it was sent as held, until a driver has answered
 }
 
+// isCurrent reports whether nothing about a task can have changed since it was sent. s may be nil.
+func (s *sentTask) isCurrent(t *api.Task) bool {
+	return s != nil && s.version == t.Meta.Version.Index && !s.awaitsDriver
+}
+
 func newAssigned(node string, task func(*holdfast.TaskReport), volume func(*holdfast.VolumeReport)) *assigned {
 	return &assigned{
-		node: node, report: task, mounts: mounts{node: node, report: volume, all: map[string]*mount{}},
+		node: node, report: task, tasks: map[string]*sentTask{}, mounts: mounts{node: node, report: volume, all: map[string]*mount{}},
 		providers: providers{open: map[string]*provision{}},
 	}
 }
 
+// changedTasks says which tasks of a node have changed since the last look.
+type changedTasks struct {
+	ids   []string
+	known bool // false if any may have changed
+}
+
 // next returns the messages that bring the worker up to date. A stream always has a first one, even if it is empty. unpublished has the
 // volumes that the worker has reported.
-func (a *assigned) next(tx store.ReadTx, c *api.Cluster, unpublished []string) ([]*api.AssignmentsMessage, error) {
-	found, err := store.Tasks.Versions(tx, store.ByNodeID(a.node))
+func (a *assigned) next(tx store.ReadTx, c *api.Cluster, since changedTasks, unpublished []string) ([]*api.AssignmentsMessage, error) {
+	a.provided = map[string]*api.Secret{}
+	changed, removed, err := a.update(tx, c, since)
 	if err != nil {
 		return nil, err
 	}
-	if store.Nodes.Version(tx, a.node) == 0 {
-		found = nil // its tasks are left only to show what became of them
-	}
-	a.provided = map[string]*api.Secret{}
-	now := &holdings{tasks: map[string]*sentTask{}, secrets: map[string]bool{}, configs: map[string]bool{}}
-	var changed []*api.Task
-	for _, id := range slices.Sorted(maps.Keys(found)) {
-		before := a.tasks[id]
-		if before == nil || before.version != found[id] || before.awaitsDriver {
-			t, next, err := a.look(tx, store.Tasks.Get(tx, id), c)
-			if err != nil {
-				return nil, err
-			}
-			if next == nil {
-				continue
-			}
-			if before == nil || before.digest != next.digest {
-				changed = append(changed, t)
-			}
-			before = next
-		}
-		now.tasks[id] = before
-		now.need(tx, before)
-	}
 	a.providers.sweep()
 	volumes := a.mounts.next(tx, unpublished)
+	now := &holdings{secrets: map[string]bool{}, configs: map[string]bool{}}
+	for _, t := range a.tasks {
+		now.need(tx, t)
+	}
 	now.need(tx, &sentTask{secrets: a.mounts.secrets()})
-	messages := a.split(a.changes(tx, now, volumes, changed))
+	messages := a.split(a.changes(tx, now, volumes, changed, removed))
 	a.holdings = *now
 	return messages, nil
+}
+
+// update brings a.tasks up to date. It returns the tasks that must be sent, and the IDs of those that the worker must drop.
+func (a *assigned) update(tx store.ReadTx, c *api.Cluster, since changedTasks) (changed []*api.Task, removed []string, err error) {
+	nodeExists := store.Nodes.Version(tx, a.node) != 0 // the tasks of a removed node are left only to show what became of them
+	since.known = since.known && nodeExists
+	ids, err := a.candidates(tx, since)
+	if err != nil {
+		return nil, nil, err
+	}
+	a.unsettled = nil
+	for _, id := range ids {
+		before, t := a.tasks[id], store.Tasks.Get(tx, id)
+		isHere := t != nil && t.NodeID == a.node
+		var next *sentTask
+		if isHere && nodeExists {
+			if before.isCurrent(t) {
+				continue
+			}
+			if t, next, err = a.look(tx, t, c); err != nil {
+				return nil, nil, err
+			}
+		}
+		if isHere && (next == nil || next.awaitsDriver) {
+			a.unsettled = append(a.unsettled, id)
+		}
+		if next != nil && (before == nil || before.digest != next.digest) {
+			changed = append(changed, t)
+		}
+		if a.set(id, next) {
+			removed = append(removed, id)
+		}
+	}
+	return changed, removed, nil
+}
+
+// candidates returns the IDs of the tasks that update must look at, in order.
+func (a *assigned) candidates(tx store.ReadTx, since changedTasks) ([]string, error) {
+	ids := slices.Concat(since.ids, a.unsettled)
+	if !since.known {
+		found, err := store.Tasks.Versions(tx, store.ByNodeID(a.node))
+		if err != nil {
+			return nil, err
+		}
+		ids = slices.AppendSeq(slices.Collect(maps.Keys(found)), maps.Keys(a.tasks))
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+// set remembers a task, or forgets it if next is nil. It reports whether the worker has the task and must drop it.
+func (a *assigned) set(id string, next *sentTask) (dropped bool) {
+	if next != nil {
+		a.tasks[id] = next
+		return false
+	}
+	_, had := a.tasks[id]
+	delete(a.tasks, id)
+	return had
 }
 
 // split puts changes into messages. The first message of a stream reaches to the last task, however large that makes it: the engine drops
@@ -256,7 +310,7 @@ func (h *holdings) need(tx store.ReadTx, t *sentTask) {
 // changes returns the differences between what the worker has and what it must have. What a task needs to start comes before it, and
 // goes after it. What only running tasks use can follow them, which keeps the first message small.
 func (a *assigned) changes(
-	tx store.ReadTx, now *holdings, volumes []*api.AssignmentChange, changed []*api.Task,
+	tx store.ReadTx, now *holdings, volumes []*api.AssignmentChange, changed []*api.Task, removed []string,
 ) (all []*api.AssignmentChange) {
 	add := func(action api.AssignmentChange_AssignmentAction, item *api.Assignment) {
 		all = append(all, &api.AssignmentChange{Assignment: item, Action: action})
@@ -280,7 +334,7 @@ func (a *assigned) changes(
 		add(update, &api.Assignment{Item: &api.Assignment_Task{Task: t}})
 	}
 	addData(false)
-	for _, id := range added(now.tasks, a.tasks) {
+	for _, id := range removed {
 		add(remove, &api.Assignment{Item: &api.Assignment_Task{Task: &api.Task{ID: id}}})
 	}
 	for _, id := range added(now.secrets, a.secrets) {

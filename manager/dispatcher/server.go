@@ -195,28 +195,32 @@ func bounded(s *api.TaskStatus) *api.TaskStatus {
 }
 
 // watch calls send with the newest state, and again whenever something of interest has changed, until the session or ctx ends. It also
-// ends when this manager has had no leader for a heartbeat period, since its state may be old then. A value in also, which may be nil,
-// causes another call of send.
+// ends when this manager has had no leader for a heartbeat period, since its state may be old then.
 func (s *Server) watch(
-	ctx context.Context, own *session, tx store.ReadTx, interest store.Interest, also <-chan struct{}, send func(store.ReadTx) error,
+	ctx context.Context, own *session, tx store.ReadTx, interest store.Interest, send func(store.ReadTx) error,
 ) error {
-	const gather = 100 * time.Millisecond
 	waker := s.cfg.Store.NewWaker()
 	for {
 		if err := send(tx); err != nil {
 			return err
 		}
 		if waker.Sleep(interest, tx.Revision()) {
-			err := s.wait(ctx, own, waker.C, also)
+			err := s.wait(ctx, own, waker.C, nil)
 			waker.Wake()
 			if err != nil {
 				return err
 			}
 		}
-		if !s.prompt.Allow() {
-			time.Sleep(gather)
-		}
+		s.gather()
 		tx = s.cfg.Store.Root()
+	}
+}
+
+// gather lets more changes arrive before a stream looks at them, if the manager is busy.
+func (s *Server) gather() {
+	const pause = 100 * time.Millisecond
+	if !s.prompt.Allow() {
+		time.Sleep(pause)
 	}
 }
 

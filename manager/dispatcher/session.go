@@ -75,7 +75,7 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 		{Kind: holdfast.Kind_KIND_NODE, Index: "role", Value: kinds.Word(api.NodeRole_MANAGER)},
 	}}
 	var last *api.SessionMessage
-	return s.watch(ctx, own, s.cfg.Store.Root(), interest, nil, func(tx store.ReadTx) error {
+	return s.watch(ctx, own, s.cfg.Store.Root(), interest, func(tx store.ReadTx) error {
 		next, err := s.sessionMessage(tx, own)
 		if hasOtherKeys := r.SessionID != "" && !strings.Contains(r.SessionID, restarted.keys); err == nil && last == nil && hasOtherKeys {
 			err = leadBack(stream, next, s.cluster(tx))

@@ -72,7 +72,8 @@ type Waker struct {
 	// The fields below are guarded by the store's events.mu.
 	asleep   bool
 	interest Interest
-	after    uint64 // nothing of interest changed up to this revision
+	after    uint64   // nothing of interest changed up to this revision
+	tracker  *Tracker // that the waker belongs to, or nil
 }
 
 // sleepers holds the wakers of sleeping goroutines, by their interest.
@@ -171,7 +172,7 @@ func (s *sleepers) committed(e *logEntry) {
 	kinds := kindsOf(e.changes)
 	for set, wakers := range s.byKinds {
 		if set&kinds != 0 {
-			s.wakeAll(wakers, e.revision)
+			s.wakeAll(wakers, e.revision, objectKey{}) // trackers wait only for values
 		}
 	}
 	if !s.selectsValues(kinds) {
@@ -184,7 +185,7 @@ func (s *sleepers) committed(e *logEntry) {
 					continue
 				}
 				for _, value := range tableOf(c.Kind).Values(index, o) {
-					s.wakeAll(byValue[value], e.revision)
+					s.wakeAll(byValue[value], e.revision, objectKey{c.Kind, o.GetID()})
 				}
 			}
 		}
@@ -201,9 +202,11 @@ func (s *sleepers) selectsValues(kinds KindSet) bool {
 	return false
 }
 
-func (s *sleepers) wakeAll(wakers map[*Waker]struct{}, revision uint64) {
+func (s *sleepers) wakeAll(wakers map[*Waker]struct{}, revision uint64, changed objectKey) {
 	for w := range wakers {
-		if revision > w.after { // it may be waiting for a later revision
+		if w.tracker != nil {
+			w.tracker.note(changed)
+		} else if revision > w.after { // it may be waiting for a later revision
 			s.wake(w, revision-1)
 		}
 	}
@@ -241,7 +244,9 @@ func (s *sleepers) replaced(was uint64, next *root) {
 		}
 	}
 	for _, w := range all {
-		if w.asleep { // one waker can be in several maps
+		if w.tracker != nil {
+			w.tracker.noteAll()
+		} else if w.asleep { // one waker can be in several maps
 			s.wake(w, max(w.after, was))
 		}
 	}
