@@ -188,7 +188,7 @@ bench-exec: docker ## As root, compare ctl service exec and cp with docker at th
 	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench Exec -benchtime 1x ./test/engines
 
 .PHONY: bench-memory
-bench-memory: ## Measure the memory of a small cluster after a long life, for about a minute.
+bench-memory: ## Measure the memory of a small cluster after a long life, for about four minutes.
 	$(GO) test -timeout 30m -run '^$$' -bench SmallMachine -benchtime 1x ./test/workers
 
 .PHONY: bench-etcd

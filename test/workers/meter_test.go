@@ -205,10 +205,15 @@ func (m *meter) table() string {
 	}
 	text += "\nPeak memory of each manager in MiB:"
 	for _, member := range m.fleet.Members {
-		_, rest, _ := strings.Cut(procFile(member.Process.PID(), "status"), "VmHWM:")
-		kib := 0
-		fmt.Sscan(rest, &kib) //nolint:errcheck // it stays 0
-		text += fmt.Sprintf(" %d", kib>>10)
+		text += fmt.Sprintf(" %d", peakMiB(member.Process.PID()))
 	}
 	return text + "\n"
+}
+
+// peakMiB returns the most resident memory that a process has had.
+func peakMiB(pid int) int {
+	_, rest, _ := strings.Cut(procFile(pid, "status"), "VmHWM:")
+	kib := 0
+	fmt.Sscan(rest, &kib) //nolint:errcheck // it stays 0
+	return kib >> 10
 }

@@ -19,14 +19,21 @@ import (
 // BenchmarkSmallMachine reports the memory of a manager with 100 services and 1,000 tasks, after 250,000 revisions. It also reports the
 // encoded size of the history that is kept.
 func BenchmarkSmallMachine(b *testing.B) {
+	b.Run("small tasks", func(b *testing.B) { smallMachine(b, func(*fleet) []string { return nil }) })
+	b.Run("usual tasks", func(b *testing.B) { smallMachine(b, (*fleet).usualTasks) })
+}
+
+func smallMachine(b *testing.B, flagsOf func(*fleet) []string) {
+	b.Helper()
 	const services, replicas, revisions = 100, 10, 250_000
 	f, metrics := &fleet{Cluster: testcluster.Empty(b), t: b}, testcluster.ReservePort(b)
 	m := f.Add()
 	m.Args = []string{"--listen-metrics", metrics}
 	m.Start()
 	f.join(20)
+	flags := flagsOf(f)
 	for i := range services {
-		f.change("service", "create", "--detach", "--name", fmt.Sprint("app", i), "--replicas", fmt.Sprint(replicas), "app:1")
+		f.createApp(i, replicas, flags)
 	}
 	f.wait("containers", services*replicas, running)
 	all, err := client.Collect(m.Client().Services(b.Context(), nil))
@@ -35,9 +42,12 @@ func BenchmarkSmallMachine(b *testing.B) {
 	}
 	var writers errgroup.Group
 	for _, s := range all {
+		if s.Spec.Annotations.Labels == nil {
+			s.Spec.Annotations.Labels = map[string]string{}
+		}
 		writers.Go(func() error {
 			for i := range revisions / services {
-				s.Spec.Annotations.Labels = map[string]string{"change": fmt.Sprint(i)}
+				s.Spec.Annotations.Labels["change"] = fmt.Sprint(i)
 				request := &api.UpdateServiceRequest{ServiceID: s.ID, ServiceVersion: &s.Meta.Version, Spec: &s.Spec}
 				r, err := m.Client().Control().UpdateService(b.Context(), request)
 				if err != nil {
@@ -51,9 +61,10 @@ func BenchmarkSmallMachine(b *testing.B) {
 	if err := writers.Wait(); err != nil {
 		b.Fatal(err)
 	}
-	b.ReportMetric(m.Process.ResidentMiB(), "MiB-at-once")
 	time.Sleep(15 * time.Second)
 	b.ReportMetric(m.Process.ResidentMiB(), "MiB-after-15s")
+	b.ReportMetric(float64(peakMiB(m.Process.PID())), "MiB-peak")
+	b.ReportMetric(float64(f.taskBytes()), "B/task")
 	b.ReportMetric(historyMiB(b, metrics), "MiB-history")
 }
 

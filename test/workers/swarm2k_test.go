@@ -21,7 +21,8 @@ import (
 	"holdfast/test/workers"
 )
 
-// swarm2kVariable has the numbers of engines and tasks for TestSwarm2K, such as "2384 95000".
+// swarm2kVariable has the numbers of engines and tasks for TestSwarm2K, such as "2384 95000". If the word "usual" follows,
+// the services have specs of a usual size instead of minimal ones.
 const swarm2kVariable = "HOLDFAST_SWARM2K"
 
 // In 2016, volunteers ran 95,000 tasks on 2,384 machines, to find the limits of Docker's swarm. This test does that with simulated engines,
@@ -45,6 +46,10 @@ func TestSwarm2K(t *testing.T) {
 		member.Start()
 	}
 	m := newMeter(f)
+	var flags []string
+	if strings.HasSuffix(os.Getenv(swarm2kVariable), " usual") {
+		flags = f.usualTasks()
+	}
 
 	m.step(fmt.Sprintf("%d engines join", engines), func() {
 		f.join(engines)
@@ -52,11 +57,12 @@ func TestSwarm2K(t *testing.T) {
 	})
 	m.step(fmt.Sprintf("%d tasks start", tasks), func() {
 		for i := range tasks / each {
-			f.change("service", "create", "--detach", "--name", fmt.Sprint("app", i), "--replicas", fmt.Sprint(each), "app:1")
+			f.createApp(i, each, flags)
 		}
 		f.await("containers", tasks, running)
 		m.settled(tasks/each, each)
 	})
+	t.Logf("a task has %d bytes", f.taskBytes())
 	m.step("`GET /nodes`, 10 times", func() {
 		docker := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", socket)

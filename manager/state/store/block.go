@@ -15,12 +15,8 @@ import (
 	"holdfast/api/holdfast"
 )
 
-// The objects of a block are only compressed if that makes them this many times smaller, since the newest version of an object is
-// also in the state, and would then be in memory twice. Apply does not take the time to compress more than maxCompressed bytes.
-const (
-	minCompression = 4
-	maxCompressed  = 4 << 20
-)
+// maxCompressed is the size of objects above which Apply does not take the time to compress them.
+const maxCompressed = 4 << 20
 
 // block holds successive entries of the change log in a packed form. It exists only in memory, and never changes.
 type block struct {
@@ -61,6 +57,7 @@ func (b *block) mayChange(key objectKey) bool {
 type packer struct {
 	plain, compressed []byte
 	objects           [][]byte
+	oldBytes          int // size of those objects that are the versions before a change
 }
 
 // pack returns a block with successive entries.
@@ -70,7 +67,7 @@ func (p *packer) pack(entries []*logEntry) *block {
 	for _, e := range entries {
 		b.changes += len(e.changes)
 	}
-	p.plain = p.plain[:0]
+	p.plain, p.oldBytes = p.plain[:0], 0
 	b.ids = make([]uint32, 0, b.changes)
 	for i, e := range entries {
 		b.stamps[i], p.plain = e.stamp(), appendEntry(p.plain, e)
@@ -78,7 +75,7 @@ func (p *packer) pack(entries []*logEntry) *block {
 			c := &e.changes[j]
 			b.summarize(c)
 			if c.old.exists() {
-				p.objects = append(p.objects, c.old.data)
+				p.objects, p.oldBytes = append(p.objects, c.old.data), p.oldBytes+len(c.old.data)
 			}
 			if c.now.exists() {
 				p.objects = append(p.objects, c.now.data)
@@ -109,7 +106,11 @@ func (p *packer) compressObjects() []byte {
 		}
 		p.plain = append(p.plain, o...)
 	}
-	if compressed := p.compress(); len(compressed)*minCompression <= len(p.plain) {
+	// Uncompressed, each version is in memory once: the state or the next change shares it. So keeping the objects costs a slice for each,
+	// all old versions, and those new versions that are replaced later, which are taken to be a quarter.
+	const sliceBytes, replacedLater = 24, 4
+	uncompressed := sliceBytes*len(p.objects) + p.oldBytes + (len(p.plain)-p.oldBytes)/replacedLater
+	if compressed := p.compress(); len(compressed) < uncompressed {
 		return compressed
 	}
 	return nil
@@ -117,7 +118,7 @@ func (p *packer) compressObjects() []byte {
 
 // shrink lets go of the objects, and of buffers that a large transaction has made larger than usual.
 func (p *packer) shrink() {
-	const usual = 512 << 10
+	const usual = 1 << 20
 	clear(p.objects)
 	if p.objects = p.objects[:0]; cap(p.plain) > usual {
 		*p = packer{}

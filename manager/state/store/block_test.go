@@ -43,6 +43,12 @@ func churn(t *testing.T, s *store.MemoryStore, revisions int, data func() string
 	}
 }
 
+func random(n int) string {
+	b := make([]byte, n)
+	rand.Read(b)
+	return string(b)
+}
+
 // answers returns what a store says about its history.
 func answers(t *testing.T, s *store.MemoryStore) (all []any) {
 	t.Helper()
@@ -71,7 +77,7 @@ func answers(t *testing.T, s *store.MemoryStore) (all []any) {
 func TestPackedHistoryIsTheSame(t *testing.T) {
 	for name, data := range map[string]func() string{
 		"compressed": func() string { return strings.Repeat("data ", 200) },
-		"shared":     func() string { return rand.Text() + rand.Text() + rand.Text() + rand.Text() },
+		"shared":     func() string { return random(2000) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			leader := storetest.NewLeader(t, "a", store.Options{UnpackedLogBytes: 1 << 30}).Auto(true)

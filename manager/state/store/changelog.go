@@ -66,7 +66,7 @@ func (l *changeLog) shift() *logEntry {
 }
 
 // blocksInTail is the size of the tail, in blocks.
-const blocksInTail = 16
+const blocksInTail = 8
 
 // pack moves the oldest entries of the tail into blocks, until the tail takes at most about tailBytes of memory.
 func (l *changeLog) pack(tailBytes int, p *packer) {
