@@ -2,19 +2,12 @@ package dockerapi
 
 import (
 	"bufio"
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"net/http"
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
-	"holdfast/client"
-	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/protofield"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -86,58 +79,6 @@ func (c *listedCache) age() {
 	if c.aging = c.before != nil; c.aging {
 		time.AfterFunc(listedPeriod, c.age)
 	}
-}
-
-// listing is a List call of SwarmKit's Control service, whose objects are decoded only if they are not in the cache.
-type listing struct {
-	method  string
-	request func(limit uint32, token string) any
-	form    string // names what show does
-	show    func(encoded []byte) (*listed, error)
-}
-
-// list returns the objects of all pages.
-func (s *Server) list(ctx context.Context, q *request, l listing) ([]*listed, error) {
-	const fewest = 16 // objects of any size fit into a reply
-	limit := uint32(5000)
-	page := func(ctx context.Context, token string) (p client.Page[*listed], err error) {
-		var reply codec.Raw
-		for {
-			err = s.client.Conn().Invoke(ctx, l.method, l.request(limit, token), &reply)
-			if !errkind.Is(err, errkind.Limit) || limit <= fewest {
-				break
-			}
-			limit /= 4
-		}
-		if err != nil {
-			return p, err
-		}
-		return s.readPage(reply, l, q.version)
-	}
-	return client.Collect(client.Pages(ctx, func(l *listed) string { return l.id }, page))
-}
-
-func (s *Server) readPage(reply []byte, l listing, version convert.Version) (p client.Page[*listed], _ error) {
-	const objectsField, continueField = 1, 1000
-	for f, err := range protofield.All(reply) {
-		switch {
-		case err != nil:
-			return p, err
-		case f.Is(continueField, protowire.BytesType):
-			p.Continue = string(f.Bytes)
-		case f.Is(objectsField, protowire.BytesType):
-			key := listedKey{l.form, version, sha256.Sum256(f.Bytes)}
-			one := s.listed.get(key)
-			if one == nil {
-				if one, err = l.show(f.Bytes); err != nil {
-					return p, err
-				}
-				s.listed.put(key, one)
-			}
-			p.Items = append(p.Items, one)
-		}
-	}
-	return p, nil
 }
 
 // withJSON completes an entry.
