@@ -78,29 +78,41 @@ func (s *sum) message(m *shape, data []byte, depth int) error {
 	if depth > maxDepth {
 		return fmt.Errorf("codec: messages are nested more than %d deep", maxDepth)
 	}
-	for found, err := range protofield.All(data) {
-		if err != nil {
-			return err
+	for len(data) > 0 {
+		number, wire, content, size := protofield.First(data)
+		if size < 0 {
+			return protowire.ParseError(size)
 		}
-		f := m.field(found.Number)
-		if f == nil { // unknown fields are kept as bytes
-			if err := s.add(len(found.Raw)); err != nil {
+		data = data[size:]
+		switch f := m.field(number); {
+		case f == nil: // unknown fields are kept as bytes
+			if err := s.add(size); err != nil {
 				return err
 			}
-			continue
-		}
-		if err := s.field(f, found.Type, found.Bytes, depth); err != nil {
-			if text, ok := errors.AsType[*TextError](err); ok {
-				if f.entries {
-					text.Field = "" // the field is the map itself, not the key or the value in it
-				}
-				text.Field = strings.TrimSuffix(f.name+"."+text.Field, ".")
-				return text
+		case wire == protowire.VarintType && f.wire == wire:
+			if err := s.add(f.size); err != nil {
+				return err
 			}
-			return fmt.Errorf("%s: %w", f.name, err)
+		default:
+			if err := s.field(f, wire, content, depth); err != nil {
+				return f.named(err)
+			}
 		}
 	}
 	return nil
+}
+
+// named adds the name of a field to an error in its content.
+func (f *field) named(err error) error {
+	text, ok := errors.AsType[*TextError](err)
+	if !ok {
+		return fmt.Errorf("%s: %w", f.name, err)
+	}
+	if f.entries {
+		text.Field = "" // the field is the map itself, not the key or the value in it
+	}
+	text.Field = strings.TrimSuffix(f.name+"."+text.Field, ".")
+	return text
 }
 
 // field adds one occurrence of a field. content is the content of a string, bytes, message or packed list.

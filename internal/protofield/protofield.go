@@ -51,20 +51,46 @@ func Last(data []byte, number protowire.Number) (last Field, valid bool) {
 }
 
 func (f *Field) read(data []byte) error {
-	number, kind, tag := protowire.ConsumeTag(data)
-	size := tag
-	switch {
-	case tag < 0:
-	case kind == protowire.BytesType:
-		f.Bytes, size = protowire.ConsumeBytes(data[tag:])
-	case kind == protowire.VarintType:
-		f.Varint, size = protowire.ConsumeVarint(data[tag:])
-	default:
-		size = protowire.ConsumeFieldValue(number, kind, data[tag:])
-	}
+	number, kind, content, size := First(data)
 	if size < 0 {
 		return protowire.ParseError(size)
 	}
-	f.Number, f.Type, f.Raw = number, kind, data[:tag+size]
+	f.Number, f.Type, f.Raw = number, kind, data[:size]
+	if kind == protowire.VarintType {
+		f.Varint, _ = protowire.ConsumeVarint(content)
+	} else {
+		f.Bytes = content
+	}
 	return nil
+}
+
+// First returns the first field of a message, and its size with the tag. It is faster than All, for walks through large messages. content
+// is that of a length-delimited field, the encoded number of a varint, and otherwise nil. A negative size is an error for
+// protowire.ParseError.
+func First(data []byte) (number protowire.Number, kind protowire.Type, content []byte, size int) {
+	const more, lowestTag = 0x80, 1 << 3
+	if len(data) >= 2 && data[0] >= lowestTag && data[0] < more && data[1] < more { // the usual case: a tag and a number of one byte each
+		number, kind = protowire.DecodeTag(uint64(data[0]))
+		if size = 2 + int(data[1]); kind == protowire.BytesType && size <= len(data) {
+			return number, kind, data[2:size], size
+		}
+		if kind == protowire.VarintType {
+			return number, kind, data[1:2], 2
+		}
+	}
+	number, kind, tag := protowire.ConsumeTag(data)
+	switch {
+	case tag < 0:
+		return 0, 0, nil, tag
+	case kind == protowire.BytesType:
+		content, size = protowire.ConsumeBytes(data[tag:])
+	default:
+		if size = protowire.ConsumeFieldValue(number, kind, data[tag:]); size > 0 && kind == protowire.VarintType {
+			content = data[tag:][:size]
+		}
+	}
+	if size < 0 {
+		return 0, 0, nil, size
+	}
+	return number, kind, content, tag + size
 }

@@ -307,14 +307,23 @@ func (t *AnyTable) byValue(v view, at int, value string, prefix bool) iter.Seq[r
 func (t *AnyTable) recordsOf(v view, keys iter.Seq[string]) iter.Seq[record] {
 	return func(yield func(record) bool) {
 		var p *page
+		var rest []record // of p, after the last one
 		for key := range keys {
 			id := idIn(key)
-			if !p.covers(id) {
-				p = t.pageOf(v, id)
+			if len(rest) == 0 || rest[0].id != id { // objects that were created together often follow one another in an index, too
+				if !p.covers(id) {
+					p = t.pageOf(v, id)
+				}
+				at, found := search(p.records, id)
+				if !found {
+					continue
+				}
+				rest = p.records[at:]
 			}
-			if r := p.get(id); r.exists() && !yield(r) {
+			if !yield(rest[0]) {
 				return
 			}
+			rest = rest[1:]
 		}
 	}
 }
