@@ -192,7 +192,7 @@ bench-memory: ## Measure the memory of a small cluster after a long life, for ab
 	$(GO) test -timeout 30m -run '^$$' -bench SmallMachine -benchtime 1x ./test/workers
 
 .PHONY: bench-etcd
-bench-etcd: ## Compare the store with etcd, for about three minutes. BENCH="-rounds 5 -time 10s" takes longer.
+bench-etcd: ## Compare the store with etcd, for about seven minutes. BENCH="-rounds 5 -time 10s" takes longer.
 	$(GO) -C bench run . $(or $(BENCH),-rounds 2 -time 2s)
 
 # RELEASE is the commit of the last release.

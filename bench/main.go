@@ -130,7 +130,8 @@ func parse() (options, error) {
 	var works, clients string
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each system is measured")
 	flag.DurationVar(&o.time, "time", 3*time.Second, "how long each work runs in a round")
-	flag.StringVar(&works, "works", "create,put,together,transaction,get,list,watch,restart,typed,memory", "what to measure; there is also full")
+	flag.StringVar(&works, "works", "create,put,together,transaction,get,list,watch,restart,typed,memory",
+		"what to measure; there is also full")
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")
 	flag.IntVar(&o.objects, "objects", 20_000, "number of objects for list, get and restart, at least 10,000")
 	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of both systems; empty: their own")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"holdfast/internal/protofield"
 )
 
@@ -44,4 +46,18 @@ func FuzzAll(f *testing.F) {
 			t.Errorf("the fields of %q make %q", message, again)
 		}
 	})
+}
+
+// The short cut of First agrees with protowire for every tag and length of one byte.
+func TestFirstAgreesWithProtowire(t *testing.T) {
+	for _, rest := range []int{0, 1, 8, 200} {
+		for head := range 1 << 16 {
+			data := append([]byte{byte(head >> 8), byte(head)}, make([]byte, rest)...)
+			number, kind, _, size := protofield.First(data)
+			wantNumber, wantKind, wantSize := protowire.ConsumeField(data)
+			if number != wantNumber || kind != wantKind || size != wantSize {
+				t.Fatalf("% x: field %d of type %d and size %d, want %d, %d, %d", data, number, kind, size, wantNumber, wantKind, wantSize)
+			}
+		}
+	}
 }

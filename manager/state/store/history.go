@@ -69,7 +69,8 @@ func (p *pastTx) replaced(t *AnyTable) []record {
 		return found
 	}
 	log := &p.root.log
-	for e := range log.forward(p.revision, p.root.revision, func(b *block) bool { return b.replaced.Has(t.Kind()) && b.oldest <= p.revision }) {
+	mayReplace := func(b *block) bool { return b.replaced.Has(t.Kind()) && b.oldest <= p.revision }
+	for e := range log.forward(p.revision, p.root.revision, mayReplace) {
 		for i := range e.changes {
 			r := e.changes[i].old
 			if e.changes[i].table != t || !r.exists() || r.version > p.revision {
