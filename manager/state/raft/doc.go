@@ -28,8 +28,14 @@
 //   - The saver writes snapshots, one at a time, from an immutable image that the applier took between two
 //     calls of Apply.
 //
-// core turns events into effects. It starts no goroutine, reads no clock and does no I/O. Steps drives a whole
-// node in the same way, step by step, for a simulator with its own clock, network and disk.
+// core turns events into effects. It starts no goroutine, reads no clock and does no I/O of its own. Steps drives a
+// whole node in the same way, step by step, for a simulator with its own clock, network and disk.
+//
+// # Old entries
+//
+// Of the applied entries, only the newest stay in memory. When raft needs older ones for a follower that lags, entryLog
+// reads them from the log's files, and the loop waits for that. If they cannot be read, the follower gets a new
+// snapshot instead, and the log is compacted past the damaged segment.
 //
 // # Snapshots
 //
@@ -47,8 +53,8 @@
 //
 // # Failures
 //
-// An error of the disk, of Apply or of Restore ends Run. The process must then end, and the outcome of pending
-// writes is unknown. ErrRemoved is not a failure.
+// A failed write to the log, or an error of Apply or Restore, ends Run. The process must then end, and the outcome of
+// pending writes is unknown. ErrRemoved is not a failure.
 //
 // If a disk is replaced by an older copy, its member forgets what it has acknowledged. ErrLogLost ends that
 // member if the leader knows what it had acknowledged. If the leader does not know, the member can help to

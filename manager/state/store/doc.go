@@ -34,12 +34,14 @@
 // Each revision in the change log has the records before and after it. A record says which revision made it, so the history
 // of an object is a chain. Only the last revisions have their objects decoded, too, once somebody has asked for them.
 //
+// The older revisions are packed into compressed blocks. A reader unpacks the blocks that it needs without any lock that a writer takes.
+//
 // # Concurrency
 //
 // View, At, Changes, Update, ViewAndWatch and the finders may be called from any goroutine. Apply and Restore are
 // called only from raft's apply goroutine, and Elected, Lost, Next and Refused only from raft's main loop.
 //
-// Apply must give the same result on every member, so the package reads no clock and no source of randomness. Both
+// Apply must give the same result on every member, so no result depends on a clock or a source of randomness. Both
 // are passed in, and only Update uses them.
 //
 // # Locks

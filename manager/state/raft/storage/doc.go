@@ -14,11 +14,11 @@
 //
 // # Concurrency
 //
-// Append, Compact and Close of a Log must be called from one goroutine; Metrics may be called from any. Create,
-// Exists, Open and Verify must be called before that, from any one goroutine. The snapshot functions may be
-// called from any goroutine, at the same time as each other and as the log's methods, but each writer, reader
-// and receiver must be used by one goroutine at a time. RemoveSnapshots may only be called at the start. All
-// functions block on the disk. Nothing is cached and nothing runs in the background.
+// Append, Compact and Close of a Log must be called from one goroutine; Entries, Damaged and Metrics may be called
+// from any. Create, Exists, Open and Verify must be called before that, from any one goroutine. The snapshot
+// functions may be called from any goroutine, at the same time as each other and as the log's methods, but each
+// writer, reader and receiver must be used by one goroutine at a time. RemoveSnapshots may only be called at the
+// start. All functions block on the disk. Nothing runs in the background.
 //
 // # Order of writes
 //
