@@ -188,7 +188,7 @@ bench-exec: docker ## As root, compare ctl service exec and cp with docker at th
 	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench Exec -benchtime 1x ./test/engines
 
 .PHONY: bench-memory
-bench-memory: ## Measure the memory of a small cluster after a long life, for about four minutes.
+bench-memory: ## Measure the memory of a small cluster after a long life, for about six minutes.
 	$(GO) test -timeout 30m -run '^$$' -bench SmallMachine -benchtime 1x ./test/workers
 
 .PHONY: bench-etcd
@@ -199,7 +199,7 @@ bench-etcd: ## Compare the store with etcd, for about seven minutes. BENCH="-rou
 RELEASE ?= 1ca2025
 
 .PHONY: bench-release
-bench-release: ## Compare the checkout with the last release, for about four minutes. Run it after a change to the write path.
+bench-release: ## Compare the checkout with the last release, for about five minutes. Run it after a change to the write path.
 	$(GO) -C bench run . -release $(RELEASE) -rounds 7 -time 2s -works create,transaction,get,list $(BENCH)
 
 .PHONY: bench-ui
