@@ -57,7 +57,7 @@ var raftMutants = []mutant{
 		}},
 	},
 	{
-		name: "joined-read-index", seed: 118,
+		name: "joined-read-index", seed: 22,
 		wrong: "a read joins a read index that was requested before the read began",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/reads.go",
@@ -104,7 +104,7 @@ var raftMutants = []mutant{
 		}},
 	},
 	{
-		name: "snapshot-conf-state", seed: 51,
+		name: "snapshot-conf-state", seed: 2,
 		wrong: "the log names a local snapshot with the membership of a later index",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/snapshot.go",
@@ -185,7 +185,7 @@ var storageMutants = []mutant{
 		}},
 	},
 	{
-		name: "suffix-kept", seed: 202,
+		name: "suffix-kept", seed: 237,
 		wrong: "after a restart, the log still has entries that a received snapshot should have removed",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/storage/position.go",
@@ -237,7 +237,7 @@ var callMutants = []mutant{
 		}},
 	},
 	{
-		name: "at-read", seed: 1,
+		name: "at-read", seed: 3,
 		wrong: "a read at a revision is answered before the member has caught up",
 		edits: []testcluster.Edit{{
 			File: "manager/call/reader.go",

@@ -27,7 +27,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "head-kept", seed: 2,
+		name: "head-kept", seed: 3,
 		wrong: "HEAD is kept when leadership is lost and won again",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -45,7 +45,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "stale-queue", seed: 1,
+		name: "stale-queue", seed: 12,
 		wrong: "transactions that were queued when leadership was lost are proposed in the next term",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -88,7 +88,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "kept-by-revision", seed: 4,
+		name: "kept-by-revision", seed: 11,
 		wrong: "the state kept for one transaction is published for another one with the same revision",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -122,7 +122,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "head-passed", seed: 17,
+		name: "head-passed", seed: 20,
 		wrong: "HEAD stays behind when ROOT goes past it, after a fault of the leader's own",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -183,7 +183,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "unconfirmed-id", seed: 26,
+		name: "unconfirmed-id", seed: 49,
 		wrong: "a request ID that is newer than HEAD is refused without checking that this member is still the leader",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/update.go",
@@ -233,7 +233,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "overtaken-after-jump", seed: 237,
+		name: "overtaken-after-jump", seed: 144,
 		wrong: "after a snapshot, a transaction that it contains is reported as overtaken",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/snapshot.go",
