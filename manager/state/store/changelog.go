@@ -138,7 +138,7 @@ func (l *changeLog) stamp(revision uint64) stamp {
 	return b.stamps[revision-b.first]
 }
 
-// blockFilter tells from the summary of a block whether it can have an entry that a reader looks for.
+// blockFilter reports whether a reader must unpack a block. It looks only at the summary of the block.
 type blockFilter func(*block) bool
 
 func allBlocks(*block) bool { return true }

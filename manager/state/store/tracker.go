@@ -6,7 +6,7 @@ import (
 	"holdfast/api/holdfast"
 )
 
-// maxTracked is the number of changed objects above which a Tracker no longer tells which they are.
+// maxTracked limits the number of IDs that a Tracker collects. If more objects change, Take reports that any object may have changed.
 const maxTracked = 1024
 
 // Tracker collects the IDs of the changed objects that have, or had before the change, one of some values in an index. Unlike a Waker,
