@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"holdfast/api"
+	"holdfast/client"
 	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
@@ -86,6 +89,12 @@ func TestRollouts(t *testing.T) {
 			return nil
 		})
 	}
+	// runsOn waits until the containers on some engines are all that the service needs, and the managers know that they are healthy.
+	runsOn := func(when string, on ...*engine) {
+		t.Helper()
+		says(when, "two first", on...)
+		m.awaitRunning(3, on...)
+	}
 	says("created", "one first", engines...)
 	must("service", "update", "--args", "two", "shop_web")
 	says("updated", "two first", engines...)
@@ -103,7 +112,9 @@ func TestRollouts(t *testing.T) {
 	says("with the earlier secret", "two first", engines...)
 
 	must("node", "update", "--availability", "drain", engines[1].node())
-	says("without a node that is drained", "two first", engines[0], engines[2])
+	runsOn("without a node that is drained", engines[0], engines[2])
+	// The old container must be gone, too. Otherwise it would later be taken for a successor on that node.
+	says("without the container on the drained node", "two first", engines...)
 	asked := engines[0].must("logs", "--timestamps", "client")
 	var failed []string
 	for line := range strings.Lines(asked) {
@@ -120,19 +131,29 @@ func TestRollouts(t *testing.T) {
 		t.Fatal("the machine that is to be cut off has no container")
 	}
 	machines[5].Connect(false)
-	says("without a node that is cut off", "two first", engines[:2]...)
 	// A successor that is not healthy yet would be dropped when the node returns. Once both copies run, it is the old one that stops.
-	testcluster.Wait(t, "healthy successors", func(context.Context) error {
-		tasks := m.ctl("service", "ps", "shop_web")
-		if strings.Contains(strings.ToLower(tasks), "starting") {
-			return fmt.Errorf("a task still starts:\n%s", tasks)
-		}
-		return nil
-	})
+	runsOn("without a node that is cut off", engines[:2]...)
 	before := engines[0].containers() + engines[1].containers()
 	machines[5].Connect(true)
 	says("with all nodes again", "two first", engines...)
 	if now := engines[0].containers() + engines[1].containers(); now != before {
 		t.Errorf("the machines that took over had the containers\n%s\nand now have\n%s", before, now)
 	}
+}
+
+// awaitRunning waits until n tasks on some engines are running, and are meant to.
+func (m *managers) awaitRunning(n int, on ...*engine) {
+	m.t.Helper()
+	filters := &api.ListTasksRequest_Filters{DesiredStates: []api.TaskState{api.TaskState_RUNNING}}
+	for _, e := range on {
+		filters.NodeIDs = append(filters.NodeIDs, e.node())
+	}
+	testcluster.Wait(m.t, "running tasks", func(ctx context.Context) error {
+		tasks, err := client.Collect(m.client.Tasks(ctx, filters))
+		tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return t.ServiceID == "" || t.Status.State != api.TaskState_RUNNING })
+		if err == nil && len(tasks) != n {
+			err = fmt.Errorf("%d tasks are running, want %d", len(tasks), n)
+		}
+		return err
+	})
 }
