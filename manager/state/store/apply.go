@@ -121,7 +121,7 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 		return err
 	}
 	next.directories = next.directories.after(&a.batch, next.db)
-	next.keys, next.versions = a.batch.keys, a.versions.versions
+	next.keys, next.versions = a.batch.editedKeys(), a.versions.versions
 	s.queue.mu.Lock()
 	s.publish(next, a.done...)
 	for range a.kept {

@@ -6,6 +6,7 @@ import (
 	memdb "github.com/hashicorp/go-memdb"
 
 	"holdfast/api/holdfast"
+	"holdfast/manager/state/store/internal/keyset"
 )
 
 // batch collects the changes of several transactions, and then writes each page once. That is much cheaper than a write
@@ -15,15 +16,15 @@ type batch struct {
 	read    *memdb.Txn           // reads db
 	pages   map[*AnyTable]*page  // the last page that was read
 	objects map[objectKey]record // the newest version of each changed object
-	keys    indexes              // of the new state
-	copied  []bool               // whether the keys of a table no longer belong to the old state
+	keys    indexes              // never changed
+	edits   [][]keyset.Edit      // of the keys, in the order of tables
 }
 
 // newBatch returns an empty batch, with room for some changes.
 func newBatch(r *root, changes int) batch {
 	return batch{
 		db: r.db, read: r.reader(), pages: map[*AnyTable]*page{}, objects: make(map[objectKey]record, changes),
-		keys: slices.Clone(r.keys), copied: make([]bool, len(r.keys)),
+		keys: r.keys, edits: make([][]keyset.Edit, len(r.keys)),
 	}
 }
 
@@ -42,14 +43,16 @@ func (b *batch) exists(kind holdfast.Kind, id string) bool { return b.get(tableO
 
 // edit adds or removes a key.
 func (b *batch) edit(t *AnyTable, key string, add bool) {
-	if at := t.position; !b.copied[at] {
-		b.keys[at], b.copied[at] = b.keys[at].Copy(), true
+	b.edits[t.position] = append(b.edits[t.position], keyset.Edit{Key: key, Remove: !add})
+}
+
+// editedKeys returns the indexes after all changes.
+func (b *batch) editedKeys() indexes {
+	next := slices.Clone(b.keys)
+	for i, edits := range b.edits {
+		next[i] = next[i].With(edits)
 	}
-	if add {
-		b.keys[t.position].Set(key, struct{}{})
-	} else {
-		b.keys[t.position].Delete(key)
-	}
+	return next
 }
 
 // forget removes the traces of a log's revisions up to a new floor.

@@ -58,6 +58,7 @@ func (l *changeLog) push(e *logEntry) {
 func (l *changeLog) shift() *logEntry {
 	e := l.tail[0]
 	if len(l.tail) == l.recent {
+		e.age() // a reader may keep an older root, which has the entry, for a long time
 		l.recent--
 		l.recentBytes -= e.size
 	}

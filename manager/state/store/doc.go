@@ -23,7 +23,7 @@
 //
 // An object is stored encoded, as a record, and decoded for each reader. That takes a third of the memory, and gives the
 // garbage collector little to do. The records of a kind are in a table of memdb, whose rows are pages of up to 64 records.
-// The keys of all indexes of the kind are in a B-tree.
+// The keys of all indexes of the kind are packed into a B-tree: see package keyset.
 //
 // The leader encodes an object once, and finds out which keys a change adds to the indexes and removes from them. It replicates
 // both, so Apply and Restore decode no object. Apply gathers all changes of a log entry in a batch, which writes each page once,

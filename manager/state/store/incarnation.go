@@ -47,7 +47,7 @@ func (s *MemoryStore) RefoundAs(incarnation uint64, member holdfast.Peer, c *api
 	if _, err := b.apply(new(t.storeAction(changed, encoded)), version); err != nil {
 		return nil, err
 	}
-	next.keys = b.keys
+	next.keys = b.editedKeys()
 	next.db, err = b.commit()
 	return &image{root: next, clusterID: s.opts.ClusterID}, err
 }
@@ -56,7 +56,7 @@ func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *ro
 	next := *r
 	traces := newBatch(&next, 0)
 	traces.forget(&r.log, r.revision)
-	next.keys = traces.keys
+	next.keys = traces.editedKeys()
 	next.removed = slices.Clone(next.removed)
 	for _, p := range next.peers {
 		next.removed = append(next.removed, p.RaftID)

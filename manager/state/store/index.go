@@ -1,20 +1,19 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"iter"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"holdfast/internal/kinds"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/keyset"
 )
 
 const indexID = kinds.FieldID
@@ -50,50 +49,39 @@ func sortMatches(found []state.Object, x *field, value string, prefix bool) {
 	slices.SortFunc(found, func(a, b state.Object) int { return compare(x, a, b, value, prefix) })
 }
 
-// indexes has the keys in all indexes of each table, in the order of tables. They are B-trees that share their nodes with
-// their copies, and that cost a fraction of an index in memdb when they are changed and read.
+// indexes has the keys in all indexes of each table, in the order of tables. A keyset.Set takes a fraction of the memory and of the time
+// that an index in memdb would take.
 //
 // A key consists of the field's position, the escaped value, a zero byte and the ID. Escaped values contain no zero byte, so
 // a search for a value does not find longer values that begin with it.
 //
 // The leader finds out which keys a change adds and removes, and replicates them with it. So an index that is added, or that
 // finds other values, needs a new Format.
-type indexes []*keySet
+type indexes []keyset.Set
 
-type keySet = btree.Map[string, struct{}]
+func newIndexes() indexes { return make(indexes, len(tables)) }
 
-func newIndexes() indexes {
-	const degree = 16 // larger nodes take longer to copy
-	x := make(indexes, len(tables))
-	for i := range x {
-		x[i] = btree.NewMap[string, struct{}](degree)
-	}
-	return x
-}
-
-// from yields the keys of a table that begin with a prefix, in order.
-func (x indexes) from(t *AnyTable, prefix string) iter.Seq[string] {
+// from yields the keys of a table that begin with a prefix, in order. Each key is valid only until the next one is yielded.
+func (x indexes) from(t *AnyTable, prefix string) iter.Seq[[]byte] {
 	return x.within(t, prefix, prefix)
 }
 
 // within is like from, but leaves out the keys below first.
-func (x indexes) within(t *AnyTable, prefix, first string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		x[t.position].Ascend(first, func(key string, _ struct{}) bool { return strings.HasPrefix(key, prefix) && yield(key) })
+func (x indexes) within(t *AnyTable, prefix, first string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for key := range x[t.position].From(first) {
+			if hasPrefix := len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix; !hasPrefix || !yield(key) {
+				return
+			}
+		}
 	}
 }
 
 // afterAll, appended to a prefix, gives a key above all keys with that prefix. UTF-8 never contains this byte.
 const afterAll = "\xff"
 
-// below returns the number of a table's keys that are lower than one.
-func (x indexes) below(t *AnyTable, key string) int {
-	keys := x[t.position]
-	return sort.Search(keys.Len(), func(i int) bool {
-		at, _, _ := keys.GetAt(i)
-		return at >= key
-	})
-}
+// count returns the number of a table's keys that are at or above first, and below end.
+func (x indexes) count(t *AnyTable, first, end string) int { return x[t.position].Count(first, end) }
 
 // values returns an object's values in all indexes, as they are at the beginning of keys, in order. The object may be nil.
 func (t *AnyTable) values(o state.Object) []string {
@@ -146,8 +134,8 @@ func removalKey(id string, revision uint64) string {
 func removalsOf(id string) string { return string(rune(removedField)) + id + "\x00" }
 
 // removedIn returns the revision in the key of a removal.
-func removedIn(key string) uint64 {
-	revision, err := strconv.ParseUint(key[strings.LastIndexByte(key, 0)+1:], 16, 64)
+func removedIn(key []byte) uint64 {
+	revision, err := strconv.ParseUint(string(key[bytes.LastIndexByte(key, 0)+1:]), 16, 64)
 	if err != nil { // impossible: removalKey made it
 		panic(fmt.Sprintf("store: key %q of a removal: %v", key, err))
 	}
@@ -155,10 +143,7 @@ func removedIn(key string) uint64 {
 }
 
 // idIn returns the ID in a key.
-func idIn(key string) string {
-	_, id, _ := strings.Cut(key[1:], "\x00")
-	return id
-}
+func idIn(key []byte) []byte { return key[1+bytes.IndexByte(key[1:], 0)+1:] }
 
 // appendEscaped appends an escaped value to a key: the bytes 0 and 1, which are rare, become 1 1 and 1 2. This removes zero
 // bytes and keeps the order of values.

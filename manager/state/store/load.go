@@ -11,6 +11,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/keyset"
 )
 
 // load reads a snapshot into a new root. It decodes no object.
@@ -153,10 +154,18 @@ func (l *loader) loadKeys(data []byte) error {
 		if key <= l.last[t] {
 			return fmt.Errorf("key %q of a %s appears twice, or out of order", key, t.Noun())
 		}
-		l.next.keys[t.position].Load(key, struct{}{})
 		l.last[t] = key
 	}
+	l.addKeys(t, k.Keys)
 	return nil
+}
+
+func (l *loader) addKeys(t *AnyTable, keys []string) {
+	edits := make([]keyset.Edit, len(keys))
+	for i, key := range keys {
+		edits[i].Key = key
+	}
+	l.next.keys[t.position] = l.next.keys[t.position].With(edits)
 }
 
 func (l *loader) loadLog(data []byte) error {
@@ -249,10 +258,7 @@ func (l *loader) end() error {
 		}
 	}
 	l.txn.Commit()
-	slices.Sort(l.derived)
-	for _, key := range l.derived {
-		l.next.keys[Resources.position].Load(key, struct{}{})
-	}
+	l.addKeys(Resources.AnyTable, l.derived)
 	if err := l.next.complete(l.entries); err != nil {
 		return err
 	}

@@ -57,5 +57,5 @@ func (t *AnyTable) candidates(r *root, by By) (n int) {
 	if !by.prefix {
 		begin += "\x00"
 	}
-	return r.keys.below(t, begin+afterAll) - r.keys.below(t, begin)
+	return r.keys.count(t, begin, begin+afterAll)
 }

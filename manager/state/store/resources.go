@@ -112,7 +112,7 @@ func (r NameRange) Encoded(tx ReadTx) (all iter.Seq[Encoded], ok bool) {
 	}, v.over == nil
 }
 
-// Count returns the number of resources in the range. For a committed revision, the time that it takes does not depend on that number.
+// Count returns the number of resources in the range. For a committed revision, it reads none of them.
 func (r NameRange) Count(tx ReadTx) (n int) {
 	v, t := tx.view(), Resources.AnyTable
 	if _, isPast := tx.(*pastTx); v.over != nil && !isPast {
@@ -122,7 +122,7 @@ func (r NameRange) Count(tx ReadTx) (n int) {
 		return n
 	}
 	end := indexValue(derivedField, r.prefix()) + afterAll
-	n = max(0, v.root.keys.below(t, end)-v.root.keys.below(t, indexValue(derivedField, r.first())))
+	n = v.root.keys.count(t, indexValue(derivedField, r.first()), end)
 	for c := range (Log{root: v.root, revision: v.root.revision}).changesOf(t, tx.Revision()) { // undo what has happened since
 		if r.contains(t.derivedValue(c.now)) {
 			n--

@@ -43,7 +43,7 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 	if next.db, err = b.commit(); err != nil {
 		return nil, err
 	}
-	next.keys = b.keys
+	next.keys = b.editedKeys()
 	s.root.Store(&next)
 	return s, nil
 }

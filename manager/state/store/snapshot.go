@@ -113,7 +113,7 @@ func (m *image) saveKeys(emit func(marshaler) error) error {
 			if key[0] == derivedField {
 				continue
 			}
-			group.Keys = append(group.Keys, key)
+			group.Keys = append(group.Keys, string(key))
 			if bytes += len(key); bytes < enough {
 				continue
 			}

@@ -159,7 +159,7 @@ func (t *AnyTable) Encoded(tx ReadTx, by By, after string) (all iter.Seq[Encoded
 	}, v.over == nil && (by.op == opValue || by.All())
 }
 
-// CountBy returns the number of objects that have a value in an index, in a short time for any number. It fails with errkind.Invalid if
+// CountBy returns the number of objects that have a value in an index, without reading them. It fails with errkind.Invalid if
 // the selector is not one exact value in an index.
 func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 	v := tx.view()
@@ -172,14 +172,7 @@ func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 		return 0, err
 	}
 	value := indexValue(slices.Index(t.kept, x), by.value)
-	const few = 64 // counting these takes less time than finding both ends
-	n := 0
-	for range v.root.keys.from(t, value+"\x00") {
-		if n++; n > few {
-			return v.root.keys.below(t, value+"\x01") - v.root.keys.below(t, value+"\x00"), nil
-		}
-	}
-	return n, nil
+	return v.root.keys.count(t, value+"\x00", value+"\x01"), nil
 }
 
 // exact returns the index of a selector that is one exact value in an index.
@@ -304,13 +297,14 @@ func (t *AnyTable) byValue(v view, at int, value string, prefix bool) iter.Seq[r
 }
 
 // recordsOf yields the records that keys in an index refer to.
-func (t *AnyTable) recordsOf(v view, keys iter.Seq[string]) iter.Seq[record] {
+func (t *AnyTable) recordsOf(v view, keys iter.Seq[[]byte]) iter.Seq[record] {
 	return func(yield func(record) bool) {
 		var p *page
 		var rest []record // of p, after the last one
 		for key := range keys {
-			id := idIn(key)
-			if len(rest) == 0 || rest[0].id != id { // objects that were created together often follow one another in an index, too
+			// Objects that were created together often follow one another in an index, too.
+			if isNext := len(rest) > 0 && rest[0].id == string(idIn(key)); !isNext {
+				id := string(idIn(key))
 				if !p.covers(id) {
 					p = t.pageOf(v, id)
 				}

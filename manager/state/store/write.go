@@ -173,7 +173,7 @@ func (t *AnyTable) having(tx *Tx, index, value string) iter.Seq[string] {
 			}
 		}
 		for key := range tx.root.keys.from(t, begin+"\x00") {
-			if id := idIn(key); tx.ahead.at(objectKey{t.Kind(), id}) == nil && !yield(id) {
+			if id := string(idIn(key)); tx.ahead.at(objectKey{t.Kind(), id}) == nil && !yield(id) {
 				return
 			}
 		}

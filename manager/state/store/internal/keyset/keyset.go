@@ -1,0 +1,124 @@
+// Package keyset provides an immutable, ordered set of keys for the indexes of the store.
+//
+// An index has several keys for each object. As separate strings, they would take about as much memory as the objects, and the garbage
+// collector would have to visit each of them. A Set therefore packs neighboring keys into leaves that contain no pointers. The leaves
+// are in a B-tree. A changed set shares all other leaves, and most of the B-tree, with the original.
+package keyset
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+)
+
+// degree is the degree of the B-tree. Larger nodes take longer to copy.
+const degree = 8
+
+// Set is an ordered set of keys. The zero value is the empty set. Any number of goroutines may read a set, but only one at a time may
+// call With.
+type Set struct {
+	leaves *btree.Map[string, leaf] // by their last keys; may be nil
+}
+
+// Edit adds a key or removes it.
+type Edit struct {
+	Key    string
+	Remove bool
+}
+
+// leavesFrom yields the leaves that have keys at or above first, together with their last keys.
+func (s Set) leavesFrom(first string) iter.Seq2[string, leaf] {
+	return func(yield func(string, leaf) bool) {
+		if s.leaves != nil {
+			s.leaves.Ascend(first, yield)
+		}
+	}
+}
+
+// From yields the keys at or above first, in order. Each key is valid only until the next one is yielded, and must not be changed.
+func (s Set) From(first string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		var c cursor
+		begun := false
+		for _, l := range s.leavesFrom(first) {
+			for c.reset(l.data); c.next(); {
+				if begun = begun || string(c.key) >= first; begun && !yield(c.key) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Count returns the number of keys that are at or above first, and below end. It unpacks only the leaves at the two ends of that range.
+func (s Set) Count(first, end string) (n int) {
+	var c cursor
+	isFirst := true
+	for last, l := range s.leavesFrom(first) {
+		if isInside := !isFirst && last < end; isInside {
+			n += l.count
+			continue
+		}
+		for c.reset(l.data); c.next(); {
+			if string(c.key) >= end {
+				return n
+			}
+			if string(c.key) >= first {
+				n++
+			}
+		}
+		isFirst = false
+	}
+	return n
+}
+
+// With returns the set after some edits. It overwrites the slice of edits. If a key is edited several times, the last edit counts.
+func (s Set) With(edits []Edit) Set {
+	if len(edits) == 0 {
+		return s
+	}
+	edits = lastOfEach(edits)
+	next := btree.NewMap[string, leaf](degree)
+	if s.leaves != nil {
+		next = s.leaves.Copy()
+	}
+	var e editor
+	for len(edits) > 0 {
+		last, old, isFinal := s.leafFor(edits[0].Key)
+		n := 1
+		for n < len(edits) && (isFinal || edits[n].Key <= last) {
+			n++
+		}
+		replaced := false
+		for newLast, l := range e.edit(old, last, edits[:n]) {
+			next.Set(newLast, l)
+			replaced = replaced || newLast == last
+		}
+		if !replaced && old.count > 0 {
+			next.Delete(last)
+		}
+		edits = edits[n:]
+	}
+	return Set{next}
+}
+
+// leafFor returns the leaf that a key belongs to, and its last key. The final leaf also takes all keys above its last one.
+func (s Set) leafFor(key string) (last string, l leaf, isFinal bool) {
+	if s.leaves == nil {
+		return "", leaf{}, true
+	}
+	highest, final, _ := s.leaves.Max()
+	for last, l := range s.leavesFrom(key) {
+		return last, l, last == highest
+	}
+	return highest, final, true
+}
+
+// lastOfEach sorts edits by their keys, and keeps only the last edit of each key.
+func lastOfEach(edits []Edit) []Edit {
+	slices.Reverse(edits)
+	slices.SortStableFunc(edits, func(a, b Edit) int { return strings.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(edits, func(a, b Edit) bool { return a.Key == b.Key })
+}
