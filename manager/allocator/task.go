@@ -156,10 +156,13 @@ func short(n *api.Network) *api.Network {
 // Node gives a node an address in each of the networks, unless it has one. An engine that runs a task needs one of its own in every network
 // of the task.
 func (a *Allocator) Node(id string, networks []string) error {
-	n := store.Nodes.Get(a.tx, id)
-	if n == nil {
+	if store.Nodes.Version(a.tx, id) == 0 {
 		return errkind.New(errkind.NotFound, "not found").On(store.Nodes.Noun(), id)
 	}
+	if len(networks) == 0 {
+		return nil
+	}
+	n := store.Nodes.Get(a.tx, id)
 	next := *n
 	next.Attachments = slices.Clone(n.Attachments)
 	for _, network := range networks {
@@ -173,6 +176,9 @@ func (a *Allocator) Node(id string, networks []string) error {
 		if len(added[0].Addresses) > 0 {
 			next.Attachments = append(next.Attachments, added[0])
 		}
+	}
+	if len(next.Attachments) == len(n.Attachments) {
+		return nil
 	}
 	_, err := store.Nodes.Update(a.tx, &next)
 	return err

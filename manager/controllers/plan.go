@@ -13,6 +13,7 @@ type plan struct {
 	id      string
 	service *api.Service // nil if it was removed
 	view    *view
+	large   bool // it began with more than largePlan changes
 
 	void    bool // its premises no longer hold, so nothing more of it is written
 	skipped bool // a step was left out, so the service's new status may not be true

@@ -32,6 +32,8 @@ type Services struct {
 	since    time.Time // the first run
 	agenda   *agenda
 	plans    map[string]*plan // results that are not written completely, by service
+	backlog  backlog
+	nodes    nodeCache
 	unstored *unstored
 	detached detached
 }
@@ -58,10 +60,12 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	}
 	if s.agenda == nil {
 		s.since, s.agenda, s.plans, s.unstored = now, newAgenda(), map[string]*plan{}, newUnstored()
+		s.nodes = nodeCache{}
 		s.detached = detached{orphanedAt: map[string]time.Time{}}
 		c.All = true
 	}
 	s.unstored.observe(tx, c)
+	s.nodes.observe(c)
 	s.agenda.observe(tx, c, now)
 	distrusted := s.Distrusts != nil && s.Distrusts(now)
 	if err := s.reconcile(tx, now, distrusted); err != nil {
@@ -75,7 +79,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	if err != nil {
 		return 0, err
 	}
-	if len(s.plans) > 0 {
+	if len(s.plans) > 0 || !s.backlog.empty() {
 		return retry, nil
 	}
 	return sooner(pause, s.agenda.pause(s.Clock())), nil
@@ -87,25 +91,58 @@ func (s *Services) reconcile(tx store.ReadTx, now time.Time, distrusted bool) er
 	if err != nil {
 		return err
 	}
+	v.decoded = s.nodes
 	history := quota.History(tx)
-	for reads := 0; reads < maxReads; {
-		id, ok := s.agenda.next()
-		if !ok {
-			break
-		}
-		// A large plan is written in parts. To make it again after each part would take quadratic time.
-		if p := s.plans[id]; p != nil && p.version() == store.Services.Version(tx, id) {
-			p.again = true
-			continue
-		}
+	planFor := func(id string) (p *plan, reads int) {
 		in := v.input(id, now)
 		in.HistoryLimit, in.LeaderSince, in.ClockDistrusted = history, s.since, distrusted
 		result := reconcile.Service(in)
 		s.agenda.reconciled(id, len(in.Tasks), result, now)
-		s.plans[id] = &plan{Result: result, id: id, view: v, service: in.Service}
-		reads += 1 + len(in.Tasks) + len(result.Slots)
+		p = &plan{Result: result, id: id, view: v, service: in.Service, large: len(result.Slots) > largePlan}
+		return p, 1 + len(in.Tasks) + len(result.Slots)
 	}
+	s.planBacklog(planFor)
+	s.planAgenda(tx, planFor)
 	return nil
+}
+
+// planner makes the plan for a service, and says how much work that was, in the unit of maxReads.
+type planner func(id string) (p *plan, reads int)
+
+// planBacklog makes plans for the services that have waited for room. They have a limit of their own, so that they delay no others.
+func (s *Services) planBacklog(planFor planner) {
+	for total := 0; total < maxReads && !s.backlog.empty() && hasRoomForLarge(s.plans); {
+		p, reads := planFor(s.backlog.take())
+		s.plans[p.id], total = p, total+reads
+	}
+}
+
+// planAgenda makes plans for the services on the agenda. A large plan is dropped if it would have to wait.
+func (s *Services) planAgenda(tx store.ReadTx, planFor planner) {
+	for total := 0; total < maxReads; {
+		id, ok := s.agenda.next()
+		if !ok {
+			return
+		}
+		version := store.Services.Version(tx, id)
+		// A large plan is written in parts. To make it again after each part would take quadratic time.
+		if p := s.plans[id]; p != nil && p.version() == version {
+			p.again = true
+			continue
+		}
+		if s.backlog.has(id, version) {
+			continue
+		}
+		delete(s.plans, id)
+		p, reads := planFor(id)
+		total += reads
+		if mustWait := p.large && (!s.backlog.empty() || !hasRoomForLarge(s.plans)); mustWait {
+			s.backlog.add(id, version)
+			continue
+		}
+		s.backlog.remove(id)
+		s.plans[id] = p
+	}
 }
 
 // write writes a share of each plan, and forgets those that are done.

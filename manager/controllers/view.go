@@ -23,6 +23,7 @@ type view struct {
 	format   uint32
 	unstored *unstored
 	balance  *placement.Balance
+	decoded  nodeCache // may be nil
 
 	nodes        map[string]*api.Node
 	workers      []*api.Node
@@ -84,7 +85,7 @@ func (v *view) unmet(s *api.Service) (all reconcile.Unmet) {
 func (v *view) Node(id string) *api.Node {
 	n, known := v.nodes[id]
 	if !known {
-		n = v.unstored.withSince(store.Nodes.Get(v.tx, id))
+		n = v.unstored.withSince(v.decoded.get(v.tx, id))
 		v.nodes[id] = n
 	}
 	return n

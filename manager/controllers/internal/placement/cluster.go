@@ -114,6 +114,10 @@ func (c *cluster) claimOf(t *api.Task) claim {
 // setClaim replaces the claim of a task, and returns the one that it had.
 func (c *cluster) setClaim(id string, next claim) (old claim) {
 	old = c.claims[id]
+	// Most changes of a task are reports of its state, which leave its claim as it is.
+	if isSame := old.covers(next) && next.covers(old); isSame {
+		return old
+	}
 	c.count(old, -1)
 	c.count(next, 1)
 	if next.host == nil {
