@@ -15,6 +15,8 @@ import (
 	"reflect"
 	"strings"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 )
@@ -77,6 +79,9 @@ type Field[T any] struct {
 	Scan bool
 	// Unique says that no two objects can have the same value, whatever kinds with a field of this name they are.
 	Unique bool
+	// Number is the number of the string field in the object's message that holds the only value, or 0. With it, the store finds the value
+	// without decoding the object.
+	Number protowire.Number
 }
 
 // Column is a column in a list.
@@ -170,7 +175,7 @@ func describe[T Typed[T]](number holdfast.Kind, noun string, d Description[T]) *
 		{Name: FieldName, Values: func(o Object) []string { return one(strings.ToLower(k.Name(o))) }},
 	}
 	for _, f := range d.Fields {
-		k.Fields = append(k.Fields, Field[Object]{Name: f.Name, Values: untyped(f.Values), Scan: f.Scan, Unique: f.Unique})
+		k.Fields = append(k.Fields, Field[Object]{Name: f.Name, Values: untyped(f.Values), Scan: f.Scan, Unique: f.Unique, Number: f.Number})
 	}
 	k.Columns = []Column[Object]{{"ID", Object.GetID}, {cmp.Or(d.NameTitle, "NAME"), k.Name}}
 	for _, c := range d.Columns {

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gogo/protobuf/proto"
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/kinds"
@@ -48,6 +51,27 @@ func TestEncoded(t *testing.T) {
 		if err := got.Unmarshal(sent); err != nil || !got.Equal(&want) {
 			t.Errorf("a %s was received as %v, %v", k.Noun, got, err)
 		}
+	}
+}
+
+// The number of a field leads to the value that its function returns.
+func TestFieldNumbers(t *testing.T) {
+	numbered := 0
+	for _, k := range kinds.All() {
+		for _, f := range k.Fields {
+			if f.Number == 0 {
+				continue
+			}
+			numbered++
+			o := k.New()
+			data := protowire.AppendString(protowire.AppendTag(nil, f.Number, protowire.BytesType), "Value")
+			if err := o.(proto.Unmarshaler).Unmarshal(data); err != nil || !slices.Equal(f.Values(o), []string{"Value"}) {
+				t.Errorf("%s of a %s is not field %d: got %q, %v", f.Name, k.Noun, f.Number, f.Values(o), err)
+			}
+		}
+	}
+	if numbered == 0 {
+		t.Error("no field has a number")
 	}
 }
 

@@ -28,8 +28,8 @@ func task() Description[*api.Task] {
 			return &api.Task{ID: t.ID, Meta: t.Meta, Annotations: api.Annotations{Name: TaskName(t)}}
 		},
 		Fields: []Field[*api.Task]{
-			{Name: "service", Values: func(t *api.Task) []string { return one(t.ServiceID) }},
-			{Name: "node", Values: func(t *api.Task) []string { return one(t.NodeID) }},
+			{Name: "service", Values: func(t *api.Task) []string { return one(t.ServiceID) }, Number: 4},
+			{Name: "node", Values: func(t *api.Task) []string { return one(t.NodeID) }, Number: 6},
 			{Name: "slot", Values: func(t *api.Task) []string { return one(strconv.FormatUint(t.Slot, 10)) }, Scan: true},
 			{Name: "service-slot", Values: func(t *api.Task) []string { return one(ServiceSlot(t.ServiceID, t.Slot)) }},
 			{Name: "service-state", Values: func(t *api.Task) []string { return one(ServiceState(t.ServiceID, t.Status.State)) }},

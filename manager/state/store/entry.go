@@ -105,6 +105,39 @@ func (e *logEntry) decoded() []state.Change {
 	return all
 }
 
+// values returns the values in an index that the object of a change had before it, and has after it. They may repeat. It decodes the
+// objects only if the index needs that.
+func (e *logEntry) values(change int, index string) (values []string) {
+	c := &e.changes[change]
+	x := c.table.index(index)
+	if x == nil {
+		return nil
+	}
+	if x.Number != 0 {
+		for _, r := range [...]record{c.old, c.now} {
+			if value := part(r.data, x.Number); len(value) > 0 && (values == nil || values[0] != string(value)) {
+				values = append(values, string(value))
+			}
+		}
+		return values
+	}
+	decoded := e.decodedAt(change)
+	for _, o := range [...]state.Object{decoded.Old, decoded.New} {
+		if o != nil {
+			values = append(values, x.Values(o)...)
+		}
+	}
+	return values
+}
+
+// decodedAt returns one change with the objects. For a recent entry, it decodes all changes, which others are likely to need.
+func (e *logEntry) decodedAt(change int) state.Change {
+	if e.old.Load() {
+		return e.changes[change].decode()
+	}
+	return e.decoded()[change]
+}
+
 // age says that the entry is old: its objects are no longer kept decoded.
 func (e *logEntry) age() {
 	e.old.Store(true)

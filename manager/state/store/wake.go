@@ -175,31 +175,14 @@ func (s *sleepers) committed(e *logEntry) {
 			s.wakeAll(wakers, e.revision, objectKey{}) // trackers wait only for values
 		}
 	}
-	if !s.selectsValues(kinds) {
-		return
-	}
-	for _, c := range e.decoded() {
-		for index, byValue := range s.byValue[c.Kind] {
-			for _, o := range [...]state.Object{c.Old, c.New} {
-				if o == nil {
-					continue
-				}
-				for _, value := range tableOf(c.Kind).Values(index, o) {
-					s.wakeAll(byValue[value], e.revision, objectKey{c.Kind, o.GetID()})
-				}
+	for i := range e.changes {
+		c := &e.changes[i]
+		for index, byValue := range s.byValue[c.table.Kind()] {
+			for _, value := range e.values(i, index) {
+				s.wakeAll(byValue[value], e.revision, c.key())
 			}
 		}
 	}
-}
-
-// selectsValues reports whether somebody waits for a value in an index of one of these kinds. Only then must objects be decoded.
-func (s *sleepers) selectsValues(kinds KindSet) bool {
-	for kind, byIndex := range s.byValue {
-		if kinds.Has(kind) && len(byIndex) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *sleepers) wakeAll(wakers map[*Waker]struct{}, revision uint64, changed objectKey) {
