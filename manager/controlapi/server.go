@@ -202,12 +202,12 @@ func list[T kinds.Typed[T]](
 	if test != nil {
 		f = f.And(func(o kinds.Object) bool { return test(tx, o.(T)) }) //nolint:errcheck // the table's type
 	}
-	return listIn[T](s, tx, after, req, f)
+	return listIn[T](s, tx, req, query.List{Filter: f, After: after})
 }
 
-// listIn returns the page that begins after an ID.
-func listIn[T kinds.Typed[T]](s *Server, tx store.ReadTx, after string, req paging, f query.Filter) (page[T], error) {
-	l := query.List{Filter: f, After: after, Orders: s.orders, Selection: selection{req}}
+// listIn returns the page of a list that a request asks for.
+func listIn[T kinds.Typed[T]](s *Server, tx store.ReadTx, req paging, l query.List) (page[T], error) {
+	l.Orders, l.Selection = s.orders, selection{req}
 	found, remaining, err := l.Page(tx, int(req.GetLimit()))
 	if err != nil {
 		return page[T]{}, err
@@ -219,7 +219,7 @@ func listIn[T kinds.Typed[T]](s *Server, tx store.ReadTx, after string, req pagi
 		if bytes += p.objects[i].Size(); bytes > maxReplyBytes {
 			return page[T]{}, &errkind.Error{
 				Kind: errkind.Limit, Field: "limit", Max: "64 MiB",
-				Msg:  fmt.Sprintf("the reply would hold %d %ss and be larger than 64 MiB", len(found), f.Table.Noun()),
+				Msg:  fmt.Sprintf("the reply would hold %d %ss and be larger than 64 MiB", len(found), l.Table.Noun()),
 				Hint: fmt.Sprintf("set limit to %d or less and read in pages", max(i/2, 1)),
 			}
 		}

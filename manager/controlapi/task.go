@@ -64,7 +64,9 @@ func (s *Server) ListTasks(ctx context.Context, req *api.ListTasksRequest) (*api
 	if err != nil {
 		return nil, err
 	}
-	p, err := listIn[*api.Task](s, tx, after, req, f)
+	var decoder task.Decoder
+	decode := func(data []byte) (kinds.Object, error) { return decoder.Decode(data) }
+	p, err := listIn[*api.Task](s, tx, req, query.List{Filter: f, After: after, Decode: decode})
 	if err != nil {
 		return nil, err
 	}

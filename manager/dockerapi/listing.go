@@ -25,9 +25,12 @@ const maxConverters = 4
 type listing struct {
 	method  string
 	request func(limit uint32, token string) any
-	form    string                                // names what show does
-	show    func(encoded []byte) (*listed, error) // several goroutines call it at once
+	form    string        // names what a shower does
+	shower  func() shower // returns one for each goroutine
 }
+
+// shower converts an encoded object.
+type shower func(encoded []byte) (*listed, error)
 
 // received is an object of a listing.
 type received struct {
@@ -96,10 +99,11 @@ func (s *Server) convert(objects []*received, l listing, version convert.Version
 			err = fmt.Errorf("convert a %s: %v", l.form, p)
 		}
 	}()
+	show := l.shower()
 	for _, o := range objects {
 		key := listedKey{l.form, version, sha256.Sum256(o.encoded)}
 		if o.shown = s.listed.get(key); o.shown == nil {
-			if o.shown, err = l.show(o.encoded); err != nil {
+			if o.shown, err = show(o.encoded); err != nil {
 				return err
 			}
 			s.listed.put(key, o.shown)

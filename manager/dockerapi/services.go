@@ -39,7 +39,9 @@ func (s *Server) listServices(ctx context.Context, q *request) error {
 		request: func(limit uint32, token string) any {
 			return &api.ListServicesRequest{Filters: asked, Limit: limit, Continue: token}
 		},
-		show: func(encoded []byte) (*listed, error) { return listedService(encoded, q.version) },
+		shower: func() shower {
+			return func(encoded []byte) (*listed, error) { return listedService(encoded, q.version) }
+		},
 	})
 	if err != nil {
 		return err

@@ -34,14 +34,14 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 		}
 		asked.NodeIDs = append(asked.NodeIDs, n.ID)
 	}
-	form, to := "task", shownTask
+	form, adjust := "task", func(*swarm.Task) {}
 	if asked.UpToDate {
 		c, err := s.cluster(ctx, q)
 		if err != nil {
 			return err
 		}
 		if c.Follows == "" { // otherwise Swarm has numbered the slots
-			form, to = "awaited task", awaitedTask
+			form, adjust = "awaited task", countSlotsFromZero
 		}
 	}
 	if _, ofStack := asked.Labels[kinds.StackLabel]; ofStack {
@@ -50,20 +50,18 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 			return err
 		}
 		asked.Runtimes = runtimes(f)
-		return replyList(q, only(s.client.Tasks(ctx, asked), shown), to)
+		return replyList(q, only(s.client.Tasks(ctx, asked), shown), func(t *api.Task) swarm.Task {
+			out := shownTask(t)
+			adjust(&out)
+			return out
+		})
 	}
 	all, err := s.list(ctx, q, listing{
 		method: api.Control_ListTasks_FullMethodName, form: form,
 		request: func(limit uint32, token string) any {
 			return &api.ListTasksRequest{Filters: asked, Limit: limit, Continue: token}
 		},
-		show: func(encoded []byte) (*listed, error) {
-			var t api.Task
-			if err := t.Unmarshal(encoded); err != nil {
-				return nil, err
-			}
-			return listed{id: t.ID, runtime: kinds.Runtime(&t.Spec)}.withJSON(to(&t))
-		},
+		shower: func() shower { return newTaskShower(adjust).show },
 	})
 	if err != nil {
 		return err
@@ -94,14 +92,12 @@ func (s *Server) shownInStack(ctx context.Context) (func(*api.Task) bool, error)
 
 func shownTask(t *api.Task) swarm.Task { return convert.Task(dockerview.Task(t)) }
 
-// awaitedTask converts a task for a docker CLI that waits for its service. That counts the slots of a job from 0, as Swarm does, and would wait for ever
-// for the first one. Ours begin with 1, and are shown so everywhere else, as in the names of containers.
-func awaitedTask(t *api.Task) swarm.Task {
-	out := shownTask(t)
+// countSlotsFromZero adjusts a task for a docker CLI that waits for its service. The CLI counts the slots of a job from 0, as Swarm does,
+// and would wait forever for the first one. Ours begin with 1, and are shown so everywhere else, as in the names of containers.
+func countSlotsFromZero(t *swarm.Task) {
 	if t.JobIteration != nil && t.Slot > 0 {
-		out.Slot--
+		t.Slot--
 	}
-	return out
 }
 
 // idsOf returns the IDs of the objects that a filter names.

@@ -17,7 +17,9 @@ func TestSlotsOfAwaitedTasks(t *testing.T) {
 		"global job":     {&api.Task{JobIteration: run}, 0},
 		"in format 2":    {&api.Task{Slot: 1, JobIteration: run, DesiredState: api.TaskState_COMPLETE}, 0},
 	} {
-		if got := awaitedTask(c.task).Slot; got != c.want {
+		shown := shownTask(c.task)
+		countSlotsFromZero(&shown)
+		if got := shown.Slot; got != c.want {
 			t.Errorf("%s: slot %d, want %d", name, got, c.want)
 		}
 	}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"math"
 	"slices"
@@ -26,6 +27,9 @@ type List struct {
 	// Selection must differ only in After.
 	Orders    *Orders
 	Selection Selection
+
+	// Decode decodes the objects of a page in place of the table, if the store has the list in the encoded form. It may be nil.
+	Decode func(data []byte) (state.Object, error)
 }
 
 // item is an object with its sort keys.
@@ -218,6 +222,12 @@ func (l List) Count(tx store.ReadTx) (n uint64, err error) {
 // Page returns the first limit objects, or all if limit is 0, and the number of objects after them. It holds at most
 // two pages in memory, and the IDs of the list if it has Orders.
 func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining uint64, err error) {
+	if l.Decode != nil {
+		if encoded, total, ok := l.Encoded(tx, limit); ok {
+			page, err = l.decode(encoded, limit)
+			return page, total - uint64(len(page)), err
+		}
+	}
 	if l.continues() {
 		ids, err := l.rest(tx)
 		for _, id := range atMost(ids, limit) {
@@ -245,6 +255,20 @@ func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining u
 	}
 	found, total := first(items, limit, l.compare)
 	return objects(found), total - uint64(len(found)), nil
+}
+
+// decode returns the first limit objects, or all if limit is 0.
+func (l *List) decode(all iter.Seq[store.Encoded], limit int) (page []state.Object, _ error) {
+	for e := range all {
+		o, err := l.Decode(e.Data)
+		if err != nil {
+			return nil, fmt.Errorf("decode %s %s: %w", l.Table.Noun(), e.ID, err)
+		}
+		if page = append(page, o); len(page) == limit {
+			break
+		}
+	}
+	return page, nil
 }
 
 // IDs returns the IDs of the list's objects, in order.

@@ -13,8 +13,18 @@ import (
 
 // Task shows a task.
 func Task(t *api.Task) swarm.Task {
+	out := TaskWithoutSpec(t)
+	out.Spec = showTaskSpec(&t.Spec)
+	return out
+}
+
+// TaskSpec shows the spec of a task.
+func TaskSpec(t *api.TaskSpec) swarm.TaskSpec { return showTaskSpec(t) }
+
+// TaskWithoutSpec shows a task with an empty spec.
+func TaskWithoutSpec(t *api.Task) swarm.Task {
 	out := swarm.Task{
-		ID: t.ID, Meta: showMeta(&t.Meta), Annotations: showAnnotations(t.Annotations), Spec: showTaskSpec(&t.Spec),
+		ID: t.ID, Meta: showMeta(&t.Meta), Annotations: showAnnotations(t.Annotations),
 		ServiceID: t.ServiceID, Slot: int(min(t.Slot, math.MaxInt)), NodeID: t.NodeID, DesiredState: word[swarm.TaskState](t.DesiredState),
 		Status: swarm.TaskStatus{
 			Timestamp: orZero(showTime(cmp.Or(t.Status.Timestamp, t.Meta.CreatedAt))), // only an engine's report has a time

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/api"
-	"holdfast/internal/protofield"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -19,43 +19,13 @@ func ServiceTasks(tx store.ReadTx, serviceID string) (tasks []*api.Task) {
 		}
 		return tasks
 	}
-	d := sharingDecoder{templates: map[string]*api.Task{}}
+	var d task.Decoder
 	for e := range all {
-		t, err := d.decode(e.Data)
+		t, err := d.Decode(e.Data)
 		if err != nil { // impossible: the leader encoded it
 			panic(fmt.Sprintf("placement: decode task %s: %v", e.ID, err))
 		}
 		tasks = append(tasks, t)
 	}
 	return tasks
-}
-
-type sharingDecoder struct {
-	templates   map[string]*api.Task // tasks with only the copied fields, by their encoding
-	copied, own []byte
-}
-
-func (d *sharingDecoder) decode(data []byte) (*api.Task, error) {
-	const taskServiceAnnotations = 8
-	d.copied, d.own = d.copied[:0], d.own[:0]
-	for f, err := range protofield.All(data) {
-		switch {
-		case err != nil:
-			return nil, err
-		case f.Number == taskSpec || f.Number == taskServiceAnnotations || f.Number == taskEndpoint:
-			d.copied = append(d.copied, f.Raw...)
-		default:
-			d.own = append(d.own, f.Raw...)
-		}
-	}
-	template := d.templates[string(d.copied)]
-	if template == nil {
-		template = &api.Task{}
-		if err := template.Unmarshal(d.copied); err != nil {
-			return nil, err
-		}
-		d.templates[string(d.copied)] = template
-	}
-	t := *template
-	return &t, t.Unmarshal(d.own)
 }
