@@ -22,6 +22,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto" // registers the default codec, too
 	"google.golang.org/grpc/mem"
+
+	"holdfast/api/holdfast"
 )
 
 const (
@@ -148,11 +150,18 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 			}
 		}
 		v.Reset()
-		if err := v.Unmarshal(buf.ReadOnlyData()); err != nil {
+		if err := unmarshal(buf.ReadOnlyData(), v); err != nil {
 			return fmt.Errorf("codec: unmarshal %T: %w", v, err)
 		}
 		return nil
 	default:
 		return c.fallback.Unmarshal(data, v)
 	}
+}
+
+func unmarshal(data []byte, v unmarshaler) error {
+	if list, ok := v.(*holdfast.ListResponse); ok && len(data) > listPart {
+		return unmarshalList(data, list)
+	}
+	return v.Unmarshal(data)
 }
