@@ -311,11 +311,7 @@ func first[T any](all iter.Seq[T], limit int, compare func(a, b T) int) (page []
 	if limit <= 0 {
 		limit = math.MaxInt / 2
 	}
-	sort := func() {
-		if !slices.IsSortedFunc(page, compare) { // mostly, they are
-			slices.SortFunc(page, compare)
-		}
-	}
+	sort := func() { page = sortRuns(page, compare) }
 	var last *T // the highest element that can still be on the page; nil until it is known
 	for one := range all {
 		total++
