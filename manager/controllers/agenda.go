@@ -134,11 +134,10 @@ func concernedBy(tx store.ReadTx, c leader.Changes) concerned {
 		}
 	}
 	for name := range found.names {
-		for _, dependent := range find(tx, store.Services, store.ByDependency(name)) {
-			found.ofTasks[dependent.ID] = true
-		}
-		for _, namesake := range find(tx, store.Services, store.ByName(name)) { // it may wait for the tasks of a removed service
-			found.ofTasks[namesake.ID] = true
+		dependents := findIDs(tx, store.Services, store.ByDependency(name))
+		namesakes := findIDs(tx, store.Services, store.ByName(name)) // such a service may wait for the tasks of a removed one
+		for _, id := range append(dependents, namesakes...) {
+			found.ofTasks[id] = true
 		}
 	}
 	return found

@@ -154,6 +154,20 @@ func (v *view) CanStillRun(serviceID string, spec *api.TaskSpec, endpoint *api.E
 	return !lacksSecret && !lacksConfig && !lacksNetwork && !lacksPort
 }
 
+// findIDs is like find for one exact value, but decodes no object of a committed revision.
+func findIDs[T kinds.Typed[T]](tx store.ReadTx, table *store.Table[T], by store.By) (ids []string) {
+	if all, ok := table.Encoded(tx, by, ""); ok {
+		for o := range all {
+			ids = append(ids, o.ID)
+		}
+		return ids
+	}
+	for _, o := range find(tx, table, by) {
+		ids = append(ids, o.GetID())
+	}
+	return ids
+}
+
 // find is FindAll for an index that the table has.
 func find[T kinds.Typed[T]](tx store.ReadTx, table *store.Table[T], by store.By) []T {
 	all, err := table.FindAll(tx, by)
