@@ -29,7 +29,7 @@ type changeLog struct {
 // Limits of the newest revisions, whose objects are kept decoded. Decoded objects take several times as much memory.
 const (
 	keepDecoded      = 256
-	keepDecodedBytes = 2 << 20
+	keepDecodedBytes = 1 << 20
 )
 
 // last returns the newest revision.
