@@ -109,3 +109,61 @@ func TestPackedHistoryIsTheSame(t *testing.T) {
 		})
 	}
 }
+
+// The old and new versions in one transaction can be too large to compress. They are then kept as they are.
+func TestLargeTransactionsArePacked(t *testing.T) {
+	s := storetest.NewLeader(t, "a", store.Options{UnpackedLogBytes: 1}).Auto(true).Store
+	data := func(id string, revision uint64) string { return strings.Repeat(fmt.Sprint(id, revision%10), 450_000) }
+	ids := []string{"a", "b", "c", "d"}
+	var revisions []uint64
+	for range 4 {
+		result, err := s.Update(t.Context(), func(tx *store.Tx) error {
+			for _, id := range ids {
+				c, write := &api.Config{ID: id}, store.Configs.Create
+				if old := store.Configs.Get(tx, id); old != nil {
+					c.Meta, write = old.Meta, store.Configs.Update
+				}
+				c.Spec.Data = []byte(data(id, tx.Revision()+1))
+				if _, err := write(tx, c); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		revisions = append(revisions, result.Revision)
+	}
+	if n := s.Status().PackedEntries; n < 3 {
+		t.Fatalf("only %d revisions are packed", n)
+	}
+	for _, revision := range revisions {
+		tx, err := s.Log().At(revision)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, id := range ids {
+			if string(store.Configs.Get(tx, id).Spec.Data) != data(id, revision) {
+				t.Errorf("config %s has other data at revision %d", id, revision)
+			}
+		}
+	}
+}
+
+// A reader may keep a root for a long time. The root must not keep the objects of its newest revisions decoded for that long.
+func TestOldRootsKeepNothingDecoded(t *testing.T) {
+	s := storetest.NewLeader(t, "a", store.Options{UnpackedLogBytes: 16 << 10}).Auto(true).Store
+	churn(t, s, 1, func() string { return "" })
+	old := s.Root()
+	isDecoded := func() bool {
+		first := store.Configs.Get(old, "c0")
+		return first == store.Configs.Get(old, "c0")
+	}
+	if !isDecoded() {
+		t.Fatal("the newest change is not kept decoded")
+	}
+	if churn(t, s, 100, func() string { return random(1000) }); isDecoded() {
+		t.Error("a change that was packed stays decoded in an old root")
+	}
+}
