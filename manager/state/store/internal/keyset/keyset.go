@@ -6,6 +6,7 @@
 package keyset
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -26,6 +27,8 @@ type Set struct {
 type Edit struct {
 	Key    string
 	Remove bool
+
+	position int // among the edits; a stable sort would take several times as long
 }
 
 // leavesFrom yields the leaves that have keys at or above first, together with their last keys.
@@ -84,7 +87,7 @@ func (s Set) With(edits []Edit) Set {
 	if s.leaves != nil {
 		next = s.leaves.Copy()
 	}
-	var e editor
+	e := newEditor()
 	for len(edits) > 0 {
 		last, old, isFinal := s.leafFor(edits[0].Key)
 		n := 1
@@ -118,7 +121,9 @@ func (s Set) leafFor(key string) (last string, l leaf, isFinal bool) {
 
 // lastOfEach sorts edits by their keys, and keeps only the last edit of each key.
 func lastOfEach(edits []Edit) []Edit {
-	slices.Reverse(edits)
-	slices.SortStableFunc(edits, func(a, b Edit) int { return strings.Compare(a.Key, b.Key) })
+	for i := range edits {
+		edits[i].position = i
+	}
+	slices.SortFunc(edits, func(a, b Edit) int { return cmp.Or(strings.Compare(a.Key, b.Key), b.position-a.position) })
 	return slices.CompactFunc(edits, func(a, b Edit) bool { return a.Key == b.Key })
 }

@@ -8,6 +8,9 @@ import (
 // maxLeaf is the size in bytes above which a leaf is split. Larger leaves take less memory, but longer to search and to copy.
 const maxLeaf = 768
 
+// usualKey is the size of buffers for a key. They grow for longer keys.
+const usualKey = 96
+
 // leaf holds neighboring keys, in order. Each key is stored as the number of bytes that it shares with the beginning of the previous key,
 // the number of its other bytes, and those bytes. The numbers are varints.
 type leaf struct {
@@ -23,7 +26,6 @@ type cursor struct {
 
 func (c *cursor) reset(data []byte) {
 	if c.key == nil {
-		const usualKey = 96
 		c.key = make([]byte, 0, usualKey)
 	}
 	c.key, c.rest = c.key[:0], data
@@ -68,6 +70,10 @@ func (w *writer) leaf() leaf { return leaf{data: append([]byte(nil), w.data...),
 type editor struct {
 	in        cursor
 	out, part writer
+}
+
+func newEditor() *editor {
+	return &editor{out: writer{data: make([]byte, 0, maxLeaf+usualKey), last: make([]byte, 0, usualKey)}}
 }
 
 // edit yields the leaves that replace a leaf after some edits, together with their last keys. The edits are in order, one for each key.
