@@ -1,6 +1,8 @@
 package task
 
 import (
+	"fmt"
+
 	"holdfast/api"
 	"holdfast/internal/protofield"
 )
@@ -22,11 +24,13 @@ type Decoder struct {
 	copied, own []byte
 }
 
-// Decode returns a task.
-func (d *Decoder) Decode(data []byte) (*api.Task, error) {
+// DecodeStored returns a task from the store.
+func (d *Decoder) DecodeStored(id string, data []byte) *api.Task {
 	t := &api.Task{}
-	_, err := d.DecodeInto(t, data)
-	return t, err
+	if _, err := d.DecodeInto(t, data); err != nil { // impossible: the leader encoded it
+		panic(fmt.Sprintf("decode task %s: %v", id, err))
+	}
+	return t
 }
 
 // DecodeInto overwrites t. It returns the task's template, which has only the shared fields. Tasks with the same template have the same spec.

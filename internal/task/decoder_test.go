@@ -32,7 +32,7 @@ func TestDecoderSharesOnlyEqualSpecs(t *testing.T) {
 		}
 		previous = template
 	}
-	if _, err := d.Decode([]byte{0x1a, 0x05}); err == nil {
+	if _, err := d.DecodeInto(got, []byte{0x1a, 0x05}); err == nil {
 		t.Error("a truncated task was decoded")
 	}
 }

@@ -65,7 +65,7 @@ func (s *Server) ListTasks(ctx context.Context, req *api.ListTasksRequest) (*api
 		return nil, err
 	}
 	var decoder task.Decoder
-	decode := func(data []byte) (kinds.Object, error) { return decoder.Decode(data) }
+	decode := func(e store.Encoded) kinds.Object { return decoder.DecodeStored(e.ID, e.Data) }
 	p, err := listIn[*api.Task](s, tx, req, query.List{Filter: f, After: after, Decode: decode})
 	if err != nil {
 		return nil, err
@@ -89,7 +89,9 @@ func taskFilter(tx store.ReadTx, filters *api.ListTasksRequest_Filters, down map
 		return f, err
 	}
 	if runtimes := filters.GetRuntimes(); len(runtimes) > 0 {
-		f = f.AndBy(query.Any(runtimes, store.ByRuntime))
+		// The runtime has no index. As a separate condition, it leaves the search to the other filters.
+		by := query.Any(runtimes, store.ByRuntime)
+		f = f.And(func(o kinds.Object) bool { return store.Tasks.Selects(by, o) })
 	}
 	if !showsOtherStates && !filters.GetUpToDate() {
 		return f, nil

@@ -25,7 +25,7 @@ type taskShower struct {
 	adjust   func(*swarm.Task)
 	decoder  task.Decoder
 	specs    map[*api.Task][]byte // JSON, by the template of the tasks
-	wordings map[wording]wording  // as shown, by the stored one
+	wordings dockerview.Wordings
 
 	// These are reused for each task.
 	stored api.Task
@@ -33,16 +33,8 @@ type taskShower struct {
 	buffer bytes.Buffer
 }
 
-// wording is the part of a status that dockerview.Task depends on.
-type wording struct {
-	state        api.TaskState
-	message, err string
-}
-
-func wordingOf(t *api.Task) wording { return wording{t.Status.State, t.Status.Message, t.Status.Err} }
-
 func newTaskShower(adjust func(*swarm.Task)) *taskShower {
-	return &taskShower{adjust: adjust, specs: map[*api.Task][]byte{}, wordings: map[wording]wording{}}
+	return &taskShower{adjust: adjust, specs: map[*api.Task][]byte{}}
 }
 
 func (s *taskShower) show(encoded []byte) (*listed, error) {
@@ -51,7 +43,7 @@ func (s *taskShower) show(encoded []byte) (*listed, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.reword(t)
+	t.Status.Message, t.Status.Err = s.wordings.Of(&t.Status)
 	s.shown = convert.TaskWithoutSpec(t)
 	s.adjust(&s.shown)
 	s.buffer.Reset()
@@ -60,15 +52,6 @@ func (s *taskShower) show(encoded []byte) (*listed, error) {
 	}
 	whole, err := s.withSpec(bytes.TrimSpace(s.buffer.Bytes()), template)
 	return &listed{json: whole, id: t.ID, runtime: kinds.Runtime(&t.Spec)}, err
-}
-
-func (s *taskShower) reword(t *api.Task) {
-	shown, known := s.wordings[wordingOf(t)]
-	if !known {
-		shown = wordingOf(dockerview.Task(t))
-		s.wordings[wordingOf(t)] = shown
-	}
-	t.Status.Message, t.Status.Err = shown.message, shown.err
 }
 
 // withSpec returns a copy of a task's JSON, in which the spec of a template replaces the empty one.

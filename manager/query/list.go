@@ -2,7 +2,6 @@ package query
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"math"
 	"slices"
@@ -28,8 +27,8 @@ type List struct {
 	Orders    *Orders
 	Selection Selection
 
-	// Decode decodes the objects of a page in place of the table, if the store has the list in the encoded form. It may be nil.
-	Decode func(data []byte) (state.Object, error)
+	// Decode decodes objects in place of the table, where the store finds them in the encoded form. It may be nil.
+	Decode func(store.Encoded) state.Object
 }
 
 // item is an object with its sort keys.
@@ -123,6 +122,9 @@ func (l *List) candidates(tx store.ReadTx) (iter.Seq[state.Object], error) {
 	}
 	if err := l.Table.Check(l.By); err != nil {
 		return nil, err
+	}
+	if encoded, ok := l.Table.Encoded(tx, l.By, ""); ok && l.Decode != nil {
+		return l.decode(encoded), nil
 	}
 	return l.Table.Find(tx, l.Table.Narrowest(tx, l.By))
 }
@@ -224,8 +226,8 @@ func (l List) Count(tx store.ReadTx) (n uint64, err error) {
 func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining uint64, err error) {
 	if l.Decode != nil {
 		if encoded, total, ok := l.Encoded(tx, limit); ok {
-			page, err = l.decode(encoded, limit)
-			return page, total - uint64(len(page)), err
+			page = take(l.decode(encoded), limit)
+			return page, total - uint64(len(page)), nil
 		}
 	}
 	if l.continues() {
@@ -236,11 +238,7 @@ func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining u
 		return page, uint64(len(ids) - len(page)), err //nolint:gosec // a count
 	}
 	if all, total, ok := l.sorted(tx); ok {
-		for o := range all {
-			if page = append(page, o); len(page) == limit {
-				break
-			}
-		}
+		page = take(all, limit)
 		return page, total - uint64(len(page)), nil
 	}
 	if encoded, total, ok := l.Encoded(tx, limit); ok { // so that no page decodes the objects of the others
@@ -257,18 +255,24 @@ func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining u
 	return objects(found), total - uint64(len(found)), nil
 }
 
-// decode returns the first limit objects, or all if limit is 0.
-func (l *List) decode(all iter.Seq[store.Encoded], limit int) (page []state.Object, _ error) {
-	for e := range all {
-		o, err := l.Decode(e.Data)
-		if err != nil {
-			return nil, fmt.Errorf("decode %s %s: %w", l.Table.Noun(), e.ID, err)
+func (l *List) decode(all iter.Seq[store.Encoded]) iter.Seq[state.Object] {
+	return func(yield func(state.Object) bool) {
+		for e := range all {
+			if !yield(l.Decode(e)) {
+				return
+			}
 		}
+	}
+}
+
+// take returns the first limit objects, or all if limit is 0.
+func take(all iter.Seq[state.Object], limit int) (page []state.Object) {
+	for o := range all {
 		if page = append(page, o); len(page) == limit {
 			break
 		}
 	}
-	return page, nil
+	return page
 }
 
 // IDs returns the IDs of the list's objects, in order.

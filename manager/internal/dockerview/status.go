@@ -29,11 +29,26 @@ func Service(s *api.Service) *api.Service {
 }
 
 // Task returns a task with Swarm's wording of the statuses that managers write. The result is t itself, or a shallow copy.
-func Task(t *api.Task) *api.Task {
-	message, reason := taskMessage(&t.Status), t.Status.Err
-	if t.Status.State == api.TaskState_PENDING {
-		reason = noSuitableNode(reason)
+func Task(t *api.Task) *api.Task { return new(Wordings).Task(t) }
+
+// Wordings rewords the statuses of a list of tasks. Pending tasks mostly have the same reason as the task before them, and rewording a
+// reason takes long, so it remembers the last one. The zero value is ready to use, by one goroutine.
+type Wordings struct{ storedReason, shownReason string }
+
+// Of returns the message and the error of a task's status in Swarm's words.
+func (w *Wordings) Of(s *api.TaskStatus) (message, reason string) {
+	if s.State != api.TaskState_PENDING {
+		return taskMessage(s), s.Err
 	}
+	if s.Err != w.storedReason {
+		w.storedReason, w.shownReason = s.Err, noSuitableNode(s.Err)
+	}
+	return taskMessage(s), w.shownReason
+}
+
+// Task is like the function Task.
+func (w *Wordings) Task(t *api.Task) *api.Task {
+	message, reason := w.Of(&t.Status)
 	if message == t.Status.Message && reason == t.Status.Err {
 		return t
 	}

@@ -21,11 +21,7 @@ func ServiceTasks(tx store.ReadTx, serviceID string) (tasks []*api.Task) {
 	}
 	var d task.Decoder
 	for e := range all {
-		t, err := d.Decode(e.Data)
-		if err != nil { // impossible: the leader encoded it
-			panic(fmt.Sprintf("placement: decode task %s: %v", e.ID, err))
-		}
-		tasks = append(tasks, t)
+		tasks = append(tasks, d.DecodeStored(e.ID, e.Data))
 	}
 	return tasks
 }

@@ -15,7 +15,7 @@ func showAsSwarm(request, reply any) {
 	case *api.GetTaskResponse:
 		r.Task = dockerview.Task(r.Task)
 	case *api.ListTasksResponse:
-		replaceEach(r.Tasks, dockerview.Task)
+		replaceEach(r.Tasks, new(dockerview.Wordings).Task)
 	case *api.GetServiceResponse:
 		r.Service = dockerview.Service(r.Service)
 		if asked, _ := request.(*api.GetServiceRequest); asked.GetInsertDefaults() {
