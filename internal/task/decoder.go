@@ -33,7 +33,8 @@ func (d *Decoder) DecodeStored(id string, data []byte) *api.Task {
 	return t
 }
 
-// DecodeInto overwrites t. It returns the task's template, which has only the shared fields. Tasks with the same template have the same spec.
+// DecodeInto overwrites t. It returns the task's template, which has only the shared fields. Tasks with the same template have the
+// same spec.
 func (d *Decoder) DecodeInto(t *api.Task, data []byte) (template *api.Task, err error) {
 	d.copied, d.own = d.copied[:0], d.own[:0]
 	for f, err := range protofield.All(data) {
