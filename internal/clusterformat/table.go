@@ -1,0 +1,74 @@
+package clusterformat
+
+import (
+	"reflect"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+)
+
+// Newest is the newest cluster format that this build knows.
+const Newest = 3
+
+// all returns the table. It has the stored fields that an earlier format must not contain, and the fields of requests that set them. A
+// field stands for all fields of the message in it.
+func all() Fields {
+	const (
+		canaries      = "canaries and limits of the restart delay"
+		rolloutState  = "rolled_out and the newer fields of update_status, homes and job_runs"
+		slotState     = "the newer fields of slot_state"
+		resourceState = "resources with a status or a time to live"
+		volumeState   = "the fields failure, publish_status.csi_node_id and publish_status.revision"
+		drains        = "drains with a deadline or eviction"
+		updateState   = "the fields homes, update_status.progress and update_status.paused_by_user"
+		taskState     = "the fields assigned_at and slot_state"
+	)
+	return Fields{
+		field[api.UpdateConfig](3, "Canary", canaries).withLabel("holdfast.canary"),
+		field[api.UpdateConfig](3, "PromoteAfter", canaries).withLabel("holdfast.promote-after"),
+		field[api.ServiceSpec](3, "RestartMaxDelay", canaries).withLabel("holdfast.restart-max-delay"),
+		field[api.ClusterSpec](3, "DisableExec", "the settings of exec"),
+		field[holdfast.DeployRequest](3, "Volumes", "the cluster volumes of a stack"),
+		field[api.CreateSecretRequest](3, "Spec.Driver", "secret drivers"),
+		field[api.Resource](3, "Status", resourceState),
+		field[api.Resource](3, "TTL", resourceState),
+		field[api.Service](3, "RolledOut", rolloutState),
+		field[api.UpdateStatus](3, "Canary", rolloutState),
+		field[api.UpdateStatus](3, "FirstStartedAt", rolloutState),
+		field[api.UpdateStatus](3, "Retrying", rolloutState),
+		field[api.UpdateProgress](3, "Stalled", rolloutState),
+		field[api.SlotHome](3, "Hostname", rolloutState),
+		field[api.JobRun](3, "SpecDigest", rolloutState),
+		field[api.Service](3, "VersionRecords", "the outcomes of versions"),
+		field[api.Task](3, "VolumeWait", "tasks with a volume_wait"),
+		field[api.SlotState](3, "HomeHostname", slotState),
+		field[api.SlotState](3, "LeftVolumeOn", slotState),
+		field[api.SlotState](3, "DataUntried", slotState),
+		field[api.SlotState](3, "LeavesHome", slotState),
+		field[api.Volume](3, "Failure", volumeState),
+		field[api.VolumePublishStatus](3, "CSINodeID", volumeState),
+		field[api.VolumePublishStatus](3, "Revision", volumeState),
+		field[api.Node](3, "ConstraintRole", "stored values of node.role"),
+		field[api.Cluster](3, "TakeOver", "the records of takeovers"),
+
+		field[api.ServiceSpec](2, "Sticky", "sticky services").withLabel("holdfast.sticky"),
+		field[api.Drain](2, "Deadline", drains),
+		field[api.Drain](2, "Evict", drains),
+		field[api.OrchestrationConfig](2, "MaxTasks", "task limits"),
+		field[api.UpdateClusterRequest](2, "ForceRootRotation", "forced rotations"),
+		field[api.Service](2, "Homes", updateState),
+		field[api.UpdateStatus](2, "Progress", updateState),
+		field[api.UpdateStatus](2, "PausedByUser", updateState),
+		field[api.Task](2, "AssignedAt", taskState),
+		field[api.Task](2, "SlotState", taskState),
+	}
+}
+
+func field[Message any](format uint32, name, what string) Field {
+	return Field{Format: format, Message: reflect.TypeFor[Message](), Name: name, What: what}
+}
+
+func (f Field) withLabel(label string) Field {
+	f.Label = label
+	return f
+}
