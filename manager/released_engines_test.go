@@ -53,6 +53,14 @@ func TestReleasedTakenOverCluster(t *testing.T) {
 	})
 }
 
+func TestReleasedEventfulCluster(t *testing.T) {
+	forEachFixture(t, "eventful", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
+		stored, _, _ := dir.replay(t)
+		f.Compare(t, stored.all())
+		checkWritable(t, dir, stored)
+	})
+}
+
 func replayed(t *testing.T, dir fixtureDir) storeDump {
 	stored, _, _ := dir.replay(t)
 	return stored

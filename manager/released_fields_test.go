@@ -1,0 +1,83 @@
+package manager
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/clusterformat"
+	"holdfast/internal/compat"
+	"holdfast/manager/state"
+	"holdfast/manager/state/store"
+)
+
+// A field that no fixture contains could be lost without any test failing. The releases that have the fixture eventful were recorded with
+// this check.
+func TestReleasedFixturesHaveEveryField(t *testing.T) {
+	for _, release := range compat.Fixtures(t, "eventful") {
+		t.Run(release.Release, func(t *testing.T) {
+			objects, format := objectsStoredBy(t, release.Release)
+			fields := storedFieldsOf(format)
+			if len(fields) == 0 {
+				t.Fatalf("format %d has added no field", format)
+			}
+			for _, f := range fields {
+				hasField := func(o state.Object) bool {
+					_, found := clusterformat.Fields{f}.FirstSetIn(o)
+					return found
+				}
+				if !slices.ContainsFunc(objects, hasField) {
+					t.Errorf("no fixture has the field %s.%s; add it to scripts/fixtures/write.sh", f.Message.Name(), f.Name)
+				}
+			}
+		})
+	}
+}
+
+// objectsStoredBy returns the present and earlier objects in the clusters of a release, and its cluster format.
+func objectsStoredBy(t *testing.T, release string) (objects []state.Object, format uint32) {
+	for _, name := range []string{"plain", "running", "eventful", "taken-over"} {
+		for _, f := range compat.Fixtures(t, name) {
+			if f.Release != release {
+				continue
+			}
+			stored := replayed(t, fixtureDir(f.Unpack(t)))
+			format = stored.store.ClusterFormat()
+			for _, table := range store.Tables() {
+				objects = slices.AppendSeq(objects, table.After(stored.store.Root(), ""))
+			}
+			log := stored.store.Log()
+			for revision := range log.Between(log.Floor(), stored.revision) {
+				for _, c := range revision.Changes {
+					objects = append(objects, c.New)
+				}
+			}
+		}
+	}
+	return objects, format
+}
+
+// storedFieldsOf returns the stored fields that a format has added, with those of the messages that it has added.
+func storedFieldsOf(format uint32) (fields clusterformat.Fields) {
+	for _, f := range clusterformat.NewerThan(format - 1) {
+		if f.Format != format || strings.HasSuffix(f.Message.Name(), "Request") {
+			continue
+		}
+		fields = append(fields, f)
+		field, _ := f.Message.FieldByName(f.Name)
+		message := field.Type
+		for message.Kind() == reflect.Pointer || message.Kind() == reflect.Slice {
+			message = message.Elem()
+		}
+		if message.Kind() != reflect.Struct || message.PkgPath() != f.Message.PkgPath() {
+			continue
+		}
+		for nested := range message.Fields() {
+			if nested.Tag.Get("protobuf") != "" {
+				fields = append(fields, clusterformat.Field{Message: message, Name: nested.Name})
+			}
+		}
+	}
+	return fields
+}
