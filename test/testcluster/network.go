@@ -55,7 +55,7 @@ func newNetwork(t testing.TB) (*network, error) {
 	if _, err := exec.LookPath("ip"); err != nil || os.Geteuid() != 0 {
 		return nil, errors.New("network namespaces need root and the command ip")
 	}
-	n := &network{t: t, ns: fmt.Sprintf("hf%d%s", os.Getpid(), strings.ToLower(rand.Text()[:3]))}
+	n := &network{t: t, ns: fmt.Sprintf("hf%d%s", os.Getpid(), strings.ToLower(rand.Text()[:10]))}
 	if err := ip("netns", "add", n.ns); err != nil {
 		return nil, fmt.Errorf("this machine has no network namespaces: %w", err)
 	}
