@@ -149,7 +149,7 @@ func (s *services) leaderTasks() []leader.Task {
 		return always
 	}
 	if s.handsBack {
-		return []leader.Task{leader.Nodes{Raft: m.Node, Store: m.Store}}
+		return []leader.Task{leader.Nodes{Raft: m.Node, Store: m.Store}, s.feeder}
 	}
 	if m.Clocks.Verdict().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
 		always = append(always, &controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Doubts: m.Clocks.Doubts})

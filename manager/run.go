@@ -86,7 +86,7 @@ func (m *Manager) build() (map[string]component, error) {
 	s.keeper = keeper
 	s.feeder = &engines.Feeder{
 		Store: member.Store, ClusterID: member.ClusterID, RaftID: member.RaftID, Keys: member.Keys, Metrics: m.metrics, Logger: member.Logger,
-		Confirm: s.confirmLead, DockerLeads: s.handBack.DockerLeads,
+		Confirm: s.confirmLead, DockerLeads: s.handBack.DockerLeads, StandsIn: s.handsBack,
 	}
 	if s.handsBack {
 		s.handBack.HasSession = serving.Dispatcher.HasSession

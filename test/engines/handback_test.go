@@ -1,6 +1,8 @@
 package engines
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
 )
 
 // serve starts the manager without take-over, as its service does. It listens at the address that take-over has stored.
@@ -66,13 +69,6 @@ func TestAbortHandBack(t *testing.T) {
 	m.unchanged()
 }
 
-// awaitWorker waits until the worker knows the address of the manager that has taken over. If that manager stops earlier, the worker
-// cannot find a hand-back without running managers, which then waits two minutes for it.
-func (m *migration) awaitWorker() {
-	m.t.Helper()
-	m.run([]step{{soon, `on worker2 docker info --format '{{.Swarm.RemoteManagers}}'`, `:2378`}})
-}
-
 // TestAbortOfflineHandBack kills a hand-back without running managers before the engines have the state, and goes on with Holdfast.
 func TestAbortOfflineHandBack(t *testing.T) {
 	prereq.Long(t)
@@ -80,7 +76,6 @@ func TestAbortOfflineHandBack(t *testing.T) {
 	m := newMigration(t, defaultEngine())
 	m.managerd("managerd take-over")
 	m.says(leads)
-	m.awaitWorker()
 	m.end(syscall.SIGTERM)
 	m.managerd("managerd hand-back")
 	// The directory is marked at least a second before the engines get the state.
@@ -102,19 +97,24 @@ func TestAbortOfflineHandBack(t *testing.T) {
 	m.unchanged()
 }
 
-// TestHandBackWithoutManager hands back the backup that the takeover has saved. The manager's directory knows nothing of that.
+// TestHandBackWithoutManager hands back the backup that the takeover has saved. The manager's directory knows nothing of that. The
+// worker has never learned the manager's address, so it can reach the hand-back only through the manager engine.
 func TestHandBackWithoutManager(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
 	m := newMigration(t, defaultEngine())
 	m.managerd("managerd take-over")
+	m.says("Pausing")
+	engine, worker := m.engines[0], m.engines[1]
+	worker.signal(syscall.SIGSTOP)
 	m.says(leads)
-	m.awaitWorker()
 	m.run([]step{
 		{soon, `docker service create --detach --no-resolve-image --name later --replicas 0 app:1`, anID},
 		{soon, `docker events --since 0 --until 0s --filter type=service`, `later`},
 	})
 	m.end(syscall.SIGKILL)
+	logged := len(engine.process.Stderr())
+	worker.signal(syscall.SIGCONT)
 	handBack := m.offline("managerd hand-back") + " swarm.backup"
 	m.run([]step{
 		{
@@ -125,7 +125,17 @@ func TestHandBackWithoutManager(t *testing.T) {
 		{works, handBack + ` --force --dry-run`, `service later: it is missing from the state`},
 		{fails, handBack + ` --force </dev/null`, `--yes`},
 		{works, `ls`, `\nstate\nswarm.backup`},
-		{works, handBack + ` --force --yes`, handedBack},
+	})
+	// Until its first election, the engine still forwards sessions to the address of the manager that was killed.
+	testcluster.Wait(t, "an election", func(context.Context) error {
+		if !strings.Contains(engine.process.Stderr()[logged:], "is starting a new election") {
+			return errors.New("the manager engine still follows its leader")
+		}
+		return nil
+	})
+	m.run([]step{
+		{works, `on worker2 docker info --format '{{range .Swarm.RemoteManagers}}{{.Addr}} {{end}}'`, `^` + m.machines[0].IP + `:2377$`},
+		{works, handBack + ` --force --yes`, handedBack + `[^\n]*$`}, // no line about missed workers follows
 	})
 	m.unchanged()
 

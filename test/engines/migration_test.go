@@ -114,7 +114,7 @@ func (m *migration) managerd(command string, more ...string) {
 // says waits until managerd has printed a text.
 func (m *migration) says(text string) {
 	m.t.Helper()
-	for end := time.Now().Add(3 * within); ; time.Sleep(time.Millisecond) { // a hand-back may wait two minutes for a worker
+	for end := time.Now().Add(2 * within); ; time.Sleep(time.Millisecond) {
 		exited := m.process.Exited()
 		if strings.Contains(m.process.Stdout()+m.process.Stderr(), text) {
 			return

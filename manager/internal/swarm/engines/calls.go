@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
@@ -30,7 +31,7 @@ type Calls struct {
 }
 
 // Unary is a grpc.UnaryServerInterceptor. It must come after the one that finds out who calls.
-func (c Calls) Unary(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (reply any, err error) {
+func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (reply any, err error) {
 	if _, changesCluster := request.(*api.UpdateClusterRequest); changesCluster {
 		before := c.unlockKey()
 		defer func() {
@@ -42,6 +43,10 @@ func (c Calls) Unary(ctx context.Context, request any, _ *grpc.UnaryServerInfo, 
 	caller := call.CallerFrom(ctx)
 	if caller.Role != call.ManagerEngine {
 		return handle(ctx, request)
+	}
+	// The engine's users would take the stand-in for their manager, and its state is discarded if the hand-back is interrupted.
+	if c.Feeder.StandsIn && strings.HasPrefix(info.FullMethod, "/"+api.Control_ServiceDesc.ServiceName+"/") {
+		return nil, reworded(errkind.New(errkind.NoLeader, "the cluster is being handed back to Docker").WithHint("try again afterwards"))
 	}
 	if err = c.adaptRequest(caller.Name, request); err == nil {
 		reply, err = handle(ctx, request)

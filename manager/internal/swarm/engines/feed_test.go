@@ -35,6 +35,7 @@ type fed struct {
 	stop   func() // ends the present leader's term
 	// foundDocker is set when the leader takes the engine for a manager of a swarm that the cluster was handed back to.
 	foundDocker atomic.Bool
+	standsIn    bool // the next leader runs only for a hand-back
 }
 
 func newFed(t *testing.T) *fed {
@@ -87,6 +88,7 @@ func (f *fed) lead(manager uint64) {
 			f.foundDocker.Store(true)
 			return nil
 		},
+		StandsIn: f.standsIn,
 	}
 	f.feeder = feeder
 	from := call.Caller{Identity: ca.Identity{Name: "engine", Role: call.ManagerEngine}}

@@ -42,6 +42,8 @@ type Feeder struct {
 	DockerLeads func(ctx context.Context, nodeID string) error
 	Metrics     *metrics.Metrics
 	Logger      *slog.Logger
+	// StandsIn is set in the manager that runs only for a hand-back. It sends no feed, and only makes the engines forward calls to it.
+	StandsIn bool
 
 	dial    func(nodeID, addr string) (link, error) // nil: through gRPC
 	mu      sync.Mutex
@@ -180,9 +182,12 @@ func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
 	}
 	r.link = l
 	log := raftLog{link: l, box: r.box, from: f.RaftID, to: r.RaftID, sent: f.Metrics.Fed}
-	if r.demoted {
+	switch {
+	case f.StandsIn:
+		f.standIn(ctx, &log)
+	case r.demoted:
 		dismiss(ctx, &log)
-	} else {
+	default:
 		f.keepFeeding(ctx, &r.takes, &feed{Feeder: f, engine: r.member, log: log})
 	}
 	return l.Close()
