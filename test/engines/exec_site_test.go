@@ -226,7 +226,7 @@ func (v *terminal) currentMode() *term.State {
 	return mode
 }
 
-// ends checks the program's last words, its exit code if any are given, and that it has restored the terminal's mode.
+// ends checks the program's last words, its exit code, and that it has restored the terminal's mode.
 func (v *terminal) ends(pattern string, codes ...int) {
 	v.t.Helper()
 	v.shows(pattern)
@@ -235,7 +235,7 @@ func (v *terminal) ends(pattern string, codes ...int) {
 	case <-testcluster.Context(v.t, within).Done():
 		v.t.Fatal("the program does not exit")
 	}
-	if code := v.cmd.ProcessState.ExitCode(); len(codes) > 0 && !slices.Contains(codes, code) {
+	if code := v.cmd.ProcessState.ExitCode(); !slices.Contains(codes, code) {
 		v.t.Errorf("after %q, the exit code is %d, want one of %v", pattern, code, codes)
 	}
 	if !reflect.DeepEqual(v.currentMode(), v.mode) {

@@ -23,6 +23,7 @@ func TestExec(t *testing.T) {
 	for i := range s.engines {
 		s.checkCommands(i)
 		s.checkTerminal(i)
+		s.checkDetach(i)
 		s.checkCopies(i)
 		s.checkDocker(i)
 		s.checkRelay(i)
@@ -63,14 +64,26 @@ func (s *execSite) checkTerminal(i int) {
 	v.ends("", 9)
 
 	v = s.converse(i, "--socket", s.sockets[2])
-	v.types("\x10\x11", "")
-	v.ends("") // after the detach keys, Engine 28 reports a failure and hangs up the command, so the exit code varies
-
-	v = s.converse(i, "--socket", s.sockets[2])
 	if err := v.cmd.Process.Signal([]os.Signal{syscall.SIGTERM, syscall.SIGHUP}[i]); err != nil {
 		s.t.Fatal(err)
 	}
 	v.ends("", 130, 128+int(syscall.SIGTERM)) // the second one if ctl needs more than a second
+}
+
+// checkDetach types the detach keys in docker exec at the engine's own socket, and in ctl. Both must print one line of their own, exit
+// with the same code, and leave the command running. Each command has another user, by which docker top tells them apart.
+func (s *execSite) checkDetach(i int) {
+	e := s.engines[i]
+	id := e.must("ps", "--quiet", "--filter", "name=web")
+	docker := s.inTerminal("docker", "--host", "unix://"+e.dir+"/docker.sock", "exec", "-it", "-u", "54321", id, "/app", "converse")
+	docker.types("\x10\x11", "")
+	docker.ends(`heard ready\s+(read escape sequence\s+)?$`, 1) // the CLI of 20.10 prints nothing
+
+	ctl := s.inTerminal(filepath.Join(testcluster.Binaries(s.t), "ctl"), "--socket", s.sockets[2], "service", "exec", "-it", "-u", "54322",
+		s.task(i), "/app", "converse")
+	ctl.types("\x10\x11", "")
+	ctl.ends(`heard ready\s+detached; the command is still running\s+$`, docker.cmd.ProcessState.ExitCode())
+	s.expect("docker -H unix://"+e.dir+"/docker.sock top "+id+" | awk '/^5432.*converse/ { print $1 }' | sort", 0, "^54321\n54322\n$")
 }
 
 func (s *execSite) checkCopies(i int) {

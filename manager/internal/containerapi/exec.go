@@ -56,11 +56,12 @@ func (e engine) exec(ctx context.Context, o *holdfast.ContainerExec, peer *strea
 	path := "/exec/" + created.ID
 	start := e.request(ctx, http.MethodPost, path+"/start", nil)
 	exit, err := &holdfast.ContainerExit{Detached: true}, error(nil)
+	keys := newDetacher(o)
 	if o.Detach {
 		if err = e.call(start, configOf(o), nil); err == nil {
 			err = peer.begin(nil)
 		}
-	} else if err = e.attach(ctx, start, path, o, peer); err == nil {
+	} else if err = e.attach(ctx, start, path, o, peer, keys); err == nil && !keys.found.Load() {
 		exit, err = e.awaitExit(ctx, path, o.TTY && o.Stdin)
 	}
 	if err != nil {
@@ -70,7 +71,7 @@ func (e engine) exec(ctx context.Context, o *holdfast.ContainerExec, peer *strea
 }
 
 // attach starts a command, and carries its input and output until the output ends.
-func (e engine) attach(ctx context.Context, start *http.Request, path string, o *holdfast.ContainerExec, peer *stream) error {
+func (e engine) attach(ctx context.Context, start *http.Request, path string, o *holdfast.ContainerExec, peer *stream, keys *detacher) error {
 	start.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"tcp"}}
 	if err := setJSON(start, configOf(o)); err != nil {
 		return err
@@ -88,7 +89,7 @@ func (e engine) attach(ctx context.Context, start *http.Request, path string, o 
 	if err := peer.begin(nil); err != nil {
 		return err
 	}
-	go e.passInput(ctx, path, o, peer, conn)
+	go e.passInput(ctx, path, o, peer, keys, conn)
 	if o.TTY {
 		return broken(peer.sendOutput(conn))
 	}
@@ -97,18 +98,19 @@ func (e engine) attach(ctx context.Context, start *http.Request, path string, o 
 
 // passInput passes the caller's input and terminal sizes to a command. It ignores errors, because a command may end or close its input at
 // any time. A lost connection shows in the output.
-func (e engine) passInput(ctx context.Context, path string, o *holdfast.ContainerExec, peer *stream, conn attached) {
+func (e engine) passInput(ctx context.Context, path string, o *holdfast.ContainerExec, peer *stream, keys *detacher, conn attached) {
 	isOpen := o.Stdin
 	for request := (&holdfast.ContainerRequest{Resize: o.Terminal}); ; {
 		if size := request.Resize; size != nil && o.TTY {
 			query := url.Values{"h": {fmt.Sprint(size.Rows)}, "w": {fmt.Sprint(size.Columns)}}
 			e.call(e.request(ctx, http.MethodPost, path+"/resize", query), nil, nil) //nolint:errcheck,gosec // see above
 		}
-		if isOpen && len(request.Input) > 0 {
-			_, err := conn.Write(request.Input)
+		if input := keys.filter(request.Input); isOpen && len(input) > 0 {
+			_, err := conn.Write(input)
 			isOpen = err == nil
 		}
-		if isOpen && request.EndOfInput {
+		// When the input of a terminal ends, the engine ends the output, and leaves the command running.
+		if isOpen && (request.EndOfInput || keys.found.Load()) {
 			isOpen = false
 			conn.CloseWrite() //nolint:errcheck,gosec // see above
 		}
@@ -148,7 +150,7 @@ func demultiplex(r io.Reader, send func(*holdfast.ContainerResponse) error) erro
 	}
 }
 
-// awaitExit returns how a command has ended, once its output has ended. If it keeps running, the caller has either typed the detach keys,
+// awaitExit returns how a command has ended, once its output has ended. If it keeps running, either the input of its terminal has ended,
 // or the connection has broken.
 func (e engine) awaitExit(ctx context.Context, path string, canDetach bool) (*holdfast.ContainerExit, error) {
 	const pause = 10 * time.Millisecond

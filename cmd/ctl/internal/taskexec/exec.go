@@ -21,6 +21,9 @@ import (
 // exitInterrupted is the exit code that shells report after Ctrl-C.
 const exitInterrupted = 130
 
+// exitDetached is the exit code of docker exec after the detach keys. The command has not finished, so a script must not see a success.
+const exitDetached = 1
+
 type execOptions struct {
 	noun
 	request  holdfast.ContainerExec
@@ -110,6 +113,7 @@ func (o *execOptions) run(ctx context.Context, c *client.Client, args []string) 
 		return err
 	case exit.Detached:
 		o.env.Notef("detached; the command is still running")
+		return cli.ExitStatus(exitDetached)
 	case exit.NotStarted:
 		o.env.Notef("hint: %s", o.hintNotStarted())
 	}
