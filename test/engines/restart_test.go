@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
 )
 
 // TestEngineRestarts stops and kills an engine. Its tasks must run again without using an attempt, except for a completed job and a task
@@ -15,7 +16,13 @@ import (
 func TestEngineRestarts(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	s := newHoldfastSite(t, 1)
+	machines := testcluster.NewMachines(t, 2)
+	s := newSite(t, machines[:1])
+	newManagersWith(t, machines[1:], s.managerFlags())
+	s.awaitAPI()
+	// However slowly the engine restarts, its node must not count as down. That would give each task a successor for another reason.
+	s.docker("swarm update --dispatcher-heartbeat 1m")
+	s.join(machines[1], s.engines)
 	s.create("web", "--replicas 3 --restart-condition on-failure --restart-max-attempts 1 app:1")
 	s.create("once", "--restart-condition none app:1")
 	s.create("job", "--mode replicated-job app:1 true")
@@ -25,7 +32,7 @@ func TestEngineRestarts(t *testing.T) {
 	e := s.engines[0]
 	e.stop(syscall.SIGTERM) // this removes the containers, so their starts no longer count
 	e.start()
-	s.await("web", withDropped(3, observation{3, 3, "3 running/running, 3 shutdown/orphaned", ""})...)
+	s.await("web", observation{3, 3, "3 running/running, 3 shutdown/orphaned", ""})
 
 	// The first message of the next session has more than 64 MiB.
 	file, flags := filepath.Join(t.TempDir(), "data"), [2]string{}
@@ -40,23 +47,9 @@ func TestEngineRestarts(t *testing.T) {
 	s.create("even", flags[0]+" app:1")
 	s.create("odd", flags[1]+" app:1")
 	e.start()
-	s.await("web", withDropped(6, observation{6, 3, "3 running/running, 6 shutdown/orphaned", ""})...)
-	s.await("even", withDropped(1, allRun(1))...)
-	s.await("odd", withDropped(1, allRun(1))...)
+	s.await("web", observation{6, 3, "3 running/running, 6 shutdown/orphaned", ""})
+	s.await("even", allRun(1))
+	s.await("odd", allRun(1))
 	s.await("job", observation{0, 0, "1 complete/complete", ""})
 	s.await("once", observation{0, 0, "1 shutdown/orphaned", ""})
-}
-
-// withDropped returns an observation, and its variants with up to limit tasks that were dropped.
-//
-// If an engine restarts slowly, its node counts as down for a while, and each of its tasks gets a successor. When the node returns, one of
-// the two is dropped before it has a container. It stays in the history as a task that was shut down.
-func withDropped(limit int, o observation) []observation {
-	allowed := []observation{o}
-	for dropped := 1; dropped <= limit; dropped++ {
-		variant := o
-		variant.tasks += fmt.Sprintf(", %d shutdown/shutdown", dropped)
-		allowed = append(allowed, variant)
-	}
-	return allowed
 }

@@ -23,7 +23,8 @@ services:
     command: [one]
     networks: [back]
     secrets: [key]
-    healthcheck: {test: [CMD, /app, get, "http://127.0.0.1:8080"], interval: 1s, timeout: 5s, retries: 10}
+    healthcheck: {test: [CMD, /app, get, "http://127.0.0.1:8080"], interval: 1s, timeout: 5s, retries: 300}
+    volumes: ["%s:/signals"]
     deploy:
       replicas: 3
       endpoint_mode: dnsrr
@@ -49,7 +50,7 @@ func TestRollouts(t *testing.T) {
 		}
 		e.must("swarm", "join", "--token", token, machines[i].IP+":2377")
 	}
-	dir := t.TempDir()
+	dir, signals := t.TempDir(), t.TempDir()
 	key := filepath.Join(dir, "key")
 	write := func(path, text string) {
 		t.Helper()
@@ -58,7 +59,7 @@ func TestRollouts(t *testing.T) {
 		}
 	}
 	write(key, "first")
-	write(filepath.Join(dir, "web.yml"), fmt.Sprintf(web, image))
+	write(filepath.Join(dir, "web.yml"), fmt.Sprintf(web, image, signals))
 	must := func(args ...string) {
 		t.Helper()
 		if r := m.machines[0].Ctl(append([]string{"--socket", strings.Join(m.sockets, ",")}, args...)...); r.Code != 0 {
@@ -75,7 +76,7 @@ func TestRollouts(t *testing.T) {
 		testcluster.Wait(t, when, func(context.Context) error {
 			n := 0
 			for _, e := range on {
-				for id := range strings.FieldsSeq(e.must("ps", "--quiet", "--filter", "label=com.docker.swarm.service.name=shop_web")) {
+				for _, id := range webContainers([]*engine{e}) {
 					log, err := e.docker("logs", id)
 					if err != nil || !strings.Contains(log, text) {
 						return fmt.Errorf("a container says %q, %w\n%s", log, err, m.ctl("service", "why", "shop_web"))
@@ -88,12 +89,6 @@ func TestRollouts(t *testing.T) {
 			}
 			return nil
 		})
-	}
-	// runsOn waits until the containers on some engines are all that the service needs, and the managers know that they are healthy.
-	runsOn := func(when string, on ...*engine) {
-		t.Helper()
-		says(when, "two first", on...)
-		m.awaitRunning(3, on...)
 	}
 	says("created", "one first", engines...)
 	must("service", "update", "--args", "two", "shop_web")
@@ -112,7 +107,8 @@ func TestRollouts(t *testing.T) {
 	says("with the earlier secret", "two first", engines...)
 
 	must("node", "update", "--availability", "drain", engines[1].node())
-	runsOn("without a node that is drained", engines[0], engines[2])
+	says("without a node that is drained", "two first", engines[0], engines[2])
+	m.awaitRunning(3, engines[0], engines[2])
 	// The old container must be gone, too. Otherwise it would later be taken for a successor on that node.
 	says("without the container on the drained node", "two first", engines...)
 	asked := engines[0].must("logs", "--timestamps", "client")
@@ -127,18 +123,37 @@ func TestRollouts(t *testing.T) {
 	}
 
 	must("node", "update", "--availability", "active", engines[1].node())
-	if engines[2].containers() == "" {
-		t.Fatal("the machine that is to be cut off has no container")
+	// Two nodes have the three tasks, so one of them has at least two. When it returns, exactly one of their successors is not healthy.
+	cutOff, others := engines[2], engines[:2]
+	if len(webContainers(engines[2:])) < 2 {
+		cutOff, others = engines[0], engines[1:]
 	}
-	machines[5].Connect(false)
-	// A successor that is not healthy yet would be dropped when the node returns. Once both copies run, it is the old one that stops.
-	runsOn("without a node that is cut off", engines[:2]...)
-	before := engines[0].containers() + engines[1].containers()
-	machines[5].Connect(true)
+	old := webContainers([]*engine{cutOff})
+	write(filepath.Join(signals, "stall"), "")
+	cutOff.machine.Connect(false)
+	says("without a node that is cut off", "two first", others...)
+	m.awaitRunning(2, others...)
+	healthy := webContainers(others, "--filter", "health=healthy")
+	cutOff.machine.Connect(true)
 	says("with all nodes again", "two first", engines...)
-	if now := engines[0].containers() + engines[1].containers(); now != before {
-		t.Errorf("the machines that took over had the containers\n%s\nand now have\n%s", before, now)
+	m.awaitRunning(3, engines...)
+	// The node has returned in time for the task whose successor is not healthy, and too late for the others.
+	if now := webContainers([]*engine{cutOff}); len(now) != 1 || !slices.Contains(old, now[0]) {
+		t.Errorf("the machine that was cut off had the containers %v and now has %v, want one of them", old, now)
 	}
+	if now := webContainers(others); !slices.Equal(now, healthy) {
+		t.Errorf("the machines that took over had the healthy containers %v and now have %v", healthy, now)
+	}
+}
+
+// webContainers returns the sorted IDs of the running containers of the service shop_web. The flags are for docker ps.
+func webContainers(on []*engine, flags ...string) (ids []string) {
+	args := append([]string{"ps", "--quiet", "--filter", "label=com.docker.swarm.service.name=shop_web"}, flags...)
+	for _, e := range on {
+		ids = append(ids, strings.Fields(e.must(args...))...)
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // awaitRunning waits until n tasks on some engines are running, and are meant to.

@@ -12,6 +12,8 @@
 //	app poll URL…   ask all the time, each time the first one that answers, and print when nobody does
 //	app serve           answer with $VERSION and the hostname: at TCP ports 8080 and 8081, and UDP port 8080
 //	app send TARGET…    ask each target, such as udp/web:8080, again and again, and print each outcome
+//
+// If the file /signals/stall exists, the next container that starts removes it, and never answers by HTTP.
 package main
 
 import (
@@ -80,6 +82,9 @@ func main() {
 		os.Exit(code)
 	}
 	go func() {
+		if os.Remove("/signals/stall") == nil {
+			return
+		}
 		fmt.Println(http.ListenAndServe(":8080", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, says) })))
 	}()
 	end := make(chan os.Signal, 1)
