@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,7 +17,32 @@ import (
 	"holdfast/test/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.RunWith(m, "app", "web", "plugin", "releases")) }
+func TestMain(m *testing.M) {
+	if dir := os.Getenv(engineDir); dir != "" {
+		if err := useEngineIn(dir); err != nil {
+			fmt.Fprintf(os.Stderr, "%s: %v\n", engineDir, err)
+			os.Exit(2)
+		}
+	}
+	os.Exit(testcluster.RunWith(m, "app", "web", "plugin", "releases"))
+}
+
+// engineDir is the variable that names a directory with the programs of an engine.
+const engineDir = "HOLDFAST_ENGINE_DIR"
+
+// useEngineIn puts a directory first in PATH, where the tests look for dockerd, and dockerd for its helpers. All programs must be there,
+// because a missing one would be taken from another engine without notice.
+func useEngineIn(dir string) error {
+	if !filepath.IsAbs(dir) {
+		return fmt.Errorf("%s is not an absolute path", dir)
+	}
+	for _, name := range []string{"dockerd", "containerd", "containerd-shim-runc-v2", "runc", "docker-proxy", "docker-init"} {
+		if _, err := exec.LookPath(filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	return os.Setenv("PATH", dir+":"+os.Getenv("PATH")+":/usr/sbin") // dockerd needs iptables
+}
 
 // engine is a Docker Engine on a machine.
 type engine struct {

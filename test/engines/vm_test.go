@@ -42,6 +42,9 @@ func needIPVS(t *testing.T) (here bool) {
 	for _, name := range []string{"managerd", "ctl", "app"} {
 		args = append(args, filepath.Join(binaries, name))
 	}
+	if dir := os.Getenv(engineDir); dir != "" {
+		args = append(args, dir)
+	}
 	vm := exec.CommandContext(testcluster.Context(t, time.Hour), "../../scripts/vm",
 		append(args, "--", self, "-test.v", "-test.run=^"+t.Name()+"$")...)
 	vm.Cancel = func() error { return vm.Process.Signal(syscall.SIGTERM) } // so that it ends the emulator
