@@ -71,7 +71,9 @@ func (e engine) exec(ctx context.Context, o *holdfast.ContainerExec, peer *strea
 }
 
 // attach starts a command, and carries its input and output until the output ends.
-func (e engine) attach(ctx context.Context, start *http.Request, path string, o *holdfast.ContainerExec, peer *stream, keys *detacher) error {
+func (e engine) attach(
+	ctx context.Context, start *http.Request, path string, o *holdfast.ContainerExec, peer *stream, keys *detacher,
+) error {
 	start.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"tcp"}}
 	if err := setJSON(start, configOf(o)); err != nil {
 		return err
