@@ -4,7 +4,7 @@
 //
 //	go run . -rounds 3 -time 5s            # all works
 //	go run . -works create -clients 1,256  # some
-//	go run . -release 1ca2025              # beside an earlier commit instead of etcd
+//	go run . -release 74cf0c34             # beside an earlier commit instead of etcd
 //
 // It prints a table, and writes the figures as JSON and plots as SVG into a directory with -out. These machines are noisy:
 // compare the ratios and the processor time.

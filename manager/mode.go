@@ -157,6 +157,7 @@ func (s *services) leaderTasks() []leader.Task {
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},
 		leader.Roles{Store: m.Store},
+		leader.LegacyDefaults{Store: m.Store},
 		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID, Managers: m},
 		leader.EngineKeys{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		s.workers.Leader,

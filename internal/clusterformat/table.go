@@ -8,12 +8,13 @@ import (
 )
 
 // Newest is the newest cluster format that this build knows.
-const Newest = 3
+const Newest = 4
 
 // all returns the table. It has the stored fields that an earlier format must not contain, and the fields of requests that set them. A
 // field stands for all fields of the message in it.
 func all() Fields {
 	const (
+		legacy        = "the records of legacy defaults"
 		canaries      = "canaries and limits of the restart delay"
 		rolloutState  = "rolled_out and the newer fields of update_status, homes and job_runs"
 		slotState     = "the newer fields of slot_state"
@@ -24,6 +25,10 @@ func all() Fields {
 		taskState     = "the fields assigned_at and slot_state"
 	)
 	return Fields{
+		field[api.Service](4, "LegacyDefaults", legacy),
+		field[api.Cluster](4, "LegacyDefaultsUntil", legacy),
+		field[api.UpdateServiceRequest](4, "ClearLegacyDefaults", legacy),
+
 		field[api.UpdateConfig](3, "Canary", canaries).withLabel("holdfast.canary"),
 		field[api.UpdateConfig](3, "PromoteAfter", canaries).withLabel("holdfast.promote-after"),
 		field[api.ServiceSpec](3, "RestartMaxDelay", canaries).withLabel("holdfast.restart-max-delay"),
@@ -55,7 +60,7 @@ func all() Fields {
 		field[api.Drain](2, "Deadline", drains),
 		field[api.Drain](2, "Evict", drains),
 		field[api.OrchestrationConfig](2, "MaxTasks", "task limits"),
-		field[api.UpdateClusterRequest](2, "ForceRootRotation", "forced rotations"),
+		field[api.KeyRotation](2, "ForceRootRotation", "forced rotations"),
 		field[api.Service](2, "Homes", updateState),
 		field[api.UpdateStatus](2, "Progress", updateState),
 		field[api.UpdateStatus](2, "PausedByUser", updateState),

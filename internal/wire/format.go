@@ -5,11 +5,12 @@ import (
 	"strconv"
 
 	"holdfast/errkind"
+	"holdfast/internal/clusterformat"
 )
 
 const (
-	// KnownFormat is the value of the Format header that this build sends. It equals store.Format, which clients cannot import.
-	KnownFormat = 3
+	// KnownFormat is the value of the Format header that this build sends.
+	KnownFormat = clusterformat.Newest
 	// FormatWithoutHeader is the newest format of the releases that did not send the header.
 	FormatWithoutHeader = 2
 	// NoFormat is known to callers that know none of Holdfast's fields.

@@ -43,18 +43,31 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 		ctx = state.GoingBack(ctx)
 	}
 	o, err := write(ctx, s, store.Services, func(tx *store.Tx) (*api.Service, error) {
-		if req.Rollback == api.UpdateServiceRequest_PREVIOUS {
-			return rules.RollbackService(tx, req.ServiceID, req.ServiceVersion)
+		if !req.ClearLegacyDefaults {
+			return changeSpec(tx, req)
 		}
-		if req.EvenIfEqual {
-			return rules.UpdateAsDocker(tx, req.ServiceID, req.ServiceVersion, req.Spec)
+		if changesSpec := req.Spec != nil || req.Rollback != api.UpdateServiceRequest_NONE; changesSpec {
+			if _, err := changeSpec(tx, req); err != nil {
+				return nil, err
+			}
 		}
-		return rules.UpdateService(tx, req.ServiceID, req.ServiceVersion, req.Spec)
+		return rules.ClearLegacyDefaults(tx, req.ServiceID)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &api.UpdateServiceResponse{Service: o}, nil
+}
+
+// changeSpec gives a service the spec that a request asks for.
+func changeSpec(tx *store.Tx, req *api.UpdateServiceRequest) (*api.Service, error) {
+	switch {
+	case req.Rollback == api.UpdateServiceRequest_PREVIOUS:
+		return rules.RollbackService(tx, req.ServiceID, req.ServiceVersion)
+	case req.EvenIfEqual:
+		return rules.UpdateAsDocker(tx, req.ServiceID, req.ServiceVersion, req.Spec)
+	}
+	return rules.UpdateService(tx, req.ServiceID, req.ServiceVersion, req.Spec)
 }
 
 // RemoveService removes a service. Its tasks stay, and are removed by the program that created them.

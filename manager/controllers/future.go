@@ -172,7 +172,7 @@ func (c correction) futureTimes(tx store.ReadTx, o state.Object) (wrong []future
 			break
 		}
 		// A task that fails before it is due passes the rest of its delay on, so a right time can be two delays ahead.
-		delay, longest := restartDelays(store.Services.Get(tx, o.ServiceID), o)
+		delay, longest := restartDelays(tx, o)
 		if c.isFuture(o.Meta.CreatedAt) || store.IsFuture(store.Time(o.SlotState.NextStart), c.now.Add(2*longest)) {
 			wrong = append(wrong, futureTime{&o.SlotState.NextStart, store.Timestamp(c.now.Add(delay))})
 		}
@@ -180,13 +180,14 @@ func (c correction) futureTimes(tx store.ReadTx, o state.Object) (wrong []future
 	return wrong
 }
 
-// restartDelays returns the first and the longest pause before the restart of a task. s may be nil.
-func restartDelays(s *api.Service, t *api.Task) (first, longest time.Duration) {
+// restartDelays returns the first and the longest pause before the restart of a task.
+func restartDelays(tx store.ReadTx, t *api.Task) (first, longest time.Duration) {
 	first, err := types.DurationFromProto(t.Spec.Restart.GetDelay())
 	if err != nil { // it has none
 		first = kinds.DefaultRestartDelay
 	}
-	longest, _ = types.DurationFromProto(s.GetSpec().RestartMaxDelay) // 0 if it has none
+	spec := kinds.SpecInEffect(store.ClusterOf(tx), store.Services.Get(tx, t.ServiceID))
+	longest, _ = types.DurationFromProto(spec.RestartMaxDelay) // 0 if it has none
 	return first, max(first, longest)
 }
 

@@ -20,6 +20,7 @@ import (
 type view struct {
 	placement.Managers
 	tx       store.ReadTx
+	cluster  *api.Cluster // may be nil
 	format   uint32
 	unstored *unstored
 	balance  *placement.Balance
@@ -33,7 +34,7 @@ type view struct {
 func newView(tx store.ReadTx, u *unstored) (*view, error) {
 	managers, err := placement.ManagersOf(tx)
 	return &view{
-		Managers: managers, tx: tx, format: store.FormatOf(tx), unstored: u, balance: placement.NewBalance(tx),
+		Managers: managers, tx: tx, cluster: store.ClusterOf(tx), format: store.FormatOf(tx), unstored: u, balance: placement.NewBalance(tx),
 		nodes: map[string]*api.Node{}, dependencies: map[string]reconcile.Unmet{},
 	}, err
 }
@@ -45,6 +46,7 @@ func (v *view) input(id string, now time.Time) reconcile.Input {
 		Cluster: v, Balancer: v.balance, Format: v.format, Now: now,
 	}
 	if in.Service != nil {
+		in.LegacyDefaults = kinds.HasLegacyDefaults(v.cluster, in.Service)
 		in.Dependency = v.unmet(in.Service)
 		if in.Service.Spec.NodeLoss.GetWait() {
 			in.Namesakes = v.namesakes(in.Service)

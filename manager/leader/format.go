@@ -5,7 +5,9 @@ import (
 	"log/slog"
 	"time"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -39,6 +41,9 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 	if err != nil || to <= c.Format {
 		return 0, err
 	}
+	if endsLegacyDefaults(c, to) && to < store.FormatLegacyDefaults {
+		return 0, nil // format 3 cannot record that the services keep their defaults
+	}
 	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "all managers support the new cluster format"})
 	_, err = f.Store.Update(ctx, func(tx *store.Tx) error {
 		c := store.Clusters.Get(tx, f.ClusterID)
@@ -46,6 +51,9 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 			return nil
 		}
 		c = c.Copy()
+		if endsLegacyDefaults(c, to) {
+			c.LegacyDefaultsUntil = tx.Revision()
+		}
 		c.Format = to
 		_, err := store.Clusters.Update(tx, c)
 		return err
@@ -54,6 +62,12 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 		f.Logger.Info("raised the cluster format", "format", to)
 	}
 	return 0, err
+}
+
+// endsLegacyDefaults reports whether raising the format changes the defaults of a cluster's services. The services of a followed swarm have
+// always had Swarm's defaults.
+func endsLegacyDefaults(c *api.Cluster, to uint32) bool {
+	return c.Follows == "" && c.Format <= kinds.LastFormatWithLegacyDefaults && to > kinds.LastFormatWithLegacyDefaults
 }
 
 // readable returns the newest format that all members can read. It returns 0 if one is unreachable, since that one may

@@ -181,12 +181,11 @@ func checkNewSettings(tx *store.Tx, old, next *api.ClusterSpec) error {
 			return e
 		}
 	}
-	switch was, now := old.Orchestration, next.Orchestration; {
-	case next.DisableExec:
-		return tx.Needs(store.FormatExec, "the settings of exec")
-	case now.MaxTasks != 0:
-		return tx.Needs(store.FormatSlots, "task limits")
-	case now.TaskHistoryRetentionLimit < 0 && was.TaskHistoryRetentionLimit >= 0: // earlier managers take it for a damaged spec
+	if err := checkFormat(tx, next); err != nil {
+		return err
+	}
+	// Earlier managers take a negative limit for a damaged spec.
+	if next.Orchestration.TaskHistoryRetentionLimit < 0 && old.Orchestration.TaskHistoryRetentionLimit >= 0 {
 		return tx.Needs(store.FormatSlots, "negative task history limits")
 	}
 	return nil

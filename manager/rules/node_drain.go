@@ -31,7 +31,7 @@ func checkDrain(tx *store.Tx, old, spec *api.NodeSpec) error {
 	if err := checkDuration("spec.drain.deadline", spec.Drain.Deadline); err != nil {
 		return err
 	}
-	return tx.Needs(store.FormatSlots, "drains with a deadline or eviction")
+	return checkFormat(tx, spec.Drain)
 }
 
 // storedDrain returns the drain to store when a node's spec changes from old to spec.

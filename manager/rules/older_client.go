@@ -26,6 +26,17 @@ func keepUnknownSettings(tx *store.Tx, stored, spec *api.ServiceSpec) {
 	copySettingsOfFormat3(stored, spec, func(label string) bool { return stored.Annotations.Labels[label] == "" })
 }
 
+func hasSettingsOfFormat3(s *api.ServiceSpec) bool {
+	return s.GetUpdate().GetCanary() > 0 || s.GetUpdate().GetPromoteAfter() != nil || s.GetRestartMaxDelay() != nil
+}
+
+func hasStatusOfFormat3(s *api.Service) bool {
+	u := s.UpdateStatus
+	return s.RolledOut != nil || u.GetCanary() != nil || u.GetFirstStartedAt() != nil || u.GetRetrying() || u.GetProgress().GetStalled() ||
+		slices.ContainsFunc(s.Homes, func(h *api.SlotHome) bool { return h.GetHostname() != "" }) ||
+		slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return len(r.GetSpecDigest()) > 0 })
+}
+
 // copySettingsOfFormat3 copies the settings whose labels are selected from one spec to another, which may be a shallow copy.
 func copySettingsOfFormat3(from, to *api.ServiceSpec, selected func(label string) bool) {
 	if n := from.Update.GetCanary(); selected(servicelabel.Canary) && n != to.Update.GetCanary() {

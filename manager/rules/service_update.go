@@ -227,7 +227,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 		return nil, err
 	}
 	s := *given
-	s.VersionRecords = old.VersionRecords
+	s.VersionRecords, s.LegacyDefaults = old.VersionRecords, old.LegacyDefaults
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if s.RolledOut != nil { // it is the reconciler's, and clients get it without its credentials
 		s.RolledOut = old.RolledOut

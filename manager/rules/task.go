@@ -22,7 +22,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	}
 	err := first(
 		func() error { return checkTask(t) },
-		func() error { return checkTaskFormat(tx, t) },
+		func() error { return checkFormat(tx, t) },
 		func() error { return checkTaskSpec(tx, "spec", &t.Spec, false) },
 		func() error { return checkSecretDrivers(tx, nil, &t.Spec) },
 		func() error { return checkTaskPlace(tx, t, &api.Task{}) },
@@ -53,7 +53,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	t = &c
 	err = first(
 		func() error { return checkTask(t) },
-		func() error { return checkTaskFormat(tx, t) },
+		func() error { return checkFormat(tx, t) },
 		func() error {
 			if t.Spec.Equal(&old.Spec) { // an unchanged spec may refer to objects that were removed
 				return nil

@@ -25,7 +25,7 @@ func createVolume(tx *store.Tx, given *api.Volume) (*api.Volume, error) {
 		v.PublishStatus, v.PendingDelete, v.Failure = nil, false, ""
 	}
 	if err := first(
-		func() error { return checkVolumeFormat(tx, &v) },
+		func() error { return checkFormat(tx, &v) },
 		func() error { return checkVolumeSpec(tx, &v.Spec) },
 	); err != nil {
 		return nil, errkind.Naming(err, store.Volumes.Noun(), v.Spec.Annotations.Name)
@@ -40,7 +40,7 @@ func updateVolume(tx *store.Tx, given *api.Volume) (*api.Volume, error) {
 		v.PublishStatus, v.VolumeInfo, v.PendingDelete, v.Failure = old.PublishStatus, old.VolumeInfo, old.PendingDelete, old.Failure
 	}
 	if err := first(
-		func() error { return checkVolumeFormat(tx, &v) },
+		func() error { return checkFormat(tx, &v) },
 		func() error { return checkAvailability(&v.Spec) },
 	); err != nil {
 		return nil, errkind.Naming(err, store.Volumes.Noun(), v.Spec.Annotations.Name)

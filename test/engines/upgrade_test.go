@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/clusterformat"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )
@@ -72,7 +73,7 @@ func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
 	u.managers.killLeader()
 	u.awaitAPI()
 	unchanged("after an election in the new format")
-	if len(u.fieldsOfFormat2()) == 0 || len(u.fieldsOfFormat3()) == 0 {
+	if len(u.fieldsOfFormat2()) == 0 || len(u.newerThan(2)) == 0 {
 		t.Error("nothing uses format 2, or nothing uses format 3")
 	}
 
@@ -87,8 +88,8 @@ func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
 // checkFormatHeld checks that nothing is stored which the release could not read.
 func (u *upgrade) checkFormatHeld() {
 	u.t.Helper()
-	if found := u.fieldsOfFormat3(); len(found) > 0 {
-		u.t.Fatalf("while the format is held, these use format 3: %v", found)
+	if found := u.newerThan(u.from.Format); len(found) > 0 {
+		u.t.Fatalf("while the format is held, these use a newer one: %v", found)
 	}
 	if u.from.Format >= store.FormatSlots {
 		return
@@ -204,13 +205,17 @@ func (u *upgrade) fieldsOfFormat2() []any {
 	)
 }
 
-// fieldsOfFormat3 returns the objects that have something of format 3.
-func (u *upgrade) fieldsOfFormat3() []any {
-	ctx, c := testcluster.Context(u.t, within), u.managers.client
-	return slices.Concat(
-		matching(u.t, c.Services(ctx, nil), func(s *api.Service) bool { return s.RolledOut != nil }),
-		matching(u.t, c.Tasks(ctx, nil), func(t *api.Task) bool { return t.SlotState.GetHomeHostname() != "" }),
-	)
+// newerThan returns the objects that have a field which a format lacks.
+func (u *upgrade) newerThan(format uint32) []any {
+	ctx, c, newer := testcluster.Context(u.t, within), u.managers.client, clusterformat.NewerThan(format)
+	var found []any
+	for _, table := range store.Tables() {
+		found = append(found, matching(u.t, c.List(ctx, table.Kind(), holdfast.Selector{}), func(o *holdfast.Object) bool {
+			_, isNewer := newer.FirstSetIn(o)
+			return isNewer
+		})...)
+	}
+	return found
 }
 
 func matching[T any](t *testing.T, list iter.Seq2[T, error], matches func(T) bool) (found []any) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -26,7 +27,7 @@ type operator struct {
 func TestOperator(t *testing.T) {
 	t.Parallel()
 	seeds, steps := uint64(6), 16
-	if testing.Short() {
+	if prereq.Short(t) {
 		seeds, steps = 1, 10
 	}
 	for seed := range seeds {

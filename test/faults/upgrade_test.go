@@ -125,14 +125,15 @@ func formatWaitsForAll(t *testing.T, release testcluster.Release) {
 	awaitFormat(t, c)
 }
 
-// Releases accepted one name twice in a kind of resource, if the kind was spelled in two ways.
+// Releases before 0.4.0 accepted one name twice in a kind of resource, if the kind was spelled in two ways.
 func TestUpgradeWithDuplicateResources(t *testing.T) {
 	t.Parallel()
 	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
-		c := testcluster.Empty(t)
-		m, ctx := c.Add(), testcluster.Context(t, time.Minute)
-		m.Program = release.Program(t)
-		m.Start()
+		if release.Format >= store.FormatResources {
+			prereq.Optional(t, "this release refuses such names")
+		}
+		c := startRelease(t, release)
+		m, ctx := c.Members[0], testcluster.Context(t, time.Minute)
 		control := m.Client().Control()
 		_, err := control.CreateExtension(ctx, &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: "widget"}})
 		var ids []string

@@ -45,7 +45,7 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 	if len(endpoint.GetPorts()) != 1 || len(endpoint.VirtualIPs) != 1 {
 		t.Fatalf("the service has the endpoint %v", endpoint)
 	}
-	for _, day := range []struct {
+	days := []struct {
 		name string
 		play func(stopLoad func())
 	}{
@@ -58,7 +58,11 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 		{"certificates expire", func(func()) { y.expire() }},
 		{"a majority is lost", y.force},
 		{"all managers are lost", y.restore},
-	} {
+	}
+	if !from.IsLast && testcluster.Soak(t) == 0 {
+		days = days[:2] // the later days run the same programs for each release
+	}
+	for _, day := range days {
 		t.Log(day.name)
 		stop := y.load()
 		t.Cleanup(stop)
@@ -76,7 +80,7 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 		y.alerts()
 	}
 	for command, used := range y.used {
-		if !used {
+		if !used && from.IsLast {
 			t.Errorf("this command of the manual was not run: %s", command)
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holdfast/internal/prereq"
 )
 
 const (
@@ -59,6 +61,14 @@ func Soak(t testing.TB) time.Duration {
 		t.Fatalf("%s: %v", soakVariable, err)
 	}
 	return d
+}
+
+// OnlyInSoak skips a test unless make soak runs it.
+func OnlyInSoak(t testing.TB) {
+	t.Helper()
+	if Soak(t) == 0 {
+		prereq.Optional(t, "make soak runs this")
+	}
 }
 
 // build builds the programs into a new temporary folder.

@@ -13,6 +13,7 @@ import (
 type Release struct {
 	Number string
 	Format uint32 // its newest cluster format
+	IsLast bool   // it is the newest release
 }
 
 // releases returns the releases that docs/upgrade.md lists for a rolling upgrade, the newest first. The tests need RunWith(m, "releases").
@@ -23,7 +24,7 @@ func releases(t testing.TB) (all []Release) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(list)) {
-		var r Release
+		r := Release{IsLast: len(all) == 0}
 		if _, err := fmt.Sscan(line, &r.Number, new(string), &r.Format); err != nil {
 			t.Fatalf("the release %q: %v", line, err)
 		}

@@ -23,9 +23,11 @@ type updateOptions struct {
 	refs     references
 	removals removals
 	rollback bool
-	resolve  pin.Flag
-	auth     registry.Flag
-	wait     rollout.Wait
+	// clearLegacy is --clear-legacy-defaults.
+	clearLegacy bool
+	resolve     pin.Flag
+	auth        registry.Flag
+	wait        rollout.Wait
 }
 
 func newUpdate(env *command.Env) *cobra.Command {
@@ -72,23 +74,19 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	e.common()
 	o.refs.flags(fs, "network-add", "secret-add", "config-add")
 	fs.BoolVar(&o.rollback, "rollback", false, "roll back to the previous spec")
+	fs.BoolVar(&o.clearLegacy, "clear-legacy-defaults", false,
+		"give a service that was created before release 0.4.0 the current defaults; this replaces no task")
 	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
 }
 
 func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updateOptions, name string) error {
-	if o.rollback && (o.edits.any() || o.refs.any() || o.removals.any() || o.auth.Given()) {
-		return cli.Usagef("--rollback cannot be combined with other changes")
-	}
-	if err := o.checkResolve(env); err != nil {
+	if err := o.check(env); err != nil {
 		return err
 	}
-	if err := o.edits.check(); err != nil {
-		return err
-	}
-	if err := o.refs.check(); err != nil {
-		return err
+	if o.clearLegacy && !o.editsSpec() {
+		return clearLegacyDefaults(ctx, env, c, name)
 	}
 	add, err := o.refs.resolve(ctx, c)
 	if err != nil {
@@ -98,7 +96,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
-	req := &api.UpdateServiceRequest{}
+	req := &api.UpdateServiceRequest{ClearLegacyDefaults: o.clearLegacy}
 	if o.rollback {
 		req.Rollback = api.UpdateServiceRequest_PREVIOUS
 	}
@@ -128,6 +126,35 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		return err
 	}
 	return noteMissing(ctx, env, c, &updated.Spec)
+}
+
+func (o *updateOptions) editsSpec() bool {
+	return o.edits.any() || o.refs.any() || o.removals.any() || o.auth.Given()
+}
+
+func (o *updateOptions) check(env *command.Env) error {
+	if o.rollback && (o.editsSpec() || o.clearLegacy) {
+		return cli.Usagef("--rollback cannot be combined with other changes")
+	}
+	if err := o.checkResolve(env); err != nil {
+		return err
+	}
+	if err := o.edits.check(); err != nil {
+		return err
+	}
+	return o.refs.check()
+}
+
+// clearLegacyDefaults sends no spec, because even an unchanged one would resume a failed update, or run a failed job again.
+func clearLegacyDefaults(ctx context.Context, env *command.Env, c *client.Client, name string) error {
+	updated, err := command.Edit(ctx, c, kinds.Service(), name, func(s *api.Service) (*api.Service, error) {
+		r, err := c.Control().UpdateService(ctx, &api.UpdateServiceRequest{ServiceID: s.ID, ClearLegacyDefaults: true})
+		return r.GetService(), err
+	})
+	if err != nil {
+		return err
+	}
+	return command.PrintCreated(env, kinds.Service(), updated)
 }
 
 // checkResolve checks the flags that pin the image. As in docker, only --image makes an update ask a registry, so that a change of

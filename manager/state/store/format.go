@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clusterformat"
 	"holdfast/internal/protofield"
 	"holdfast/manager/state"
 )
@@ -17,7 +18,7 @@ import (
 //
 // The format in use is a field of the Cluster object. The leader raises it once all members can read the next one.
 // Until then, everything that needs the next format is refused: see Tx.Needs.
-const Format = 3
+const Format = clusterformat.Newest
 
 // FormatSlots is the format that adds the stored state of slots, rolling updates and drains, and SwarmKit's desired states for jobs and for
 // tasks that have ended for good. A leader that knows only format 1 would let that state go stale, and run such tasks again. It also
@@ -45,6 +46,9 @@ const FormatOutcomes = 3
 // such tasks to their engines.
 const FormatPlugins = 3
 
+// FormatLegacyDefaults is the format that records which services keep the defaults that they had in formats 1 and 2.
+const FormatLegacyDefaults = 4
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object
@@ -57,10 +61,7 @@ func (tx *Tx) Needs(format uint32, what string) error {
 	if format <= now {
 		return nil
 	}
-	return errkind.New(errkind.Refused,
-		"%s need cluster format %d, but the cluster uses format %d: some managers cannot read a newer format, or --hold-format is set",
-		what, format, now).
-		WithHint("upgrade all managers (ctl cluster status shows which formats each can read), then run ctl cluster update --hold-format=false")
+	return clusterformat.Refusal(what, format, now)
 }
 
 // CallerKnows reports whether the caller can express the fields of a format.

@@ -8,6 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -46,9 +47,9 @@ func hasRun(t *api.Task) bool {
 	return t.RunningAt != nil || task.Running(t) || task.Complete(t) || t.Status.State == api.TaskState_FAILED
 }
 
-// failureOf returns what a suspect task says against its node. s may be nil.
-func failureOf(s *api.Service, t *api.Task, now time.Time) failure {
-	ended, stopped := store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt, t.Meta.CreatedAt)), now
+// failureOf returns what a suspect task says against its node.
+func failureOf(v *view, t *api.Task) failure {
+	ended, stopped := store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt, t.Meta.CreatedAt)), v.now
 	if at := cmp.Or(t.SlotState.GetStopRequestedAt(), t.EndedAt); at != nil {
 		stopped = store.Time(at)
 	}
@@ -58,16 +59,20 @@ func failureOf(s *api.Service, t *api.Task, now time.Time) failure {
 		return failure{ended, tooMany}
 	case byItself && t.Status.State == api.TaskState_FAILED:
 		return failure{ended, 1}
-	case s != nil && missedDeadline(s, t, stopped):
+	case missedDeadline(v, t, stopped):
 		return failure{stopped, tooMany}
 	}
 	return failure{}
 }
 
 // missedDeadline reports whether a task was stopped because its node took too long to start it. Updates and drains stop tasks early, too.
-func missedDeadline(s *api.Service, t *api.Task, stopped time.Time) bool {
-	deadline, err := types.DurationFromProto(s.Spec.StartDeadline)
-	if err != nil || deadline == 0 || hasRun(t) { // it has none
+func missedDeadline(v *view, t *api.Task, stopped time.Time) bool {
+	s := v.service(t.ServiceID)
+	if s == nil || hasRun(t) {
+		return false
+	}
+	deadline, err := types.DurationFromProto(kinds.SpecInEffect(v.cluster, s).StartDeadline)
+	if err != nil || deadline == 0 { // it has none
 		return false
 	}
 	since := store.Time(cmp.Or(t.AssignedAt, t.Meta.CreatedAt))
@@ -87,7 +92,7 @@ func (f failures) see(v *view, t *api.Task) {
 	if !suspect(t) {
 		return
 	}
-	at, found := site{versionOf(t), t.NodeID}, failureOf(v.service(t.ServiceID), t, v.now)
+	at, found := site{versionOf(t), t.NodeID}, failureOf(v, t)
 	if _, known := f[at][t.ID]; known || !found.counts(v.now) {
 		return
 	}

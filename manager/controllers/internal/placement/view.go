@@ -15,6 +15,7 @@ import (
 type view struct {
 	tx        store.ReadTx
 	now       time.Time
+	cluster   *api.Cluster // may be nil
 	format    uint32
 	logDriver *api.Driver // the cluster's default
 	services  map[string]*api.Service
@@ -23,7 +24,7 @@ type view struct {
 func newView(tx store.ReadTx, now time.Time) *view {
 	v := &view{tx: tx, now: now, services: map[string]*api.Service{}}
 	if c := store.ClusterOf(tx); c != nil {
-		v.format, v.logDriver = c.Format, c.Spec.TaskDefaults.LogDriver
+		v.cluster, v.format, v.logDriver = c, c.Format, c.Spec.TaskDefaults.LogDriver
 	}
 	return v
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // A slot with a local volume has a home: the node that has its data. The scheduler returns the slot there if it can. A volume is only a
-// preference, so a slot that keeps failing at home tries other nodes. A sticky slot never does.
+// preference, so a slot that keeps failing at home tries other nodes, unless its service is sticky or has the legacy defaults.
 
 const (
 	// maxHomes bounds the size of a service: slots with higher numbers forget their home when they are vacated.
@@ -95,7 +95,8 @@ func (r *reconciler) settleHome(s *slot) {
 
 // triesAnotherNode reports whether the successor of a task that has failed leaves its home. next is the successor's state.
 func (r *reconciler) triesAnotherNode(t *instance, next *api.SlotState) bool {
-	if !r.storesFormat3() || !r.hasHomes() || r.spec.Sticky || t.NodeID != next.Home {
+	staysAtHome := r.spec.Sticky || r.LegacyDefaults
+	if !r.storesFormat3() || !r.hasHomes() || staysAtHome || t.NodeID != next.Home {
 		return false
 	}
 	// A new spec that rejects the old data would succeed on an empty volume. So it must fail its update instead.

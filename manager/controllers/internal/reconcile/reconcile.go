@@ -34,6 +34,8 @@ type Input struct {
 	Format       uint32 // of the cluster
 	Now          time.Time
 	LeaderSince  time.Time // before it, there may have been no leader to hear the engines
+	// LegacyDefaults is set if the service has the defaults of release 0.3.0: see kinds.HasLegacyDefaults.
+	LegacyDefaults bool
 	// ClockDistrusted is set if Now may be wrong. Then no task is given up, and no scheduled run begins.
 	ClockDistrusted bool
 }
@@ -104,6 +106,9 @@ func newReconciler(in Input) *reconciler {
 	r := &reconciler{Input: in}
 	if in.Service != nil {
 		r.service, r.spec = *in.Service, rules.WithDefaults(in.Service).Spec
+		if in.LegacyDefaults {
+			r.spec = kinds.WithLegacyDefaults(r.spec)
+		}
 	}
 	r.massOutage, r.hasStarted = sync.OnceValue(r.findMassOutage), sync.OnceValue(r.findStarted)
 	r.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })

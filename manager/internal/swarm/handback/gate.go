@@ -85,6 +85,7 @@ func warnings(tx store.ReadTx) (all []string) {
 			"its deadlines are lost":                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
 			"its updates no longer have canaries":     spec.Update.GetCanary() > 0,
 			"its restart delay no longer grows":       spec.RestartMaxDelay != nil,
+			"its legacy defaults are lost":            s.LegacyDefaults,
 			"Docker continues its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 		} {
 			if applies {
