@@ -47,6 +47,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/clusterformat"
 	"holdfast/internal/id"
 	"holdfast/internal/wire"
 )
@@ -103,6 +104,8 @@ type Client struct {
 	cluster     atomic.Pointer[string] // ID of the cluster, from the first reply
 	asked       atomic.Bool            // a manager was asked for its revision
 	closed      atomic.Bool
+	// unconfirmed has the fields that are newer than the cluster's format was when the client last asked for it.
+	unconfirmed atomic.Pointer[clusterformat.Fields]
 }
 
 // New returns a Client. It connects when the first call is made.
@@ -116,6 +119,7 @@ func New(opts Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{opts: opts}
+	c.unconfirmed.Store(new(clusterformat.NewerThan(1)))
 	for _, name := range opts.Endpoints {
 		e, err := newEndpoint(name, remote, opts.Dial)
 		if err != nil {

@@ -23,6 +23,11 @@ var _ grpc.ClientConnInterface = conn{}
 // Invoke makes one unary call, with retries.
 func (c conn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	call := newCall(c.c, isWrite(method), requestIDFrom(ctx))
+	if previewsWrite := method == holdfast.Stacks_Compare_FullMethodName; call.write || previewsWrite {
+		if err := c.c.checkFormat(ctx, args); err != nil {
+			return err
+		}
+	}
 	return call.run(ctx, func(ctx context.Context, e *endpoint) error {
 		if onWrite := c.c.opts.OnWrite; onWrite != nil && call.write {
 			onWrite(call.requestID, method, e.name)

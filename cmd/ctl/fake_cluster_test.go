@@ -26,7 +26,7 @@ func (f *fake) cluster() *api.Cluster {
 	}
 	return &api.Cluster{
 		ID: "cluster000000000000000001", Meta: api.Meta{Version: api.Version{Index: f.version}}, Spec: *f.settings.Copy(),
-		RootCA: api.RootCA{JoinTokens: tokens},
+		RootCA: api.RootCA{JoinTokens: tokens}, Format: uint32(f.format),
 	}
 }
 

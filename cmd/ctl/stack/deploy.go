@@ -67,9 +67,6 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err != nil {
 		return err
 	}
-	if err := checkVolumeFormat(ctx, c, r); err != nil {
-		return err
-	}
 	var containers []*api.ContainerSpec
 	for i := range r.Services {
 		containers = append(containers, r.Services[i].Task.GetContainer())

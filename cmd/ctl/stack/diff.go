@@ -83,9 +83,6 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 	if err != nil {
 		return nil, err
 	}
-	if err := checkVolumeFormat(ctx, c, r); err != nil {
-		return nil, err
-	}
 	if err := pinImages(ctx, env, c, &o.resolve, r); err != nil {
 		return nil, err
 	}

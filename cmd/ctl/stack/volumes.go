@@ -9,30 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
-
-// volumesFormat is the first cluster format whose managers all know DeployRequest.Volumes.
-const volumesFormat = 3
-
-// checkVolumeFormat refuses a request with volumes if a manager of an earlier release might get it, which would silently ignore them.
-func checkVolumeFormat(ctx context.Context, c *client.Client, r *holdfast.DeployRequest) error {
-	if len(r.Volumes) == 0 {
-		return nil
-	}
-	for cluster, err := range c.Clusters(ctx, nil) {
-		if err != nil {
-			return err
-		}
-		if cluster.Format < volumesFormat {
-			return errkind.New(errkind.Refused, "cluster volumes need cluster format %d, but the cluster uses format %d",
-				volumesFormat, cluster.Format).On("stack", r.Name).
-				WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
-		}
-	}
-	return nil
-}
 
 // noteKeptVolumes names the volumes that a removed stack has left behind, because they may cost money until somebody removes them.
 func noteKeptVolumes(ctx context.Context, env *command.Env, c *client.Client, stack string) {
