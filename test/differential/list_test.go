@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"holdfast/test/testcluster"
 )
 
 func TestDocsShowTheList(t *testing.T) {
@@ -38,6 +40,7 @@ func TestEachDifferenceHasAScript(t *testing.T) {
 
 // The whole list must not excuse managers that get an option wrong. Holdfast plays both sides here, one of them with a wrong option.
 func TestListExcusesNoFault(t *testing.T) {
+	testcluster.OnlyInSoak(t) // it tests the comparison, and not the product
 	const update, failing = "update web image=v2", "image v2 run=3s exit=1\nupdate web image=v2 restart-condition=none"
 	const unhealthy = "image v2 health=1m run=3s exit=1\nupdate web image=v2"
 	manyUpdates := strings.Repeat("update web force\nwait 30s\n", 7) + "wait 1s"

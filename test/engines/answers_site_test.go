@@ -65,7 +65,7 @@ func newAskedSite(t *testing.T, kind socketKind) *askedSite {
 		}
 		return nil
 	})
-	s.version = s.engines[0].must("version", "--format", "{{.Server.APIVersion}}")
+	s.version = s.engines[0].apiVersion()
 	s.ids = map[string]string{"<worker1>": s.engines[0].node(), "<ingress>": s.docker("network inspect --format {{.ID}} ingress")}
 	return s
 }

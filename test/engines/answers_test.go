@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,9 +18,17 @@ import (
 func TestAnswersBesideStockSwarm(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	sites := []*askedSite{newAskedSite(t, atStock), newAskedSite(t, atEngine)}
-	if sites[0].isCurrent() { // a managerd answers like a current engine, whichever engine is beside it
-		sites = append(sites, newAskedSite(t, atManagerd))
+	ours := []*askedSite{newAskedSite(t, atEngine)}
+	if ours[0].isCurrent() { // a managerd answers like a current engine, whichever engine is beside it
+		ours = append(ours, newAskedSite(t, atManagerd))
+	}
+	var want answers
+	sites, r := ours, newRecording(t, ours[0].version)
+	isRecorded := r.load(&want)
+	if !isRecorded {
+		stock := newAskedSite(t, atStock)
+		sites, want = append([]*askedSite{stock}, ours...), stock.answers
+		defer r.save(want)
 	}
 	for _, step := range []func(*askedSite){
 		(*askedSite).watch, createObjects, changeServices, awaitServices, provokeErrors, removeObjects, (*askedSite).countEvents,
@@ -32,27 +41,34 @@ func TestAnswersBesideStockSwarm(t *testing.T) {
 	var found []string
 	for end := time.Now().Add(within / 4); ; time.Sleep(time.Second) {
 		found = nil
-		readObjects(sites[0])
-		for _, ours := range sites[1:] {
-			readObjects(ours)
-			found = append(found, unexpected(sites[0], ours)...)
+		for _, s := range sites {
+			readObjects(s)
+		}
+		for _, s := range ours {
+			found = append(found, unexpected(want, s, isRecorded)...)
 		}
 		if len(found) == 0 || time.Now().After(end) {
 			break
 		}
 	}
-	if t.Logf("compared %d fields at %d sockets", len(sites[0].answers), len(sites)-1); len(found) > 0 {
+	if t.Logf("compared %d fields at %d sockets", len(want), len(ours)); len(found) > 0 {
 		t.Errorf("%d fields differ:\n%s", len(found), strings.Join(found, "\n"))
 	}
 }
 
+// ofMachine matches the fields that describe a machine or the build of its engine.
+var ofMachine = regexp.MustCompile(`\.Description\.(Resources\.\w+|Platform\.Architecture|Engine\.EngineVersion)$`)
+
 // unexpected describes the differences that are not allowed.
-func unexpected(stock, ours *askedSite) (found []string) {
-	paths := maps.Clone(stock.answers)
+func unexpected(stock answers, ours *askedSite, isRecorded bool) (found []string) {
+	paths := maps.Clone(stock)
 	maps.Copy(paths, ours.answers)
 	allowed := allowedDifferences()
 	for _, at := range slices.Sorted(maps.Keys(paths)) {
-		want, got := stock.answers[at], ours.answers[at]
+		want, got := stock[at], ours.answers[at]
+		if isRecorded && ofMachine.MatchString(at) && want != "" && got != "" { // it was perhaps recorded on another machine
+			continue
+		}
 		if want != got && !slices.ContainsFunc(allowed, func(d difference) bool { return d.covers(ours.kind, at, want, got) }) {
 			found = append(found, fmt.Sprintf("%s: %s is (%s), and in a stock swarm (%s)", ours.kind, at, got, want))
 		}

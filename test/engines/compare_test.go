@@ -131,16 +131,19 @@ func cutThird(s *site, service string) {
 }
 
 // TestBesideStockSwarm plays the same scenarios in a stock swarm and in Holdfast. It checks on real engines what
-// test/differential finds with simulated ones.
+// test/differential finds with simulated ones. Each scenario says what it expects of both, so only make soak starts the stock swarm.
 func TestBesideStockSwarm(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	stock := newStockSite(t, 3)
+	sites := map[string]*site{"holdfast": newHoldfastSite(t, 3)}
+	if testcluster.Soak(t) > 0 {
+		sites["stock"] = newStockSite(t, 3)
+	}
 	var playing sync.WaitGroup // t.Parallel would run only as many as there are processors
-	for kind, shared := range map[string]*site{"stock": stock, "holdfast": newHoldfastSite(t, 3)} {
+	for kind, shared := range sites {
 		for _, c := range slices.Concat(restartScenarios(), updateScenarios(), nodeScenarios()) {
 			want := append([]observation{c.want}, c.or...)
-			if shared == stock && c.stock != nil {
+			if kind == "stock" && c.stock != nil {
 				want = c.stock
 			}
 			playing.Go(func() {

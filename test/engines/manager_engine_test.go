@@ -61,7 +61,7 @@ func newMachines(t *testing.T) *machines {
 	m := &machines{walk: w}
 	for i, machine := range w.managers.machines {
 		program := defaultEngine()
-		if i == 1 && !testing.Short() {
+		if i == 1 && !prereq.Short(t) {
 			program = oldestEngine
 		}
 		m.engines = append(m.engines, w.addEngine(i+1, machine, program))

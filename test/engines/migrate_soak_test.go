@@ -11,15 +11,12 @@ import (
 
 	"filippo.io/age"
 
-	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
 func onlyInSoak(t *testing.T) {
 	t.Helper()
-	if testcluster.Soak(t) == 0 {
-		prereq.Optional(t, "make soak runs this")
-	}
+	testcluster.OnlyInSoak(t)
 	t.Parallel()
 }
 

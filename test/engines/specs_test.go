@@ -157,13 +157,33 @@ var refusedOnPurpose = regexp.MustCompile(strings.Join([]string{
 	`Replicas = "70000"`, // beyond the cluster's limit
 }, "|"))
 
+// newStockSpecs returns a function that says how a stock swarm stores a spec. Its result is nil if the swarm refuses the spec.
+func newStockSpecs(t *testing.T, r recording, version string) func(name string, spec any) map[string]string {
+	stored := map[string]map[string]string{}
+	if r.load(&stored) {
+		return func(name string, _ any) map[string]string {
+			spec, found := stored[name]
+			if !found {
+				t.Fatalf("%s lacks the spec %s; run this test with HOLDFAST_SOAK=1m", r.file, name)
+			}
+			return spec
+		}
+	}
+	stock := newSpecSite(newStockSite(t, 1), version)
+	t.Cleanup(func() { r.save(stored) })
+	return func(name string, spec any) map[string]string {
+		stored[name], _ = stock.try(spec)
+		return stored[name]
+	}
+}
+
 // TestSpecsBesideStockSwarm sends several hundred specs to a stock swarm and to Holdfast, and compares what they accept and return.
 func TestSpecsBesideStockSwarm(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	first := newStockSite(t, 1)
-	version := first.docker("version --format {{.Server.APIVersion}}")
-	stock, ours := newSpecSite(first, version), newSpecSite(newHoldfastSite(t, 1), version)
+	s := newHoldfastSite(t, 1)
+	version := s.engines[0].apiVersion()
+	stock, ours := newStockSpecs(t, newRecording(t, version), version), newSpecSite(s, version)
 	var full map[string]any
 	text, err := os.ReadFile("testdata/spec.json")
 	if err = cmp.Or(err, json.Unmarshal(text, &full)); err != nil {
@@ -172,10 +192,10 @@ func TestSpecsBesideStockSwarm(t *testing.T) {
 	sent, accepted := 0, 0
 	compare := func(name string, spec any) {
 		sent++
-		want, stockRefusal := stock.try(spec)
+		want := stock(name, spec)
 		got, refusal := ours.try(spec)
 		switch {
-		case stockRefusal != "":
+		case want == nil:
 		case refusal != "" && !refusedOnPurpose.MatchString(name):
 			t.Errorf("%s is refused: %s", name, refusal)
 		case refusal == "":

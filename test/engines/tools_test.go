@@ -58,14 +58,17 @@ func TestDockerToolsBesideStockSwarm(t *testing.T) {
 	t.Parallel()
 	traefik, promtool := findClient(t, "traefik"), findClient(t, "promtool")
 	targets := map[string][]string{}
-	for _, kind := range []string{"stock", "holdfast"} {
+	var version string
+	play := func(kind string) {
 		t.Run(kind, func(t *testing.T) {
 			machines := testcluster.NewMachines(t, 3)
 			w := &walk{t: t, socket: "worker1", dir: testcluster.ShortDir(t), seen: map[string]bool{}, managers: &managers{machines: machines}}
 			w.link("docker", findClient(t, "docker"))
 			w.link("traefik", traefik)
 			w.link("promtool", promtool)
-			socket := filepath.Join(w.addEngine(1, machines[0], defaultEngine()).dir, "docker.sock")
+			e := w.addEngine(1, machines[0], defaultEngine())
+			socket := filepath.Join(e.dir, "docker.sock")
+			version = e.apiVersion()
 			first := step{works, `docker swarm init --advertise-addr ` + machines[0].IP, `is now a manager`}
 			if kind == "holdfast" {
 				w.managers = newManagersWith(t, machines, map[int][]string{0: {"--hostname", "worker1"}})
@@ -77,7 +80,14 @@ func TestDockerToolsBesideStockSwarm(t *testing.T) {
 			w.run(traefikSteps("worker1", `--constraint node.role==manager --mount type=bind,src=`+socket+`,dst=/var/run/docker.sock`))
 		})
 	}
-	if want, got := targets["stock"], targets["holdfast"]; len(want) == 0 || !slices.Equal(got, want) {
+	play("holdfast")
+	var want []string
+	if r := newRecording(t, version); !r.load(&want) {
+		play("stock")
+		want = targets["stock"]
+		defer r.save(want)
+	}
+	if got := targets["holdfast"]; len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("Prometheus finds\n%s\nand in a stock swarm\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }

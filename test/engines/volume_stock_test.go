@@ -11,14 +11,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	dockerswarm "github.com/moby/moby/api/types/swarm"
 
-	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
 
 // This test records what a stock swarm asks of the plugins, including the faults that Holdfast avoids.
 func TestPluginsInStockSwarm(t *testing.T) {
-	prereq.Long(t)
-	t.Parallel()
+	onlyInSoak(t)
 	machines := testcluster.NewMachines(t, 2)
 	s, p := newPluginSite(t, machines)
 	s.dir = s.engines[0].dir
@@ -56,8 +54,7 @@ func TestPluginsInStockSwarm(t *testing.T) {
 
 // Only a manager in the engine's mount namespace may reach its plugins, or tests could not tell which manager has called one.
 func TestPluginSocketsBelongToOneEngine(t *testing.T) {
-	prereq.Long(t)
-	t.Parallel()
+	onlyInSoak(t)
 	p := newPlugins(t)
 	e := newEngine(t, testcluster.NewMachines(t, 1)[0])
 	p.installVault(e)

@@ -17,7 +17,6 @@ import (
 
 const (
 	maxMutantSeeds = 400 // a mutant that survives this many seeds fails the test
-	rare           = 20  // except in a soak, mutants with a higher seed are left out
 
 	// mutantsVariable has the names of the mutants to run, separated by commas; empty: all.
 	mutantsVariable = "HOLDFAST_MUTANTS"
@@ -62,7 +61,7 @@ func TestMutants(t *testing.T) {
 func choose(t *testing.T, all []mutant) []mutant {
 	only := os.Getenv(mutantsVariable)
 	if only == "" {
-		return slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return testcluster.Soak(t) == 0 && m.seed > rare })
+		return all
 	}
 	var chosen []mutant
 	for name := range strings.SplitSeq(only, ",") {
@@ -96,7 +95,7 @@ func mutated(t *testing.T, all []mutant) *testcluster.Overlay {
 func runMutated(t *testing.T, all, chosen []mutant) {
 	program := filepath.Join(t.TempDir(), "sim.test")
 	source := mutated(t, all)
-	prereq.Long(t) // -short only checks that the mutants fit the source
+	testcluster.OnlyInSoak(t) // the other suites only check that the mutants fit the source
 	source.Go(t, "test", "-c", "-o", program, "./test/sim")
 	names := make([]string, len(chosen))
 	for i, m := range chosen {

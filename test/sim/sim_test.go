@@ -11,7 +11,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
 )
 
 // setting returns an integer setting from the environment, or def. The settings are:
@@ -115,7 +115,7 @@ func TestSeeds(t *testing.T) {
 
 // TestSeedReplays checks that two runs of a seed are identical.
 func TestSeedReplays(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyInSoak(t) // it tests the simulator, and not the product
 	for seed := uint64(1); seed <= 20; seed++ {
 		first := run(t, Options{Seed: seed})
 		second := run(t, Options{Seed: seed})
