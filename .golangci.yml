@@ -41,6 +41,9 @@ linters:
         - pattern: \.Skip(f|Now)?$
           pkg: ^testing$
           msg: "nothing is skipped in silence: use internal/prereq"
+        - pattern: ^testing\.Short$
+          pkg: ^testing$
+          msg: "nothing is skipped in silence: use prereq.Short"
     funlen:
       lines: 80
       statements: 60

@@ -31,7 +31,11 @@ TOOLS := $(CACHE)/tools/$(TOOLS_HASH)
 # Programs of other projects that tests run. Remove the directory to get newer ones.
 export PROGRAMS := $(CACHE)/programs
 
+export GOTESTSUM := $(TOOLS)/gotestsum
+
 MODULES := . tools contrib test/swarmkit test/moby test/plugins bench
+# These modules use the main one, so a change there can break their go.mod. CI does not compile all of them.
+DEPENDENT_MODULES := contrib test/swarmkit test/moby test/kubernetes bench
 GENERATORS := $(addprefix $(TOOLS)/,protogen protoc-gen-gogofaster protoc-gen-go-grpc protoc-gen-holdfast)
 PROTOGEN = $(TOOLS)/protogen -root . -plugins $(TOOLS)
 UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
@@ -85,6 +89,11 @@ check-api: $(TOOLS)/apicheck ## Fail if an exported Go name of a release is gone
 	$(TOOLS)/apicheck . internal/compat/testdata/interfaces/go
 	$(TOOLS)/apicheck contrib internal/compat/testdata/interfaces/go-contrib
 
+.PHONY: check-tidy
+check-tidy: ## Fail if the go.mod of the main module, or of a module that uses it, is not tidy.
+	@for module in . $(DEPENDENT_MODULES); do \
+		$(GO) -C $$module mod tidy -diff || { echo "$$module is not tidy; run go -C $$module mod tidy"; exit 1; }; done
+
 .PHONY: check-script
 check-script: export DENO_NO_UPDATE_CHECK = 1
 check-script: ## Check the types of the script of ctl ui, and lint it. Needs micromamba.
@@ -98,11 +107,18 @@ check-prose: ## Check the wording of the README and the manual with Vale. Needs 
 	$(PROGRAMS)/bin/vale --no-global README.md CONTRIBUTING.md CHANGELOG.md contrib/README.md docs
 
 # On a new machine, most of the time goes into compiling, which is faster with more memory.
-lint check-generate check-fmt check-api: export GOGC = 400
+lint quick check-generate check-fmt check-api: export GOGC = 400
 
 .PHONY: lint
-lint: check-generate check-fmt check-api check-script check-prose $(TOOLS)/golangci-lint ## Run the five checks, go vet and the linters.
+lint: check-generate check-fmt check-api check-tidy check-script check-prose $(TOOLS)/golangci-lint ## Run all check targets, go vet and the linters.
 	./scripts/lint $(TOOLS)/golangci-lint $(MODULES)
+
+.PHONY: quick
+quick: $(TOOLS)/golangci-lint ## Run the short package tests that a change affects, and lint the changed packages.
+	@$(GO) test -short -vet=off -ldflags=-w -parallel 4 $(UNIT) | sed '/\[no test files\]$$/d; /(cached)$$/d'
+	@./scripts/lint $(TOOLS)/golangci-lint --changed
+
+test test-full unit integration stress stress-processes docker-clients test-engine kubernetes soak: $(GOTESTSUM)
 
 .PHONY: test
 test: ## Run the product's own tests in their short form. As root, that includes real engines.
@@ -161,6 +177,10 @@ demo: build ## Start a cluster, serve a web page from a container, and kill the 
 docker-clients: ## Let three versions of the docker CLI, and Traefik, drive a cluster.
 	@./scripts/test docker-clients
 
+.PHONY: test-engine
+test-engine: ## As root, run the short engine tests on the Docker Engine whose programs are in ENGINE_DIR.
+	@HOLDFAST_ENGINE_DIR='$(abspath $(ENGINE_DIR))' ./scripts/test engine
+
 # The module is not in MODULES, because Kubernetes takes minutes to compile on a new machine.
 .PHONY: kubernetes
 kubernetes: $(TOOLS)/golangci-lint ## Run Kubernetes' storage tests through a follower, for about three minutes, and lint their module.
@@ -196,7 +216,7 @@ bench-etcd: ## Compare the store with etcd, for about seven minutes. BENCH="-rou
 	$(GO) -C bench run . $(or $(BENCH),-rounds 2 -time 2s)
 
 # RELEASE is the commit of the last release.
-RELEASE ?= 1ca2025
+RELEASE ?= 74cf0c34
 
 .PHONY: bench-release
 bench-release: ## Compare the checkout with the last release, for about five minutes. Run it after a change to the write path.
@@ -216,12 +236,21 @@ clean: ## Remove the build output, but not the tools.
 
 .PHONY: help
 help: ## List the targets.
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "%-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' -v everyday='build quick test lint fmt generate demo' ' \
+		/^[a-z0-9-]+:.*## / { names[++n] = $$1; line[$$1] = sprintf("  %-17s %s", $$1, $$2) } \
+		END { \
+			print "Everyday targets:"; \
+			count = split(everyday, first, " "); \
+			for (i = 1; i <= count; i++) { print line[first[i]]; delete line[first[i]] } \
+			print "\nOther targets:"; \
+			for (i = 1; i <= n; i++) if (names[i] in line) print line[names[i]] \
+		}' $(MAKEFILE_LIST)
 
 # Import paths of the tools from other projects.
 protoc-gen-gogofaster.path := github.com/gogo/protobuf/protoc-gen-gogofaster
 protoc-gen-go-grpc.path := google.golang.org/grpc/cmd/protoc-gen-go-grpc
 golangci-lint.path := github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+gotestsum.path := gotest.tools/gotestsum
 gofumpt.path := mvdan.cc/gofumpt
 go-md2man.path := github.com/cpuguy83/go-md2man/v2
 go-md2man.module := tools/dist

@@ -19,7 +19,7 @@ import (
 )
 
 // listVariable names the file that gets a line for each skipped test: the kind of skip, the reason and the test, with tabs
-// between them. scripts/test-report reads it.
+// between them. scripts/test-report and scripts/test-rest read it.
 const listVariable = "HOLDFAST_SKIPPED"
 
 // skipKind says whether a user can do something about a skipped test.
@@ -28,6 +28,7 @@ type skipKind string
 const (
 	skipMissing  skipKind = "missing"
 	skipOptional skipKind = "optional"
+	skipLong     skipKind = "long" // -short has left out the test, or a part of it
 )
 
 // Need ends the test if missing is not nil. remedy says how to get what is missing.
@@ -70,9 +71,18 @@ func Optional(t testing.TB, reason string) {
 // Long skips the test under -short.
 func Long(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
-		Optional(t, "too long for -short; make test-full runs these")
+	if Short(t) {
+		t.SkipNow()
 	}
+}
+
+// Short reports whether the test must leave out its long parts. A test that asks testing.Short instead would never run them in CI.
+func Short(t testing.TB) bool {
+	t.Helper()
+	if testing.Short() {
+		record(t, skipLong, "", "too long for -short; make test-full runs these")
+	}
+	return testing.Short()
 }
 
 // record adds the test to the list. The tests of several packages write to it at once, so each line is one append.

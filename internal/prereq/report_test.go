@@ -9,10 +9,10 @@ import (
 
 func TestReport(t *testing.T) {
 	const (
-		skips = "missing\tno root; be root\ta.TestA\noptional\ttoo long\ta.TestB\nmissing\tno root; be root\tb.TestC\n" +
-			"optional\tno file\tb.TestD\noptional\ttoo long\ta.TestB\n"
-		failures = "--- FAIL: TestA (0.1s)\n    --- FAIL: TestA/part (0.1s)\nFAIL\nFAIL\tholdfast/a\t1s\nok  \tholdfast/b\t1s\n" +
-			"FAIL\tholdfast/c [build failed]\n"
+		skips = "missing\tno root; be root\ta.TestA\nlong\ttoo long\ta.TestB\nmissing\tno root; be root\tb.TestC\n" +
+			"optional\tno file\tb.TestD\nlong\ttoo long\ta.TestB\n"
+		failures = "FAIL\tholdfast/a\t1s\nok  \tholdfast/b\t1s\nFAIL\tholdfast/c [build failed]\n" +
+			"=== FAIL: a TestA/part (0.1s)\n=== FAIL: a TestA (0.1s)\n=== FAIL: d  (0.00s)\n"
 	)
 	for _, c := range []struct{ name, status, skipped, output, want string }{
 		{"nothing to say", "0", "", "ok  \tholdfast/a\t1s\n", "\nPASSED\n"},
@@ -21,7 +21,7 @@ func TestReport(t *testing.T) {
 			"\nSkipped, because a prerequisite is missing:\n  2 tests: no root; be root\n" +
 				"\nSkipped 2 tests of other suites or with optional input. LIST_SKIPPED=1 lists all skipped tests.\n\nPASSED\n",
 		},
-		{"failures", "1", "", failures, "\nFAILED\n  holdfast/a TestA\n  holdfast/c\n"},
+		{"failures", "1", "", failures, "\nFAILED\n  a TestA\n  d\n  holdfast/c\n"},
 		{"no test has run", "2", "", "", "\nFAILED\n  The run ended early; see the last error above.\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

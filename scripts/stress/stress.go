@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -117,8 +116,9 @@ func (s *session) recordFailure(p testPackage, log string) {
 	if err := os.WriteFile(file, []byte(log), 0o600); err != nil {
 		file = err.Error()
 	}
-	// These lines have the form of go test's, from which scripts/test-report takes the names.
-	s.printf("--- FAIL: %s\nFAIL\t%s\t%s\n", strings.Join(tests, "\n--- FAIL: "), p.path, file)
+	for _, test := range tests {
+		s.printf("=== FAIL: %s %s (%s)\n", p.path, test, file) // as gotestsum prints it, for scripts/test-report
+	}
 }
 
 // failedTests returns the top-level tests that a failed run names. A crash in another goroutine names none.
