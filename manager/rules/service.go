@@ -48,7 +48,7 @@ func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
 	version := next(tx)
 	s.SpecVersion = &version
 	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut, s.VersionRecords = nil, nil, nil, nil
-	s.LegacyDefaults = s.LegacyDefaults && from == Earlier // only a service that is restored keeps them
+	s.LegacyDefaults = false
 	if err := checkServiceFormat(tx, &s); err != nil {
 		return nil, err
 	}

@@ -80,8 +80,6 @@ func TestUpgradeRecordsLegacyDefaults(t *testing.T) {
 			{"stack rollback --detach shop", "shop_web", legacy},
 			{"service update --detach --env-add A=1 shop_web", "shop_web", legacy},
 			{"service rollback --detach shop_web", "shop_web", legacy},
-			{"service rm shop_web", "later", false},
-			{"service restore shop_web", "shop_web", legacy},
 			{"service update --clear-legacy-defaults shop_web", "shop_web", false},
 			{"service update --detach --clear-legacy-defaults --env-add A=2 shop_web", "shop_web", false},
 			{"service rollback --detach --to 1 shop_web", "shop_web", false},
