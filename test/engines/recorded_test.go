@@ -56,7 +56,7 @@ func (r recording) save(answers any) {
 	text := gzip.NewWriter(&data)
 	encoder := json.NewEncoder(text)
 	encoder.SetIndent("", " ")
-	if err := errors.Join(encoder.Encode(answers), text.Close()); err != nil {
+	if err := errors.Join(encoder.Encode(answers), text.Close(), os.MkdirAll(filepath.Dir(r.file), 0o755)); err != nil {
 		r.t.Fatal(err)
 	}
 	if err := os.WriteFile(r.file, data.Bytes(), 0o644); err != nil {
