@@ -71,7 +71,7 @@ func (s *execSite) checkTerminal(i int) {
 }
 
 // checkDetach types the detach keys in docker exec at the engine's own socket, and in ctl. Both must print one line of their own, exit
-// with the same code, and leave the command running. Each command has another user, by which docker top tells them apart.
+// with the same code, and leave the command running. The commands run as different users, so docker top can show both.
 func (s *execSite) checkDetach(i int) {
 	e := s.engines[i]
 	id := e.must("ps", "--quiet", "--filter", "name=web")
