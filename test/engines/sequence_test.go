@@ -246,17 +246,10 @@ func (s *sequence) eventually(command, want string) {
 	s.await("a command to work", func() error { return s.try(step{soon, command, want}) })
 }
 
-// await pauses between attempts, because each starts processes that take the processor from the engines. It is patient, because after a
-// long cut Docker's managers can need more than a minute to work together again.
+// await is patient, because after a long cut Docker's managers can need more than a minute to work together again.
 func (s *sequence) await(what string, try func() error) {
 	s.t.Helper()
-	if err := testcluster.Poll(testcluster.Context(s.t, 3*within), what, func(context.Context) error {
-		err := try()
-		if err != nil {
-			time.Sleep(250 * time.Millisecond)
-		}
-		return err
-	}); err != nil {
+	if err := testcluster.Poll(testcluster.Context(s.t, 3*within), what, func(context.Context) error { return try() }); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -34,6 +34,7 @@ func (e *engine) names(noun string) string {
 
 // A manager's directory is read beside the engine that uses it. An engine on another machine starts from what was read, and goes on alone.
 func TestSwarmMovesToAnotherMachine(t *testing.T) {
+	t.Parallel()
 	prereq.Long(t)
 	machines := testcluster.NewMachines(t, 3)
 	old := newEngine(t, machines[0])

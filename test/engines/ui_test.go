@@ -185,6 +185,7 @@ func TestPageSearchesLogs(t *testing.T) {
 
 // Against a manager of an earlier release, each view works or says that the manager is too old.
 func TestPageWithEarlierReleases(t *testing.T) {
+	t.Parallel()
 	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
 		c := testcluster.Empty(t)
 		m := c.Add()

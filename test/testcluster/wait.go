@@ -10,14 +10,24 @@ import (
 // Timeout bounds a step that normally takes a moment. It is long because the machine may be busy.
 const Timeout = 60 * time.Second
 
-// pollInterval is the pause between two attempts of Poll.
-const pollInterval = 10 * time.Millisecond
+// The bounds of the pause between two attempts of Poll.
+const (
+	shortestPause = 10 * time.Millisecond
+	longestPause  = 500 * time.Millisecond
+)
+
+// pause grows with the cost of an attempt and with the time that has passed. Many attempts start a program. With a short pause, each
+// waiting test would take a processor from the managers and engines that it waits for.
+func pause(attempt, waited time.Duration) time.Duration {
+	return min(max(shortestPause, 4*attempt, waited/10), longestPause)
+}
 
 // Poll calls try until it returns nil. When ctx ends first, Poll returns the last error of try. what names
 // the awaited condition in that error.
 func Poll(ctx context.Context, what string, try func(ctx context.Context) error) error {
 	var last error
-	for {
+	for first := time.Now(); ; {
+		began := time.Now()
 		err := try(ctx)
 		if err == nil {
 			return nil
@@ -27,7 +37,7 @@ func Poll(ctx context.Context, what string, try func(ctx context.Context) error)
 		}
 		last = err
 		select {
-		case <-time.After(pollInterval):
+		case <-time.After(pause(time.Since(began), time.Since(first))):
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for %s: %w", what, err)
 		}
