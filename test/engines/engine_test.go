@@ -85,8 +85,11 @@ func (e *engine) start() {
 
 func (e *engine) launch() {
 	e.t.Helper()
-	e.process = testcluster.StartProgram(e.t, "nsenter", "dockerd", "--net=/run/netns/"+e.machine.Namespace(),
-		"unshare", "--mount", "--uts", "../../scripts/engine", e.dir, e.hostname(), e.dockerd)
+	args := []string{"--net=/run/netns/" + e.machine.Namespace(), "unshare", "--mount", "--uts", "env"}
+	if _, isTest := e.t.(*testing.T); isTest { // dozens of engines share the processors, and need a quarter less with these settings
+		args = append(args, "GOMAXPROCS=1", "GOGC=400")
+	}
+	e.process = testcluster.StartProgram(e.t, "nsenter", "dockerd", append(args, "../../scripts/engine", e.dir, e.hostname(), e.dockerd)...)
 	if e.machine.MountsOf != nil {
 		e.shareMounts()
 	}

@@ -26,9 +26,11 @@ type operator struct {
 // acknowledged, or what its backup or its first manager had. No manager may be locked with a key that was not shown.
 func TestOperator(t *testing.T) {
 	t.Parallel()
-	seeds, steps := uint64(6), 16
+	seeds, steps := uint64(3), 16
 	if prereq.Short(t) {
 		seeds, steps = 1, 10
+	} else if testcluster.Soak(t) > 0 {
+		seeds = 6
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
