@@ -208,6 +208,7 @@ func (m *StatusResponse) CopyInto(c *StatusResponse) {
 	}
 	c.Following = m.Following.Copy()
 	c.UnfedEngines = slices.Clone(m.UnfedEngines)
+	c.AwaitedNodes = slices.Clone(m.AwaitedNodes)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

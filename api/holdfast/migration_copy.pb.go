@@ -54,6 +54,7 @@ func (m *HandBackRequest) Copy() *HandBackRequest {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *HandBackRequest) CopyInto(c *HandBackRequest) {
 	*c = *m
+	c.Accept = slices.Clone(m.Accept)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -74,5 +75,6 @@ func (m *HandBackResponse) CopyInto(c *HandBackResponse) {
 	c.Warnings = slices.Clone(m.Warnings)
 	c.Missed = slices.Clone(m.Missed)
 	c.Addrs = slices.Clone(m.Addrs)
+	c.HeldCanaries = slices.Clone(m.HeldCanaries)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }

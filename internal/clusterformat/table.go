@@ -28,6 +28,8 @@ func all() Fields {
 		field[api.Service](4, "LegacyDefaults", legacy),
 		field[api.Cluster](4, "LegacyDefaultsUntil", legacy),
 		field[api.UpdateServiceRequest](4, "ClearLegacyDefaults", legacy),
+		field[api.NodeStatus](4, "Awaited", "the nodes that a takeover waits for"),
+		field[api.UpdateNodeRequest](4, "ManagerEngineAddr", "changes of the address of a manager engine"),
 
 		field[api.UpdateConfig](3, "Canary", canaries).withLabel("holdfast.canary"),
 		field[api.UpdateConfig](3, "PromoteAfter", canaries).withLabel("holdfast.promote-after"),
