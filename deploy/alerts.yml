@@ -48,6 +48,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A certificate of manager {{ $labels.instance }} expires soon, and was not renewed.
+      - alert: HoldfastUnlockKeyPending
+        expr: max by (job) (holdfast_unlock_key_pending) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Nobody has retrieved the newest unlock key, so it does not protect the managers yet.
+          description: Run "ctl cluster unlock-key", and store the key in a safe place.
       - alert: HoldfastTaskLimitNear
         expr: holdfast_tasks_wanted > 0.9 * holdfast_tasks_limit
         for: 10m
@@ -122,6 +129,14 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} is down.
           description: If it will not come back, run "ctl node rm {{ $labels.id }}".
+      - alert: HoldfastNodeAwaited
+        # A node without a hostname has never completed its join.
+        expr: max by (job, id, node) (max_over_time(holdfast_node_state{kind="engine",state="unknown",node!=""}[2m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} has not connected since the takeover, and its tasks are not replaced.
+          description: To see the address that the node must reach, run "ctl cluster status".
       - alert: HoldfastVolumeFailing
         expr: max by (job, volume, driver) (max_over_time(holdfast_volume_failing[2m])) > 0
         for: 10m

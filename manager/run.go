@@ -110,6 +110,7 @@ func (m *Manager) build() (map[string]component, error) {
 		"unlock key":   keeper.ConfirmShown,
 		"announce":     member.Announce,
 		"locate":       member.Locate,
+		"address":      m.followAddress,
 		"connections":  func(ctx context.Context) error { return member.Evict(ctx, m.open.Sweep) },
 		"monitor":      member.Monitor,
 		"clock":        member.WatchClock,

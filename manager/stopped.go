@@ -37,8 +37,9 @@ func Init(stateDir, addr, hostname string, settings ...func(*api.Cluster)) (Crea
 }
 
 // Restore creates a new incarnation of a cluster from a backup, in an empty state folder. Its only member is the manager that is started
-// there later, at addr. It fails with errkind.Exists if the folder is not empty, and with errkind.Refused while managers that the backup
-// names have a quorum. If it is interrupted, it can be called again.
+// there later, at addr. If addr is empty, the manager gets a former manager's address if this machine has one; Kept.Addr has the result.
+// It fails with errkind.Exists if the folder is not empty, and with errkind.Refused while managers that the backup names have a quorum. If
+// it is interrupted, it can be called again.
 func Restore(stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (Kept, error) {
 	return RestoreWith(Refounding{}, stateDir, addr, hostname, file, with, agree)
 }

@@ -87,7 +87,7 @@ func HandBack(
 		defer stop()
 		select {
 		case r := <-ready:
-			done, err = askToHandBack(ctx, r.Control)
+			done, err = askToHandBack(ctx, r.Control, o.Accept)
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
@@ -99,11 +99,11 @@ func HandBack(
 	return done, os.RemoveAll(c.Dir)
 }
 
-func askToHandBack(ctx context.Context, socket string) (*holdfast.HandBackResponse, error) {
+func askToHandBack(ctx context.Context, socket string, accept []string) (*holdfast.HandBackResponse, error) {
 	c, err := client.New(client.Options{Endpoints: []string{"unix://" + socket}})
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.Migration().HandBack(ctx, &holdfast.HandBackRequest{})
+	r, err := c.Migration().HandBack(ctx, &holdfast.HandBackRequest{Accept: accept})
 	return r, errors.Join(err, c.Close())
 }

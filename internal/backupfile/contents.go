@@ -17,7 +17,8 @@ type Contents struct {
 	Versions  int                   // of specs that were replaced or removed
 	Requests  int
 	Members   int
-	Follows   string // ID of the Docker swarm that the cluster follows, or ""
+	Addrs     []string // of the members
+	Follows   string   // ID of the Docker swarm that the cluster follows, or ""
 }
 
 // ReadAll reads the rest of a backup and checks it. It passes each object to object, unless that is nil.
@@ -67,6 +68,9 @@ func (c *Contents) addHeader(b holdfast.BackupHeader, record []byte) error {
 			h.Revision, h.ClusterID, b.Revision, b.ClusterID)
 	}
 	c.Members = len(h.Peers)
+	for _, p := range h.Peers {
+		c.Addrs = append(c.Addrs, p.Addr)
+	}
 	return nil
 }
 

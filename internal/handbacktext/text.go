@@ -1,11 +1,13 @@
-// Package handbacktext has what ctl and managerd both print about a hand-back.
+// Package handbacktext has what ctl and managerd both print about a hand-back and a takeover.
 package handbacktext
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api/holdfast"
+	"holdfast/errkind"
 )
 
 // Question is asked after the plan.
@@ -13,6 +15,9 @@ const Question = "Hand the cluster back to Docker?"
 
 // AbortQuestion is asked before a hand-back is aborted.
 const AbortQuestion = "Abort the hand-back and keep using Holdfast?"
+
+// AcceptUsage describes the flag --accept.
+const AcceptUsage = "continue even though the update of the service with this `NAME` is held at the canary stage; can be repeated"
 
 // State describes a state of a hand-back, as holdfast.StatusResponse names it.
 func State(state string) string {
@@ -31,6 +36,34 @@ func State(state string) string {
 func Unfed(names []string) string {
 	return "these manager engines are not receiving the leader's feed, so swarm commands do not work at their sockets: " +
 		strings.Join(names, ", ")
+}
+
+// Awaited describes the nodes that have not reached the managers, which are at addrs, since the takeover.
+func Awaited(names, addrs []string) string {
+	return fmt.Sprintf("these nodes have not connected since the takeover, so their tasks are held: %s; "+
+		"check that no firewall blocks TCP connections to %s. If a node is lost, release its tasks: ctl node drain HOSTNAME",
+		strings.Join(names, ", "), strings.Join(addrs, ", "))
+}
+
+// AwaitedIn is Awaited for the nodes and managers in a status.
+func AwaitedIn(r *holdfast.StatusResponse) string {
+	var addrs []string
+	for _, m := range r.Members {
+		addrs = append(addrs, m.Addr)
+	}
+	return Awaited(r.AwaitedNodes, addrs)
+}
+
+// CheckCanaries fails unless each service whose update is held at the canary stage is accepted. Docker cannot hold an update, so the
+// untested spec would reach every task that is started later.
+func CheckCanaries(held, accepted []string) error {
+	open := slices.DeleteFunc(slices.Clone(held), func(name string) bool { return slices.Contains(accepted, name) })
+	if len(open) == 0 {
+		return nil
+	}
+	return errkind.New(errkind.Refused, "the updates of these services are held at the canary stage, so nothing was changed: %s",
+		strings.Join(open, ", ")).
+		WithHint("run ctl service promote or ctl service rollback for each service, or add: --accept %s", strings.Join(open, ","))
 }
 
 // Plan returns the lines about a dry run.
@@ -53,9 +86,12 @@ func Plan(r *holdfast.HandBackResponse) []string {
 
 // Done returns the lines about the result.
 func Done(r *holdfast.HandBackResponse) []string {
-	lines := []string{"Docker now manages the swarm. Stop and disable every managerd."}
+	lines := []string{
+		"Docker now manages the swarm. Stop and disable every managerd. If the Holdfast package is installed, run this on each machine:",
+		"", "    systemctl disable --now holdfast",
+	}
 	if len(r.Missed) > 0 {
-		lines = append(lines, "These workers did not receive the new managers' addresses, and must leave the swarm and rejoin it: "+
+		lines = append(lines, "", "These workers did not receive the new managers' addresses, and must leave the swarm and rejoin it: "+
 			strings.Join(r.Missed, ", "))
 	}
 	return lines

@@ -88,3 +88,8 @@ func IsFormerManager(n *api.Node) bool {
 // FeedLabel is the label that the cluster object has in a manager engine's own store, and never in a real swarm. Labels are the one place
 // that an engine shows as it got it.
 const FeedLabel = "holdfast.feed"
+
+// IsHeld reports whether the tasks of a node are held, because it has not connected in the usual time after a takeover.
+func IsHeld(n *api.Node) bool {
+	return n.GetStatus().Awaited && n.Status.State == api.NodeStatus_UNKNOWN
+}

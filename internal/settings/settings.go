@@ -28,7 +28,8 @@ const (
 	Gossip    = "listen-gossip"
 	Hostname  = "hostname"
 
-	// DetectedHost is the IP address from which the machine reached its cluster, if that is not the address of the default route.
+	// DetectedHost is the IP address from which the machine reached its cluster, if that is not the address of the default route. It is
+	// also the host of Advertise, once the machine is known to have had that address.
 	DetectedHost = "detected-host"
 )
 

@@ -72,6 +72,7 @@ const leaderTimeout = 2 * time.Second
 // GetUnlockKey implements api.CAServer. The caller must be a member now, as the leader sees it. Without a leader this
 // manager's own state decides, so that two of three managers that were restarted are unlocked by the third.
 func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (*api.GetUnlockKeyResponse, error) {
+	forPerson := hasDeadlineOfPerson(ctx) // before the wait for a leader uses up a part of the deadline
 	limited, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	limited = metadata.NewIncomingContext(limited, nil) // the caller does not choose how fresh the state is
@@ -91,7 +92,7 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 	r := &api.GetUnlockKeyResponse{Version: c.Meta.Version}
 	r.UnlockKey, r.OlderKeys = rules.UnlockKeys(c)
 	switch {
-	case caller.Role == ca.Manager, caller.Role == call.ManagerEngine && s.asksForItself(caller.Name, c): // no person sees the key
+	case caller.Role == ca.Manager, caller.Role == call.ManagerEngine && !forPerson: // no person sees the key
 	case c.UnshownUnlockKey != nil && s.cfg.Showing != nil:
 		s.cfg.Showing(ctx, r.UnlockKey)
 	}
@@ -101,11 +102,14 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 	return r, nil
 }
 
-// asksForItself reports whether a manager engine needs the unlock key for a certificate that it has just got, and not for a person.
-func (s *Server) asksForItself(nodeID string, c *api.Cluster) bool {
-	const moment = 5 * time.Second
-	issued, err := ca.Describe(store.Nodes.Get(s.cfg.Store.Root(), nodeID).GetCertificate().Certificate)
-	return err == nil && s.cfg.Clock().Sub(issued.IssuedAt()) < moment && issued.IssuedAt().After(store.Time(c.Meta.UpdatedAt))
+// hasDeadlineOfPerson reports whether a manager engine asks for the unlock key on behalf of a person. An engine also asks for itself,
+// whenever it has got a certificate. Only the deadline tells the two apart: 5 seconds for itself, and 20 for a person. Any other deadline
+// counts as the engine's, because managers that lock themselves with a key that nobody has seen cannot be started again.
+func hasDeadlineOfPerson(ctx context.Context) bool {
+	const ofEngine, longest = 5 * time.Second, time.Minute
+	deadline, limited := ctx.Deadline()
+	left := time.Until(deadline)
+	return limited && left > ofEngine && left < longest
 }
 
 // IssueNodeCertificate implements api.NodeCAServer. The transaction sees the present join tokens, whatever state the
@@ -117,6 +121,11 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 		owner, err := ownerOf(tx, c, call.CallerFrom(ctx), r, s.cfg.Clock())
 		if err != nil {
 			return err
+		}
+		if r.Token != "" {
+			if err := checkLoopback(tx, call.CallerFrom(ctx).Addr); err != nil {
+				return err
+			}
 		}
 		chain, err := rules.SignNode(c, r.CSR, owner, s.cfg.Clock())
 		if err != nil {

@@ -46,6 +46,9 @@ func (c Caller) expires() time.Time {
 	return time.Time{}
 }
 
+// IsBehindEngine reports whether the caller has connected to a manager engine on another node, which passes the call on.
+func (c Caller) IsBehindEngine() bool { return c.via.Role == ManagerEngine && c.via.Name != c.Name }
+
 // String returns the caller's name for the history: that of a person or a node, else the address.
 func (c Caller) String() string {
 	if c.Name != "" {

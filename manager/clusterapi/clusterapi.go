@@ -13,11 +13,14 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/internal/locktext"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/rules"
@@ -118,12 +121,27 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 		handBack, unfed = s.cfg.Migration()
 	}
 	return &holdfast.StatusResponse{
-		HandBack: handBack, UnfedEngines: unfed,
+		HandBack: handBack, UnfedEngines: unfed, AwaitedNodes: heldNodes(s.cfg.Store.Root()),
+		UnlockKeyPending:   string(locktext.Of(store.ClusterOf(s.cfg.Store.Root()))),
 		ReplacingAuthority: replacing, OutdatedNodes: outdated, Networks: networks, WantedTasks: wanted, MaxTasks: limit,
 		ClusterID: s.cfg.ClusterID, Leader: st.Leader, Term: st.Term,
 		Revision: at.Revision, Floor: at.Floor, Hash: hex.EncodeToString(at.Hash), Format: at.Format,
 		Members: s.details(s.members(st)), Following: s.cfg.Following(),
 	}, nil
+}
+
+// heldNodes returns the hostnames of the nodes that have not connected since the takeover.
+func heldNodes(tx store.ReadTx) (names []string) {
+	if store.ClusterOf(tx).GetTakeOver() == nil {
+		return nil
+	}
+	for o := range store.Nodes.After(tx, "") {
+		if n, _ := o.(*api.Node); kinds.IsHeld(n) {
+			names = append(names, store.Nodes.Name(n))
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // rotation reports whether the certificate authority is being replaced, and names the nodes that this waits for.

@@ -21,10 +21,14 @@ func (s *Server) GetNode(ctx context.Context, req *api.GetNodeRequest) (*api.Get
 	return &api.GetNodeResponse{Node: o}, nil
 }
 
-// UpdateNode replaces the spec of a node.
+// UpdateNode replaces the spec of a node, and the address of a manager engine if the request has one.
 func (s *Server) UpdateNode(ctx context.Context, req *api.UpdateNodeRequest) (*api.UpdateNodeResponse, error) {
 	o, err := write(ctx, s, store.Nodes, func(tx *store.Tx) (*api.Node, error) {
-		return rules.UpdateNode(tx, req.NodeID, req.NodeVersion, req.Spec)
+		n, err := rules.UpdateNode(tx, req.NodeID, req.NodeVersion, req.Spec)
+		if err != nil || req.ManagerEngineAddr == "" {
+			return n, err
+		}
+		return rules.MoveEngine(tx, req.NodeID, req.ManagerEngineAddr)
 	})
 	if err != nil {
 		return nil, err

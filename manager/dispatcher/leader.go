@@ -2,10 +2,12 @@ package dispatcher
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/split"
 	"holdfast/manager/leader"
@@ -28,6 +30,7 @@ type Leader struct {
 	ClusterID string
 	Clock     func() time.Time
 	Started   func(after time.Duration) // called when a task runs, with the time since its creation; may be nil
+	Logger    *slog.Logger              // may be nil
 
 	liveness liveness
 }
@@ -100,6 +103,7 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 	}
 	n := old.Copy()
 	setState(tx, n, api.NodeStatus_READY, "")
+	n.Status.Awaited = false
 	if store.FormatOf(tx) >= store.FormatSlots {
 		n.Status.HeartbeatPeriod = r.Period
 	}
@@ -174,7 +178,13 @@ func (l *Leader) Run(ctx context.Context, c leader.Changes) (again time.Duration
 	for _, id := range gone {
 		changes = append(changes, change{store.Nodes.Get(root, id).Size(), func(tx *store.Tx) error { return l.down(tx, id) }})
 	}
-	return again, l.write(ctx, "the node missed its heartbeats", changes)
+	err = l.write(ctx, "the node missed its heartbeats", changes)
+	for _, id := range gone {
+		if n := store.Nodes.Get(l.Store.Root(), id); kinds.IsHeld(n) && l.Logger != nil {
+			l.Logger.Warn(n.Status.Message)
+		}
+	}
+	return again, err
 }
 
 // down records that a worker is silent.
@@ -184,7 +194,11 @@ func (l *Leader) down(tx *store.Tx, id string) error {
 		return nil
 	}
 	n := old.Copy()
-	setState(tx, n, api.NodeStatus_DOWN, "heartbeat failure")
+	if n.Status.Awaited {
+		hold(tx, n)
+	} else {
+		setState(tx, n, api.NodeStatus_DOWN, "heartbeat failure")
+	}
 	_, err := store.Nodes.Update(tx, n)
 	return err
 }

@@ -38,11 +38,13 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 	}); err != nil {
 		return err
 	}
-	if store.HandedBack(s.cluster(tx)) {
+	switch n := store.Nodes.Get(tx, caller.Name); {
+	case store.HandedBack(s.cluster(tx)):
 		return s.redirect(tx, r.SessionID, stream)
-	}
-	if store.Nodes.Get(tx, caller.Name) == nil {
+	case n == nil:
 		return s.farewell(tx, caller.Name, stream)
+	case n.Status.Awaited && caller.IsBehindEngine() && s.cluster(tx).HandBack == nil:
+		return s.askToConnect(tx, r.SessionID, stream)
 	}
 	restarted, err := findRestart(tx, caller.Name, r.SessionID)
 	if err != nil {

@@ -170,6 +170,13 @@ func upkeepFamilies() []family {
 			}
 		}),
 		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.", func(v *view, emit emit) { expiry(v.until, emit) }),
+		gauge("holdfast_unlock_key_pending", "1 while nobody has retrieved the newest unlock key, and otherwise 0.", func(v *view, emit emit) {
+			if v.cluster.GetUnshownUnlockKey() != nil {
+				emit(1)
+			} else {
+				emit(0)
+			}
+		}),
 		gauge("holdfast_authority_expiry_timestamp_seconds", "When the cluster's root CA certificate expires.", func(v *view, emit emit) {
 			if v.cluster == nil {
 				return

@@ -102,6 +102,9 @@ func BlockManager(tx *store.Tx, n *api.Node) error {
 // blockWorker blocks the certificate of a worker. It ignores certificates that cannot be parsed, since nobody can use
 // them.
 func blockWorker(tx *store.Tx, n *api.Node) error {
+	if isNotStored := hasCertificate(n) && len(n.Certificate.Certificate) == 0; isNotStored {
+		return blockCertificate(tx, n.ID, func(c *api.Cluster) time.Time { return tx.Now().Add(LongestCertExpiry(c)) })
+	}
 	block, _ := pem.Decode(n.Certificate.Certificate)
 	if block == nil {
 		return nil

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"net"
 	"strconv"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/hostaddr"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
@@ -87,4 +89,37 @@ func JoinEngine(tx *store.Tx, nodeID, addr string, raftID uint64) (*api.Node, er
 	}
 	n.ManagerEngine.RaftID, n.ManagerEngine.Addr = cmp.Or(n.ManagerEngine.RaftID, raftID), addr
 	return store.Nodes.Update(tx, n)
+}
+
+// MoveEngine gives a manager engine another address, which is HOST or HOST:PORT. Without a port, the engine keeps the one that it has.
+func MoveEngine(tx *store.Tx, nodeID, addr string) (*api.Node, error) {
+	old, err := get(tx, store.Nodes, nodeID)
+	if err != nil {
+		return nil, err
+	}
+	if !kinds.IsManagerEngine(old) || old.ManagerEngine.RaftID == 0 {
+		return nil, errkind.New(errkind.Refused, "is not a manager engine, so it has no address to change").
+			On(store.Nodes.Noun(), nodeName(old)).
+			WithHint("the managers never connect to a worker. To change the address of a manager, use: ctl member update --addr")
+	}
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		host, port = addr, hostaddr.Port(old.ManagerEngine.Addr)
+	}
+	if number, err := strconv.ParseUint(port, 10, 16); err != nil || number == 0 || !isHost(host) {
+		return nil, errkind.Field("manager_engine_addr", "%q is not HOST or HOST:PORT", addr).On(store.Nodes.Noun(), nodeName(old))
+	}
+	n := old.Copy()
+	n.ManagerEngine.Addr = net.JoinHostPort(host, port)
+	return store.Nodes.Update(tx, n)
+}
+
+// isHost reports whether text is an IP address that can be dialed, or has the form of a DNS name.
+func isHost(text string) bool {
+	const longestName, nameCharacters = 253, "abcdefghijklmnopqrstuvwxyz0123456789-._"
+	if ip := net.ParseIP(text); ip != nil {
+		return !ip.IsUnspecified()
+	}
+	isMistypedIP := strings.Trim(text, "0123456789.") == ""
+	return !isMistypedIP && len(text) <= longestName && strings.Trim(strings.ToLower(text), nameCharacters) == ""
 }

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
 
@@ -88,7 +89,12 @@ func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
 	next := *n
 	next.Spec.Drain = storedDrain(tx, &old.Spec, &n.Spec)
 	next.Status.Since, next.Status.HeartbeatPeriod = old.Status.Since, old.Status.HeartbeatPeriod
-	if n.Status.State != old.Status.State && n.ManagerStatus == nil && store.FormatOf(tx) >= store.FormatSlots {
+	isDrained := n.Spec.Availability == api.NodeSpec_DRAIN
+	next.Status.Awaited = old.Status.Awaited && !isDrained // a drain is how the operator gives up on the node
+	if kinds.IsHeld(old) && isDrained {
+		next.Status.State, next.Status.Message = api.NodeStatus_DOWN, "has not connected since the takeover"
+	}
+	if next.Status.State != old.Status.State && n.ManagerStatus == nil && store.FormatOf(tx) >= store.FormatSlots {
 		next.Status.Since = store.Timestamp(tx.Now())
 	}
 	return &next

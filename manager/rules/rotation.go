@@ -124,12 +124,18 @@ func Outdated(c *api.Cluster, nodes []*api.Node) []*api.Node {
 		isManager := n.Role == api.NodeRole_MANAGER && !kinds.IsManagerEngine(n)
 		switch {
 		case isManager && n.Status.State == api.NodeStatus_DOWN:
-		case !isManager && (rotation.Forced || len(n.Certificate.Certificate) == 0): // without one, it has never joined
+		case !isManager && (rotation.Forced || !hasCertificate(n)):
 		case !usesRoot(n, rotation.CACert):
 			outdated = append(outdated, n)
 		}
 	}
 	return outdated
+}
+
+// hasCertificate reports whether an engine has a certificate of this cluster. SwarmKit stores none for the node that has created a swarm,
+// so an engine that has reported the issuer of its certificate counts, too.
+func hasCertificate(n *api.Node) bool {
+	return len(n.Certificate.Certificate) > 0 || n.Description.GetTLSInfo() != nil
 }
 
 // OnFormerCertificate returns the managers that have got a certificate of the next root, and report that they still use another. Such a

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"holdfast/errkind"
+	"holdfast/internal/hostaddr"
 )
 
 // Advertised returns the HOST:PORT at which others reach a manager that listens on listen. If that is every address of
@@ -14,7 +15,7 @@ func Advertised(listen string) (string, error) {
 	if err != nil {
 		return "", errkind.Field("--listen-remote-api", "%q is not HOST:PORT: %v", listen, err)
 	}
-	if !IsWildcard(host) {
+	if !hostaddr.IsWildcard(host) {
 		return listen, nil
 	}
 	if host, err = defaultHost(); err != nil {

@@ -4,11 +4,9 @@ import (
 	"errors"
 	"net"
 
+	"holdfast/internal/hostaddr"
 	"holdfast/internal/settings"
 )
-
-// IsWildcard reports whether a host to listen on stands for every address of the machine.
-func IsWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
 // sourceFor returns the IP address from which this machine reaches a HOST:PORT. A UDP socket gets it when it is connected, and nothing
 // is sent.
@@ -23,11 +21,6 @@ func sourceFor(addr string) (string, error) {
 
 // defaultHost returns this machine's address on the default route. The address that it asks for belongs to nobody.
 func defaultHost() (string, error) { return sourceFor("192.0.2.1:9") }
-
-func isOwn(host string) bool {
-	source, err := sourceFor(net.JoinHostPort(host, "9"))
-	return err == nil && source == host
-}
 
 // HostTowards returns the IP address of this machine for peers at some addresses. If one of them is on this machine, it is that one's.
 func HostTowards(peers ...string) (host string, err error) {
@@ -57,14 +50,14 @@ func RememberHost(stateDir, addr string) error {
 // has it, and then the one on the route to the manager at join, which may be empty.
 func AdvertisedIn(stateDir, listen, join string) (string, error) {
 	host, port, err := net.SplitHostPort(listen)
-	if err != nil || !IsWildcard(host) {
+	if err != nil || !hostaddr.IsWildcard(host) {
 		return Advertised(listen)
 	}
 	stored, err := settings.Read(stateDir)
 	if err != nil {
 		return "", err
 	}
-	if host = stored[settings.DetectedHost]; host != "" && isOwn(host) {
+	if host = stored[settings.DetectedHost]; host != "" && hostaddr.IsOwn(host) {
 		return net.JoinHostPort(host, port), nil
 	}
 	if join == "" {

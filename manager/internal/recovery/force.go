@@ -50,6 +50,7 @@ func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), o 
 	if err != nil {
 		return kept, err
 	}
+	r.Addr = cmp.Or(addr, self.Addr)
 	if bytes.Equal(r.UnlockKey, given) {
 		r.UnlockKey = nil
 	}
@@ -59,7 +60,7 @@ func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), o 
 	if err := r.begin(); err != nil {
 		return r.Kept, err
 	}
-	if err := dir.ReplaceLog(func(next storage.Dir) error { return r.write(next, cmp.Or(addr, self.Addr), self.Hostname) }); err != nil {
+	if err := dir.ReplaceLog(func(next storage.Dir) error { return r.write(next, r.Addr, self.Hostname) }); err != nil {
 		return r.Kept, err
 	}
 	return r.Kept, dir.Reinstate()

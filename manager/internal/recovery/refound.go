@@ -17,6 +17,7 @@ import (
 // Kept describes the state from which a cluster goes on with one manager, in a new incarnation.
 type Kept struct {
 	Created
+	Addr     string    // of the manager that goes on
 	Revision uint64    // the last one
 	At       time.Time // when the backup was made, or the last revision
 	Objects  map[holdfast.Kind]int

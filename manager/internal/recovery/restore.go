@@ -3,12 +3,15 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"filippo.io/age"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/hostaddr"
 	"holdfast/internal/id"
 	"holdfast/internal/shell"
 	"holdfast/manager/backup"
@@ -17,12 +20,15 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Restore creates a new incarnation of a cluster from a backup.
+// defaultPort is where a manager listens unless it is told otherwise.
+const defaultPort = "2377"
+
+// Restore creates a new incarnation of a cluster from a backup. If addr is empty, it chooses the manager's address.
 func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Options, agree Agree) (kept Kept, err error) {
 	if o.Force && o.Trial {
 		return kept, errkind.Field("--trial", "cannot be used with --force, because a trial restore stops no other managers")
 	}
-	if err := listen.CheckAddress("--advertise-remote-api", addr); err != nil {
+	if err := listen.CheckAddress("--advertise-remote-api", addr); err != nil && addr != "" {
 		return kept, err
 	}
 	err = statedir.Create(stateDir, statedir.Restore, func(dir *statedir.Dir) error {
@@ -39,7 +45,11 @@ func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Optio
 			return err
 		}
 		defer func() { kept = r.Kept }()
-		r.At = at
+		if r.At, r.Addr = at, addr; addr == "" {
+			if r.Addr, err = chooseAddr(r.Others, o.Trial); err != nil {
+				return err
+			}
+		}
 		if r.Services, err = keptServices(s.Root()); err != nil {
 			return err
 		}
@@ -53,9 +63,30 @@ func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Optio
 		if _, err := furnish(dir, r.cluster, r.NodeID); err != nil {
 			return err
 		}
-		return r.write(dir.Raft(), addr, hostname)
+		return r.write(dir.Raft(), r.Addr, hostname)
 	})
 	return kept, err
+}
+
+// chooseAddr returns the address of a former manager if this machine has it, because engines look for managers only at the addresses that
+// they know. No engine must find a trial copy.
+func chooseAddr(former []holdfast.Peer, isTrial bool) (string, error) {
+	if isTrial || len(former) == 0 {
+		return listen.Advertised(":" + defaultPort)
+	}
+	for _, p := range former {
+		if hostaddr.IsOwn(hostaddr.Host(p.Addr)) {
+			return p.Addr, nil
+		}
+	}
+	l, err := net.Listen("tcp", ":"+defaultPort) //nolint:noctx // it does not wait
+	if err != nil {                              // after a takeover, the manager engines have the default port
+		return listen.Advertised(":" + hostaddr.Port(former[0].Addr))
+	}
+	if err := l.Close(); err != nil {
+		return "", err
+	}
+	return listen.Advertised(":" + defaultPort)
 }
 
 // restorable returns the cluster object of a backup, unless Holdfast cannot go on from it.

@@ -28,7 +28,8 @@ type Workers struct {
 
 // New returns the parts. gossipAddr may be empty. started is called when a task runs, with the time since its creation.
 func New(m *peers.Member, gossipAddr string, started func(time.Duration), provide dispatcher.ProvideFunc) (w *Workers, err error) {
-	w = &Workers{member: m, Leader: &dispatcher.Leader{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Started: started}}
+	w = &Workers{member: m}
+	w.Leader = &dispatcher.Leader{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Started: started, Logger: m.Logger}
 	w.Dispatcher = dispatcher.New(dispatcher.Config{
 		Store: m.Store, ClusterID: m.ClusterID, HasLeader: m.HasLeader, Report: w.toLeader, Starts: w.freePort, Provide: provide,
 		Read: func(ctx context.Context) (store.ReadTx, error) {

@@ -282,7 +282,8 @@ func (c *core) noLeader() error {
 	if c.leaderless > c.electionTicks && voters-len(away) < voters/2+1 {
 		e.Msg = fmt.Sprintf("there is no leader: %d of %d managers are needed, and %s cannot be reached",
 			voters/2+1, voters, strings.Join(away, ", "))
-		e.Hint = "restart the unreachable managers; until then, only local reads work"
+		e.Hint = "restart the unreachable managers; until then, only local reads work. " +
+			`If they are lost for good, see "Recover from the loss of quorum" in operations.md`
 	}
 	return e
 }

@@ -47,6 +47,7 @@ func (f *Feeder) receive(from call.Caller, data []byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if r := f.running[from.Name]; r != nil && r.RaftID == m.GetFrom() {
+		r.heardFrom.Store(&from.Addr)
 		r.box.put(m)
 	}
 	return nil

@@ -36,6 +36,8 @@ type fed struct {
 	// foundDocker is set when the leader takes the engine for a manager of a swarm that the cluster was handed back to.
 	foundDocker atomic.Bool
 	standsIn    bool // the next leader runs only for a hand-back
+	// isAbsent reports whether the engine does not answer at an address. If it is nil, the engine answers at all.
+	isAbsent func(addr string) bool
 }
 
 func newFed(t *testing.T) *fed {
@@ -78,12 +80,19 @@ func (f *fed) create(name string) {
 	})
 }
 
+func (f *fed) dial(_, addr string) (link, error) {
+	if f.isAbsent != nil && f.isAbsent(addr) {
+		return nobody{}, nil
+	}
+	return f.engine, nil
+}
+
 // lead lets a manager feed the engine in the place of the last one.
 func (f *fed) lead(manager uint64) {
 	f.stop()
 	feeder := &Feeder{
 		Store: f.loop.Store, ClusterID: clusterID, RaftID: manager, Confirm: context.Context.Err, Metrics: metrics.New(),
-		Logger: slog.New(slog.DiscardHandler), dial: func(string, string) (link, error) { return f.engine, nil },
+		Logger: slog.New(slog.DiscardHandler), dial: f.dial,
 		DockerLeads: func(context.Context, string) error {
 			f.foundDocker.Store(true)
 			return nil

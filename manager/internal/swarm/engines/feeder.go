@@ -59,6 +59,8 @@ type running struct {
 	ended chan struct{}
 	link  link        // set before takes
 	takes atomic.Bool // whether the engine is up to date, and answers
+	// heardFrom is the IP address that the engine's last message came from.
+	heardFrom atomic.Pointer[string]
 }
 
 // target is an engine that needs messages.
@@ -171,12 +173,15 @@ func (f *Feeder) Unfed() (names []string) {
 // Wait returns when the feeds of all terms have ended.
 func (f *Feeder) Wait() { f.group.Wait() }
 
-func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
-	connect := f.dial
-	if connect == nil {
-		connect = func(nodeID, addr string) (link, error) { return dial(f.Keys, nodeID, addr) }
+func (f *Feeder) connect(nodeID, addr string) (link, error) {
+	if f.dial != nil {
+		return f.dial(nodeID, addr)
 	}
-	l, err := connect(r.NodeID, r.Addr)
+	return dial(f.Keys, nodeID, addr)
+}
+
+func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
+	l, err := f.connect(r.NodeID, r.Addr)
 	if err != nil {
 		return err
 	}
@@ -188,6 +193,7 @@ func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
 	case r.demoted:
 		dismiss(ctx, &log)
 	default:
+		f.group.Go(func() { f.locate(ctx, r) })
 		f.keepFeeding(ctx, &r.takes, &feed{Feeder: f, engine: r.member, log: log})
 	}
 	return l.Close()

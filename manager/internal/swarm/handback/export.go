@@ -1,9 +1,12 @@
 package handback
 
 import (
+	"strings"
+
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/manager/follow"
 	"holdfast/manager/rules"
@@ -26,7 +29,15 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 				if !kinds.IsWorker(o) {
 					continue
 				}
+				o.Status.Message = withoutAdvice(o.Status.Message, "")
+			case *api.Resource:
+				if o.TTL != nil { // it would never expire
+					continue
+				}
 			case *api.Service:
+				if u := o.UpdateStatus; progress.IsHeld(u) {
+					u.Message = "update paused"
+				}
 				o.Meta.Version.Index = max(o.Meta.Version.Index, newestSpecVersion(tx, o)+1)
 			case *api.Task:
 				exportTask(o, store.Services.Get(tx, o.ServiceID))
@@ -40,6 +51,14 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 		}
 	}
 	return s
+}
+
+// withoutAdvice returns a message, or another one if it names a command of ctl, which is of no use in a Docker swarm.
+func withoutAdvice(message, instead string) string {
+	if strings.Contains(message, " ctl ") {
+		return instead
+	}
+	return message
 }
 
 // newestSpecVersion returns the highest spec version of a service and its tasks. SwarmKit uses the version of the service as the spec
@@ -60,6 +79,9 @@ func exportTask(t *api.Task, s *api.Service) {
 		if t.Slot != 0 {
 			t.NodeID, t.AssignedGenericResources = "", nil
 		}
+	}
+	if t.Status.State <= api.TaskState_ASSIGNED { // the later messages are the engine's
+		t.Status.Message, t.Status.Err = withoutAdvice(t.Status.Message, "pending task scheduling"), withoutAdvice(t.Status.Err, "")
 	}
 	if s == nil {
 		return

@@ -30,7 +30,7 @@ func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
 	}
 	if err := g.LookClosely(ctx); err != nil {
 		return errkind.New(errkind.Refused, "all manager engines must be reachable: %v", err).
-			WithHint("start or demote the unreachable nodes")
+			WithHint("start or demote the unreachable nodes. A backup from before a CA rotation cannot be handed back")
 	}
 	if own := g.Only((*engines.Engine).IsDockers); len(own) > 0 {
 		return errkind.New(errkind.Refused, "%s: the engine stores the state of a Docker swarm, which Holdfast does not overwrite",
@@ -71,7 +71,9 @@ func enginesWithout(tx store.ReadTx, need plugins.Need) (hostnames []string) {
 }
 
 // warnings returns what SwarmKit cannot hold, and what it would do to containers.
-func warnings(tx store.ReadTx) (all []string) {
+func warnings(tx store.ReadTx) []string {
+	const staysHalfDone = "; Docker leaves it paused, but gives the new spec to each task that is added or restarted"
+	all := resourceWarnings(tx)
 	for o := range store.Services.After(tx, "") {
 		s, _ := o.(*api.Service)
 		spec := &s.Spec
@@ -87,6 +89,10 @@ func warnings(tx store.ReadTx) (all []string) {
 			"its restart delay no longer grows":       spec.RestartMaxDelay != nil,
 			"its legacy defaults are lost":            s.LegacyDefaults,
 			"Docker continues its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
+
+			"its last run has failed, and Docker may run it again":   kinds.LastRun(s).GetOutcome() == api.JobRun_FAILED,
+			"its update is held at the canary stage" + staysHalfDone: progress.AwaitsPromotion(s.UpdateStatus),
+			"its update is paused" + staysHalfDone:                   progress.IsPaused(s.UpdateStatus) && !progress.AwaitsPromotion(s.UpdateStatus),
 		} {
 			if applies {
 				all = append(all, fmt.Sprintf("service %s: %s", spec.Annotations.Name, text))
@@ -97,11 +103,6 @@ func warnings(tx store.ReadTx) (all []string) {
 		for _, hostname := range enginesWithout(tx, need) {
 			all = append(all, fmt.Sprintf("node %s lacks the plugin %s, which Docker cannot call while that node is the leader", hostname,
 				need.Plugin))
-		}
-	}
-	for o := range store.Resources.After(tx, "") {
-		if r, _ := o.(*api.Resource); r.Status != nil || r.TTL != nil {
-			all = append(all, fmt.Sprintf("resources of the kind %s lose their status and their time to live", strings.ToLower(r.Kind)))
 		}
 	}
 	for o := range store.Tasks.After(tx, "") {
@@ -116,6 +117,34 @@ func warnings(tx store.ReadTx) (all []string) {
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// resourceWarnings returns what happens to the resources of each kind.
+func resourceWarnings(tx store.ReadTx) (all []string) {
+	expiring := map[string]int{}
+	for o := range store.Resources.After(tx, "") {
+		switch r, _ := o.(*api.Resource); {
+		case r.TTL != nil:
+			expiring[strings.ToLower(r.Kind)]++
+		case r.Status != nil:
+			all = append(all, fmt.Sprintf("resources of the kind %s lose their status", strings.ToLower(r.Kind)))
+		}
+	}
+	for kind, n := range expiring {
+		all = append(all, fmt.Sprintf("resources of the kind %s with a time to live are left out, because they would never expire: %d", kind, n))
+	}
+	return all
+}
+
+// heldCanaries returns the names of the services whose updates wait for a promotion.
+func heldCanaries(tx store.ReadTx) (names []string) {
+	for o := range store.Services.After(tx, "") {
+		if s, _ := o.(*api.Service); progress.AwaitsPromotion(s.UpdateStatus) {
+			names = append(names, s.Spec.Annotations.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // evicts returns why SwarmKit would stop the tasks of a service on a node, or "". It knows neither other names of architectures, nor

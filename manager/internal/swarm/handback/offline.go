@@ -14,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/handbacktext"
 	"holdfast/internal/shell"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/recovery"
@@ -34,6 +35,8 @@ type Offline struct {
 	Addr string
 	// Force accepts a state that is older than the engines'.
 	Force bool
+	// Accept has the names of the services that may be handed back although their updates are held at the canary stage.
+	Accept []string
 }
 
 // Copy describes the directory from which a manager hands a state back.
@@ -121,7 +124,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 		return p, errkind.New(errkind.Refused, "this state is older than what %s has seen, so later changes would be undone",
 			strings.Join(ahead.Names(), ", ")).WithHint("use another manager's state directory or a newer backup, or add --force")
 	}
-	p.Addr = cmp.Or(p.Addr, g[0].ManagerAddr())
+	p.Addr, p.Plan.HeldCanaries = cmp.Or(p.Addr, g[0].ManagerAddr()), heldCanaries(tx)
 	p.Plan.Warnings = append(p.Plan.Warnings, undone(tx, ahead)...)
 	return p, nil
 }
@@ -130,6 +133,9 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 func (p Planned) Begin() error {
 	if p.begun {
 		return nil
+	}
+	if err := handbacktext.CheckCanaries(p.Plan.HeldCanaries, p.offline.Accept); err != nil {
+		return err
 	}
 	if err := os.RemoveAll(p.Dir); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/handbacktext"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
@@ -78,6 +79,9 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 		return nil, err
 	}
 	reply = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
+	if !store.HandedBack(c) {
+		reply.HeldCanaries = heldCanaries(tx)
+	}
 	if s.HasSession == nil {
 		reply.Missed = s.away(true)
 	}
@@ -85,7 +89,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 		return reply, nil
 	}
 	if !store.HandedBack(c) {
-		if reply.Missed, err = s.commit(ctx, g); err != nil {
+		if reply.Missed, err = s.commit(ctx, g, r.Accept); err != nil {
 			return nil, err
 		}
 	}
@@ -106,7 +110,7 @@ func (s *Server) checkFeeds(ctx context.Context) error {
 		return nil
 	}
 	for end := time.Now().Add(feedTime); ; time.Sleep(returnPoll) {
-		unfed := s.Unfed()
+		unfed := slices.DeleteFunc(s.Unfed(), s.isAwaited)
 		if len(unfed) == 0 {
 			return nil
 		}
@@ -116,6 +120,14 @@ func (s *Server) checkFeeds(ctx context.Context) error {
 				WithHint("see the leader's log for the cause; make each engine leave and join again, or demote it")
 		}
 	}
+}
+
+// isAwaited reports whether an engine has not connected since the takeover. A firewall may block its answers to the feed, but the hand-back
+// needs no connection from the engine.
+func (s *Server) isAwaited(hostname string) bool {
+	return slices.ContainsFunc(managerEngines(s.Store.Root()), func(n *api.Node) bool {
+		return n.Status.Awaited && store.Nodes.Name(n) == hostname
+	})
 }
 
 // deliver gives the committed state to the engines, and returns once one of them leads.
@@ -134,8 +146,8 @@ func (s *Server) deliver(ctx context.Context, g engines.Group) error {
 }
 
 // commit tells the workers where to go, and then ends all writes.
-func (s *Server) commit(ctx context.Context, g engines.Group) (missed []string, err error) {
-	if err := s.write(ctx, g, Announcing); err != nil {
+func (s *Server) commit(ctx context.Context, g engines.Group, accepted []string) (missed []string, err error) {
+	if err := s.write(ctx, g, accepted, Announcing); err != nil {
 		return nil, err
 	}
 	s.Logger.Info("hand-back: sending the addresses of the manager engines to the workers")
@@ -147,11 +159,11 @@ func (s *Server) commit(ctx context.Context, g engines.Group) (missed []string, 
 		return nil, err
 	}
 	missed = s.away(true)
-	return missed, s.write(ctx, g, Committed)
+	return missed, s.write(ctx, g, accepted, Committed)
 }
 
 // write stores the next state of the hand-back.
-func (s *Server) write(ctx context.Context, g engines.Group, next State) error {
+func (s *Server) write(ctx context.Context, g engines.Group, accepted []string, next State) error {
 	asked := state.RequestFrom(ctx) // its ID would make the second write a repetition of the first
 	ctx = store.WithQueued(state.WithRequest(ctx, state.Request{Caller: asked.Caller, Message: asked.Message}), nil)
 	_, err := s.Store.Update(ctx, func(tx *store.Tx) error {
@@ -161,6 +173,9 @@ func (s *Server) write(ctx context.Context, g engines.Group, next State) error {
 		}
 		if !slices.Equal(now.Names(), g.Names()) {
 			return errkind.New(errkind.Refused, "the manager engines have just changed").WithHint("try again")
+		}
+		if err := handbacktext.CheckCanaries(heldCanaries(tx), accepted); err != nil {
+			return err
 		}
 		c := store.Clusters.Get(tx, s.ClusterID).Copy()
 		switch {
@@ -181,7 +196,7 @@ func (s *Server) write(ctx context.Context, g engines.Group, next State) error {
 func (s *Server) away(withDown bool) (names []string) {
 	for o := range store.Nodes.After(s.Store.Root(), "") {
 		n, _ := o.(*api.Node)
-		away := withDown
+		away := withDown && !kinds.IsHeld(n) // such a worker still knows the addresses of the manager engines
 		if n.Status.State == api.NodeStatus_READY {
 			away = s.HasSession != nil && !s.HasSession(n.ID)
 		}

@@ -67,6 +67,6 @@ func FromBackup(followed *store.MemoryStore) (*store.MemoryStore, error) {
 		return nil, errkind.New(errkind.Refused, "this is a backup of a Docker swarm, and it does not list the swarm's managers").
 			WithHint("use managerd export-swarm to recreate the swarm from this backup")
 	}
-	c, err := convert(followed, rules.Follows(tx), members, "", time.Now())
+	c, err := convert(followed, rules.Follows(tx), members, "", time.Now(), false)
 	return c.MemoryStore, err
 }

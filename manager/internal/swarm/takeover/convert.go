@@ -22,8 +22,10 @@ type converted struct {
 }
 
 // convert turns a follower's state into that of a cluster with the swarm's ID. members are the swarm's managers, and follower is the node
-// that the swarm has for the follower, if any.
-func convert(followed *store.MemoryStore, swarmID string, members []*api.Node, follower string, now time.Time) (c converted, err error) {
+// that the swarm has for the follower, if any. isLive is false for a backup, whose nodes may have connected long ago.
+func convert(
+	followed *store.MemoryStore, swarmID string, members []*api.Node, follower string, now time.Time, isLive bool,
+) (c converted, err error) {
 	tx := followed.Root()
 	var objects []state.Object
 	var tasks []*api.Task
@@ -40,6 +42,7 @@ func convert(followed *store.MemoryStore, swarmID string, members []*api.Node, f
 					continue
 				}
 				convertNode(o, members)
+				o.Status.Awaited = isLive && o.Status.State == api.NodeStatus_READY && o.Spec.Availability != api.NodeSpec_DRAIN
 			case *api.Service:
 				convertJob(o)
 			case *api.Task:

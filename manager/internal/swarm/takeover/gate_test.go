@@ -85,7 +85,7 @@ func TestGate(t *testing.T) {
 			if err := (follow.Importer{Store: s}).Restore(ctx, 600, swarm); err != nil {
 				return err
 			}
-			own, err := convert(s, "swarm", nil, "", time.Now())
+			own, err := convert(s, "swarm", nil, "", time.Now(), true)
 			if err != nil {
 				return err
 			}

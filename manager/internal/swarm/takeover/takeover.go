@@ -58,6 +58,8 @@ type Plan struct {
 type Options struct {
 	// If Addr has only a port, its host is the address from which this machine reaches the swarm's managers.
 	StateDir, Addr, Hostname string
+	// Listen is the address on which the new manager will listen. If it is empty, the port is not checked.
+	Listen string
 	// PluginEngine is the unix://PATH of the Docker Engine whose plugins the new manager calls. It may be empty.
 	PluginEngine string
 	// Open returns the way to the swarm. It is not called if the engines have accepted the manager in an earlier run.
@@ -166,7 +168,7 @@ func (a *attempt) sync(ctx context.Context) (err error) {
 
 // examine converts the copy as it is now.
 func (a *attempt) examine(ctx context.Context) (converted, []Finding, error) {
-	c, err := convert(a.mirror.Store, a.mirror.Swarm, a.members, a.source.NodeID, time.Now())
+	c, err := convert(a.mirror.Store, a.mirror.Swarm, a.members, a.source.NodeID, time.Now(), true)
 	if err != nil {
 		return c, nil, err
 	}
@@ -210,7 +212,7 @@ func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err e
 	if !hasQuorum(g) {
 		return c, g, errMovedOn()
 	}
-	return c, g, nil
+	return c, g, a.checkPort(ctx, g)
 }
 
 // hasQuorum reports whether the engines that are Docker's may be enough to elect a leader.

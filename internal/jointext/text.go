@@ -1,0 +1,40 @@
+// Package jointext has the commands that ctl and managerd both print for adding a manager.
+package jointext
+
+import (
+	"fmt"
+
+	"holdfast/internal/hostaddr"
+)
+
+// Manager returns the paragraphs that say how a manager joins the one at an address. They end with a newline.
+func Manager(addr, token string) string {
+	return fmt.Sprintf(`To add a manager, run this as root on a machine with an empty state directory:
+
+    echo %[2]s | managerd join %[1]s%[3]s
+    systemctl enable --now holdfast
+    ctl node join-engine --manager
+
+Without systemd, run this instead. It shows the token in the process list, unless you use --join-token-file:
+
+    managerd --join-addr %[1]s --join-token %[2]s%[3]s
+%[4]s`, addr, token, listenFlag(addr), Loopback(addr))
+}
+
+// Loopback returns a paragraph for a manager that other machines cannot join, or "". It begins and ends with a newline.
+func Loopback(addr string) string {
+	if !hostaddr.IsLoopback(hostaddr.Host(addr)) {
+		return ""
+	}
+	return "\nOnly this machine can reach " + addr + ". Before you add another machine, " +
+		"see \"Change the address of a machine\" in operations.md.\n"
+}
+
+// listenFlag returns the flag that gives a new manager the port of an existing one. After a takeover, the engines have the default port.
+// Managers of a cluster on the loopback interface cannot share a port.
+func listenFlag(addr string) string {
+	if port := hostaddr.Port(addr); port != "" && port != "2377" && !hostaddr.IsLoopback(hostaddr.Host(addr)) {
+		return " --listen-remote-api :" + port
+	}
+	return ""
+}
