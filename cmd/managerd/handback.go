@@ -46,6 +46,7 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 				planned, err := o.Plan(cmd.Context())
 				if err == nil {
 					p.printLines(handbacktext.Plan(planned.Plan))
+					err = handbacktext.CheckCanaries(planned.Plan.HeldCanaries, o.Accept)
 				}
 				return err
 			}
@@ -55,6 +56,9 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 			}
 			done, err := manager.HandBack(cmd.Context(), o, logger, func(r *holdfast.HandBackResponse) error {
 				p.printLines(handbacktext.Plan(r))
+				if err := handbacktext.CheckCanaries(r.HeldCanaries, o.Accept); err != nil {
+					return err
+				}
 				if err := p.confirm(handbacktext.Question, yes); err != nil {
 					return err
 				}
@@ -75,6 +79,7 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 	f.StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the backup's passphrase (default: prompt for it)")
 	f.BoolVar(&o.Force, "force", false,
 		"continue even if the engines have seen a newer state; with --abort, even if they may have accepted the hand-back")
+	f.StringSliceVar(&o.Accept, "accept", nil, handbacktext.AcceptUsage)
 	f.BoolVar(&dryRun, "dry-run", false, "only show what would happen")
 	f.BoolVar(&abort, "abort", false, "undo an unfinished hand-back, so that the manager can start again")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "abort")

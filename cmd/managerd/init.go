@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
+	"holdfast/internal/jointext"
 	"holdfast/internal/shell"
 	"holdfast/manager"
 )
@@ -67,19 +68,8 @@ directory may mean that a disk is not mounted.`,
 
 // printNext says how to start the manager of a cluster that has only this one, and how others join it at addr.
 func (p *program) printNext(stateDir, addr, token string) {
-	p.printf(`To start its first manager:
-
-%s
-Once it is running, join other managers, each with an empty state directory:
-
-    managerd --state-dir DIR --join-addr %[2]s --join-token %[3]s
-
-Or, if the Holdfast package is installed:
-
-    echo %[3]s | managerd join %[2]s
-    systemctl enable --now holdfast
-    ctl node join-engine --manager
-`, startCommands(stateDir), addr, token)
+	p.printf("To start its first manager:\n\n%s\nOnce it is running, other managers can join. %s",
+		startCommands(stateDir), jointext.Manager(addr, token))
 }
 
 // startCommands returns the lines that start the manager of a folder, by hand and as the package's service.

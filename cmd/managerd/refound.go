@@ -50,8 +50,8 @@ were merely unreachable, the restored manager stops instead, unless you used --f
 Use --trial to test a backup alongside the running cluster. The trial copy has a new CA, so no manager, engine or
 client can mistake it for the real cluster.
 
-Docker Engines find the restored manager if it has the address of a manager that they already know. They keep the
-containers that are in the backup, and remove those that were started later.`
+Workers find the restored manager if it has the address of a former manager, so it takes such an address if this
+machine has one. Engines keep the containers that are in the backup, and remove those that were started later.`
 
 // restoreCommand returns the command that restores a cluster from a backup.
 func (p *program) restoreCommand() *cobra.Command {
@@ -61,7 +61,7 @@ func (p *program) restoreCommand() *cobra.Command {
 		Use:     "restore FILE",
 		Short:   "Restore a cluster from a backup into an empty state directory",
 		Long:    restoreHelp,
-		Example: "  managerd restore --identity-file key.txt prod.backup\n  managerd",
+		Example: "  managerd restore --identity-file key.txt prod.backup\n  systemctl enable --now holdfast",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			p.started = true
@@ -72,12 +72,6 @@ func (p *program) restoreCommand() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("read this machine's hostname: %w", err)
 			}
-			addr := o.advertise
-			if addr == "" {
-				if addr, err = manager.Advertised(defaultRemote); err != nil {
-					return err
-				}
-			}
 			if in := cli.System(); in.InIsTerminal() {
 				keys.Ask = func() (string, error) { return in.ReadSecret("Passphrase of the backup: ") }
 			}
@@ -85,15 +79,19 @@ func (p *program) restoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			kept, err := manager.RestoreWith(o.Refounding, o.stateDir, addr, hostname, args[0], with, func(k manager.Kept) error {
+			kept, err := manager.RestoreWith(o.Refounding, o.stateDir, o.advertise, hostname, args[0], with, func(k manager.Kept) error {
 				p.printf("%s contains %s.\n", args[0], describe(k, time.Now()))
 				if !o.Trial {
 					p.printUndone(k)
+					p.printAddresses(k)
 				}
 				return p.agree(k, "Restore this backup?", o.yes)
 			})
 			if err != nil {
 				return err
+			}
+			if usual, _ := manager.Advertised(defaultRemote); kept.Addr != usual { // else the manager finds it by itself
+				o.advertise = kept.Addr
 			}
 			if err := storeAdvertised(o.stateDir, o.advertise); err != nil {
 				return err
@@ -102,19 +100,16 @@ func (p *program) restoreCommand() *cobra.Command {
 				return p.printTrial(o.stateDir)
 			}
 			p.printf("\nRestored cluster %s in %s. ", kept.ClusterID, o.stateDir)
-			p.printNext(o.stateDir, addr, kept.Tokens.Manager)
-			p.printf(`
-Docker Engines that do not know any of this manager's addresses must join again:
-
-    docker swarm leave --force && docker swarm join --token %s %s
-`, kept.Tokens.Worker, addr)
+			p.printNext(o.stateDir, kept.Addr, kept.Tokens.Manager)
+			p.printEngines(kept)
 			p.printLock(kept)
 			return nil
 		},
 	}
 	o.addFlags(cmd)
 	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "",
-		"HOST:PORT at which other nodes will reach this manager (default: this machine's outbound address)")
+		"HOST:PORT at which other nodes will reach this manager "+
+			"(default: a former manager's address if this machine has it, else this machine's outbound address)")
 	cmd.Flags().BoolVar(&o.Trial, "trial", false,
 		"restore an isolated test copy, which stops no other managers and which no engine connects to")
 	cmd.Flags().StringVar(&keys.IdentityFile, "identity-file", "", "file with the private key of one of the backup's recipients")
@@ -165,7 +160,7 @@ func (p *program) forceCommand() *cobra.Command {
 				return err
 			}
 			p.printf("\nThis manager is now the only manager of cluster %s. ", kept.ClusterID)
-			p.printNext(o.stateDir, "HOST:PORT", kept.Tokens.Manager)
+			p.printNext(o.stateDir, kept.Addr, kept.Tokens.Manager)
 			p.printf("\nThe previous Raft log is in %s/raft.old. You need it to undo this command, "+
 				"so keep it until the cluster is healthy.\n", o.stateDir)
 			p.printLock(kept)
@@ -240,6 +235,27 @@ func (p *program) printUndone(k manager.Kept) {
 		p.printf("%s\n", cli.Clean(fmt.Sprintf("  %s (%s): %s", s.Name, s.Image, cmp.Or(strings.Join(places, ", "), "none"))))
 	}
 	p.printf("\n")
+}
+
+// printAddresses says where the managers of a backup were, and where the restored one will be.
+func (p *program) printAddresses(k manager.Kept) {
+	var former []string
+	for _, m := range k.Others {
+		former = append(former, m.Hostname+" at "+m.Addr)
+	}
+	p.printf("%s\n", cli.Clean("The former managers were "+strings.Join(former, ", ")+". This manager will be at "+k.Addr+"."))
+}
+
+// printEngines says how the engines return to a restored cluster. Leaving the swarm stops an engine's containers, so it is the last resort.
+func (p *program) printEngines(k manager.Kept) {
+	if slices.ContainsFunc(k.Others, func(m holdfast.Peer) bool { return m.Addr == k.Addr }) {
+		p.printf("\nThe Docker Engines know this manager's address, and reconnect by themselves.\n")
+	} else {
+		p.printf("\nManager engines reconnect by themselves. Workers do not know this manager's address, so redirect them, " +
+			"as described under \"Redirect a worker\" in operations.md.\n")
+	}
+	p.printf("An engine must join again only if it has joined after the backup, or if the CA was rotated after the backup. " +
+		"See \"Let an engine join again\" in operations.md.\n")
 }
 
 // printLock reminds of the unlock key, without which the only manager would not start again.

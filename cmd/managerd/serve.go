@@ -211,6 +211,12 @@ func serve(ctx context.Context, cfg manager.Config) (err error) {
 		}
 	}()
 	defer tellSystemd(ctx, &cfg)()
+	if err := awaitNetwork(ctx, &cfg); err != nil {
+		if ctx.Err() != nil { // it was told to stop
+			return nil
+		}
+		return err
+	}
 	loaded, err := tuneMemory(ctx)
 	if err != nil {
 		return fmt.Errorf("determine the memory limit: %w", err)

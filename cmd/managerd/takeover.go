@@ -46,7 +46,14 @@ complete it. To return to Docker Swarm later, run "ctl cluster hand-back".`
 
 const tookOver = `
 Holdfast now leads the swarm, with ONE manager. While this manager is down, containers keep running, but nothing can be changed
-and failed tasks are not replaced. From now on, start the manager with the same command, or with:
+and failed tasks are not replaced.
+
+Each node must now connect to %s. If a firewall prevents that, the node's containers keep running, and its tasks are held.
+After a minute, check that all nodes are ready:
+
+    ctl node ls
+
+From now on, start the manager with the same command, or with:
 
     managerd --state-dir %s
 
@@ -62,9 +69,11 @@ To return to Docker Swarm:
 
     ctl cluster hand-back
 
-The former managers' disks still contain the swarm's old state, including its secrets and its CA key. To invalidate that key:
+The former managers' disks still contain the swarm's old state, including its secrets and its CA key. To invalidate that key, rotate
+the CA. The takeover's backup cannot be handed back after that, so save a new one:
 
     ctl cluster ca --rotate
+    ctl cluster snapshot save after-takeover.backup
 
 `
 
@@ -102,7 +111,9 @@ func (p *program) takeOverCommand() *cobra.Command {
 				return err
 			}
 			storeOnce(cfg, cmd.Flags())
-			cfg.Ready = func(r manager.Ready) { p.printf(tookOver+"%s\n", shell.Quote(o.stateDir), notStored(cmd.Flags()), r) }
+			cfg.Ready = func(r manager.Ready) {
+				p.printf(tookOver+"%s\n", r.Remote, shell.Quote(o.stateDir), notStored(cmd.Flags()), r)
+			}
 			return serve(cmd.Context(), cfg)
 		},
 	}
@@ -156,9 +167,9 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 	}
 	t := manager.TakeOverOptions{
 		StateDir: o.stateDir, Addr: cfg.Advertise, Hostname: cfg.Hostname, Accept: o.accept, UnlockKey: askUnlockKey,
-		PluginEngine: cfg.PluginEngine,
-		Show:         func(plan manager.TakeOverPlan) { p.showPlan(plan, backupFile) },
-		Step:         func(text string) { p.printf("%s.\n", cli.Clean(text)) },
+		PluginEngine: cfg.PluginEngine, Listen: cfg.Remote,
+		Show: func(plan manager.TakeOverPlan) { p.showPlan(plan, backupFile) },
+		Step: func(text string) { p.printf("%s.\n", cli.Clean(text)) },
 		Agree: func() (string, []age.Recipient, error) {
 			if err := p.confirm("Take over the swarm?", o.yes); err != nil {
 				return "", nil, err
@@ -188,12 +199,11 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 
 // checkFree fails if the manager could not listen, which it would find out only after the swarm's managers have given up.
 func checkFree(addr string) error {
-	l, err := net.Listen("tcp", addr) //nolint:noctx // it does not wait
-	if err != nil {
+	if err := checkListen(addr); err != nil {
 		return errkind.Field("--listen-remote-api", "cannot listen on %s: %v", addr, err).
 			WithHint("if a follower is running on this machine, stop it first")
 	}
-	return l.Close()
+	return nil
 }
 
 // openSwarm returns the way to the swarm, and the function that removes the node which it has had to make there.

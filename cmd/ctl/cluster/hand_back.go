@@ -15,6 +15,7 @@ import (
 
 func newHandBack(env *command.Env) *cobra.Command {
 	var yes, dryRun, abort, force bool
+	var accept []string
 	cmd := &cobra.Command{
 		Use:   "hand-back [flags]",
 		Short: "Hand the cluster back to its manager engines as a Docker swarm",
@@ -32,6 +33,7 @@ If no managers are running, use "managerd hand-back" instead.`,
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be lost")
 	cmd.Flags().BoolVar(&abort, "abort", false, "cancel a hand-back that no engine has accepted, and keep using Holdfast")
 	cmd.Flags().BoolVar(&force, "force", false, "with --abort, demote the engines that have accepted the state or do not respond")
+	cmd.Flags().StringSliceVar(&accept, "accept", nil, handbacktext.AcceptUsage)
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
 		switch {
 		case abort:
@@ -43,13 +45,16 @@ If no managers are running, use "managerd hand-back" instead.`,
 		if err != nil {
 			return err
 		}
-		if err := printLines(env, handbacktext.Plan(r)); err != nil || dryRun {
+		if err := printLines(env, handbacktext.Plan(r)); err != nil {
+			return err
+		}
+		if err := handbacktext.CheckCanaries(r.HeldCanaries, accept); err != nil || dryRun {
 			return err
 		}
 		if err := env.Ask(ctx, handbacktext.Question, yes); err != nil {
 			return err
 		}
-		if r, err = c.Migration().HandBack(ctx, &holdfast.HandBackRequest{}); err != nil {
+		if r, err = c.Migration().HandBack(ctx, &holdfast.HandBackRequest{Accept: accept}); err != nil {
 			return err
 		}
 		return printLines(env, handbacktext.Done(r))

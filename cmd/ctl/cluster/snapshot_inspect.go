@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -28,6 +29,7 @@ type snapshot struct {
 	Version   string         `json:"version"` // of the manager that sent it
 	Follows   string         `json:"follows"` // ID of a Docker swarm, or ""
 	Members   int            `json:"members"`
+	Addrs     []string       `json:"addrs"`   // of the members
 	Objects   map[string]int `json:"objects"` // by kind
 	Revisions int            `json:"revisions"`
 	Versions  int            `json:"versions"`
@@ -78,6 +80,7 @@ func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupH
 	s := snapshot{
 		File: file, SizeBytes: size, ClusterID: h.ClusterID, Revision: h.Revision, At: at, Version: h.Version, Follows: c.Follows,
 		Members: c.Members, Objects: map[string]int{}, Revisions: c.Revisions, Versions: c.Versions, Requests: c.Requests,
+		Addrs: append([]string{}, c.Addrs...),
 	}
 	for kind, n := range c.Objects {
 		s.Objects[kinds.Of(kinds.All(), kind).Noun] = n
@@ -95,7 +98,11 @@ func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupH
 	if err != nil {
 		return err
 	}
-	if err := env.Printf(""); err != nil {
+	between := ""
+	if len(s.Addrs) > 0 {
+		between = "\nThe managers were at " + cli.Clean(strings.Join(s.Addrs, ", ")) + ".\n"
+	}
+	if err := env.Printf("%s", between); err != nil {
 		return err
 	}
 	var rows [][]string

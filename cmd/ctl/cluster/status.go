@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/clocktext"
 	"holdfast/internal/handbacktext"
+	"holdfast/internal/locktext"
 )
 
 // status is the output with -o json. All keys are present, even if their value is zero.
@@ -40,6 +41,9 @@ type status struct {
 
 	HandBack     string   `json:"handBack"`
 	UnfedEngines []string `json:"unfedEngines"`
+	AwaitedNodes []string `json:"awaitedNodes"`
+
+	UnlockKeyPending string `json:"unlockKeyPending"`
 }
 
 // following says how the cluster follows a Docker swarm.
@@ -100,6 +104,9 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 		return err
 	}
 	noteSwarm(env, r)
+	if problem := locktext.Pending(r.UnlockKeyPending).Problem(); problem != "" {
+		env.Notef("%s", problem)
+	}
 	noteClocks(env, r.Members)
 	noteBackups(env, r.Members)
 	if r.ReplacingAuthority {
@@ -160,6 +167,9 @@ func noteSwarm(env *command.Env, r *holdfast.StatusResponse) {
 	if len(r.UnfedEngines) > 0 {
 		env.Notef("%s", cli.Clean(handbacktext.Unfed(r.UnfedEngines)))
 	}
+	if len(r.AwaitedNodes) > 0 {
+		env.Notef("%s", cli.Clean(handbacktext.AwaitedIn(r)))
+	}
 }
 
 func noteClocks(env *command.Env, members []*holdfast.Member) {
@@ -196,6 +206,7 @@ func toJSON(r *holdfast.StatusResponse) status {
 		ClusterID: r.ClusterID, Leader: r.Leader, Term: r.Term, Revision: r.Revision, Floor: r.Floor, Hash: r.Hash, Format: r.Format,
 		Members: []memberStatus{}, ReplacingAuthority: r.ReplacingAuthority, OutdatedNodes: append([]string{}, r.OutdatedNodes...),
 		WantedTasks: r.WantedTasks, MaxTasks: r.MaxTasks, HandBack: r.HandBack, UnfedEngines: append([]string{}, r.UnfedEngines...),
+		AwaitedNodes: append([]string{}, r.AwaitedNodes...), UnlockKeyPending: r.UnlockKeyPending,
 	}
 	if f := r.Following; f != nil {
 		s.Following = &following{Swarm: f.Swarm, Index: f.Index, Member: f.Member, Leader: f.Leader}

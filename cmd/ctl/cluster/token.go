@@ -3,8 +3,8 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
+	"holdfast/internal/jointext"
 )
 
 // token is a join token, as -o json prints it.
@@ -104,22 +105,10 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 	}
 	// The port matters only on a manager's machine, but the command does not know where it is run.
 	join := fmt.Sprintf("docker swarm join --token %s %s --listen-addr 0.0.0.0:%d", t.Token, through, engine.Port(addrs))
+	const where = "run this on a machine with a Docker Engine:\n\n    "
 	if t.Role == "worker" {
-		return env.Printf("\nTo add a worker, run this on a machine with a Docker Engine:\n\n    %s", join)
+		return env.Printf("%s", strings.TrimSuffix("\nTo add a worker, "+where+join+"\n"+jointext.Loopback(through), "\n"))
 	}
-	return env.Printf("\nTo add a manager engine, which accepts swarm commands, "+
-		"run this on a machine with a Docker Engine:\n\n    %s\n\n"+
-		"To add a manager, run this on its machine:\n\n    managerd --join-addr %[2]s --join-token %[3]s%[4]s\n\n"+
-		"If the Holdfast package is installed, run this as root instead. It keeps the token out of the process list:\n\n"+
-		"    echo %[3]s | managerd join %[2]s%[4]s\n    systemctl enable --now holdfast\n    ctl node join-engine --manager",
-		join, through, t.Token, listenFlag(through))
-}
-
-// listenFlag returns the flag that gives a new manager the leader's port. After a takeover, the engines have the default one. Managers
-// of a cluster on the loopback interface cannot share a port.
-func listenFlag(leader string) string {
-	if host, port, err := net.SplitHostPort(leader); err == nil && port != "2377" && !net.ParseIP(host).IsLoopback() {
-		return " --listen-remote-api :" + port
-	}
-	return ""
+	return env.Printf("\n%s\nTo add only a manager engine, which accepts swarm commands but has no vote, %s%s",
+		jointext.Manager(through, t.Token), where, join)
 }

@@ -22,7 +22,10 @@ func newUnlock(env *command.Env) *cobra.Command {
 		Long: `Unlock the manager on this machine. The unlock key is read from the terminal or from standard input.
 
 A manager normally fetches the key from the other managers when it starts. You need this command only if all
-managers were down, or if this manager's certificate has expired.`,
+managers were down, or if this manager's certificate has expired.
+
+A manager engine is locked with the same key. After a restart, first unlock the managers, and then run
+"docker swarm unlock" on each manager engine.`,
 		Example: "  ctl cluster unlock",
 		Args:    command.NoArgs,
 	}
@@ -89,7 +92,8 @@ func showUnlockKey(env *command.Env, key string) error {
 
     ctl cluster unlock
 
-and enter this key. Store the key in a safe place, not on a manager. Without it, the managers' state cannot be recovered.
+and enter this key. A manager engine that has restarted then needs the same key for "docker swarm unlock".
+Store the key in a safe place, not on a manager. Without it, the managers' state cannot be recovered.
 
     %s`, key)
 }

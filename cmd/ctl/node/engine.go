@@ -80,6 +80,9 @@ func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host
 	if err == nil && asManager {
 		err = untilManager(ctx, e)
 	}
+	if asManager && change.listenPort != 0 {
+		env.Notef("the managers connect to this engine on TCP port %d, so a firewall must allow that port", change.listenPort)
+	}
 	if err != nil {
 		return err
 	}
@@ -161,7 +164,8 @@ func untilReady(ctx context.Context, c *client.Client, id string) (*api.Node, er
 	}) {
 		if errkind.Is(err, errkind.DeadlineReached) {
 			return nil, errkind.New(errkind.DeadlineReached, "belongs to the cluster, but is not ready").On("node", id).
-				WithHint("if all managers' addresses have changed, the engine cannot find them: run \"ctl node leave-engine\", and join again")
+				WithHint("check that no firewall is between the engine and the managers. " +
+					"If an address or a certificate has changed, see the runbooks in operations.md")
 		}
 		if n := ev.Object.GetNode(); err != nil || n.GetStatus().State == api.NodeStatus_READY {
 			return n, err
@@ -182,6 +186,17 @@ rescheduled on other nodes. To move them first, run "ctl node drain HOSTNAME".`,
 			return runLeaveEngine(ctx, env, c, host)
 		}),
 	}
+	confirmLastDemotion(env, cmd, func(ctx context.Context, c *client.Client, _ []string) ([]string, error) {
+		e, err := engine.New(host)
+		if err != nil {
+			return nil, err
+		}
+		id, err := memberOf(ctx, c, e, host)
+		if id == "" {
+			return nil, err
+		}
+		return []string{id}, err
+	})
 	addHost(env, cmd.Flags(), &host)
 	return cmd
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
+	"holdfast/internal/handbacktext"
 	"holdfast/internal/kinds"
 )
 
@@ -35,6 +36,7 @@ func printNodes(ctx context.Context, env *command.Env, c *client.Client, objects
 	for i, o := range objects {
 		nodes[i], _ = o.(*api.Node)
 	}
+	noteHeld(env, nodes, members.Members)
 	var rows []kinds.Object
 	for _, n := range byMachine(nodes) {
 		rows = append(rows, n)
@@ -47,6 +49,19 @@ func printNodes(ctx context.Context, env *command.Env, c *client.Client, objects
 		return "no"
 	}})
 	return cli.PrintList(env.Printer(), view, rows)
+}
+
+// noteHeld explains the status of the nodes that have not connected since the takeover.
+func noteHeld(env *command.Env, nodes []*api.Node, members []*holdfast.Member) {
+	status := &holdfast.StatusResponse{Members: members}
+	for _, n := range nodes {
+		if kinds.IsHeld(n) {
+			status.AwaitedNodes = append(status.AwaitedNodes, kinds.Node().Name(n))
+		}
+	}
+	if len(status.AwaitedNodes) > 0 {
+		env.Notef("%s", cli.Clean(handbacktext.AwaitedIn(status)))
+	}
 }
 
 // byMachine replaces each manager and the engine on its machine by one node: that of the engine, with the status of the manager.

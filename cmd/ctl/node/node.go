@@ -22,6 +22,7 @@ func New(env *command.Env) *cobra.Command {
 		newActivate(env),
 		newPs(env),
 		newRm(env),
+		newReplace(env),
 		newJoinEngine(env),
 		newLeaveEngine(env),
 	)

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/kinds"
@@ -27,8 +29,64 @@ a managerd on the same machine uses that port. Workers do not report their port,
 }
 
 func newDemote(env *command.Env) *cobra.Command {
-	return newRole(env, "demote", "Demote manager engines to workers", &edit{role: new(api.NodeRole_WORKER)})
+	cmd := newRole(env, "demote", "Demote manager engines to workers", &edit{role: new(api.NodeRole_WORKER)})
+	confirmLastDemotion(env, cmd, func(_ context.Context, _ *client.Client, args []string) ([]string, error) { return args, nil })
+	return cmd
 }
+
+// demoted returns the hostnames or IDs of the nodes that a command would make workers.
+type demoted func(ctx context.Context, c *client.Client, args []string) ([]string, error)
+
+// confirmLastDemotion makes a command ask before it leaves the cluster without a manager engine. Without a terminal, the command only
+// warns, so that scripts keep working.
+func confirmLastDemotion(env *command.Env, cmd *cobra.Command, nodes demoted) {
+	const consequence = "without a manager engine, swarm commands work at no engine's socket, and the cluster cannot be handed back to Docker"
+	var yes, isLast bool
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation before the last manager engine becomes a worker")
+	run, look := cmd.RunE, env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+		names, err := nodes(ctx, c, args)
+		if err == nil && len(names) > 0 {
+			isLast, err = areLastEngines(ctx, c, names)
+		}
+		return err
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { // the question must not count towards --timeout
+		if yes {
+			return run(cmd, args)
+		}
+		if err := look(cmd, args); err != nil {
+			return err
+		}
+		if isLast {
+			env.Notef("warning: %s", consequence)
+		}
+		if isLast && env.Streams.InIsTerminal() {
+			if err := env.Ask(cmd.Context(), "Demote the last manager engine?", false); err != nil {
+				return err
+			}
+		}
+		return run(cmd, args)
+	}
+}
+
+// areLastEngines reports whether some nodes include all manager engines that are ready, and there is one.
+func areLastEngines(ctx context.Context, c *client.Client, names []string) (bool, error) {
+	engines, err := command.FindAs[*api.Node](ctx, c, kinds.Node(), holdfast.Selector{})
+	if err != nil {
+		return false, err
+	}
+	engines = slices.DeleteFunc(engines, func(n *api.Node) bool { return !kinds.IsManagerEngine(n) })
+	demotesOne := false
+	for _, name := range names {
+		if n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), name); err == nil && kinds.IsManagerEngine(n) { // the command reports errors
+			demotesOne = true
+			engines = slices.DeleteFunc(engines, func(e *api.Node) bool { return e.ID == n.ID })
+		}
+	}
+	return demotesOne && !slices.ContainsFunc(engines, isReady), nil
+}
+
+func isReady(n *api.Node) bool { return n.Status.State == api.NodeStatus_READY }
 
 // newRole returns a command that gives nodes a role.
 func newRole(env *command.Env, verb, short string, e *edit) *cobra.Command {

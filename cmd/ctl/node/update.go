@@ -15,6 +15,7 @@ import (
 
 type updateOptions struct {
 	availability, role string
+	addr               string
 	hasAvailability    bool
 	labelAdd, labelRm  []string
 }
@@ -25,6 +26,7 @@ type edit struct {
 	drain        *api.Drain
 	role         *api.NodeRole
 	listenPort   uint16
+	addr         string // of a manager engine
 	add          map[string]string
 	remove       []string
 }
@@ -33,18 +35,25 @@ func newUpdate(env *command.Env) *cobra.Command {
 	o := &updateOptions{}
 	cmd := &cobra.Command{
 		Use:     "update [flags] HOSTNAME|ID",
-		Short:   "Change the availability or the labels of a node",
+		Short:   "Change the availability, the labels, the role or the address of a node",
 		Example: "  ctl node update --availability drain worker-1\n  ctl node update --label-add disk=ssd worker-1",
 		Args:    command.ExactArgs(1),
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.availability, "availability", "", "availability of the node: active|pause|drain")
 	fs.StringVar(&o.role, "role", "", "role of the engine (see ctl node promote): worker|manager")
+	fs.StringVar(&o.addr, "addr", "", "new address of a manager engine, `HOST[:PORT]`; without PORT, the port stays the same")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		o.hasAvailability = fs.Changed("availability")
 		return runUpdate(ctx, env, c, o, args[0])
+	})
+	confirmLastDemotion(env, cmd, func(_ context.Context, _ *client.Client, args []string) ([]string, error) {
+		if o.role != "worker" {
+			return nil, nil
+		}
+		return args, nil
 	})
 	return cmd
 }
@@ -65,13 +74,15 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 func setOne(ctx context.Context, c *client.Client, name string, e edit) (*api.Node, error) {
 	return command.Edit(ctx, c, kinds.Node(), name, func(n *api.Node) (*api.Node, error) {
 		e.apply(&n.Spec)
-		r, err := c.Control().UpdateNode(ctx, &api.UpdateNodeRequest{NodeID: n.ID, NodeVersion: &n.Meta.Version, Spec: &n.Spec})
+		r, err := c.Control().UpdateNode(ctx, &api.UpdateNodeRequest{
+			NodeID: n.ID, NodeVersion: &n.Meta.Version, Spec: &n.Spec, ManagerEngineAddr: e.addr,
+		})
 		return r.GetNode(), err
 	})
 }
 
 func (o *updateOptions) parse() (edit, error) {
-	e := edit{remove: o.labelRm}
+	e := edit{remove: o.labelRm, addr: o.addr}
 	if o.hasAvailability {
 		n, err := values.ParseChoice(o.availability, "active", "pause", "drain")
 		if err != nil {

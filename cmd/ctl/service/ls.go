@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
@@ -33,16 +34,23 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 	if err != nil {
 		return err
 	}
+	confirmed, err := countsAreConfirmed(ctx, c)
+	if err != nil {
+		return err
+	}
+	if !confirmed {
+		env.Notef("the cluster was handed back to Docker, so the engines no longer report their tasks here; see: ctl cluster status")
+	}
 	if env.Template() != "" {
 		return docker.Services(statuses).PrintObjects(p, env.Template(), services)
 	}
 	const place = 3 // after ID, NAME and MODE
 	view.Columns = slices.Insert(view.Columns, place, cli.Column[kinds.Object]{
-		Title: "REPLICAS", Value: func(o kinds.Object) string { return replicas(o, statuses[o.GetID()]) },
+		Title: "REPLICAS", Value: func(o kinds.Object) string { return replicas(o, statuses[o.GetID()], confirmed) },
 	})
 	notes := map[string]string{}
 	for id, status := range statuses {
-		if status.Note != "" {
+		if status.Note != "" && confirmed {
 			notes[id] = status.Note
 		}
 	}
@@ -55,8 +63,17 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 	return cli.PrintList(p, view, services)
 }
 
+// countsAreConfirmed reports whether the engines still report to this cluster. They stop when a hand-back is committed.
+func countsAreConfirmed(ctx context.Context, c *client.Client) (bool, error) {
+	clusters, err := command.FindAs[*api.Cluster](ctx, c, kinds.Cluster(), holdfast.Selector{})
+	return !slices.ContainsFunc(clusters, func(c *api.Cluster) bool { return c.GetHandBack().GetIndex() != 0 }), err
+}
+
 // replicas returns the running and desired tasks of a service, such as "2/3".
-func replicas(o kinds.Object, status *docker.Status) string {
+func replicas(o kinds.Object, status *docker.Status, confirmed bool) string {
+	if !confirmed {
+		return fmt.Sprintf("?/%d", status.GetDesiredTasks())
+	}
 	text := fmt.Sprintf("%d/%d", status.GetRunningTasks(), status.GetDesiredTasks())
 	if job := o.(*api.Service).Spec.GetReplicatedJob(); job != nil { //nolint:errcheck // it is a list of services
 		text += fmt.Sprintf(" (%d/%d completed)", status.GetCompletedTasks(), job.TotalCompletions)

@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/internal/clocktext"
 	"holdfast/internal/handbacktext"
+	"holdfast/internal/locktext"
 )
 
 // nearlyFull is the part of a limit, in percent, from which its use is a problem. "ctl cluster status" has the same.
@@ -62,7 +63,7 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 	if f := status.Following; f != nil {
 		m.Quorum = "This is the follower, which has no vote. The swarm's leader is " + cmp.Or(f.Leader, "not known") + "."
 	}
-	m.problems = append(m.problems, slices.Concat(migration(status), wrongClocks(status), limits(status))...)
+	m.problems = append(m.problems, slices.Concat(migration(status), pendingKey(status), wrongClocks(status), limits(status))...)
 	return m, nil
 }
 
@@ -102,7 +103,19 @@ func migration(status *holdfast.StatusResponse) (all []problem) {
 	if names := status.UnfedEngines; len(names) > 0 {
 		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{handbacktext.Unfed(names)}})
 	}
+	if len(status.AwaitedNodes) > 0 {
+		all = append(all, problem{state{bad, "not connected"}, link{Text: "Takeover"}, []string{handbacktext.AwaitedIn(status)}})
+	}
 	return all
+}
+
+// pendingKey returns a problem if nobody has retrieved the newest unlock key.
+func pendingKey(status *holdfast.StatusResponse) []problem {
+	text := locktext.Pending(status.UnlockKeyPending).Problem()
+	if text == "" {
+		return nil
+	}
+	return []problem{{state{warn, "key not retrieved"}, link{Text: "Autolock"}, []string{text}}}
 }
 
 // wrongClocks returns a problem for each manager that does not trust its clock.

@@ -1,0 +1,108 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/kinds"
+)
+
+func newReplace(env *command.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "replace HOSTNAME | FORMER NEW",
+		Short: "Give an engine that has joined again the labels of its former node",
+		Long: `Give the labels of a node that is down to a node that is ready, and remove the former node.
+
+An engine that leaves the cluster and joins again gets a new node without labels. It does not inherit them by its
+hostname, because any machine with the join token can claim a hostname. With this command, you confirm that both nodes
+are the same machine.
+
+With one argument, exactly two engines must have that hostname. Otherwise, pass the hostnames or IDs of both nodes.
+If both nodes have a label, the value of the new node is kept.`,
+		Example: "  ctl node replace worker-1",
+		Args:    cobra.MatchAll(command.MinArgs(1), command.MaxArgs(2)),
+		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+			pair, err := findPair(ctx, c, args)
+			if err != nil {
+				return err
+			}
+			return replace(ctx, env, c, pair[0], pair[1])
+		}),
+	}
+}
+
+// findPair returns the former node and the new one.
+func findPair(ctx context.Context, c *client.Client, args []string) (pair []*api.Node, err error) {
+	if len(args) == 1 {
+		return namesakes(ctx, c, args[0])
+	}
+	for _, arg := range args {
+		n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), arg)
+		if err != nil {
+			return nil, err
+		}
+		pair = append(pair, n)
+	}
+	return pair, nil
+}
+
+// namesakes returns the two engines that have a hostname, the older one first.
+func namesakes(ctx context.Context, c *client.Client, hostname string) ([]*api.Node, error) {
+	nodes, err := command.FindAs[*api.Node](ctx, c, kinds.Node(), holdfast.Selector{Names: []string{hostname}})
+	if err != nil {
+		return nil, err
+	}
+	nodes = slices.DeleteFunc(nodes, func(n *api.Node) bool { return !kinds.IsWorker(n) })
+	if len(nodes) != 2 {
+		return nil, errkind.New(errkind.Refused, "two engines must have this hostname, but the number is %d", len(nodes)).
+			On("node", hostname).WithHint("find both nodes with ctl node ls, and run: ctl node replace FORMER NEW")
+	}
+	slices.SortFunc(nodes, func(a, b *api.Node) int { return cmp.Compare(a.Meta.CreatedVersion.Index, b.Meta.CreatedVersion.Index) })
+	return nodes, nil
+}
+
+// replace copies the labels first, so that the command can be repeated if it is interrupted.
+func replace(ctx context.Context, env *command.Env, c *client.Client, former, next *api.Node) error {
+	switch {
+	case !kinds.IsWorker(former) || !kinds.IsWorker(next):
+		return errkind.New(errkind.Refused, "both nodes must be Docker Engines").WithHint("to replace a manager, use: managerd join --replace")
+	case isReady(former):
+		return errkind.New(errkind.Refused, "is still ready, so it cannot be the former node").On("node", former.ID).
+			WithHint("if its engine has just left, try again in 20 seconds")
+	case !isReady(next):
+		return errkind.New(errkind.Refused, "is not ready, so it cannot be the new node").On("node", next.ID)
+	}
+	labels := maps.Clone(former.Spec.Annotations.Labels)
+	maps.DeleteFunc(labels, func(key, _ string) bool {
+		_, has := next.Spec.Annotations.Labels[key]
+		return has
+	})
+	n, err := setOne(ctx, c, next.ID, edit{add: labels})
+	if err != nil {
+		return err
+	}
+	lost, err := stickySlotsAt(ctx, c, former.ID)
+	if err != nil {
+		return err
+	}
+	if len(lost) > 0 {
+		env.Notef("the former node is kept, because these sticky tasks would start without their data: %s", cli.Clean(strings.Join(lost, ", ")))
+	} else if _, err := c.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: former.ID}); err != nil {
+		return err
+	}
+	if kinds.IsManagerEngine(former) && !kinds.IsManagerEngine(n) {
+		env.Notef("the former node was a manager engine; to make the new node one: ctl node promote %s", n.ID)
+	}
+	return command.PrintCreated(env, kinds.Node(), n)
+}
