@@ -138,6 +138,7 @@ func runReadme(t *testing.T, root string) {
 	if !ok {
 		t.Fatal("the README's last command does not say how another machine joins")
 	}
+	commands, _, _ = strings.Cut(commands, "\n\n")
 	for line := range strings.Lines("echo " + commands) {
 		second.run(line)
 	}

@@ -46,8 +46,8 @@ func newYear(t *testing.T) *year {
 	for _, name := range []string{"operations.md", "monitoring.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		y.check(err)
-		for _, line := range regexp.MustCompile(`(?m)^((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
-			y.used[strings.TrimSpace(line[1])] = false
+		for _, line := range regexp.MustCompile(`(?m)^( {3})?((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
+			y.used[strings.TrimSpace(line[2])] = line[1] != "" // TestRunbooks in test/engines runs the numbered steps
 		}
 	}
 	var err error
@@ -105,14 +105,14 @@ func (y *year) contains(text string, want ...string) {
 func (y *year) add() *testcluster.Member {
 	m := y.Add()
 	y.metrics[m] = testcluster.ReservePort(y.t)
-	m.Args = append(y.args("managerd"), y.args("managerd --listen-metrics :9090", ":9090", y.metrics[m])...)
-	const backups = "/var/backups/holdfast"
-	m.Args = append(m.Args, y.args("managerd --backup-dir "+backups+" --backup-key age1…", backups, y.t.TempDir())...)
+	m.Args = y.args("managerd --listen-metrics :9090", ":9090", y.metrics[m])
+	m.Args = append(m.Args, "--backup-dir", y.t.TempDir(), "--backup-key", y.key.Recipient().String())
 	return m
 }
 
-// join lets two new workers join with the command that a text has. They run until the test ends.
-func (y *year) join(text string) {
+// join lets two new workers join with the command that ctl prints. They run until the test ends.
+func (y *year) join() {
+	text := must(y.t, y.Cluster, "cluster", "token", "worker")
 	command := regexp.MustCompile(`docker swarm join --token (\S+) (\S+)`).FindStringSubmatch(text)
 	if command == nil {
 		y.t.Fatalf("no command to join in\n%s", text)

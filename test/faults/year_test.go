@@ -38,7 +38,7 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 		m.Start()
 	}
 	y.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = 200 })
-	y.join(y.ctl("ctl cluster token worker"))
+	y.join()
 	must(t, y.Cluster, "service", "create", "--detach", "--name", "web", "--replicas", fmt.Sprint(replicas), "--publish", "target=80", "app:1")
 	y.containers(replicas)
 	endpoint := y.CheckSame().Services[0].Endpoint
@@ -119,9 +119,9 @@ func (y *year) replace() {
 	if got := y.Ctl("node", "demote", lost.Name); got.Code != 6 || !strings.Contains(got.Err, "ctl member rm") {
 		y.t.Errorf("ctl node demote: %+v", got)
 	}
-	printed := regexp.MustCompile(`--join-addr (\S+) --join-token (\S+)`).FindStringSubmatch(y.ctl("ctl cluster token manager"))
+	printed := regexp.MustCompile(`--join-addr (\S+) --join-token (\S+)`).FindStringSubmatch(must(y.t, y.Cluster, "cluster", "token", "manager"))
 	m := y.add()
-	m.Args = append(m.Args, y.args("managerd --join-addr HOST:PORT --join-token TOKEN --replace m3", "HOST:PORT", printed[1], "TOKEN", printed[2])...)
+	m.Args = append(m.Args, "--join-addr", printed[1], "--join-token", printed[2], "--replace", "m3")
 	m.Start()
 	if got := y.Ctl("node", "inspect", lost.NodeID); got.Code != 7 {
 		y.t.Errorf("the node of the lost manager is left: %+v", got)
@@ -273,5 +273,5 @@ func (y *year) restore(stopLoad func()) {
 	for _, w := range y.workers {
 		must(y.t, y.Cluster, "node", "rm", "--force", w.ID)
 	}
-	y.join(out)
+	y.join()
 }

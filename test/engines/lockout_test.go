@@ -1,0 +1,59 @@
+package engines
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/prereq"
+)
+
+func TestTakeOverBehindFirewall(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	l := newLayout(t, 2, 1).swarm()
+	leader, other, worker := l.managers[0], l.managers[1], l.workers[0]
+	leader.run("docker service create -d --no-resolve-image --name db --replicas 3 --stop-signal KILL --container-label v=1 app:1")
+	for _, h := range l.hosts() {
+		h.prints("docker ps -q | wc -l", "2")
+		h.run("iptables -A INPUT -i eth0 -p tcp --dport 2378 -j DROP")
+	}
+	before := l.containers()
+	if _, err := other.try(takeOver); err == nil || !strings.Contains(err.Error(), "open TCP port 2378") {
+		t.Fatalf("a takeover on a machine that the leader cannot reach: %v", err)
+	}
+
+	l.takeOver()
+	leader.prints("ctl cluster status 2>&1 | grep -o 'held: .*2378'",
+		"held: "+other.name+", "+worker.name+"; check that no firewall blocks TCP connections to "+l.addr(leader))
+	leader.prints("ctl service ps db -q | wc -l", "3")
+	if printed := leader.run("ctl cluster hand-back --yes"); strings.Contains(printed, "rejoin") {
+		t.Errorf("the hand-back has printed:\n%s", printed)
+	}
+	leader.stopManager()
+	l.unchangedSince(before)
+}
+
+// The managers lock themselves only with a key that a person has got, although a manager engine asks for the key, too.
+func TestAutolockWithManagerEngine(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	h := oneMachine(t).managers[0]
+	const pending = "ctl cluster status -o json | grep -o 'unlockKeyPending.*'"
+	h.run("ctl cluster update --autolock -q\nsystemctl restart holdfast")
+	h.prints(pending, `unlockKeyPending": "unlocked"`)
+	h.prints("docker swarm unlock-key -q | cut -c1-6", "SWMKEY")
+	h.prints(pending, `unlockKeyPending": ""`)
+}
+
+func TestLastManagerEngineIsDemotedAfterAWarning(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	h := oneMachine(t).managers[0]
+	const role = "ctl node inspect --format '{{.Spec.Role}}' "
+	if _, err := h.try("ctl node demote "+h.name, "n"); err == nil {
+		t.Error("the command succeeds although it was declined")
+	}
+	h.prints(role+h.name, "manager")
+	h.prints("ctl node update --role worker "+h.name+" 2>&1 | grep -c 'warning: without a manager engine'", "1")
+	h.prints(role+h.name, "worker")
+}
