@@ -23,7 +23,9 @@ func TestAwaitNetwork(t *testing.T) {
 	}{
 		"a listen address that is missing": {absent + ":2377", "", nil, true, ""},
 		"a listen address that is there":   {"127.0.0.1:2377", "", nil, false, ""},
-		"the address of a gateway":         {":2377", absent + ":2377", settings.Values{settings.Advertise: absent + ":2377"}, false, absent + ":2377"},
+		"the address of a gateway": {
+			":2377", absent + ":2377", settings.Values{settings.Advertise: absent + ":2377"}, false, absent + ":2377",
+		},
 		"a flag":                           {":2377", "127.0.0.1:2377", nil, false, "127.0.0.1:2377"},
 		"a stored address of this machine": {":2377", "127.0.0.1:2377", settings.Values{settings.Advertise: "127.0.0.1:2377"}, false, ""},
 		"a stored address that is gone": {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -50,8 +49,8 @@ func newHost(t *testing.T, machine *testcluster.Machine, home string) *host {
 // spawn starts a shell command.
 func (h *host) spawn(command string) *testcluster.Process {
 	h.t.Helper()
-	return testcluster.StartProgram(h.t, "nsenter", h.name+": "+command, "--net=/run/netns/"+h.machine.Namespace(), "unshare", "--mount", "--uts",
-		"bash", "-ec", enterHost, "bash", h.name, h.root, h.home, testcluster.Binaries(h.t), h.dir, command)
+	return testcluster.StartProgram(h.t, "nsenter", h.name+": "+command, "--net=/run/netns/"+h.machine.Namespace(),
+		"unshare", "--mount", "--uts", "bash", "-ec", enterHost, "bash", h.name, h.root, h.home, testcluster.Binaries(h.t), h.dir, command)
 }
 
 // try runs a shell command. With answers, the command gets a terminal, on which those are typed.
@@ -110,27 +109,43 @@ func (h *host) prints(command, want string) {
 // systemctl does what that program does with the units of Holdfast and Docker.
 func (h *host) systemctl(args []string) {
 	h.t.Helper()
-	verb, now := args[0], slices.Contains(args, "--now")
-	stops, starts := verb == "stop" || verb == "restart" || verb == "disable" && now, verb == "start" || verb == "restart" || verb == "enable" && now
-	switch unit := args[len(args)-1]; {
+	switch verb, unit := args[0], args[len(args)-1]; {
 	case unit == "holdfast-follow" && verb == "disable":
 	case unit == "docker" && verb == "stop":
 		h.stop(syscall.SIGTERM)
 	case unit == "docker" && verb == "start":
 		h.start()
-	case unit == "holdfast" && (starts || stops):
-		h.enabled = verb == "enable" || h.enabled && verb != "disable"
-		if stops {
-			h.stopManager()
-		}
-		if starts && h.manager == nil {
-			h.manager = h.spawn("exec managerd")
-		}
-		if starts && !slices.Contains(args, "--no-block") {
-			h.says("managerd: ready")
-		}
+	case unit == "holdfast":
+		h.controlManager(strings.Join(args[:len(args)-1], " "))
 	default:
 		h.t.Fatalf("the test does not know systemctl %v", args)
+	}
+}
+
+// controlManager carries out a command of systemctl for the unit holdfast.
+func (h *host) controlManager(command string) {
+	h.t.Helper()
+	command, noBlock := strings.CutSuffix(command, " --no-block")
+	switch command {
+	case "disable --now":
+		h.enabled = false
+		fallthrough
+	case "stop":
+		h.stopManager()
+		return
+	case "restart":
+		h.stopManager()
+	case "enable --now":
+		h.enabled = true
+	case "start":
+	default:
+		h.t.Fatalf("the test does not know systemctl %s", command)
+	}
+	if h.manager == nil {
+		h.manager = h.spawn("exec managerd")
+	}
+	if !noBlock {
+		h.says("managerd: ready")
 	}
 }
 

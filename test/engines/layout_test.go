@@ -157,8 +157,9 @@ func (l *layout) containers() (all string) {
 // allReady waits until the cluster has one ready node for each host, and no other engine.
 func (l *layout) allReady() {
 	l.t.Helper()
+	want := strings.TrimSpace(strings.Repeat("Ready ", len(l.hosts())))
 	for _, m := range l.managers {
-		m.prints(`docker node ls --format '{{if .EngineVersion}}{{.Status}}{{end}}' | xargs`, strings.TrimSpace(strings.Repeat("Ready ", len(l.hosts()))))
+		m.prints(`docker node ls --format '{{if .EngineVersion}}{{.Status}}{{end}}' | xargs`, want)
 	}
 }
 

@@ -119,7 +119,8 @@ func (y *year) replace() {
 	if got := y.Ctl("node", "demote", lost.Name); got.Code != 6 || !strings.Contains(got.Err, "ctl member rm") {
 		y.t.Errorf("ctl node demote: %+v", got)
 	}
-	printed := regexp.MustCompile(`--join-addr (\S+) --join-token (\S+)`).FindStringSubmatch(must(y.t, y.Cluster, "cluster", "token", "manager"))
+	advice := must(y.t, y.Cluster, "cluster", "token", "manager")
+	printed := regexp.MustCompile(`--join-addr (\S+) --join-token (\S+)`).FindStringSubmatch(advice)
 	m := y.add()
 	m.Args = append(m.Args, "--join-addr", printed[1], "--join-token", printed[2], "--replace", "m3")
 	m.Start()

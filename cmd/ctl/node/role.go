@@ -78,7 +78,8 @@ func areLastEngines(ctx context.Context, c *client.Client, names []string) (bool
 	engines = slices.DeleteFunc(engines, func(n *api.Node) bool { return !kinds.IsManagerEngine(n) })
 	demotesOne := false
 	for _, name := range names {
-		if n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), name); err == nil && kinds.IsManagerEngine(n) { // the command reports errors
+		n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), name)
+		if err == nil && kinds.IsManagerEngine(n) { // the command itself reports the error
 			demotesOne = true
 			engines = slices.DeleteFunc(engines, func(e *api.Node) bool { return e.ID == n.ID })
 		}

@@ -48,7 +48,9 @@ func unfinished(t *testing.T) *Server {
 func TestPlanNamesWhatIsUnfinished(t *testing.T) {
 	got := warnings(unfinished(t).Store.Root())
 	for _, want := range []string{
-		"service canary: its update is held at the canary stage", "service paused: its update is paused", "service failed: its last run has failed",
+		"service canary: its update is held at the canary stage",
+		"service paused: its update is paused",
+		"service failed: its last run has failed",
 		"resources of the kind lease with a time to live are left out, because they would never expire: 2",
 	} {
 		if !slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, want) }) {
