@@ -44,7 +44,9 @@ func TestMigrate(t *testing.T) {
 	})
 	follower := m.process
 	m.managerd("managerd take-over --dry-run")
-	m.says("No container would stop or start")
+	if m.says("No container would stop or start"); m.exits() != 0 {
+		t.Errorf("the dry run has failed: %s", m.process.Stderr())
+	}
 	m.process = follower
 	m.end(syscall.SIGINT)
 

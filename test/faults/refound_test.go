@@ -146,7 +146,7 @@ func TestRestore(t *testing.T) {
 	c := testcluster.Empty(t)
 	m := c.Add()
 	out := managerd(t, "restore", "--yes", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote, "--passphrase-file", passphrase, file)
-	if !strings.Contains(out, "1 service") || !strings.Contains(out, "docker swarm join --token SWMTKN-1-") {
+	if !strings.Contains(out, "1 service") || !strings.Contains(out, "Redirect a worker") {
 		t.Errorf("managerd restore prints\n%s", out)
 	}
 	if got := testcluster.Managerd(t, "", "restore", "--yes", "--state-dir", m.StateDir, "--passphrase-file", passphrase, file); got.Code == 0 || !strings.Contains(got.Err, "not empty") {
