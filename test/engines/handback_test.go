@@ -135,7 +135,7 @@ func TestHandBackWithoutManager(t *testing.T) {
 	})
 	m.run([]step{
 		{works, `on worker2 docker info --format '{{range .Swarm.RemoteManagers}}{{.Addr}} {{end}}'`, `^` + m.machines[0].IP + `:2377$`},
-		{works, handBack + ` --force --yes`, handedBack + `[^\n]*$`}, // no line about missed workers follows
+		{works, handBack + ` --force --yes`, handedBack + nothingMissed},
 	})
 	m.unchanged()
 

@@ -15,6 +15,9 @@ import (
 
 const leads, handedBack = "managerd: ready", "Docker now manages the swarm"
 
+// nothingMissed matches the rest of the output of a hand-back that has reached all workers.
+const nothingMissed = `[^\n]*\s+systemctl disable --now holdfast$`
+
 // These are parts of what the leader logs at the steps of a hand-back.
 const (
 	logAnnouncing = "hand-back: sending the addresses"
@@ -88,7 +91,7 @@ func TestMigrateTwice(t *testing.T) {
 	m.end(syscall.SIGKILL)
 	command := fmt.Sprintf(`ip netns exec %s %s --yes --state-dir %s`, m.at.Namespace(), m.documented("managerd hand-back"), m.stateDir)
 	m.run([]step{{fails, command + ` </dev/null`, `key`}})
-	m.underLoad("second", func() { m.run([]step{{works, command + ` <key`, handedBack + `[^\n]*$`}}) })
+	m.underLoad("second", func() { m.run([]step{{works, command + ` <key`, handedBack + nothingMissed}}) })
 
 	old := m.stateDir
 	m.stateDir += "2"
