@@ -28,6 +28,9 @@ func TestOneMachineFollowsItsAddress(t *testing.T) {
 	h.prints("docker service update -d --no-resolve-image --container-label-add v=2 web", "web")
 	l.runs(2)
 	h.prints("docker node inspect --format '{{.ID}} {{.ManagerStatus.Addr}}' self", node+" "+h.ip+":2378")
+
+	h.run("ip addr add " + h.machine.IP + "/24 dev eth0")
+	h.prints("ctl member ls | grep -o '[0-9.]*:2377'", h.machine.IP+":2377")
 }
 
 func TestLoopbackClusterGetsASecondMachine(t *testing.T) {
