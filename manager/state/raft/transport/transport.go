@@ -116,7 +116,9 @@ func (t *Transport) Attach(n Node) { t.node = n }
 
 // Stop stops all sending, and waits until it has ended.
 func (t *Transport) Stop() {
+	t.mu.Lock() // a peer that is being started gets into the group before the wait begins
 	t.cancel()
+	t.mu.Unlock()
 	t.group.Wait()
 }
 
