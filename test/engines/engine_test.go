@@ -85,6 +85,9 @@ func (e *engine) start() {
 
 func (e *engine) launch() {
 	e.t.Helper()
+	if e.process != nil {
+		e.removeTunnels()
+	}
 	args := []string{"--net=/run/netns/" + e.machine.Namespace(), "unshare", "--mount", "--uts", "env"}
 	if _, isTest := e.t.(*testing.T); isTest { // dozens of engines share the processors, and need a quarter less with these settings
 		args = append(args, "GOMAXPROCS=1", "GOGC=400")
@@ -96,6 +99,16 @@ func (e *engine) launch() {
 	e.stopped = false
 	// After each start, so that it runs before StartProgram's clean-up kills the process, which would leave the containers running.
 	e.t.Cleanup(e.shutDown)
+}
+
+// removeTunnels does what a restart of the machine's kernel would do. An engine that exits while it removes an overlay network leaves the
+// network's interface behind, and then rejects each task: "error creating vxlan interface: file exists".
+func (e *engine) removeTunnels() {
+	e.t.Helper()
+	const remove = `ip -brief link show type vxlan | while read -r name _; do ip link delete "${name%@*}"; done`
+	if out, err := exec.Command("nsenter", "--net=/run/netns/"+e.machine.Namespace(), "sh", "-ec", remove).CombinedOutput(); err != nil {
+		e.t.Fatalf("%s: %v: %s", remove, err, out)
+	}
 }
 
 func (e *engine) hostname() string {

@@ -124,8 +124,7 @@ func advice(t *testing.T, printed, first string) string {
 	return ""
 }
 
-// deploy creates the service. Its updates are start-first, because an engine that removes an overlay network with its last task sometimes
-// cannot create that network again: "error creating vxlan interface: file exists".
+// deploy creates the service. Its updates are start-first, so that no engine removes the overlay network while it creates it again.
 func (l *layout) deploy() {
 	l.t.Helper()
 	for _, h := range l.hosts() {
@@ -196,6 +195,7 @@ func (l *layout) boot() {
 // stillWorks restarts all machines, updates the service, sends a request between two hosts, and lets a node join.
 func (l *layout) stillWorks() {
 	l.t.Helper()
+	defer l.describeFailure()
 	l.allReady()
 	l.shutDown()
 	l.boot()
@@ -203,6 +203,7 @@ func (l *layout) stillWorks() {
 		l.unlock()
 	}
 	l.allReady()
+	l.runs(1)
 	first, joiner, token := l.managers[0], l.newHost(), "ctl cluster token worker"
 	if l.handedBack {
 		token = "docker swarm join-token worker"
@@ -216,6 +217,16 @@ func (l *layout) stillWorks() {
 	l.runs(2)
 	for _, h := range l.hosts() {
 		joiner.prints("docker exec $(docker ps -q) /app get http://"+h.must("ps", "--format", "{{.Names}}")+":8080", "page")
+	}
+}
+
+// describeFailure logs the nodes and the tasks if the test has failed.
+func (l *layout) describeFailure() {
+	if l.t.Failed() {
+		l.t.Log(l.managers[0].try("docker node ls; docker service ps --no-trunc web"))
+		for _, h := range l.hosts() {
+			l.t.Log(h.try("hostname; docker ps --all; ip -brief link"))
+		}
 	}
 }
 
