@@ -234,7 +234,11 @@ func TestRemovedManagerIsRefused(t *testing.T) {
 	if _, err := api.NewControlClient(leader.control(t)).RemoveNode(t.Context(), &api.RemoveNodeRequest{NodeID: gone.NodeID}); err != nil {
 		t.Fatal(err)
 	}
-	if err := call(); !errkind.Is(err, errkind.NotAllowed) {
-		t.Errorf("after its node was removed: %v", err)
-	}
+	eventually(t, func() bool { // a call also fails without that error, at the moment when the leader closes the connection
+		err := call()
+		if err == nil {
+			t.Fatal("a call has succeeded after its node was removed")
+		}
+		return errkind.Is(err, errkind.NotAllowed)
+	})
 }
