@@ -254,7 +254,8 @@ func (s *Server) UpdateMember(ctx context.Context, r *holdfast.UpdateMemberReque
 		return nil, errkind.Naming(err, "member", p.Hostname)
 	}
 	if r.RaftID != s.cfg.RaftID {
-		return s.cfg.MovePeer(ctx, r)
+		resp, err := s.cfg.MovePeer(ctx, r)
+		return resp, errkind.Naming(err, "member", p.Hostname) // the peer calls itself "this manager"
 	}
 	s.cfg.Advertise(r.Addr)
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
