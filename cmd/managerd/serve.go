@@ -212,7 +212,7 @@ func serve(ctx context.Context, cfg manager.Config) (err error) {
 	}()
 	defer tellSystemd(ctx, &cfg)()
 	if err := awaitNetwork(ctx, &cfg); err != nil {
-		if ctx.Err() != nil { // it was told to stop
+		if ctx.Err() != nil { // it was stopped
 			return nil
 		}
 		return err

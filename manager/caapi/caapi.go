@@ -103,7 +103,7 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 }
 
 // hasDeadlineOfPerson reports whether a manager engine asks for the unlock key on behalf of a person. An engine also asks for itself,
-// whenever it has got a certificate. Only the deadline tells the two apart: 5 seconds for itself, and 20 for a person. Any other deadline
+// whenever it receives a certificate. Only the deadline tells the two apart: 5 seconds for itself, and 20 for a person. Any other deadline
 // counts as the engine's, because managers that lock themselves with a key that nobody has seen cannot be started again.
 func hasDeadlineOfPerson(ctx context.Context) bool {
 	const ofEngine, longest = 5 * time.Second, time.Minute

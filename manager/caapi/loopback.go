@@ -8,7 +8,7 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// checkLoopback refuses a node on another machine while the cluster has loopback addresses. The node would be told those addresses, and
+// checkLoopback refuses a node on another machine while the cluster has loopback addresses. The node would receive those addresses, and
 // would look for the managers on its own machine. from is the IP address of the node. The advice is in the message, because an engine
 // shows no hint.
 func checkLoopback(tx *store.Tx, from string) error {

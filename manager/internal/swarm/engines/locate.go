@@ -19,7 +19,7 @@ import (
 const locatePause = 2 * time.Second
 
 // locate looks for an engine at other addresses while it takes no feed, until ctx ends. An engine reports its address only when it joins,
-// so it is not told of a change. The engine's certificate proves where it is; a hostname would not.
+// so it does not learn of a change. The engine's certificate proves where it is; a hostname would not.
 func (f *Feeder) locate(ctx context.Context, r *running) {
 	for {
 		select {
