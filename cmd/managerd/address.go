@@ -82,7 +82,7 @@ func formerHost(cfg *manager.Config) (string, error) {
 func missingAddress(cfg *manager.Config, former string) string {
 	host := hostaddr.Host(cfg.Remote)
 	if !hostaddr.IsWildcard(host) {
-		err := checkListen(net.JoinHostPort(host, "0"))
+		err := hostaddr.CheckListen(net.JoinHostPort(host, "0"))
 		if _, isUnknownName := errors.AsType[*net.DNSError](err); isUnknownName || errors.Is(err, syscall.EADDRNOTAVAIL) {
 			return "this machine does not have the address " + host + "; if its address has changed, correct listen-remote-api"
 		}
@@ -95,13 +95,4 @@ func missingAddress(cfg *manager.Config, former string) string {
 		return "this machine has no default route; to start without one, set --advertise-remote-api"
 	}
 	return ""
-}
-
-// checkListen returns the error that listening on an address causes.
-func checkListen(addr string) error {
-	l, err := net.Listen("tcp", addr) //nolint:noctx // it does not wait
-	if err != nil {
-		return err
-	}
-	return l.Close()
 }

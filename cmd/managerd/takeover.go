@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/hostaddr"
 	"holdfast/internal/settings"
 	"holdfast/internal/shell"
 	"holdfast/manager"
@@ -154,8 +154,8 @@ func storeOnce(cfg manager.Config, flags *pflag.FlagSet) {
 
 // addressAndName returns the address and the hostname of the new manager. The address has only a port if the swarm decides the host.
 func addressAndName(cfg manager.Config) (addr, hostname string, err error) {
-	if host, port, _ := net.SplitHostPort(cfg.Remote); cfg.Advertise == "" && (host == "" || net.ParseIP(host).IsUnspecified()) {
-		cfg.Advertise = ":" + port
+	if cfg.Advertise == "" && hostaddr.IsWildcard(hostaddr.Host(cfg.Remote)) {
+		cfg.Advertise = ":" + hostaddr.Port(cfg.Remote)
 	}
 	return whereAndWho(cfg)
 }
@@ -199,7 +199,7 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 
 // checkFree fails if the manager could not listen, which it would find out only after the swarm's managers have given up.
 func checkFree(addr string) error {
-	if err := checkListen(addr); err != nil {
+	if err := hostaddr.CheckListen(addr); err != nil {
 		return errkind.Field("--listen-remote-api", "cannot listen on %s: %v", addr, err).
 			WithHint("if a follower is running on this machine, stop it first")
 	}

@@ -12,6 +12,9 @@ import (
 	"time"
 )
 
+// DefaultPort is the port of a manager or a manager engine, unless it is configured. A Docker Engine assumes it.
+const DefaultPort = "2377"
+
 // lookupTimeout limits the wait for a name server.
 const lookupTimeout = 3 * time.Second
 
@@ -46,4 +49,13 @@ func IsOwn(host string) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && slices.ContainsFunc(wanted, network.IP.Equal)
 	})
+}
+
+// CheckListen returns the error that listening on HOST:PORT causes.
+func CheckListen(addr string) error {
+	l, err := net.Listen("tcp", addr) //nolint:noctx // it does not wait
+	if err != nil {
+		return err
+	}
+	return l.Close()
 }

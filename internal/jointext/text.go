@@ -33,7 +33,7 @@ func Loopback(addr string) string {
 // listenFlag returns the flag that gives a new manager the port of an existing one. After a takeover, the engines have the default port.
 // Managers of a cluster on the loopback interface cannot share a port.
 func listenFlag(addr string) string {
-	if port := hostaddr.Port(addr); port != "" && port != "2377" && !hostaddr.IsLoopback(hostaddr.Host(addr)) {
+	if port := hostaddr.Port(addr); port != "" && port != hostaddr.DefaultPort && !hostaddr.IsLoopback(hostaddr.Host(addr)) {
 		return " --listen-remote-api :" + port
 	}
 	return ""

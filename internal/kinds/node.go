@@ -1,10 +1,8 @@
 package kinds
 
 import (
-	"net"
-	"net/netip"
-
 	"holdfast/api"
+	"holdfast/internal/hostaddr"
 )
 
 func node() Description[*api.Node] {
@@ -68,13 +66,9 @@ func IsManagerEngine(n *api.Node) bool {
 
 // SameMachine reports whether an engine is on the machine of a manager, which has a hostname and listens at HOST:PORT.
 func SameMachine(engine *api.Node, hostname, addr string) bool {
-	host, _, _ := net.SplitHostPort(addr)
-	isLoopback := func(text string) bool {
-		ip, err := netip.ParseAddr(text)
-		return err == nil && ip.IsLoopback()
-	}
+	host := hostaddr.Host(addr)
 	return hostname != "" && engine.Description.GetHostname() == hostname || host != "" && engine.Status.Addr == host ||
-		isLoopback(host) && isLoopback(engine.Status.Addr)
+		hostaddr.IsLoopback(host) && hostaddr.IsLoopback(engine.Status.Addr)
 }
 
 // Dismissed is the status message of a node whose manager was removed from the members.

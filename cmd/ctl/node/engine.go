@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/errkind"
+	"holdfast/internal/hostaddr"
 	"holdfast/internal/kinds"
 )
 
@@ -152,10 +152,7 @@ func join(ctx context.Context, c *client.Client, e *engine.Engine, asManager boo
 }
 
 // reachableFromElsewhere reports whether other machines may reach an address.
-func reachableFromElsewhere(addr string) bool {
-	at, err := netip.ParseAddrPort(addr)
-	return err != nil || !at.Addr().IsLoopback()
-}
+func reachableFromElsewhere(addr string) bool { return !hostaddr.IsLoopback(hostaddr.Host(addr)) }
 
 // untilReady waits until a node is ready, and returns it.
 func untilReady(ctx context.Context, c *client.Client, id string) (*api.Node, error) {

@@ -3,7 +3,6 @@ package recovery
 import (
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"filippo.io/age"
@@ -19,9 +18,6 @@ import (
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/state/store"
 )
-
-// defaultPort is where a manager listens unless it is told otherwise.
-const defaultPort = "2377"
 
 // Restore creates a new incarnation of a cluster from a backup. If addr is empty, it chooses the manager's address.
 func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Options, agree Agree) (kept Kept, err error) {
@@ -71,22 +67,19 @@ func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Optio
 // chooseAddr returns the address of a former manager if this machine has it, because engines look for managers only at the addresses that
 // they know. No engine must find a trial copy.
 func chooseAddr(former []holdfast.Peer, isTrial bool) (string, error) {
+	const defaultAddr = ":" + hostaddr.DefaultPort
 	if isTrial || len(former) == 0 {
-		return listen.Advertised(":" + defaultPort)
+		return listen.Advertised(defaultAddr)
 	}
 	for _, p := range former {
 		if hostaddr.IsOwn(hostaddr.Host(p.Addr)) {
 			return p.Addr, nil
 		}
 	}
-	l, err := net.Listen("tcp", ":"+defaultPort) //nolint:noctx // it does not wait
-	if err != nil {                              // after a takeover, the manager engines have the default port
+	if hostaddr.CheckListen(defaultAddr) != nil { // after a takeover, the manager engines have the default port
 		return listen.Advertised(":" + hostaddr.Port(former[0].Addr))
 	}
-	if err := l.Close(); err != nil {
-		return "", err
-	}
-	return listen.Advertised(":" + defaultPort)
+	return listen.Advertised(defaultAddr)
 }
 
 // restorable returns the cluster object of a backup, unless Holdfast cannot go on from it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -34,14 +35,16 @@ func (a *attempt) checkPort(ctx context.Context, g engines.Group) error {
 	if err != nil {
 		return nil //nolint:nilerr // in a dry run, a follower may have the port
 	}
+	var accepting sync.WaitGroup
+	defer accepting.Wait()
 	defer l.Close() //nolint:errcheck // it has served nothing
 	var reached atomic.Bool
-	go func() {
+	accepting.Go(func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			reached.Store(true)
 			conn.Close() //nolint:errcheck,gosec // nothing was written
 		}
-	}()
+	})
 	ctx, cancel := context.WithTimeout(ctx, portTimeout)
 	defer cancel()
 	_, err = api.NewRaftMembershipClient(dockers[0].Conn()).Join(ctx, &api.JoinRequest{Addr: a.Addr})
