@@ -167,7 +167,9 @@ func (s *Server) rotation() (replacing bool, outdated []string, err error) {
 		if n.Status.State == api.NodeStatus_DOWN {
 			name += " (down)"
 		}
-		outdated = append(outdated, name)
+		if !slices.Contains(outdated, name) { // a manager and its engine have the same hostname
+			outdated = append(outdated, name)
+		}
 	}
 	return true, outdated, nil
 }
