@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: A certificate of manager {{ $labels.instance }} expires soon, and was not renewed.
       - alert: HoldfastUnlockKeyPending
-        expr: max by (job) (holdfast_unlock_key_pending) == 1
+        expr: max by (job) (max_over_time(holdfast_unlock_key_pending[2m])) == 1
         for: 5m
         labels: {severity: warning}
         annotations:

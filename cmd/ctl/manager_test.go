@@ -51,7 +51,7 @@ func TestManagerScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
-			"assigned": assigned, "newest": newest, "registry": cmdRegistry,
+			"assigned": assigned, "joined": joined, "lost": lost, "newest": newest, "registry": cmdRegistry,
 		},
 	})
 }
@@ -123,6 +123,34 @@ func assigned(ts *testscript.TestScript, _ bool, args []string) {
 		})
 		if err == nil {
 			_, err = store.Tasks.Create(tx, &api.Task{ServiceID: found[0].ID, Slot: 1, NodeID: n.ID, DesiredState: api.TaskState_RUNNING})
+		}
+		return err
+	})
+	ts.Check(err)
+}
+
+// joined implements "joined HOSTNAME [ADDRESS]", which adds a ready engine. With an address, it is a manager engine.
+func joined(ts *testscript.TestScript, _ bool, args []string) {
+	n := &api.Node{Description: &api.NodeDescription{Hostname: args[0]}, Status: api.NodeStatus{State: api.NodeStatus_READY}}
+	if len(args) > 1 {
+		n.Role, n.Spec.DesiredRole = api.NodeRole_MANAGER, api.NodeRole_MANAGER
+		n.ManagerEngine = &api.ManagerEngine{RaftID: 1, Addr: args[1]}
+	}
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		_, err := store.Nodes.Create(tx, n)
+		return err
+	})
+	ts.Check(err)
+}
+
+// lost implements "lost HOSTNAME", which marks the node as down.
+func lost(ts *testscript.TestScript, _ bool, args []string) {
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		found, err := store.Nodes.FindAll(tx, store.ByName(args[0]))
+		if err == nil {
+			n := found[0].Copy()
+			n.Status.State = api.NodeStatus_DOWN
+			_, err = store.Nodes.Update(tx, n)
 		}
 		return err
 	})

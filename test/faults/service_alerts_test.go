@@ -47,6 +47,7 @@ func TestServiceAlerts(t *testing.T) {
 		}
 		return promtool(ctx, dir, before, append(dashboardChecks(t, "20m"), expect(firing, "20m", want...))...)
 	})
+	checkAwaitedNode(t, dir, before)
 	first.Kill()
 	testcluster.Wait(t, "the alerts across the change of leader", func(ctx context.Context) error {
 		after, err := scrape(ctx, c.Leader(), "_x22 %fx5")
@@ -61,12 +62,32 @@ func TestServiceAlerts(t *testing.T) {
 	})
 }
 
+// checkAwaitedNode checks the alert for a node that has not connected since a takeover. It gives the series of the node that is down the
+// state of such a node. The node that has never completed its join has that state already, and must not be reported.
+func checkAwaitedNode(t *testing.T, dir string, scraped []series) {
+	t.Helper()
+	changed := slices.Clone(scraped)
+	for i, s := range changed {
+		if strings.HasPrefix(s.Series, "holdfast_node_state{") {
+			changed[i].Series = strings.Replace(s.Series, `"down"`, `"unknown"`, 1)
+		}
+	}
+	const query = `group by (node) (ALERTS{alertstate="firing",alertname="HoldfastNodeAwaited"})`
+	if err := promtool(t.Context(), dir, changed, expect(query, "20m", `{node="127.1.0.2"}`)); err != nil {
+		t.Error(err)
+	}
+}
+
 // causeServiceFaults causes one fault for each alert, beside a healthy service and a healthy job. It returns the labels of the alerts.
 func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) {
 	t.Helper()
 	w, _ := runWorker(t, c, "127.1.0.1")
 	_, stop := runWorker(t, c, "127.1.0.2")
 	stop()
+	if _, err := workers.Join(t.Context(), c.Leader().Remote, workerToken(t, c), "127.1.0.3"); err != nil { // it never connects
+		t.Fatal(err)
+	}
+	must(t, c, "cluster", "update", "--autolock", "-q") // it does not show the key
 	create := func(name string, args ...string) {
 		must(t, c, append([]string{"service", "create", "--detach", "--name", name, "--constraint", "node.id==" + w.ID}, args...)...)
 	}
@@ -100,13 +121,19 @@ func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) 
 	} {
 		alerts = append(alerts, fmt.Sprintf(`{alertname="Holdfast%s",service=%q}`, a[0], a[1]))
 	}
-	return append(alerts, `{alertname="HoldfastNodeDown",node="127.1.0.2"}`, `{alertname="HoldfastVolumeFailing"}`)
+	return append(alerts, `{alertname="HoldfastNodeDown",node="127.1.0.2"}`, `{alertname="HoldfastVolumeFailing"}`,
+		`{alertname="HoldfastUnlockKeyPending"}`)
+}
+
+func workerToken(t *testing.T, c *testcluster.Cluster) string {
+	t.Helper()
+	return strings.TrimSpace(must(t, c, "cluster", "token", "worker", "-q"))
 }
 
 // runWorker joins a simulated engine, whose hostname is its address, and waits for its session. It runs until stop, or the end of the test.
 func runWorker(t *testing.T, c *testcluster.Cluster, addr string) (w *workers.Worker, stop context.CancelFunc) {
 	t.Helper()
-	w, err := workers.Join(t.Context(), c.Leader().Remote, strings.TrimSpace(must(t, c, "cluster", "token", "worker", "-q")), addr)
+	w, err := workers.Join(t.Context(), c.Leader().Remote, workerToken(t, c), addr)
 	if err != nil {
 		t.Fatal(err)
 	}

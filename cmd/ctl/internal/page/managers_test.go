@@ -1,6 +1,7 @@
 package page
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -38,5 +39,19 @@ func TestProblemsOfClocks(t *testing.T) {
 	}})
 	if len(got) != 2 || !strings.Contains(got[0].Why[0], "1h0m0s behind") || !strings.Contains(got[1].Why[0], "jumped ahead by 1h0m0s") {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestProblemsThatCanLockOut(t *testing.T) {
+	healthy := &holdfast.StatusResponse{Members: []*holdfast.Member{{Addr: "10.0.0.1:2378"}}}
+	if got := append(migration(healthy), pendingKey(healthy)...); len(got) > 0 {
+		t.Errorf("a healthy cluster has the problems %v", got)
+	}
+	status := &holdfast.StatusResponse{Members: healthy.Members, AwaitedNodes: []string{"worker2"}, UnlockKeyPending: "unlocked"}
+	got := fmt.Sprint(migration(status), pendingKey(status))
+	for _, want := range []string{"worker2", "10.0.0.1:2378", "ctl cluster unlock-key"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the problems %s lack %q", got, want)
+		}
 	}
 }
