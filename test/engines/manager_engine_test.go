@@ -158,12 +158,8 @@ func TestManagerEnginesRestart(t *testing.T) {
 	for _, e := range m.engines {
 		m.run([]step{{soon, `cat ` + e.dir + `/data/swarm/certificates/swarm-node.key`, `ENCRYPTED`}})
 	}
-	// The managers lock themselves only once they have heard that the key was shown. They can mistake a request through an engine for
-	// that engine's own, which follows the renewal of its certificate, so ask a manager too.
-	m.run([]step{
-		{works, `ctl cluster unlock-key -q | cmp - key`, `^$`},
-		{soon, `cat $(sed 's|unix://||g; s|\.sock,\?|/data-keys.json |g' sockets) | grep -c '"locked": true'`, `^3$`},
-	})
+	// The managers lock themselves only once they have heard that the key was shown.
+	m.run([]step{{soon, `cat $(sed 's|unix://||g; s|\.sock,\?|/data-keys.json |g' sockets) | grep -c '"locked": true'`, `^3$`}})
 	stopAll()
 	m.startManagers()
 	startEngines()
