@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -113,13 +112,10 @@ func goldenFile(t *testing.T, name string, got []byte) {
 	}
 }
 
-// messages returns the descriptors of the API messages. All tests share them.
-var messages = sync.OnceValues(descriptors.New)
-
 // render returns a result as readable JSON, without its Compose file.
 func render(t *testing.T, result *Result) []byte {
 	t.Helper()
-	files, err := messages()
+	files, err := descriptors.New()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 
 	gogo "github.com/gogo/protobuf/proto"
 	"google.golang.org/protobuf/proto"
@@ -79,8 +80,13 @@ type Files struct {
 	types *dynamicpb.Types
 }
 
-// New reads the descriptors from gogo's registry.
-func New() (*Files, error) {
+// New returns the descriptors from gogo's registry.
+func New() (*Files, error) { return readOnce() }
+
+// The registry does not change after the program has started, and it is expensive to read.
+var readOnce = sync.OnceValues(read) //nolint:gochecknoglobals // the result is immutable
+
+func read() (*Files, error) {
 	f := &Files{files: new(protoregistry.Files)}
 	for _, name := range fileNames() {
 		if err := f.add(name); err != nil {
