@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,7 +25,24 @@ func TestMain(m *testing.M) {
 			os.Exit(2)
 		}
 	}
-	os.Exit(testcluster.RunWith(m, "app", "web", "plugin", "releases"))
+	os.Exit(testcluster.RunWith(suite{m}, "app", "web", "plugin", "releases"))
+}
+
+type suite struct{ *testing.M }
+
+// Run gives one thread to each program that a test starts. Dozens of them share the processors, and their idle threads would take much of
+// the time. Benchmarks and make soak leave the programs as they are.
+func (s suite) Run() int {
+	flag.Parse()
+	if !isFaithful() {
+		os.Setenv("GOMAXPROCS", "1") //nolint:errcheck,gosec // the name is valid
+	}
+	return s.M.Run()
+}
+
+// isFaithful reports whether the programs run with their default settings, whatever that costs.
+func isFaithful() bool {
+	return os.Getenv("HOLDFAST_SOAK") != "" || flag.Lookup("test.bench").Value.String() != ""
 }
 
 // engineDir is the variable that names a directory with the programs of an engine.
@@ -89,10 +107,13 @@ func (e *engine) launch() {
 		e.removeTunnels()
 	}
 	args := []string{"--net=/run/netns/" + e.machine.Namespace(), "unshare", "--mount", "--uts", "env"}
-	if _, isTest := e.t.(*testing.T); isTest { // dozens of engines share the processors, and need a quarter less with these settings
-		args = append(args, "GOMAXPROCS=1", "GOGC=400")
+	command := []string{"../../scripts/engine", e.dir, e.hostname(), e.dockerd}
+	if !isFaithful() {
+		args = append(args, "GOGC=400")
+		// A sixth of the tests' time would go into iptables. Only the load balancers, which need IPVS, depend on the engine's rules.
+		command = append(command, "--ip6tables=false", fmt.Sprint("--iptables=", hasIPVS()))
 	}
-	e.process = testcluster.StartProgram(e.t, "nsenter", "dockerd", append(args, "../../scripts/engine", e.dir, e.hostname(), e.dockerd)...)
+	e.process = testcluster.StartProgram(e.t, "nsenter", "dockerd", append(args, command...)...)
 	if e.machine.MountsOf != nil {
 		e.shareMounts()
 	}

@@ -19,13 +19,11 @@ import (
 // restoreOn returns the command that restores a backup of a cluster, as it is now, in a member's folder.
 func restoreOn(t *testing.T, c *testcluster.Cluster, m *testcluster.Member) []string {
 	t.Helper()
-	dir := t.TempDir()
-	file, passphrase := filepath.Join(dir, "backup"), filepath.Join(dir, "passphrase")
-	if err := os.WriteFile(passphrase, []byte("correct horse"), 0o600); err != nil {
-		t.Fatal(err)
+	file, key := filepath.Join(t.TempDir(), "backup"), testcluster.NewBackupKey(t)
+	must(t, c, "cluster", "snapshot", "save", "--recipient", key.Recipient, file)
+	return []string{
+		"restore", "--yes", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote, "--identity-file", key.IdentityFile, file,
 	}
-	must(t, c, "cluster", "snapshot", "save", "--passphrase-file", passphrase, file)
-	return []string{"restore", "--yes", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote, "--passphrase-file", passphrase, file}
 }
 
 // through runs ctl on one manager, and returns what it prints.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -28,6 +27,7 @@ import (
 type site struct {
 	t       *testing.T
 	dir     string
+	key     testcluster.BackupKey
 	hosts   []*host
 	backups []*disk  // their paths are files
 	keys    []string // unlock keys that were shown, the newest last
@@ -55,10 +55,7 @@ type disk struct {
 func newSite(t *testing.T) *site {
 	t.Helper()
 	machines := testcluster.NewMachines(t, 3)
-	s := &site{t: t, dir: testcluster.ShortDir(t), acked: map[uint64]map[string]bool{}}
-	if err := os.WriteFile(filepath.Join(s.dir, "passphrase"), []byte("correct horse"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	s := &site{t: t, dir: testcluster.ShortDir(t), key: testcluster.NewBackupKey(t), acked: map[uint64]map[string]bool{}}
 	for i, m := range machines {
 		name := fmt.Sprint("m", i+1)
 		s.hosts = append(s.hosts, &host{Machine: m, name: name, socket: "unix://" + filepath.Join(s.dir, name+".sock"), disk: s.newDisk(nil)})
@@ -136,7 +133,7 @@ func (s *site) swap(i int, d *disk) {
 
 func (s *site) backup(i int) {
 	b := s.newDisk(s.hosts[i].disk.has)
-	if s.ctl(i, "cluster", "snapshot", "save", "--passphrase-file", filepath.Join(s.dir, "passphrase"), b.path).Code == 0 {
+	if s.ctl(i, "cluster", "snapshot", "save", "--recipient", s.key.Recipient, b.path).Code == 0 {
 		s.backups = append(s.backups, b)
 	}
 }
@@ -148,7 +145,7 @@ func (s *site) restore(i int, force bool) (done bool) {
 	}
 	b, was := s.backups[len(s.backups)-1], s.hosts[i].disk
 	s.swap(i, s.newDisk(b.has))
-	got := s.managerd(i, fmt.Sprintf("restore --yes --force=%v --passphrase-file passphrase %s", force, b.path))
+	got := s.managerd(i, fmt.Sprintf("restore --yes --force=%v --identity-file %s %s", force, s.key.IdentityFile, b.path))
 	if done = got.Code == 0; !done {
 		if !strings.Contains(got.Err, "still running with a quorum") || force {
 			s.t.Fatalf("restore: %+v", got)

@@ -31,7 +31,7 @@ var programs string //nolint:gochecknoglobals // built once for all tests of a b
 func Run(m *testing.M) int { return RunWith(m) }
 
 // RunWith is like Run, for tests that need more of the binaries of scripts/test-binaries.
-func RunWith(m *testing.M, more ...string) int {
+func RunWith(m interface{ Run() int }, more ...string) int {
 	if programs = os.Getenv(binVariable); programs != "" {
 		return m.Run()
 	}
