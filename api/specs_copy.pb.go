@@ -499,6 +499,24 @@ func (m *ClusterSpec) CopyInto(c *ClusterSpec) {
 	m.TaskDefaults.CopyInto(&c.TaskDefaults)
 	m.EncryptionConfig.CopyInto(&c.EncryptionConfig)
 	m.History.CopyInto(&c.History)
+	c.ResourceQuota = m.ResourceQuota.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ResourceQuota) Copy() *ResourceQuota {
+	if m == nil {
+		return nil
+	}
+	c := new(ResourceQuota)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ResourceQuota) CopyInto(c *ResourceQuota) {
+	*c = *m
+	c.KindBytes = maps.Clone(m.KindBytes)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

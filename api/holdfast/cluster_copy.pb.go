@@ -209,6 +209,28 @@ func (m *StatusResponse) CopyInto(c *StatusResponse) {
 	c.Following = m.Following.Copy()
 	c.UnfedEngines = slices.Clone(m.UnfedEngines)
 	c.AwaitedNodes = slices.Clone(m.AwaitedNodes)
+	if m.ResourceQuotas != nil {
+		c.ResourceQuotas = make([]*QuotaUse, len(m.ResourceQuotas))
+		for i := range m.ResourceQuotas {
+			c.ResourceQuotas[i] = m.ResourceQuotas[i].Copy()
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *QuotaUse) Copy() *QuotaUse {
+	if m == nil {
+		return nil
+	}
+	c := new(QuotaUse)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *QuotaUse) CopyInto(c *QuotaUse) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -29,6 +29,28 @@ func (m *Entry) CopyInto(c *Entry) {
 		}
 	}
 	c.Versions = m.Versions.Copy()
+	if m.TimesLeft != nil {
+		c.TimesLeft = make([]TimeLeft, len(m.TimesLeft))
+		for i := range m.TimesLeft {
+			m.TimesLeft[i].CopyInto(&c.TimesLeft[i])
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *TimeLeft) Copy() *TimeLeft {
+	if m == nil {
+		return nil
+	}
+	c := new(TimeLeft)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *TimeLeft) CopyInto(c *TimeLeft) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -29,7 +29,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Expiry is the equivalent of etcd's leases. The leader removes a resource when its time to live has passed since the last
-// change of its spec, or since its last renewal. A new leader starts each time to live again in full.
+// change of its spec, or since its last renewal. A change of the leader can delay the removal.
 type ExpiryClient interface {
 	// Renew starts the time to live of a resource again. A quorum confirms the renewal, but it creates no revision. After a
 	// successful call, the resource does not expire until its time to live has passed since the call was sent.
@@ -59,7 +59,7 @@ func (c *expiryClient) Renew(ctx context.Context, in *RenewRequest, opts ...grpc
 // for forward compatibility.
 //
 // Expiry is the equivalent of etcd's leases. The leader removes a resource when its time to live has passed since the last
-// change of its spec, or since its last renewal. A new leader starts each time to live again in full.
+// change of its spec, or since its last renewal. A change of the leader can delay the removal.
 type ExpiryServer interface {
 	// Renew starts the time to live of a resource again. A quorum confirms the renewal, but it creates no revision. After a
 	// successful call, the resource does not expire until its time to live has passed since the call was sent.
