@@ -94,7 +94,7 @@ func TestVoidedThenCompacted(t *testing.T) {
 	must(t, l.Append(storage.Batch{Entries: ents(61, 61, 2)}))
 }
 
-// Every missing segment is noticed, except for the oldest ones whose entries are in a snapshot.
+// Every missing segment is refused, except for those whose entries are in a snapshot.
 func TestMissingSegments(t *testing.T) {
 	for n := 1; n <= 11; n++ {
 		m := newFS(1)
@@ -105,9 +105,9 @@ func TestMissingSegments(t *testing.T) {
 		must(t, m.Remove(segmentPath(n)))
 		_, _, err := storage.Open(in(m, dir), storage.Options{})
 		switch {
-		case n == 1:
-			if _, s := open(t, m, 1); s.FirstIndex != 2 {
-				t.Fatal(s.FirstIndex)
+		case n <= 7:
+			if _, s := open(t, m, 1); s.FirstIndex != uint64(n+1) || s.LastIndex() != 11 || (s.Skipped != nil) != (n > 1) {
+				t.Fatalf("without segment %d: %s, %v", n, span(s), s.Skipped)
 			}
 		case err == nil || !strings.Contains(err.Error(), fmt.Sprintf("%016x.log, is missing", n)):
 			t.Fatalf("without segment %d: %v", n, err)

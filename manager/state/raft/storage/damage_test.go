@@ -75,7 +75,7 @@ func newest(t testing.TB, m *memfs.FS) (string, []byte) {
 
 var ends = []string{"closed", "open", "synced", "killed"}
 
-// Every flip of a single bit is noticed.
+// Every flip of a single bit is noticed. The log opens only if the bit is in a part that the snapshot has replaced.
 func TestEveryBitFlip(t *testing.T) {
 	for _, end := range ends {
 		t.Run(end, func(t *testing.T) {
@@ -84,6 +84,7 @@ func TestEveryBitFlip(t *testing.T) {
 			names, err := m.ReadDir(dir + "/log")
 			must(t, err)
 			flips := 0
+			_, intact := open(t, m.Clone(1), 0)
 			if end != ends[0] {
 				names = names[len(names)-2:] // the older ones are the same
 			}
@@ -95,9 +96,12 @@ func TestEveryBitFlip(t *testing.T) {
 					b[bit/8] ^= 1 << (bit % 8)
 					m.WriteFile(path, b)
 					b[bit/8] ^= 1 << (bit % 8)
-					_, _, err := storage.Open(in(m, dir), storage.Options{})
-					if err == nil {
+					s, err := examine(m)
+					if err == nil && (s.Skipped == nil || needed(s) != needed(intact)) {
 						t.Fatalf("bit %d of byte %d of %s: not detected", bit%8, bit/8, path)
+					}
+					if err == nil {
+						err = s.Skipped
 					}
 					wantDamage(t, err, "")
 					flips++

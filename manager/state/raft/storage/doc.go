@@ -14,7 +14,7 @@
 //
 // # Concurrency
 //
-// Append, Compact and Close of a Log must be called from one goroutine; Entries, Damaged and Metrics may be called
+// Append, Compact and Close of a Log must be called from one goroutine; its other methods may be called
 // from any. Create, Exists, Open and Verify must be called before that, from any one goroutine. The snapshot
 // functions may be called from any goroutine, at the same time as each other and as the log's methods, but each
 // writer, reader and receiver must be used by one goroutine at a time. RemoveSnapshots may only be called at the
@@ -53,7 +53,7 @@
 // is written to a file whose name ends in .tmp, already with its first batch. The file is synced and renamed,
 // and the folder is synced. All of a segment is synced before the next one gets its name, so only the newest
 // segment can have a torn end. Old segments are removed one by one, oldest first, and the folder is synced
-// after each.
+// after each. A batch with a marker begins a new segment.
 //
 // All numbers are little-endian. Bytes that are not listed are zero. Checksums are CRC-32C (Castagnoli).
 //
@@ -154,8 +154,8 @@
 //	20   8      offset
 //	28   4      checksum of the 28 bytes before
 //
-// The file exists before the first segment does. It is replaced at the end of Open and Close, after a new
-// segment has got its name, and after a snapshot marker. A log that ends before this offset, or lacks the file,
+// The file exists before the first segment does. It is replaced at the end of Open and Close, and after a new
+// segment has got its name. A log that ends before this offset, or lacks the file,
 // is refused.
 //
 // What was appended since then can be cut off without being noticed here, and so can everything if the whole
@@ -171,7 +171,13 @@
 //   - Its end is missing, or one of its sectors, or the part of a sector that belongs to it, is all zero.
 //   - No batch header after it says that it was synced.
 //
-// Any other damage is a DamageError that names the file, the offset and the record.
+// # Damage
+//
+// Open skips other damage, and everything before it, if the records after it contain a hard state, a marker, and all
+// entries above the snapshot. The log then counts as damaged until Compact has removed that segment. Any other damage
+// is a DamageError that names the file, the offset and the record.
+//
+// CheckFiles, CheckContents and CheckSnapshot find damage while the log is open.
 //
 // # Snapshots
 //

@@ -179,6 +179,10 @@ func logDir(dir string) string { return filepath.Join(dir, logFolder) }
 
 func segmentName(number uint64) string { return fmt.Sprintf("%016x%s", number, logSuffix) }
 
+func segmentPath(d Dir, number uint64) string {
+	return filepath.Join(logDir(d.Path), segmentName(number))
+}
+
 // parseSegmentName is the inverse of segmentName.
 func parseSegmentName(name string) (uint64, bool) {
 	hex, ok := strings.CutSuffix(name, logSuffix)

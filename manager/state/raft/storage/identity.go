@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 )
 
 // ReadIdentity returns the identity of the member that the log in dir belongs to. It reads only the header of
@@ -17,7 +16,7 @@ func ReadIdentity(d Dir) (id Identity, err error) {
 	if len(numbers) == 0 {
 		return id, fmt.Errorf("%s: %w", logDir(d.Path), ErrNoLog)
 	}
-	path := filepath.Join(logDir(d.Path), segmentName(numbers[len(numbers)-1]))
+	path := segmentPath(d, numbers[len(numbers)-1])
 	f, err := d.FS.Open(path)
 	if err != nil {
 		return id, fmt.Errorf("raft log: %w", err)

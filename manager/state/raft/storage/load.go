@@ -1,17 +1,18 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"path/filepath"
 	"strings"
 )
 
 // segment is what the log remembers of a segment file.
 type segment struct {
 	number    uint64
+	header    *segmentHeader // nil if it cannot be read
 	size      int64
 	maxIndex  uint64 // highest index of a live entry in it; 0 if it has none
 	truncated bool   // entries above maxIndex were replaced or discarded
@@ -27,6 +28,9 @@ type loaded struct {
 	tail     *scanner // scanner of the newest segment, without the segment's data
 	torn     int64    // bytes after tail.end
 	temps    []string // names of temporary files
+
+	damage  error  // the first damage that was skipped, or nil
+	damaged uint64 // number of the last segment with such damage
 }
 
 // Exists reports whether dir has a log. A Create that did not finish leaves none. If there was a log once and
@@ -91,69 +95,114 @@ func load(d Dir) (*loaded, error) {
 		return nil, fmt.Errorf("%s: %w", logDir(d.Path), ErrNoLog)
 	}
 	ld := &loaded{temps: temps}
-	r := &replay{}
-	var buf []byte
-	for i, n := range numbers {
-		path := filepath.Join(logDir(d.Path), segmentName(n))
-		if buf, err = readFile(d.FS, path, buf); err != nil {
-			return nil, fmt.Errorf("raft log: %w", err)
-		}
-		h, err := decodeSegmentHeader(path, buf)
-		if err != nil {
-			return nil, err
-		}
-		if err := ld.checkFollows(path, n, h); err != nil {
-			return nil, err
-		}
-		if err := h.open(path, buf, d.Keys); err != nil {
-			return nil, err
-		}
-		ld.header = h
-		ld.tail = &scanner{file: path, data: buf, header: h, last: i == len(numbers)-1, synced: h.created}
-		if n == end.segment {
-			ld.tail.synced = max(h.created, end.offset)
-		}
-		ld.segments = append(ld.segments, segment{number: n, size: int64(len(buf))})
-		if err := ld.scan(r); err != nil {
-			return nil, err
-		}
+	err = ld.read(d, numbers, end)
+	if err != nil && ld.damage != nil {
+		return nil, ld.damage // the snapshot does not replace the damaged part
 	}
-	ld.pos = r.pos
-	ld.state, err = r.finish(logDir(d.Path), segmentName(numbers[0]))
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSnapshots(d, ld.state.LastIndex()); err != nil {
-		return nil, err
-	}
-	ld.torn = int64(len(buf)) - ld.tail.end
+	ld.torn = int64(len(ld.tail.data)) - ld.tail.end
 	ld.tail.data = nil
 	ld.segments[len(ld.segments)-1].size = ld.tail.end
+	ld.state.EndFile, ld.state.EndOffset, ld.state.Skipped = ld.tail.file, ld.tail.end, ld.damage
 	ld.state.Identity = ld.header.identity
 	ld.state.Clean = ld.tail.closed && ld.torn == 0
 	ld.state.Dropped = ld.torn
 	return ld, nil
 }
 
+// read replays the segments with these numbers, and checks the result.
+func (ld *loaded) read(d Dir, numbers []uint64, end logEnd) (err error) {
+	r := &replay{}
+	for i, n := range numbers {
+		isLast := i == len(numbers)-1
+		ld.segments = append(ld.segments, segment{number: n})
+		err := ld.openSegment(d, r, end, isLast)
+		if err == nil {
+			err = ld.scan(r)
+		}
+		_, hasOtherVersion := errors.AsType[*VersionError](err)
+		if err != nil && (isLast || hasOtherVersion) {
+			return err
+		}
+		if err != nil {
+			ld.skip(r, err, n)
+		}
+	}
+	ld.pos = r.pos
+	if ld.state, err = r.finish(logDir(d.Path), segmentName(numbers[0])); err != nil {
+		return err
+	}
+	return checkSnapshots(d, ld.state.LastIndex())
+}
+
+// openSegment reads the file of the last segment in the list, checks its header, and makes it the one that scan replays.
+func (ld *loaded) openSegment(d Dir, r *replay, end logEnd, isLast bool) error {
+	seg := &ld.segments[len(ld.segments)-1]
+	var buf []byte
+	if ld.tail != nil {
+		buf = ld.tail.data
+	}
+	path := segmentPath(d, seg.number)
+	buf, err := readFile(d.FS, path, buf)
+	if err != nil {
+		return fmt.Errorf("raft log: %w", err)
+	}
+	h, err := decodeSegmentHeader(path, buf)
+	if err != nil {
+		return err
+	}
+	if err := ld.checkBelongs(path, seg.number, h); err != nil {
+		return err
+	}
+	if err := ld.checkFollows(path, h); err != nil {
+		ld.skip(r, err, seg.number-1)
+	}
+	if err := h.open(path, buf, d.Keys); err != nil {
+		return err
+	}
+	seg.header, seg.size, ld.header = h, int64(len(buf)), h
+	ld.tail = &scanner{file: path, data: buf, header: h, last: isLast, synced: h.created}
+	if seg.number == end.segment {
+		ld.tail.synced = max(h.created, end.offset)
+	}
+	return nil
+}
+
+// skip continues after damage in a segment, without the entries before the damage. replay.finish refuses the log if those are needed.
+func (ld *loaded) skip(r *replay, damage error, segment uint64) {
+	ld.damage, ld.damaged, ld.places = cmp.Or(ld.damage, damage), segment, nil
+	noteEntry(ld.segments, 0)
+	r.skip()
+}
+
+// checkBelongs returns an error if a header is that of another segment, or of another log.
+func (ld *loaded) checkBelongs(path string, number uint64, h *segmentHeader) error {
+	switch {
+	case h.number != number:
+		return h.damaged(path, "its header belongs to segment %d", h.number)
+	case ld.header != nil && h.identity != ld.header.identity:
+		return h.damaged(path, "it belongs to another log: %+v, not %+v", h.identity, ld.header.identity)
+	}
+	return nil
+}
+
+func (h *segmentHeader) damaged(path, format string, args ...any) error {
+	return &DamageError{File: path, Record: h.firstSeq, Reason: fmt.Sprintf(format, args...)}
+}
+
 // checkFollows returns an error if a segment does not continue the one that was read before it.
-func (ld *loaded) checkFollows(path string, number uint64, h *segmentHeader) error {
-	damaged := func(format string, args ...any) error {
-		return &DamageError{File: path, Record: h.firstSeq, Reason: fmt.Sprintf(format, args...)}
-	}
-	if h.number != number {
-		return damaged("its header belongs to segment %d", h.number)
-	}
-	if ld.tail == nil {
+func (ld *loaded) checkFollows(path string, h *segmentHeader) error {
+	if len(ld.segments) == 1 {
 		return nil
 	}
-	prev := ld.segments[len(ld.segments)-1]
-	switch {
-	case number != prev.number+1:
-		return damaged("the segment before it, %s, is missing", segmentName(number-1))
-	case h.identity != ld.header.identity:
-		return damaged("it belongs to another log: %+v, not %+v", h.identity, ld.header.identity)
-	case h.prevSize != prev.size || h.prevChain != ld.tail.chain || h.firstSeq != ld.tail.next:
-		return damaged("it does not continue %s: that file had %d bytes (checksum %08x, next record %#x) and now has %d (%08x, %#x)",
+	switch prev := ld.segments[len(ld.segments)-2]; {
+	case h.number != prev.number+1:
+		return h.damaged(path, "the segment before it, %s, is missing", segmentName(h.number-1))
+	case prev.header == nil: // it was skipped
+	case h.prevSize != prev.size || h.firstSeq != ld.tail.next || h.prevChain != ld.tail.chain && ld.damaged != prev.number:
+		return h.damaged(path, "it does not continue %s: that file had %d bytes (checksum %08x, next record %#x) and now has %d (%08x, %#x)",
 			segmentName(prev.number), h.prevSize, h.prevChain, h.firstSeq, prev.size, ld.tail.chain, ld.tail.next)
 	}
 	return nil
@@ -162,7 +211,11 @@ func (ld *loaded) checkFollows(path string, number uint64, h *segmentHeader) err
 // scan replays the segment that was read last, and keeps track of which segments have live entries.
 func (ld *loaded) scan(r *replay) error {
 	begin := true
-	return ld.tail.scan(func(rec *record) error {
+	skip := func(damage error) {
+		ld.skip(r, damage, ld.header.number)
+		begin = false
+	}
+	return ld.tail.scan(skip, func(rec *record) error {
 		if err := r.record(rec, begin); err != nil {
 			return err
 		}

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
+	"io/fs"
 	"sync/atomic"
 	"time"
 )
 
-// Log is a log that is open for appending. Append, Compact and Close must be called from one goroutine. Entries,
-// Damaged and Metrics may be called from any.
+// Log is a log that is open for appending. Append, Compact and Close must be called from one goroutine. The other
+// methods may be called from any.
 type Log struct {
 	dir   Dir
 	limit int64 // size at which a new segment is started
@@ -51,7 +51,7 @@ func (l *Log) Metrics() Metrics {
 }
 
 // Append writes a batch with one write, and makes it durable with one sync unless it is NoSync. An empty batch
-// does nothing. If the segment is full, the batch starts a new one. This costs a rename and a sync of the
+// does nothing. If the segment is full, or if the batch has a marker, the batch starts a new segment. This costs a rename and a sync of the
 // folder too, and a sync of the old segment if its end is not synced.
 //
 // Any error is final, even that of a batch that does not fit the log. All later calls return it, and whether
@@ -69,7 +69,7 @@ func (l *Log) Append(b Batch) error {
 		return l.fail(fmt.Errorf("append to raft log: %w", err))
 	}
 	offset := l.size
-	if l.size >= l.limit || l.dir.Keys.newest() != l.header.dataKey || l.reader.damaged.Load() == l.header.number {
+	if l.needsNewSegment(&b) {
 		offset, err = segmentHeaderSize, l.roll(&b)
 	} else {
 		err = l.append(&b)
@@ -79,11 +79,6 @@ func (l *Log) Append(b Batch) error {
 	}
 	l.pos = next
 	l.reader.written(&b, l.header, offset, l.size-offset)
-	if b.Snapshot != nil {
-		if err := l.writeEnd(); err != nil {
-			return l.fail(fmt.Errorf("append to raft log: %w", err))
-		}
-	}
 	if b.Snapshot != nil && b.Snapshot.Received {
 		noteEntry(l.segments, 0)
 	}
@@ -97,6 +92,13 @@ func (l *Log) Append(b Batch) error {
 		l.segments[len(l.segments)-1].maxIndex = b.Entries[n-1].GetIndex()
 	}
 	return nil
+}
+
+// needsNewSegment reports whether a batch must start a new segment. A marker does, so that Compact can remove the entries before it. They
+// may contain purged secrets, and a quiet cluster would take months to fill the segment.
+func (l *Log) needsNewSegment(b *Batch) bool {
+	isFull, hasOldKey := l.size >= l.limit, l.dir.Keys.newest() != l.header.dataKey
+	return isFull || hasOldKey || b.Snapshot != nil || l.reader.damaged.Load() == l.header.number
 }
 
 func (l *Log) append(b *Batch) error {
@@ -157,6 +159,7 @@ func (l *Log) updateMetrics() {
 	l.metrics.bytes.Store(total)
 	l.metrics.last.Store(l.size)
 	l.metrics.segments.Store(int64(len(l.segments)))
+	l.reader.setSegments(l.segments)
 }
 
 // roll starts a new segment whose first batch contains b. The old segment is synced before the new one gets its
@@ -179,13 +182,16 @@ func (l *Log) roll(b *Batch) error {
 		return err
 	}
 	f, err := createDurable(l.dir.FS, logDir(l.dir.Path), segmentName(h.number), l.enc.buf)
+	if errors.Is(err, fs.ErrNotExist) && makeFolders(l.dir) == nil { // somebody has removed the folder
+		f, err = createDurable(l.dir.FS, logDir(l.dir.Path), segmentName(h.number), l.enc.buf)
+	}
 	if err != nil {
 		return err
 	}
 	old := l.file
 	l.file, l.header, l.chain = f, h, chain
 	l.size, l.synced = int64(len(l.enc.buf)), int64(len(l.enc.buf))
-	l.segments = append(l.segments, segment{number: h.number})
+	l.segments = append(l.segments, segment{number: h.number, header: h})
 	l.metrics.writes.Add(1)
 	l.metrics.written.Add(l.size)
 	l.metrics.syncs.Add(1)
@@ -217,17 +223,16 @@ func (l *Log) Compact(index uint64) error {
 	}
 	l.reader.compact(index)
 	for len(l.segments) > 1 && l.segments[0].removable(index) {
-		path := filepath.Join(logDir(l.dir.Path), segmentName(l.segments[0].number))
-		if err := l.dir.FS.Remove(path); err != nil {
+		path := segmentPath(l.dir, l.segments[0].number)
+		l.segments = append(l.segments[:0], l.segments[1:]...)
+		l.updateMetrics()
+		if err := l.dir.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return l.fail(fmt.Errorf("compact raft log: %w", err))
 		}
 		l.metrics.dirSyncs.Add(1)
 		if err := l.dir.FS.SyncDir(logDir(l.dir.Path)); err != nil {
 			return l.fail(fmt.Errorf("compact raft log: %w", err))
 		}
-		l.reader.damaged.CompareAndSwap(l.segments[0].number, 0)
-		l.segments = append(l.segments[:0], l.segments[1:]...)
-		l.updateMetrics()
 	}
 	return nil
 }

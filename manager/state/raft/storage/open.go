@@ -161,6 +161,7 @@ func Open(d Dir, opts Options) (*Log, *State, error) {
 		enc: encoder{seq: nextRun(ld.tail.next)}, reader: reader{places: ld.places},
 	}
 	l.metrics.dirSyncs.Add(1)
+	l.reader.damaged.Store(ld.damaged)
 	if err := l.startRun(ld.torn); err != nil {
 		if l.file != nil {
 			err = errors.Join(err, l.file.Close())
@@ -176,7 +177,7 @@ func Open(d Dir, opts Options) (*Log, *State, error) {
 // A crash at any moment leaves a log that Open reads to the same state: the torn end was never synced, and the
 // bytes that are written again do not change.
 func (l *Log) startRun(torn int64) error {
-	path := filepath.Join(logDir(l.dir.Path), segmentName(l.header.number))
+	path := segmentPath(l.dir, l.header.number)
 	f, err := l.dir.FS.OpenAppend(path)
 	if err != nil {
 		return err

@@ -3,6 +3,8 @@ package storage
 import (
 	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // dataSync calls fdatasync. It repeats the call only after a signal has interrupted it.
@@ -26,4 +28,9 @@ func dataSync(f *os.File) error {
 		return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: serr}
 	}
 	return nil
+}
+
+// dropCache removes the file's synced pages from the kernel's cache, so that the next reads show what is on the disk.
+func (f osFile) dropCache() {
+	unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) //nolint:errcheck,gosec // without it, the reads come from the cache
 }

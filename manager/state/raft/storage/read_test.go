@@ -62,15 +62,14 @@ func TestEntriesModel(t *testing.T) {
 	})
 }
 
-func TestEntriesReadsALargeBatchOnce(t *testing.T) {
+func TestEntriesReadsManyBatchesAtOnce(t *testing.T) {
 	l := created(t, newFS(1), 0)
-	must(t, l.Append(storage.Batch{Entries: ents(2, 100, 1)}))
-	for i := uint64(2); i < 100; i += 7 {
-		_, err := l.Entries(i, i+7)
-		must(t, err)
+	for i := uint64(2); i < 100; i++ {
+		must(t, l.Append(storage.Batch{Entries: ents(i, i, 1)}))
+		must(t, l.Append(storage.Batch{HardState: hard(1, 1, i), NoSync: true}))
 	}
-	if reads := l.Metrics().Reads; reads != 1 {
-		t.Errorf("%d reads", reads)
+	if got, err := l.Entries(1, 100); err != nil || len(got) != 99 || l.Metrics().Reads != 1 {
+		t.Errorf("%d entries in %d reads: %v", len(got), l.Metrics().Reads, err)
 	}
 }
 

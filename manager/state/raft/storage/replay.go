@@ -18,6 +18,18 @@ type replay struct {
 	first     uint64
 	prevTerm  uint64
 	prevKnown bool
+
+	unknown unknown
+}
+
+// unknown says which parts of the log's state may have changed in skipped records. A later record must state each of them again.
+type unknown struct{ last, hardState, marker bool }
+
+// skip forgets what skipped records may have changed.
+func (r *replay) skip() {
+	r.unknown = unknown{last: true, hardState: true, marker: true}
+	r.pos.last, r.pos.lastTerm = 0, 0
+	r.restart(0, 0, false)
 }
 
 // record handles the next record of the log. begin is set for the first record of a segment.
@@ -38,6 +50,7 @@ func (r *replay) record(rec *record, begin bool) error {
 		if hs.GetCommit() != rec.index || hs.GetTerm() != rec.term || rec.typ != 0 {
 			return fmt.Errorf("hard state differs from its record's header")
 		}
+		r.unknown.hardState = false
 		return r.pos.setHardState(hs)
 	case kindMarker:
 		return r.marker(rec)
@@ -64,12 +77,13 @@ func empty(rec *record) error {
 // base handles the first record of a segment, which says where the log ended before it.
 func (r *replay) base(rec *record) error {
 	r.segments++
-	if r.segments > 1 && (rec.index != r.pos.last || rec.term != r.pos.lastTerm) {
+	isFirst := r.segments == 1 || r.unknown.last
+	if !isFirst && (rec.index != r.pos.last || rec.term != r.pos.lastTerm) {
 		return fmt.Errorf("the segment continues a log that ends with entry %d of term %d, and it ended with %d of term %d",
 			rec.index, rec.term, r.pos.last, r.pos.lastTerm)
 	}
-	if r.segments == 1 {
-		r.pos.last, r.pos.lastTerm = rec.index, rec.term
+	if isFirst {
+		r.pos.last, r.pos.lastTerm, r.unknown.last = rec.index, rec.term, false
 		r.restart(rec.index, rec.term, true)
 	}
 	return empty(rec)
@@ -95,6 +109,10 @@ func (r *replay) entry(rec *record) error {
 	e, err := decodeEntry(rec)
 	if err != nil {
 		return err
+	}
+	if r.unknown.last { // this entry replaces all skipped ones at and above its index
+		r.pos.last, r.unknown.last = rec.index-1, false
+		r.restart(rec.index-1, 0, false)
 	}
 	if err := r.pos.entry(rec.index, rec.term); err != nil {
 		return err
@@ -135,7 +153,13 @@ func (r *replay) marker(rec *record) error {
 	default:
 		return fmt.Errorf("unknown marker type %d", rec.typ)
 	}
+	r.unknown.marker = false
+	if r.unknown.last && !m.Received { // skipped entries may follow the marker's, so the end of the log stays unknown
+		r.pos.marker = m
+		return nil
+	}
 	fresh := r.pos.last == 0
+	r.unknown.last = false
 	if err := r.pos.setMarker(m); err != nil {
 		return err
 	}
@@ -149,13 +173,13 @@ func (r *replay) marker(rec *record) error {
 }
 
 // repeatedMarker handles the marker that is repeated at the start of a segment. It is new only in the first
-// segment.
+// segment, and after skipped records.
 func (r *replay) repeatedMarker(m Marker) error {
-	if r.segments == 1 && r.pos.marker.IsZero() {
+	if r.unknown.marker || r.segments == 1 && r.pos.marker.IsZero() {
 		if m.Index == 0 || m.Index > r.pos.last {
 			return fmt.Errorf("repeated snapshot marker %d in a log that ends at %d", m.Index, r.pos.last)
 		}
-		r.pos.marker = m
+		r.pos.marker, r.unknown.marker = m, false
 		return nil
 	}
 	if was := r.pos.marker; m.Index != was.Index || m.Term != was.Term || m.Received != was.Received {
@@ -167,6 +191,9 @@ func (r *replay) repeatedMarker(m Marker) error {
 
 // finish checks the result and returns the state. Errors use dir and the name of the oldest segment.
 func (r *replay) finish(dir, oldest string) (*State, error) {
+	if r.unknown != (unknown{}) {
+		return nil, &InconsistentError{Dir: dir, Reason: "no snapshot follows its damaged part"}
+	}
 	if err := r.pos.consistent(); err != nil {
 		return nil, &InconsistentError{Dir: dir, Reason: err.Error()}
 	}

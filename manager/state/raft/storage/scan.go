@@ -39,8 +39,8 @@ type scanner struct {
 }
 
 // scan calls visit for each record of the segment, in order. Afterwards s.end is where the next batch goes.
-// Anything beyond it is a torn end.
-func (s *scanner) scan(visit func(*record) error) error {
+// Anything beyond it is a torn end. If an intact batch follows damaged ones, scan calls skip and continues with that batch.
+func (s *scanner) scan(skip func(damage error), visit func(*record) error) error {
 	s.end = segmentHeaderSize
 	s.minSize = s.synced
 	s.chain = s.header.crc
@@ -50,9 +50,14 @@ func (s *scanner) scan(visit func(*record) error) error {
 		return s.damaged(size, "the file is %d bytes long and was at least %d", size, s.minSize)
 	}
 	for s.end < size {
-		h, err := s.batchAt(s.end)
-		if err != nil {
-			return s.checkTorn(err)
+		h, found := s.batchAt(s.end)
+		if found != nil {
+			damage := s.checkTorn(found)
+			if damage == nil || !s.seekBatch() {
+				return damage
+			}
+			skip(damage)
+			continue
 		}
 		if err := s.records(h, visit); err != nil {
 			return err
@@ -62,6 +67,20 @@ func (s *scanner) scan(visit func(*record) error) error {
 		s.end += int64(h.length)
 	}
 	return nil
+}
+
+// seekBatch advances to the next intact batch, and reports whether there is one.
+func (s *scanner) seekBatch() bool {
+	for at := s.end + batchAlign; at < int64(len(s.data)); at += batchAlign {
+		if _, hasHeader := s.headerAt(at); !hasHeader {
+			continue
+		}
+		if h, damage := s.batchAt(at); damage == nil {
+			s.end, s.next = at, h.seq
+			return true
+		}
+	}
+	return false
 }
 
 func (s *scanner) damaged(offset int64, format string, args ...any) *DamageError {

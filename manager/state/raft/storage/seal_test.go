@@ -69,8 +69,8 @@ func TestReplacedKey(t *testing.T) {
 	newer.Keys.Renew(storage.Key{9})
 	must(t, l.Append(storage.Batch{Entries: ents(10, 10, 3)}))
 	must(t, l.Append(storage.Batch{Entries: ents(11, 11, 3)}))
-	if got := l.Metrics().Segments; got != 2 {
-		t.Fatalf("%d segments, want one for each key", got)
+	if got := l.Metrics().Segments; got != 3 {
+		t.Fatalf("%d segments, want one for each key, and one for the snapshot", got)
 	}
 	must(t, l.Close())
 	_, err = storage.Verify(newer)
@@ -79,7 +79,7 @@ func TestReplacedKey(t *testing.T) {
 		t.Error("the wrong keys were forgotten")
 	}
 	_, err = storage.Verify(older)
-	wantDamage(t, err, segmentPath(2))
+	wantDamage(t, err, segmentPath(3))
 }
 
 // Who changes a file, and its checksums with it, is noticed, too.
@@ -95,7 +95,10 @@ func TestForgery(t *testing.T) {
 				storage.FixSegmentChecksums(forged)
 			}
 			m.WriteFile(path, forged)
-			_, err := storage.Verify(in(m, dir))
+			s, err := storage.Verify(in(m, dir))
+			if err == nil {
+				err = s.Skipped
+			}
 			wantDamage(t, err, path)
 		}
 		m.WriteFile(path, b)

@@ -76,6 +76,13 @@ type State struct {
 
 	Clean   bool  // the log ends with the mark that Close writes
 	Dropped int64 // bytes of a torn end that were dropped
+
+	// EndFile and EndOffset say where the log ends, and so where the dropped bytes began.
+	EndFile   string
+	EndOffset int64
+
+	// Skipped is the first damage that was skipped because it affects only entries that the snapshot has replaced, or nil.
+	Skipped error
 }
 
 // LastIndex returns the index of the last entry, or FirstIndex-1 if there are none.
@@ -113,5 +120,5 @@ type Metrics struct {
 	Syncs    int64 // syncs of a segment file
 	SyncTime time.Duration
 	DirSyncs int64 // syncs of the folder
-	Reads    int64 // batches that Entries has read
+	Reads    int64 // read calls of Entries
 }
