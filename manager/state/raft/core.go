@@ -21,7 +21,7 @@ const (
 	maxApplyingBytes    = 16 << 20 // of committed entries that are being applied
 	maxUncommittedBytes = 64 << 20 // raft's own limit, which maxProposed entries never reach
 	maxInflight         = 256      // append messages in flight to one follower
-	maxInflightBytes    = 16 << 20 // also limits what the loop reads from the log's files at a time
+	maxInflightBytes    = 16 << 20 // of entries in flight to one follower
 	learnerCheckTicks   = 5
 )
 

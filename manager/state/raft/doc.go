@@ -16,7 +16,7 @@
 //
 // # Goroutines
 //
-// Node.Run starts four goroutines. They pass work to each other in order, through queues that never block the
+// Node.Run starts six goroutines. They pass work to each other in order, through queues that never block the
 // sender.
 //
 //   - The loop owns the raw raft node and everything in core. After each event it asks core for its effects
@@ -27,14 +27,16 @@
 //   - The applier calls the store's Apply and Restore.
 //   - The saver writes snapshots, one at a time, from an immutable image that the applier took between two
 //     calls of Apply.
+//   - The reader reads old entries for followers that lag.
+//   - The scrubber reads the files back at a low rate. If one is damaged or missing, a new snapshot replaces it.
 //
 // core turns events into effects. It starts no goroutine, reads no clock and does no I/O of its own. Steps drives a
 // whole node in the same way, step by step, for a simulator with its own clock, network and disk.
 //
 // # Old entries
 //
-// Of the applied entries, only the newest stay in memory. When raft needs older ones for a follower that lags, entryLog
-// reads them from the log's files, and the loop waits for that. If they cannot be read, the follower gets a new
+// Of the applied entries, only the newest stay in memory. When raft needs older ones for a follower that lags, the reader
+// reads them from the log's files in large pieces, and the loop does not wait for that. If they cannot be read, the follower gets a new
 // snapshot instead, and the log is compacted past the damaged segment.
 //
 // # Snapshots

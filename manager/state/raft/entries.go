@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -24,8 +23,8 @@ type slot struct {
 }
 
 // entryLog is the log as raft reads it. It implements etcdraft.Storage. It keeps the term of every entry in memory, but of the
-// applied entries themselves only the newest. Older ones are only needed for a follower that lags behind, and are read from the
-// log's files. All methods may be called from any goroutine.
+// applied entries themselves only the newest. Older ones are only needed for a follower that lags behind: see readahead.go.
+// All methods may be called from any goroutine.
 type entryLog struct {
 	// read reads the entries from lo up to hi from the files.
 	read func(lo, hi uint64) ([]*pb.Entry, error)
@@ -42,11 +41,14 @@ type entryLog struct {
 	applied  uint64 // entries up to this index are applied
 	kept     uint64 // size of the entries above released and up to applied
 	lost     uint64 // entries up to this index count as compacted, because one of them could not be read
+
+	pieces []*piece           // of released entries, the most recently used one last
+	unread *workQueue[*piece] // those of them that readAhead has to read
 }
 
 // newEntryLog returns raft's view of a log that was read from disk.
 func newEntryLog(st *storage.State, read func(lo, hi uint64) ([]*pb.Entry, error), failed func(error)) (*entryLog, error) {
-	l := &entryLog{read: read, failed: failed, hard: st.HardState}
+	l := &entryLog{read: read, failed: failed, hard: st.HardState, unread: newWorkQueue[*piece]()}
 	l.restart(st.FirstIndex-1, st.PrevTerm)
 	l.snapshot = metadataOf(st.Snapshot)
 	if err := l.append(st.Entries); err != nil {
@@ -113,6 +115,9 @@ func (l *entryLog) Snapshot() (*pb.Snapshot, error) {
 
 // Entries implements etcdraft.Storage. It reports entries that cannot be read as compacted, so that raft sends a snapshot in
 // their place. Any other error would make raft panic.
+//
+// It never waits for the disk. It returns no entries if the first one has yet to be read from the files. raft then asks again when the
+// follower answers the next heartbeat.
 func (l *entryLog) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -122,35 +127,25 @@ func (l *entryLog) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	case hi > l.last()+1:
 		return nil, etcdraft.ErrUnavailable
 	}
-	for i, size := lo, uint64(0); i < hi; i++ {
-		if size += l.at(i).data + entryOverhead; size > maxSize && i > lo {
-			hi = i
-		}
+	hi = l.endWithin(lo, hi, maxSize)
+	if lo <= l.released {
+		return l.releasedEntries(lo, hi), nil
 	}
 	entries := make([]*pb.Entry, 0, hi-lo)
-	if end := min(hi, l.released+1); lo < end {
-		old, err := l.readReleased(lo, end)
-		if err != nil {
-			return nil, err
-		}
-		entries, lo = append(entries, old...), end
-	}
 	for i := lo; i < hi; i++ {
 		entries = append(entries, l.at(i).entry)
 	}
 	return entries, nil
 }
 
-func (l *entryLog) readReleased(lo, hi uint64) ([]*pb.Entry, error) {
-	entries, err := l.read(lo, hi)
-	if err == nil {
-		return entries, nil
+// endWithin returns the end, at most hi, of the entries from lo on that fit into a size. The first entry always fits.
+func (l *entryLog) endWithin(lo, hi, maxSize uint64) uint64 {
+	for i, size := lo, uint64(0); i < hi; i++ {
+		if size += l.at(i).data + entryOverhead; size > maxSize && i > lo {
+			return i
+		}
 	}
-	if !errors.Is(err, storage.ErrCompacted) {
-		l.lost = hi - 1
-		l.failed(err)
-	}
-	return nil, etcdraft.ErrCompacted
+	return hi
 }
 
 // lastLost returns the index that a snapshot must reach to replace the entries that could not be read.
@@ -218,6 +213,13 @@ func (l *entryLog) snapshotIndex() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.snapshot.GetIndex()
+}
+
+// snapshotAt returns the index and the term of the current snapshot.
+func (l *entryLog) snapshotAt() (index, term uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.snapshot.GetIndex(), l.snapshot.GetTerm()
 }
 
 // firstWithin returns the lowest index from which the entries up to last are within both limits. It is last+1 if none are.

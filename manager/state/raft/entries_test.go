@@ -1,8 +1,13 @@
 package raft
 
 import (
+	"errors"
 	"fmt"
 	"testing"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"holdfast/manager/state/raft/storage"
 )
 
 // lagging returns the leader of three members, which keep no applied entries in memory. The third one is disconnected and has missed
@@ -33,6 +38,69 @@ func TestFollowerCatchesUpFromTheFiles(t *testing.T) {
 	l.tick(5)
 	if got := l.members[2].ledger.at.Index; got != lead.ledger.at.Index || l.sent != 0 || lead.node.Log().Reads == reads {
 		t.Errorf("the member is at entry %d of %d, after %d snapshots", got, lead.ledger.at.Index, l.sent)
+	}
+}
+
+// The leader goes on leading and committing while the read for a follower does not return.
+func TestLoopDoesNotRead(t *testing.T) {
+	lead := lagging(t)
+	l := lead.lab
+	ordered := lead.node.memory.unread
+	lead.node.memory.unread = newWorkQueue[*piece]()
+	l.isolate(3, false)
+	reads := lead.node.Log().Reads
+	for i := range 30 {
+		lead.steps.Tick()
+		lead.ledger.propose(fmt.Sprint("y", i))
+		for range 10 {
+			lead.turn()
+			for _, p := range lead.node.memory.unread.take() { // before Save can read them
+				ordered.put(p)
+			}
+			lead.must(errors.Join(lead.steps.Append(10), lead.steps.Apply()))
+			l.deliverAll()
+			l.members[1].work()
+			l.members[2].work()
+		}
+	}
+	if got := lead.node.Log().Reads - reads; got != 0 || ordered.len() != 1 || !lead.node.Leading() || lead.ledger.at.Index < 50 {
+		t.Fatalf("%d reads, %d orders, at entry %d", got, ordered.len(), lead.ledger.at.Index)
+	}
+	lead.node.memory.unread = ordered
+	l.tick(5)
+	if got := l.members[2].ledger.at.Index; got != lead.ledger.at.Index || lead.node.Log().Reads-reads > 2 {
+		t.Errorf("the member is at entry %d of %d, after %d reads", got, lead.ledger.at.Index, lead.node.Log().Reads-reads)
+	}
+	if l.tick(pieceTicks + 1); len(lead.node.memory.pieces) != 0 {
+		t.Errorf("%d pieces are still in memory", len(lead.node.memory.pieces))
+	}
+}
+
+func TestReadAheadIsBounded(t *testing.T) {
+	st, data := &storage.State{FirstIndex: 1, Snapshot: storage.Marker{Index: 100}}, make([]byte, 1<<20)
+	for i := range uint64(100) {
+		st.Entries = append(st.Entries, &pb.Entry{Index: new(i + 1), Term: new(uint64(1)), Data: data})
+	}
+	log, err := newEntryLog(st, func(lo, hi uint64) ([]*pb.Entry, error) { return st.Entries[lo-1 : hi-1], nil }, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, readsWork := range []bool{false, true} {
+		for lo := uint64(1); lo <= 100; lo++ {
+			if _, err := log.Entries(lo, 101, maxMessageBytes); err != nil {
+				t.Fatal(err)
+			}
+			if readsWork {
+				log.readPieces()
+			}
+			bytes := 0
+			for _, p := range log.pieces {
+				bytes += int(p.hi-p.lo) * len(data)
+			}
+			if bytes > maxPieces*pieceBytes || log.unread.len() > maxPieces {
+				t.Fatalf("%d bytes in memory, and %d orders", bytes, log.unread.len())
+			}
+		}
 	}
 }
 

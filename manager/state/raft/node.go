@@ -58,6 +58,7 @@ type Node struct {
 
 	leaderCalls leaderCalls
 	snapshots   snapshots
+	damages     atomic.Uint64
 }
 
 var _ state.Proposer = (*Node)(nil)
@@ -91,10 +92,12 @@ func (n *Node) Run(ctx context.Context) error {
 	group.Go(func() error { return n.appender.run(groupCtx) })
 	group.Go(func() error { return n.applier.run(groupCtx) })
 	group.Go(func() error { return n.loop(groupCtx) })
-	group.Go(func() error {
-		n.saver(groupCtx)
-		return nil
-	})
+	for _, run := range []func(context.Context){n.saver, n.memory.readAhead, n.scrubber} {
+		group.Go(func() error {
+			run(groupCtx)
+			return nil
+		})
+	}
 	err := group.Wait()
 	n.markStopped()
 	if err != nil && !errors.Is(err, ErrRemoved) {

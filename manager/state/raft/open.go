@@ -29,7 +29,21 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
+	n.reportOpened(st)
 	return n, nil
+}
+
+// reportOpened logs what was left out when the log was opened.
+func (n *Node) reportOpened(st *storage.State) {
+	if st.Dropped > 0 {
+		n.cfg.Logger.Warn("dropped an incomplete write at the end of the raft log; this is normal after a power failure, "+
+			"but acknowledged writes are missing here if the disk has lost synced data",
+			"file", st.EndFile, "offset", st.EndOffset, "bytes", st.Dropped, "last_entry", st.LastIndex())
+	}
+	if st.Skipped != nil {
+		n.damages.Add(1)
+		n.cfg.Logger.Error("skipped a damaged part of the raft log, which the snapshot has replaced; check the disk", "err", st.Skipped)
+	}
 }
 
 // check returns an error if the store cannot read the log or its snapshot.
@@ -60,7 +74,7 @@ func (c *Config) check(st *storage.State) error {
 
 func (n *Node) load(st *storage.State) error {
 	var err error
-	if n.memory, err = newEntryLog(st, n.log.Entries, n.logUnreadable); err != nil {
+	if n.memory, err = newEntryLog(st, n.log.Entries, n.replaceDamaged); err != nil {
 		return err
 	}
 	n.applier = &applier{
@@ -93,10 +107,4 @@ func (n *Node) load(st *storage.State) error {
 		logger: raftLogger{n.cfg.Logger},
 	})
 	return err
-}
-
-// logUnreadable is called when old entries cannot be read from the log's files. A snapshot takes their place.
-func (n *Node) logUnreadable(err error) {
-	n.cfg.Logger.Error("cannot read this manager's own raft log: taking a snapshot to replace the damaged part", "err", err)
-	n.TakeSnapshot()
 }

@@ -148,7 +148,11 @@ func (n *Node) SnapshotFile(m *pb.Message) (io.ReadCloser, int64, error) {
 func (n *Node) replaceUnreadable(index uint64, err error) {
 	n.calls.put(func(c *core) {
 		if c.markUnreadable(index) {
+			n.damages.Add(1)
 			n.cfg.Logger.Error("cannot read this manager's own snapshot file: taking a new snapshot", "index", index, "err", err)
+		}
+		if c.log.unreadable {
+			n.TakeSnapshot()
 		}
 	})
 }

@@ -26,6 +26,8 @@ type Status struct {
 	Commit    uint64
 	Applied   uint64
 	Stalled   bool       // a write to the log takes longer than an election timeout
+	Damaged   bool       // a damaged or missing part of the log, or the snapshot, has not been replaced yet
+	Damages   uint64     // how often such damage was found since the log was opened
 	Followers []Progress // only set on the leader, and while there is no leader
 }
 
@@ -45,6 +47,7 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 	if err := n.call(ctx, func(c *core) { s = c.status() }); err != nil {
 		return Status{}, err // the loop may still write s
 	}
+	s.Damaged, s.Damages = s.Damaged || n.log.Damaged(), n.damages.Load()
 	return s, nil
 }
 
@@ -52,7 +55,7 @@ func (c *core) status() Status {
 	b := c.raw.BasicStatus()
 	s := Status{
 		RaftID: c.id, Term: b.GetTerm(), Leader: b.Lead, Leading: c.leading,
-		Commit: b.GetCommit(), Applied: c.applied, Stalled: c.diskStalled(),
+		Commit: b.GetCommit(), Applied: c.applied, Stalled: c.diskStalled(), Damaged: c.log.unreadable,
 	}
 	if !c.leading && c.leader != 0 {
 		return s // a follower hears only from the leader

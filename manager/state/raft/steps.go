@@ -72,8 +72,9 @@ func (s *Steps) Apply() error {
 	return nil
 }
 
-// Save writes the snapshot that is due, if any. Its marker then becomes a pending log write.
+// Save reads the old entries that followers need, and writes the snapshot that is due, if any. Its marker then becomes a pending log write.
 func (s *Steps) Save() {
+	s.n.memory.readPieces()
 	for _, image := range s.n.snapshots.queue.takeSome(1) {
 		if !s.n.saveSnapshot(image, nil) {
 			s.n.snapshotFailed()
@@ -83,7 +84,7 @@ func (s *Steps) Save() {
 
 // Waiting returns how much work is pending for Append, Apply and Save.
 func (s *Steps) Waiting() (appends, applies, saves int) {
-	return s.n.appender.queue.len(), s.n.applier.queue.len(), s.n.snapshots.queue.len()
+	return s.n.appender.queue.len(), s.n.applier.queue.len(), s.n.snapshots.queue.len() + s.n.memory.unread.len()
 }
 
 // ReadIndex is like Node.ReadIndex, but returns before the outcome is known.

@@ -36,6 +36,7 @@ func (c *core) tick() {
 	}
 	c.checkLearners()
 	c.retrySnapshots()
+	c.log.dropIdlePieces()
 }
 
 // diskStalled reports whether a log write is pending and none has finished for an election timeout. A leader
