@@ -134,6 +134,7 @@ func TestSwarmKitClientLosesNoField(t *testing.T) {
 	cluster := clusters.Clusters[0]
 	s := &cluster.Spec
 	s.Controllers, s.HoldFormat, s.AutoReplace, s.DisableExec, s.Orchestration.MaxTasks = true, true, true, true, 1000
+	s.ResourceQuota = &api.ResourceQuota{Bytes: 1 << 30, KindBytes: map[string]uint64{"widget": 1 << 20}}
 	s.History = api.HistoryConfig{Revisions: 1000, Bytes: 1 << 20, Age: hour, Versions: 10, VersionBytes: 1 << 20, Removed: hour, Recent: hour}
 	checkSwarmKitClient(t, "ClusterSpec", func(s *api.ClusterSpec) *api.Annotations { return &s.Annotations },
 		map[*api.ClusterSpec]updater[*api.ClusterSpec]{s: func(ctx context.Context, spec *api.ClusterSpec) (*api.ClusterSpec, error) {

@@ -54,6 +54,10 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 		if endsLegacyDefaults(c, to) {
 			c.LegacyDefaultsUntil = tx.Revision()
 		}
+		// Resources were not limited before, so the cluster must have room to grow.
+		if room := 2 * store.ResourceBytes(tx); c.Format < store.FormatQuota && to >= store.FormatQuota && room > store.DefaultResourceQuota {
+			c.Spec.ResourceQuota = &api.ResourceQuota{Bytes: room}
+		}
 		c.Format = to
 		_, err := store.Clusters.Update(tx, c)
 		return err

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
@@ -56,6 +58,34 @@ func TestFormat(t *testing.T) {
 					t.Errorf("format %d, want %d", got, c.want)
 				}
 			})
+		})
+	}
+}
+
+// A cluster that had no quota must be able to grow after its upgrade.
+func TestFormatLeavesRoomForResources(t *testing.T) {
+	for resources, wantsQuota := range map[int]bool{1: false, 140: true} {
+		synctest.Test(t, func(t *testing.T) {
+			l := storetest.NewLoop(t, store.Options{})
+			write := func(fn func(*store.Tx) error) {
+				if _, err := l.Store.Update(t.Context(), fn); err != nil {
+					t.Fatal(err)
+				}
+			}
+			write(func(tx *store.Tx) error {
+				_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: store.FormatQuota - 1})
+				return err
+			})
+			large := &api.Resource{Payload: &types.Any{Value: make([]byte, 1_000_000)}}
+			for range resources {
+				write(func(tx *store.Tx) error { _, err := store.Resources.Create(tx, large); return err })
+			}
+			defer start(t, l.Store, leader.Format{Raft: &group{}, Store: l.Store, ClusterID: "c", Logger: slog.New(slog.DiscardHandler)})()
+			synctest.Wait()
+			use, set := store.ResourceQuotas(l.Store.Root())[0], store.ClusterOf(l.Store.Root()).Spec.ResourceQuota
+			if use.QuotaBytes < 2*use.UsedBytes || (set != nil) != wantsQuota {
+				t.Errorf("%d resources: %v, with the setting %v", resources, use, set)
+			}
 		})
 	}
 }

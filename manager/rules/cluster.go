@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -76,6 +77,10 @@ func UpdateCluster(
 	if old.Spec.DisableExec && !tx.CallerKnows(store.FormatExec) { // an older client must not turn exec on by dropping the field
 		spec = new(*spec)
 		spec.DisableExec = true
+	}
+	if !tx.CallerKnows(store.FormatQuota) {
+		spec = new(*spec)
+		keep(&spec.ResourceQuota, old.Spec.ResourceQuota)
 	}
 	if err := checkClusterSpec(spec); err != nil {
 		return nil, errkind.Naming(err, noun, name)
@@ -168,6 +173,7 @@ func checkClusterSpec(s *api.ClusterSpec) error {
 		func() error { return checkDuration("spec.dispatcher.heartbeat_period", s.Dispatcher.HeartbeatPeriod) },
 		func() error { return checkRaft("spec.raft", &s.Raft) },
 		func() error { return checkHistory("spec.history", &s.History) },
+		func() error { return checkResourceQuota("spec.resource_quota", s.ResourceQuota) },
 		func() error { return checkCA("spec.ca_config", &s.CAConfig) },
 	)
 }
@@ -235,6 +241,21 @@ func checkHistory(at string, h *api.HistoryConfig) error {
 		func() error { return checkDuration(at+".recent", h.Recent) },
 		func() error { return checkDuration(at+".removed", h.Removed) },
 	)
+}
+
+func checkResourceQuota(at string, q *api.ResourceQuota) error {
+	for _, kind := range slices.Sorted(maps.Keys(q.GetKindBytes())) {
+		if err := dataName().check(at+".kind_bytes", kind); err != nil {
+			return err
+		}
+		if kind != strings.ToLower(kind) {
+			return errkind.Field(at+".kind_bytes", "the kind %s must be written in lower case", kind)
+		}
+		if q.KindBytes[kind] == 0 {
+			return errkind.Field(at+".kind_bytes", "the quota of the kind %s is 0", kind).WithHint("leave the kind out to give it no quota")
+		}
+	}
+	return nil
 }
 
 func checkCA(at string, c *api.CAConfig) error {

@@ -125,3 +125,32 @@ func TestOlderClientPromotesNoCanary(t *testing.T) {
 		t.Errorf("the service is %v", s)
 	}
 }
+
+func TestSettingOfTheResourceQuota(t *testing.T) {
+	set := func(w *world, knows uint32, quota *api.ResourceQuota) (now *api.ResourceQuota, err error) {
+		w.request.KnownFormat = knows
+		err = w.try(func(tx *store.Tx) error {
+			c, spec := store.ClusterOf(tx), &api.ClusterSpec{Annotations: api.Annotations{Name: "default"}, ResourceQuota: quota}
+			updated, err := rules.UpdateCluster(tx, c.ID, &c.Meta.Version, spec, nil)
+			now = updated.GetSpec().ResourceQuota
+			return err
+		})
+		return now, err
+	}
+	quota := &api.ResourceQuota{Bytes: 1}
+	_, err := set(newWorld(t).withSlotsFormat(), 4, quota)
+	want(t, err, errkind.Refused, "")
+	w := newWorld(t).withPresentFormat()
+	for _, step := range []struct {
+		knows        uint32
+		sends, wants *api.ResourceQuota
+	}{{4, quota, quota}, {3, nil, quota}, {4, nil, nil}} {
+		if now, err := set(w, step.knows, step.sends); err != nil || !now.Equal(step.wants) {
+			t.Errorf("%+v: got %v, %v", step, now, err)
+		}
+	}
+	for kind, bytes := range map[string]uint64{"Widget": 1, "a b": 1, "": 1, "widget": 0} {
+		_, err := set(w, 4, &api.ResourceQuota{KindBytes: map[string]uint64{kind: bytes}})
+		want(t, err, errkind.Invalid, "spec.resource_quota.kind_bytes")
+	}
+}

@@ -43,6 +43,7 @@ func keepOwnClusterFields(stored, spec *api.ClusterSpec) {
 	keep(&spec.HoldFormat, stored.HoldFormat)
 	keep(&spec.AutoReplace, stored.AutoReplace)
 	keep(&spec.DisableExec, stored.DisableExec)
+	keep(&spec.ResourceQuota, stored.ResourceQuota)
 	keep(&spec.Orchestration.MaxTasks, stored.Orchestration.MaxTasks)
 	keep(&spec.History.Revisions, stored.History.Revisions)
 	keep(&spec.History.Bytes, stored.History.Bytes)

@@ -193,12 +193,13 @@ func (a Applied) Peer(raftID uint64) (holdfast.Peer, bool) {
 
 // The sections of a snapshot, in this order.
 const (
-	SectionHeader   = "header"   // one SnapshotHeader
-	SectionObjects  = "objects"  // StoredObjects, in the order of kinds and IDs
-	SectionKeys     = "keys"     // IndexKeys, in order
-	SectionLog      = "log"      // LogRecords: the revisions after the floor
-	SectionVersions = "versions" // StoredVersions, in the order of kinds, IDs and numbers
-	SectionRequests = "requests" // RequestRecords, in the order of revisions
+	SectionHeader    = "header"     // one SnapshotHeader
+	SectionObjects   = "objects"    // StoredObjects, in the order of kinds and IDs
+	SectionKeys      = "keys"       // IndexKeys, in order
+	SectionLog       = "log"        // LogRecords: the revisions after the floor
+	SectionVersions  = "versions"   // StoredVersions, in the order of kinds, IDs and numbers
+	SectionRequests  = "requests"   // RequestRecords, in the order of revisions
+	SectionTimesLeft = "times-left" // TimeLefts, in the order of IDs
 )
 
 // SectionWriter writes a snapshot, which consists of named sections of records.

@@ -56,6 +56,7 @@ func (b *batch) apply(c *StoreAction, revision uint64) (done change, err error) 
 		b.edit(t, indexKey(value, c.ID), true)
 	}
 	b.derive(done)
+	b.count(done)
 	if remove {
 		b.edit(t, removalKey(c.ID, revision), true)
 	}

@@ -141,19 +141,23 @@ func (a aheadView) hides(t *AnyTable, r record) bool {
 }
 
 // matching implements overlay.
-func (a aheadView) matching(t *AnyTable, x *field, value string, prefix bool) []state.Object {
-	var found []state.Object
+func (a aheadView) matching(t *AnyTable, x *field, value string, prefix bool) (found []hit) {
+	try := func(n *newer) {
+		if n.object == nil {
+			return
+		}
+		if h, ok := hitOf(x, n.object, value, prefix); ok {
+			found = append(found, h)
+		}
+	}
 	if at := slices.Index(t.kept, x); at >= 0 && !prefix {
 		for _, id := range a.byValue[tableValue{t, indexValue(at, value)}] {
-			found = append(found, a.objects[t.Kind()][id].object)
+			try(a.objects[t.Kind()][id])
 		}
 	} else {
 		for _, n := range a.objects[t.Kind()] {
-			if n.object != nil && matches(x, n.object, value, prefix) {
-				found = append(found, n.object)
-			}
+			try(n)
 		}
 	}
-	sortMatches(found, x, value, prefix)
-	return found
+	return sortHits(found)
 }

@@ -83,7 +83,7 @@ func (s *MemoryStore) resetHead(term uint64, why error) {
 	s.queue.resets++
 	s.queue.cutLocked(0, func(*pending) error { return why })
 	s.queue.mu.Unlock()
-	s.head = &head{position: s.root.Load().position, term: term}
+	s.head = newHead(s.root.Load(), term)
 }
 
 // applyEntry applies an entry's transactions to next, and publishes next.
@@ -121,11 +121,15 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 		return err
 	}
 	next.directories = next.directories.after(&a.batch, next.db)
-	next.keys, next.versions = a.batch.editedKeys(), a.versions.versions
+	next.keys, next.versions, next.usage = a.batch.editedKeys(), a.versions.versions, a.batch.usage
+	next.timesLeft = next.timesLeft.after(&a.batch, a.done, entry.TimesLeft)
 	s.queue.mu.Lock()
 	s.publish(next, a.done...)
 	for range a.kept {
 		s.queue.popLocked(nil)
+	}
+	if own := s.queue.proposedRecords; own != nil && own.term == e.Term && len(entry.TimesLeft) > 0 {
+		endRecords(&s.queue.proposedRecords, nil)
 	}
 	s.queue.mu.Unlock()
 	if entry.Compact > 0 {

@@ -18,13 +18,16 @@ type batch struct {
 	objects map[objectKey]record // the newest version of each changed object
 	keys    indexes              // never changed
 	edits   [][]keyset.Edit      // of the keys, in the order of tables
+
+	usage     usage
+	ownsUsage bool // usage is a copy, and may be changed
 }
 
 // newBatch returns an empty batch, with room for some changes.
 func newBatch(r *root, changes int) batch {
 	return batch{
 		db: r.db, read: r.reader(), pages: map[*AnyTable]*page{}, objects: make(map[objectKey]record, changes),
-		keys: r.keys, edits: make([][]keyset.Edit, len(r.keys)),
+		keys: r.keys, edits: make([][]keyset.Edit, len(r.keys)), usage: r.usage,
 	}
 }
 

@@ -35,7 +35,7 @@ type block struct {
 	seed     maphash.Seed
 	ids      []uint32 // hashes of the IDs of all changed objects, sorted
 
-	// Readers share the unpacked entries until the next garbage collection.
+	// Readers share the unpacked entries for as long as any of them holds one.
 	mu     sync.Mutex
 	cached weak.Pointer[[]*logEntry]
 }
@@ -174,7 +174,7 @@ func (b *block) unpack() []*logEntry {
 		e := &all[i]
 		e.revision, e.size = b.first+uint64(i), int(s.size) //nolint:gosec // not negative
 		times[i] = types.Timestamp{Seconds: s.seconds, Nanos: s.nanos}
-		e.at = &times[i]
+		e.at, e.siblings = &times[i], &entries
 		e.age()
 		r.entry(e)
 		entries[i] = e

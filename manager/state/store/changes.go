@@ -102,7 +102,7 @@ func (t *AnyTable) ChangedSince(tx ReadTx, revision uint64) (ids []string, ok bo
 // the changes that are not committed yet, but leaves out the versions between them. If resourceKind is set, it decodes only resources of
 // that kind. ok is false if the change log does not reach back that far.
 func (t *AnyTable) Touched(tx *Tx, revision uint64, resourceKind string) (all iter.Seq[state.Object], ok bool) {
-	log := Log{root: tx.root, revision: tx.root.revision}
+	log := tx.Committed()
 	if log.Check(revision) != nil {
 		return nil, false
 	}
@@ -123,6 +123,23 @@ func (t *AnyTable) Touched(tx *Tx, revision uint64, resourceKind string) (all it
 			}
 		}
 	}, true
+}
+
+// Touched yields the objects of a table that were created, changed or removed after a revision, each both before and after its change, and
+// with the revision of that change. It decodes only those resources for whose kind, in lower case, isWanted returns true.
+func (l Log) Touched(t *AnyTable, after uint64, isWanted func(resourceKind string) bool) iter.Seq2[uint64, state.Object] {
+	return func(yield func(uint64, state.Object) bool) {
+		for e := range l.entries(after, func(b *block) bool { return b.kinds.Has(t.Kind()) }) {
+			for i := range e.changes {
+				c := &e.changes[i]
+				for _, r := range [...]record{c.old, c.now} {
+					if c.table == t && r.exists() && isWanted(t.resourceKind(r.data)) && !yield(e.revision, t.decode(r)) {
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 // changesOf yields the changes to a table after a revision, oldest first.

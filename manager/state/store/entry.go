@@ -21,6 +21,8 @@ type logEntry struct {
 	old     atomic.Bool
 	hash    []byte // state hash after the transaction
 	size    int    // encoded size of the proposed transaction, in bytes
+
+	siblings *[]*logEntry // all entries of its unpacked block; this reference keeps them in block.cached
 }
 
 // entryOf returns the entry of a transaction, without its changes.

@@ -1,5 +1,7 @@
 package store
 
+import "fmt"
+
 // HasHead reports whether the store has a HEAD.
 func HasHead(s *MemoryStore) bool {
 	s.mu.Lock()
@@ -32,4 +34,31 @@ func Publisher(s *MemoryStore) func() {
 // Parts returns the name and the generation that are found in an encoded object.
 func Parts(t *AnyTable, data []byte) (name string, generationOf uint64) {
 	return string(t.name(data)), generation(data)
+}
+
+// UnpackedBytes returns the size of the distinct old objects that some past views and entries keep in memory.
+func UnpackedBytes(views []ReadTx, entries []Entry) (bytes int) {
+	seen := map[*byte]bool{}
+	for _, tx := range views {
+		for _, found := range tx.(*pastTx).before {
+			for _, e := range found {
+				entries = append(entries, Entry{e})
+			}
+		}
+	}
+	for _, e := range entries {
+		for _, c := range e.e.changes {
+			if c.old.exists() && !seen[&c.old.data[0]] {
+				seen[&c.old.data[0]], bytes = true, bytes+len(c.old.data)
+			}
+		}
+	}
+	return bytes
+}
+
+// UsageAtHead returns the size of the resources, as HEAD and as ROOT count it.
+func UsageAtHead(s *MemoryStore) (head, root string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return fmt.Sprint(s.head.usage), fmt.Sprint(s.root.Load().usage)
 }

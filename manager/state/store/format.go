@@ -49,6 +49,12 @@ const FormatPlugins = 3
 // FormatLegacyDefaults is the format that records which services keep the defaults that they had in formats 1 and 2.
 const FormatLegacyDefaults = 4
 
+// FormatQuota is the format that limits the size of resources.
+const FormatQuota = 4
+
+// FormatTimeLeft is the format that replicates how much of a resource's time to live remains.
+const FormatTimeLeft = 4
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object
@@ -118,6 +124,9 @@ func openEntry(data []byte) (e holdfast.Entry, err error) {
 		case f.Is(4, protowire.BytesType):
 			e.Versions = &holdfast.VersionLimits{}
 			err = e.Versions.Unmarshal(f.Bytes)
+		case f.Is(5, protowire.BytesType):
+			e.TimesLeft = append(e.TimesLeft, holdfast.TimeLeft{})
+			err = e.TimesLeft[len(e.TimesLeft)-1].Unmarshal(f.Bytes)
 		}
 		if err != nil {
 			return e, fmt.Errorf("decode entry: %w", err)

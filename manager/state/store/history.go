@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"iter"
 	"math"
 	"sync"
@@ -21,14 +20,15 @@ func (s *MemoryStore) At(revision uint64) (ReadTx, error) {
 // old versions from the change log. An object's Meta.Version says whether it has changed.
 //
 // Get looks for the object's first change since the revision. The first search in a table goes through all changes since the revision,
-// and unpacks those blocks of the change log that have replaced one of its objects. The view then keeps the old versions in memory.
+// and unpacks those blocks of the change log that have replaced one of its objects. The view keeps these blocks unpacked. It copies
+// nothing out of them, so that all readers share one copy.
 type pastTx struct {
 	root     *root
 	txn      *memdb.Txn // reads the root
 	revision uint64
 
 	mu     sync.Mutex
-	before map[*AnyTable][]record // see replaced
+	before map[*AnyTable][]*logEntry // see replaced
 }
 
 // Revision returns the view's revision.
@@ -60,42 +60,45 @@ func (p *pastTx) get(t *AnyTable, id string, r record) (o state.Object, other bo
 	return t.object(p.root, r), true
 }
 
-// replaced returns the objects of a table that were changed or removed since the view's revision, as they were then.
-func (p *pastTx) replaced(t *AnyTable) []record {
+// replaced returns the entries that have changed or removed an object of a table as it was at the view's revision.
+func (p *pastTx) replaced(t *AnyTable) []*logEntry {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	found, known := p.before[t]
 	if known {
 		return found
 	}
-	log := &p.root.log
 	mayReplace := func(b *block) bool { return b.replaced.Has(t.Kind()) && b.oldest <= p.revision }
-	for e := range log.forward(p.revision, p.root.revision, mayReplace) {
+	for e := range p.root.log.forward(p.revision, p.root.revision, mayReplace) {
 		for i := range e.changes {
-			r := e.changes[i].old
-			if e.changes[i].table != t || !r.exists() || r.version > p.revision {
-				continue
+			if p.shows(t, &e.changes[i]) {
+				found = append(found, e)
+				break
 			}
-			if e.revision <= log.packedUpTo() {
-				r.data = bytes.Clone(r.data) // or it would keep all objects of its block in memory
-			}
-			found = append(found, r)
 		}
 	}
 	p.before = with(p.before, t, found)
 	return found
 }
 
+// shows reports whether the view has an object of a table as it was before a later change.
+func (p *pastTx) shows(t *AnyTable, c *change) bool {
+	return c.table == t && c.old.exists() && c.old.version <= p.revision
+}
+
 // matching implements overlay.
-func (p *pastTx) matching(t *AnyTable, x *field, value string, prefix bool) []state.Object {
-	var found []state.Object
-	for _, r := range p.replaced(t) {
-		if o := t.decode(r); matches(x, o, value, prefix) {
-			found = append(found, o)
+func (p *pastTx) matching(t *AnyTable, x *field, value string, prefix bool) (found []hit) {
+	for _, e := range p.replaced(t) {
+		for i := range e.changes {
+			if !p.shows(t, &e.changes[i]) {
+				continue
+			}
+			if h, ok := t.encodedHit(x, e.changes[i].old, value, prefix); ok {
+				found = append(found, h)
+			}
 		}
 	}
-	sortMatches(found, x, value, prefix)
-	return found
+	return sortHits(found)
 }
 
 // changesTo yields the entries in the log that changed an object, newest first, each with the change. A version of an object

@@ -66,6 +66,7 @@ func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *ro
 	next.index++
 	next.term++
 	next.log, next.requests = changeLog{floor: next.revision}, requestTable{floor: next.revision}
+	next.timesLeft = timesLeft{} // renewals may have cleared them after this state
 	return &next
 }
 

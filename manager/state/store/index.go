@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
@@ -35,18 +34,6 @@ func match(f *field, o state.Object, value string, prefix bool) (v string, ok bo
 		}
 	}
 	return "", false
-}
-
-// compare compares two objects by their position in an index: by the value that matched, then by ID.
-func compare(x *field, a, b state.Object, value string, prefix bool) int {
-	valueA, _ := match(x, a, value, prefix)
-	valueB, _ := match(x, b, value, prefix)
-	return cmp.Or(cmp.Compare(valueA, valueB), cmp.Compare(a.GetID(), b.GetID()))
-}
-
-// sortMatches sorts objects that match a search in the order of the index.
-func sortMatches(found []state.Object, x *field, value string, prefix bool) {
-	slices.SortFunc(found, func(a, b state.Object) int { return compare(x, a, b, value, prefix) })
 }
 
 // indexes has the keys in all indexes of each table, in the order of tables. A keyset.Set takes a fraction of the memory and of the time

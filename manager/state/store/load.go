@@ -85,6 +85,8 @@ func (l *loader) record(section string, data []byte) error {
 		return l.loadLog(data)
 	case state.SectionVersions:
 		return l.loadVersion(data)
+	case state.SectionTimesLeft:
+		return l.loadTimeLeft(data)
 	}
 	return l.loadRequest(data)
 }
@@ -125,6 +127,7 @@ func (l *loader) loadObject(data []byte) error {
 	}
 	if value := t.derivedValue(r); value != "" {
 		l.derived = append(l.derived, derivedKey(value, r.id))
+		l.next.usage.countEncoded(r, 1)
 	}
 	return l.objects[t].add(r)
 }
@@ -232,6 +235,18 @@ func (l *loader) loadRequest(data []byte) error {
 	l.requests[r.ID] = r.Revision
 	l.request = r.Revision
 	l.next.requests.push(r, math.MaxInt)
+	return nil
+}
+
+func (l *loader) loadTimeLeft(data []byte) error {
+	var r holdfast.TimeLeft
+	if err := r.Unmarshal(data); err != nil {
+		return err
+	}
+	if l.next.timesLeft.byID == nil {
+		l.next.timesLeft = l.next.timesLeft.clone()
+	}
+	l.next.timesLeft.set(r)
 	return nil
 }
 

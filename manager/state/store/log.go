@@ -31,6 +31,12 @@ func LogOf(tx ReadTx) (l Log, ok bool) {
 	return Log{root: tx.view().root, revision: tx.Revision()}, true
 }
 
+// Committed returns the log of the committed revisions that the transaction reads.
+func (tx *Tx) Committed() Log { return Log{root: tx.root, revision: tx.root.revision} }
+
+// Whole returns the view with all revisions that were committed when it was opened. It differs from l if l belongs to a past revision.
+func (l Log) Whole() Log { return Log{root: l.root, revision: l.root.revision} }
+
 // Revision returns the last revision in the view.
 func (l Log) Revision() uint64 { return l.revision }
 
@@ -46,6 +52,19 @@ func (l Log) At(revision uint64) (ReadTx, error) {
 		return nil, err
 	}
 	return l.root.view(revision), nil
+}
+
+// IsSmallAfter reports whether the changes after a revision take at most about a number of bytes, and need no unpacking.
+func (l Log) IsSmallAfter(revision uint64, bytes int) bool {
+	if revision < l.root.log.packedUpTo() {
+		return false
+	}
+	for e := range l.entries(revision, allBlocks) {
+		if bytes -= e.weight(); bytes < 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // entries yields the entries after a revision, oldest first. It skips the blocks that are not wanted.

@@ -37,6 +37,8 @@ type queue struct {
 	resets       int           // how often HEAD was reset to ROOT
 	compact      *compaction   // nil if none is under way
 	room         chan struct{} // closed when a transaction leaves the full queue; nil if nobody waits
+
+	proposedRecords, nextRecords *records // nil if there are none
 }
 
 func (q *queue) init(o Options) {
@@ -215,12 +217,13 @@ func (s *MemoryStore) Lost(term uint64) {
 	}
 	if q.lost >= q.opened {
 		q.endCompaction(errCompaction("leadership was lost", nil))
+		q.failRecords("leadership was lost")
 	}
 	q.signalLocked() // wake writers that wait for room, or they would wait for raft
 }
 
 // Next packs waiting transactions into the data of one entry: as many as fit, but at least one. It adds a requested
-// compaction.
+// compaction, and records of the time left.
 func (s *MemoryStore) Next(term uint64) []byte {
 	q := &s.queue
 	q.mu.Lock()
@@ -237,10 +240,13 @@ func (s *MemoryStore) Next(term uint64) []byte {
 		entry.Format = max(entry.Format, p.made.Format)
 	}
 	if q.leadsLocked(term) {
-		entry.Compact = q.takeCompaction()
+		entry.Compact, entry.TimesLeft = q.takeCompaction(), q.takeRecords(term)
 	}
-	if len(entry.Transactions) == 0 && entry.Compact == 0 {
+	if len(entry.Transactions) == 0 && entry.Compact == 0 && len(entry.TimesLeft) == 0 {
 		return nil
+	}
+	if q.proposedRecords != nil {
+		q.proposedRecords.isLast = len(entry.TimesLeft) > 0
 	}
 	if len(entry.Transactions) > 0 {
 		entry.Versions = s.versionLimits()
@@ -268,6 +274,9 @@ func (s *MemoryStore) Refused(term uint64) {
 	if q.compact != nil && q.compact.proposed {
 		q.endCompaction(errCompaction("raft did not accept the proposal", nil))
 	}
+	if q.proposedRecords != nil && q.proposedRecords.isLast {
+		endRecords(&q.proposedRecords, errNotLeading("raft did not accept the proposal"))
+	}
 	n := q.proposed - q.lastProposed
 	if q.lastProposed == 0 || n < 0 || n >= len(q.waiting) || q.waiting[n].entry.term != term {
 		return // a newer term has already failed them
@@ -276,7 +285,7 @@ func (s *MemoryStore) Refused(term uint64) {
 	if s.head == nil || s.head.term != term {
 		return
 	}
-	s.head = &head{position: s.root.Load().position, term: term}
+	s.head = newHead(s.root.Load(), term)
 	for _, p := range q.waiting {
 		s.head.add(p.entry)
 	}
@@ -285,6 +294,7 @@ func (s *MemoryStore) Refused(term uint64) {
 // add adds a transaction that is not committed yet.
 func (h *head) add(e *logEntry) {
 	h.position = e.position()
+	h.usage.follow(e.decoded())
 	next := step{position: h.position}
 	for _, c := range e.decoded() {
 		key, t := objectKey{c.Kind, c.Object().GetID()}, tableOf(c.Kind)
@@ -306,6 +316,7 @@ func (s *MemoryStore) Stop() {
 	defer q.mu.Unlock()
 	q.lost = math.MaxUint64
 	q.endCompaction(errCompaction("this manager stopped", nil))
+	q.failRecords("this manager stopped")
 	q.cutLocked(q.proposed, func(*pending) error { return errNotLeading("this manager stopped before the write was proposed") })
 	q.cutLocked(0, func(*pending) error { return errUnknown("this manager stopped before the write was committed", nil) })
 }

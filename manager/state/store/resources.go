@@ -18,8 +18,11 @@ const derivedField = 0x7e
 
 // The numbers of fields in a resource.
 const (
-	fieldResourceKind   = 4
-	fieldResourceStatus = 1000
+	fieldResourceAnnotations = 3
+	fieldResourceKind        = 4
+	fieldResourcePayload     = 5
+	fieldResourceStatus      = 1000
+	fieldResourceTTL         = 1001
 )
 
 // kindAndName returns the derived index of a table, or nil if it has none.

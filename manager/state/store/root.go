@@ -31,6 +31,8 @@ type root struct {
 	hash        []byte
 	log         changeLog
 	versions    versions
+	usage       usage
+	timesLeft   timesLeft
 	single      *atomic.Pointer[decoded] // the cluster object, which every call reads
 	tallies     *rootTallies
 	requests    requestTable
@@ -54,6 +56,11 @@ type head struct {
 	position
 	term  uint64
 	ahead ahead
+	usage usage
+}
+
+func newHead(r *root, term uint64) *head {
+	return &head{position: r.position, term: term, usage: r.usage.clone()}
 }
 
 // New returns an empty store. It accepts writes once raft has elected this member.

@@ -43,7 +43,7 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 	if next.db, err = b.commit(); err != nil {
 		return nil, err
 	}
-	next.keys = b.editedKeys()
+	next.keys, next.usage = b.editedKeys(), b.usage
 	s.root.Store(&next)
 	return s, nil
 }

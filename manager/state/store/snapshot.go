@@ -14,6 +14,7 @@ import (
 func sectionAt(name string) int {
 	return slices.Index([]string{
 		state.SectionHeader, state.SectionObjects, state.SectionKeys, state.SectionLog, state.SectionVersions, state.SectionRequests,
+		state.SectionTimesLeft,
 	}, name)
 }
 
@@ -49,6 +50,7 @@ func (m *image) Save(w state.SectionWriter) error {
 		{state.SectionLog, m.saveLog},
 		{state.SectionVersions, m.saveVersions},
 		{state.SectionRequests, m.saveRequests},
+		{state.SectionTimesLeft, m.saveTimesLeft},
 	} {
 		if err := w.Section(section.name); err != nil {
 			return fmt.Errorf("save section %s: %w", section.name, err)
@@ -165,6 +167,15 @@ func (m *image) saveVersions(emit func(marshaler) error) error {
 
 func (m *image) saveRequests(emit func(marshaler) error) error {
 	for r := range m.root.requests.all() {
+		if err := emit(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *image) saveTimesLeft(emit func(marshaler) error) error {
+	for r := range m.root.timesLeft.all() {
 		if err := emit(r); err != nil {
 			return err
 		}

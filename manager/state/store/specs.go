@@ -104,14 +104,16 @@ func (p *specsTx) get(t *AnyTable, id string, _ record) (o state.Object, other b
 }
 
 // matching implements overlay.
-func (p *specsTx) matching(t *AnyTable, x *field, value string, prefix bool) (found []state.Object) {
+func (p *specsTx) matching(t *AnyTable, x *field, value string, prefix bool) (found []hit) {
+	if t != p.table {
+		return nil
+	}
 	for _, o := range p.objects {
-		if t == p.table && matches(x, o, value, prefix) {
-			found = append(found, o)
+		if h, ok := hitOf(x, o, value, prefix); ok {
+			found = append(found, h)
 		}
 	}
-	sortMatches(found, x, value, prefix)
-	return found
+	return sortHits(found)
 }
 
 // OnceNamed yields the IDs of the objects that had a name in an earlier version of their spec, ignoring case.

@@ -198,8 +198,8 @@ func (t *AnyTable) Versions(tx ReadTx, by By) (map[string]uint64, error) {
 		}
 	}
 	if v.over != nil {
-		for _, o := range v.over.matching(t, x, by.value, false) {
-			found[o.GetID()] = o.GetMeta().Version.Index
+		for _, h := range v.over.matching(t, x, by.value, false) {
+			found[h.id] = h.version
 		}
 	}
 	return found, nil
@@ -214,8 +214,8 @@ func (t *AnyTable) Count(tx ReadTx, id string) (n int) {
 		}
 	}
 	if v.over != nil {
-		for _, o := range v.over.matching(t, t.index(indexID), "", true) {
-			if o.GetID() > id {
+		for _, h := range v.over.matching(t, t.index(indexID), "", true) {
+			if h.id > id {
 				n++
 			}
 		}
@@ -325,12 +325,12 @@ func (t *AnyTable) recordsOf(v view, keys iter.Seq[[]byte]) iter.Seq[record] {
 // merge yields the result of an index search in the order of the index. now is the result for the root. Objects that the
 // view has in another version are replaced. It skips those up to the ID after.
 func (t *AnyTable) merge(v view, now iter.Seq[record], x *field, value string, prefix bool, after string) iter.Seq[state.Object] {
-	var replaced []state.Object // found now, since a transaction may change them while the result is read
+	var replaced []hit // found now, since a transaction may change them while the result is read
 	if v.over != nil {
 		replaced = v.over.matching(t, x, value, prefix)
 	}
 	if after != "" {
-		replaced = slices.DeleteFunc(replaced, func(o state.Object) bool { return o.GetID() <= after })
+		replaced = slices.DeleteFunc(replaced, func(h hit) bool { return h.id <= after })
 	}
 	return func(yield func(state.Object) bool) {
 		others := replaced
@@ -339,8 +339,8 @@ func (t *AnyTable) merge(v view, now iter.Seq[record], x *field, value string, p
 				continue
 			}
 			o := t.object(v.root, r)
-			for len(others) > 0 && compare(x, others[0], o, value, prefix) < 0 {
-				if !yield(others[0]) {
+			for len(others) > 0 && others[0].isBefore(x, o, value, prefix) {
+				if !yield(others[0].decoded(t)) {
 					return
 				}
 				others = others[1:]
@@ -349,8 +349,8 @@ func (t *AnyTable) merge(v view, now iter.Seq[record], x *field, value string, p
 				return
 			}
 		}
-		for _, o := range others {
-			if !yield(o) {
+		for _, h := range others {
+			if !yield(h.decoded(t)) {
 				return
 			}
 		}

@@ -42,7 +42,7 @@ type overlay interface {
 	// hides reports whether the overlay has another version of an object.
 	hides(t *AnyTable, r record) bool
 	// matching returns the overlay's objects that match a search, in the order of the index.
-	matching(t *AnyTable, x *field, value string, prefix bool) []state.Object
+	matching(t *AnyTable, x *field, value string, prefix bool) []hit
 }
 
 // readTx is a view of a root.
@@ -76,6 +76,9 @@ type Tx struct {
 	purged   map[objectKey]bool // removed objects whose earlier versions are to be forgotten
 
 	distrusted bool // now may be wrong
+
+	store    *MemoryStore
+	recorded *state.Outcome // of the last call of SetTimeLeft or ClearTimeLeft that has queued a record
 }
 
 // undo is what was ahead of ROOT before a change.

@@ -43,6 +43,9 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 			if handedBack && !abortsHandBack(changelist) {
 				return nil, ErrHandedBack()
 			}
+			if err := tx.checkQuota(s.head.usage, changelist); err != nil {
+				return nil, err
+			}
 			actions := tx.storeActions(changelist)
 			return s.propose(tx, changelist, actions)
 		})
@@ -98,10 +101,11 @@ type run struct {
 	replay      *holdfast.RequestRecord
 	digest      []byte
 	term        uint64
-	revision    uint64   // that fn read
-	resets      int      // how often HEAD was reset to ROOT before fn ran
-	dependsOn   *pending // the uncommitted transaction that the result depends on, or nil
-	err         error    // fn's error
+	revision    uint64         // that fn read
+	resets      int            // how often HEAD was reset to ROOT before fn ran
+	dependsOn   *pending       // the uncommitted transaction that the result depends on, or nil
+	err         error          // fn's error
+	recorded    *state.Outcome // see Tx
 
 	began, locked, ran time.Time // when each of the Stages began
 }
@@ -161,7 +165,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	tx := &Tx{
 		txn: root.reader(), root: root, ahead: &h.ahead,
 		base: h.revision, term: h.term, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
-		distrusted: distrusted,
+		distrusted: distrusted, store: s,
 	}
 	defer func() {
 		if r.transaction == nil {
@@ -171,6 +175,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	if r.transaction, r.err = transact(tx); errors.Is(r.err, errLost) {
 		return run{}, errNotLeading(errLost.Error())
 	}
+	r.recorded = tx.recorded
 	return r, nil
 }
 
@@ -229,6 +234,7 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 	}
 	h.position = position{revision: t.Revision, txnID: t.ID, at: e.time()}
 	h.ahead.log = append(h.ahead.log, step{h.position, tx.keys()})
+	h.usage.follow(changes)
 	return p, nil
 }
 
@@ -299,6 +305,11 @@ func (s *MemoryStore) confirm(ctx context.Context, r run, read func() error) (ag
 				return false, nothingDone(ctx)
 			}
 			return true, nil
+		}
+	}
+	if r.recorded != nil {
+		if err := s.awaitRecords(ctx, r.recorded); err != nil {
+			return false, err
 		}
 	}
 	// This confirms that this member leads, or that it has applied everything that the leader has committed.

@@ -283,7 +283,7 @@ func (s *MemoryStore) Entries(after uint64, buffer []Entry) ([]Entry, uint64, er
 		}
 		buffer = append(buffer, Entry{e})
 		after = e.revision
-		bytes += e.size
+		bytes += e.weight() // a removal is small, but its entry has the whole object
 	}
 	return buffer, after, nil
 }

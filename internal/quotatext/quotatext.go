@@ -1,0 +1,28 @@
+// Package quotatext describes the use of a resource quota, in the same words for errors, ctl and the web UI.
+package quotatext
+
+import (
+	"fmt"
+
+	"github.com/docker/go-units"
+
+	"holdfast/api/holdfast"
+)
+
+// Use returns a sentence that says how much of a quota is in use.
+func Use(q *holdfast.QuotaUse) string {
+	subject := "the cluster's resources"
+	if q.Kind != "" {
+		subject = "the resources of kind " + q.Kind
+	}
+	return fmt.Sprintf("%s use %s, and their quota is %s", subject, units.BytesSize(float64(q.UsedBytes)), units.BytesSize(float64(q.QuotaBytes)))
+}
+
+// Hint returns what to do when a quota is reached.
+func Hint(q *holdfast.QuotaUse) string {
+	value := "SIZE"
+	if q.Kind != "" {
+		value = q.Kind + "=SIZE"
+	}
+	return "remove resources, or raise the quota if the managers have enough memory: ctl cluster update --resource-quota " + value
+}

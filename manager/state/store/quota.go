@@ -1,0 +1,150 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/quotatext"
+	"holdfast/manager/state"
+)
+
+const (
+	// DefaultResourceQuota is the limit for the size of all resources if the cluster's spec sets none.
+	DefaultResourceQuota = 256 << 20
+	// resourceOverhead stands for the memory that a resource's ID, meta and index keys take.
+	resourceOverhead = 512
+
+	// A lease is a small resource with a time to live, such as a leadership or a session. Each kind can have some of them beyond any
+	// quota, so that a program that fills the store does not stop the elections of all others.
+	maxLeaseBytes = 4 << 10
+	leaseReserve  = 4 << 20
+)
+
+// size is the size of some resources, or a change of that size.
+type size struct{ all, leases int }
+
+func (s size) plus(other size) size { return size{s.all + other.all, s.leases + other.leases} }
+
+// usage has the size of the resources of each kind, by its name in lower case. The zero value is empty.
+type usage struct {
+	total  int
+	byKind map[string]size
+}
+
+func (u usage) clone() usage { return usage{u.total, maps.Clone(u.byKind)} }
+
+// count adds a resource, or subtracts it if sign is -1. content is the size of its annotations, payload and status. The meta does not
+// count, so that an update with a value of the same size never grows.
+func (u *usage) count(kind string, content int, expires bool, sign int) {
+	bytes := resourceOverhead + content
+	s := size{all: sign * bytes}
+	if expires && bytes <= maxLeaseBytes {
+		s.leases = s.all
+	}
+	u.add(kind, s)
+}
+
+func (u *usage) add(kind string, s size) {
+	u.total += s.all
+	if s = s.plus(u.byKind[kind]); s == (size{}) {
+		delete(u.byKind, kind)
+		return
+	}
+	u.byKind = with(u.byKind, kind, s)
+}
+
+// countEncoded is count for a stored resource, which may not exist.
+func (u *usage) countEncoded(r record, sign int) {
+	if !r.exists() {
+		return
+	}
+	content := len(part(r.data, fieldResourceAnnotations)) + len(part(r.data, fieldResourcePayload)) + len(part(r.data, fieldResourceStatus))
+	u.count(Resources.resourceKind(r.data), content, len(part(r.data, fieldResourceTTL)) > 0, sign)
+}
+
+// follow counts the changes of a transaction.
+func (u *usage) follow(changes []state.Change) {
+	count := func(o state.Object, sign int) {
+		if r, ok := o.(*api.Resource); ok {
+			u.count(strings.ToLower(r.Kind), r.Annotations.Size()+r.Payload.Size()+r.Status.Size(), r.TTL.Size() > 0, sign)
+		}
+	}
+	for _, c := range changes {
+		count(c.Old, -1)
+		count(c.New, 1)
+	}
+}
+
+// count follows a change in the usage, which the batch shares with the root until then.
+func (b *batch) count(c change) {
+	if c.table != Resources.AnyTable {
+		return
+	}
+	if !b.ownsUsage {
+		b.usage, b.ownsUsage = b.usage.clone(), true
+	}
+	b.usage.countEncoded(c.old, -1)
+	b.usage.countEncoded(c.now, 1)
+}
+
+// checkQuota fails with errkind.Limit if a transaction's changes grow the resources beyond a quota. used is the usage before them.
+func (tx *Tx) checkQuota(used usage, changes []state.Change) error {
+	var growth usage
+	if growth.follow(changes); len(growth.byKind) == 0 || tx.request.GoesBack {
+		return nil
+	}
+	cluster := ClusterOf(tx)
+	if cluster.GetFormat() < FormatQuota {
+		return nil
+	}
+	quota := cluster.Spec.ResourceQuota
+	for _, kind := range slices.Sorted(maps.Keys(growth.byKind)) {
+		grown, before := growth.byKind[kind], used.byKind[kind]
+		fitsReserve := grown.all <= grown.leases && before.leases+grown.leases <= leaseReserve
+		if grown.all <= 0 || fitsReserve {
+			continue
+		}
+		if limit := quota.GetKindBytes()[kind]; limit > 0 && unsigned(before.all+grown.all) > limit {
+			return errQuota(&holdfast.QuotaUse{Kind: kind, UsedBytes: unsigned(before.all), QuotaBytes: limit})
+		}
+		if limit := totalQuota(quota); growth.total > 0 && unsigned(used.total+growth.total) > limit {
+			return errQuota(&holdfast.QuotaUse{UsedBytes: unsigned(used.total), QuotaBytes: limit})
+		}
+	}
+	return nil
+}
+
+func totalQuota(q *api.ResourceQuota) uint64 { return cmp.Or(q.GetBytes(), DefaultResourceQuota) }
+
+func unsigned(bytes int) uint64 { return uint64(max(bytes, 0)) } //nolint:gosec // not negative
+
+func errQuota(q *holdfast.QuotaUse) error {
+	return &errkind.Error{
+		Kind: errkind.Limit, Max: fmt.Sprintf("%d bytes", q.QuotaBytes),
+		Msg: "the write would exceed a quota: " + quotatext.Use(q), Hint: quotatext.Hint(q),
+	}
+}
+
+// ResourceBytes returns the size of all resources at the last committed revision, as the quota counts it.
+func ResourceBytes(tx ReadTx) uint64 { return unsigned(tx.view().root.usage.total) }
+
+// ResourceQuotas returns the use of the quota for all resources, and then of those for single kinds, at the last committed revision. It
+// returns nil if the cluster's format has no quota yet.
+func ResourceQuotas(tx ReadTx) []*holdfast.QuotaUse {
+	cluster := ClusterOf(tx)
+	if cluster.GetFormat() < FormatQuota {
+		return nil
+	}
+	quota, used := cluster.Spec.ResourceQuota, tx.view().root.usage
+	all := []*holdfast.QuotaUse{{UsedBytes: unsigned(used.total), QuotaBytes: totalQuota(quota)}}
+	for _, kind := range slices.Sorted(maps.Keys(quota.GetKindBytes())) {
+		all = append(all, &holdfast.QuotaUse{Kind: kind, UsedBytes: unsigned(used.byKind[kind].all), QuotaBytes: quota.KindBytes[kind]})
+	}
+	return all
+}
