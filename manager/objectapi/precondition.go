@@ -40,24 +40,29 @@ func checkPrecondition(path string, p *holdfast.Precondition) error {
 	return nil
 }
 
-// checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations.
-func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition) error {
+// checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations. It completes the check of lists.
+func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition, lists unchangedLists) error {
+	changed := lists.checkAtHead(tx)
 	for i, p := range preconditions {
-		if err := testPrecondition(tx, p); err != nil {
+		var err error
+		switch {
+		case changed != nil && changed.position == i:
+			err = changed.err(tx.Revision())
+		case p.GetUnchanged() == nil:
+			err = testPrecondition(tx, p)
+		}
+		if err != nil {
 			return errkind.Within(err, fmt.Sprintf("preconditions[%d]", i))
 		}
 	}
 	return nil
 }
 
-// testPrecondition returns nil if a precondition holds, or else the reason why it does not.
+// testPrecondition returns nil if a precondition on one object holds, or else the reason why it does not.
 func testPrecondition(tx *store.Tx, p *holdfast.Precondition) error {
 	k, err := query.Table("kind", p.Kind)
 	if err != nil {
 		return err
-	}
-	if u := p.GetUnchanged(); u != nil {
-		return testUnchanged(tx, k, u)
 	}
 	var o state.Object
 	if p.ID != "" {
@@ -88,29 +93,6 @@ func testObject(o state.Object, p *holdfast.Precondition) *errkind.Error {
 		return errkind.New(errkind.OutOfSequence, "does not exist, but the precondition requires it to")
 	case !p.GetExists() && o != nil:
 		return errkind.New(errkind.OutOfSequence, "exists, but the precondition requires that it does not")
-	}
-	return nil
-}
-
-// testUnchanged tests that a list is as it was at a revision. It takes time for each change since then, and none for the list's length.
-func testUnchanged(tx *store.Tx, k *store.AnyTable, u *holdfast.Unchanged) error {
-	f, err := query.Select(k, "unchanged.selector", &u.Selector)
-	if err != nil {
-		return err
-	}
-	failed := func(format string, args ...any) *errkind.Error {
-		e := errkind.New(errkind.OutOfSequence, format, args...).WithHint("read the list again and repeat the change")
-		e.Seen, e.Now = u.Since, tx.Revision()
-		return e
-	}
-	touched, ok := k.Touched(tx, u.Since, f.ResourceKind())
-	if !ok {
-		return failed("the list may have changed since revision %d, which is not in the history", u.Since)
-	}
-	for o := range touched {
-		if f.Matches(o) {
-			return failed("was created, changed or removed after revision %d, at which the list was read", u.Since).On(k.Noun(), o.GetID())
-		}
 	}
 	return nil
 }

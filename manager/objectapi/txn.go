@@ -26,9 +26,13 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 	if len(restored.versions) == len(r.Operations) {
 		ctx = state.GoingBack(ctx)
 	}
+	lists, err := s.checkUnchanged(ctx, r.Preconditions)
+	if err != nil {
+		return nil, err
+	}
 	var results []*holdfast.Object
 	result, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		if err := checkPreconditions(tx, r.Preconditions); err != nil {
+		if err := checkPreconditions(tx, r.Preconditions, lists); err != nil {
 			return err
 		}
 		var err error
