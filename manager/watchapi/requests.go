@@ -1,7 +1,10 @@
 package watchapi
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"holdfast/api/holdfast"
@@ -152,17 +155,25 @@ func (w *stream) cancel(one *watcher, why error) error {
 	return w.sendCanceled(one.id, at, why)
 }
 
-// cancelGroup cancels all watchers of the group, because the log no longer has the changes that follow their
-// position.
-func (w *stream) cancelGroup(why error) error {
+// skipCompacted moves the group to the floor, and cancels those of its watchers that need earlier changes. why is the error of reading
+// them. Other watchers start at or above the floor: their manager was behind, and has caught up by a snapshot.
+func (w *stream) skipCompacted(why error) error {
+	floor := uint64(math.MaxUint64)
+	if e, ok := errors.AsType[*errkind.Error](why); ok && e.Kind == errkind.OutOfRange {
+		floor = e.Now
+	}
 	for _, one := range w.watchers {
-		if one.grouped {
-			if err := w.cancel(one, why); err != nil {
+		if one.grouped && one.at < floor {
+			_, own := w.server.cfg.Store.At(w.position(one)) // names the watcher's revision, and not the group's
+			if err := w.cancel(one, cmp.Or(own, why)); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	if w.group.members > 0 {
+		w.at = floor
+	}
+	return w.startFuture()
 }
 
 // sendEvents sends the events of a revision to watchers that all get the same. If these cannot be sent, it cancels the

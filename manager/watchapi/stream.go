@@ -161,7 +161,7 @@ func (w *stream) follow() (moved bool, err error) {
 	entries, at, err := w.server.cfg.Store.Entries(w.at, w.buffer[:0])
 	defer clear(w.buffer[:len(entries)]) // so that a sleeping stream keeps no objects in memory
 	if err != nil {
-		return true, w.cancelGroup(err)
+		return true, w.skipCompacted(err)
 	}
 	for _, e := range entries {
 		for touched := w.group.dispatch(e); len(touched) > 0; {
