@@ -4,8 +4,9 @@
 //	holdfast.RegisterExpiryServer(grpcServer, e)
 //	leader.Run(ctx, store, logger, e)
 //
-// Only the time to live is stored. The leader keeps the deadlines in memory, on its monotonic clock, so no wall clock matters. It trusts
-// them only for the term in which it has set them: in between, another leader may have confirmed renewals.
+// The leader keeps the deadlines in memory, on its monotonic clock, so no wall clock matters. It trusts them only for the term in which it
+// has set them: in between, another leader may have confirmed renewals. From time to time it replicates how much time a resource has left,
+// and the next leader continues from there. A renewal clears that record before it is acknowledged.
 //
 // Renewals and removals both run as transactions, under the store's write lock. So a renewal either comes before the removal and prevents
 // it, or finds that the resource is gone. A renewal changes nothing, and the store returns from such a transaction only after a quorum has
@@ -63,8 +64,9 @@ func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*ho
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.deadlines.enter(tx.Term())
+		s.deadlines.enter(tx.Term(), tx)
 		s.deadlines.restart(r)
+		tx.ClearTimeLeft(r.ID)
 		return nil
 	})
 	if err != nil {
@@ -95,7 +97,7 @@ func (s *Server) Run(ctx context.Context, c leader.Changes) (time.Duration, erro
 		if !waiting || wait > 0 {
 			return wait, nil
 		}
-		if _, err := s.store.Update(ctx, s.removeExpired); err != nil {
+		if _, err := s.store.Update(ctx, s.handleDue); err != nil {
 			return 0, err // the next run is a full pass
 		}
 	}
@@ -105,11 +107,12 @@ func (s *Server) Run(ctx context.Context, c leader.Changes) (time.Duration, erro
 func (s *Server) follow(c leader.Changes) error {
 	var changed []*api.Resource
 	term := s.store.Applied().Term
+	root := s.store.Root() // after the term, so that it has the records of all earlier leaders
 	// A task continues if leadership is lost and won back quickly. What it has read from uncommitted transactions may then be wrong.
 	if c.All || term != s.passed {
 		s.passed = term
 		var err error
-		if changed, err = store.Resources.FindAll(s.store.Root(), store.ByField(kinds.FieldExpires, "true")); err != nil {
+		if changed, err = store.Resources.FindAll(root, store.ByField(kinds.FieldExpires, "true")); err != nil {
 			return err
 		}
 	}
@@ -120,9 +123,9 @@ func (s *Server) follow(c leader.Changes) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.deadlines.enter(term)
+	s.deadlines.enter(term, root)
 	for _, r := range changed {
-		s.deadlines.see(r)
+		s.deadlines.see(r, root)
 	}
 	for _, change := range c.Objects {
 		if old, _ := change.Old.(*api.Resource); old.GetTTL() != nil && change.New == nil {
@@ -132,21 +135,28 @@ func (s *Server) follow(c leader.Changes) error {
 	return nil
 }
 
-// removeExpired removes as many expired resources as a transaction can. If it is not committed, their deadlines are lost, and the next full
-// pass starts them again.
-func (s *Server) removeExpired(tx *store.Tx) error {
+// handleDue removes expired resources, and records the time that others have left. It stops at the limits of a transaction, for which the
+// resources count with their whole size: watchers get them as the previous objects.
+//
+// If the transaction is not committed, the deadlines of the expired resources are lost, and the next full pass starts them again.
+func (s *Server) handleDue(tx *store.Tx) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.deadlines.enter(tx.Term())
-	for range store.MaxOperations {
-		d, ok := s.deadlines.takeExpired()
+	s.deadlines.enter(tx.Term(), tx)
+	for count, bytes := 0, 0; count < store.MaxOperations && bytes+store.MaxObjectBytes <= store.MaxTransactionBytes; count++ {
+		d, ok := s.deadlines.takeDue()
 		if !ok {
 			break
 		}
-		switch r := store.Resources.Get(tx, d.id); {
+		r, left := store.Resources.Get(tx, d.id), time.Until(d.at)
+		bytes += r.Size()
+		switch {
 		case r.GetTTL() == nil: // it was removed, or no longer expires
 		case r.Meta.SpecVersion.Index != d.spec || kinds.TTL(r) != d.ttl:
 			s.deadlines.restart(r)
+		case left > 0:
+			tx.SetTimeLeft(r, left)
+			s.deadlines.schedule(d)
 		default:
 			if _, err := store.Resources.Delete(tx, d.id); err != nil {
 				return err

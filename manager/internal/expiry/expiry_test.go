@@ -2,8 +2,11 @@ package expiry_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"math/rand/v2"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -97,8 +100,8 @@ func TestLifetime(t *testing.T) {
 		"shorter":       {func(f *fixture) { f.change(func(r *api.Resource) { r.TTL.Seconds = 1 }) }, at + time.Second},
 		"no longer":     {func(f *fixture) { f.change(func(r *api.Resource) { r.TTL = nil }) }, time.Hour},
 		"created again": {func(f *fixture) { f.remove(); f.create("a") }, at + ttl},
-		// Another leader may have confirmed renewals. The task notices the new term when it next runs, which is at the old deadline.
-		"elected again": {func(f *fixture) { f.Store.Lost(1); f.Elect(3) }, 2 * ttl},
+		// Another leader may have confirmed renewals. The task notices the new term when it next runs, which is after 8 seconds.
+		"elected again": {func(f *fixture) { f.Store.Lost(1); f.Elect(3) }, 8*time.Second + ttl},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(f *fixture) {
@@ -180,6 +183,117 @@ func TestManyExpireAtOnce(t *testing.T) {
 		}
 		if got, left := f.lifetime(), store.Resources.Count(f.Store.Root(), ""); got != ttl || left != 0 {
 			f.t.Errorf("%d are left after %v", left, got)
+		}
+	})
+}
+
+func TestRemovalsAreBoundedInBytes(t *testing.T) {
+	run(t, func(f *fixture) {
+		for i := range 20 {
+			f.write(func(tx *store.Tx) error {
+				_, err := store.Resources.Create(tx, &api.Resource{
+					ID: fmt.Sprint(i), TTL: types.DurationProto(ttl), Payload: &types.Any{Value: make([]byte, 900_000)},
+				})
+				return err
+			})
+		}
+		before := f.Store.Root().Revision()
+		f.lifetime()
+		removed := 0
+		for r := range f.Store.Log().Between(before, math.MaxUint64) {
+			bytes := 0
+			for _, c := range r.Changes {
+				bytes, removed = bytes+c.Old.Size(), removed+1
+			}
+			if bytes > store.MaxTransactionBytes {
+				f.t.Errorf("revision %d removes %d bytes", r.Revision, bytes)
+			}
+		}
+		if removed != 21 {
+			f.t.Errorf("%d were removed", removed)
+		}
+	})
+}
+
+// cluster is a store in the present format, whose leaders each begin with nothing in memory.
+type cluster struct {
+	*fixture
+	term uint64
+	stop func()
+}
+
+func newCluster(t *testing.T, ttl time.Duration) *cluster {
+	c := &cluster{fixture: &fixture{Script: storetest.NewLeader(t, "m", store.Options{}).Auto(true), t: t}, term: 1, stop: func() {}}
+	c.write(func(tx *store.Tx) error {
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "test", Format: store.Format})
+		_, other := store.Resources.Create(tx, &api.Resource{ID: "a", TTL: types.DurationProto(ttl)})
+		return errors.Join(err, other)
+	})
+	c.changeLeader()
+	t.Cleanup(func() { c.stop() })
+	return c
+}
+
+func (c *cluster) changeLeader() {
+	c.stop()
+	c.Store.Lost(c.term)
+	c.term++
+	c.Elect(c.term)
+	server := expiry.New(c.Store)
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { leader.Run(ctx, c.Store, slog.New(slog.DiscardHandler), server) })
+	c.server, c.stop = server, func() { cancel(); running.Wait() }
+	synctest.Wait()
+}
+
+func (c *cluster) existsAfter(d time.Duration) bool {
+	time.Sleep(d)
+	synctest.Wait()
+	return store.Resources.Get(c.Store.Root(), "a") != nil
+}
+
+func TestExpiresUnderElections(t *testing.T) {
+	const day = 24 * time.Hour
+	for ttl, tenure := range map[time.Duration]time.Duration{15 * time.Second: 7 * time.Second, time.Hour: 10 * time.Minute, 30 * day: day} {
+		synctest.Test(t, func(t *testing.T) {
+			c, began := newCluster(t, ttl), time.Now()
+			for c.existsAfter(tenure) && time.Since(began) < 3*ttl {
+				c.changeLeader()
+			}
+			if lived := time.Since(began); lived < ttl || lived > 2*ttl || c.Store.Root().Revision() != 2 {
+				t.Errorf("with %v to live, it lived for %v, and the revision is %d", ttl, lived, c.Store.Root().Revision())
+			}
+		})
+	}
+}
+
+func TestNeverExpiresEarly(t *testing.T) {
+	for seed := range uint64(200) {
+		synctest.Test(t, func(t *testing.T) {
+			c, renewed, random := newCluster(t, ttl), time.Now(), rand.New(rand.NewPCG(seed, 0))
+			for c.existsAfter(time.Duration(random.Int64N(int64(ttl / 2)))) {
+				if random.IntN(3) > 0 {
+					c.changeLeader()
+				} else if err := c.renew(); err == nil {
+					renewed = time.Now()
+				}
+			}
+			if lived := time.Since(renewed); lived < ttl {
+				t.Errorf("seed %d: it expired within %v after its renewal", seed, lived)
+			}
+		})
+	}
+}
+
+func TestRenewedLeaseWritesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, ttl)
+		entries := len(c.Log())
+		for range 30 {
+			if !c.existsAfter(ttl/3) || c.renew() != nil || len(c.Log()) != entries {
+				t.Fatalf("%d entries were written", len(c.Log())-entries)
+			}
 		}
 	})
 }
