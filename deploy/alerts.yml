@@ -25,6 +25,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Writes to the disk of manager {{ $labels.instance }} have stalled in the last five minutes.
+      - alert: HoldfastDiskDamaged
+        expr: holdfast_disk_damage_total > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Manager {{ $labels.instance }} has found damaged or missing files since it started.
+          description: The manager repairs them from memory. Its log names the files. Check the disk.
       - alert: HoldfastDiskAlmostFull
         expr: holdfast_disk_free_bytes / holdfast_disk_size_bytes < 0.1
         for: 5m
@@ -61,6 +67,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The services request more than 90% of the cluster's task limit.
+      - alert: HoldfastResourceQuotaNear
+        expr: max by (job, kind) (holdfast_resource_quota_used_bytes / holdfast_resource_quota_bytes) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Resources use more than 90% of a quota.
+          description: To see which one, run "ctl cluster status".
       - alert: HoldfastClockWrong
         expr: holdfast_clock_error_seconds != 0
         for: 1m

@@ -123,6 +123,7 @@ func (m *Manager) build() (map[string]component, error) {
 		"gossip":       serving.Gossip,
 		"trace":        s.support.Trace,
 		"backups":      m.makeBackups,
+		"repair":       m.repairFiles,
 		"rotations":    m.noteRotations,
 		"mode":         s.mode.run,
 		"leader":       s.lead,

@@ -31,6 +31,9 @@ command changes nothing. If it finds damage, it reports what is damaged, where, 
 				p.printf("  torn write   %d bytes of an unacknowledged write that a crash interrupted; they are discarded at the next start\n",
 					v.Torn)
 			}
+			if v.Skipped != nil {
+				p.printf("  old damage   only in entries that the snapshot has replaced; the next start removes them: %v\n", v.Skipped)
+			}
 			return nil
 		},
 	}

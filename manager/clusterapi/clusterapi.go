@@ -124,7 +124,8 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 		HandBack: handBack, UnfedEngines: unfed, AwaitedNodes: heldNodes(s.cfg.Store.Root()),
 		UnlockKeyPending:   string(locktext.Of(store.ClusterOf(s.cfg.Store.Root()))),
 		ReplacingAuthority: replacing, OutdatedNodes: outdated, Networks: networks, WantedTasks: wanted, MaxTasks: limit,
-		ClusterID: s.cfg.ClusterID, Leader: st.Leader, Term: st.Term,
+		ResourceQuotas: store.ResourceQuotas(s.cfg.Store.Root()),
+		ClusterID:      s.cfg.ClusterID, Leader: st.Leader, Term: st.Term,
 		Revision: at.Revision, Floor: at.Floor, Hash: hex.EncodeToString(at.Hash), Format: at.Format,
 		Members: s.details(s.members(st)), Following: s.cfg.Following(),
 	}, nil

@@ -53,6 +53,9 @@ func (c *checks) all(ctx context.Context) []check {
 	if st.Leader == 0 {
 		leader.err = errors.New("no leader is known")
 	}
+	if st.Damaged { // not a check of liveness: a restart would lose the state in memory, from which the manager repairs its files
+		results = append(results, check{"files", errors.New("the Raft log or the snapshot is damaged, and is not repaired yet")})
+	}
 	return append(results, leader)
 }
 

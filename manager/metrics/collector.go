@@ -79,6 +79,15 @@ func disk(blocks func(*unix.Statfs_t) uint64) func(*view, emit) {
 	}
 }
 
+// quotas returns a number for each resource quota.
+func quotas(bytes func(*holdfast.QuotaUse) uint64) func(*view, emit) {
+	return func(v *view, emit emit) {
+		for _, q := range store.ResourceQuotas(v.tx) {
+			emit(float64(bytes(q)), q.Kind)
+		}
+	}
+}
+
 func truth(is bool) float64 {
 	if is {
 		return 1
@@ -113,6 +122,8 @@ func stateFamilies() []family {
 			reachable, "raft"),
 		gauge("holdfast_disk_stalled", "Whether a write to the Raft log is taking longer than an election timeout.",
 			one(func(v *view) float64 { return truth(v.node.Stalled) })),
+		counter("holdfast_disk_damage_total", "Number of times that this manager has found its Raft log or its snapshot damaged or missing.",
+			func(v *view) float64 { return float64(v.node.Damages) }),
 		gauge("holdfast_disk_free_bytes", "Free space on the file system of the state directory.",
 			disk(func(d *unix.Statfs_t) uint64 { return d.Bavail })),
 		gauge("holdfast_disk_size_bytes", "Size of the file system of the state directory.",
@@ -145,6 +156,10 @@ func stateFamilies() []family {
 		gauge("holdfast_tasks_wanted", "Number of desired tasks of all services, as counted towards the task limit.",
 			one(func(v *view) float64 { return float64(v.wantedTasks) })),
 		gauge("holdfast_tasks_limit", "The cluster's task limit.", one(func(v *view) float64 { return float64(v.maxTasks) })),
+		gauge("holdfast_resource_quota_used_bytes", "Size of the resources that count towards a quota. The kind is empty for the total.",
+			quotas((*holdfast.QuotaUse).GetUsedBytes), "kind"),
+		gauge("holdfast_resource_quota_bytes", "A quota for resources. The kind is empty for the total.",
+			quotas((*holdfast.QuotaUse).GetQuotaBytes), "kind"),
 	}
 }
 

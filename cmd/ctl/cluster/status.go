@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/clocktext"
 	"holdfast/internal/handbacktext"
 	"holdfast/internal/locktext"
+	"holdfast/internal/quotatext"
 )
 
 // status is the output with -o json. All keys are present, even if their value is zero.
@@ -36,6 +37,8 @@ type status struct {
 
 	WantedTasks uint64 `json:"wantedTasks,string"`
 	MaxTasks    uint64 `json:"maxTasks,string"`
+
+	ResourceQuotas []quotaUse `json:"resourceQuotas"`
 
 	Following *following `json:"following,omitempty"`
 
@@ -119,6 +122,11 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 			"scale them down, or raise the limit: ctl cluster update --max-tasks N", r.WantedTasks, r.MaxTasks)
 	case r.MaxTasks > 0 && 100*r.WantedTasks/r.MaxTasks >= warning:
 		env.Notef("services request %d tasks, and the limit is %d", r.WantedTasks, r.MaxTasks)
+	}
+	for _, q := range r.ResourceQuotas {
+		if q.UsedBytes >= q.QuotaBytes/100*warning {
+			env.Notef("%s", quotatext.Use(q))
+		}
 	}
 	for _, n := range r.Networks {
 		if n.Total > 0 && 100*n.Used >= warning*n.Total {
@@ -210,6 +218,10 @@ func toJSON(r *holdfast.StatusResponse) status {
 	}
 	if f := r.Following; f != nil {
 		s.Following = &following{Swarm: f.Swarm, Index: f.Index, Member: f.Member, Leader: f.Leader}
+	}
+	s.ResourceQuotas = []quotaUse{}
+	for _, q := range r.ResourceQuotas {
+		s.ResourceQuotas = append(s.ResourceQuotas, quotaUse{Kind: q.Kind, UsedBytes: q.UsedBytes, QuotaBytes: q.QuotaBytes})
 	}
 	s.Networks = []networkUse{}
 	for _, n := range r.Networks {

@@ -22,6 +22,7 @@ type updateOptions struct {
 	age, recent, removed         time.Duration
 	certExpiry                   time.Duration
 	labelAdd, labelRm            []string
+	quotas                       []string
 	holdFormat, autolock         bool
 	controllers, autoReplace     bool
 	exec                         bool
@@ -46,6 +47,7 @@ const (
 	flagAutolock  = "autolock"
 	flagExec      = "exec"
 	flagMaxTasks  = "max-tasks"
+	flagQuota     = "resource-quota"
 )
 
 // edit holds the changes that the flags ask for.
@@ -74,6 +76,8 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.Uint64Var(&o.interval, flagInterval, 0, "number of Raft log entries between snapshots; 0 for the default, 10,000")
 	fs.Uint64Var(&o.entries, flagEntries, 0, "number of Raft log entries to keep after a snapshot; 0 for the default, 500")
 	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "maximum total number of tasks that services can request; 0 for the default, 120,000")
+	fs.StringArrayVar(&o.quotas, flagQuota, nil,
+		"maximum size of all resources, or of those of one kind, as `[KIND=]SIZE`; 0 for the default, which is 256m for all and no quota for a kind")
 	fs.DurationVar(&o.certExpiry, flagExpiry, 0, "validity period of node certificates, at least 1h; nodes renew them automatically")
 	fs.BoolVar(&o.autolock, flagAutolock, false, "encrypt the managers' state with a key that is not stored on their machines; "+
 		"on startup, a manager gets the key from the other managers or from ctl cluster unlock")
@@ -138,6 +142,13 @@ func (o *updateOptions) parse() (edit, error) {
 	}
 	if e.add, err = values.ParseLabels(o.labelAdd); err != nil {
 		return e, cli.Usagef("--label-add: %v", err)
+	}
+	for _, text := range o.quotas {
+		set, err := parseQuota(text)
+		if err != nil {
+			return e, cli.Usagef("--%s: %v", flagQuota, err)
+		}
+		e.settings = append(e.settings, set)
 	}
 	for _, s := range []struct {
 		flag string

@@ -98,6 +98,20 @@ func Open(path string) (*Dir, error) {
 
 // lock is Open for a folder that may be unfinished.
 func lock(path string) (*Dir, error) {
+	file, err := takeLock(path)
+	if err != nil {
+		return nil, err
+	}
+	d := &Dir{path: path, lock: file}
+	// An unfinished file may have keys in the clear.
+	if err := errors.Join(durable.RemoveUnfinished(path), d.finishAdopting(), d.finishReplacing()); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// takeLock creates the folder if necessary, and returns its lock file, which it has locked.
+func takeLock(path string) (*os.File, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, errkind.Field("--state-dir", "cannot create the state directory: %v", err).
 			WithHint("use --state-dir to choose a directory that this user can write to")
@@ -117,12 +131,7 @@ func lock(path string) (*Dir, error) {
 		}
 		return nil, fmt.Errorf("lock state directory %s: %w", path, err)
 	}
-	d := &Dir{path: path, lock: file}
-	// An unfinished file may have keys in the clear.
-	if err := errors.Join(durable.RemoveUnfinished(path), d.finishAdopting(), d.finishReplacing()); err != nil {
-		return nil, errors.Join(err, d.Close())
-	}
-	return d, nil
+	return file, nil
 }
 
 // checkPrivate refuses a folder that somebody else can open or owns, since it will hold secrets. If it is still empty, it
@@ -210,7 +219,8 @@ func (d *Dir) NodeID() (string, error) {
 	case err == nil && len(strings.TrimSpace(string(data))) == id.Length:
 		return strings.TrimSpace(string(data)), nil
 	case err == nil:
-		return "", fmt.Errorf("state directory: %s does not contain a node ID", path)
+		return "", errkind.Field("--state-dir", "%s does not contain a node ID", path).
+			WithHint("restore the file, or remove this member from the cluster and let it join again with an empty state directory")
 	case !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("state directory: %w", err)
 	}

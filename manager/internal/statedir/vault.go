@@ -36,10 +36,11 @@ type Vault struct {
 	path   string
 	opened chan struct{} // closed once the keys can be used
 
-	mu   sync.Mutex
-	file vaultFile
-	keys *storage.Keys
-	lock Lock // of the file, as far as it is known
+	mu      sync.Mutex
+	file    vaultFile
+	content []byte // file, encoded
+	keys    *storage.Keys
+	lock    Lock // of the file, as far as it is known
 }
 
 // Lock has the unlock keys of a vault. Each of them opens it, and without Key it is open.
@@ -68,7 +69,7 @@ func (d *Dir) OpenVault() error {
 	if err != nil {
 		return fmt.Errorf("state directory: %w", err)
 	}
-	err = json.Unmarshal(data, &v.file)
+	v.content, err = data, json.Unmarshal(data, &v.file)
 	if err == nil && v.file.Format != vaultFormat {
 		err = fmt.Errorf("it has format %d, and this version reads %d", v.file.Format, vaultFormat)
 	}
@@ -209,11 +210,12 @@ func (v *Vault) write(keys *storage.Keys, lock Lock, peers []string) error {
 	}
 	data, err := json.MarshalIndent(f, "", "  ")
 	if err == nil {
-		err = durable.WriteFile(v.path, append(data, '\n'))
+		data = append(data, '\n')
+		err = durable.WriteFile(v.path, data)
 	}
 	if err != nil {
 		return fmt.Errorf("state directory: write the data keys: %w", err)
 	}
-	v.file, v.lock = f, lock
+	v.file, v.content, v.lock = f, data, lock
 	return nil
 }

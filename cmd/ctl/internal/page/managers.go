@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/clocktext"
 	"holdfast/internal/handbacktext"
 	"holdfast/internal/locktext"
+	"holdfast/internal/quotatext"
 )
 
 // nearlyFull is the part of a limit, in percent, from which its use is a problem. "ctl cluster status" has the same.
@@ -136,6 +137,11 @@ func limits(status *holdfast.StatusResponse) (all []problem) {
 		}
 	}
 	add("Task limit", status.WantedTasks, status.MaxTasks, "the services ask for %d tasks, and the limit is %d")
+	for _, q := range status.ResourceQuotas {
+		if q.UsedBytes >= q.QuotaBytes/100*nearlyFull {
+			all = append(all, problem{state{warn, "nearly full"}, link{Text: "Resource quota"}, []string{quotatext.Use(q)}})
+		}
+	}
 	for _, n := range status.Networks {
 		add("Network "+n.Name, n.Used, n.Total, "%d of its %d addresses are used; tasks will have to wait when no address is free")
 	}

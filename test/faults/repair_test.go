@@ -1,0 +1,85 @@
+package faults
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
+)
+
+// A lone manager that loses its files while it runs must write them again, and then start with everything that it has acknowledged. An alert
+// reports the damage, and another one the quota that the test lowers.
+func TestRunningManagerRepairsItsFiles(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Empty(t)
+	m := c.Add()
+	metrics := testcluster.ReservePort(t)
+	m.Args = []string{"--listen-metrics", metrics}
+	m.Start()
+	if r := c.CtlInput("{kind: widget, name: a, value: 1}", "resource", "apply", "-f", "-"); r.Code != 0 {
+		t.Fatal(r)
+	}
+	must(t, c, "cluster", "update", "--resource-quota", "widget=1")
+	acknowledged := map[string]created{}
+	write := func(name string) {
+		got, err := create(testcluster.Context(t, testcluster.Timeout), m.Client(), name, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		acknowledged[name] = got
+	}
+	write("before")
+	for _, name := range []string{"raft", "node-id", "data-keys.json"} {
+		if err := os.RemoveAll(filepath.Join(m.StateDir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("after")
+	testcluster.Wait(t, "the repair", func(ctx context.Context) error {
+		_, err := os.Stat(filepath.Join(m.StateDir, "data-keys.json"))
+		if err != nil || m.SnapshotIndex() == 0 {
+			return errors.Join(err, errors.New("no snapshot yet"))
+		}
+		return checkReady(ctx, metrics) // it is ready again once the log refers to the snapshot
+	})
+	if _, err := exec.LookPath("promtool"); prereq.Have(t, "the alert", err, promtoolRemedy) {
+		checkStoreAlerts(t, m.Name, metrics)
+	}
+	m.Kill()
+	m.Start()
+	checkServices(t, c.CheckSame(), acknowledged)
+}
+
+func checkReady(ctx context.Context, addr string) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/readyz", nil)
+	if err != nil {
+		return err
+	}
+	reply, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return err
+	}
+	defer reply.Body.Close()
+	if reply.StatusCode != http.StatusOK {
+		return errors.New(reply.Status)
+	}
+	return nil
+}
+
+func checkStoreAlerts(t *testing.T, instance, addr string) {
+	ctx := testcluster.Context(t, testcluster.Timeout)
+	all, err := scrapeSeries(ctx, instance, addr, "%f+0x20")
+	if err == nil {
+		err = promtool(ctx, t.TempDir(), withoutFreeSpace(all), expect(`group by (alertname) (ALERTS{alertstate="firing"})`, "15m",
+			`{alertname="HoldfastDiskDamaged"}`, `{alertname="HoldfastResourceQuotaNear"}`))
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
