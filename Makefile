@@ -215,6 +215,10 @@ bench-memory: ## Measure the memory of a small cluster after a long life, for ab
 bench-etcd: ## Compare the store with etcd, for about seven minutes. BENCH="-rounds 5 -time 10s" takes longer.
 	$(GO) -C bench run . $(or $(BENCH),-rounds 2 -time 2s)
 
+.PHONY: bench-strain
+bench-strain: ## Compare small writes beside disturbances with etcd, for about four minutes.
+	$(GO) -C bench run . -works strain -rounds 3 -time 3s $(BENCH)
+
 # RELEASE is the commit of the last release.
 RELEASE ?= 74cf0c34
 

@@ -16,11 +16,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 )
 
 // value is as long as a service with the filler.
@@ -54,32 +54,41 @@ func (e *etcd) start(ctx context.Context, dir, gogc string) (err error) {
 	return e.launch(ctx)
 }
 
-func (e *etcd) launch(ctx context.Context) error {
+func (e *etcd) clientURL(i int) string { return fmt.Sprintf("https://127.0.0.1:%d", e.ports[i]) }
+func (e *etcd) state(i int) string     { return filepath.Join(e.dir, fmt.Sprint("m", i)) }
+
+// relaunch starts one member.
+func (e *etcd) relaunch(i int) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	client := func(i int) string { return fmt.Sprintf("https://127.0.0.1:%d", e.ports[i]) }
 	peer := func(i int) string { return fmt.Sprintf("https://127.0.0.1:%d", e.ports[members+i]) }
 	var cluster []string
 	for i := range members {
 		cluster = append(cluster, fmt.Sprintf("m%d=%s", i, peer(i)))
 	}
 	cert, key, root := filepath.Join(e.dir, "cert.pem"), filepath.Join(e.dir, "key.pem"), filepath.Join(e.dir, "root.pem")
-	e.running = nil
+	cmd, log, err := member(e.gogc, self, "etcd", "--name", fmt.Sprint("m", i), "--data-dir", e.state(i),
+		"--listen-client-urls", e.clientURL(i), "--advertise-client-urls", e.clientURL(i),
+		// Without a port of its own for HTTP, etcd serves gRPC through Go's HTTP server, which is slower.
+		"--listen-client-http-urls", fmt.Sprintf("https://127.0.0.1:%d", e.ports[2*members+i]),
+		"--listen-peer-urls", peer(i), "--initial-advertise-peer-urls", peer(i), "--initial-cluster", strings.Join(cluster, ","),
+		"--client-cert-auth", "--trusted-ca-file", root, "--cert-file", cert, "--key-file", key,
+		"--peer-client-cert-auth", "--peer-trusted-ca-file", root, "--peer-cert-file", cert, "--peer-key-file", key,
+		"--quota-backend-bytes", fmt.Sprint(8<<30), "--log-level", "error")
+	if err != nil {
+		return err
+	}
+	e.running, e.log = slices.Replace(e.running, i, min(i+1, len(e.running)), cmd), log
+	return nil
+}
+
+func (e *etcd) launch(ctx context.Context) error {
 	for i := range members {
-		cmd, log, err := member(e.gogc, self, "etcd", "--name", fmt.Sprint("m", i), "--data-dir", filepath.Join(e.dir, fmt.Sprint("m", i)),
-			"--listen-client-urls", client(i), "--advertise-client-urls", client(i),
-			// Without a port of its own for HTTP, etcd serves gRPC through Go's HTTP server, which is slower.
-			"--listen-client-http-urls", fmt.Sprintf("https://127.0.0.1:%d", e.ports[2*members+i]),
-			"--listen-peer-urls", peer(i), "--initial-advertise-peer-urls", peer(i), "--initial-cluster", strings.Join(cluster, ","),
-			"--client-cert-auth", "--trusted-ca-file", root, "--cert-file", cert, "--key-file", key,
-			"--peer-client-cert-auth", "--peer-trusted-ca-file", root, "--peer-cert-file", cert, "--peer-key-file", key,
-			"--quota-backend-bytes", fmt.Sprint(8<<30), "--log-level", "error")
-		if err != nil {
+		if err := e.relaunch(i); err != nil {
 			return err
 		}
-		e.running, e.log = append(e.running, cmd), log
 	}
 	return wait(ctx, "etcd", e.log, func(ctx context.Context) error {
 		c, err := e.connect()
@@ -100,7 +109,7 @@ func (e *etcd) connect() (client, error) {
 	defer cancel()
 	for {
 		for i := range members {
-			c, err := clientv3.New(clientv3.Config{Endpoints: []string{fmt.Sprintf("https://127.0.0.1:%d", e.ports[i])}, TLS: e.tls, DialTimeout: time.Second, Logger: zap.NewNop()})
+			c, err := e.dial(e.clientURL(i))
 			if err != nil {
 				return nil, err
 			}

@@ -12,6 +12,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -131,7 +132,7 @@ func parse() (options, error) {
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each system is measured")
 	flag.DurationVar(&o.time, "time", 3*time.Second, "how long each work runs in a round")
 	flag.StringVar(&works, "works", "create,put,together,transaction,get,list,watch,restart,typed,memory",
-		"what to measure; there is also full")
+		"what to measure; there are also full, and strain, which must stand alone")
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")
 	flag.IntVar(&o.objects, "objects", 20_000, "number of objects for list, get and restart, at least 10,000")
 	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of both systems; empty: their own")
@@ -145,6 +146,9 @@ func parse() (options, error) {
 			return o, fmt.Errorf("-clients: %q is no number of clients", text)
 		}
 		o.clients = append(o.clients, n)
+	}
+	if slices.Contains(o.works, "strain") && len(o.works) > 1 {
+		return o, errors.New("-works: strain kills members, so it cannot be combined with other works")
 	}
 	if o.objects < listed {
 		return o, fmt.Errorf("-objects must be at least %d", listed)

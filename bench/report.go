@@ -55,6 +55,10 @@ func (r results) report(o options) error {
 		if b.Len() > 0 {
 			b.WriteString("\n")
 		}
+		if r[0].Strain != nil {
+			r.compareStrain(&b, other)
+			continue
+		}
 		r.compare(&b, other, "holdfast")
 	}
 	if slices.ContainsFunc(r, func(m measured) bool { return m.System == withControllers }) {

@@ -98,7 +98,9 @@ func (o *output) String() string {
 func kill(all []*exec.Cmd) error {
 	var errs []error
 	for _, p := range all {
-		errs = append(errs, p.Process.Kill())
+		if err := p.Process.Kill(); !errors.Is(err, os.ErrProcessDone) {
+			errs = append(errs, err)
+		}
 	}
 	for _, p := range all {
 		p.Wait() //nolint:errcheck // it was killed

@@ -33,7 +33,9 @@ type measured struct {
 	P99     float64 `json:"p99ms"`
 	Max     float64 `json:"maxms"`
 	CPU     float64 `json:"cpuSecondsPer100k"` // of the servers
-	Memory  float64 `json:"memoryMiB"`         // of one member, on average
+	Memory  float64 `json:"memoryMiB"`         // of one member, on average; with Strain, the highest peak of any
+
+	Strain *strained `json:"strain,omitempty"`
 }
 
 type results []measured
@@ -74,6 +76,7 @@ func (r *results) measure(ctx context.Context, s system, dir string, o options) 
 		{"restart", b.restarts},
 		{"typed", b.typed},
 		{"memory", b.memory},
+		{"strain", b.strain},
 	} {
 		if !slices.Contains(o.works, work.name) {
 			continue
