@@ -23,6 +23,21 @@ func TestSuccessorWaitsForTheGracePeriod(t *testing.T) {
 	f.wantUpdate(api.UpdateStatus_UPDATING)
 }
 
+func TestSuccessorWaitsForAHeldNode(t *testing.T) {
+	f := newFixture(t, grace(time.Second))
+	f.report("t1@a running")
+	f.nodeA(func(n *api.Node) { n.Status.State, n.Status.Awaited = api.NodeStatus_UNKNOWN, true })
+	f.change(newImage)
+	f.report("t2@b ready")
+	f.pass(5 * reportMargin)
+	f.want("t1 shutdown, t2 ready predecessor")
+	f.nodeA(func(n *api.Node) {
+		n.Status.State, n.Status.Awaited, n.Spec.Availability = api.NodeStatus_DOWN, false, api.NodeSpec_DRAIN
+	})
+	f.pass(noticeDelay)
+	f.want("t1 shutdown, t2 running")
+}
+
 func TestLostNodeIsBack(t *testing.T) {
 	plain := func(*api.ServiceSpec) {}
 	for name, c := range map[string]struct {

@@ -78,6 +78,8 @@ func (r *reconciler) awaitCopy(s *slot, other *instance) api.SlotState_Wait {
 		return api.SlotState_NOTHING
 	case task.Wanted(other.Task), r.startsFirst() && s.incumbent() != nil: // the slot runs two copies anyway, or relieveIncumbents decides
 		return api.SlotState_NOTHING
+	case other.node.GetStatus().Awaited: // the engine is healthy, but has not heard since the takeover that it must stop the task
+		return api.SlotState_PREDECESSOR
 	case r.exclusive() || !r.passed(r.killedBy(other)):
 		return api.SlotState_PREDECESSOR
 	}
