@@ -16,7 +16,7 @@ const (
 // Of returns the state of a cluster's unlock key. c may be nil.
 func Of(c *api.Cluster) Pending {
 	switch unshown := c.GetUnshownUnlockKey(); {
-	case unshown == nil:
+	case unshown == nil, c.GetHandBack().GetIndex() != 0: // Docker has got the key that was in force
 		return None
 	case len(unshown.Former) == 0:
 		return Unlocked

@@ -92,7 +92,9 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 	r := &api.GetUnlockKeyResponse{Version: c.Meta.Version}
 	r.UnlockKey, r.OlderKeys = rules.UnlockKeys(c)
 	switch {
-	case caller.Role == ca.Manager, caller.Role == call.ManagerEngine && !forPerson: // no person sees the key
+	case caller.Role == ca.Manager: // no person sees the key
+	case caller.Role == call.ManagerEngine && !forPerson, store.HandedBack(c): // an engine locks itself with this key, or has done so
+		r.UnlockKey = rules.KeyInForce(c)
 	case c.UnshownUnlockKey != nil && s.cfg.Showing != nil:
 		s.cfg.Showing(ctx, r.UnlockKey)
 	}

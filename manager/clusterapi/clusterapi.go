@@ -133,7 +133,7 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 
 // heldNodes returns the hostnames of the nodes that have not connected since the takeover.
 func heldNodes(tx store.ReadTx) (names []string) {
-	if store.ClusterOf(tx).GetTakeOver() == nil {
+	if c := store.ClusterOf(tx); c.GetTakeOver() == nil || store.HandedBack(c) {
 		return nil
 	}
 	for o := range store.Nodes.After(tx, "") {

@@ -14,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
+	"holdfast/internal/locktext"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
@@ -186,7 +187,7 @@ func upkeepFamilies() []family {
 		}),
 		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.", func(v *view, emit emit) { expiry(v.until, emit) }),
 		gauge("holdfast_unlock_key_pending", "1 while nobody has retrieved the newest unlock key, and otherwise 0.", func(v *view, emit emit) {
-			if v.cluster.GetUnshownUnlockKey() != nil {
+			if locktext.Of(v.cluster) != locktext.None {
 				emit(1)
 			} else {
 				emit(0)

@@ -33,16 +33,34 @@ func TestTakeOverBehindFirewall(t *testing.T) {
 	l.unchangedSince(before)
 }
 
-// The managers lock themselves only with a key that a person has got, although a manager engine asks for the key, too.
+// The managers and the engines lock themselves only with a key that a person has got, although a manager engine asks for the key, too.
 func TestAutolockWithManagerEngine(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	h := oneMachine(t).managers[0]
+	l := oneMachine(t)
+	h := l.managers[0]
 	const pending = "ctl cluster status -o json | grep -o 'unlockKeyPending.*'"
-	h.run("ctl cluster update --autolock -q\nsystemctl restart holdfast")
+	h.run("ctl cluster update --autolock -q")
+	l.shutDown()
+	l.boot()
+	h.prints("docker info --format '{{.Swarm.LocalNodeState}}'", "active")
 	h.prints(pending, `unlockKeyPending": "unlocked"`)
 	h.prints("docker swarm unlock-key -q | cut -c1-6", "SWMKEY")
 	h.prints(pending, `unlockKeyPending": ""`)
+}
+
+func TestHandBackKeepsTheKeyInForce(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	h := oneMachine(t).managers[0]
+	h.run("ctl cluster update --autolock -q")
+	if plan := h.run("ctl cluster hand-back --yes"); !strings.Contains(plan, "autolock is turned off") {
+		t.Errorf("the hand-back has printed:\n%s", plan)
+	}
+	h.prints("ctl cluster status -o json | grep -o 'unlockKeyPending.*'", `unlockKeyPending": ""`)
+	if printed, err := h.try("ctl cluster unlock-key"); err == nil || strings.Contains(printed, "SWMKEY") {
+		t.Errorf("ctl prints a key that Docker does not use: %v", err)
+	}
 }
 
 func TestLastManagerEngineIsDemotedAfterAWarning(t *testing.T) {

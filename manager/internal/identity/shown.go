@@ -29,7 +29,10 @@ func (k *Keeper) Showing(ctx context.Context, key []byte) {
 		return
 	}
 	digest := sha256.Sum256(key)
-	context.AfterFunc(ctx, func() { k.shown.Store(&digest) })
+	context.AfterFunc(ctx, func() {
+		k.shown.Store(&digest)
+		k.confirm(context.Background()) // at once, since the manager engines wait for that; ConfirmShown repeats it if it fails
+	})
 }
 
 // ConfirmShown tells the leader when this manager has shown a new unlock key, until ctx ends. It warns if nobody asks for the key.

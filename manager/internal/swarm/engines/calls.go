@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -32,7 +33,8 @@ type Calls struct {
 
 // Unary is a grpc.UnaryServerInterceptor. It must come after the one that finds out who calls.
 func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (reply any, err error) {
-	if _, changesCluster := request.(*api.UpdateClusterRequest); changesCluster {
+	switch request.(type) {
+	case *api.UpdateClusterRequest, *holdfast.ConfirmUnlockKeyRequest:
 		before := c.unlockKey()
 		defer func() {
 			if err == nil && !bytes.Equal(before, c.unlockKey()) {
@@ -61,7 +63,7 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 // unlockKey returns the key that engines are fed, or nil.
 func (c Calls) unlockKey() (key []byte) {
 	if cluster := store.Clusters.Get(c.Store.Root(), c.ClusterID); cluster != nil {
-		key, _ = rules.UnlockKeys(cluster)
+		key = rules.KeyInForce(cluster)
 	}
 	return key
 }

@@ -94,8 +94,8 @@ func leanCluster(c *api.Cluster, m mark, revision uint64) (*api.Cluster, error) 
 		RootCA: api.RootCA{CACert: c.RootCA.CACert, CACertHash: c.RootCA.CACertHash},
 	}
 	out.Spec.Annotations.Labels = map[string]string{markLabel: string(text)}
-	// An engine takes a key that nobody has seen yet, too. The managers are not locked with that key, and can still show it.
-	if key, _ := rules.UnlockKeys(c); key != nil {
+	// An engine has only one key. If it restarted with one that nobody has seen, and that key was then replaced, it would be lost.
+	if key := rules.KeyInForce(c); key != nil {
 		out.Spec.EncryptionConfig.AutoLockManagers = true
 		out.UnlockKeys = []*api.EncryptionKey{{Subsystem: string(ca.Manager), Key: key}}
 	}

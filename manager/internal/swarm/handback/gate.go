@@ -10,6 +10,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/constraint"
 	"holdfast/internal/kinds"
+	"holdfast/internal/locktext"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/plugins"
@@ -34,7 +35,8 @@ func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
 	}
 	if own := g.Only((*engines.Engine).IsDockers); len(own) > 0 {
 		return errkind.New(errkind.Refused, "%s: the engine stores the state of a Docker swarm, which Holdfast does not overwrite",
-			strings.Join(own.Names(), ", "))
+			strings.Join(own.Names(), ", ")).
+			WithHint("if an earlier hand-back has finished, there is nothing left to do; to check, run on that machine: docker node ls")
 	}
 	if forced := g.Only(func(e *engines.Engine) bool { return e.Leads }); len(forced) > 0 {
 		return errkind.New(errkind.Refused, "%s: the engine was forced to become the leader of a separate swarm",
@@ -74,6 +76,13 @@ func enginesWithout(tx store.ReadTx, need plugins.Need) (hostnames []string) {
 func warnings(tx store.ReadTx) []string {
 	const staysHalfDone = "; Docker leaves it paused, but gives the new spec to each task that is added or restarted"
 	all := resourceWarnings(tx)
+	switch locktext.Of(store.ClusterOf(tx)) {
+	case locktext.Unlocked:
+		all = append(all, "autolock is turned off, because nobody has retrieved the unlock key")
+	case locktext.FormerKey:
+		all = append(all, "Docker gets the former unlock key, because nobody has retrieved the new one")
+	case locktext.None:
+	}
 	for o := range store.Services.After(tx, "") {
 		s, _ := o.(*api.Service)
 		spec := &s.Spec
