@@ -83,7 +83,8 @@ func (s etcdStrainer) stall(ctx context.Context, member int, after uint64) error
 	if err != nil {
 		return err
 	}
-	create := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, PrevKv: true, StartRevision: int64(after) + 1} //nolint:gosec // as above
+	start := int64(after) + 1 //nolint:gosec // as above
+	create := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, PrevKv: true, StartRevision: start}
 	return stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
 }
 

@@ -15,7 +15,8 @@ func Use(q *holdfast.QuotaUse) string {
 	if q.Kind != "" {
 		subject = "the resources of kind " + q.Kind
 	}
-	return fmt.Sprintf("%s use %s, and their quota is %s", subject, units.BytesSize(float64(q.UsedBytes)), units.BytesSize(float64(q.QuotaBytes)))
+	used, quota := units.BytesSize(float64(q.UsedBytes)), units.BytesSize(float64(q.QuotaBytes))
+	return fmt.Sprintf("%s use %s, and their quota is %s", subject, used, quota)
 }
 
 // Hint returns what to do when a quota is reached.

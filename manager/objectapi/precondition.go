@@ -40,7 +40,8 @@ func checkPrecondition(path string, p *holdfast.Precondition) error {
 	return nil
 }
 
-// checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations. It completes the check of lists.
+// checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations.
+// It completes the check of the lists.
 func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition, lists unchangedLists) error {
 	changed := lists.checkAtHead(tx)
 	for i, p := range preconditions {

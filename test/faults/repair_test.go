@@ -13,8 +13,8 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// A lone manager that loses its files while it runs must write them again, and then start with everything that it has acknowledged. An alert
-// reports the damage, and another one the quota that the test lowers.
+// A lone manager that loses its files while it runs must write them again, and then start with everything that it has acknowledged.
+// An alert reports the damage, and another one the quota that the test lowers.
 func TestRunningManagerRepairsItsFiles(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Empty(t)

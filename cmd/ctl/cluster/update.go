@@ -77,7 +77,8 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.Uint64Var(&o.entries, flagEntries, 0, "number of Raft log entries to keep after a snapshot; 0 for the default, 500")
 	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "maximum total number of tasks that services can request; 0 for the default, 120,000")
 	fs.StringArrayVar(&o.quotas, flagQuota, nil,
-		"maximum size of all resources, or of those of one kind, as `[KIND=]SIZE`; 0 for the default, which is 256m for all and no quota for a kind")
+		"maximum size of all resources, or of those of one kind, as `[KIND=]SIZE`; "+
+			"0 for the default, which is 256m for all and no quota for a kind")
 	fs.DurationVar(&o.certExpiry, flagExpiry, 0, "validity period of node certificates, at least 1h; nodes renew them automatically")
 	fs.BoolVar(&o.autolock, flagAutolock, false, "encrypt the managers' state with a key that is not stored on their machines; "+
 		"on startup, a manager gets the key from the other managers or from ctl cluster unlock")

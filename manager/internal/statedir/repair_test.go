@@ -39,7 +39,8 @@ func TestRepair(t *testing.T) {
 	}
 	read := &Dir{path: path}
 	got, err := read.NodeID()
-	if err = errors.Join(err, read.OpenVault(), d.Close()); err != nil || got != nodeID || !slices.Equal(read.Vault.Keys().All(), d.Vault.Keys().All()) {
+	err = errors.Join(err, read.OpenVault(), d.Close())
+	if err != nil || got != nodeID || !slices.Equal(read.Vault.Keys().All(), d.Vault.Keys().All()) {
 		t.Errorf("the files have other contents: %v", err)
 	}
 }

@@ -87,7 +87,9 @@ func TestClearingWaitsForItsCommit(t *testing.T) {
 
 func TestClearingThatIsNotCommittedFails(t *testing.T) {
 	for name, fail := range map[string]func(*store.MemoryStore){
-		"refused": func(s *store.MemoryStore) { s.Refused(1) }, "deposed": func(s *store.MemoryStore) { s.Lost(1) }, "stopped": (*store.MemoryStore).Stop,
+		"refused": func(s *store.MemoryStore) { s.Refused(1) },
+		"deposed": func(s *store.MemoryStore) { s.Lost(1) },
+		"stopped": (*store.MemoryStore).Stop,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := withLease(t, store.FormatTimeLeft)
