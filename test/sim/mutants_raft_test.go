@@ -168,8 +168,9 @@ var storageMutants = []mutant{
 		wrong: "a torn write at the end of the log also removes the batch before it",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/storage/load.go",
-			Old:  "		if err := ld.scan(r); err != nil {\n",
+			Old:  "	ld.tail = &scanner{file: path, data: buf, header: h, last: isLast, synced: h.created}\n",
 			New: `
+			ld.tail = &scanner{file: path, data: buf, header: h, last: isLast, synced: h.created}
 			for at, before := int64(segmentHeaderSize), int64(0); at < int64(len(buf)) && planted.Has("torn-drops-synced"); {
 				batch, damage := ld.tail.batchAt(at)
 				if damage != nil {
@@ -180,7 +181,6 @@ var storageMutants = []mutant{
 				}
 				at, before = at+int64(batch.length), at
 			}
-			if err := ld.scan(r); err != nil {
 `,
 		}},
 	},

@@ -85,17 +85,24 @@ func (l *entryLog) readAhead(ctx context.Context) {
 func (l *entryLog) readPieces() {
 	for _, p := range l.unread.take() {
 		entries, err := l.read(p.lo, p.hi)
-		isLost := err != nil && !errors.Is(err, storage.ErrCompacted)
-		l.mu.Lock()
-		if p.entries = entries; err != nil {
-			l.pieces = slices.DeleteFunc(l.pieces, func(other *piece) bool { return other == p })
-		}
-		if isLost {
-			l.lost = max(l.lost, p.hi-1)
-		}
-		l.mu.Unlock()
-		if isLost {
+		if l.finishPiece(p, entries, err); err != nil && !errors.Is(err, storage.ErrCompacted) {
 			l.failed(err)
 		}
 	}
+}
+
+// finishPiece stores the result of reading a piece.
+func (l *entryLog) finishPiece(p *piece, entries []*pb.Entry, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case err == nil:
+		p.entries = entries
+		return
+	case errors.Is(err, storage.ErrCompacted): // later entries of the piece may still exist
+		l.lost = max(l.lost, p.lo)
+	default:
+		l.lost = max(l.lost, p.hi-1)
+	}
+	l.pieces = slices.DeleteFunc(l.pieces, func(other *piece) bool { return other == p })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	etcdraft "go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
@@ -111,8 +112,28 @@ func (s *Steps) Transfer() *state.Outcome {
 	return done
 }
 
-// Log returns raft's view of the log. It is read-only.
-func (s *Steps) Log() etcdraft.Storage { return s.n.memory }
+// Log returns raft's view of the log. It is read-only. Unlike raft, the caller waits for entries that must be read from the files.
+func (s *Steps) Log() etcdraft.Storage { return waitingLog{s.n.memory} }
+
+type waitingLog struct{ *entryLog }
+
+// Entries implements etcdraft.Storage.
+func (l waitingLog) Entries(lo, hi, maxSize uint64) (all []*pb.Entry, _ error) {
+	for next := lo; next < hi; next = lo + uint64(len(all)) {
+		entries, err := l.entryLog.Entries(next, hi, maxSize)
+		if err != nil {
+			return nil, err
+		}
+		if len(entries) == 0 {
+			l.readPieces()
+		}
+		all = append(all, entries...)
+		l.mu.Lock()
+		hi = l.endWithin(lo, hi, maxSize)
+		l.mu.Unlock()
+	}
+	return all, nil
+}
 
 // Status is like Node.Status.
 func (s *Steps) Status() Status { return s.n.core.status() }
