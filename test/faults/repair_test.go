@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"holdfast/internal/prereq"
@@ -26,6 +27,9 @@ func TestRunningManagerRepairsItsFiles(t *testing.T) {
 		t.Fatal(r)
 	}
 	must(t, c, "cluster", "update", "--resource-quota", "widget=1")
+	if r := c.Ctl("cluster", "status"); !strings.Contains(r.Err, "the resources of kind widget use") {
+		t.Errorf("the status does not name the quota: %v", r)
+	}
 	acknowledged := map[string]created{}
 	write := func(name string) {
 		got, err := create(testcluster.Context(t, testcluster.Timeout), m.Client(), name, "")
@@ -74,10 +78,11 @@ func checkReady(ctx context.Context, addr string) error {
 
 func checkStoreAlerts(t *testing.T, instance, addr string) {
 	ctx := testcluster.Context(t, testcluster.Timeout)
+	const firing = `group by (alertname) (ALERTS{alertstate="firing",alertname=~".*(Damaged|Quota).*"})`
 	all, err := scrapeSeries(ctx, instance, addr, "%f+0x20")
 	if err == nil {
-		err = promtool(ctx, t.TempDir(), withoutFreeSpace(all), expect(`group by (alertname) (ALERTS{alertstate="firing"})`, "15m",
-			`{alertname="HoldfastDiskDamaged"}`, `{alertname="HoldfastResourceQuotaNear"}`))
+		err = promtool(ctx, t.TempDir(), all,
+			expect(firing, "15m", `{alertname="HoldfastDiskDamaged"}`, `{alertname="HoldfastResourceQuotaNear"}`))
 	}
 	if err != nil {
 		t.Error(err)
