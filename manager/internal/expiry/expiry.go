@@ -94,7 +94,9 @@ func (s *Server) Run(ctx context.Context, c leader.Changes) (time.Duration, erro
 		s.mu.Lock()
 		wait, waiting := s.deadlines.next()
 		s.mu.Unlock()
-		if !waiting || wait > 0 {
+		// A task can begin before the first entry of its term is applied. Only a transaction shows the term for sure, and without one the
+		// countdowns would start again when the first of them is due.
+		if !waiting || wait > 0 && !c.All {
 			return wait, nil
 		}
 		if _, err := s.store.Update(ctx, s.handleDue); err != nil {

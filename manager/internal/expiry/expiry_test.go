@@ -238,12 +238,15 @@ func (c *cluster) changeLeader() {
 	c.stop()
 	c.Store.Lost(c.term)
 	c.term++
-	c.Elect(c.term)
+	c.Store.Elected(c.term)
 	server := expiry.New(c.Store)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { leader.Run(ctx, c.Store, slog.New(slog.DiscardHandler), server) })
 	c.server, c.stop = server, func() { cancel(); running.Wait() }
+	synctest.Wait()
+	c.Apply(c.term, nil) // the leader's tasks begin before that
+	time.Sleep(100 * time.Millisecond)
 	synctest.Wait()
 }
 
@@ -272,7 +275,10 @@ func TestNeverExpiresEarly(t *testing.T) {
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {
 			c, renewed, random := newCluster(t, ttl), time.Now(), rand.New(rand.NewPCG(seed, 0))
-			for c.existsAfter(time.Duration(random.Int64N(int64(ttl / 2)))) {
+			for step := 0; c.existsAfter(time.Duration(random.Int64N(int64(ttl / 2)))); step++ {
+				if step == 10_000 {
+					t.Fatalf("seed %d: it does not expire", seed)
+				}
 				if random.IntN(3) > 0 {
 					c.changeLeader()
 				} else if err := c.renew(); err == nil {
