@@ -3,7 +3,6 @@ package objectapi
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -142,37 +141,15 @@ func (n netChange) differs() bool {
 
 // changed adds the objects that differ between the two revisions, according to the log.
 func (d *diff) changed(ctx context.Context) error {
-	type key struct {
-		kind holdfast.Kind
-		id   string
-	}
-	byKind := map[holdfast.Kind]*store.AnyTable{}
+	var compared store.KindSet
 	for _, k := range d.kinds {
-		byKind[k.Kind()] = k
+		compared |= store.Kinds(k.Kind())
 	}
-	places := map[key]int{}
-	var all []netChange
-	for r := range d.log.Between(min(d.from, d.to), max(d.from, d.to)) {
-		for _, c := range r.Changes {
-			k := byKind[c.Kind]
-			if k == nil {
-				continue
-			}
-			at := key{c.Kind, c.Object().GetID()}
-			i, ok := places[at]
-			if !ok {
-				i = len(all)
-				places[at] = i
-				all = append(all, netChange{kind: k, id: at.id, before: c.Old})
-			}
-			all[i].after = c.New
+	for c := range d.log.NetChanges(compared, min(d.from, d.to), max(d.from, d.to)) {
+		if c.Object() == nil {
+			continue
 		}
-	}
-	slices.SortFunc(all, func(a, b netChange) int {
-		return cmp.Or(cmp.Compare(a.kind.Kind(), b.kind.Kind()), cmp.Compare(a.id, b.id))
-	})
-	for _, n := range all {
-		if err := d.add(ctx, n); err != nil {
+		if err := d.add(ctx, netChange{kind: store.TableOf(c.Kind), id: c.Object().GetID(), before: c.Old, after: c.New}); err != nil {
 			return err
 		}
 	}

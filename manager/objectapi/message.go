@@ -2,11 +2,9 @@ package objectapi
 
 import (
 	"iter"
-	"slices"
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/query"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -37,14 +35,7 @@ func find(tx store.ReadTx, list query.List, keys bool, limit int) (all iter.Seq[
 			}, total, nil
 		}
 	}
-	var found iter.Seq[state.Object]
-	if limit == 0 {
-		found, total, err = list.All(tx)
-	} else {
-		var page []state.Object
-		page, total, err = list.Page(tx, limit)
-		found, total = slices.Values(page), total+uint64(len(page))
-	}
+	found, total, err := list.Stream(tx, limit)
 	return func(yield func(sent) bool) {
 		for o := range found {
 			if keys {

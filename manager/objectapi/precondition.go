@@ -2,11 +2,11 @@ package objectapi
 
 import (
 	"fmt"
+	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/query"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -43,14 +43,14 @@ func checkPrecondition(path string, p *holdfast.Precondition) error {
 // checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations.
 // It completes the check of the lists.
 func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition, lists unchangedLists) error {
-	changed := lists.checkAtHead(tx)
+	changed, known := lists.checkAtHead(tx), versionsByName{}
 	for i, p := range preconditions {
 		var err error
 		switch {
 		case changed != nil && changed.position == i:
 			err = changed.err(tx.Revision())
 		case p.GetUnchanged() == nil:
-			err = testPrecondition(tx, p)
+			err = testPrecondition(tx, p, known)
 		}
 		if err != nil {
 			return errkind.Within(err, fmt.Sprintf("preconditions[%d]", i))
@@ -60,39 +60,61 @@ func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition, li
 }
 
 // testPrecondition returns nil if a precondition on one object holds, or else the reason why it does not.
-func testPrecondition(tx *store.Tx, p *holdfast.Precondition) error {
+func testPrecondition(tx *store.Tx, p *holdfast.Precondition, known versionsByName) error {
 	k, err := query.Table("kind", p.Kind)
 	if err != nil {
 		return err
 	}
-	var o state.Object
-	if p.ID != "" {
-		o = k.Get(tx, p.ID)
-	} else if o, err = nameIn(p).Get(tx, k); err != nil && !errkind.Is(err, errkind.NotFound) {
+	now, err := currentVersion(tx, k, p, known)
+	if err != nil {
 		return err
 	}
-	e := testObject(o, p)
+	e := testVersion(now, p)
 	if e == nil {
 		return nil
 	}
-	if e.Seen = p.GetVersion(); o != nil {
-		e.Now = o.GetMeta().Version.Index
-	}
+	e.Seen, e.Now = p.GetVersion(), now
 	return e.On(k.Noun(), subject(p)).WithHint("read the object again and repeat the change")
 }
 
-// testObject tests the existence or the version of an object, which may be nil.
-func testObject(o state.Object, p *holdfast.Precondition) *errkind.Error {
+// versionsByName remembers what names refer to, so that a request decodes each object at most once under the write lock.
+type versionsByName map[tableName]uint64
+
+type tableName struct {
+	table              *store.AnyTable
+	resourceKind, name string
+}
+
+// currentVersion returns the version of the object that a precondition names, or 0 if it does not exist.
+func currentVersion(tx *store.Tx, k *store.AnyTable, p *holdfast.Precondition, known versionsByName) (uint64, error) {
+	if p.ID != "" {
+		return k.Version(tx, p.ID), nil
+	}
+	key := tableName{k, strings.ToLower(p.ResourceKind), strings.ToLower(p.Name)}
+	if version, ok := known[key]; ok {
+		return version, nil
+	}
+	switch o, err := nameIn(p).Get(tx, k); {
+	case err == nil:
+		known[key] = o.GetMeta().Version.Index
+	case !errkind.Is(err, errkind.NotFound):
+		return 0, err
+	}
+	return known[key], nil
+}
+
+// testVersion tests the existence or the version of an object. now is 0 if it does not exist.
+func testVersion(now uint64, p *holdfast.Precondition) *errkind.Error {
 	switch version := p.GetVersion(); {
-	case version != 0 && o == nil:
+	case version != 0 && now == 0:
 		return errkind.New(errkind.OutOfSequence, "does not exist, but the precondition requires version %d", version)
-	case version != 0 && o.GetMeta().Version.Index != version:
-		return errkind.New(errkind.OutOfSequence, "out of sequence: the object is at revision %d now, not %d", o.GetMeta().Version.Index, version)
+	case version != 0 && now != version:
+		return errkind.New(errkind.OutOfSequence, "out of sequence: the object is at revision %d now, not %d", now, version)
 	case version != 0:
 		return nil
-	case p.GetExists() && o == nil:
+	case p.GetExists() && now == 0:
 		return errkind.New(errkind.OutOfSequence, "does not exist, but the precondition requires it to")
-	case !p.GetExists() && o != nil:
+	case !p.GetExists() && now != 0:
 		return errkind.New(errkind.OutOfSequence, "exists, but the precondition requires that it does not")
 	}
 	return nil

@@ -221,8 +221,7 @@ func (l List) Count(tx store.ReadTx) (n uint64, err error) {
 	return n, nil
 }
 
-// Page returns the first limit objects, or all if limit is 0, and the number of objects after them. It holds at most
-// two pages in memory, and the IDs of the list if it has Orders.
+// Page returns the first limit objects, or all if limit is 0, and the number of objects after them.
 func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining uint64, err error) {
 	if l.Decode != nil {
 		if encoded, total, ok := l.Encoded(tx, limit); ok {
@@ -230,29 +229,12 @@ func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining u
 			return page, total - uint64(len(page)), nil
 		}
 	}
-	if l.continues() {
-		ids, err := l.rest(tx)
-		for _, id := range atMost(ids, limit) {
-			page = append(page, l.Table.Get(tx, id))
-		}
-		return page, uint64(len(ids) - len(page)), err //nolint:gosec // a count
-	}
-	if all, total, ok := l.sorted(tx); ok {
-		page = take(all, limit)
-		return page, total - uint64(len(page)), nil
-	}
-	if encoded, total, ok := l.Encoded(tx, limit); ok { // so that no page decodes the objects of the others
-		for e := range encoded {
-			page = append(page, l.Table.Get(tx, e.ID))
-		}
-		return page, total - uint64(len(page)), nil
-	}
-	items, err := l.items(tx)
+	all, total, err := l.Stream(tx, limit)
 	if err != nil {
 		return nil, 0, err
 	}
-	found, total := first(items, limit, l.compare)
-	return objects(found), total - uint64(len(found)), nil
+	page = take(all, limit)
+	return page, total - uint64(len(page)), nil
 }
 
 func (l *List) decode(all iter.Seq[store.Encoded]) iter.Seq[state.Object] {
@@ -301,14 +283,6 @@ func (l List) IDs(tx store.ReadTx) ([]string, error) {
 	return ids, nil
 }
 
-func objects(items []item) []state.Object {
-	all := make([]state.Object, len(items))
-	for i := range items {
-		all[i] = items[i].object
-	}
-	return all
-}
-
 // first returns the first limit elements in order, or all if limit is 0, and the number of elements. It holds at most twice
 // the limit in memory.
 func first[T any](all iter.Seq[T], limit int, compare func(a, b T) int) (page []T, total uint64) {
@@ -332,15 +306,75 @@ func first[T any](all iter.Seq[T], limit int, compare func(a, b T) int) (page []
 	return page[:min(limit, len(page))], total
 }
 
-// All returns the whole list and its length. It holds a pointer to each object, unless the store has the list in the right order.
+// All returns the whole list and its length. It is Stream without a limit.
 func (l List) All(tx store.ReadTx) (all iter.Seq[state.Object], total uint64, err error) {
+	return l.Stream(tx, 0)
+}
+
+// maxHeldBytes is the size of the objects that Stream keeps decoded while it sorts them. It decodes the others again when they are yielded.
+const maxHeldBytes = 8 << 20
+
+// Stream is like Page, but holds only the sort keys and a few of the objects in memory. total is the length of the whole list. The result
+// may continue beyond the limit.
+func (l List) Stream(tx store.ReadTx, limit int) (all iter.Seq[state.Object], total uint64, err error) {
+	if l.continues() {
+		ids, err := l.rest(tx)
+		return l.fetch(tx, func(yield func(item) bool) {
+			for _, id := range ids {
+				if !yield(item{id: id}) {
+					return
+				}
+			}
+		}), uint64(len(ids)), err
+	}
 	if all, total, ok := l.sorted(tx); ok {
 		return all, total, nil
+	}
+	if encoded, total, ok := l.Encoded(tx, limit); ok { // so that no page decodes the objects of the others
+		return l.fetch(tx, func(yield func(item) bool) {
+			for e := range encoded {
+				if !yield(item{id: e.ID}) {
+					return
+				}
+			}
+		}), total, nil
 	}
 	items, err := l.items(tx)
 	if err != nil {
 		return nil, 0, err
 	}
-	found, total := first(items, 0, l.compare)
-	return slices.Values(objects(found)), total, nil
+	found, total := first(holdingFew(items), limit, l.compare)
+	return l.fetch(tx, slices.Values(found)), total, nil
+}
+
+// holdingFew yields items without their objects, once the earlier ones have reached maxHeldBytes.
+func holdingFew(items iter.Seq[item]) iter.Seq[item] {
+	return func(yield func(item) bool) {
+		bytes := 0
+		for i := range items {
+			if bytes <= maxHeldBytes {
+				bytes += i.object.Size()
+			}
+			if bytes > maxHeldBytes {
+				i.object = nil
+			}
+			if !yield(i) {
+				return
+			}
+		}
+	}
+}
+
+// fetch yields the objects of items, and decodes those that the items do not have.
+func (l *List) fetch(tx store.ReadTx, items iter.Seq[item]) iter.Seq[state.Object] {
+	return func(yield func(state.Object) bool) {
+		for i := range items {
+			if i.object == nil {
+				i.object = l.Table.Get(tx, i.id)
+			}
+			if !yield(i.object) {
+				return
+			}
+		}
+	}
 }

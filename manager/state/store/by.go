@@ -139,3 +139,30 @@ func ByMembership(m api.NodeSpec_Membership) By { return value("membership", kin
 
 // ByField selects objects by the value of a field, as named in the description of their kind.
 func ByField(name, v string) By { return value(name, v) }
+
+// distinct returns the operands of an Or without those that select nothing but what another one does. Otherwise, a short request could
+// search a whole table thousands of times.
+func distinct(operands []By) (needed []By) {
+	type search struct {
+		index, value string
+		prefix       bool
+	}
+	isUsed := map[search]bool{}
+	for _, b := range operands {
+		isUsed[search{b.index, b.value, b.prefix}] = false
+	}
+	for _, b := range operands {
+		own := search{b.index, b.value, b.prefix}
+		isCovered := isUsed[own]
+		for n := 0; b.prefix && n < min(len(b.value), maxCoveringPrefix) && !isCovered; n++ {
+			_, isCovered = isUsed[search{b.index, b.value[:n], true}]
+		}
+		if isUsed[own] = true; b.op != opValue || !isCovered {
+			needed = append(needed, b)
+		}
+	}
+	return needed
+}
+
+// maxCoveringPrefix is longer than any name or ID.
+const maxCoveringPrefix = 256

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"cmp"
 	"iter"
+	"maps"
 	"slices"
 
 	"holdfast/api/holdfast"
@@ -87,6 +89,34 @@ func (l Log) Between(after, upTo uint64) iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
 		for e := range l.root.log.forward(after, min(upTo, l.revision), allBlocks) {
 			if !yield(e.public()) {
+				return
+			}
+		}
+	}
+}
+
+// NetChanges yields one change for each object of some kinds that changed after one revision, up to and including another. Old is the
+// object before the first of these changes, and New is the object after the last. Both are nil for an object that existed only in between.
+// The changes are ordered by kind and ID, and each is decoded only when it is yielded.
+func (l Log) NetChanges(kinds KindSet, after, upTo uint64) iter.Seq[state.Change] {
+	type net struct {
+		change
+		first, last *logEntry // keep the blocks unpacked, so that other readers share them
+	}
+	return func(yield func(state.Change) bool) {
+		found := map[objectKey]*net{}
+		for e := range l.root.log.forward(after, min(upTo, l.revision), func(b *block) bool { return b.kinds&kinds != 0 }) {
+			for _, c := range e.changes {
+				if n := found[c.key()]; n != nil {
+					n.now, n.last = c.now, e
+				} else if kinds.Has(c.table.Kind()) {
+					found[c.key()] = &net{c, e, e}
+				}
+			}
+		}
+		byKindAndID := func(a, b objectKey) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.id, b.id)) }
+		for _, key := range slices.SortedFunc(maps.Keys(found), byKindAndID) {
+			if !yield(found[key].decode()) {
 				return
 			}
 		}

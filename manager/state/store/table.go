@@ -236,7 +236,7 @@ func (t *AnyTable) find(tx ReadTx, by By) iter.Seq[state.Object] {
 	case opOr:
 		return func(yield func(state.Object) bool) {
 			seen := map[string]struct{}{}
-			for _, b := range by.of {
+			for _, b := range distinct(by.of) {
 				for o := range t.find(tx, b) {
 					if _, dup := seen[o.GetID()]; dup {
 						continue

@@ -188,8 +188,11 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 		next.last = c.Old.GetMeta().Generation
 	}
 	was := tx.ahead.set(t, key, next)
-	tx.undo = append(tx.undo, undo{t, key, was})
-	if i, ok := tx.position[key]; ok {
+	i, isRepeated := tx.position[key]
+	if !isRepeated { // the versions between the first and the last are not kept
+		tx.undo = append(tx.undo, undo{t, key, was})
+	}
+	if isRepeated {
 		tx.ahead.count(c)
 		tx.changes[i].New = c.New
 		if tx.changes[i].Old == nil && c.New == nil {
