@@ -3,14 +3,16 @@ package manager
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
-	"google.golang.org/grpc/credentials"
-
 	"golang.org/x/time/rate"
+	"google.golang.org/grpc/credentials"
 
 	"holdfast/ca"
 	"holdfast/errkind"
@@ -70,10 +72,21 @@ func Open(ctx context.Context, cfg Config) (*Manager, error) {
 	self.Keys.Refused = warnOfRefusals(cfg.Logger)
 	for _, open := range []func(context.Context, *peers.Self) error{m.openDir, m.listen, m.openLog, m.answerEarly, m.openMember} {
 		if err := open(ctx, self); err != nil {
-			return nil, errors.Join(err, m.close())
+			return nil, errors.Join(withDiskHint(err, cfg.StateDir), m.close())
 		}
 	}
 	return m, nil
+}
+
+// withDiskHint names the next step if err is the system's error for a file in the state directory, and has no hint yet.
+func withDiskHint(err error, stateDir string) error {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	if !ok || errkind.Hint(err) != "" || !strings.HasPrefix(failed.Path, filepath.Clean(stateDir)) {
+		return err
+	}
+	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
+		WithHint("check that the disk is mounted and works, and that this user can read and write %s. "+
+			`If the file is lost, see "A disk is damaged" in operations.md`, shell.Quote(failed.Path))
 }
 
 // warnOfRefusals returns a function that logs refused certificates. Strangers can cause those, so it logs only a few.

@@ -88,3 +88,41 @@ func checkStoreAlerts(t *testing.T, instance, addr string) {
 		t.Error(err)
 	}
 }
+
+// Whatever has happened to a file that a stopped manager needs, it says what to do.
+func TestEveryRefusalNamesTheNextStep(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 1)
+	m := c.Members[0]
+	c.Snapshot(5)
+	m.Stop()
+	paths, err := filepath.Glob(filepath.Join(m.StateDir, "raft", "snap", "*.snap"))
+	if err != nil || len(paths) == 0 {
+		t.Fatal(paths, err)
+	}
+	paths = paths[len(paths)-1:]
+	for _, name := range []string{"node-id", "data-keys.json", "raft", "raft/log", "raft/log/end", "raft/snap"} {
+		paths = append(paths, filepath.Join(m.StateDir, name))
+	}
+	segments, aside := m.LogSegments(), filepath.Join(testcluster.ShortDir(t), "aside")
+	for _, path := range append(paths, segments[len(segments)-1]) {
+		for harm, put := range map[string]func() error{
+			"is missing":     func() error { return nil },
+			"is garbage":     func() error { return os.WriteFile(path, []byte("garbage"), 0o600) },
+			"is a directory": func() error { return os.Mkdir(path, 0o700) },
+		} {
+			if err := errors.Join(os.Rename(path, aside), put()); err != nil {
+				t.Fatal(err)
+			}
+			p := testcluster.Start(t, m.Name, m.Flags()...)
+			code, err := p.WaitExit(testcluster.Timeout)
+			if text, _ := p.ErrorMessage(); code != 1 || err != nil || !strings.Contains(text, "\nhint: ") {
+				t.Fatalf("%s %s: exit code %d, %v, %q", path, harm, code, err, text)
+			}
+			if err := errors.Join(os.RemoveAll(path), os.Rename(aside, path)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	m.Start()
+}

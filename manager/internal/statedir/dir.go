@@ -121,7 +121,8 @@ func takeLock(path string) (*os.File, error) {
 	}
 	file, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, errkind.Field("--state-dir", "cannot open the state directory: %v", err)
+		return nil, errkind.Field("--state-dir", "cannot open the state directory: %v", err).
+			WithHint("check that its disk is mounted and writable")
 	}
 	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil { //nolint:gosec // a file descriptor
 		file.Close() //nolint:errcheck,gosec // nothing was written
