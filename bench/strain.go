@@ -85,9 +85,9 @@ func (b *bench) strain(ctx context.Context) (err error) {
 		{"large lists", s.largeLists},
 		{"catch-up", s.catchUp},
 		{"past readers", s.pastReads},
-		{"stalled watchers", s.stalls},
 		{"mass expiry", s.massExpiry},
 		{"snapshot", func(context.Context) (disturbance, error) { return s.snapshot, nil }},
+		{"stalled watchers", s.stalls}, // late, since etcd keeps the memory that they take
 		{"killed leader", s.killLeader},
 	} {
 		disturb, err := d.prepare(ctx)
@@ -225,12 +225,15 @@ func (s *strain) pastReads(ctx context.Context) (disturbance, error) {
 // stalls watches the removals of the large objects.
 func (s *strain) stalls(ctx context.Context) (disturbance, error) {
 	leader, _, err := s.status(ctx)
-	return func(ctx context.Context) error {
+	return func(period context.Context) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
 		for range stalledWatchers {
 			if err := s.stall(ctx, leader, s.then); err != nil {
 				return err
 			}
 		}
+		<-period.Done()
 		return nil
 	}, err
 }
