@@ -144,7 +144,12 @@ func (h *holdfast) restart(ctx context.Context) error {
 	if err := kill(h.running); err != nil {
 		return err
 	}
-	h.running = nil
+	if h.shared != nil { // another manager may lead afterwards, and this client would measure forwarded calls
+		if err := h.shared.Close(); err != nil {
+			return err
+		}
+	}
+	h.running, h.shared = nil, nil
 	for i := range members {
 		if err := os.Remove(h.socket(i)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
