@@ -123,10 +123,7 @@ func (s *strain) beside(ctx context.Context, name string, disturb disturbance) e
 	began := time.Now()
 	for len(disturbed) == 0 {
 		at := time.Now()
-		if err := wait(ctx, "a write", &output{}, func(ctx context.Context) error {
-			_, err := s.write(ctx, s.fresh(), len(value))
-			return err
-		}); err != nil {
+		if err := s.insist(ctx, s.fresh(), len(value)); err != nil {
 			return err
 		}
 		times = append(times, time.Since(at))
@@ -139,6 +136,14 @@ func (s *strain) beside(ctx context.Context, name string, disturb disturbance) e
 		Memory: peak, Strain: &strained{MemoryBefore: before, Elections: later - term},
 	})
 	return errors.Join(err, <-disturbed)
+}
+
+// insist repeats a write until it succeeds. etcd's client does not repeat one that it has sent to a killed member.
+func (s *strain) insist(ctx context.Context, name string, bytes int) error {
+	return wait(ctx, "a write", &output{}, func(ctx context.Context) error {
+		_, err := s.write(ctx, name, bytes)
+		return err
+	})
 }
 
 // peakMemory returns the highest peak of a running member's resident memory, in MiB. With reset, a new peak begins now.
@@ -185,7 +190,7 @@ func (s *strain) catchUp(ctx context.Context) (disturbance, error) {
 		return nil, err
 	}
 	for i := range largeObjects {
-		if _, err := s.write(ctx, fmt.Sprint("large-", i), largeBytes); err != nil {
+		if err := s.insist(ctx, fmt.Sprint("large-", i), largeBytes); err != nil {
 			return nil, err
 		}
 	}
