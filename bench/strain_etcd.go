@@ -29,15 +29,18 @@ func (e *etcd) strainer(context.Context) (strainer, error) {
 func (s etcdStrainer) close() error { return s.all.Close() }
 
 func (s etcdStrainer) status(ctx context.Context) (leader int, term uint64, err error) {
-	for i := range members {
-		once, done := context.WithTimeout(ctx, time.Second)
-		st, err := s.all.Status(once, s.cluster.clientURL(i))
-		done()
-		if err == nil && st.Leader == st.Header.MemberId {
-			return i, st.RaftTerm, nil
+	err = wait(ctx, "etcd's leader", s.cluster.log, func(ctx context.Context) error { // it may still be busy with the last disturbance
+		for i := range members {
+			once, done := context.WithTimeout(ctx, time.Second)
+			st, err := s.all.Status(once, s.cluster.clientURL(i))
+			if done(); err == nil && st.Leader == st.Header.MemberId {
+				leader, term = i, st.RaftTerm
+				return nil
+			}
 		}
-	}
-	return 0, 0, errors.New("etcd has no leader")
+		return errors.New("no member leads")
+	})
+	return leader, term, err
 }
 
 // write gives up after a second, since etcd drops a write that it has forwarded to a dead leader, and reports that only after seven.
