@@ -19,6 +19,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/prereq"
 	"holdfast/internal/wire"
 	"holdfast/manager"
 )
@@ -28,6 +29,7 @@ const day = 24 * time.Hour
 // Managers renew their certificates while they run. They come back even if all of them were off for longer than their
 // certificates lasted.
 func TestCertificatesAreRenewed(t *testing.T) {
+	prereq.Long(t)
 	for _, c := range []struct {
 		name string
 		off  time.Duration

@@ -15,6 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/clocktext"
+	"holdfast/internal/prereq"
 	"holdfast/manager"
 	"holdfast/manager/state/store"
 )
@@ -52,6 +53,7 @@ func (g *group) viewClocks(through grpc.ClientConnInterface) clockView {
 }
 
 func TestLeaderWithWrongClockHandsOver(t *testing.T) {
+	prereq.Long(t)
 	// A manager whose clock is a year ahead takes all certificates for expired, so the others cannot reach it, and learn nothing of its clock.
 	for offset, words := range map[time.Duration]string{2 * time.Hour: "ahead of", -20 * time.Minute: "behind", 365 * 24 * time.Hour: ""} {
 		t.Run(offset.String(), func(t *testing.T) {
@@ -136,6 +138,7 @@ func TestOneWriteWithWrongClock(t *testing.T) {
 
 // Managers that start with right clocks correct what was stored with wrong ones, as after an upgrade.
 func TestTimesInTheFutureAreCorrected(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	restart := func(offset time.Duration) api.ControlClient {
 		for i := range g.configs {

@@ -9,12 +9,14 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/prereq"
 	"holdfast/manager"
 	"holdfast/manager/state/store"
 )
 
 // TestLargestTransaction finds the largest transaction that is accepted, and reads its objects from every manager.
 func TestLargestTransaction(t *testing.T) {
+	prereq.Long(t)
 	managers := startThree(t, manager.Config{})
 	objects := holdfast.NewObjectsClient(managers[1].remote(t))
 	const step = 128

@@ -22,6 +22,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/devdir"
+	"holdfast/internal/prereq"
 	"holdfast/manager"
 )
 
@@ -121,6 +122,7 @@ func (g *group) waitLocked(locked bool, which ...int) {
 
 // A locked manager is unlocked by one that runs, also if the key was replaced while it was off, and if there is no quorum.
 func TestPeersUnlock(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	g.update(0, true, nil)
 	g.waitLocked(true, 0, 1, 2)
@@ -141,6 +143,7 @@ func TestPeersUnlock(t *testing.T) {
 
 // After all managers were off, a person must unlock one of them, and that unlocks the others.
 func TestPersonUnlocks(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	g.update(0, true, nil)
 	g.waitLocked(true, 0, 1, 2)
@@ -183,6 +186,7 @@ func TestPersonUnlocks(t *testing.T) {
 
 // The unlock key is replaced when a manager is removed, and not given to that one anymore.
 func TestRemovedManagerStaysLocked(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	g.update(0, true, nil)
 	g.waitLocked(true, 0, 1, 2)

@@ -16,6 +16,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/id"
+	"holdfast/internal/prereq"
 	"holdfast/internal/wire"
 	"holdfast/manager"
 	"holdfast/manager/call"
@@ -144,6 +145,7 @@ func eventually(t *testing.T, ok func() bool) {
 
 // An idle cluster writes nothing.
 func TestIdleClusterIsStill(t *testing.T) {
+	prereq.Long(t)
 	managers := startThree(t, manager.Config{})
 	conn := managers[0].remote(t)
 	cluster := holdfast.NewClusterClient(conn)

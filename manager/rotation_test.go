@@ -16,6 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/client"
+	"holdfast/internal/prereq"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )
@@ -83,6 +84,7 @@ func (g *group) waitForCertificate(i int, root []byte) {
 }
 
 func TestRotation(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	old := g.cluster(0)
 	g.rotate(1)
@@ -101,6 +103,7 @@ func TestRotation(t *testing.T) {
 
 // A manager that was off while the authority was replaced, twice, comes back, also if its certificate has expired since.
 func TestReturnsAfterRotation(t *testing.T) {
+	prereq.Long(t)
 	for name, off := range map[string]time.Duration{"soon": 0, "late": 400 * day} {
 		t.Run(name, func(t *testing.T) {
 			g := newGroup(t)
@@ -127,6 +130,7 @@ func TestReturnsAfterRotation(t *testing.T) {
 // A rotation can end before a manager has received the certificate that was issued to it. That manager must not need the others to get
 // one: after a restart they are locked, and wait for a manager whose certificate they accept.
 func TestLostCertificateOfRotation(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	file := filepath.Join(g.configs[0].StateDir, "certificate.pem")
 	before, err := os.ReadFile(file)
@@ -163,6 +167,7 @@ func TestLostCertificateOfRotation(t *testing.T) {
 
 // The old authority stays until all workers have certificates of the new one.
 func TestRotationWaitsForWorkers(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	c := g.cluster(0)
 	key, request, err := ca.NewRequest()
@@ -202,6 +207,7 @@ func TestRotationWaitsForWorkers(t *testing.T) {
 
 // Certificates stay as long as they are, however often the authority is replaced. A manager that has missed all of that is one of a quorum.
 func TestQuorumAfterRotations(t *testing.T) {
+	prereq.Long(t)
 	g := newGroup(t)
 	g.stop(2)
 	root := g.cluster(0).RootCA.CACert
