@@ -44,6 +44,7 @@ func run(t *testing.T, test func(*fixture)) {
 		running.Go(func() { leader.Run(ctx, f.Store, slog.New(slog.DiscardHandler), f.server) })
 		defer running.Wait()
 		defer cancel()
+		synctest.Wait() // the first pass uses the script, which some tests change
 		test(f)
 	})
 }
