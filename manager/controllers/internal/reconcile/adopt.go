@@ -11,49 +11,56 @@ import (
 
 // adopt gives a state to a slot that has none, because its tasks were written in cluster format 1 or by SwarmKit. Only here is state
 // derived from the task history.
-func (r *reconciler) adopt(s *slot) {
-	i := slices.IndexFunc(s.tasks, func(t *instance) bool { return task.Current(t.Task) })
+func (c classifier) adopt(s *slot) {
+	// The state goes to the current task, or else to the newest.
+	i := slices.IndexFunc(s.tasks, func(t *draft) bool { return task.Current(t.Task) })
 	vacant := i < 0
 	i = max(i, 0)
 	t, history := s.tasks[i], s.tasks[i+1:]
-	if r.stateOf(t.stored) != nil || t.DesiredState == api.TaskState_REMOVE {
+	if c.stateOf(t.stored) != nil || t.DesiredState == api.TaskState_REMOVE {
 		return
 	}
-	if last := slices.IndexFunc(history, (*instance).hasRun); last >= 0 {
-		r.setHome(t.SlotState, r.homeOf(history[last]))
+	if last := slices.IndexFunc(history, (*draft).hasRun); last >= 0 {
+		c.homes.set(t.SlotState, c.homes.of(history[last]))
 	}
-	r.adoptAttempts(t, history)
+	c.adoptAttempts(t, history)
 	if vacant {
 		// SwarmKit shuts a task down that has ended for good, and leaves it as the newest of its slot.
-		t.SlotState.Final = task.Exited(t.Task) && !r.mayRestart(t) || t.hasRun() && r.mustNotRepeat(t)
+		hasGivenUp := task.Exited(t.Task) && !c.spec.mayRestart(t)
+		hadItsOneRun := t.hasRun() && c.spec.mustNotRepeat(t)
+		t.SlotState.Final = hasGivenUp || hadItsOneRun
 	}
 }
 
-func (r *reconciler) adoptAttempts(t *instance, history []*instance) {
-	state, crashLoop := t.SlotState, true
+// adoptAttempts counts the restarts that have led to a task. The history is ordered from the newest to the oldest.
+func (c classifier) adoptAttempts(t *draft, history []*draft) {
+	state := t.SlotState
 	hasWindow := t.Spec.Restart.GetMaxAttempts() > 0 && duration(t.Spec.Restart.GetWindow()) > 0
+	inCrashLoop := true // until a task turns up that has worked
 	for _, old := range history {
 		// Attempts count for one spec, and for one run of a job.
 		if !kinds.SameWork(&old.Spec, &t.Spec) || !old.JobIteration.Equal(t.JobIteration) {
 			break
 		}
-		if !task.Exited(old.Task) {
-			crashLoop = crashLoop && !old.hasRun()
+		if !task.Exited(old.Task) { // it was moved or lost, which is no attempt
+			inCrashLoop = inCrashLoop && !old.hasRun()
 			continue
 		}
 		state.Attempts++
 		if hasWindow && len(state.Restarts) < maxRestartTimes {
 			state.Restarts = append(state.Restarts, store.Timestamp(old.endedAt()))
 		}
-		crashLoop = crashLoop && task.Failed(old.Task)
-		if crashLoop {
+		inCrashLoop = inCrashLoop && task.Failed(old.Task)
+		if inCrashLoop {
 			state.Crashes++
-			crashLoop = !r.provedStable(old)
+			inCrashLoop = !c.clock.wasStable(old) // the crash of a stable task is the first of its loop
 		}
 	}
 	slices.Reverse(state.Restarts)
-	if task.Held(t.Task) && state.Attempts > 0 && task.Exited(history[0].Task) {
-		pause := r.restartPause(t.Spec.Restart, state.Crashes)
+
+	awaitsRestart := task.Held(t.Task) && state.Attempts > 0 && task.Exited(history[0].Task)
+	if awaitsRestart {
+		pause := c.spec.restartPause(t.Spec.Restart, state.Crashes)
 		state.NextStart = store.Timestamp(store.Time(t.Meta.CreatedAt).Add(pause))
 	}
 }

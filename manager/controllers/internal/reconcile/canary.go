@@ -11,69 +11,56 @@ import (
 // An update with canaries replaces that many slots, and is then held until somebody promotes it. Its state is PAUSED meanwhile, which is
 // what Docker's clients understand. Unlike in other pauses, the reconciler goes on watching the new tasks.
 
-// inCanaryPhase reports whether the update may give its spec only to the canaries.
-func (r *reconciler) inCanaryPhase() bool {
-	u := r.update()
-	if !u.active || u.rollback || u.config.GetCanary() == 0 || r.service.UpdateStatus.Canary.GetPromoted() {
-		return false
+// missingCanaries returns how many more slots may get the new spec before the rollout is held.
+func (r *rollout) missingCanaries(found *survey) int {
+	canaries := found.updated
+	if r.held { // a canary whose node is away for a while is not replaced by another one
+		canaries += found.updatedFrozen
 	}
-	// There is nothing to protect if no earlier spec has run. Deploying that spec again is a way to abort the canaries.
-	return r.service.RolledOut != nil && !r.returnsToRolledOut()
+	return max(0, count(r.config.Canary)-canaries)
 }
 
-// missingCanaries returns how many more slots may get the new spec before the update is held.
-func (r *reconciler) missingCanaries(found *survey) int {
-	canaries := found.renewed
-	if r.update().held { // a canary whose node is away for a while is not replaced by another one
-		canaries += found.renewedFrozen
-	}
-	return max(0, count(r.update().config.Canary)-canaries)
-}
-
-// holdsAfterCanaries reports whether the update must wait for its promotion now.
-func (r *reconciler) holdsAfterCanaries(found *survey) bool {
-	if !r.inCanaryPhase() {
+// holdsAfterCanaries reports whether the rollout must wait for its promotion now.
+func (j judge) holdsAfterCanaries(found *survey) bool {
+	if !j.rollout.canariesOnly {
 		return false
 	}
-	allStarted := r.missingCanaries(found) == 0 || found.renewed == found.slots
-	if r.update().held {
+	// The service may have fewer slots than it should have canaries.
+	allCreated := j.rollout.missingCanaries(found) == 0 || found.updated == found.slots
+	if j.rollout.held {
 		// It stays held while a canary moves or restarts, and also if scaling leaves no other slot: that is no promotion.
-		return allStarted
+		return allCreated
 	}
-	allMonitored := found.working+found.failing == found.renewed
-	return allStarted && allMonitored && found.renewed > 0
+	// The hold begins once each canary has outlasted its monitor period, or has failed.
+	return allCreated && found.updated > 0 && found.decided() == found.updated
 }
 
-// holdCanaries keeps the update held, or promotes it once its canaries have run for long enough.
-func (r *reconciler) holdCanaries(found *survey) {
-	status, name := r.service.UpdateStatus.Copy(), r.service.Spec.Annotations.Name
-	r.service.UpdateStatus = status
-	if !r.update().held {
-		status.State, status.Canary = api.UpdateStatus_PAUSED, &api.CanaryStatus{HeldAt: store.Timestamp(r.Now)}
+// holdCanaries keeps the rollout held, or promotes it once its canaries have run for long enough. It changes the status that it is given.
+func (j judge) holdCanaries(status *api.UpdateStatus, found *survey) ruling {
+	if !j.rollout.held {
+		status.State, status.Canary = api.UpdateStatus_PAUSED, &api.CanaryStatus{HeldAt: j.clock.timestamp()}
 	}
 	// watchProgress restarts the progress deadline when this hold ends.
 	status.Progress.Hold, status.Progress.Stalled = api.UpdateProgress_CANARY, false
-	status.Message = fmt.Sprintf("update held at the canary stage, with %d of %d tasks updated", found.renewed, found.slots)
+	status.Message = fmt.Sprintf("update held at the canary stage, with %d of %d tasks updated", found.updated, found.slots)
 
-	wait := duration(r.update().config.PromoteAfter)
-	promoteAt := store.Time(status.Canary.HeldAt).Add(wait)
+	result := ruling{status: status}
+	promoteAfter := duration(j.rollout.config.PromoteAfter)
+	promoteAt := store.Time(status.Canary.HeldAt).Add(promoteAfter)
+	allWork := found.updated > 0 && found.steps[stepWorking] == found.updated
 	switch {
-	case found.failures > 0: // the failure action is to continue
+	case len(found.failedTasks) > 0: // the failure action is to continue, so the rollout has not failed, but only a person promotes it
 		status.Message += "; a canary has failed"
-	case wait == 0:
-	case r.passed(promoteAt) && found.working > 0 && found.working == found.renewed:
+	case promoteAfter == 0: // only a person promotes it
+	case j.clock.passed(promoteAt) && allWork:
+		// The next pass gives the other slots their turns.
 		status.State, status.Message, status.Canary = api.UpdateStatus_UPDATING, inProgress, &api.CanaryStatus{Promoted: true}
-		return
+		return result
 	default:
-		r.wakeAt(promoteAt)
+		result.wakeAt = promoteAt
 		status.Message += "; it continues at " + kinds.FormatTime(store.Timestamp(promoteAt)) + " unless a canary fails"
 	}
+	name := j.service.Spec.Annotations.Name
 	status.Message += fmt.Sprintf("; to continue: ctl service promote %s; to abort: ctl service rollback %[1]s", name)
-}
-
-// releaseCanaries lets a held update go on, because it needs more canaries or none.
-func (r *reconciler) releaseCanaries() {
-	status := r.service.UpdateStatus.Copy()
-	status.State, status.Message, status.Canary = api.UpdateStatus_UPDATING, inProgress, nil
-	r.service.UpdateStatus = status
+	return result
 }

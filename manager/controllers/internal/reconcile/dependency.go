@@ -2,20 +2,14 @@ package reconcile
 
 import (
 	"slices"
-	"time"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
-	"holdfast/manager/state/store"
 )
 
 // A service can depend on others (ServiceSpec.depends_on). Its tasks get nodes and pull their images as usual, but are held until these
 // services run, are healthy or are complete. Tasks that run are never stopped because of a dependency.
-
-// dependencyPatience is how long a task waits once its service has started with this spec. After a power cut it does not fail until the
-// database is up again, and if that stays away, it runs without it, as it did before. The first tasks wait for as long as it takes.
-const dependencyPatience = time.Minute
 
 // Unmet is what the tasks of a service must wait for. It is empty if they may run.
 type Unmet struct {
@@ -48,17 +42,16 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 	case s == nil:
 		return Unmet{Why: why + ": there is no service " + need.Service, NeedsRoom: true}
 	}
-	met := isComplete(s, tasks)
-	if need.Condition != api.Dependency_COMPLETE {
-		// A service that is not restarted has nothing more to offer once it is complete.
-		met = met && !runsForEver(s) || slices.ContainsFunc(tasks, func(t *api.Task) bool { return isPresent(s, t) && isUp(t, need, c) })
-	}
-	if met {
+	if isMet(need, s, tasks, c) {
 		return Unmet{}
 	}
+
 	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && (!kinds.IsJob(&s.Spec) || task.OfRun(s, t)) })
-	found := Unmet{Why: why, NeedsRoom: !hasTasks, SparesRestarts: kinds.AwaitsRetry(s)} // nothing will run a failed job again
-	if need.Condition != api.Dependency_COMPLETE {
+	found := Unmet{Why: why, NeedsRoom: !hasTasks}
+	if need.Condition == api.Dependency_COMPLETE {
+		found.SparesRestarts = kinds.AwaitsRetry(s) // nothing will run a failed job again
+	} else {
+		// A task with an earlier spec is up, and only the new one is missing.
 		found.SparesRestarts = slices.ContainsFunc(tasks, func(t *api.Task) bool { return isUp(t, need, c) })
 	}
 	for _, t := range tasks {
@@ -66,11 +59,25 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 			continue
 		}
 		found.NeedsRoom = found.NeedsRoom || !task.Assigned(t)
+		// Users would not understand a wait for a service that they can see running.
 		if task.Running(t) && !isPresent(s, t) {
 			found.Why = why + " with its new spec"
 		}
 	}
 	return found
+}
+
+// isMet reports whether a service meets a dependency with its present spec.
+func isMet(need *api.Dependency, s *api.Service, tasks []*api.Task, c Cluster) bool {
+	complete := isComplete(s, tasks)
+	if need.Condition == api.Dependency_COMPLETE {
+		return complete
+	}
+	// A service that is not restarted has nothing more to offer once it is complete.
+	if complete && !runsForEver(s) {
+		return true
+	}
+	return slices.ContainsFunc(tasks, func(t *api.Task) bool { return isPresent(s, t) && isUp(t, need, c) })
 }
 
 // isUp reports whether a task meets a dependency on its service. One is enough, so that a node that is down holds up nobody.
@@ -124,37 +131,4 @@ func isPresent(s *api.Service, t *api.Task) bool {
 		return task.OfRun(s, t)
 	}
 	return kinds.SameWork(&t.Spec, &s.Spec.Task)
-}
-
-// findStarted reports whether the service has run as it should now. An earlier spec that it gets back has run, too.
-func (r *reconciler) findStarted() bool {
-	return r.update().rollback || slices.ContainsFunc(r.Tasks, func(t *api.Task) bool { return t.RunningAt != nil && isPresent(r.Service, t) })
-}
-
-// dependencyOf returns what a held task must wait for.
-func (r *reconciler) dependencyOf(t *instance) Unmet {
-	need := r.Dependency
-	hasRunBefore := t.outdated || need.Why != "" && r.hasStarted()
-	switch {
-	case !hasRunBefore:
-		return need
-	case need.SparesRestarts, r.passed(store.Time(t.Meta.CreatedAt).Add(dependencyPatience)):
-		return Unmet{}
-	}
-	return Unmet{Why: need.Why} // it has had its room before
-}
-
-// showDependency says in the status of a held task what it waits for, where Docker's tools show it. It passes a NEW task on to the
-// scheduler unless the dependency needs the room.
-func showDependency(t *instance, need Unmet) {
-	isNew, prepared := t.Status.State == api.TaskState_NEW, t.Status.State == api.TaskState_READY
-	switch {
-	case isNew && !need.NeedsRoom:
-		t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_PENDING, "created", ""
-	case !isNew && !prepared: // the status says how far the scheduler or the engine is
-	case need.Why != "":
-		t.Status.Message, t.Status.Err = "waiting for another service", need.Why
-	case t.Status.Err != "":
-		t.Status.Message, t.Status.Err = "prepared", ""
-	}
 }

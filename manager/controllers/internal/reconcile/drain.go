@@ -14,59 +14,46 @@ const (
 	transitDelay   = time.Minute
 )
 
-// drain begins handovers for the tasks that run on drained nodes. With stop-first, no more slots are idle at a time than in an update.
-func (r *reconciler) drain(slots []*slot) {
-	room := r.update().parallelism()
+// drainer is the first part of stage 6. It paces the tasks that leave drained nodes.
+type drainer struct {
+	rollout   *rollout
+	evictions *evictions
+	clock     clock
+}
+
+// due returns the slots on drained nodes that may begin their handover now. With stop-first, no more slots are idle at a time than in an
+// update. It changes nothing.
+func (d drainer) due(slots []*slot) (due []*slot) {
+	room := d.rollout.parallelism()
 	for _, s := range slots {
-		if r.inTransit(s) {
+		if d.inTransit(s) {
 			room--
 		}
 	}
 	for _, s := range slots {
-		hasItsTurn := room > 0 || r.startsFirst() // with start-first, no slot is idle
-		if isDrained(s.current.node) && r.phaseOf(s) == phaseRunning && hasItsTurn {
-			r.beginHandover(s, r.successorOf(s.current), "")
+		mustMove := isDrained(s.current.node) && s.phase(d.evictions) == phaseRunning
+		hasItsTurn := room > 0 || d.rollout.startsFirst // with start-first, no slot is idle
+		if mustMove && hasItsTurn {
+			due = append(due, s)
 			room--
 		}
 	}
+	return due
 }
 
 // inTransit reports whether a slot is about to be idle, or is idle and should run again soon.
-func (r *reconciler) inTransit(s *slot) bool {
-	t := s.current
+func (d drainer) inTransit(s *slot) bool {
 	if incumbent := s.incumbent(); incumbent != nil && isDrained(incumbent.node) {
 		return true
 	}
+	t := s.current
 	// Waiting for a slot that has no prospect of running would only keep the node from being emptied.
-	if task.Running(t.Task) || t.SlotState.Final || task.Unplaced(t.Task) || isDown(t.node) {
+	noProspect := t.SlotState.Final || task.Unplaced(t.Task) || isDown(t.node)
+	// Tasks that share a single-node volume must all leave before any can run.
+	waitsForOthers := t.VolumeWait == api.VolumeWait_VOLUME_WAIT_OTHER_TASK
+	if task.Running(t.Task) || noProspect || waitsForOthers {
 		return false
 	}
-	if t.VolumeWait == api.VolumeWait_VOLUME_WAIT_OTHER_TASK { // tasks that share a single-node volume must all leave before any can run
-		return false
-	}
-	return t.SlotState.Crashes <= transitCrashes && store.Time(t.SlotState.NextStart).Sub(r.Now) <= transitDelay
-}
-
-// outlastsDrain reports whether a task may stay on its drained node for now: a service's until a successor takes over, and a job's until it
-// is done. Without a deadline, a job that can be repeated starts over elsewhere, since it may take hours.
-func (r *reconciler) outlastsDrain(t *instance) bool {
-	drain := t.node.Spec.Drain
-	awaitsSuccessor := t.runs() && r.spec.GetReplicated() != nil && !r.endsWhenDisplaced(t)
-	mayFinish := r.mustNotRepeat(t) || r.isJob() && t.runs() && drain.GetDeadline() != nil
-	if !awaitsSuccessor && !mayFinish {
-		return false
-	}
-	return drain.GetDeadline() == nil || !r.passed(drainDeadline(t.node))
-}
-
-func drainDeadline(n *api.Node) time.Time {
-	return store.Time(n.Spec.Drain.Since).Add(duration(n.Spec.Drain.Deadline))
-}
-
-func (r *reconciler) fateOnDrainedNode(incumbent, successor *instance) fate {
-	nowhereToGo := task.Unplaced(successor.Task) || task.Failed(successor.Task)
-	if tookOver(successor) || r.wouldOverlap(successor) || nowhereToGo && incumbent.node.Spec.Drain.GetEvict() {
-		return stops
-	}
-	return stays
+	startsIn := store.Time(t.SlotState.NextStart).Sub(d.clock.now)
+	return t.SlotState.Crashes <= transitCrashes && startsIn <= transitDelay
 }

@@ -29,6 +29,12 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
+	f := withoutTasks(t, options...)
+	f.settle()
+	return f
+}
+
+func withoutTasks(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 	f := &fixture{t: t, nodes: map[string]*api.Node{}, maxSlots: 100}
 	f.Input = Input{Cluster: f, Format: store.Format, Now: time.Unix(1e9, 0), Service: &api.Service{ID: "s", Spec: api.ServiceSpec{
 		Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
@@ -43,7 +49,6 @@ func newFixture(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 	if kinds.IsJob(&f.Service.Spec) {
 		f.Service.JobStatus, f.Service.JobRuns = &api.JobStatus{JobIteration: &api.Version{Index: 1}}, []*api.JobRun{{}}
 	}
-	f.settle()
 	return f
 }
 
@@ -204,7 +209,7 @@ func noRestart(s *api.ServiceSpec) {
 	s.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_NONE}
 }
 
-func job(s *api.ServiceSpec) {
+func oneJob(s *api.ServiceSpec) {
 	s.Mode = &api.ServiceSpec_ReplicatedJob{ReplicatedJob: &api.ReplicatedJob{TotalCompletions: 1}}
 }
 

@@ -1,6 +1,8 @@
 package reconcile
 
 import (
+	"time"
+
 	"holdfast/api"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
@@ -9,71 +11,76 @@ import (
 // leftNode says why a task of a global service is stopped.
 const leftNode = "the node is no longer eligible for the service"
 
-// scaleGlobal keeps one slot on each node that fits. It returns those that have a current task.
-func (r *reconciler) scaleGlobal() []*slot {
-	r.watchesNodes = true
-	known := make(map[string]*slot, len(r.slots))
-	for _, s := range r.slots {
-		known[s.NodeID] = s
-		n := r.Cluster.Node(s.NodeID)
-		s.frozen = !takesTasks(n) || !r.Cluster.Matches(n, r.spec.Task.Placement)
+// global is stage 3 for a service or job that has one slot on each node that fits.
+type global struct {
+	spec      *serviceSpec
+	templates *templates
+	evictions *evictions
+	runBegan  time.Time // for a job
+	clock     clock
+	cluster   Cluster
+}
+
+// leaveNodes freezes the slots whose nodes take no new task, and stops the tasks on nodes that no longer belong to the service. No
+// successor could take over from such a task, so this is not paced.
+func (g global) leaveNodes(slots []*slot, e *editor) {
+	for _, s := range slots {
+		n := g.cluster.Node(s.NodeID)
+		s.frozen = !g.fits(n)
 		switch {
-		case n == nil && !r.isJob():
-			r.removeAll(s)
-		case s.current != nil && r.mustLeave(s.current):
-			r.leave(s)
+		case n == nil && !g.spec.isJob(): // a job keeps the slot of a removed node, since it counts for the outcome of the run
+			s.vacate(g.clock)
+		case s.current != nil && g.mustLeave(s.current):
+			g.leave(s, e)
 		}
 	}
-	for _, n := range r.Cluster.Workers() {
-		s := known[n.ID]
-		joinedAfterRun := r.isJob() && store.Time(n.Meta.CreatedAt).After(store.Time(r.service.JobStatus.GetLastExecution()))
-		hasTask := s != nil && s.current != nil
-		if hasTask || joinedAfterRun || !r.fitsAddedSlot(n) {
-			continue
-		}
-		if s == nil {
-			s = r.addSlot(task.Slot{NodeID: n.ID})
-		}
-		r.occupy(s)
+}
+
+// fits reports whether a node may get a new task with the present spec.
+func (g global) fits(n *api.Node) bool {
+	return takesTasks(n) && g.cluster.Matches(n, g.spec.Task.Placement)
+}
+
+// mustLeave reports whether a task's node no longer belongs to the service.
+func (g global) mustLeave(t *draft) bool {
+	if g.evictions.reason(t) != "" {
+		return true
 	}
-	return r.occupied()
+	// A new placement evicts the task, too. A job that must not run twice finishes its work.
+	return !g.spec.mustNotRepeat(t) && g.cluster.Evicts(t.node, g.spec.Task.Placement)
 }
 
-// fitsAddedSlot reports whether a node gets a task of a global service.
-func (r *reconciler) fitsAddedSlot(n *api.Node) bool {
-	if !takesTasks(n) || !r.Cluster.Matches(n, r.spec.Task.Placement) {
-		return false
-	}
-	// A node that only the new spec allows waits until the update goes on.
-	next := r.forAddedSlot()
-	return !next.earlier || r.Cluster.Matches(n, next.spec.Placement)
-}
-
-func takesTasks(n *api.Node) bool {
-	return n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
-}
-
-// mustLeave reports whether a global task's node no longer belongs to the service. No successor could take over, so nothing is paced.
-func (r *reconciler) mustLeave(t *instance) bool {
-	return r.displacement(t) != "" || !r.mustNotRepeat(t) && r.Cluster.Evicts(t.node, r.spec.Task.Placement)
-}
-
-// leave stops the tasks of a global slot.
-func (r *reconciler) leave(s *slot) {
+// leave stops the tasks of a slot.
+func (g global) leave(s *slot, e *editor) {
 	t := s.current
-	for _, other := range s.tasks {
-		if other != t {
-			r.stop(other, leftNode)
-		}
-	}
+	s.stopAllBut(t, leftNode, g.clock)
 	switch {
 	case t.SlotState.Final: // it stays ended if the node fits again
-	case task.Ended(t.Task) && (r.isJob() || !r.mayRestart(t)):
-		r.finish(t)
-	case r.isJob(): // the run must not wait for it
-		r.abort(t, leftNode)
-	default:
-		r.stop(t, leftNode)
+	case task.Ended(t.Task) && (g.spec.isJob() || !g.spec.mayRestart(t)):
+		e.finish(t)
+	case g.spec.isJob(): // the run must not wait for it
+		t.abort(leftNode, g.clock)
+	default: // the slot is vacant, and is filled if the node fits again
+		t.stop(leftNode, g.clock)
 		s.current = nil
 	}
+}
+
+// vacancies returns the slots that should have a task, and have none. It changes nothing.
+func (g global) vacancies(table *slotTable) (vacant []task.Slot) {
+	known := table.index()
+	for _, n := range g.cluster.Workers() {
+		at := task.Slot{NodeID: n.ID}
+		hasTask := known[at] != nil && known[at].current != nil
+		joinedAfterRunBegan := g.spec.isJob() && store.Time(n.Meta.CreatedAt).After(g.runBegan)
+		if hasTask || joinedAfterRunBegan || !g.fits(n) {
+			continue
+		}
+		// While the rollout is held up, the task gets the earlier spec. A node that only the new spec allows waits until it goes on.
+		next := g.templates.forAddedSlot()
+		if !next.earlier || g.cluster.Matches(n, next.spec.Placement) {
+			vacant = append(vacant, at)
+		}
+	}
+	return vacant
 }

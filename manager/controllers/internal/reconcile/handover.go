@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -9,9 +8,6 @@ import (
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
-
-// In a handover, a running task (the incumbent) stays wanted while its successor is on the way. If the reason for it goes away, the
-// successor is dropped, and no container was restarted. Start-first updates, drains, rebalancing and lost nodes use it.
 
 // moveDeadline is how long rebalancing waits for a successor.
 const moveDeadline = 10 * time.Minute
@@ -25,100 +21,146 @@ const (
 	reinstated             // the incumbent has it again
 )
 
-// beginHandover creates a successor for the running task of a slot. Only rebalancing names a target node.
-func (r *reconciler) beginHandover(s *slot, next *template, target string) {
-	t := s.current
-	t.Moves, t.SlotState.Wait = target != "", api.SlotState_NOTHING
-	state := r.inheritance(t, next)
-	if t.Moves { // it leaves its home on purpose
-		r.setHome(&state, home{})
-	}
-	r.create(s, cmp.Or(target, s.NodeID), next, state)
+// handovers is stage 2. It ends the handovers that are done, or no longer needed.
+//
+// In a handover, a running task (the incumbent) stays wanted while its successor is on the way. If the reason for it goes away, the
+// successor is dropped, and no container was restarted. Start-first updates, drains, rebalancing and lost nodes use it. Nothing stores the
+// reason: it follows from the state of the incumbent and its node.
+//
+// In a stop-first slot, the successor cannot run before the incumbent has stopped. There the startGate stops the incumbent.
+type handovers struct {
+	spec      *serviceSpec
+	rollout   *rollout
+	templates *templates
+	homes     *homes
+	outages   *outages
+	evictions *evictions
+	clock     clock
 }
 
-// settleHandover ends the handover in a slot if it is done, or no longer needed.
-func (r *reconciler) settleHandover(s *slot) {
-	for _, t := range slices.Backward(s.tasks) {
-		if t == s.current || !task.Current(t.Task) {
-			continue
-		}
-		switch r.fateOf(t, s.current) {
-		case stays:
-			if needsVolumesOf(s.current, t) {
-				r.stop(t, "replaced")
+// settle gives each incumbent its fate.
+func (h handovers) settle(slots []*slot) {
+	for _, s := range slots {
+		// A slot can have several incumbents, if a successor has lost its node in turn. The oldest has the first claim.
+		for _, t := range slices.Backward(s.tasks) {
+			if t == s.current || !task.Current(t.Task) {
+				continue
 			}
-		case stops:
-			r.stop(t, "replaced")
-		case reinstated:
-			for _, other := range s.tasks {
-				if other != t {
-					r.stop(other, "no longer needed")
-				}
+			switch h.fateOf(t, s.current) {
+			case stays:
+			case stops:
+				t.stop(whyReplaced, h.clock)
+			case reinstated:
+				s.stopAllBut(t, "no longer needed", h.clock)
+				s.current = t
 			}
-			s.current = t
 		}
 	}
 }
 
-func (r *reconciler) fateOf(incumbent, successor *instance) fate {
+// fateOf returns what becomes of an incumbent. It changes nothing.
+func (h handovers) fateOf(incumbent, successor *draft) fate {
+	var f fate
 	switch {
 	case task.Ended(incumbent.Task):
-		// Work that is done is not done again, and a handover is no way around the restart policy.
-		sameSpec := !incumbent.outdated || r.keepsSpec(successor)
-		endedForGood := sameSpec && !r.mayRestart(incumbent)
-		if endedForGood && (task.Complete(incumbent.Task) || task.Held(successor.Task)) {
-			return reinstated
+		f = h.fateAfterItsEnd(incumbent, successor)
+	case !task.Running(incumbent.Task), h.evictions.reason(incumbent) != "":
+		f = stops
+	case isDown(incumbent.node):
+		f = h.fateOnLostNode(incumbent, successor)
+	case isDrained(incumbent.node):
+		f = h.fateOnDrainedNode(incumbent, successor)
+	default:
+		f = h.fateOnUsableNode(incumbent, successor)
+	}
+	// Otherwise each would wait for the other.
+	if f == stays && needsVolumesOf(successor, incumbent) {
+		return stops
+	}
+	return f
+}
+
+// fateAfterItsEnd decides about an incumbent that has ended by itself during the handover.
+func (h handovers) fateAfterItsEnd(incumbent, successor *draft) fate {
+	sameSpec := !incumbent.outdated || h.templates.keepsSpec(successor)
+	endedForGood := sameSpec && !h.spec.mayRestart(incumbent)
+	// Work that is done is not done again, and a handover is no way around the restart policy.
+	if endedForGood && (task.Complete(incumbent.Task) || task.Held(successor.Task)) {
+		return reinstated
+	}
+	return stops
+}
+
+// fateOnLostNode decides about an incumbent whose node is down. If it is told to stop, its engine does that as soon as it is back.
+func (h handovers) fateOnLostNode(incumbent, successor *draft) fate {
+	// If there is no node for its successor, it may as well go on when its own is back, unless it holds addresses.
+	isInTheWay := task.Assigned(successor.Task) || len(incumbent.Networks) > 0
+	if !h.spec.exclusive() && h.outages.goneForGood(incumbent.node) && isInTheWay {
+		return stops
+	}
+	if tookOver(successor) {
+		// An incumbent that has the slot's data stays, so that it gets the slot back if its node returns. But the successor has the same
+		// data if the machine has joined again as another node.
+		onSameMachine := h.homes.enabled && h.homes.heirOf(h.homes.of(incumbent)).GetID() == successor.NodeID
+		if h.homes.hasTheData(incumbent) && !onSameMachine {
+			return stays
 		}
 		return stops
-	case !task.Running(incumbent.Task), r.displacement(incumbent) != "":
-		return stops
-	case isDown(incumbent.node):
-		return r.fateOnLostNode(incumbent, successor)
-	case isDrained(incumbent.node):
-		return r.fateOnDrainedNode(incumbent, successor)
 	}
-	return r.fateOnUsableNode(incumbent, successor)
+	// A drain or a move had begun before the node fell silent.
+	if h.outages.boundToNode(incumbent) && !successor.mayRun() {
+		return reinstated
+	}
+	return stays
+}
+
+// fateOnDrainedNode decides about an incumbent that may run on its drained node until it has a successor.
+func (h handovers) fateOnDrainedNode(incumbent, successor *draft) fate {
+	// Docker's drain empties the node even if the slot has nowhere to go. ctl's drain waits.
+	nowhereToGo := task.Unplaced(successor.Task) || task.Failed(successor.Task)
+	evictedAnyway := nowhereToGo && incumbent.node.Spec.Drain.GetEvict()
+	if tookOver(successor) || h.wouldOverlap(successor) || evictedAnyway {
+		return stops
+	}
+	return stays
 }
 
 // fateOnUsableNode decides about an incumbent that could run on where it is.
-func (r *reconciler) fateOnUsableNode(incumbent, successor *instance) fate {
+func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 	rolledBack := successor.outdated && !incumbent.outdated
-	updating := incumbent.outdated && !successor.outdated && r.startsFirst()
+	leavesData := h.homes.hasTheData(incumbent) && successor.NodeID != incumbent.NodeID
+	updating := incumbent.outdated && !successor.outdated && h.rollout.startsFirst
 	switch {
-	case rolledBack, r.hasTheData(incumbent) && successor.NodeID != incumbent.NodeID:
+	case rolledBack, leavesData:
 		return reinstated
 	case tookOver(successor):
 		// If the incumbent's node was away, only the successor is known to run: a restarted engine first repeats what it had stored.
 		return stops
-	case updating, incumbent.Moves && r.moveGoesOn(successor):
+	case updating, incumbent.Moves && h.moveGoesOn(successor):
 		return stays
 	}
 	return reinstated // the reason for the handover has gone away
 }
 
+// moveGoesOn reports whether the successor of a task that is rebalanced may still take over. There is no second try: the incumbent works.
+func (h handovers) moveGoesOn(successor *draft) bool {
+	failed := task.Ended(successor.Task) || task.Unplaced(successor.Task) || successor.outdated
+	badTarget := successor.node == nil || isDown(successor.node) || h.evictions.reason(successor) != ""
+	tooLate := h.clock.passed(store.Time(successor.Meta.CreatedAt).Add(moveDeadline))
+	return !failed && !badTarget && !tooLate && !h.wouldOverlap(successor)
+}
+
+// wouldOverlap reports whether a successor was told to start, though its slot does not allow it to run beside the incumbent.
+func (h handovers) wouldOverlap(successor *draft) bool {
+	return !h.rollout.startsFirst && task.Live(successor.Task) && !task.Held(successor.Task)
+}
+
 // needsVolumesOf reports whether a successor has a node, and cannot be prepared until the incumbent has given up its cluster volumes. An
 // incumbent on a node that is down stays: its volumes come free only if the node returns, and then it can go on.
-func needsVolumesOf(successor, incumbent *instance) bool {
+func needsVolumesOf(successor, incumbent *draft) bool {
 	wait := successor.SlotState.Wait
 	couldStart := task.Live(successor.Task) && wait != api.SlotState_DEPENDENCY && wait != api.SlotState_RESTART_DELAY
 	return successor.VolumeWait == api.VolumeWait_VOLUME_WAIT_INCUMBENT && couldStart && incumbent.runs() && !isDown(successor.node)
 }
 
-func tookOver(successor *instance) bool { return successor.runs() || task.Complete(successor.Task) }
-
-// moveGoesOn reports whether the successor of a task that is rebalanced may still take over. There is no second try: the incumbent works.
-func (r *reconciler) moveGoesOn(t *instance) bool {
-	failed := task.Ended(t.Task) || task.Unplaced(t.Task) || t.outdated
-	badTarget := t.node == nil || isDown(t.node) || r.displacement(t) != ""
-	return !failed && !badTarget && !r.wouldOverlap(t) && !r.passed(store.Time(t.Meta.CreatedAt).Add(moveDeadline))
-}
-
-// wouldOverlap reports whether a successor was told to start, though its slot does not allow it to run beside the incumbent.
-func (r *reconciler) wouldOverlap(successor *instance) bool {
-	return !r.startsFirst() && task.Live(successor.Task) && !task.Held(successor.Task)
-}
-
-// startsFirst reports whether a successor starts while the incumbent runs. replace-after never wins over the update order.
-func (r *reconciler) startsFirst() bool {
-	return r.update().config.GetOrder() == api.UpdateConfig_START_FIRST && !r.exclusive()
-}
+func tookOver(successor *draft) bool { return successor.runs() || task.Complete(successor.Task) }

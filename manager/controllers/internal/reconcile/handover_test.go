@@ -142,3 +142,28 @@ func TestDrainLimits(t *testing.T) {
 		})
 	}
 }
+
+func TestFateOfAnIncumbent(t *testing.T) {
+	const hour = time.Hour
+	needsItsVolume := func(f *fixture) { f.task("t2").VolumeWait = api.VolumeWait_VOLUME_WAIT_INCUMBENT }
+	runStage(t, []stageCase[fate]{
+		{"an update is on its way", scene{"1@a running old, 1@b starting", specs{startFirst}, nil}, stays},
+		{"the new task runs", scene{"1@a running old, 1@b running", specs{startFirst}, nil}, stops},
+		{"it needs the volume", scene{"1@a running old, 1@b assigned", specs{startFirst}, with{needsItsVolume}}, stops},
+		{"the update was rolled back", scene{"1@a running, 1@b running old", specs{startFirst}, nil}, reinstated},
+		{"there is no reason any more", scene{tasks: "1@a running, 1@b ready held"}, reinstated},
+		{"a move is on its way", scene{"1@a running moves, 1@b ready held", nil, with{justCreated}}, stays},
+		{"a move takes too long", scene{tasks: "1@a running moves, 1@b ready held"}, reinstated},
+		{"a drain has nowhere to go", scene{"1@a running, 1 unplaced held", nil, with{aIsDrained}}, stays},
+		{"a lost node's slot runs again", scene{"1@a running, 1@b running", nil, with{aIsDownFor(hour)}}, stops},
+		{"but without its data", scene{"1@a running, 1@b running", specs{volume}, with{aIsDownFor(hour)}}, stays},
+		{"a sticky slot loses its node", scene{"1@a running, 1 new held", specs{sticky}, with{aIsDownFor(hour)}}, reinstated},
+		{"the incumbent has failed", scene{tasks: "1@a failed, 1@b ready held"}, stops},
+		{"it has done its work", scene{"1@a complete, 1@b ready held", specs{noRestart}, nil}, reinstated},
+	}, func(p *pass) fate {
+		s := p.slots.all[0]
+		return p.handovers().fateOf(s.tasks[1], s.current)
+	})
+}
+
+func justCreated(f *fixture) { f.task("t2").Meta.CreatedAt = f.ago(0) }

@@ -3,69 +3,85 @@ package reconcile
 import (
 	"holdfast/api"
 	"holdfast/internal/task"
-	"holdfast/manager/state/store"
 )
-
-// prune deletes the tasks of a slot that were removed, and those beyond the history limit. A task stays while an engine has it: it holds
-// addresses, and its successor waits for it.
-func (r *reconciler) prune(s *slot) {
-	var history []*instance
-	room := r.historyLimit()
-	for _, t := range s.tasks {
-		r.orphan(t)
-		switch {
-		case task.Current(t.Task), task.OnNode(t.Task) && t.node != nil:
-			room-- // as in Swarm, these count against the limit
-		case t.DesiredState == api.TaskState_REMOVE:
-			t.deleted = true
-		default:
-			history = append(history, t)
-		}
-	}
-	if r.HistoryLimit < 0 {
-		return
-	}
-	for _, t := range history[min(len(history), max(room, r.neededHistory(s))):] {
-		t.deleted = true
-	}
-}
 
 // maxAttemptsKept bounds how far the restart policy raises the history limit.
 const maxAttemptsKept = 100
 
-// historyLimit returns how many tasks a slot keeps. As in Swarm, the logs of all attempts to restart it stay available.
-func (r *reconciler) historyLimit() int {
-	attempts := count(r.spec.Task.Restart.GetMaxAttempts())
-	if attempts == 0 || r.HistoryLimit <= 0 {
-		return r.HistoryLimit
-	}
-	return max(r.HistoryLimit, min(attempts, maxAttemptsKept)+1)
+// history is the part of stage 7 that deletes the tasks which no longer count.
+type history struct {
+	spec           *serviceSpec
+	rollout        *rollout
+	limit          int // see Input.HistoryLimit
+	serviceRemoved bool
+	clock          clock
+	format         format
 }
 
-// neededHistory returns how many ended tasks a slot keeps whatever the limit is.
-func (r *reconciler) neededHistory(s *slot) (n int) {
+// prune deletes the tasks of a slot that were removed, and those beyond the history limit.
+func (h history) prune(s *slot) {
+	var ended []*draft
+	room := h.tasksPerSlot()
+	for _, t := range s.tasks {
+		h.orphan(t)
+		// A task stays while an engine has it: it holds addresses, and its successor waits for it.
+		engineHasIt := task.OnNode(t.Task) && t.node != nil
+		switch {
+		case task.Current(t.Task), engineHasIt:
+			room-- // as in Swarm, these count against the limit
+		case t.DesiredState == api.TaskState_REMOVE:
+			t.deleted = true
+		default:
+			ended = append(ended, t)
+		}
+	}
+	if h.limit < 0 {
+		return
+	}
+	kept := min(len(ended), max(room, h.needed(s)))
+	for _, t := range ended[kept:] {
+		t.deleted = true
+	}
+}
+
+// tasksPerSlot returns how many tasks a slot keeps. As in Swarm, the logs of all attempts to restart it stay available.
+func (h history) tasksPerSlot() int {
+	attempts := count(h.spec.Task.Restart.GetMaxAttempts())
+	if attempts == 0 || h.limit <= 0 {
+		return h.limit
+	}
+	return max(h.limit, min(attempts, maxAttemptsKept)+1)
+}
+
+// needed returns how many ended tasks a slot keeps whatever the limit is, because a rule reads them.
+func (h history) needed(s *slot) int {
 	awaitsNode := s.current != nil && !task.Assigned(s.current.Task)
-	// One task shows whether the slot has lost its node to a drain, which the progress deadline does not count.
-	if u := r.update(); awaitsNode && u.active && u.config.ProgressDeadline != nil {
-		n = 1
+	switch {
+	case !h.format.storesSlotState():
+		// The next leader counts the attempts in the history, and the scheduler looks for the home there.
+		return max(1, count(h.spec.Task.Restart.GetMaxAttempts()))
+	case len(h.spec.DependsOn) > 0:
+		// One task shows that the service has started before.
+		return 1
+	case awaitsNode && h.rollout.active && h.rollout.config.ProgressDeadline != nil:
+		// One task shows whether the slot has lost its node to a drain, which the progress deadline does not count.
+		return 1
 	}
-	if len(r.spec.DependsOn) > 0 { // one task shows that the service has started before
-		n = 1
-	}
-	if r.oldFormat() { // the next leader counts the attempts in the history, and the scheduler looks for the home there
-		n = max(1, count(r.spec.Task.Restart.GetMaxAttempts()))
-	}
-	return n
+	return 0
 }
 
 // orphan gives up a task that was told to stop, on a node that has been down for a day.
-func (r *reconciler) orphan(t *instance) {
-	// With replace-after never, nothing may start until the task has reported its end, so it must not look ended.
-	exclusive := r.exclusive() || r.Service == nil && t.SlotState.Exclusive
-	exclusive = exclusive || task.HoldsVolumes(t.Task) // it may still write to them
-	if task.Wanted(t.Task) || task.Ended(t.Task) || exclusive || !r.downFor(t.node, OrphanDelay) {
+func (h history) orphan(t *draft) {
+	isStopping := !task.Wanted(t.Task) && !task.Ended(t.Task)
+	if !isStopping || !h.clock.downFor(t.node, OrphanDelay) {
+		return
+	}
+	// With replace-after never, nothing may start until the task has reported its end, so it must not look ended. Nor must a task that may
+	// still write to its cluster volumes.
+	exclusive := h.spec.exclusive() || h.serviceRemoved && t.SlotState.Exclusive
+	if exclusive || task.HoldsVolumes(t.Task) {
 		return
 	}
 	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_ORPHANED, "given up", "its node has been down for a day"
-	t.EndedAt = store.Timestamp(r.Now)
+	t.EndedAt = h.clock.timestamp()
 }

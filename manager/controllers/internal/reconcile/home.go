@@ -9,9 +9,6 @@ import (
 	"holdfast/internal/task"
 )
 
-// A slot with a local volume has a home: the node that has its data. The scheduler returns the slot there if it can. A volume is only a
-// preference, so a slot that keeps failing at home tries other nodes, unless its service is sticky or has the legacy defaults.
-
 const (
 	// maxHomes bounds the size of a service: slots with higher numbers forget their home when they are vacated.
 	maxHomes = 1000
@@ -22,87 +19,104 @@ const (
 // home is the node that has the data of a slot. The zero value means that there is none.
 type home struct{ id, hostname string }
 
-// hasHomes reports whether the service's slots return to the nodes where they ran.
-func (r *reconciler) hasHomes() bool {
-	return !r.isGlobal() && (r.spec.Sticky || task.HasLocalVolume(&r.spec.Task))
+// homes knows where the slots of a service have their data.
+//
+// A slot with a local volume has a home, and the scheduler returns it there if it can. A volume is only a preference, so a slot that keeps
+// failing at home tries other nodes, unless its service is sticky or has the legacy defaults. Each task stores the home of its slot, and
+// hands it on to its successor. While a slot is vacant, Service.Homes stores it.
+type homes struct {
+	enabled bool // the service's slots return to the nodes where they ran
+	spec    *serviceSpec
+	rollout *rollout
+	clock   clock
+	format  format
+	nodes   nodes
 }
 
-func (r *reconciler) setHome(state *api.SlotState, to home) {
+func newHomes(spec *serviceSpec, r *rollout, c clock, f format, n nodes) *homes {
+	// The slots of a global service never change their nodes.
+	enabled := !spec.isGlobal() && (spec.Sticky || task.HasLocalVolume(&spec.Task))
+	return &homes{enabled: enabled, spec: spec, rollout: r, clock: c, format: f, nodes: n}
+}
+
+// set stores a home in the state of a task.
+func (h *homes) set(state *api.SlotState, to home) {
 	state.Home, state.HomeHostname = to.id, ""
-	if r.storesFormat3() {
+	if h.format.storesFormat3() {
 		state.HomeHostname = to.hostname
 	}
 }
 
-// homeOf returns the home of a task's slot.
-func (r *reconciler) homeOf(t *instance) home {
-	stored, here := home{t.SlotState.Home, t.SlotState.HomeHostname}, home{t.NodeID, t.node.GetDescription().GetHostname()}
+// of returns the home of a task's slot: the one that the task has inherited, or the task's own node once that has taken its place.
+func (h *homes) of(t *draft) home {
+	inherited := home{t.SlotState.Home, t.SlotState.HomeHostname}
+	here := home{t.NodeID, t.node.GetDescription().GetHostname()}
 	switch {
-	case !r.hasHomes() || !t.hasRun():
-		return stored
-	case stored.id == here.id:
-		return home{here.id, cmp.Or(here.hostname, stored.hostname)} // a node that was removed has no hostname any more
-	case r.Cluster.Node(stored.id) == nil, r.isOnHeir(t): // the slot has no data elsewhere
+	case !h.enabled || !t.hasRun():
+		return inherited
+	case inherited.id == here.id:
+		return home{here.id, cmp.Or(here.hostname, inherited.hostname)} // a node that was removed has no hostname any more
+	case h.nodes.Node(inherited.id) == nil, h.isOnHeir(t): // the slot has no data elsewhere
 		return here
-	case r.hasProved(t):
+	case h.hasSettled(t):
 		// Only now: a task that fails soon has nothing worth keeping, and a rollback must return to the data.
 		return here
 	}
-	return stored
+	return inherited
 }
 
-// heirOf returns the node that has taken the place of a home, or nil.
-func (r *reconciler) heirOf(h home) *api.Node {
-	workers := func(yield func(*api.Node) bool) { slices.Values(r.Cluster.Workers())(yield) } // they are read only if needed
-	return task.Heir(r.Cluster.Node(h.id), h.hostname, workers)
+// heirOf returns the node that has taken the place of a home, or nil. It is the same machine, which has joined the cluster again.
+func (h *homes) heirOf(at home) *api.Node {
+	workers := func(yield func(*api.Node) bool) { slices.Values(h.nodes.Workers())(yield) } // they are read only if needed
+	return task.Heir(h.nodes.Node(at.id), at.hostname, workers)
 }
 
-// isOnHeir reports whether a task is on the machine of its home, which has joined the cluster again as another node.
-func (r *reconciler) isOnHeir(t *instance) bool {
-	heir := r.heirOf(home{t.SlotState.Home, t.SlotState.HomeHostname})
+// isOnHeir reports whether a task is on the heir of the home that it has inherited.
+func (h *homes) isOnHeir(t *draft) bool {
+	heir := h.heirOf(home{t.SlotState.Home, t.SlotState.HomeHostname})
 	return heir != nil && heir.ID == t.NodeID
 }
 
-// homeProof returns how long a task must run before its node becomes its slot's home: for as long as it could still fail an update.
-func (r *reconciler) homeProof() time.Duration { return max(stableAfter, r.update().failureWindow()) }
+// settlingTime returns how long a task must run before its node becomes its slot's home: for as long as it could still fail an update.
+func (h *homes) settlingTime() time.Duration { return max(stableAfter, h.rollout.failureWindow()) }
 
-// hasProved reports whether a task has done its work, or has run for so long that its data counts.
-func (r *reconciler) hasProved(t *instance) bool {
-	return task.Complete(t.Task) || r.uptime(t) >= r.homeProof()
+// hasSettled reports whether a task has done its work, or has run for so long that its data counts.
+func (h *homes) hasSettled(t *draft) bool {
+	return task.Complete(t.Task) || h.clock.uptime(t) >= h.settlingTime()
 }
 
-func (r *reconciler) hasProvedItsHome(t *instance) bool {
-	return r.hasProved(t) && r.homeOf(t).id == t.NodeID
+// hasUsedData reports whether a task has shown that its spec works with the data at its home.
+func (h *homes) hasUsedData(t *draft) bool { return h.hasSettled(t) && h.of(t).id == t.NodeID }
+
+// isSettling reports whether a task runs away from its home, so that record has more to store once it has settled.
+func (h *homes) isSettling(t *draft) bool {
+	return h.format.storesFormat3() && h.enabled && t.runs() && t.SlotState.Home != t.NodeID
 }
 
-// awaitsProofOfHome reports whether settleHome has more to store for a task once it has proved stable.
-func (r *reconciler) awaitsProofOfHome(t *instance) bool {
-	return r.storesFormat3() && r.hasHomes() && t.runs() && t.SlotState.Home != t.NodeID
-}
-
-// settleHome stores the home of a slot in its running task. The hostname must be there before the node is removed.
-func (r *reconciler) settleHome(s *slot) {
-	t := s.current
-	if !r.storesFormat3() || !r.hasHomes() || !t.runs() {
+// record stores the home of a slot in its running task. The hostname must be there before the node is removed.
+func (h *homes) record(t *draft) {
+	if !h.format.storesFormat3() || !h.enabled || !t.runs() {
 		return
 	}
 	state := t.SlotState
-	if isAway := state.Home != "" && state.Home != t.NodeID; isAway && !r.isOnHeir(t) {
-		state.LeftVolumeOn = cmp.Or(r.Cluster.Node(state.Home).GetDescription().GetHostname(), state.HomeHostname, state.Home)
+	isAway := state.Home != "" && state.Home != t.NodeID
+	if isAway && !h.isOnHeir(t) {
+		// This tells users where the data was left, even after the home has changed.
+		state.LeftVolumeOn = cmp.Or(h.nodes.Node(state.Home).GetDescription().GetHostname(), state.HomeHostname, state.Home)
 	}
-	r.setHome(state, r.homeOf(t))
+	h.set(state, h.of(t))
 }
 
 // triesAnotherNode reports whether the successor of a task that has failed leaves its home. next is the successor's state.
-func (r *reconciler) triesAnotherNode(t *instance, next *api.SlotState) bool {
-	staysAtHome := r.spec.Sticky || r.LegacyDefaults
-	if !r.storesFormat3() || !r.hasHomes() || staysAtHome || t.NodeID != next.Home {
+func (h *homes) triesAnotherNode(t *draft, next *api.SlotState) bool {
+	staysAtHome := h.spec.Sticky || h.spec.legacyDefaults
+	failedAtHome := h.enabled && t.NodeID == next.Home
+	if !h.format.storesFormat3() || staysAtHome || !failedAtHome {
 		return false
 	}
 	// A new spec that rejects the old data would succeed on an empty volume. So it must fail its update instead.
-	u := r.update()
-	inUpdate := (u.active || u.paused) && !t.outdated
-	if inUpdate || next.DataUntried {
+	inRollout := !h.rollout.idle() && !t.outdated
+	if inRollout || next.DataUntried {
 		return false
 	}
 	// If the task fails there too, the node is not to blame, and the slot returns to its data for the next attempts.
@@ -110,55 +124,61 @@ func (r *reconciler) triesAnotherNode(t *instance, next *api.SlotState) bool {
 }
 
 // hasTheData reports whether an incumbent is worth more than a successor that runs: that one has begun with an empty volume.
-func (r *reconciler) hasTheData(incumbent *instance) bool {
-	return r.hasHomes() && !incumbent.outdated && !r.isJob() && !incumbent.Moves
+func (h *homes) hasTheData(incumbent *draft) bool {
+	leavesOnPurpose := incumbent.outdated || incumbent.Moves
+	return h.enabled && !h.spec.isJob() && !leavesOnPurpose
 }
 
-// findKeepers returns the number of the lowest slot at each home. If the slots on a node share their volumes, only that one has to stay.
-func (r *reconciler) findKeepers() map[string]uint64 {
-	keepers := map[string]uint64{}
-	for _, s := range r.occupied() {
-		id := r.homeOf(s.current).id
-		keepers[id] = min(s.Number, cmp.Or(keepers[id], s.Number))
+// keepers has the number of the lowest slot at each home, by the ID of the node. If the slots on a node share their volumes, only that one
+// has to stay with them.
+type keepers map[string]uint64
+
+func (h *homes) findKeepers(slots []*slot) keepers {
+	found := keepers{}
+	for _, s := range slots {
+		id := h.of(s.current).id
+		found[id] = min(s.Number, cmp.Or(found[id], s.Number))
 	}
-	return keepers
+	return found
 }
 
 // mayBeSpread reports whether a task can leave its home without loss, because another slot stays with the same volumes.
-func (r *reconciler) mayBeSpread(t *instance) bool {
-	return r.hasHomes() && !r.spec.Sticky && task.SharesVolumes(&r.spec.Task) && r.keepers()[r.homeOf(t).id] != t.Slot
+func (h *homes) mayBeSpread(t *draft, keepers func() keepers) bool {
+	sharesVolumes := h.enabled && !h.spec.Sticky && task.SharesVolumes(&h.spec.Task)
+	return sharesVolumes && keepers()[h.of(t).id] != t.Slot
 }
 
-// isSpreadByForce reports whether a forced update lets a task's slot go to any node. That is how Swarm's users rebalance a service.
-func (r *reconciler) isSpreadByForce(t *instance) bool {
-	forced := r.spec.Task.ForceUpdate > t.Spec.ForceUpdate && !r.update().rollback
-	return forced && r.mayBeSpread(t)
-}
-
-// rememberHome keeps the home of a slot in the service, since the slot is about to lose all its tasks.
-func (r *reconciler) rememberHome(s *slot) {
-	var state api.SlotState
-	r.setHome(&state, r.homeOf(s.current))
-	unchanged := r.rememberedHome(s) == home{state.Home, state.HomeHostname}
-	if r.oldFormat() || !r.hasHomes() || s.Number > maxHomes || state.Home == "" || unchanged {
-		return
+// remember returns a value for Service.Homes that has the homes of some tasks, whose slots are about to be vacant. It is the given one if
+// that has them already.
+func (h *homes) remember(stored []*api.SlotHome, leaving []*draft) []*api.SlotHome {
+	if !h.enabled || !h.format.storesSlotState() {
+		return stored
 	}
-	homes := slices.Clone(r.service.Homes)
-	i, found := r.findHome(s)
-	if !found {
-		homes = slices.Insert(homes, i, nil)
+	for _, t := range leaving {
+		var state api.SlotState
+		h.set(&state, h.of(t))
+		known := rememberedHome(stored, t.Slot) == home{state.Home, state.HomeHostname}
+		if known || state.Home == "" || t.Slot > maxHomes {
+			continue
+		}
+		stored = slices.Clone(stored) // it belongs to the input
+		i, found := findHome(stored, t.Slot)
+		if !found {
+			stored = slices.Insert(stored, i, nil)
+		}
+		stored[i] = &api.SlotHome{Slot: t.Slot, NodeID: state.Home, Hostname: state.HomeHostname}
 	}
-	homes[i] = &api.SlotHome{Slot: s.Number, NodeID: state.Home, Hostname: state.HomeHostname}
-	r.service.Homes = homes
+	return stored
 }
 
-func (r *reconciler) rememberedHome(s *slot) home {
-	if i, found := r.findHome(s); found {
-		return home{r.service.Homes[i].GetNodeID(), r.service.Homes[i].GetHostname()}
+// rememberedHome returns the home of a vacant slot from Service.Homes.
+func rememberedHome(stored []*api.SlotHome, slot uint64) home {
+	if i, found := findHome(stored, slot); found {
+		return home{stored[i].GetNodeID(), stored[i].GetHostname()}
 	}
 	return home{}
 }
 
-func (r *reconciler) findHome(s *slot) (i int, found bool) {
-	return slices.BinarySearchFunc(r.service.Homes, s.Number, func(h *api.SlotHome, n uint64) int { return cmp.Compare(h.GetSlot(), n) })
+func findHome(stored []*api.SlotHome, slot uint64) (i int, found bool) {
+	return slices.BinarySearchFunc(stored, slot, func(h *api.SlotHome, n uint64) int { return cmp.Compare(h.GetSlot(), n) })
 }

@@ -25,7 +25,7 @@ func TestJobNeverRunsTwice(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t, job, noRestart)
+			f := newFixture(t, oneJob, noRestart)
 			f.report("t1@a running")
 			c.trouble(f)
 			f.want(c.tasks)
@@ -37,7 +37,7 @@ func TestJobNeverRunsTwice(t *testing.T) {
 }
 
 func TestUnstartedJobFollowsItsSpec(t *testing.T) {
-	f := newFixture(t, job, noRestart, constrained)
+	f := newFixture(t, oneJob, noRestart, constrained)
 	f.report("t1 unplaced")
 	f.change(func(s *api.ServiceSpec) { s.Task.Placement = nil })
 	f.want("t2 complete")
@@ -47,11 +47,44 @@ func TestUnstartedJobFollowsItsSpec(t *testing.T) {
 }
 
 func TestPrunedContainerFailsNoJob(t *testing.T) {
-	f := newFixture(t, job, noRestart)
+	f := newFixture(t, oneJob, noRestart)
 	f.report("t1@a starting")
 	f.task("t1").Status = api.TaskStatus{State: api.TaskState_ORPHANED, Message: task.PrunedMessage}
 	f.settle()
 	f.want("t2 complete")
 	f.report("t2@a failed")
 	f.want("t2 shutdown final")
+}
+
+func TestOutcomeOfARun(t *testing.T) {
+	two := specs{completions(2, 2)}
+	runStage(t, []stageCase[string]{
+		{"all are complete", scene{"1@a complete, 2@a complete", two, nil}, "COMPLETE "},
+		{"one is missing", scene{"1@a complete", two, nil}, "RUNNING "},
+		{"one is restarted", scene{"1@a complete, 2@a failed", two, nil}, "RUNNING "},
+		{"one has given up, and one runs", scene{"1@a failed final, 2@a running", two, nil}, "RUNNING "},
+		{"both have", scene{"1@a failed final, 2@a failed final", two, nil}, "FAILED task 1 has failed: no reason was given; 1 more failed"},
+		{"there is no node", scene{"", specs{globalJob}, nil}, "FAILED there was no node for it"},
+		{"a node has just gone", scene{"0@a running", specs{globalJob}, with{aIsDownFor(time.Second)}}, "RUNNING "},
+		{
+			"it stays away",
+			scene{"0@a running", specs{globalJob}, with{aIsDownFor(time.Hour)}},
+			"FAILED the task on a is lost, because its node is down",
+		},
+	}, func(p *pass) string {
+		outcome, why := p.job().outcome(p.slots.occupied())
+		return outcome.String() + " " + why
+	})
+}
+
+func TestRunWaitsForTheEarlierOne(t *testing.T) {
+	runStage(t, []stageCase[bool]{
+		{"it has ended", scene{"1@a complete lastrun", specs{oneJob}, nil}, true},
+		{"it is stopping", scene{"1@a running lastrun", specs{oneJob}, nil}, false},
+		{"its node is down", scene{"1@a running lastrun", specs{oneJob}, with{aIsDownFor(0)}}, true},
+		{"and the job is exclusive", scene{"1@a running lastrun", specs{oneJob, never}, with{aIsDownFor(0)}}, false},
+	}, func(p *pass) bool {
+		_, allEnded := p.job().clearEarlierRuns(p.slots.all)
+		return allEnded
+	})
 }

@@ -13,16 +13,6 @@ import (
 // settleDelay is how long a node must have been up before tasks move there without being asked to.
 const settleDelay = time.Minute
 
-// Balancer knows how many tasks of all services the nodes have.
-type Balancer interface {
-	// Next returns the task that should move first and its target, or nil if the tasks are spread evenly.
-	Next(s *api.Service, movable []*api.Task, now time.Time) (t *api.Task, to *api.Node)
-	// Begin counts a task on its target from now on.
-	Begin(t *api.Task, to *api.Node)
-	// FitsInstead reports whether a task would fit on the node of another one, once that has ended.
-	FitsInstead(s *api.Service, t, other *api.Task, now time.Time) bool
-}
-
 // Mobility says which tasks of a service rebalancing may move.
 type Mobility struct {
 	Tasks     []*api.Task
@@ -30,48 +20,55 @@ type Mobility struct {
 	Temporary bool   // the obstacle goes away by itself
 }
 
-// Movable returns which tasks of a service may move now if somebody asks for that.
-func Movable(in Input) Mobility {
-	r := newReconciler(in)
-	for _, s := range r.slots {
-		r.settleHandover(s)
-	}
-	return r.mobility(r.occupied(), true)
+// move is the next step of rebalancing.
+type move struct {
+	slot *slot // nil if no task moves now
+	to   *api.Node
+
+	stillAsked bool      // the value for Service.Rebalancing: a user's request is not fulfilled yet, and can be
+	retryAt    time.Time // or zero
 }
 
-// rebalance moves one task to another node, if that is wanted and all else is calm.
-func (r *reconciler) rebalance(slots []*slot) {
-	asked := r.service.Rebalancing
-	if !asked && !r.spec.Rebalance {
-		return
-	}
-	r.watchesNodes = true
+// rebalancer is the last part of stage 6. It moves one task at a time, and only while nothing else happens to the service.
+type rebalancer struct {
+	service   *api.Service
+	spec      *serviceSpec
+	rollout   *rollout
+	homes     *homes
+	keepers   func() keepers
+	outages   *outages
+	evictions *evictions
+	balancer  Balancer
+	clock     clock
+	nodes     nodes
+}
+
+// next returns the task that moves now. asked is set if a user has asked for rebalancing, and is not if only the spec does.
+func (r rebalancer) next(slots []*slot, asked bool) move {
 	found := r.mobility(slots, asked)
 	if found.Obstacle != "" {
-		r.service.Rebalancing = asked && found.Temporary
-		return
+		return move{stillAsked: asked && found.Temporary}
 	}
-	t, to := r.Balancer.Next(r.Service, found.Tasks, r.Now)
-	if t == nil {
-		r.service.Rebalancing = false
-		if !asked { // the tasks of other services count, too, and their changes do not lead here
-			r.wakeAt(r.Now.Add(settleDelay))
-		}
-		return
+	t, to := r.balancer.Next(r.service, found.Tasks, r.clock.now)
+	switch {
+	case t == nil && asked: // the request is fulfilled
+		return move{}
+	case t == nil: // the tasks of other services count, too, and their changes do not cause a pass
+		return move{retryAt: r.clock.now.Add(settleDelay)}
 	}
 	// A node that has just come up may be gone again soon.
-	settled := store.Time(r.Cluster.Node(to.ID).Status.Since).Add(settleDelay)
-	if !asked && !r.passed(settled) {
-		r.wakeAt(settled)
-		return
+	settled := store.Time(r.nodes.Node(to.ID).Status.Since).Add(settleDelay)
+	if !asked && !r.clock.passed(settled) {
+		return move{retryAt: settled}
 	}
-	r.Balancer.Begin(t, to)
-	r.beginHandover(slots[slices.IndexFunc(slots, func(s *slot) bool { return s.Number == t.Slot })], r.present(), to.ID)
+	i := slices.IndexFunc(slots, func(s *slot) bool { return s.Number == t.Slot })
+	return move{slot: slots[i], to: to, stillAsked: asked}
 }
 
-// mobility returns which tasks may move. Tasks leave their volumes only if somebody has asked for that, and if another slot stays there.
-func (r *reconciler) mobility(slots []*slot, asked bool) (found Mobility) {
-	mayMove := func(s *slot) bool { return !r.hasHomes() || asked && r.mayBeSpread(s.current) }
+// mobility returns which tasks may move.
+func (r rebalancer) mobility(slots []*slot, asked bool) (found Mobility) {
+	// Tasks leave their volumes only if somebody has asked for that, and if another slot stays there.
+	mayMove := func(s *slot) bool { return !r.homes.enabled || asked && r.homes.mayBeSpread(s.current, r.keepers) }
 	switch {
 	case r.spec.GetReplicated() == nil:
 		return Mobility{Obstacle: "only the tasks of replicated services can be moved"}
@@ -79,11 +76,11 @@ func (r *reconciler) mobility(slots []*slot, asked bool) (found Mobility) {
 		return Mobility{Obstacle: "the service is sticky"}
 	case len(task.ClusterMounts(&r.spec.Task)) > 0:
 		return Mobility{Obstacle: "its tasks use cluster volumes"}
-	case r.hasHomes() && !slices.ContainsFunc(slots, mayMove):
+	case r.homes.enabled && !slices.ContainsFunc(slots, mayMove):
 		return Mobility{Obstacle: "its tasks stay with their local volumes"}
-	case r.update().paused, r.update().held:
+	case r.rollout.paused, r.rollout.held:
 		return Mobility{Obstacle: "its update is paused"}
-	case r.update().active:
+	case r.rollout.active:
 		return Mobility{Obstacle: "waiting for the update to complete", Temporary: true}
 	case len(slots) != count(r.spec.GetReplicated().Replicas):
 		return Mobility{Obstacle: "waiting until the service has all its tasks", Temporary: true}
@@ -100,19 +97,21 @@ func (r *reconciler) mobility(slots []*slot, asked bool) (found Mobility) {
 }
 
 // unrest returns why a slot keeps all tasks of its service from moving, or "".
-func (r *reconciler) unrest(s *slot) (why string, temporary bool) {
+func (r rebalancer) unrest(s *slot) (why string, temporary bool) {
 	t := s.current
-	settled := r.phaseOf(s) == phaseRunning && !t.outdated && !isDrained(t.node)
+	hasSecondTask := slices.ContainsFunc(s.tasks, func(o *draft) bool { return o != t && !task.Ended(o.Task) && !isDown(o.node) })
+	calm := s.phase(r.evictions) == phaseRunning && !t.outdated && !isDrained(t.node)
+	endedForGood := t.SlotState.Final || task.Ended(t.Task) && !r.spec.mayRestart(t)
 	switch {
-	case slices.ContainsFunc(s.tasks, func(o *instance) bool { return o != t && !task.Ended(o.Task) && !isDown(o.node) }):
+	case hasSecondTask:
 		return fmt.Sprintf("waiting until task %d has moved", t.Slot), true
-	case settled && t.Moves:
+	case calm && t.Moves: // it was to move, and was reinstated
 		return fmt.Sprintf("task %d could not move", t.Slot), false
-	case settled, t.SlotState.Final, task.Ended(t.Task) && !r.mayRestart(t):
+	case calm, endedForGood:
 		return "", false
 	case !task.Assigned(t.Task) && t.Status.Err != "":
 		return fmt.Sprintf("task %d is not running: %s", t.Slot, t.Status.Err), false
-	case isDown(t.node) && r.boundToNode(t):
+	case isDown(t.node) && r.outages.boundToNode(t):
 		return fmt.Sprintf("the node of task %d is down", t.Slot), false
 	}
 	return fmt.Sprintf("waiting until task %d is running", t.Slot), true

@@ -1,175 +1,184 @@
-// Package reconcile compares the tasks of one service with its spec, and returns the changes that bring them closer to it.
-//
-//	result := reconcile.Service(reconcile.Input{Service: s, Tasks: tasks, Cluster: c, Now: now})
-//
-// It does no I/O and keeps nothing between calls: all state is in the objects. Once a result is written, the same input gives an empty
-// one until Result.Next. docs/orchestration.md describes the states and the rules.
 package reconcile
 
 import (
-	"sync"
-	"time"
-
-	"github.com/gogo/protobuf/types"
+	"cmp"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
 	"holdfast/manager/rules"
-	"holdfast/manager/state/store"
 )
-
-// Input is what the reconciler decides on. It changes none of the objects.
-type Input struct {
-	Service *api.Service // nil if it was removed
-	Tasks   []*api.Task
-	// Namesakes are the tasks of removed services with the same name. Only a service that never allows two copies needs them.
-	Namesakes []*api.Task
-	// Remembered has the states of tasks, by their IDs, that format 1 could not store. The result stores them.
-	Remembered map[string]*api.SlotState
-	Dependency Unmet
-	Cluster    Cluster
-	Balancer   Balancer
-
-	HistoryLimit int    // tasks to keep in each slot; a negative number keeps all
-	Format       uint32 // of the cluster
-	Now          time.Time
-	LeaderSince  time.Time // before it, there may have been no leader to hear the engines
-	// LegacyDefaults is set if the service has the defaults of release 0.3.0: see kinds.HasLegacyDefaults.
-	LegacyDefaults bool
-	// ClockDistrusted is set if Now may be wrong. Then no task is given up, and no scheduled run begins.
-	ClockDistrusted bool
-}
-
-// Cluster is an immutable view of what lies outside of the service. Its nodes have Status.Since.
-type Cluster interface {
-	// Node returns a node, or nil if there is none.
-	Node(id string) *api.Node
-	// Workers returns the nodes of all engines.
-	Workers() []*api.Node
-	// Matches reports whether a node may get tasks with a placement, and Evicts whether it must give up those that it has.
-	Matches(n *api.Node, p *api.Placement) bool
-	Evicts(n *api.Node, p *api.Placement) bool
-	// MaxSlots returns the number of slots up to which a service may grow.
-	MaxSlots(s *api.Service) uint64
-	// Unsupported returns what a service asks for that is not implemented, or "".
-	Unsupported(s *api.Service) string
-	// IsVolumeDrained reports whether tasks must stop using a cluster volume.
-	IsVolumeDrained(id string) bool
-	// CanStillRun reports whether the secrets, configs and networks of an earlier spec still exist, and no other service has its ports.
-	CanStillRun(serviceID string, spec *api.TaskSpec, endpoint *api.EndpointSpec) bool
-}
-
-// reconciler is one pass over a service. It works on copies, which result compares with the input.
-type reconciler struct {
-	Input
-	service api.Service     // as it is to be
-	spec    api.ServiceSpec // with defaults
-	slots   []*slot
-
-	// These are computed when they are first needed.
-	massOutage, hasStarted func() bool
-	keepers                func() map[string]uint64
-	rolledOut              func() *template
-	unsupported            func() string
-	namesakes              func() map[string][]*instance
-	otherMode              func() []*instance
-
-	stoppedFirst api.UpdateProgress_StoppedFirst
-	catchesUp    bool // tasks are replaced without an update status: see continueUpdate
-	next         time.Time
-	watchesNodes bool
-}
 
 // Service reconciles one service.
 func Service(in Input) Result {
-	r := newReconciler(in)
+	// Stage 1: group the tasks by their slots, and find the current and the outdated ones.
+	p := newPass(in)
+
+	// Stages 2 to 6 change the drafts of the tasks and of the service.
 	switch {
 	case in.Service == nil:
-		for _, s := range r.slots {
-			r.removeAll(s)
+		for _, s := range p.slots.all {
+			s.vacate(p.clock)
 		}
-	case r.isJob():
-		r.runJob()
+	case p.spec.isJob():
+		p.runJob()
 	default:
-		if transition := r.runService(); transition != nil {
-			return *transition
+		if t := p.runService(); t != nil {
+			// What happens to the tasks depends on the state of the rollout. So the drafts are dropped, and the next pass begins from there.
+			return t.result(in.Service)
 		}
 	}
-	for _, s := range r.slots {
-		r.prune(s)
-	}
-	r.setTimers()
-	return r.result()
+
+	// Stage 7: delete old history, set the timers, and compare the drafts with the input.
+	return p.collector().collect(p.slots)
 }
 
-func newReconciler(in Input) *reconciler {
-	r := &reconciler{Input: in}
-	if in.Service != nil {
-		r.service, r.spec = *in.Service, rules.WithDefaults(in.Service).Spec
-		if in.LegacyDefaults {
-			r.spec = kinds.WithLegacyDefaults(r.spec)
-		}
-	}
-	r.massOutage, r.hasStarted = sync.OnceValue(r.findMassOutage), sync.OnceValue(r.findStarted)
-	r.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
-	r.namesakes = sync.OnceValue(r.findNamesakes)
-	r.keepers, r.rolledOut = sync.OnceValue(r.findKeepers), sync.OnceValue(r.findRolledOut)
-	r.otherMode = sync.OnceValue(r.findOtherMode)
-	r.stoppedFirst = in.Service.GetUpdateStatus().GetProgress().GetStoppedFirst()
-	r.loadSlots()
-	return r
-}
+// runService reconciles a replicated or global service. It returns a transition if the rollout begins or fails, and otherwise nil.
+func (p *pass) runService() *transition {
+	// Stage 2: end the handovers that are done, or no longer needed.
+	p.handovers().settle(p.slots.all)
 
-// runService reconciles a replicated or global service. If its rolling update begins or fails, it returns that transition, which is written
-// alone: what happens to the tasks depends on it.
-func (r *reconciler) runService() (transition *Result) {
-	for _, s := range r.slots {
-		r.settleHandover(s)
-	}
-	slots := r.scale()
-	if begun := r.beginUpdate(slots); begun != nil {
+	// Stage 3: fill and vacate slots. The later stages see only those that have a task.
+	slots := p.scale()
+
+	// Stage 4: begin a rollout if tasks are outdated.
+	if begun := p.beginning().decide(slots); begun != nil {
 		return begun
 	}
-	// First each slot makes the transitions that it can make alone.
-	for _, s := range slots {
-		r.settleHome(s)
-		r.retryFailed(s)
-		r.advance(s)
+	if p.rollout.idle() {
+		p.service.RolledOut = nil // only an unfinished rollout needs the earlier spec
 	}
-	// Then those that take a working task away, which are paced over all slots. A drain is the most urgent.
-	r.drain(slots)
-	if failed := r.continueUpdate(slots); failed != nil {
+
+	// Stage 5: let each slot do what it can do alone.
+	p.advance(slots)
+
+	// Stage 6: take working tasks away, a few at a time. A drain is the most urgent reason for that, and rebalancing the least.
+	p.drain(slots)
+	if failed := p.continueRollout(slots); failed != nil {
 		return failed
 	}
-	r.rebalance(slots)
+	p.rebalance(slots)
 	return nil
 }
 
-func (r *reconciler) isJob() bool { return kinds.IsJob(&r.spec) }
+// runJob reconciles the run that goes on, ends it when no task is left that may complete, and begins the next one when that is due.
+func (p *pass) runJob() {
+	j := p.job()
+	vacated, earlierRunHasEnded := j.clearEarlierRuns(p.slots.all)
+	p.service.Homes = p.homes.remember(p.service.Homes, vacated) // the next run needs the data of the last one
 
-func (r *reconciler) isGlobal() bool {
-	return r.spec.GetGlobal() != nil || r.spec.GetGlobalJob() != nil
-}
-
-// exclusive reports whether the service has replace-after never: a slot never has two copies, whatever that costs.
-func (r *reconciler) exclusive() bool { return r.spec.NodeLoss.GetWait() }
-
-// oldFormat reports whether the next leader may be one that knows nothing of SlotState.
-func (r *reconciler) oldFormat() bool { return r.Format < store.FormatSlots }
-
-// storesFormat3 reports whether the fields of format 3 may be written. The rules that need them are off until then.
-func (r *reconciler) storesFormat3() bool { return r.Format >= store.FormatCanaries }
-
-func latest(first time.Time, others ...time.Time) time.Time {
-	for _, t := range others {
-		if t.After(first) {
-			first = t
+	switch {
+	case !kinds.Runs(&p.service):
+		j.closeRun(p.slots.all, p.editor())
+	case earlierRunHasEnded: // otherwise the run waits, because two runs never overlap
+		// These are stages 2, 3 and 5. A job has no rollout, and its tasks are not moved while they work.
+		p.handovers().settle(p.slots.all)
+		slots := p.scale()
+		p.advance(slots)
+		if outcome, why := j.outcome(slots); outcome != api.JobRun_RUNNING {
+			rules.EndRun(&p.service, outcome, why, p.clock.now)
 		}
 	}
-	return first
+	p.wakeAt(followSchedule(&p.service, p.clock))
 }
 
-// duration returns 0 for nil. The rules refuse other values that are not valid.
-func duration(d *types.Duration) time.Duration {
-	return time.Duration(d.GetSeconds())*time.Second + time.Duration(d.GetNanos())
+// scale gives the service the slots that it should have. It returns those that have a current task.
+func (p *pass) scale() []*slot {
+	editor := p.editor()
+	if p.spec.isGlobal() {
+		p.watchesNodes = true // any node may come to fit
+		g := p.global()
+		g.leaveNodes(p.slots.all, editor)
+		editor.fill(p.slots, g.vacancies(p.slots))
+		return p.slots.occupied()
+	}
+	plan := p.replicated().plan(p.slots)
+	p.service.Homes = p.homes.remember(p.service.Homes, currentTasks(plan.vacate))
+	for _, s := range plan.vacate {
+		s.vacate(p.clock)
+	}
+	editor.fill(p.slots, plan.fill)
+	return p.slots.occupied()
+}
+
+// advance decides about each slot, and carries that out.
+func (p *pass) advance(slots []*slot) {
+	decider, editor := p.decider(), p.editor()
+	for _, s := range slots {
+		p.homes.record(s.current)
+		if decider.needsRetry(s) {
+			editor.retry(s)
+		}
+		editor.apply(s, decider.decide(s))
+	}
+}
+
+// drain begins handovers for the tasks on drained nodes whose turn it is.
+func (p *pass) drain(slots []*slot) {
+	for _, s := range p.drainer().due(slots) {
+		p.editor().beginHandover(s, p.templates.successorOf(s.current), "")
+	}
+}
+
+// continueRollout replaces the outdated tasks whose turn it is, and keeps the update status. It returns a transition if the rollout fails.
+func (p *pass) continueRollout(slots []*slot) (failed *transition) {
+	// A global task can be outdated after its rollout, if its node was paused or down. It follows at the usual pace, but without a status.
+	p.catchesUp = p.rollout.idle() && slices.ContainsFunc(slots, (*slot).needsUpdate)
+	if !p.rollout.active && !p.catchesUp {
+		return nil
+	}
+	stoppedFirst := p.rollout.status.GetProgress().GetStoppedFirst()
+	for _, turn := range p.turns().repeatStopFirst(slots) {
+		p.editor().takeTurn(turn)
+		stoppedFirst = cmp.Or(turn.stoppedFirst, stoppedFirst)
+	}
+
+	// The judge looks at the new tasks before more slots get one.
+	found := p.surveyor().survey(slots)
+	review := p.judge().review(found)
+	if review.failed != nil {
+		return review.failed
+	}
+	p.follow(review)
+	if !review.givesTurns {
+		return nil
+	}
+
+	for _, turn := range p.turns().next(found) {
+		p.editor().takeTurn(turn)
+		stoppedFirst = cmp.Or(turn.stoppedFirst, stoppedFirst)
+		found.progressedAt(p.clock.now)
+	}
+	if p.catchesUp {
+		return nil
+	}
+
+	// The rollout is complete now, or it goes on, or it has missed its progress deadline.
+	conclusion := p.judge().conclude(found, stoppedFirst)
+	if conclusion.failed == nil {
+		p.follow(conclusion)
+	}
+	return conclusion.failed
+}
+
+// rebalance moves one task to another node, if that is wanted and all else is calm.
+func (p *pass) rebalance(slots []*slot) {
+	if !p.service.Rebalancing && !p.spec.Rebalance {
+		return
+	}
+	p.watchesNodes = true // any node may become a better place
+	m := p.rebalancer().next(slots, p.service.Rebalancing)
+	p.service.Rebalancing = m.stillAsked
+	p.wakeAt(m.retryAt)
+	if m.slot != nil {
+		p.in.Balancer.Begin(m.slot.current.Task, m.to)
+		p.editor().beginHandover(m.slot, p.templates.present(), m.to.ID)
+	}
+}
+
+// Movable returns which tasks of a service may move now if somebody asks for that.
+func Movable(in Input) Mobility {
+	p := newPass(in)
+	p.handovers().settle(p.slots.all)
+	return p.rebalancer().mobility(p.slots.occupied(), true)
 }

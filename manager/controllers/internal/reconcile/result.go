@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"slices"
 	"time"
 
 	"holdfast/api"
@@ -31,54 +30,3 @@ type SlotChange struct {
 
 // TaskChange creates a task (Old is nil), deletes one (New is nil), or updates one. New shares memory with the input.
 type TaskChange struct{ Old, New *api.Task }
-
-func (r *reconciler) result() Result {
-	// A home is stored before the last task that knows it is deleted.
-	if !slices.Equal(r.service.Homes, r.Service.GetHomes()) {
-		withHomes := *r.Service
-		withHomes.Homes = r.service.Homes
-		return Result{Service: &withHomes}
-	}
-	result := Result{Next: r.next, WatchesNodes: r.watchesNodes}
-	for _, s := range r.slots {
-		result.Slots = s.appendChanges(result.Slots)
-	}
-	if r.Service != nil && !r.service.Equal(r.Service) {
-		result.Service = new(r.service)
-	}
-	return result
-}
-
-func (s *slot) appendChanges(all []SlotChange) []SlotChange {
-	change := SlotChange{Slot: s.Slot}
-	for _, t := range s.tasks {
-		if t.NodeID != "" && !task.Ended(t.Task) {
-			change.Nodes = append(change.Nodes, t.NodeID)
-		}
-		switch {
-		case t.stored == nil && !task.Current(t.Task): // it was replaced in the pass that created it
-		case t.deleted && !task.Current(t.stored):
-			// Nothing depends on history, and there may be more of it than fits in a transaction.
-			all = append(all, SlotChange{Slot: s.Slot, Tasks: []TaskChange{{Old: t.stored}}})
-		case t.deleted:
-			change.Tasks = append(change.Tasks, TaskChange{Old: t.stored})
-		case t.changed():
-			change.Tasks = append(change.Tasks, TaskChange{Old: t.stored, New: t.Task})
-		}
-	}
-	if len(change.Tasks) == 0 {
-		return all
-	}
-	return append(all, change)
-}
-
-// changed reports whether a task differs from the stored one, in the fields that the reconciler sets.
-func (t *instance) changed() bool {
-	old := t.stored
-	if old == nil {
-		return true
-	}
-	sameState := t.SlotState.Equal(old.SlotState) || old.SlotState == nil && t.SlotState.Size() == 0
-	return !sameState || t.AssignedAt != old.AssignedAt || t.DesiredState != old.DesiredState || t.Moves != old.Moves ||
-		!t.Status.Equal(&old.Status)
-}

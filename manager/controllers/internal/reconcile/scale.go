@@ -2,82 +2,64 @@ package reconcile
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
-	"holdfast/api"
 	"holdfast/internal/task"
 )
 
-// scale fills and vacates slots until the service has as many as it wants. It returns those that have a current task.
-func (r *reconciler) scale() []*slot {
-	if r.isGlobal() {
-		return r.scaleGlobal()
-	}
+// scaling is which slots a replicated service or job gives up, and which it adds.
+type scaling struct {
+	vacate []*slot
+	fill   []task.Slot
+}
+
+// replicated is stage 3 for a service or job with numbered slots.
+type replicated struct {
+	spec     *serviceSpec
+	rollout  *rollout
+	hasHomes bool
+	maxSlots func() int // up to which the cluster's task limit lets the service grow
+	clock    clock
+}
+
+// plan returns what gives the service as many slots as it wants. It changes nothing.
+func (r replicated) plan(table *slotTable) scaling {
 	wanted := count(r.spec.GetReplicated().GetReplicas())
-	if r.isJob() {
+	if r.spec.isJob() {
 		wanted = count(r.spec.GetReplicatedJob().GetTotalCompletions())
 	}
-	switch slots := r.occupied(); {
-	case len(slots) > wanted:
-		for _, s := range r.byWorth(slots)[wanted:] {
-			r.rememberHome(s)
-			r.removeAll(s)
-		}
-	case len(slots) < wanted:
-		missing := min(wanted, count(r.Cluster.MaxSlots(r.Service))) - len(slots)
-		if r.isJob() {
-			missing = min(missing, r.jobRoom(slots))
-		}
-		r.fill(missing)
+	occupied := table.occupied()
+	switch {
+	case len(occupied) > wanted:
+		return scaling{vacate: r.byWorth(occupied)[wanted:]}
+	case len(occupied) == wanted:
+		return scaling{}
 	}
-	return r.occupied()
+	// The task limit only stops growth. It takes no slot away.
+	missing := min(wanted, r.maxSlots()) - len(occupied)
+	if r.spec.isJob() {
+		missing = min(missing, jobRoom(r.spec, occupied))
+	}
+	return scaling{fill: r.vacancies(table, missing)}
 }
 
-func count(n uint64) int { return int(min(n, math.MaxInt32)) }
-
-func (r *reconciler) occupied() []*slot {
-	return slices.DeleteFunc(slices.Clone(r.slots), func(s *slot) bool { return s.current == nil })
-}
-
-// fill gives tasks to n vacant slots, those with the lowest numbers.
-func (r *reconciler) fill(n int) {
-	known := make(map[uint64]*slot, len(r.slots))
-	for _, s := range r.slots {
-		known[s.Number] = s
+// vacancies returns the first n vacant slots.
+func (r replicated) vacancies(table *slotTable, n int) (vacant []task.Slot) {
+	taken := make(map[uint64]bool, len(table.all))
+	for _, s := range table.all {
+		taken[s.Number] = s.current != nil
 		// An exclusive service takes the slots first where a task is still stopping, since in another slot nothing would wait for that.
-		if n > 0 && s.current == nil && r.exclusive() && slices.ContainsFunc(s.tasks, (*instance).mayRun) {
-			r.occupy(s)
-			n--
+		comesFirst := s.current == nil && r.spec.exclusive() && slices.ContainsFunc(s.tasks, (*draft).mayRun)
+		if comesFirst && len(vacant) < n {
+			vacant, taken[s.Number] = append(vacant, s.Slot), true
 		}
 	}
-	for number := uint64(1); n > 0; number++ {
-		s := known[number]
-		if s == nil {
-			s = r.addSlot(task.Slot{Number: number})
-		}
-		if s.current == nil {
-			r.occupy(s)
-			n--
+	for number := uint64(1); len(vacant) < n; number++ {
+		if !taken[number] {
+			vacant = append(vacant, task.Slot{Number: number})
 		}
 	}
-}
-
-func (r *reconciler) addSlot(at task.Slot) *slot {
-	s := &slot{Slot: at}
-	r.slots = append(r.slots, s)
-	return s
-}
-
-func (r *reconciler) occupy(s *slot) {
-	var state api.SlotState
-	r.setHome(&state, r.rememberedHome(s))
-	state.DataUntried = state.Home != "" && r.storesFormat3() // the spec may have changed since the slot was vacated
-	next := r.forAddedSlot()
-	if r.update().active && !next.earlier { // a slot that is added takes no part in the update: it neither delays nor fails it
-		state.Verdict = &api.UpdateVerdict{Update: r.service.UpdateStatus.StartedAt}
-	}
-	r.create(s, s.NodeID, next, state)
+	return vacant
 }
 
 // worth says how much is lost with a slot.
@@ -92,19 +74,17 @@ const (
 	worthDone // it has completed its part of a job
 )
 
-func (r *reconciler) worthOf(s *slot) worth {
-	t := s.current
+func (r replicated) worthOf(s *slot) worth {
 	if serving := s.serving(); serving != nil {
-		crashLoop := serving.SlotState.Crashes > 0 && !r.provedStable(serving)
-		u := r.update()
-		monitored := (u.active || u.paused) && !serving.outdated && !r.outlasted(serving, u.monitor())
+		crashLoop := serving.SlotState.Crashes > 0 && !r.clock.wasStable(serving)
+		monitored := !r.rollout.idle() && !serving.outdated && !r.clock.outlasted(serving, r.rollout.monitor())
 		if crashLoop || monitored || isDrained(serving.node) {
 			return worthUnproven
 		}
 		return worthWorking
 	}
-	switch {
-	case r.isJob() && task.Complete(t.Task):
+	switch t := s.current; {
+	case r.spec.isJob() && task.Complete(t.Task):
 		return worthDone
 	case !task.OnNode(t.Task), t.SlotState.Crashes > 0:
 		return worthNothing
@@ -115,7 +95,7 @@ func (r *reconciler) worthOf(s *slot) worth {
 }
 
 // byWorth sorts slots so that those to keep come first: those that are known to work, then evenly from all nodes, then the lowest numbers.
-func (r *reconciler) byWorth(slots []*slot) []*slot {
+func (r replicated) byWorth(slots []*slot) []*slot {
 	type ranked struct {
 		*slot
 		worth worth
@@ -129,7 +109,8 @@ func (r *reconciler) byWorth(slots []*slot) []*slot {
 		return cmp.Or(cmp.Compare(b.worth, a.worth), cmp.Compare(a.nth, b.nth), cmp.Compare(a.Number, b.Number))
 	}
 	// Slots with data keep the lowest numbers instead. Those are filled first, so scaling to 0 and back gives the same data again.
-	if !r.hasHomes() {
+	if !r.hasHomes {
+		// Each node's best slot comes before any node's second best.
 		slices.SortFunc(all, better)
 		onNode := map[string]int{}
 		for i, s := range all {

@@ -1,9 +1,11 @@
 package reconcile
 
 import (
+	"fmt"
 	"testing"
 
 	"holdfast/api"
+	"holdfast/internal/task"
 )
 
 func TestScaleDownKeepsWhatWorks(t *testing.T) {
@@ -69,4 +71,24 @@ func TestUnsupportedIsHeldBack(t *testing.T) {
 	if status := f.task("t2").Status; status.State != api.TaskState_NEW || status.Err != f.unsupported {
 		t.Errorf("the status is %v", status)
 	}
+}
+
+func TestScalingPlan(t *testing.T) {
+	limit := func(f *fixture) { f.maxSlots = 2 }
+	runStage(t, []stageCase[string]{
+		{"as many as wanted", scene{tasks: "1@a running"}, "vacate [] fill []"},
+		{"the lowest numbers are filled", scene{"2@a running", specs{replicas(3)}, nil}, "vacate [] fill [1, 3]"},
+		{"up to the task limit", scene{"", specs{replicas(3)}, with{limit}}, "vacate [] fill [1, 2]"},
+		{"exclusive, beside a stopping task", scene{"3@a running removed", specs{never}, nil}, "vacate [] fill [3]"},
+		{"evenly from the nodes", scene{"1@a running, 2@a running, 3@b running", specs{replicas(2)}, nil}, "vacate [t2] fill []"},
+		{"by number with volumes", scene{"1@a running, 2@a running, 3@b running", specs{replicas(2), volume}, nil}, "vacate [t3] fill []"},
+		{"what does not run goes first", scene{tasks: "1 unplaced, 2@a starting, 3@b running"}, "vacate [t2, t1] fill []"},
+		{"a job keeps what is done", scene{"1@a running, 2@a complete", specs{oneJob}, nil}, "vacate [t1] fill []"},
+		{"a job's concurrency", scene{"1@a complete, 2@a running", specs{completions(9, 2)}, nil}, "vacate [] fill [3]"},
+		{"a run that will fail", scene{"1@a failed final", specs{completions(9, 2)}, nil}, "vacate [] fill []"},
+	}, func(p *pass) string {
+		plan := p.replicated().plan(p.slots)
+		fill := list(plan.fill, func(s task.Slot) string { return fmt.Sprint(s.Number) })
+		return fmt.Sprintf("vacate [%s] fill [%s]", list(plan.vacate, currentID), fill)
+	})
 }

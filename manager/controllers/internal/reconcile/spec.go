@@ -1,50 +1,60 @@
 package reconcile
 
 import (
-	"cmp"
+	"math"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
+	"holdfast/manager/rules"
 )
 
-// compareSpec reports whether a task must be replaced because the spec of its service has changed. If only the placement has changed, and
-// the task's node meets the new one, it notes that: a later change of the node must not look like a change of the spec.
-func (r *reconciler) compareSpec(t *instance) (outdated bool) {
-	want := &r.Service.Spec
-	if r.isJob() && !r.followsSpec(t) {
-		return false
-	}
-	if !kinds.SameWork(&t.Spec, &want.Task) {
-		return true
-	}
-	// New credentials matter only to a task that could not pull its image.
-	if t.Status.State == api.TaskState_REJECTED && !t.Spec.GetContainer().GetPullOptions().Equal(want.Task.GetContainer().GetPullOptions()) {
-		return true
-	}
-	samePlacement := t.placement().Equal(want.Task.Placement) || t.placement().Size()+want.Task.Placement.Size() == 0
-	// A task gets the service's ports with its node, unless it keeps those of an earlier spec.
-	hasPorts := task.Assigned(t.Task) || t.Endpoint != nil
-	if hasPorts && !kinds.SamePorts(t.Endpoint.GetSpec(), want.Endpoint) {
-		return true
-	}
-	if !task.Assigned(t.Task) {
-		return !samePlacement
-	}
-	if samePlacement || t.node == nil {
-		return false
-	}
-	if r.Cluster.Evicts(t.node, want.Task.Placement) {
-		return true
-	}
-	t.SlotState.Placement = cmp.Or(want.Task.Placement, &api.Placement{})
-	return false
+// serviceSpec is the spec of a service with its defaults filled in. It is empty if the service was removed.
+type serviceSpec struct {
+	api.ServiceSpec
+	legacyDefaults bool // see Input.LegacyDefaults
 }
 
-// followsSpec reports whether a job's task is replaced if the spec changes during its run. Work that has begun is not interrupted.
-func (r *reconciler) followsSpec(t *instance) bool {
-	return t.Status.State < api.TaskState_STARTING && !r.mustNotRepeat(t)
+func newServiceSpec(s *api.Service, legacyDefaults bool) *serviceSpec {
+	spec := &serviceSpec{legacyDefaults: legacyDefaults}
+	if s == nil {
+		return spec
+	}
+	spec.ServiceSpec = rules.WithDefaults(s).Spec
+	if legacyDefaults {
+		spec.ServiceSpec = kinds.WithLegacyDefaults(spec.ServiceSpec)
+	}
+	return spec
 }
 
-// placement returns the newest placement that a task's node has met.
-func (t *instance) placement() *api.Placement { return cmp.Or(t.SlotState.Placement, t.Spec.Placement) }
+func (s *serviceSpec) isJob() bool { return kinds.IsJob(&s.ServiceSpec) }
+
+// isGlobal reports whether the service or job has one slot on each node.
+func (s *serviceSpec) isGlobal() bool { return s.GetGlobal() != nil || s.GetGlobalJob() != nil }
+
+// exclusive reports whether the service has replace-after never: a slot never has two copies, whatever that costs.
+func (s *serviceSpec) exclusive() bool { return s.NodeLoss.GetWait() }
+
+// needsHostPortOf reports whether the service's new tasks need a host port that a task has. They cannot run on its node until it has ended.
+func (s *serviceSpec) needsHostPortOf(t *draft) bool {
+	return slices.ContainsFunc(t.Endpoint.GetPorts(), func(has *api.PortConfig) bool {
+		return slices.ContainsFunc(s.Endpoint.GetPorts(), func(needs *api.PortConfig) bool {
+			onHost := has.GetPublishMode() == api.PortConfig_HOST && needs.GetPublishMode() == api.PortConfig_HOST
+			return onHost && has.PublishedPort != 0 && has.PublishedPort == needs.PublishedPort && has.Protocol == needs.Protocol
+		})
+	})
+}
+
+// hasOtherEndpointMode reports whether a task is in a network with another endpoint mode than its service asks for. An engine keeps the
+// mode of a service's first task until the last one has ended: after a rolling update from dnsrr to vip, the name would not resolve.
+func (s *serviceSpec) hasOtherEndpointMode(t *draft) bool {
+	if t.Endpoint.GetSpec().GetMode() == s.Endpoint.GetMode() || !task.OnNode(t.Task) {
+		return false
+	}
+	hasAddress := func(a *api.NetworkAttachment) bool { return len(a.GetAddresses()) > 0 && !a.Network.GetSpec().Ingress }
+	return slices.ContainsFunc(t.Networks, hasAddress)
+}
+
+// count converts a number from a spec, which may be absurdly large.
+func count(n uint64) int { return int(min(n, math.MaxInt32)) }

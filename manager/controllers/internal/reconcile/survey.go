@@ -11,192 +11,244 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// survey is how far the slots of a service are in a rolling update.
+// survey is how far the slots of a service are in its rollout. Frozen slots take no part in it, and count only in updatedFrozen.
 type survey struct {
-	slots, serving         int
-	working, failing       int
-	renewed, renewedFrozen int     // slots that have the new spec; the frozen ones are not among the other numbers
-	undecided              int     // slots whose first new task is on its way, or is being monitored
-	outdated               []*slot // in the order of their turns
-	busy                   int     // slots that count against the parallelism
-	unplaced, homeless     int     // the homeless ones are unplaced while their last node is down
-	surplus                int     // unplaced slots that the update is not to blame for
+	slots int
+	steps [numberOfSteps]int // how many slots are at each step
 
-	proved   bool // a new task has stayed up for a while
-	unproved int  // new tasks that have not yet
+	updated, updatedFrozen int // the slots that have the new spec, whether it works or not
 
-	failures   int // slots whose first new task has failed
-	failedTask string
+	waiting     []*slot  // the slots at stepOutdated, in the order of their turns
+	busy        int      // how many slots count against the parallelism
+	failedTasks []string // the IDs of the first new tasks that have failed
 
-	progress time.Time // the last one, or the end of a wait that is intended
-	stuck    string    // why a slot does not get on that should
-	nodeDown string    // which node a slot waits for
-	noRoom   string    // why a slot is unplaced
+	lastProgress time.Time // or the end of a wait that is intended, which may lie ahead
+	stuckOn      string    // why a slot does not get on that should, or ""
+
+	// hold is what keeps the rollout from progressing through no fault of the new spec. The progress deadline does not run meanwhile.
+	hold       api.UpdateProgress_Hold
+	holdReason string
 }
 
-func (r *reconciler) survey(slots []*slot) *survey {
+// decided returns how many slots have shown whether the new spec works.
+func (s *survey) decided() int { return s.steps[stepWorking] + s.steps[stepFailing] }
+
+// undecided returns how many slots have a first new task that is on its way, or is being monitored.
+func (s *survey) undecided() int { return s.steps[stepStarting] + s.steps[stepMonitored] }
+
+// done reports whether the new tasks run. Failures that the update config tolerates are left out, but they cannot be all there is.
+func (s *survey) done() bool {
+	somethingWorks := s.steps[stepWorking] > 0 || s.slots == 0
+	return s.busy == 0 && s.decided() == s.slots && somethingWorks
+}
+
+func (s *survey) progressedAt(at time.Time) { s.lastProgress = latest(s.lastProgress, at) }
+
+// surveyor is the part of stage 6 that looks at all slots of a rollout. It changes nothing.
+type surveyor struct {
+	rollout    *rollout
+	dependency Unmet
+	clock      clock
+	nodes      nodes
+}
+
+// standing is how far one slot is in the rollout.
+type standing struct {
+	*slot
+	step    step
+	verdict *api.UpdateVerdict
+}
+
+func (v surveyor) survey(slots []*slot) *survey {
 	found := &survey{}
+	standings := make([]standing, 0, len(slots))
 	for _, s := range slots {
-		switch {
-		case !s.frozen:
-			r.surveySlot(found, s)
-		case !s.current.outdated:
-			found.renewedFrozen++
+		if s.frozen {
+			if !s.current.outdated {
+				found.updatedFrozen++
+			}
+			continue
 		}
+		verdict := v.rollout.verdict(s.current)
+		standings = append(standings, standing{slot: s, step: v.stepOf(s, verdict), verdict: verdict})
 	}
-	slices.SortStableFunc(found.outdated, func(a, b *slot) int { return cmp.Compare(r.turnOf(a), r.turnOf(b)) })
-	// The first new tasks must stay up for a while before others are replaced, so that a version that fails soon does little harm.
-	if !found.proved {
-		found.busy += found.unproved
+	for _, s := range standings {
+		v.countStep(found, s)
 	}
-	found.blameUnplaced(count(r.service.UpdateStatus.GetProgress().GetIdleSlots()))
+	slices.SortStableFunc(found.waiting, func(a, b *slot) int { return cmp.Compare(v.rank(a), v.rank(b)) })
+	v.countFirstTasks(found, standings)
+	unplaced := v.countUnplaced(found, standings)
+	found.hold, found.holdReason = v.hold(found, standings, unplaced)
 	return found
 }
 
-// turnOf orders the outdated slots. Those of an update that never completed come first, so that the same slots are the canaries again.
-// Then come those that do not run, since replacing them costs nothing.
-func (r *reconciler) turnOf(s *slot) int {
-	switch {
-	case r.service.RolledOut != nil && !r.hasRolledOutSpec(s.current):
+// countStep adds what follows from the step of one slot.
+func (v surveyor) countStep(found *survey, s standing) {
+	t := s.current
+	found.slots++
+	found.steps[s.step]++
+	if !t.outdated {
+		found.updated++
+	}
+	switch s.step {
+	case stepOutdated:
+		found.waiting = append(found.waiting, s.slot)
+	case stepNodeDown:
+		// A slot whose task is still the old one says nothing about the new spec, so the others need not wait for it.
+		if !t.outdated {
+			found.busy++
+		}
+	case stepUnplaced: // countUnplaced decides whether it is busy
+		found.progressedAt(t.startableAt())
+	case stepStarting:
+		found.busy++
+		// The grace period of the predecessor is intended, however long it is.
+		if t.SlotState.Wait != api.SlotState_PREDECESSOR {
+			found.progressedAt(t.startableAt())
+			found.stuckOn = cmp.Or(t.Status.Err, "a task is "+kinds.Word(t.Status.State))
+		}
+	case stepMonitored: // countFirstTasks decides whether it is busy
+		found.progressedAt(store.Time(t.RunningAt).Add(v.rollout.monitor()))
+	default: // the slot has its verdict
+	}
+}
+
+// rank orders the outdated slots: the lowest has the next turn.
+func (v surveyor) rank(s *slot) int {
+	switch before := v.rollout.before; {
+	case before != nil && !hasSpec(s.current, before):
+		// It has the spec of a rollout that never completed. So the same slots are the canaries again.
 		return 0
-	case !s.current.runs():
+	case !s.current.runs(): // replacing it costs nothing
 		return 1
 	}
 	return 2
 }
 
-func (r *reconciler) surveySlot(found *survey, s *slot) {
-	t, verdict := s.current, r.verdict(s.current)
-	found.slots++
-	if s.serving() != nil {
-		found.serving++
+// hasSpec reports whether a task has the spec that was last rolled out.
+func hasSpec(t *draft, before *api.RolledOut) bool {
+	if before.Task == nil { // it was too large to be stored
+		return t.SpecVersion.GetIndex() <= before.GetSpecVersion().GetIndex()
 	}
-	if !t.outdated {
-		found.renewed++
-	}
-	r.surveyNewTask(found, t, verdict)
-	switch r.stepOf(s, verdict) {
-	case stepOutdated:
-		found.outdated = append(found.outdated, s)
-	case stepNodeDown:
-		r.surveyNodeDown(found, s)
-	case stepUnplaced:
-		r.surveyUnplaced(found, s)
-	case stepStarting:
-		found.undecided++
-		r.surveyStarting(found, t)
-	case stepMonitored:
-		found.undecided++
-		found.progressed(store.Time(t.RunningAt).Add(r.update().monitor()))
-	case stepWorking:
-		found.working++
-	case stepFailing:
-		found.failing++
-	case stepRecovering:
-	}
+	return kinds.SameWork(&t.Spec, before.Task) && kinds.SamePorts(t.Endpoint.GetSpec(), before.Endpoint)
 }
 
-// blameUnplaced counts unplaced slots as busy as far as fewer slots run than before. A service may always have been too large for the
-// cluster, and can still be updated.
-func (s *survey) blameUnplaced(servedBefore int) {
-	blamed := s.unplaced
-	if s.serving > 0 {
-		blamed = min(s.unplaced, max(0, min(servedBefore, s.slots)-s.serving))
-	}
-	s.busy, s.surplus = s.busy+blamed, s.unplaced-blamed
-	if blamed > s.homeless {
-		s.stuck = s.noRoom
-	}
-}
-
-func (r *reconciler) surveyUnplaced(found *survey, s *slot) {
-	found.unplaced++
-	found.progressed(s.current.startableAt())
-	found.noRoom = s.current.Status.Err
-	if r.lostItsNode(s) {
-		found.homeless++
-		found.nodeDown = "waiting for a node: " + found.noRoom
-	}
-}
-
-// surveyNewTask counts what follows from the first task that the update has started in a slot: its failure, the update delay after it,
-// and whether it has stayed up.
-func (r *reconciler) surveyNewTask(found *survey, t *instance, verdict *api.UpdateVerdict) {
-	u, at := r.update(), store.Time(t.RunningAt)
-	if verdict != nil {
-		at = store.Time(verdict.At)
-	}
-	// Tasks from before a pause count, so that resuming keeps the rest of their delay.
-	if !u.active || t.outdated || at.Before(u.firstStarted) {
+// countFirstTasks adds what follows from the first task that the rollout has started in each slot: its failure, and the waits after it.
+func (v surveyor) countFirstTasks(found *survey, standings []standing) {
+	if !v.rollout.active {
 		return
 	}
-	failed := verdict.GetFailedTask() != ""
-	if failed {
-		found.failures, found.failedTask = found.failures+1, verdict.FailedTask
-	}
-	stayedUp := t.runs() && r.outlasted(t, u.firstTasksPeriod())
-	found.proved = found.proved || !failed && (verdict != nil || stayedUp)
-	next := at.Add(u.delay())
-	found.progressed(next)
-	switch {
-	case !r.passed(next):
-		found.busy++
-	case verdict == nil && t.runs() && !stayedUp:
-		found.unproved++
-	}
-}
+	oneHasStayedUp, tooYoung := false, 0
+	for _, s := range standings {
+		t := s.current
+		startedAt := store.Time(t.RunningAt)
+		if s.verdict != nil { // the first task may have a successor by now
+			startedAt = store.Time(s.verdict.At)
+		}
+		// A task that has not started has the zero time. Tasks from before a pause count, so that resuming keeps the rest of their delay.
+		if t.outdated || startedAt.Before(v.rollout.firstStarted) {
+			continue
+		}
+		stayedUp := t.runs() && v.clock.outlasted(t, v.rollout.firstTasksPeriod())
+		if failed := s.verdict.GetFailedTask(); failed != "" {
+			found.failedTasks = append(found.failedTasks, failed)
+		} else if s.verdict != nil || stayedUp {
+			oneHasStayedUp = true
+		}
 
-func (r *reconciler) surveyStarting(found *survey, t *instance) {
-	found.busy++
-	if t.SlotState.Wait == api.SlotState_PREDECESSOR { // a grace period is intended, however long it is
-		return
-	}
-	found.progressed(t.startableAt())
-	found.stuck = cmp.Or(t.Status.Err, "a task is "+kinds.Word(t.Status.State))
-}
-
-// startableAt returns from when on a task could start.
-func (t *instance) startableAt() time.Time {
-	return latest(store.Time(t.SlotState.NextStart), store.Time(t.Meta.CreatedAt))
-}
-
-func (r *reconciler) surveyNodeDown(found *survey, s *slot) {
-	// A slot whose task is still the old one says nothing about the new spec, so the others need not wait for it.
-	if !s.current.outdated {
-		found.busy++
-	}
-	found.nodeDown = "waiting for a node that is down"
-	if t := s.onDownNode(); t != nil {
-		found.nodeDown = fmt.Sprintf("waiting for node %s, which is down, and where task %s may still run", kinds.Node().Name(t.node), t.ID)
-	}
-}
-
-// onDownNode returns a task of the slot that may run on a node that is down, or nil.
-func (s *slot) onDownNode() *instance {
-	for _, t := range s.tasks {
-		if t.mayRun() && isDown(t.node) {
-			return t
+		// A slot stays busy for the update delay.
+		delayEnds := startedAt.Add(v.rollout.delay())
+		found.progressedAt(delayEnds)
+		if !v.clock.passed(delayEnds) {
+			found.busy++
+		} else if s.verdict == nil && t.runs() && !stayedUp {
+			tooYoung++
 		}
 	}
-	return nil
+	// One new task must stay up for a while before others are replaced, so that a version that fails soon does little harm.
+	if !oneHasStayedUp {
+		found.busy += tooYoung
+	}
 }
 
-func (s *survey) progressed(at time.Time) { s.progress = latest(s.progress, at) }
-
-// done reports whether the new tasks run. Failures that the update config tolerates are left out, but they cannot be all there is.
-func (s *survey) done() bool {
-	return s.busy == 0 && s.working+s.failing == s.slots && (s.working > 0 || s.slots == 0)
+// unplacedSlots describes the slots for whose new tasks the scheduler has found no node.
+type unplacedSlots struct {
+	excused int    // how many of them the rollout is not to blame for
+	reason  string // the scheduler's, for the last of them
 }
 
-// hold returns what keeps an update from progressing, through no fault of the new spec.
-func (s *survey) hold(dependency Unmet) (hold api.UpdateProgress_Hold, why string) {
-	switch {
-	case dependency.Why != "":
-		return api.UpdateProgress_DEPENDENCY, dependency.Why
-	case s.nodeDown != "" && s.stuck == "":
-		return api.UpdateProgress_NODE_DOWN, s.nodeDown
-	case s.surplus > 0 && s.working+s.failing+s.surplus == s.slots:
-		return api.UpdateProgress_CAPACITY, "waiting for capacity: " + s.noRoom
+// countUnplaced counts unplaced slots as busy as far as fewer slots run than before the rollout. A service may always have been too large
+// for the cluster, and can still be updated.
+func (v surveyor) countUnplaced(found *survey, standings []standing) (unplaced unplacedSlots) {
+	serving, afterNodeLoss := 0, 0
+	for _, s := range standings {
+		if s.serving() != nil {
+			serving++
+		}
+		if s.step != stepUnplaced {
+			continue
+		}
+		unplaced.reason = s.current.Status.Err
+		if v.lostItsNode(s.slot) {
+			afterNodeLoss++
+		}
+	}
+	// If nothing runs, there is no sign that the new spec fits anywhere.
+	blamed := found.steps[stepUnplaced]
+	if serving > 0 {
+		servedBefore := min(count(v.rollout.status.GetProgress().GetIdleSlots()), found.slots)
+		blamed = min(blamed, max(0, servedBefore-serving))
+	}
+	found.busy += blamed
+	// A slot that has lost its node is busy, but does not make the rollout miss its progress deadline.
+	if blamed > afterNodeLoss {
+		found.stuckOn = unplaced.reason
+	}
+	unplaced.excused = found.steps[stepUnplaced] - blamed
+	return unplaced
+}
+
+// lostItsNode reports whether the node is down or drained where a slot was to run last, or must run.
+func (v surveyor) lostItsNode(s *slot) bool {
+	last := v.nodes.Node(s.current.SlotState.Home)
+	if i := slices.IndexFunc(s.tasks, func(t *draft) bool { return t.NodeID != "" }); i >= 0 {
+		last = s.tasks[i].node
+	}
+	return isDown(last) || isDrained(last)
+}
+
+// hold returns the values for survey.hold and survey.holdReason.
+func (v surveyor) hold(found *survey, standings []standing, unplaced unplacedSlots) (hold api.UpdateProgress_Hold, why string) {
+	if v.dependency.Why != "" {
+		return api.UpdateProgress_DEPENDENCY, v.dependency.Why
+	}
+	// A node that is down is no excuse while another slot is stuck.
+	if found.stuckOn == "" {
+		for _, s := range slices.Backward(standings) {
+			if why := v.awaitedNode(s); why != "" {
+				return api.UpdateProgress_NODE_DOWN, why
+			}
+		}
+	}
+	onlyExcusedAreLeft := unplaced.excused > 0 && found.decided()+unplaced.excused == found.slots
+	if onlyExcusedAreLeft {
+		return api.UpdateProgress_CAPACITY, "waiting for capacity: " + unplaced.reason
 	}
 	return api.UpdateProgress_NOTHING, ""
+}
+
+// awaitedNode says which node a slot waits for, or returns "".
+func (v surveyor) awaitedNode(s standing) string {
+	if s.step == stepUnplaced && v.lostItsNode(s.slot) {
+		return "waiting for a node: " + s.current.Status.Err
+	}
+	if s.step != stepNodeDown {
+		return ""
+	}
+	for _, t := range s.tasks {
+		if t.mayRun() && isDown(t.node) {
+			return fmt.Sprintf("waiting for node %s, which is down, and where task %s may still run", kinds.Node().Name(t.node), t.ID)
+		}
+	}
+	return "waiting for a node that is down"
 }

@@ -2,17 +2,11 @@ package reconcile
 
 import (
 	"slices"
+	"sync"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 )
-
-// An update that is held up does not spread. A slot that has not had its turn keeps its spec through restarts and moves, and a slot that is
-// added gets the last spec that was fully rolled out. Service.RolledOut has that spec from the start of an update until it completes.
-
-// maxRolledOutBytes bounds the spec in Service.RolledOut, because the service must have room for two specs of the largest size.
-const maxRolledOutBytes = 32 << 10
 
 // template is what a new task is made from.
 type template struct {
@@ -23,98 +17,68 @@ type template struct {
 	earlier  bool // the service asks for another spec now
 }
 
-// present returns the template of the service's present spec.
-func (r *reconciler) present() *template {
-	return &template{spec: r.service.Spec.Task, version: r.service.SpecVersion}
+// templates chooses the spec for a new task.
+//
+// A rollout that is held up does not spread. A slot that has not had its turn keeps its spec through restarts and moves, and a slot that is
+// added gets the last spec that was fully rolled out. Service.RolledOut has that spec from the start of a rollout until it completes.
+type templates struct {
+	service   *api.Service
+	rollout   *rollout
+	cluster   Cluster
+	rolledOut func() *template // computed on first use
 }
 
-// withholdsSpec reports whether the update is held up, so that only the slots which have had their turn get its spec.
-func (r *reconciler) withholdsSpec() bool {
-	u := r.update()
-	// Without RolledOut, no earlier spec has ever run. A rollback is the way out of trouble, so every restart gets its target.
-	if r.service.RolledOut == nil || u.rollback {
-		return false
-	}
-	waitsForDependency := r.Dependency.Why != ""
-	return u.paused || u.active && (waitsForDependency || u.retrying || r.inCanaryPhase())
+func newTemplates(s *api.Service, tasks []*api.Task, r *rollout, cluster Cluster) *templates {
+	ts := &templates{service: s, rollout: r, cluster: cluster}
+	ts.rolledOut = sync.OnceValue(func() *template { return ts.findRolledOut(tasks) })
+	return ts
+}
+
+// present returns the template of the service's present spec.
+func (ts *templates) present() *template {
+	return &template{spec: ts.service.Spec.Task, version: ts.service.SpecVersion}
 }
 
 // keepsSpec reports whether the successor of a task gets that task's earlier spec.
-func (r *reconciler) keepsSpec(t *instance) bool {
-	return t.outdated && r.withholdsSpec() && r.Cluster.CanStillRun(r.service.ID, &t.Spec, t.Endpoint.GetSpec())
+func (ts *templates) keepsSpec(t *draft) bool {
+	return t.outdated && ts.rollout.withholdsSpec && ts.cluster.CanStillRun(ts.service.ID, &t.Spec, t.Endpoint.GetSpec())
 }
 
-// successorOf returns the template for a task that takes the place of another outside of its turn in an update.
-func (r *reconciler) successorOf(t *instance) *template {
-	if !r.keepsSpec(t) {
-		return r.present()
+// successorOf returns the template for a task that takes the place of another outside of its turn in a rollout.
+func (ts *templates) successorOf(t *draft) *template {
+	if !ts.keepsSpec(t) {
+		return ts.present()
 	}
 	kept := &template{spec: t.Spec, version: t.SpecVersion, earlier: true}
-	if task.Assigned(t.Task) && t.NodeID != "" || t.Endpoint != nil { // otherwise it has never had ports
+	// A task gets its ports with its node. One that has never had any has none to keep.
+	hadNode := task.Assigned(t.Task) && t.NodeID != ""
+	if hadNode || t.Endpoint != nil {
 		kept.endpoint = &api.Endpoint{Spec: t.Endpoint.GetSpec()}
 	}
 	return kept
 }
 
 // forAddedSlot returns the template for the first task of a slot.
-func (r *reconciler) forAddedSlot() *template {
-	if r.withholdsSpec() && r.rolledOut() != nil {
-		return r.rolledOut()
+func (ts *templates) forAddedSlot() *template {
+	if ts.rollout.withholdsSpec && ts.rolledOut() != nil {
+		return ts.rolledOut()
 	}
-	return r.present()
+	return ts.present()
 }
 
-// findRolledOut returns the template of the spec from before the update. It is nil if that spec is the present one, or cannot run any more.
-func (r *reconciler) findRolledOut() *template {
-	before := r.service.RolledOut
+// findRolledOut returns the template of the spec from before the rollout. It is nil if that is the present spec, or cannot run any more.
+func (ts *templates) findRolledOut(tasks []*api.Task) *template {
+	before := ts.rollout.before
 	spec := before.Task
-	if spec == nil { // it was too large to be stored
-		i := slices.IndexFunc(r.Tasks, func(t *api.Task) bool { return t.SpecVersion.Equal(before.SpecVersion) })
+	if spec == nil { // it was too large to be stored, but a task may still have it
+		i := slices.IndexFunc(tasks, func(t *api.Task) bool { return t.SpecVersion.Equal(before.SpecVersion) })
 		if i < 0 {
 			return nil
 		}
-		spec = &r.Tasks[i].Spec
+		spec = &tasks[i].Spec
 	}
-	if r.returnsToRolledOut() || !r.Cluster.CanStillRun(r.service.ID, spec, before.Endpoint) {
+	if asksFor(ts.service, before) || !ts.cluster.CanStillRun(ts.service.ID, spec, before.Endpoint) {
 		return nil
 	}
 	return &template{spec: *spec, version: before.SpecVersion, endpoint: &api.Endpoint{Spec: before.Endpoint}, earlier: true}
-}
-
-// returnsToRolledOut reports whether the service asks for the spec from before its unfinished update again.
-func (r *reconciler) returnsToRolledOut() bool {
-	before := r.service.RolledOut
-	return before.GetTask() != nil && kinds.SameTasksAndPorts(&api.ServiceSpec{Task: *before.Task, Endpoint: before.Endpoint}, &r.Service.Spec)
-}
-
-// hasRolledOutSpec reports whether a task has the spec from before the update.
-func (r *reconciler) hasRolledOutSpec(t *instance) bool {
-	before := r.service.RolledOut
-	if before.GetTask() == nil {
-		return t.SpecVersion.GetIndex() <= before.GetSpecVersion().GetIndex()
-	}
-	return kinds.SameWork(&t.Spec, before.Task) && kinds.SamePorts(t.Endpoint.GetSpec(), before.Endpoint)
-}
-
-// specBeforeUpdate returns the value for Service.RolledOut: the stored one, or else the spec of an outdated slot that has run.
-func (r *reconciler) specBeforeUpdate(slots []*slot) *api.RolledOut {
-	if r.service.RolledOut != nil || !r.storesFormat3() || r.update().rollback {
-		return r.service.RolledOut
-	}
-	for _, s := range slots {
-		if !s.needsUpdate() {
-			continue
-		}
-		for _, t := range s.tasks {
-			if !t.hasRun() || !kinds.SameWork(&t.Spec, &s.current.Spec) {
-				continue
-			}
-			found := &api.RolledOut{SpecVersion: t.SpecVersion, Endpoint: t.Endpoint.GetSpec()}
-			if t.Spec.Size() <= maxRolledOutBytes {
-				found.Task = &t.Spec
-			}
-			return found
-		}
-	}
-	return nil
 }

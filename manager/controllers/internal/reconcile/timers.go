@@ -8,92 +8,109 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// The rules compare times with passed, which has no side effect. At the end of a pass, setTimers finds the next time at which one of those
-// comparisons changes. A timer too many only causes a pass that writes nothing.
+// wakeUp is when a service needs another pass though neither it, its tasks nor their nodes have changed.
+type wakeUp struct {
+	clock     clock
+	next      time.Time // or zero
+	onAnyNode bool      // see Result.WatchesNodes
+}
 
-// passed reports whether a time has come.
-func (r *reconciler) passed(at time.Time) bool { return !r.Now.Before(at) }
-
-// wakeAt asks for another pass at the first of some times that has not come yet.
-func (r *reconciler) wakeAt(times ...time.Time) {
+// at asks for a pass at the first of some times that has not come yet.
+func (w *wakeUp) at(times ...time.Time) {
 	for _, at := range times {
-		if !r.passed(at) && (r.next.IsZero() || at.Before(r.next)) {
-			r.next = at
+		if !w.clock.passed(at) && (w.next.IsZero() || at.Before(w.next)) {
+			w.next = at
 		}
 	}
 }
 
-// setTimers sets the timers of all tasks. Those of the service are set where its update, schedule or rebalancing is decided.
-func (r *reconciler) setTimers() {
-	for _, s := range r.slots {
+// timers is the part of stage 7 that finds when the passing of time changes a decision about a task.
+//
+// The rules compare times with clock.passed, which has no side effect. So each such comparison has its counterpart here. A timer too many
+// only causes a pass that writes nothing. The judge, the rebalancer and the schedule return their own times.
+type timers struct {
+	spec           *serviceSpec
+	rollout        *rollout
+	homes          *homes
+	outages        *outages
+	serviceRemoved bool
+	catchesUp      bool // outdated tasks are replaced without an update status
+	clock          clock
+}
+
+func (ts timers) find(table *slotTable) wakeUp {
+	w := wakeUp{clock: ts.clock}
+	for _, s := range table.all {
 		for _, t := range s.tasks {
-			r.setNodeTimers(t)
-			if t == s.current {
-				r.setStartTimers(t)
-				r.setRunTimers(t)
-			}
+			ts.addNodeTimers(&w, t)
+		}
+		if s.current != nil {
+			ts.addStartTimers(&w, s.current)
+			ts.addRunTimers(&w, s.current)
 		}
 	}
-	for _, t := range r.namesakes()[""] {
-		r.setNodeTimers(t)
+	for _, t := range table.namesakes[""] {
+		ts.addNodeTimers(&w, t)
 	}
+	return w
 }
 
-// setNodeTimers sets the timers of a task that has to stop, or whose node is down or drained.
-func (r *reconciler) setNodeTimers(t *instance) {
+// addNodeTimers adds the timers of a task that has to stop, or whose node is down or drained.
+func (ts timers) addNodeTimers(w *wakeUp, t *draft) {
 	if task.Ended(t.Task) || t.node == nil {
 		return
 	}
-	if !task.Wanted(t.Task) && t.mayRun() {
-		r.wakeAt(r.killedBy(t))
+	if !task.Wanted(t.Task) && t.mayRun() { // see startGate.awaitCopy
+		w.at(ts.clock.killedBy(t))
 	}
-	if isDrained(t.node) && t.node.Spec.Drain.GetDeadline() != nil {
-		r.wakeAt(drainDeadline(t.node))
+	if isDrained(t.node) && t.node.Spec.Drain.GetDeadline() != nil { // see evictions.outlastsDrain
+		w.at(drainDeadline(t.node))
 	}
 	if !isDown(t.node) {
 		return
 	}
 	since := store.Time(t.node.Status.Since)
-	r.wakeAt(since.Add(OrphanDelay))
-	if r.Service == nil {
+	w.at(since.Add(OrphanDelay))
+	if ts.serviceRemoved { // no successor waits
 		return
 	}
-	r.wakeAt(since.Add(r.lossDelay()))
-	if r.isJob() {
-		r.wakeAt(since.Add(r.jobLossDelay()))
+	w.at(since.Add(ts.outages.lossDelay()))
+	if ts.spec.isJob() {
+		w.at(since.Add(ts.outages.jobLossDelay()))
 	}
 	// Any node that comes back can end a mass outage, and any that joins can take the place of a home.
-	r.watchesNodes = r.watchesNodes || r.massOutage() || r.spec.Sticky
+	w.onAnyNode = w.onAnyNode || ts.outages.massOutage() || ts.spec.Sticky
 }
 
-// setStartTimers sets the timers of a current task that does not run yet.
-func (r *reconciler) setStartTimers(t *instance) {
+// addStartTimers adds the timers of a current task that does not run yet.
+func (ts timers) addStartTimers(w *wakeUp, t *draft) {
 	if t.SlotState.Final || task.Running(t.Task) {
 		return
 	}
 	created := store.Time(t.Meta.CreatedAt)
-	r.wakeAt(store.Time(t.SlotState.NextStart))
+	w.at(store.Time(t.SlotState.NextStart)) // the end of the restart delay
 	if t.SlotState.Wait == api.SlotState_DEPENDENCY {
-		r.wakeAt(created.Add(dependencyPatience))
+		w.at(created.Add(dependencyPatience))
 	}
-	if deadline, applies := r.startDeadline(t); applies {
-		r.wakeAt(deadline)
+	if deadline, applies := ts.clock.startDeadline(t, ts.spec); applies {
+		w.at(deadline)
 	}
-	if t.NodeID != "" && r.spec.GetReplicated() != nil { // it may be the successor of a task that is rebalanced
-		r.wakeAt(created.Add(moveDeadline))
+	if t.NodeID != "" && ts.spec.GetReplicated() != nil { // it may be the successor of a task that is rebalanced
+		w.at(created.Add(moveDeadline))
 	}
 }
 
-// setRunTimers sets the timers of a current task that is monitored by an update, or has to prove itself on its node.
-func (r *reconciler) setRunTimers(t *instance) {
-	running := store.Time(t.RunningAt)
-	if r.awaitsProofOfHome(t) {
-		r.wakeAt(running.Add(r.homeProof()))
+// addRunTimers adds the timers of a current task that is monitored by a rollout, or whose node is about to become its home.
+func (ts timers) addRunTimers(w *wakeUp, t *draft) {
+	running, r := store.Time(t.RunningAt), ts.rollout
+	if ts.homes.isSettling(t) {
+		w.at(running.Add(ts.homes.settlingTime()))
 	}
-	u := r.update()
-	if u.config == nil || t.outdated || !u.active && !r.catchesUp {
+	isSurveyed := r.config != nil && (r.active || ts.catchesUp)
+	if !isSurveyed || t.outdated {
 		return
 	}
-	r.wakeAt(running.Add(u.firstTasksPeriod()), running.Add(u.monitor()), running.Add(u.delay()))
-	r.wakeAt(store.Time(r.verdict(t).GetAt()).Add(u.delay()))
+	w.at(running.Add(r.firstTasksPeriod()), running.Add(r.monitor()), running.Add(r.delay()))
+	// The update delay counts from the first new task of the slot, which may be an earlier one.
+	w.at(store.Time(r.verdict(t).GetAt()).Add(r.delay()))
 }

@@ -159,3 +159,22 @@ func TestUpdateWithoutDeadlineOnlySaysThatItIsStalled(t *testing.T) {
 	}
 	f.want("t2 running, t3 running")
 }
+
+// This is the example of the package comment.
+func TestUpdateOfThreeReplicas(t *testing.T) {
+	f := newFixture(t, replicas(3))
+	f.report("t1@a running", "t2@a running", "t3@a running")
+	f.pass(time.Hour)
+	f.change(newImage)
+	f.want("t1 shutdown, t2 running, t3 running, t4 ready predecessor")
+	f.report("t1 shutdown", "t4@a running")
+	f.want("t2 running, t3 running, t4 running")
+	f.pass(5 * time.Second)
+	f.want("t2 shutdown, t3 running, t4 running, t5 ready predecessor")
+	f.report("t2 shutdown", "t5@a running")
+	f.want("t3 shutdown, t4 running, t5 running, t6 ready predecessor")
+	f.report("t3 shutdown", "t6@a running")
+	f.wantUpdate(api.UpdateStatus_UPDATING)
+	f.pass(5 * time.Second)
+	f.wantUpdate(api.UpdateStatus_COMPLETED)
+}

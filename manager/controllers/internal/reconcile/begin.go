@@ -1,0 +1,93 @@
+package reconcile
+
+import (
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+)
+
+// maxRolledOutBytes bounds the spec in Service.RolledOut, because the service must have room for two specs of the largest size.
+const maxRolledOutBytes = 32 << 10
+
+// transition is a new state of the rollout that is written alone, without any change to a task.
+type transition struct {
+	status    *api.UpdateStatus
+	rolledOut *api.RolledOut
+	rollBack  string // see Result.RollBack
+}
+
+func (t *transition) result(stored *api.Service) Result {
+	s := *stored
+	s.UpdateStatus, s.RolledOut = t.status, t.rolledOut
+	return Result{Service: &s, RollBack: t.rollBack}
+}
+
+// beginning is stage 4. It begins a rollout, and records what the later stages must know of the time before it.
+type beginning struct {
+	rollout *rollout
+	// rolledOut is Service.RolledOut. It outlasts a change of the spec during a rollout, so that it never names a spec that was only tried.
+	rolledOut *api.RolledOut
+	clock     clock
+	format    format
+}
+
+// decide returns the transition that begins a rollout, or that prepares one which a user has resumed or rolled back. Otherwise it is nil.
+func (b beginning) decide(slots []*slot) *transition {
+	status := b.rollout.status
+	switch {
+	case status == nil && slices.ContainsFunc(slots, (*slot).needsUpdate):
+		status = b.prepare(&api.UpdateStatus{State: api.UpdateStatus_UPDATING, Message: inProgress}, slots)
+	case b.rollout.active && (status.StartedAt == nil || status.Progress == nil): // a user's command has set only the state
+		status = b.prepare(status.Copy(), slots)
+	case b.rollout.idle():
+		return nil
+	}
+	// A rollout that began in an earlier format gets its RolledOut here, too.
+	rolledOut := b.rolledOut
+	if rolledOut == nil && b.format.storesFormat3() && !b.rollout.rollback {
+		rolledOut = findEarlierSpec(slots)
+	}
+	if status == b.rollout.status && rolledOut == b.rolledOut {
+		return nil
+	}
+	return &transition{status: status, rolledOut: rolledOut}
+}
+
+// prepare completes the status of a rollout that begins.
+func (b beginning) prepare(status *api.UpdateStatus, slots []*slot) *api.UpdateStatus {
+	if status.StartedAt == nil {
+		status.StartedAt = b.clock.timestamp()
+	}
+	// Despite its name, IdleSlots is how many slots serve as the rollout begins. The surveyor blames the rollout only if fewer do later.
+	status.Progress = &api.UpdateProgress{}
+	for _, s := range slots {
+		// A slot that has the new spec and does not run may have been stopped by this rollout, before it was paused.
+		stoppedByRollout := !s.current.outdated && s.current.stored != nil
+		if !s.frozen && (s.serving() != nil || stoppedByRollout) {
+			status.Progress.IdleSlots++
+		}
+	}
+	return status
+}
+
+// findEarlierSpec returns the spec of an outdated slot that has run, or nil. A spec that has never run is nothing to fall back on.
+func findEarlierSpec(slots []*slot) *api.RolledOut {
+	for _, s := range slots {
+		if !s.needsUpdate() {
+			continue
+		}
+		// The current task may be between two restarts, so its history counts, too.
+		i := slices.IndexFunc(s.tasks, func(t *draft) bool { return t.hasRun() && kinds.SameWork(&t.Spec, &s.current.Spec) })
+		if i < 0 {
+			continue
+		}
+		t := s.tasks[i]
+		found := &api.RolledOut{SpecVersion: t.SpecVersion, Endpoint: t.Endpoint.GetSpec()}
+		if t.Spec.Size() <= maxRolledOutBytes {
+			found.Task = &t.Spec
+		}
+		return found
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package reconcile
+
+import (
+	"fmt"
+	"testing"
+
+	"holdfast/api"
+	"holdfast/internal/kinds"
+	"holdfast/manager/state/store"
+)
+
+func TestBeginning(t *testing.T) {
+	resumed := func(f *fixture) { f.Service.UpdateStatus.Progress = nil }
+	changedAgain := func(f *fixture) { f.Service.UpdateStatus, f.Service.RolledOut.Task.GetContainer().Image = nil, "first" }
+	format2 := func(f *fixture) { f.Format = store.FormatSlots }
+	runStage(t, []stageCase[string]{
+		{"nothing is outdated", scene{tasks: "1@a running"}, "nothing"},
+		{"a task is", scene{tasks: "1@a running old, 2 unplaced old"}, `updating, 1 served, from "app:0"`},
+		{"its spec has never run", scene{tasks: "1 unplaced old"}, `updating, 0 served, from ""`},
+		{"it has run before a restart", scene{tasks: "1@a failed old stopped, 1 new old held"}, `updating, 0 served, from "app:0"`},
+		{"format 2 has no RolledOut", scene{"1@a running old", nil, with{format2}}, `updating, 1 served, from ""`},
+		{"the rollout goes on", scene{"1@a running old", nil, with{inUpdate}}, "nothing"},
+		{"it was resumed", scene{"1@a failed, 2@a running old", nil, with{inUpdate, resumed}}, `updating, 2 served, from "app:0"`},
+		{"it was overtaken", scene{"1@a running old", nil, with{inUpdate, changedAgain}}, `updating, 1 served, from "first"`},
+		{"it has completed", scene{"1@a running old", nil, with{rollingOut(api.UpdateStatus_COMPLETED)}}, "nothing"},
+	}, func(p *pass) string {
+		begun := p.beginning().decide(p.slots.occupied())
+		if begun == nil {
+			return "nothing"
+		}
+		from := begun.rolledOut.GetTask().GetContainer().GetImage()
+		return fmt.Sprintf("%s, %d served, from %q", kinds.Word(begun.status.State), begun.status.Progress.IdleSlots, from)
+	})
+}

@@ -1,0 +1,183 @@
+package reconcile
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/task"
+)
+
+// editor carries out what the stages have decided. It creates the drafts of new tasks, and hands the state of a slot on from task to task.
+type editor struct {
+	service   *api.Service
+	spec      *serviceSpec
+	rollout   *rollout
+	templates *templates
+	homes     *homes
+	keepers   func() keepers
+	gate      startGate
+	clock     clock
+	format    format
+	nodes     nodes
+}
+
+// apply carries out a decision about the current task of a slot.
+func (e *editor) apply(s *slot, d decision) {
+	t := s.current
+	switch d.action {
+	case actionNone:
+	case actionWait:
+		t.SlotState.Wait = d.wait
+	case actionTryStart:
+		e.gate.tryStart(s)
+	case actionReplace:
+		e.replace(s, e.templates.successorOf(t), d.why)
+	case actionRestart:
+		e.restart(s)
+	case actionHandOver:
+		e.beginHandover(s, e.templates.successorOf(t), "")
+	case actionAbort:
+		t.abort(d.why, e.clock)
+	case actionFinish:
+		e.finish(t)
+	}
+}
+
+// takeTurn gives a slot the service's present spec.
+func (e *editor) takeTurn(turn turn) {
+	s := turn.slot
+	if turn.repeats {
+		// The successor was already told to start. It is replaced with one that waits until the incumbent has stopped.
+		incumbent := s.incumbent()
+		s.current.remove(e.clock)
+		s.current = incumbent
+	}
+	if turn.startsFirst {
+		e.beginHandover(s, e.templates.present(), "")
+		return
+	}
+	e.replace(s, e.templates.present(), whyUpdated)
+}
+
+// fill gives a first task to each of some vacant slots, and adds those to the table that are not in it.
+func (e *editor) fill(table *slotTable, vacant []task.Slot) {
+	if len(vacant) == 0 {
+		return
+	}
+	known, next := table.index(), e.templates.forAddedSlot()
+	for _, at := range vacant {
+		s := known[at]
+		if s == nil {
+			s = &slot{Slot: at}
+			table.all = append(table.all, s)
+		}
+		var state api.SlotState
+		e.homes.set(&state, rememberedHome(e.service.Homes, s.Number))
+		state.DataUntried = state.Home != "" && e.format.storesFormat3() // the spec may have changed since the slot was vacated
+		// A slot that is added takes no part in the rollout. It begins with a verdict, so that it neither delays nor fails it.
+		if e.rollout.active && !next.earlier {
+			state.Verdict = &api.UpdateVerdict{Update: e.rollout.status.StartedAt}
+		}
+		e.create(s, s.NodeID, next, state)
+	}
+}
+
+// replace stops the current task of a slot, and creates its successor. That is no restart: it uses no attempt, and adds no delay.
+func (e *editor) replace(s *slot, next *template, why string) {
+	t := s.current
+	// Whatever the reason for the replacement is, such a job must not run a second time.
+	if e.spec.mustNotRepeat(t) {
+		t.abort(why, e.clock)
+		return
+	}
+	state := e.inheritance(t, next)
+	t.stop(why, e.clock)
+	e.create(s, s.NodeID, next, state)
+}
+
+// restart creates the successor of a task that has ended. The successor is prepared during the restart delay.
+func (e *editor) restart(s *slot) {
+	t := s.current
+	next := e.templates.successorOf(t)
+	state := e.inheritance(t, next)
+	e.spec.countAttempt(&state, t, next.spec.Restart)
+	state.LeavesHome = e.homes.triesAnotherNode(t, &state)
+	t.stop("", e.clock)
+	e.create(s, s.NodeID, next, state)
+}
+
+// retry replaces the task of a slot with one that keeps the home, but none of the attempts, the delay or the verdict.
+func (e *editor) retry(s *slot) {
+	t, next := s.current, e.templates.present()
+	inherited := e.inheritance(t, next)
+	t.stop("the update was resumed", e.clock)
+	e.create(s, s.NodeID, next, api.SlotState{Home: inherited.Home, HomeHostname: inherited.HomeHostname, DataUntried: inherited.DataUntried})
+}
+
+// beginHandover creates a successor for the running task of a slot. Only rebalancing names a target node.
+func (e *editor) beginHandover(s *slot, next *template, target string) {
+	t := s.current
+	t.Moves, t.SlotState.Wait = target != "", api.SlotState_NOTHING
+	state := e.inheritance(t, next)
+	if t.Moves { // it leaves its home on purpose
+		e.homes.set(&state, home{})
+	}
+	e.create(s, cmp.Or(target, s.NodeID), next, state)
+}
+
+// finish records that a task has ended for good. It gets SwarmKit's desired state, since tools take all others for busy.
+func (e *editor) finish(t *draft) {
+	t.SlotState.Final, t.SlotState.Wait = true, api.SlotState_NOTHING
+	switch {
+	case !e.format.storesSlotState(): // an older leader would take the slot for vacant, and run it again
+	case e.spec.isJob() && task.Complete(t.Task):
+		t.DesiredState = max(t.DesiredState, api.TaskState_COMPLETE)
+	default:
+		t.DesiredState = api.TaskState_SHUTDOWN
+	}
+}
+
+// create gives a slot a new current task, which starts as soon as it may. An empty nodeID leaves the choice to the scheduler.
+func (e *editor) create(s *slot, nodeID string, from *template, state api.SlotState) {
+	state.Exclusive = e.spec.exclusive()
+	now := e.clock.timestamp()
+	t := &draft{node: e.nodes.Node(nodeID), outdated: from.earlier, Task: &api.Task{
+		Meta:      api.Meta{CreatedAt: now},
+		ServiceID: e.service.ID, ServiceAnnotations: e.service.Spec.Annotations, Slot: s.Number, NodeID: nodeID,
+		Spec: from.spec, SpecVersion: from.version, Endpoint: from.endpoint, SlotState: &state,
+		DesiredState: api.TaskState_READY, Status: api.TaskStatus{State: api.TaskState_NEW, Timestamp: now},
+	}}
+	if e.spec.isJob() {
+		t.JobIteration = e.service.JobStatus.GetJobIteration()
+	}
+	s.tasks, s.current = slices.Insert(s.tasks, 0, t), t
+	e.gate.tryStart(s)
+}
+
+// inheritance returns the state that a task hands on to a successor that is made from a template.
+func (e *editor) inheritance(t *draft, next *template) api.SlotState {
+	var state api.SlotState
+	e.homes.set(&state, e.homes.of(t))
+
+	// A new spec gets a fresh start, on the same data.
+	if t.outdated && !next.earlier {
+		// A forced update lets a slot go to any node if no data is left behind. That is how Swarm's users rebalance a service.
+		forced := e.spec.Task.ForceUpdate > t.Spec.ForceUpdate && !e.rollout.rollback
+		if forced && e.homes.mayBeSpread(t, e.keepers) {
+			e.homes.set(&state, home{})
+		}
+		state.DataUntried = state.Home != "" && e.format.storesFormat3()
+		return state
+	}
+
+	// With the same spec, the slot keeps its record, so that moving it is no way around the restart policy.
+	old := t.SlotState
+	state.Attempts, state.Restarts, state.NextStart = old.Attempts, old.Restarts, old.NextStart
+	state.Verdict = e.rollout.verdict(t)
+	state.DataUntried = old.DataUntried && !e.homes.hasUsedData(t)
+	if !e.clock.wasStable(t) {
+		state.Crashes = old.Crashes
+	}
+	return state
+}

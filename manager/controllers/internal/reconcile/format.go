@@ -1,0 +1,14 @@
+package reconcile
+
+import (
+	"holdfast/manager/state/store"
+)
+
+// format is the cluster format. It says which fields all managers know, and so which may be written.
+type format uint32
+
+// storesSlotState reports whether Task.SlotState is stored. In format 1 it is not, and the next leader may know nothing of it.
+func (f format) storesSlotState() bool { return uint32(f) >= store.FormatSlots }
+
+// storesFormat3 reports whether the fields of format 3 may be written. The rules that need them are off until then.
+func (f format) storesFormat3() bool { return uint32(f) >= store.FormatCanaries }

@@ -1,0 +1,84 @@
+package reconcile
+
+import (
+	"sync"
+	"time"
+
+	"holdfast/api"
+)
+
+// pass is what one call of Service carries from stage to stage. No stage sees it: each gets its own input from a method in stages.go.
+type pass struct {
+	in Input
+
+	// These facts stay the same throughout the pass.
+	spec   *serviceSpec
+	clock  clock
+	format format
+
+	// These follow from the update status. readRollout makes them again when the judge has changed that.
+	rollout   *rollout
+	templates *templates
+	homes     *homes
+	outages   *outages
+	evictions *evictions
+
+	// These are the drafts that the stages change. The service is empty if it was removed.
+	service api.Service
+	slots   *slotTable
+
+	// Few passes need these, so they are computed on first use.
+	unsupported func() string
+	hasStarted  func() bool
+	keepers     func() keepers
+	otherMode   func() []*draft
+
+	// The stages leave these for the collector.
+	wakeTimes    []time.Time
+	watchesNodes bool
+	catchesUp    bool // outdated tasks are replaced without an update status
+}
+
+// newPass reads the input, and classifies its tasks.
+func newPass(in Input) *pass {
+	p := &pass{
+		in:     in,
+		spec:   newServiceSpec(in.Service, in.LegacyDefaults),
+		clock:  clock{now: in.Now, leaderSince: in.LeaderSince, distrusted: in.ClockDistrusted},
+		format: format(in.Format),
+	}
+	if in.Service != nil {
+		p.service = *in.Service
+	}
+	p.readRollout()
+	p.slots = p.classifier().classify(in.Tasks, in.Namesakes)
+
+	p.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
+	p.hasStarted = sync.OnceValue(func() bool { return hasStarted(in.Service, in.Tasks) })
+	p.keepers = sync.OnceValue(func() keepers { return p.homes.findKeepers(p.slots.occupied()) })
+	p.otherMode = sync.OnceValue(func() []*draft { return tasksWithOtherEndpointMode(p.spec, p.slots.all) })
+	return p
+}
+
+// readRollout derives the rollout from the draft of the service, and the facts that depend on it.
+func (p *pass) readRollout() {
+	cluster := p.in.Cluster
+	p.rollout = newRollout(&p.service, p.spec, p.in.Dependency, p.clock)
+	p.templates = newTemplates(p.in.Service, p.in.Tasks, p.rollout, cluster)
+	p.homes = newHomes(p.spec, p.rollout, p.clock, p.format, cluster)
+	p.outages = newOutages(p.spec, p.rollout, p.homes, p.clock, p.in.Tasks, cluster)
+	p.evictions = &evictions{spec: p.spec, rollout: p.rollout, clock: p.clock, format: p.format, cluster: cluster}
+}
+
+// follow gives the service the status that the judge has ruled. The rest of the pass sees the rollout in that state.
+func (p *pass) follow(r ruling) {
+	p.service.UpdateStatus = r.status
+	if r.completed {
+		p.service.RolledOut = nil
+	}
+	p.wakeAt(r.wakeAt)
+	p.readRollout()
+}
+
+// wakeAt asks for another pass at a time. The zero time asks for none.
+func (p *pass) wakeAt(at time.Time) { p.wakeTimes = append(p.wakeTimes, at) }

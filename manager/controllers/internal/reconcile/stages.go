@@ -1,0 +1,95 @@
+package reconcile
+
+import (
+	"holdfast/manager/state/store"
+)
+
+// Each method here makes the input of one stage, and so shows what that stage can see.
+
+func (p *pass) classifier() classifier {
+	return classifier{
+		service: p.in.Service, spec: p.spec, homes: p.homes, remembered: p.in.Remembered,
+		clock: p.clock, format: p.format, cluster: p.in.Cluster,
+	}
+}
+
+func (p *pass) handovers() handovers {
+	return handovers{
+		spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, outages: p.outages, evictions: p.evictions, clock: p.clock,
+	}
+}
+
+func (p *pass) replicated() replicated {
+	maxSlots := func() int { return count(p.in.Cluster.MaxSlots(p.in.Service)) }
+	return replicated{spec: p.spec, rollout: p.rollout, hasHomes: p.homes.enabled, maxSlots: maxSlots, clock: p.clock}
+}
+
+func (p *pass) global() global {
+	runBegan := store.Time(p.service.JobStatus.GetLastExecution())
+	return global{spec: p.spec, templates: p.templates, evictions: p.evictions, runBegan: runBegan, clock: p.clock, cluster: p.in.Cluster}
+}
+
+func (p *pass) job() job {
+	return job{service: p.in.Service, spec: p.spec, outages: p.outages, clock: p.clock}
+}
+
+func (p *pass) beginning() beginning {
+	return beginning{rollout: p.rollout, rolledOut: p.service.RolledOut, clock: p.clock, format: p.format}
+}
+
+func (p *pass) decider() decider {
+	return decider{spec: p.spec, rollout: p.rollout, templates: p.templates, outages: p.outages, evictions: p.evictions, clock: p.clock}
+}
+
+func (p *pass) drainer() drainer {
+	return drainer{rollout: p.rollout, evictions: p.evictions, clock: p.clock}
+}
+
+func (p *pass) surveyor() surveyor {
+	return surveyor{rollout: p.rollout, dependency: p.in.Dependency, clock: p.clock, nodes: p.in.Cluster}
+}
+
+func (p *pass) judge() judge {
+	return judge{service: p.in.Service, tasks: p.in.Tasks, rollout: p.rollout, clock: p.clock, format: p.format, nodes: p.in.Cluster}
+}
+
+func (p *pass) turns() turns {
+	fitsInstead := func(t, other *draft) bool {
+		return p.in.Balancer.FitsInstead(p.in.Service, t.Task, other.Task, p.clock.now)
+	}
+	return turns{
+		spec: p.spec, rollout: p.rollout, dependency: p.in.Dependency, hasHomes: p.homes.enabled, fitsInstead: fitsInstead, format: p.format,
+	}
+}
+
+func (p *pass) rebalancer() rebalancer {
+	return rebalancer{
+		service: p.in.Service, spec: p.spec, rollout: p.rollout, homes: p.homes, keepers: p.keepers, outages: p.outages,
+		evictions: p.evictions, balancer: p.in.Balancer, clock: p.clock, nodes: p.in.Cluster,
+	}
+}
+
+func (p *pass) collector() collector {
+	removed := p.in.Service == nil
+	return collector{
+		stored: p.in.Service, service: &p.service, wakeTimes: p.wakeTimes, watchesNodes: p.watchesNodes,
+		history: history{spec: p.spec, rollout: p.rollout, limit: p.in.HistoryLimit, serviceRemoved: removed, clock: p.clock, format: p.format},
+		timers: timers{
+			spec: p.spec, rollout: p.rollout, homes: p.homes, outages: p.outages, serviceRemoved: removed, catchesUp: p.catchesUp, clock: p.clock,
+		},
+	}
+}
+
+func (p *pass) editor() *editor {
+	return &editor{
+		service: p.in.Service, spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, keepers: p.keepers,
+		gate: p.startGate(), clock: p.clock, format: p.format, nodes: p.in.Cluster,
+	}
+}
+
+func (p *pass) startGate() startGate {
+	return startGate{
+		spec: p.spec, rollout: p.rollout, outages: p.outages, dependency: p.in.Dependency, namesakes: p.slots.namesakes,
+		unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode, clock: p.clock, format: p.format,
+	}
+}

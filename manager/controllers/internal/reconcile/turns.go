@@ -1,0 +1,85 @@
+package reconcile
+
+import (
+	"holdfast/api"
+	"holdfast/internal/task"
+)
+
+// turn is how an outdated slot gets the new spec. The editor carries it out.
+type turn struct {
+	slot        *slot
+	startsFirst bool // the old task runs on until the new one has taken over
+	repeats     bool // the slot has begun a start-first turn, which is dropped for this one
+	// stoppedFirst says why the old task stops first, whatever the update order is. The update status reports that.
+	stoppedFirst api.UpdateProgress_StoppedFirst
+}
+
+// turns is the part of stage 6 that chooses the slots to update, and the order of stop and start in each. It changes nothing.
+type turns struct {
+	spec        *serviceSpec
+	rollout     *rollout
+	dependency  Unmet
+	hasHomes    bool
+	fitsInstead func(t, other *draft) bool // see Balancer.FitsInstead
+	format      format
+}
+
+// next returns the turns that begin now.
+func (ts turns) next(found *survey) (next []turn) {
+	// A running task is not given up for one that would have to wait. Nor is it before a resumed update has shown that it works now:
+	// some tools resume it every few seconds.
+	if ts.dependency.Why != "" || ts.rollout.retrying {
+		return nil
+	}
+	room := ts.rollout.parallelism() - found.busy
+	if ts.rollout.canariesOnly {
+		room = min(room, ts.rollout.missingCanaries(found))
+	}
+	for i, s := range found.waiting {
+		switch {
+		case ts.spec.hasOtherEndpointMode(s.current): // no new task can start until all of these have ended, so none waits for its turn
+			next = append(next, turn{slot: s, stoppedFirst: api.UpdateProgress_ENDPOINT_MODE})
+		case i < room:
+			next = append(next, ts.turnOf(s))
+		}
+	}
+	return next
+}
+
+func (ts turns) turnOf(s *slot) turn {
+	switch t := s.current; {
+	case !ts.rollout.startsFirst || !t.runs(): // there is no point in keeping a task that does not run
+		return turn{slot: s}
+	case ts.hasHomes && ts.spec.needsHostPortOf(t): // on another node, the new task would be away from its data
+		return turn{slot: s, stoppedFirst: api.UpdateProgress_HOST_PORT}
+	}
+	return turn{slot: s, startsFirst: true}
+}
+
+// repeatStopFirst returns a stop-first turn for each start-first handover that cannot end. There the successor needs the incumbent's node,
+// and does not fit beside it: that node is the slot's home, or the only one with the host port.
+func (ts turns) repeatStopFirst(slots []*slot) (repeated []turn) {
+	for _, s := range slots {
+		incumbent, successor := s.incumbent(), s.current
+		isUpdating := incumbent != nil && incumbent.outdated && incumbent.runs() && !successor.outdated
+		if !isUpdating || !task.Unplaced(successor.Task) {
+			continue
+		}
+		needsHostPort := ts.spec.needsHostPortOf(incumbent)
+		needsHome := ts.hasHomes && successor.SlotState.Home == incumbent.NodeID
+		needsTheNode := needsHostPort || needsHome
+		// Nothing is stopped for a successor that would not fit there either.
+		if !needsTheNode || !ts.fitsInstead(successor, incumbent) {
+			continue
+		}
+		again := turn{slot: s, repeats: true}
+		switch {
+		case needsHostPort:
+			again.stoppedFirst = api.UpdateProgress_HOST_PORT
+		case ts.format.storesFormat3():
+			again.stoppedFirst = api.UpdateProgress_HOME
+		}
+		repeated = append(repeated, again)
+	}
+	return repeated
+}
