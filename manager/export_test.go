@@ -9,7 +9,7 @@ import (
 	"holdfast/ca"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/access"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )
 
@@ -37,7 +37,7 @@ func (m *Manager) issueAt(name string, role ca.Role, now time.Time) (ca.Bundle, 
 	if err != nil {
 		return ca.Bundle{}, err
 	}
-	chain, err := rules.SignNode(c, request, ca.Identity{Name: name, Role: role, Cluster: c.ID}, now)
+	chain, err := certificates.SignNode(c, request, ca.Identity{Name: name, Role: role, Cluster: c.ID}, now)
 	return ca.Bundle{Chain: chain, Key: key, Roots: c.RootCA.CACert}, err
 }
 

@@ -22,6 +22,7 @@ import (
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/access"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/containerapi"
 	"holdfast/manager/internal/expiry"
 	"holdfast/manager/internal/identity"
@@ -37,7 +38,6 @@ import (
 	"holdfast/manager/metrics"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/receive"
-	"holdfast/manager/rules"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state/raft/transport"
 	"holdfast/manager/support"
@@ -80,7 +80,7 @@ func (m *Manager) serve(s *services) (err error) {
 	s.calls = &call.Interceptor{
 		Methods: access.Methods(), Cluster: member.ClusterID, Forward: member.Proxy, Calls: &call.Drain{}, Logger: m.cfg.Logger,
 		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() && s.guard.Clear() },
-		Blocked:  func(who ca.Identity) error { return rules.CheckOwner(member.Store.Root(), who) },
+		Blocked:  func(who ca.Identity) error { return certificates.CheckOwner(member.Store.Root(), who) },
 		Outdated: member.CheckProof, EngineRole: member.EngineRole, WithLeader: member.Node.WithLeader,
 		HasLeader: func() bool { return member.HasLeader() && s.guard.Clear() },
 		Position:  member.Store.Position,

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
 )
 
 // lacking has the commands and flags of docker that ctl does not have, and why.
@@ -62,7 +63,7 @@ func TestDockerFlags(t *testing.T) {
 func hasFlag(cmd *cobra.Command, flag string) bool {
 	if key, ok := strings.CutPrefix(flag, "filter:"); ok {
 		f := cmd.Flag("filter")
-		return f != nil && slices.Contains(f.Value.(*command.Filter).Keys(), key)
+		return f != nil && slices.Contains(f.Value.(*listing.Filter).Keys(), key)
 	}
 	name, short, _ := strings.Cut(flag, ",")
 	f := cmd.Flag(name)

@@ -16,6 +16,8 @@ import (
 	"holdfast/cmd/ctl/internal/complete"
 	"holdfast/cmd/ctl/internal/resource"
 	"holdfast/cmd/ctl/internal/ui"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/cmd/ctl/internal/volume"
 	"holdfast/cmd/ctl/member"
 	"holdfast/cmd/ctl/network"
@@ -44,7 +46,7 @@ diff commands exit with 0 for no differences, 1 for differences, 2 for wrong usa
 
 // newRoot returns ctl with all its commands. Kinds of object without a package of their own get the common verbs.
 func newRoot(env *command.Env) *cobra.Command {
-	root := command.Group("ctl", "Manage a Holdfast cluster",
+	root := usage.Group("ctl", "Manage a Holdfast cluster",
 		cluster.New(env),
 		node.New(env),
 		member.New(env),
@@ -65,7 +67,7 @@ func newRoot(env *command.Env) *cobra.Command {
 	)
 	for _, k := range kinds.All() {
 		if !slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == k.Noun }) {
-			root.AddCommand(command.Group(k.Noun, command.Summary(k), command.Verbs(env, k)...))
+			root.AddCommand(usage.Group(k.Noun, usage.Summary(k), verbs.All(env, k)...))
 		}
 	}
 	root.Long = `Manage a Holdfast cluster: its services, stacks, networks, secrets, configs and nodes.
@@ -75,7 +77,7 @@ NAME|ID stands for an object's name, its ID, or a unique prefix of its ID.`
   ctl stack deploy -c compose.yml shop
   ctl watch services`
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetFlagErrorFunc(command.FlagError)
+	root.SetFlagErrorFunc(usage.FlagError)
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetOut(env.Streams.Out)
 	root.SetErr(env.Streams.Err)

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/apijson"
 	"holdfast/internal/cli"
 	"holdfast/internal/descriptors"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/follow/swarmdir"
@@ -205,7 +206,7 @@ func nodeRows(s *api.StoreSnapshot, members []*api.RaftMember) [][]string {
 			}
 		}
 		rows = append(rows, []string{
-			kinds.Node().Name(n), n.ID, kinds.Word(n.Status.State), kinds.Word(n.Spec.Availability), kinds.Word(n.Role), address,
+			kinds.Node().Name(n), n.ID, display.Word(n.Status.State), display.Word(n.Spec.Availability), display.Word(n.Role), address,
 		})
 	}
 	return rows

@@ -37,6 +37,8 @@ func layers() [][]string {
 		{"manager/internal/expiry", "manager/internal/plugins"},
 		{"manager/leader"},
 		{"manager/rules"},
+		{"manager/internal/certificates", "manager/internal/spectemplate", "manager/internal/olderclient"},
+		{"manager/internal/validate", "manager/internal/clusterkeys", "manager/internal/jobrun", "manager/internal/versionrecord"},
 		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/swarm/machines", "manager/internal/caclient"},
 		{"manager/internal/viewer", "manager/internal/dockerview"},
 		{"manager/query"},

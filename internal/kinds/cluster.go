@@ -2,6 +2,9 @@ package kinds
 
 import "holdfast/api"
 
+// ClusterName is the name of the cluster object.
+const ClusterName = "default"
+
 func cluster() Description[*api.Cluster] {
 	return Description[*api.Cluster]{
 		UniqueNames: true,

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/display"
 )
 
 // FieldHeld is the field with what only one object can have: addresses in networks, and the IDs of VXLANs.
@@ -46,7 +47,7 @@ func endpointOfTask(t *api.Task) []string {
 	}
 	all := virtualIPs(t.Endpoint)
 	for _, p := range IngressPorts(t.Endpoint) {
-		all = append(all, Port(p.Protocol, p.PublishedPort))
+		all = append(all, display.Port(p.Protocol, p.PublishedPort))
 	}
 	return unique(len(all), func(i int) string { return all[i] })
 }

@@ -2,11 +2,10 @@ package kinds
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/display"
 )
 
 func network() Description[*api.Network] {
@@ -21,7 +20,7 @@ func network() Description[*api.Network] {
 		Columns: []Column[*api.Network]{
 			{"DRIVER", func(n *api.Network) string { return cmp.Or(n.DriverState.GetName(), n.Spec.DriverConfig.GetName()) }},
 			{"SUBNETS", subnets},
-			{"LABELS", func(n *api.Network) string { return FormatLabels(n.Spec.Annotations.Labels) }},
+			{"LABELS", func(n *api.Network) string { return display.Labels(n.Spec.Annotations.Labels) }},
 		},
 	}
 }
@@ -32,15 +31,6 @@ func subnets(n *api.Network) string {
 		all = append(all, c.GetSubnet())
 	}
 	return strings.Join(all, ", ")
-}
-
-// FormatLabels returns labels as k=v, sorted.
-func FormatLabels(labels map[string]string) string {
-	all := slices.Sorted(maps.Keys(labels))
-	for i, key := range all {
-		all[i] = key + "=" + labels[key]
-	}
-	return strings.Join(all, ",")
 }
 
 // LoadBalancerName returns the name of the namespace in which an engine balances the load of an overlay network. It has only the beginning

@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"holdfast/api"
+	"holdfast/internal/display"
 	"holdfast/internal/hostaddr"
 )
 
@@ -17,15 +18,15 @@ func node() Description[*api.Node] {
 			return short
 		},
 		Fields: []Field[*api.Node]{
-			{Name: "role", Values: func(n *api.Node) []string { return one(Word(n.Role)) }},
-			{Name: "membership", Values: func(n *api.Node) []string { return one(Word(n.Spec.Membership)) }},
-			{Name: "availability", Values: func(n *api.Node) []string { return one(Word(n.Spec.Availability)) }, Scan: true},
+			{Name: "role", Values: func(n *api.Node) []string { return one(display.Word(n.Role)) }},
+			{Name: "membership", Values: func(n *api.Node) []string { return one(display.Word(n.Spec.Membership)) }},
+			{Name: "availability", Values: func(n *api.Node) []string { return one(display.Word(n.Spec.Availability)) }, Scan: true},
 			held(heldByNode),
 		},
-		State: func(n *api.Node) string { return Word(n.Status.State) },
+		State: func(n *api.Node) string { return display.Word(n.Status.State) },
 		Columns: []Column[*api.Node]{
-			{"STATUS", func(n *api.Node) string { return Word(n.Status.State) }},
-			{"AVAILABILITY", func(n *api.Node) string { return Word(n.Spec.Availability) }},
+			{"STATUS", func(n *api.Node) string { return display.Word(n.Status.State) }},
+			{"AVAILABILITY", func(n *api.Node) string { return display.Word(n.Spec.Availability) }},
 			{"MANAGER STATUS", managerStatus},
 		},
 	}
@@ -50,7 +51,7 @@ func managerStatus(n *api.Node) string {
 	case n.ManagerStatus.Leader:
 		return "leader"
 	}
-	return Word(n.ManagerStatus.Reachability)
+	return display.Word(n.ManagerStatus.Reachability)
 }
 
 // IsWorker reports whether a node is an engine's, also a manager engine's. A manager's node gets its ManagerStatus a moment after it was

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/display"
+	"holdfast/internal/servicespec"
 )
 
 func service() Description[*api.Service] {
@@ -24,7 +26,7 @@ func service() Description[*api.Service] {
 			held(heldByService),
 		},
 		Redact:  redactService,
-		MayHide: mayHaveCredentials,
+		MayHide: servicespec.MayHaveCredentials,
 		Columns: []Column[*api.Service]{
 			{"MODE", func(s *api.Service) string { return ServiceMode(&s.Spec) }},
 			{"IMAGE", func(s *api.Service) string { return s.Spec.Task.GetContainer().GetImage() }},
@@ -34,13 +36,13 @@ func service() Description[*api.Service] {
 }
 
 func redactService(s *api.Service) *api.Service {
-	if public := WithoutCredentials(&s.Spec.Task); public != &s.Spec.Task {
+	if public := servicespec.WithoutCredentials(&s.Spec.Task); public != &s.Spec.Task {
 		c := *s
 		c.Spec.Task = *public
 		s = &c
 	}
 	if p := s.PreviousSpec; p != nil {
-		if public := WithoutCredentials(&p.Task); public != &p.Task {
+		if public := servicespec.WithoutCredentials(&p.Task); public != &p.Task {
 			c, previous := *s, *p
 			previous.Task = *public
 			c.PreviousSpec = &previous
@@ -48,7 +50,7 @@ func redactService(s *api.Service) *api.Service {
 		}
 	}
 	if earlier := s.RolledOut.GetTask(); earlier != nil {
-		if public := WithoutCredentials(earlier); public != earlier {
+		if public := servicespec.WithoutCredentials(earlier); public != earlier {
 			c, rolledOut := *s, *s.RolledOut
 			rolledOut.Task, c.RolledOut = public, &rolledOut
 			s = &c
@@ -87,10 +89,10 @@ func portsOf(s *api.Service) []string {
 	asked, given := s.Spec.Endpoint.GetPorts(), s.Endpoint.GetPorts()
 	return unique(len(asked)+len(given), func(i int) string {
 		if i < len(asked) {
-			return Port(asked[i].GetProtocol(), asked[i].GetPublishedPort())
+			return display.Port(asked[i].GetProtocol(), asked[i].GetPublishedPort())
 		}
 		p := given[i-len(asked)]
-		return Port(p.GetProtocol(), p.GetPublishedPort())
+		return display.Port(p.GetProtocol(), p.GetPublishedPort())
 	})
 }
 
@@ -137,7 +139,7 @@ func servicePorts(s *api.Service) string {
 	}
 	var all []string
 	for _, p := range ports {
-		target := fmt.Sprintf("%d/%s", p.TargetPort, Word(p.Protocol))
+		target := fmt.Sprintf("%d/%s", p.TargetPort, display.Word(p.Protocol))
 		if p.PublishedPort != 0 {
 			target = fmt.Sprintf("*:%d->%s", p.PublishedPort, target)
 		}

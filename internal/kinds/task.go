@@ -9,6 +9,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/display"
+	"holdfast/internal/servicespec"
 )
 
 func task() Description[*api.Task] {
@@ -33,8 +35,8 @@ func task() Description[*api.Task] {
 			{Name: "slot", Values: func(t *api.Task) []string { return one(strconv.FormatUint(t.Slot, 10)) }, Scan: true},
 			{Name: "service-slot", Values: func(t *api.Task) []string { return one(ServiceSlot(t.ServiceID, t.Slot)) }},
 			{Name: "service-state", Values: func(t *api.Task) []string { return one(ServiceState(t.ServiceID, t.Status.State)) }},
-			{Name: "state", Values: func(t *api.Task) []string { return one(Word(t.Status.State)) }},
-			{Name: "desired-state", Values: func(t *api.Task) []string { return one(Word(t.DesiredState)) }},
+			{Name: "state", Values: func(t *api.Task) []string { return one(display.Word(t.Status.State)) }},
+			{Name: "desired-state", Values: func(t *api.Task) []string { return one(display.Word(t.DesiredState)) }},
 			{Name: "runtime", Values: func(t *api.Task) []string { return runtime(&t.Spec) }, Scan: true},
 			{Name: "network", Values: taskNetworks},
 			{Name: "secret", Values: func(t *api.Task) []string { return secretsOf(&t.Spec) }},
@@ -46,7 +48,7 @@ func task() Description[*api.Task] {
 			{Name: FieldEndpoint, Values: endpointOfTask},
 		},
 		Redact: func(t *api.Task) *api.Task {
-			public := WithoutCredentials(&t.Spec)
+			public := servicespec.WithoutCredentials(&t.Spec)
 			if public == &t.Spec {
 				return t
 			}
@@ -54,13 +56,13 @@ func task() Description[*api.Task] {
 			c.Spec = *public
 			return &c
 		},
-		MayHide: mayHaveCredentials,
-		State:   func(t *api.Task) string { return Word(t.Status.State) },
+		MayHide: servicespec.MayHaveCredentials,
+		State:   func(t *api.Task) string { return display.Word(t.Status.State) },
 		Columns: []Column[*api.Task]{
 			{"IMAGE", func(t *api.Task) string { return t.Spec.GetContainer().GetImage() }},
 			{"NODE", (*api.Task).GetNodeID},
-			{"DESIRED STATE", func(t *api.Task) string { return Word(t.DesiredState) }},
-			{"CURRENT STATE", func(t *api.Task) string { return Word(t.Status.State) }},
+			{"DESIRED STATE", func(t *api.Task) string { return display.Word(t.DesiredState) }},
+			{"CURRENT STATE", func(t *api.Task) string { return display.Word(t.Status.State) }},
 			{"ERROR", func(t *api.Task) string { return t.Status.Err }},
 		},
 	}
@@ -86,7 +88,7 @@ func ServiceState(serviceID string, state api.TaskState) string {
 	if serviceID == "" {
 		return ""
 	}
-	return serviceID + "." + Word(state)
+	return serviceID + "." + display.Word(state)
 }
 
 // ServiceSlot returns the value of the field service-slot, which finds the tasks in one slot of a service.

@@ -1,13 +1,13 @@
 package kinds
 
 import (
-	"cmp"
-	"fmt"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clustervolume"
+	"holdfast/internal/display"
 )
 
 func volume() Description[*api.Volume] {
@@ -21,8 +21,8 @@ func volume() Description[*api.Volume] {
 		Columns: []Column[*api.Volume]{
 			{"GROUP", func(o *api.Volume) string { return o.Spec.Group }},
 			{"DRIVER", func(o *api.Volume) string { return o.Spec.Driver.GetName() }},
-			{"AVAILABILITY", func(o *api.Volume) string { return Word(o.Spec.Availability) }},
-			{"STATUS", VolumeStatus},
+			{"AVAILABILITY", func(o *api.Volume) string { return display.Word(o.Spec.Availability) }},
+			{"STATUS", clustervolume.Status},
 		},
 		Check: checkVolume,
 	}
@@ -33,63 +33,6 @@ const FieldVolumeNode = "node"
 
 func volumeNodes(o *api.Volume) []string {
 	return unique(len(o.PublishStatus), func(i int) string { return o.PublishStatus[i].GetNodeID() })
-}
-
-// VolumeStatus describes the state of a volume in the words of "docker volume ls --cluster", followed by its failure.
-func VolumeStatus(o *api.Volume) string {
-	state := "created"
-	switch n := len(o.PublishStatus); {
-	case o.PendingDelete:
-		state = "pending deletion"
-	case o.VolumeInfo == nil:
-		state = "pending creation"
-	case n == 1:
-		state = "in use (1 node)"
-	case n > 1:
-		state = fmt.Sprintf("in use (%d nodes)", n)
-	}
-	if why := VolumeFailure(o); why != "" {
-		return state + ": " + why
-	}
-	return state
-}
-
-// VolumeFailure returns why the last call of a volume's driver has failed, or "".
-func VolumeFailure(o *api.Volume) string {
-	why := o.Failure
-	for _, status := range o.PublishStatus {
-		why = cmp.Or(why, status.GetMessage())
-	}
-	return why
-}
-
-// PluginName returns the name of a plugin with its tag, as engines report it.
-func PluginName(name string) string {
-	if strings.ContainsAny(name[strings.LastIndex(name, "/")+1:], ":@") {
-		return name
-	}
-	return name + ":latest"
-}
-
-// CSIInfoOf returns what a node reports about the driver of a volume, or nil if it does not have the driver. n may be nil.
-func CSIInfoOf(n *api.Node, v *api.Volume) *api.NodeCSIInfo {
-	driver := PluginName(v.Spec.Driver.GetName())
-	for _, info := range n.GetDescription().GetCSIInfo() {
-		if PluginName(info.GetPluginName()) == driver {
-			return info
-		}
-	}
-	return nil
-}
-
-// VolumeStatusOn returns the status of a volume on a node, or nil. v may be nil.
-func VolumeStatusOn(v *api.Volume, nodeID string) *api.VolumePublishStatus {
-	for _, status := range v.GetPublishStatus() {
-		if status.GetNodeID() == nodeID {
-			return status
-		}
-	}
-	return nil
 }
 
 func checkVolume(v View, old, now *api.Volume) error {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/task"
 )
 
@@ -16,9 +16,9 @@ import (
 func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
 	replicas := ReplicasOf(s, slices.Values(tasks), nodes)
 	switch {
-	case kinds.Waits(s) && replicas.Running > 0:
+	case jobs.Waits(s) && replicas.Running > 0:
 		return append(Runs(s), summary(s, tasks, replicas))
-	case kinds.Waits(s):
+	case jobs.Waits(s):
 		return Runs(s)
 	}
 	lines := append([]string{summary(s, tasks, replicas)}, Runs(s)...)
@@ -56,7 +56,7 @@ func leftVolumes(tasks []*api.Task, nodes map[string]*api.Node) (all []string) {
 
 // summary puts the numbers of tasks into words.
 func summary(s *api.Service, tasks []*api.Task, r Replicas) string {
-	if kinds.IsJob(&s.Spec) {
+	if jobs.IsJob(&s.Spec) {
 		total := s.Spec.GetReplicatedJob().GetTotalCompletions()
 		if s.Spec.GetGlobalJob() != nil {
 			total = r.Completed + count(tasks, func(t *api.Task) bool { return task.Current(t) && !task.Complete(t) && !ofEarlierRun(s, t) })
@@ -94,7 +94,7 @@ func LacksSlots(s *api.Service, tasks []*api.Task) bool {
 			occupied++
 		}
 	}
-	return occupied < WantedSlots(s) && !kinds.Waits(s)
+	return occupied < WantedSlots(s) && !jobs.Waits(s)
 }
 
 // WantedSlots returns the number of slots that a replicated service or job asks for, and 0 in the global modes.

@@ -2,14 +2,15 @@ package progress
 
 import (
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/task"
 )
 
 // Runs says how the last run of a job has ended, and when the next one is due.
 func Runs(s *api.Service) (lines []string) {
-	if last := kinds.LastRun(s); last != nil {
-		at := kinds.FormatTime(last.EndedAt)
+	if last := jobs.LastRun(s); last != nil {
+		at := display.Time(last.EndedAt)
 		switch last.Outcome {
 		case api.JobRun_COMPLETE:
 			lines = append(lines, "the last run completed at "+at)
@@ -21,8 +22,8 @@ func Runs(s *api.Service) (lines []string) {
 	case s.Spec.Schedule.GetSuspended():
 		lines = append(lines, "the schedule is suspended")
 	case s.NextRun != nil:
-		lines = append(lines, "the next run is due at "+kinds.FormatTime(s.NextRun))
-	case len(lines) == 0 && kinds.Waits(s):
+		lines = append(lines, "the next run is due at "+display.Time(s.NextRun))
+	case len(lines) == 0 && jobs.Waits(s):
 		lines = append(lines, "the job has never run; to run it now: ctl service update --force "+s.Spec.Annotations.Name)
 	}
 	return lines
@@ -30,5 +31,5 @@ func Runs(s *api.Service) (lines []string) {
 
 // clearing returns the number of tasks of earlier runs that must end before the tasks of the present one start.
 func clearing(s *api.Service, tasks []*api.Task) uint64 {
-	return count(tasks, func(t *api.Task) bool { return kinds.Runs(s) && ofEarlierRun(s, t) && task.OnNode(t) })
+	return count(tasks, func(t *api.Task) bool { return jobs.Runs(s) && ofEarlierRun(s, t) && task.OnNode(t) })
 }

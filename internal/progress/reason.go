@@ -7,6 +7,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 )
@@ -53,7 +55,7 @@ func Reasons(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 
 // sentence says that n tasks have this cause.
 func (c cause) sentence(n int) string {
-	switch state := kinds.Word(c.state); {
+	switch state := display.Word(c.state); {
 	case c.reason == outdatedReason:
 		return subject(n, "still runs", "still run") + " the previous version"
 	case c.isLost:
@@ -76,7 +78,7 @@ func InState[N int | uint64](n N, state api.TaskState) string {
 	case api.TaskState_REMOVE:
 		return subject(n, "is", "are") + " being removed"
 	default:
-		return subject(n, "is", "are") + " " + kinds.Word(state)
+		return subject(n, "is", "are") + " " + display.Word(state)
 	}
 }
 
@@ -97,7 +99,7 @@ func needsReason(s *api.Service, t, newest *api.Task, nodes map[string]*api.Node
 	case task.Ended(t) && ofEarlierRun(s, t):
 		return false
 	case task.Up(t, node):
-		return !kinds.IsJob(&s.Spec) && !task.UpToDate(s, t)
+		return !jobs.IsJob(&s.Spec) && !task.UpToDate(s, t)
 	}
 	return !isDone(s, t)
 }
@@ -211,5 +213,5 @@ func nextStart(tasks ...*api.Task) string {
 	if first == nil {
 		return ""
 	}
-	return "; the next start is at " + kinds.FormatTime(first)
+	return "; the next start is at " + display.Time(first)
 }

@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/task"
 )
 
@@ -14,7 +14,7 @@ type Replicas struct{ Running, Desired, Completed uint64 }
 
 // ReplicasOf counts the tasks of a service. nodes has at least the nodes that are down, by ID.
 func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api.Node) (r Replicas) {
-	job := kinds.IsJob(&s.Spec)
+	job := jobs.IsJob(&s.Spec)
 	for t := range tasks {
 		if ofEarlierRun(s, t) {
 			continue
@@ -37,12 +37,12 @@ func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api
 		total := mode.ReplicatedJob.GetTotalCompletions()
 		// A job that was scaled down has more complete tasks than it asks for, and one that was rolled back may have none.
 		r.Completed = min(r.Completed, total)
-		if kinds.LastRun(s).GetOutcome() == api.JobRun_COMPLETE {
+		if jobs.LastRun(s).GetOutcome() == api.JobRun_COMPLETE {
 			r.Completed = total
 		}
 		r.Desired = min(mode.ReplicatedJob.GetMaxConcurrent(), total-r.Completed)
 	}
-	if kinds.Waits(s) {
+	if jobs.Waits(s) {
 		r.Desired = 0
 	}
 	return r

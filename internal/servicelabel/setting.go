@@ -18,8 +18,10 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/schedule"
+	"holdfast/internal/servicespec"
 )
 
 // The labels that the managers read.
@@ -66,11 +68,11 @@ func settings() []setting {
 // unfit returns why the setting means nothing for a service, or "".
 func (o setting) unfit(s *api.ServiceSpec) string {
 	switch {
-	case strings.HasPrefix(o.label, Schedule) && !kinds.IsJob(s):
+	case strings.HasPrefix(o.label, Schedule) && !jobs.IsJob(s):
 		return "only jobs have a schedule; use the mode replicated-job or global-job"
 	case (o.label == TimeZone || o.label == Overlap) && s.Schedule == nil:
 		return "the label " + Schedule + " is missing"
-	case slices.Contains([]string{ProgressDeadline, Canary, PromoteAfter}, o.label) && kinds.IsJob(s):
+	case slices.Contains([]string{ProgressDeadline, Canary, PromoteAfter}, o.label) && jobs.IsJob(s):
 		return "a job has no rolling updates"
 	}
 	return ""
@@ -100,7 +102,7 @@ func nodeLoss(s *api.ServiceSpec) string {
 
 func setNodeLoss(s *api.ServiceSpec, text string) (err error) {
 	if s.NodeLoss = nil; text != "" {
-		s.NodeLoss, err = kinds.ParseNodeLoss(text)
+		s.NodeLoss, err = servicespec.ParseNodeLoss(text)
 	}
 	return err
 }
@@ -177,7 +179,7 @@ func overlap(s *api.ServiceSpec) string {
 	if s.Schedule.GetOverlap() == api.Schedule_SKIP {
 		return ""
 	}
-	return kinds.Word(s.Schedule.Overlap)
+	return display.Word(s.Schedule.Overlap)
 }
 
 func setOverlap(s *api.ServiceSpec, text string) error {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 )
 
@@ -23,7 +24,7 @@ func senseless(s *api.ServiceSpec) (all []string) {
 		applies bool
 		text    string
 	}{
-		{kinds.IsJob(s) && s.Rollback != nil, "the rollback config has no effect: a job has no tasks to replace"},
+		{jobs.IsJob(s) && s.Rollback != nil, "the rollback config has no effect: a job has no tasks to replace"},
 		{
 			s.Rollback.GetFailureAction() == api.UpdateConfig_ROLLBACK,
 			"the failure action rollback has no effect in the rollback config: a failed rollback pauses",

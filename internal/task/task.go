@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 )
 
 // Ended reports whether a task has reached a terminal state.
@@ -65,7 +65,7 @@ func OfRun(s *api.Service, t *api.Task) bool {
 
 // UpToDate reports whether an assigned task runs what its service asks for now, with the same ports.
 func UpToDate(s *api.Service, t *api.Task) bool {
-	return kinds.SameWork(&t.Spec, &s.Spec.Task) && kinds.SamePorts(t.Endpoint.GetSpec(), s.Spec.Endpoint)
+	return servicespec.SameWork(&t.Spec, &s.Spec.Task) && servicespec.SamePorts(t.Endpoint.GetSpec(), s.Spec.Endpoint)
 }
 
 // ServiceFor returns a service as an unassigned task needs it. A task that keeps an earlier spec needs the networks and ports of that spec,

@@ -2,7 +2,7 @@ package verdict
 
 import (
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 )
 
@@ -17,7 +17,7 @@ func OfRollout(s *api.Service) State {
 		return UpdateFailed
 	case progress.HasFailed(u):
 		return RollbackFailed
-	case kinds.IsJob(&s.Spec) && kinds.LastRun(s).GetOutcome() == api.JobRun_FAILED:
+	case jobs.IsJob(&s.Spec) && jobs.LastRun(s).GetOutcome() == api.JobRun_FAILED:
 		return RunFailed
 	case progress.AwaitsPromotion(u):
 		return Canary

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 )
@@ -90,7 +90,7 @@ const (
 
 // shortfallOf judges the tasks that stand for the slots now. The tasks must be sorted as by task.Sort.
 func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) shortfall {
-	if kinds.Waits(s) {
+	if jobs.Waits(s) {
 		return none
 	}
 	found := none
@@ -112,7 +112,7 @@ func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) 
 			found = starting
 		}
 	}
-	if progress.LacksSlots(s, tasks) && !kinds.IsJob(&s.Spec) { // a job makes its slots one after the other
+	if progress.LacksSlots(s, tasks) && !jobs.IsJob(&s.Spec) { // a job makes its slots one after the other
 		return troubled
 	}
 	return found
@@ -120,7 +120,7 @@ func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) 
 
 // HasLetDown reports whether a task is being replaced because of a fault that its successor may have, too.
 func HasLetDown(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
-	if kinds.IsJob(&s.Spec) {
+	if jobs.IsJob(&s.Spec) {
 		return task.Failed(t) && task.OfRun(s, t)
 	}
 	return task.Exited(t) && task.UpToDate(s, t) || task.Lost(t, nodes[t.NodeID])
@@ -149,7 +149,7 @@ func atRest(s *api.Service, r progress.Replicas) State {
 		return Running
 	case s.Spec.Schedule != nil:
 		return Scheduled
-	case r.Completed > 0 && (r.Desired > 0 || kinds.IsJob(&s.Spec)):
+	case r.Completed > 0 && (r.Desired > 0 || jobs.IsJob(&s.Spec)):
 		return Complete
 	}
 	return NoTasks

@@ -7,8 +7,9 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -24,7 +25,7 @@ const (
 // update or its run has, or if most of its tasks keep exiting. It is stable if its update is over, none of its tasks keeps exiting, and
 // most of them have been running for the monitor period.
 func OfVersion(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (_ api.VersionRecord_Outcome, reason string) {
-	if kinds.IsJob(&s.Spec) {
+	if jobs.IsJob(&s.Spec) {
 		return ofJobVersion(s)
 	}
 	rollout := OfRollout(s)
@@ -43,7 +44,7 @@ func OfVersion(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (_ api.
 
 // ofJobVersion judges a job by its last run, unless that run began with an earlier spec.
 func ofJobVersion(s *api.Service) (_ api.VersionRecord_Outcome, reason string) {
-	run, changed := kinds.LastRun(s), s.Meta.SpecAt
+	run, changed := jobs.LastRun(s), s.Meta.SpecAt
 	if changed == nil {
 		changed = s.Meta.UpdatedAt
 	}
@@ -69,7 +70,7 @@ func sampleOf(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (found s
 			break
 		}
 		// A task has no ports until it is assigned.
-		isUpToDate := task.UpToDate(s, t) || !task.Assigned(t) && kinds.SameWork(&t.Spec, &s.Spec.Task)
+		isUpToDate := task.UpToDate(s, t) || !task.Assigned(t) && servicespec.SameWork(&t.Spec, &s.Spec.Task)
 		if isUpToDate && task.Failed(t) && t.Status.Err != "" {
 			found.cause = ": " + t.Status.Err
 		}

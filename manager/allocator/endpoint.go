@@ -7,7 +7,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -130,7 +132,7 @@ func (e *endpoint) mayHave(address string, f former) bool {
 func (e *endpoint) port(p *api.PortConfig) (uint32, error) {
 	for _, sameSpec := range []bool{true, false} {
 		for f := range e.formers() {
-			if kinds.SamePorts(f.GetSpec(), e.next.Spec) != sameSpec {
+			if servicespec.SamePorts(f.GetSpec(), e.next.Spec) != sameSpec {
 				continue
 			}
 			for _, old := range kinds.IngressPorts(f.Endpoint) {
@@ -172,4 +174,4 @@ func (a *Allocator) publishers(p *api.PortConfig) map[string]uint64 {
 	return a.find(store.Services.AnyTable, store.ByPublishedPort(p.Protocol, p.PublishedPort))
 }
 
-func portValue(p *api.PortConfig) string { return kinds.Port(p.Protocol, p.PublishedPort) }
+func portValue(p *api.PortConfig) string { return display.Port(p.Protocol, p.PublishedPort) }

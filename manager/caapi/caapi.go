@@ -17,6 +17,8 @@ import (
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -63,7 +65,7 @@ func (s *Server) GetRootCACertificate(context.Context, *api.GetRootCACertificate
 	if err != nil {
 		return nil, err
 	}
-	return &api.GetRootCACertificateResponse{Certificate: c.RootCA.CACert, Lineage: rules.Lineage(c)}, nil
+	return &api.GetRootCACertificateResponse{Certificate: c.RootCA.CACert, Lineage: certificates.Lineage(c)}, nil
 }
 
 // leaderTimeout limits how long a manager looks for a leader before it answers from its own state.
@@ -90,11 +92,11 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 		}
 	}
 	r := &api.GetUnlockKeyResponse{Version: c.Meta.Version}
-	r.UnlockKey, r.OlderKeys = rules.UnlockKeys(c)
+	r.UnlockKey, r.OlderKeys = clusterkeys.UnlockKeys(c)
 	switch {
 	case caller.Role == ca.Manager: // no person sees the key
 	case caller.Role == call.ManagerEngine && !forPerson, store.HandedBack(c): // an engine locks itself with this key, or has done so
-		r.UnlockKey = rules.KeyInForce(c)
+		r.UnlockKey = clusterkeys.KeyInForce(c)
 	case c.UnshownUnlockKey != nil && s.cfg.Showing != nil:
 		s.cfg.Showing(ctx, r.UnlockKey)
 	}
@@ -129,7 +131,7 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 				return err
 			}
 		}
-		chain, err := rules.SignNode(c, r.CSR, owner, s.cfg.Clock())
+		chain, err := certificates.SignNode(c, r.CSR, owner, s.cfg.Clock())
 		if err != nil {
 			return err
 		}
@@ -139,7 +141,7 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 				return nil // the node comes with the member
 			}
 		}
-		return keep(tx, owner.Name, r, rules.Issued(owner, r.CSR, chain))
+		return keep(tx, owner.Name, r, certificates.Issued(owner, r.CSR, chain))
 	})
 	if errkind.Is(err, errkind.NoLeader) && isReturning(call.CallerFrom(ctx), r) {
 		return s.issueWithoutLeader(r)
@@ -163,7 +165,7 @@ func (s *Server) issueWithoutLeader(r *api.IssueNodeCertificateRequest) (*api.Is
 	if err != nil {
 		return nil, err
 	}
-	chain, err := rules.SignNode(c, r.CSR, ca.Identity{Name: r.NodeID, Role: ca.Manager, Cluster: c.ID}, s.cfg.Clock())
+	chain, err := certificates.SignNode(c, r.CSR, ca.Identity{Name: r.NodeID, Role: ca.Manager, Cluster: c.ID}, s.cfg.Clock())
 	return &api.IssueNodeCertificateResponse{NodeID: r.NodeID, NodeMembership: api.NodeSpec_ACCEPTED, Certificate: chain}, err
 }
 

@@ -6,7 +6,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/wire"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
 )
 
@@ -26,7 +27,7 @@ func (a *Access) RevokeCertificate(ctx context.Context, r *holdfast.RevokeCertif
 	}
 	resp := &holdfast.RevokeCertificateResponse{}
 	err := a.cfg.updateAnew(ctx, func(tx *store.Tx) (err error) {
-		resp.Revoked, err = rules.RevokeClientCertificates(tx, store.Clusters.Get(tx, a.cfg.ClusterID), r.NameOrSerial, r.Unlisted)
+		resp.Revoked, err = certificates.RevokeClientCertificates(tx, store.Clusters.Get(tx, a.cfg.ClusterID), r.NameOrSerial, r.Unlisted)
 		return err
 	})
 	return resp, err
@@ -35,7 +36,7 @@ func (a *Access) RevokeCertificate(ctx context.Context, r *holdfast.RevokeCertif
 // ConfirmUnlockKey implements holdfast.AccessServer.
 func (a *Access) ConfirmUnlockKey(ctx context.Context, r *holdfast.ConfirmUnlockKeyRequest) (*holdfast.ConfirmUnlockKeyResponse, error) {
 	_, err := a.cfg.Store.Update(ctx, func(tx *store.Tx) error {
-		return rules.ConfirmUnlockKey(tx, store.Clusters.Get(tx, a.cfg.ClusterID), r.Digest)
+		return clusterkeys.ConfirmUnlockKey(tx, store.Clusters.Get(tx, a.cfg.ClusterID), r.Digest)
 	})
 	return &holdfast.ConfirmUnlockKeyResponse{}, err
 }

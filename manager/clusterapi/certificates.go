@@ -11,7 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/wire"
 	"holdfast/manager/call"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -20,8 +20,8 @@ import (
 func (s *Server) IssueCertificate(ctx context.Context, r *holdfast.IssueCertificateRequest) (*holdfast.IssueCertificateResponse, error) {
 	ttl, err := types.DurationFromProto(r.TTL)
 	switch {
-	case err != nil || ttl <= 0 || ttl > rules.MaxClientCertificate:
-		return nil, errkind.Field("ttl", "must be more than 0, and at most %v", rules.MaxClientCertificate)
+	case err != nil || ttl <= 0 || ttl > certificates.MaxClientCertificate:
+		return nil, errkind.Field("ttl", "must be more than 0, and at most %v", certificates.MaxClientCertificate)
 	case wire.CheckCaller(r.Name) != nil:
 		return nil, errkind.Field("name", "is empty, too long or not printable")
 	}
@@ -36,14 +36,14 @@ func (s *Server) IssueCertificate(ctx context.Context, r *holdfast.IssueCertific
 			return errkind.Field("name", "must not be the ID of a node")
 		}
 		c := store.Clusters.Get(tx, s.cfg.ClusterID)
-		if err := rules.CheckProof(c, caller.Identity, caller.Proof, tx.Now()); err != nil { // its revocation may be just ahead
+		if err := certificates.CheckProof(c, caller.Identity, caller.Proof, tx.Now()); err != nil { // its revocation may be just ahead
 			return err
 		}
 		resp.Roots = c.RootCA.CACert
-		if resp.Certificate, err = rules.SignPerson(c, r.CSR, r.Name, r.ReadOnly, valid); err != nil {
+		if resp.Certificate, err = certificates.SignPerson(c, r.CSR, r.Name, r.ReadOnly, valid); err != nil {
 			return err
 		}
-		return rules.RecordClientCertificate(tx, c, resp.Certificate, caller.String(), issuerSerial)
+		return certificates.RecordClientCertificate(tx, c, resp.Certificate, caller.String(), issuerSerial)
 	})
 	return resp, err
 }

@@ -22,8 +22,8 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/locktext"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/quota"
-	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
@@ -156,9 +156,9 @@ func (s *Server) rotation() (replacing bool, outdated []string, err error) {
 	if err != nil {
 		return false, nil, err
 	}
-	awaited := rules.Outdated(c, nodes)
+	awaited := certificates.Outdated(c, nodes)
 	if s.cfg.IssuerOf != nil {
-		awaited = append(awaited, rules.OnFormerCertificate(c, nodes, s.cfg.IssuerOf)...)
+		awaited = append(awaited, certificates.OnFormerCertificate(c, nodes, s.cfg.IssuerOf)...)
 	}
 	for _, n := range awaited {
 		name := n.ID

@@ -6,7 +6,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
@@ -110,9 +112,9 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	if s == nil {
 		return false
 	}
-	ofLastRun := kinds.IsJob(&s.Spec) && s.JobStatus != nil && task.OfRun(s, t) // a new spec does not always begin a run
+	ofLastRun := jobs.IsJob(&s.Spec) && s.JobStatus != nil && task.OfRun(s, t) // a new spec does not always begin a run
 	if ofLastRun || t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {
 		return true
 	}
-	return kinds.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || kinds.SamePorts(t.Endpoint.Spec, s.Spec.Endpoint))
+	return servicespec.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || servicespec.SamePorts(t.Endpoint.Spec, s.Spec.Endpoint))
 }

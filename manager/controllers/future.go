@@ -8,11 +8,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/leader"
-	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -164,8 +164,8 @@ func (c correction) futureTimes(tx store.ReadTx, o state.Object) (wrong []future
 			break
 		}
 		// The next run was perhaps computed a moment from now, by the clock of another leader.
-		if latest := rules.NextRun(&o.Spec, c.now.Add(store.MaxSkew)); latest != nil && o.NextRun.Compare(latest) > 0 {
-			wrong = append(wrong, futureTime{&o.NextRun, rules.NextRun(&o.Spec, c.now)})
+		if latest := jobrun.Next(&o.Spec, c.now.Add(store.MaxSkew)); latest != nil && o.NextRun.Compare(latest) > 0 {
+			wrong = append(wrong, futureTime{&o.NextRun, jobrun.Next(&o.Spec, c.now)})
 		}
 	case *api.Task:
 		if !c.isFuture(o.SlotState.GetNextStart()) {
@@ -184,9 +184,9 @@ func (c correction) futureTimes(tx store.ReadTx, o state.Object) (wrong []future
 func restartDelays(tx store.ReadTx, t *api.Task) (first, longest time.Duration) {
 	first, err := types.DurationFromProto(t.Spec.Restart.GetDelay())
 	if err != nil { // it has none
-		first = kinds.DefaultRestartDelay
+		first = servicespec.DefaultRestartDelay
 	}
-	spec := kinds.SpecInEffect(store.ClusterOf(tx), store.Services.Get(tx, t.ServiceID))
+	spec := servicespec.SpecInEffect(store.ClusterOf(tx), store.Services.Get(tx, t.ServiceID))
 	longest, _ = types.DurationFromProto(spec.RestartMaxDelay) // 0 if it has none
 	return first, max(first, longest)
 }

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/task"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/state/store"
 )
 
@@ -30,8 +30,8 @@ func (w *world) job(name string, change func(*api.ServiceSpec)) {
 			},
 		}}
 		change(&s.Spec)
-		if s.NextRun = rules.NextRun(&s.Spec, tx.Now()); s.NextRun == nil {
-			rules.BeginRun(s, nil, tx.Now())
+		if s.NextRun = jobrun.Next(&s.Spec, tx.Now()); s.NextRun == nil {
+			jobrun.Begin(s, nil, tx.Now())
 		}
 		_, err := store.Services.Create(tx, s)
 		return err

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/manager/state/store"
 )
 
@@ -20,7 +21,7 @@ func (w *world) runs() string {
 	w.settle()
 	var all []string
 	for _, r := range w.theJob().JobRuns {
-		text := fmt.Sprint(r.Iteration.GetIndex(), " ", kinds.Word(r.Outcome))
+		text := fmt.Sprint(r.Iteration.GetIndex(), " ", display.Word(r.Outcome))
 		if r.DueAt != nil {
 			text += store.Time(r.DueAt).UTC().Format(" due 15:04")
 		}
@@ -87,7 +88,7 @@ func TestOverlap(t *testing.T) {
 		api.Schedule_REPLACE: {"2 running due 02:00 from 02:00, 1 replaced due 01:00 from 01:00", "2 complete due 02:00 from 02:00, 1 replaced due 01:00 from 01:00"},
 		api.Schedule_WAIT:    {"1 running due 01:00 from 01:00", "2 complete due 02:00 from 02:01, 1 complete due 01:00 from 01:00"},
 	} {
-		t.Run(kinds.Word(overlap), func(t *testing.T) {
+		t.Run(display.Word(overlap), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, "a")
 				w.job(theJob, hourly(overlap))
@@ -154,7 +155,7 @@ func TestFailedJob(t *testing.T) {
 				if got := w.states(theJob); got != c.tasks {
 					t.Errorf("there are %s, want %s", got, c.tasks)
 				}
-				if last := kinds.LastRun(w.theJob()); last.Outcome != api.JobRun_FAILED || last.Message != c.why {
+				if last := jobs.LastRun(w.theJob()); last.Outcome != api.JobRun_FAILED || last.Message != c.why {
 					t.Errorf("%v: %q, want %q", last.Outcome, last.Message, c.why)
 				}
 			})

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -199,7 +199,7 @@ func TestManyTasks(t *testing.T) {
 		on := map[string]int{}
 		for _, task := range w.tasks("web") {
 			if task.Status.State != api.TaskState_ASSIGNED {
-				t.Fatalf("a task is %s: %s", kinds.Word(task.Status.State), task.Status.Err)
+				t.Fatalf("a task is %s: %s", display.Word(task.Status.State), task.Status.Err)
 			}
 			on[task.NodeID]++
 		}

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
@@ -46,7 +47,7 @@ func (v *view) input(id string, now time.Time) reconcile.Input {
 		Cluster: v, Balancer: v.balance, Format: v.format, Now: now,
 	}
 	if in.Service != nil {
-		in.LegacyDefaults = kinds.HasLegacyDefaults(v.cluster, in.Service)
+		in.LegacyDefaults = servicespec.HasLegacyDefaults(v.cluster, in.Service)
 		in.Dependency = v.unmet(in.Service)
 		if in.Service.Spec.NodeLoss.GetWait() {
 			in.Namesakes = v.namesakes(in.Service)

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/internal/split"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -111,7 +112,7 @@ func (p *plan) writeService(tx *store.Tx, s api.Service, rest *unstored) error {
 		} else {
 			failed := s.Meta.SpecVersion.Index
 			s = *back.Copy()
-			rules.RecordFailure(tx, &s, failed, p.RollBack)
+			versionrecord.RecordFailure(tx, &s, failed, p.RollBack)
 			s.UpdateStatus.Message, s.PreviousSpec = p.RollBack, nil // see progress.WasRolledBack
 		}
 	}

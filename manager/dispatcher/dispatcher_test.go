@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
 )
 
@@ -366,7 +366,7 @@ func TestKeysAfterRestore(t *testing.T) {
 			all, err := store.Clusters.FindAll(tx, store.All())
 			c := all[0].Copy()
 			c.Refounding = &api.Refounding{FirstKeyNumber: 1000, KeysBehind: true}
-			err = errors.Join(err, rules.RenewEngineKeys(c, time.Now()))
+			err = errors.Join(err, clusterkeys.RenewEngineKeys(c, time.Now()))
 			keys = c.NetworkBootstrapKeys
 			_, failed := store.Clusters.Update(tx, c)
 			return errors.Join(err, failed)

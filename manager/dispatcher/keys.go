@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"holdfast/api"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/clusterkeys"
 )
 
 // keysMark returns a text for session IDs if engines may have network keys that a restore has taken back, or else "". An engine names its
@@ -18,7 +18,7 @@ func keysMark(c *api.Cluster) string {
 
 // leadBack sends what must come before the first message of a session, so that the engine installs all keys of that.
 func leadBack(stream api.Dispatcher_SessionServer, first *api.SessionMessage, c *api.Cluster) error {
-	for _, keys := range rules.EngineKeySteps(c) {
+	for _, keys := range clusterkeys.EngineKeySteps(c) {
 		step := *first
 		step.NetworkBootstrapKeys = keys
 		if err := stream.Send(&step); err != nil {

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
@@ -74,7 +75,7 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 	}
 	interest := store.Interest{Kinds: store.Kinds(holdfast.Kind_KIND_CLUSTER), Values: []store.Value{
 		{Kind: holdfast.Kind_KIND_NODE, Index: kinds.FieldID, Value: own.node},
-		{Kind: holdfast.Kind_KIND_NODE, Index: "role", Value: kinds.Word(api.NodeRole_MANAGER)},
+		{Kind: holdfast.Kind_KIND_NODE, Index: "role", Value: display.Word(api.NodeRole_MANAGER)},
 	}}
 	var last *api.SessionMessage
 	return s.watch(ctx, own, s.cfg.Store.Root(), interest, func(tx store.ReadTx) error {
@@ -169,7 +170,7 @@ func (s *Server) sessionMessage(tx store.ReadTx, own *session) (*api.SessionMess
 
 // managers returns the addresses of the managers. There is always one: a worker forgets all managers that are not in the list.
 func (s *Server) managers(tx store.ReadTx) (all []*api.WeightedPeer, err error) {
-	nodes, err := store.Nodes.FindAll(tx, store.ByField("role", kinds.Word(api.NodeRole_MANAGER)))
+	nodes, err := store.Nodes.FindAll(tx, store.ByField("role", display.Word(api.NodeRole_MANAGER)))
 	if err != nil {
 		return nil, err
 	}

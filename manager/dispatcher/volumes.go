@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -62,7 +62,7 @@ func (m *mounts) next(tx store.ReadTx, unpublished []string) (changes []*api.Ass
 	}
 	for _, id := range m.changed(tx) {
 		v := store.Volumes.Get(tx, id)
-		status, old := kinds.VolumeStatusOn(v, m.node), m.all[id]
+		status, old := clustervolume.StatusOn(v, m.node), m.all[id]
 		isPublished := status.GetState() == api.VolumePublishStatus_PUBLISHED
 		concernsEngine := isPublished || status.GetState() == api.VolumePublishStatus_PENDING_NODE_UNPUBLISH
 		if !concernsEngine || v.VolumeInfo == nil || v.Spec.AccessMode == nil {
@@ -118,7 +118,7 @@ func (m *mounts) secrets() (ids []string) {
 func assignmentOf(tx store.ReadTx, v *api.Volume, status *api.VolumePublishStatus) *api.VolumeAssignment {
 	a := &api.VolumeAssignment{
 		ID: v.ID, VolumeID: v.VolumeInfo.VolumeID, VolumeContext: v.VolumeInfo.VolumeContext, PublishContext: status.PublishContext,
-		Driver: &api.Driver{Name: kinds.PluginName(v.Spec.Driver.GetName()), Options: v.Spec.Driver.GetOptions()}, AccessMode: v.Spec.AccessMode,
+		Driver: &api.Driver{Name: clustervolume.PluginName(v.Spec.Driver.GetName()), Options: v.Spec.Driver.GetOptions()}, AccessMode: v.Spec.AccessMode,
 	}
 	for _, ref := range v.Spec.Secrets {
 		if s := rules.VolumeSecret(tx, ref); s != nil { // engines know secrets only by their IDs
@@ -139,7 +139,7 @@ func (s *Server) UpdateVolumeStatus(ctx context.Context, r *api.UpdateVolumeStat
 	defer s.mu.Unlock()
 	for _, u := range r.Updates {
 		v := store.Volumes.Get(root, strings.TrimSuffix(u.GetID(), unstageSuffix))
-		if u.GetUnpublished() && kinds.VolumeStatusOn(v, own.node) != nil && !slices.Contains(own.unpublished, u.ID) {
+		if u.GetUnpublished() && clustervolume.StatusOn(v, own.node) != nil && !slices.Contains(own.unpublished, u.ID) {
 			own.unpublished = append(own.unpublished, u.ID)
 			signal(own.queued)
 		}
@@ -158,7 +158,7 @@ func (s *Server) takeUnpublished(own *session) (ids []string) {
 // noteUnmounted records that a worker has unmounted a volume, so that its driver may detach it.
 func noteUnmounted(tx *store.Tx, r *holdfast.VolumeReport) error {
 	v := store.Volumes.Get(tx, r.VolumeID).Copy()
-	status := kinds.VolumeStatusOn(v, r.NodeID)
+	status := clustervolume.StatusOn(v, r.NodeID)
 	if status.GetState() != api.VolumePublishStatus_PENDING_NODE_UNPUBLISH || status.Revision != r.Revision {
 		return nil
 	}

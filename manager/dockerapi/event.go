@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/dockerview"
@@ -64,13 +65,13 @@ func tracked(o kinds.Object) map[string]string {
 		}
 		return values
 	case *api.Node:
-		values := map[string]string{"availability": kinds.Word(o.Spec.Availability), "role": kinds.Word(o.Role), "state": kinds.Word(o.Status.State)}
+		values := map[string]string{"availability": display.Word(o.Spec.Availability), "role": display.Word(o.Role), "state": display.Word(o.Status.State)}
 		if m := o.ManagerStatus; m != nil {
-			values["leader"], values["reachability"] = fmt.Sprint(m.Leader), kinds.Word(m.Reachability)
+			values["leader"], values["reachability"] = fmt.Sprint(m.Leader), display.Word(m.Reachability)
 		}
 		return values
 	case *api.Task:
-		return map[string]string{"state": kinds.Word(o.Status.State), "desired": kinds.Word(o.DesiredState)}
+		return map[string]string{"state": display.Word(o.Status.State), "desired": display.Word(o.DesiredState)}
 	}
 	return nil
 }
@@ -86,7 +87,7 @@ func (e *eventStream) describeTask(ctx context.Context, m *events.Message, t *ap
 	}
 	a := m.Actor.Attributes
 	if m.Action == events.ActionCreate || a["state.new"] != "" {
-		m.Action = events.Action(kinds.Word(t.Status.State))
+		m.Action = events.Action(display.Word(t.Status.State))
 	}
 	a["name"], a["image"], a["error"] = strings.TrimSuffix(a["name"], "."+t.ID), t.Spec.GetContainer().GetImage(), t.Status.Err
 	a["service"], a["service.id"], a["node"], a["node.id"] = t.ServiceAnnotations.Name, t.ServiceID, e.hostnames[t.NodeID], t.NodeID

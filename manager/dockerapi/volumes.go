@@ -13,8 +13,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/filter"
-	"holdfast/internal/kinds"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -93,7 +93,9 @@ func volumeFilter(f filter.Args) (func(*api.Volume) bool, error) {
 			return found && err == nil || pattern == a.Name
 		})
 		return !dangling && named && f.HasLabels(a.Labels) &&
-			f.Matches("driver", func(name string) bool { return kinds.PluginName(name) == kinds.PluginName(v.Spec.Driver.GetName()) })
+			f.Matches("driver", func(name string) bool {
+				return clustervolume.PluginName(name) == clustervolume.PluginName(v.Spec.Driver.GetName())
+			})
 	}, nil
 }
 

@@ -24,7 +24,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
 )
 
@@ -150,7 +150,7 @@ func (g *Gossip) step(tx store.ReadTx) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	keys := rules.GossipKeys(c)
+	keys := clusterkeys.GossipKeys(c)
 	if len(keys) == 0 || time.Now().Before(g.left) {
 		return
 	}

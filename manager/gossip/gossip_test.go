@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )
@@ -68,10 +68,10 @@ func TestMembers(t *testing.T) {
 	c := &api.Cluster{}
 	renew := func() [][]byte {
 		t.Helper()
-		if err := rules.RenewEngineKeys(c, time.Now()); err != nil {
+		if err := clusterkeys.RenewEngineKeys(c, time.Now()); err != nil {
 			t.Fatal(err)
 		}
-		return rules.GossipKeys(c)
+		return clusterkeys.GossipKeys(c)
 	}
 	old := renew()
 	first := newMember(t, "a", old)
@@ -104,7 +104,7 @@ func TestMembers(t *testing.T) {
 	if _, err := newMember(t, "late", old).list.Join([]string{first.address()}); err == nil {
 		t.Error("a member with old keys has joined")
 	}
-	if _, err := newMember(t, "new", rules.GossipKeys(c)).list.Join([]string{first.address()}); err != nil {
+	if _, err := newMember(t, "new", clusterkeys.GossipKeys(c)).list.Join([]string{first.address()}); err != nil {
 		t.Errorf("a new member: %v", err)
 	}
 }
@@ -118,7 +118,7 @@ func TestPort(t *testing.T) {
 	s := storetest.New(t)
 	if _, err := s.Update(t.Context(), func(tx *store.Tx) error {
 		c := &api.Cluster{ID: "c"}
-		if err := rules.RenewEngineKeys(c, time.Now()); err != nil {
+		if err := clusterkeys.RenewEngineKeys(c, time.Now()); err != nil {
 			return err
 		}
 		_, err := store.Clusters.Create(tx, c)
@@ -231,10 +231,10 @@ func TestMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &api.Cluster{}
-	if err := rules.RenewEngineKeys(c, time.Now()); err != nil {
+	if err := clusterkeys.RenewEngineKeys(c, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	g := &Gossip{member: newMember(t, "m", rules.GossipKeys(c)), at: address{port: 7946}}
+	g := &Gossip{member: newMember(t, "m", clusterkeys.GossipKeys(c)), at: address{port: 7946}}
 	seeds, err := g.missing(s.Root())
 	engines := slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool { return seed == "10.0.1.1:7946" })
 	if err != nil || len(seeds) != 4 || len(engines) != 3 || slices.Contains(seeds, "10.0.0.3:7946") {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/clusterkeys"
 )
 
 // encrypt encrypts a message as a member does, in a version of memberlist's format.
@@ -35,10 +35,10 @@ func encrypt(t *testing.T, key []byte, version byte, plain, header []byte) []byt
 // Neither a stranger nor an engine, which has the keys, can stop a manager with a message that memberlist does not expect.
 func TestHostileMessages(t *testing.T) {
 	c := &api.Cluster{}
-	if err := rules.RenewEngineKeys(c, time.Now()); err != nil {
+	if err := clusterkeys.RenewEngineKeys(c, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	keys := rules.GossipKeys(c)
+	keys := clusterkeys.GossipKeys(c)
 	m := newMember(t, "m", keys)
 	badPadding := make([]byte, 16)
 	badPadding[15] = 200

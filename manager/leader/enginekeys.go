@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -32,20 +32,20 @@ func (k EngineKeys) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 	if c == nil {
 		return 0, nil
 	}
-	if wait := rules.EngineKeysDue(c, k.Clock()); wait > 0 {
+	if wait := clusterkeys.EngineKeysDue(c, k.Clock()); wait > 0 {
 		return wait, nil
 	}
 	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "rotate the engines' network encryption keys"})
 	_, err := k.Store.Update(ctx, func(tx *store.Tx) error {
 		c := store.Clusters.Get(tx, k.ClusterID)
-		if c == nil || rules.EngineKeysDue(c, k.Clock()) > 0 {
+		if c == nil || clusterkeys.EngineKeysDue(c, k.Clock()) > 0 {
 			return nil
 		}
 		if len(c.NetworkBootstrapKeys) > 0 && !tx.ClockIsTrusted() { // the task begins anew once the clock is trusted
 			return nil
 		}
 		c = c.Copy()
-		if err := rules.RenewEngineKeys(c, k.Clock()); err != nil {
+		if err := clusterkeys.RenewEngineKeys(c, k.Clock()); err != nil {
 			return err
 		}
 		_, err := store.Clusters.Update(tx, c)

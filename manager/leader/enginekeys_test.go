@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/leader"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )
@@ -42,7 +42,7 @@ func TestEngineKeys(t *testing.T) {
 			if of["networking:gossip"] != 3 || of["networking:ipsec"] != 3 || len(times) != 6 || !times[newest] || c.EncryptionKeyLamportClock != newest {
 				t.Errorf("%s: the keys are of %v, made at %v; the clock is %d", when, of, times, c.EncryptionKeyLamportClock)
 			}
-			now := rules.GossipKeys(c)
+			now := clusterkeys.GossipKeys(c)
 			if before != nil && (!bytes.Equal(now[0], before[2]) || !bytes.Equal(now[1], before[0])) {
 				t.Errorf("%s: the primary is not the key that was the newest before", when)
 			}

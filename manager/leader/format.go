@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -71,7 +71,7 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 // endsLegacyDefaults reports whether raising the format changes the defaults of a cluster's services. The services of a followed swarm have
 // always had Swarm's defaults.
 func endsLegacyDefaults(c *api.Cluster, to uint32) bool {
-	return c.Follows == "" && c.Format <= kinds.LastFormatWithLegacyDefaults && to > kinds.LastFormatWithLegacyDefaults
+	return c.Follows == "" && c.Format <= servicespec.LastFormatWithLegacyDefaults && to > servicespec.LastFormatWithLegacyDefaults
 }
 
 // readable returns the newest format that all members can read. It returns 0 if one is unreachable, since that one may

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/split"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -38,7 +38,7 @@ func (l LegacyDefaults) Run(ctx context.Context, _ Changes) (time.Duration, erro
 	}
 	var ids []string
 	for o := range store.Services.After(root, "") {
-		if s, _ := o.(*api.Service); !s.LegacyDefaults && kinds.PredatesDefaults(c, s) {
+		if s, _ := o.(*api.Service); !s.LegacyDefaults && servicespec.PredatesDefaults(c, s) {
 			ids = append(ids, s.ID)
 		}
 	}

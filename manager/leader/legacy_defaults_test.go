@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -62,7 +63,7 @@ func TestLegacyDefaults(t *testing.T) {
 				synctest.Wait()
 				stop() // the leader is lost before it has marked a service
 				create(t, l.Store, store.Services, largeService("later"))
-				isOld := c.want <= kinds.LastFormatWithLegacyDefaults
+				isOld := c.want <= servicespec.LastFormatWithLegacyDefaults
 				checkDefaults(t, l.Store.Root(), isOld || c.recorded, isOld)
 
 				defer start(t, l.Store, leader.LegacyDefaults{Store: l.Store})()
@@ -87,7 +88,7 @@ func checkDefaults(t *testing.T, tx store.ReadTx, existing, later bool) {
 		if s.ID == "later" {
 			want = later
 		}
-		if got := kinds.HasLegacyDefaults(store.ClusterOf(tx), s); got != want {
+		if got := servicespec.HasLegacyDefaults(store.ClusterOf(tx), s); got != want {
 			t.Errorf("%s has the legacy defaults: %t, want %t", s.ID, got, want)
 		}
 	}

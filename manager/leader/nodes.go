@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
@@ -104,7 +105,7 @@ func ensureNodes(tx *store.Tx, st raft.Status) error {
 		if _, err := store.Nodes.Update(tx, n); err != nil {
 			return err
 		}
-		if err := rules.BlockManager(tx, n); err != nil {
+		if err := certificates.BlockManager(tx, n); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -67,19 +67,19 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 	if err != nil || c == nil || c.RootCA.RootRotation == nil {
 		return 0, err
 	}
-	outdated := rules.Outdated(c, nodes)
+	outdated := certificates.Outdated(c, nodes)
 	if len(outdated) == 0 {
-		if r.Managers != nil && len(rules.OnFormerCertificate(c, nodes, r.Managers.IssuerOf)) > 0 {
+		if r.Managers != nil && len(certificates.OnFormerCertificate(c, nodes, r.Managers.IssuerOf)) > 0 {
 			return issuerPoll, nil
 		}
-		return 0, rules.FinishRotation(tx, c)
+		return 0, certificates.FinishRotation(tx, c)
 	}
 	told := 0
 	for _, n := range outdated {
 		if !kinds.IsWorker(n) || n.Certificate.Status.State == api.IssuanceStatus_ROTATE {
 			continue
 		}
-		if issued, err := ca.Describe(n.Certificate.Certificate); err == nil && rules.SignedNow(c, issued) {
+		if issued, err := ca.Describe(n.Certificate.Certificate); err == nil && certificates.SignedNow(c, issued) {
 			if wait := issued.IssuedAt().Add(renewalRetry).Sub(tx.Now()); wait > 0 && !store.IsFuture(issued.IssuedAt(), tx.Now()) {
 				again = min(cmp.Or(again, wait), wait)
 				continue

@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
@@ -31,7 +32,7 @@ type event struct {
 
 // connect opens a relay to each manager that has none.
 func (r *reader) connect(ctx context.Context, tx store.ReadTx) error {
-	found, err := store.Nodes.FindAll(tx, store.ByField("role", kinds.Word(api.NodeRole_MANAGER)))
+	found, err := store.Nodes.FindAll(tx, store.ByField("role", display.Word(api.NodeRole_MANAGER)))
 	if err != nil {
 		return err
 	}

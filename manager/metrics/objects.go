@@ -4,6 +4,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/manager/state/store"
@@ -74,7 +76,7 @@ func perService(name, help string, read func(*serviceHealth, emit), more ...stri
 
 func updateState(h *serviceHealth, emit emit) {
 	if state := h.UpdateStatus.GetState(); state != api.UpdateStatus_UNKNOWN {
-		emit(1, kinds.Word(state))
+		emit(1, display.Word(state))
 	} else {
 		emit(1, "none")
 	}
@@ -95,7 +97,7 @@ func lastSuccess(h *serviceHealth, emit emit) {
 			return
 		}
 	}
-	if kinds.IsJob(&h.Spec) {
+	if jobs.IsJob(&h.Spec) {
 		emit(0)
 	}
 }
@@ -111,7 +113,7 @@ func nextRun(s *api.Service) *types.Timestamp {
 // skippedRuns returns the number of runs that a job's active run has displaced. A skipped run moves the time of the next one, so that time
 // alone does not show that a job hangs.
 func skippedRuns(s *api.Service) (n int) {
-	if !kinds.Runs(s) {
+	if !jobs.Runs(s) {
 		return 0
 	}
 	for s.JobRuns[n].Outcome == api.JobRun_SKIPPED {
@@ -141,6 +143,6 @@ func nodeStates(v *view, emit emit) {
 		if kinds.IsWorker(n) {
 			kind = "engine"
 		}
-		emit(1, labelValue(n.ID), labelValue(store.Nodes.Name(n)), kind, kinds.Word(n.Status.State), kinds.Word(n.Spec.Availability))
+		emit(1, labelValue(n.ID), labelValue(store.Nodes.Name(n)), kind, display.Word(n.Status.State), display.Word(n.Spec.Availability))
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/internal/verdict"
@@ -118,7 +118,7 @@ func (s *survey) count(service *api.Service) (r progress.Replicas, err error) {
 	// In the other modes, the tasks that have not ended stand for the wanted ones.
 	r.Desired = r.Running
 	for state := range api.TaskState_name {
-		if api.TaskState(state) >= api.TaskState_RUNNING || kinds.Waits(service) {
+		if api.TaskState(state) >= api.TaskState_RUNNING || jobs.Waits(service) {
 			continue
 		}
 		n, err := s.in(service, api.TaskState(state))

@@ -2,7 +2,8 @@ package metrics
 
 import (
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
+	"holdfast/internal/display"
 	"holdfast/internal/verdict"
 )
 
@@ -10,12 +11,12 @@ import (
 func volumeFamilies() []family {
 	return []family{
 		perVolume("holdfast_volume_state", "Always 1. The labels have the state and the availability of a cluster volume.",
-			func(o *api.Volume, emit emit) { emit(1, volumeState(o), kinds.Word(o.Spec.Availability)) }, "state", "availability"),
+			func(o *api.Volume, emit emit) { emit(1, volumeState(o), display.Word(o.Spec.Availability)) }, "state", "availability"),
 		perVolume("holdfast_volume_attachments", "Number of nodes to which a cluster volume is attached, or is being attached or detached.",
 			func(o *api.Volume, emit emit) { emit(float64(len(o.PublishStatus))) }),
 		perVolume("holdfast_volume_failing", "1 if the last call of a cluster volume's driver has failed, and otherwise 0.",
 			func(o *api.Volume, emit emit) {
-				if kinds.VolumeFailure(o) != "" {
+				if clustervolume.Failure(o) != "" {
 					emit(1)
 				} else {
 					emit(0)
@@ -51,7 +52,7 @@ func volumeState(o *api.Volume) string {
 
 func volumeUrgency(o *api.Volume) verdict.Level {
 	switch {
-	case kinds.VolumeFailure(o) != "":
+	case clustervolume.Failure(o) != "":
 		return verdict.Failure
 	case o.PendingDelete, o.VolumeInfo == nil:
 		return verdict.InProgress

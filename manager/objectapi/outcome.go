@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
+	"holdfast/internal/servicespec"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -51,7 +51,7 @@ func outcomesOf(tx store.ReadTx, log store.Log, id string) (map[uint64]*holdfast
 	for _, r := range s.VersionRecords {
 		all[r.Revision] = &holdfast.VersionOutcome{Result: r.Outcome, Reason: r.Reason, Rollback: r.Rollback, RollbackTo: restoredBy(r, kept)}
 	}
-	result, reason, err := rules.OutcomeOf(tx, s, time.Now())
+	result, reason, err := versionrecord.OutcomeOf(tx, s, time.Now())
 	if current := s.Meta.SpecVersion.Index; result != api.VersionRecord_UNKNOWN {
 		was := all[current]
 		all[current] = &holdfast.VersionOutcome{Result: result, Reason: reason, Rollback: was.GetRollback(), RollbackTo: was.GetRollbackTo()}
@@ -73,7 +73,7 @@ func restoredBy(r *api.VersionRecord, kept []*api.Service) uint64 {
 		return kept[i].Meta.Generation
 	}
 	for _, same := range []func(a, b *api.ServiceSpec) bool{
-		func(a, b *api.ServiceSpec) bool { return a.Equal(b) }, kinds.SameTasksAndPorts,
+		func(a, b *api.ServiceSpec) bool { return a.Equal(b) }, servicespec.SameTasksAndPorts,
 	} {
 		for _, earlier := range slices.Backward(kept[:max(0, rollback-1)]) { // the version before it is the one that it took back
 			if same(&earlier.Spec, &kept[rollback].Spec) {

@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -79,7 +79,7 @@ func beforeUpdate(now, last *api.Service) *api.Service {
 		return last
 	}
 	keptBehindLast := progress.IsUnfinished(now.UpdateStatus) && now.PreviousSpecVersion.GetIndex() < last.Meta.SpecVersion.Index
-	if !keptBehindLast && !kinds.OnlyScales(&last.Spec, &now.Spec) {
+	if !keptBehindLast && !servicespec.OnlyScales(&last.Spec, &now.Spec) {
 		return last
 	}
 	before := *last

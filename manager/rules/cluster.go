@@ -14,13 +14,16 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/olderclient"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
 )
 
 const (
-	// clusterName is the name of the cluster object.
-	clusterName = "default"
 	// minCertExpiry is the shortest lifetime of a node's certificate.
 	minCertExpiry = time.Hour
 	// maxRaftEntries is the maximum for the number of raft log entries between two snapshots, and for the number kept
@@ -37,10 +40,10 @@ const (
 // DefaultClusterSpec returns the spec of a new cluster. It has the same defaults as SwarmKit.
 func DefaultClusterSpec() api.ClusterSpec {
 	return api.ClusterSpec{
-		Annotations:   api.Annotations{Name: clusterName},
+		Annotations:   api.Annotations{Name: kinds.ClusterName},
 		Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 5},
 		Dispatcher:    api.DispatcherConfig{HeartbeatPeriod: types.DurationProto(5 * time.Second)},
-		CAConfig:      api.CAConfig{NodeCertExpiry: types.DurationProto(defaultCertExpiry)},
+		CAConfig:      api.CAConfig{NodeCertExpiry: types.DurationProto(certificates.DefaultCertExpiry)},
 		Raft: api.RaftConfig{
 			SnapshotInterval: raft.DefaultSnapshotInterval, LogEntriesForSlowFollowers: raft.DefaultKeepEntries,
 			HeartbeatTick: 1, ElectionTick: raft.DefaultElectionTicks,
@@ -72,7 +75,7 @@ func UpdateCluster(
 	}
 	if tx.CallerIsSwarmKit() {
 		spec = new(*spec)
-		keepOwnClusterFields(&old.Spec, spec)
+		olderclient.KeepOwnClusterFields(&old.Spec, spec)
 	}
 	if old.Spec.DisableExec && !tx.CallerKnows(store.FormatExec) { // an older client must not turn exec on by dropping the field
 		spec = new(*spec)
@@ -80,7 +83,7 @@ func UpdateCluster(
 	}
 	if !tx.CallerKnows(store.FormatQuota) {
 		spec = new(*spec)
-		keep(&spec.ResourceQuota, old.Spec.ResourceQuota)
+		olderclient.Keep(&spec.ResourceQuota, old.Spec.ResourceQuota)
 	}
 	if err := checkClusterSpec(spec); err != nil {
 		return nil, errkind.Naming(err, noun, name)
@@ -93,17 +96,17 @@ func UpdateCluster(
 	if err := rotate(&c, rotation); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}
-	if err := lock(tx, &c, old.Spec.EncryptionConfig.AutoLockManagers, rotation.GetManagerUnlockKey()); err != nil {
+	if err := clusterkeys.SetAutoLock(tx, &c, old.Spec.EncryptionConfig.AutoLockManagers, rotation.GetManagerUnlockKey()); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}
 	// Clients that send only a part of the settings have 0 here.
 	if c.Spec.CAConfig.ForceRotate = max(spec.CAConfig.ForceRotate, c.RootCA.LastForcedRotation); c.Spec.CAConfig.ForceRotate > c.RootCA.LastForcedRotation {
-		if err := beginRotation(tx, &c); err != nil {
+		if err := certificates.BeginRotation(tx, &c); err != nil {
 			return nil, errkind.Naming(err, noun, name)
 		}
 	}
 	if rotation.GetForceRootRotation() {
-		if err := forceRotation(tx, &c); err != nil {
+		if err := certificates.ForceRotation(tx, &c); err != nil {
 			return nil, errkind.Naming(err, noun, name)
 		}
 	}
@@ -164,13 +167,15 @@ func rotate(c *api.Cluster, r *api.KeyRotation) error {
 }
 
 func checkClusterSpec(s *api.ClusterSpec) error {
-	if s.Annotations.Name != clusterName {
-		return errkind.Field("spec.annotations.name", "must be %s, is %q", clusterName, s.Annotations.Name)
+	if s.Annotations.Name != kinds.ClusterName {
+		return errkind.Field("spec.annotations.name", "must be %s, is %q", kinds.ClusterName, s.Annotations.Name)
 	}
-	return first(
-		func() error { return checkLabels("spec.annotations", &s.Annotations) },
+	return validate.First(
+		func() error { return validate.Labels("spec.annotations", &s.Annotations) },
 		func() error { return checkAcceptance("spec.acceptance_policy", &s.AcceptancePolicy) },
-		func() error { return checkDuration("spec.dispatcher.heartbeat_period", s.Dispatcher.HeartbeatPeriod) },
+		func() error {
+			return validate.Duration("spec.dispatcher.heartbeat_period", s.Dispatcher.HeartbeatPeriod)
+		},
 		func() error { return checkRaft("spec.raft", &s.Raft) },
 		func() error { return checkHistory("spec.history", &s.History) },
 		func() error { return checkResourceQuota("spec.resource_quota", s.ResourceQuota) },
@@ -200,7 +205,7 @@ func checkNewSettings(tx *store.Tx, old, next *api.ClusterSpec) error {
 func checkAcceptance(at string, p *api.AcceptancePolicy) error {
 	for i, policy := range p.Policies {
 		at := fmt.Sprintf("%s.policies[%d]", at, i)
-		if err := checkEnum(at+".role", policy.GetRole(), api.NodeRole_name); err != nil {
+		if err := validate.Enum(at+".role", policy.GetRole(), api.NodeRole_name); err != nil {
 			return err
 		}
 		if s := policy.GetSecret(); s != nil && !strings.EqualFold(s.Alg, "bcrypt") {
@@ -236,16 +241,16 @@ func checkHistory(at string, h *api.HistoryConfig) error {
 	case h.VersionBytes > maxVersionBytes:
 		return errkind.Field(at+".version_bytes", "is %d, must be at most %d (%d MiB)", h.VersionBytes, maxVersionBytes, maxVersionBytes>>20)
 	}
-	return first(
-		func() error { return checkDuration(at+".age", h.Age) },
-		func() error { return checkDuration(at+".recent", h.Recent) },
-		func() error { return checkDuration(at+".removed", h.Removed) },
+	return validate.First(
+		func() error { return validate.Duration(at+".age", h.Age) },
+		func() error { return validate.Duration(at+".recent", h.Recent) },
+		func() error { return validate.Duration(at+".removed", h.Removed) },
 	)
 }
 
 func checkResourceQuota(at string, q *api.ResourceQuota) error {
 	for _, kind := range slices.Sorted(maps.Keys(q.GetKindBytes())) {
-		if err := dataName().check(at+".kind_bytes", kind); err != nil {
+		if err := validate.DataName().Check(at+".kind_bytes", kind); err != nil {
 			return err
 		}
 		if kind != strings.ToLower(kind) {
@@ -259,7 +264,7 @@ func checkResourceQuota(at string, q *api.ResourceQuota) error {
 }
 
 func checkCA(at string, c *api.CAConfig) error {
-	expiry, err := duration(at+".node_cert_expiry", c.NodeCertExpiry)
+	expiry, err := validate.ParseDuration(at+".node_cert_expiry", c.NodeCertExpiry)
 	if err != nil {
 		return err
 	}
@@ -268,7 +273,7 @@ func checkCA(at string, c *api.CAConfig) error {
 	}
 	for i, ca := range c.ExternalCAs {
 		at := fmt.Sprintf("%s.external_cas[%d]", at, i)
-		if err := checkEnum(at+".protocol", ca.GetProtocol(), api.ExternalCA_CAProtocol_name); err != nil {
+		if err := validate.Enum(at+".protocol", ca.GetProtocol(), api.ExternalCA_CAProtocol_name); err != nil {
 			return err
 		}
 		if u, err := url.Parse(ca.GetURL()); err != nil || u.Scheme != "https" || u.Host == "" {

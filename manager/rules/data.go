@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -38,7 +39,7 @@ func (k dataKind[T]) create(tx *store.Tx, o T) (T, error) {
 }
 
 func (k dataKind[T]) check(tx *store.Tx, p dataParts) error {
-	if err := checkAnnotations("spec.annotations", p.annotations, dataName()); err != nil {
+	if err := validate.Annotations("spec.annotations", p.annotations, validate.DataName()); err != nil {
 		return err
 	}
 	if err := checkDriver("spec.templating", p.templating); err != nil {
@@ -76,7 +77,7 @@ func (k dataKind[T]) update(tx *store.Tx, id string, version *api.Version, spec 
 	if err := k.checkSame(k.parts(old), spec); err != nil {
 		return zero, errkind.Naming(err, k.table.Noun(), k.table.Name(old))
 	}
-	if err := checkLabels("spec.annotations", spec.annotations); err != nil {
+	if err := validate.Labels("spec.annotations", spec.annotations); err != nil {
 		return zero, errkind.Naming(err, k.table.Noun(), k.table.Name(old))
 	}
 	o := old.Copy()

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -16,9 +17,9 @@ func checkDependencies(tx store.ReadTx, at string, spec *api.ServiceSpec) error 
 	self, listed := spec.Annotations.Name, map[string]bool{}
 	for i, d := range spec.DependsOn {
 		at := fmt.Sprintf("%s[%d]", at, i)
-		if err := first(
-			func() error { return dnsName().check(at+".service", d.GetService()) },
-			func() error { return checkEnum(at+".condition", d.Condition, api.Dependency_Condition_name) },
+		if err := validate.First(
+			func() error { return validate.DNSName().Check(at+".service", d.GetService()) },
+			func() error { return validate.Enum(at+".condition", d.Condition, api.Dependency_Condition_name) },
 		); err != nil {
 			return err
 		}

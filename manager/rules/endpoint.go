@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -31,7 +32,7 @@ func checkEndpoint(at string, e *api.EndpointSpec) error {
 	if e == nil {
 		return nil
 	}
-	if err := checkEnum(at+".mode", e.Mode, api.EndpointSpec_ResolutionMode_name); err != nil {
+	if err := validate.Enum(at+".mode", e.Mode, api.EndpointSpec_ResolutionMode_name); err != nil {
 		return err
 	}
 	if len(e.Ports) > kinds.MaxPorts {
@@ -69,10 +70,10 @@ func checkPort(at string, p *api.PortConfig) error {
 	case p.PublishedPort > maxPort:
 		return errkind.Field(at+".published_port", "is %d, must be at most 65535", p.PublishedPort)
 	}
-	if err := checkEnum(at+".protocol", p.Protocol, api.PortConfig_Protocol_name); err != nil {
+	if err := validate.Enum(at+".protocol", p.Protocol, api.PortConfig_Protocol_name); err != nil {
 		return err
 	}
-	return checkEnum(at+".publish_mode", p.PublishMode, api.PortConfig_PublishMode_name)
+	return validate.Enum(at+".publish_mode", p.PublishMode, api.PortConfig_PublishMode_name)
 }
 
 // checkPortsFree checks that no service except the one with the given ID publishes the same ports. Two services may

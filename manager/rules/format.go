@@ -4,6 +4,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/clusterformat"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -24,7 +25,7 @@ func checkResourceFormat(tx *store.Tx, r *api.Resource) error {
 	if err := checkFormat(tx, r); err != nil {
 		return err
 	}
-	if dataName().check("", r.Annotations.Name) != nil {
+	if validate.DataName().Check("", r.Annotations.Name) != nil {
 		return tx.Needs(store.FormatResources, "names with a slash or more than 64 characters")
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -61,7 +61,7 @@ func TestJobRuns(t *testing.T) {
 func runs(s *api.Service) string {
 	var all []string
 	for _, r := range s.JobRuns {
-		all = append(all, fmt.Sprint(r.Iteration.GetIndex(), " ", kinds.Word(r.Outcome)))
+		all = append(all, fmt.Sprint(r.Iteration.GetIndex(), " ", display.Word(r.Outcome)))
 	}
 	return strings.Join(all, ", ")
 }

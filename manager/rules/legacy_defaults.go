@@ -3,7 +3,7 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -17,7 +17,7 @@ func ClearLegacyDefaults(tx *store.Tx, id string) (*api.Service, error) {
 	if err := checkFormat(tx, &api.UpdateServiceRequest{ClearLegacyDefaults: true}); err != nil {
 		return nil, errkind.Naming(err, noun, name)
 	}
-	if kinds.PredatesDefaults(store.ClusterOf(tx), old) { // the leader would set the record again
+	if servicespec.PredatesDefaults(store.ClusterOf(tx), old) { // the leader would set the record again
 		return nil, errkind.New(errkind.Refused, "the leader is still recording which services have the legacy defaults").
 			On(noun, name).WithHint("try again in a few seconds")
 	}

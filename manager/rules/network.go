@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
@@ -203,7 +204,7 @@ func ingressNotNeeded(tx store.ReadTx) error {
 }
 
 func checkNetworkSpec(tx store.ReadTx, s *api.NetworkSpec) error {
-	if err := checkAnnotations("spec.annotations", &s.Annotations, dnsName()); err != nil {
+	if err := validate.Annotations("spec.annotations", &s.Annotations, validate.DNSName()); err != nil {
 		return err
 	}
 	if _, ok := s.Annotations.Labels[predefinedLabel]; ok {
@@ -272,7 +273,7 @@ func checkPool(at string, c *api.IPAMConfig) error {
 	if c.GetSubnet() == "" {
 		return errkind.Field(at+".subnet", "is empty")
 	}
-	if err := checkEnum(at+".family", c.Family, api.IPAMConfig_AddressFamily_name); err != nil {
+	if err := validate.Enum(at+".family", c.Family, api.IPAMConfig_AddressFamily_name); err != nil {
 		return err
 	}
 	subnet, err := netip.ParsePrefix(c.Subnet)

@@ -6,6 +6,8 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/olderclient"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -14,7 +16,7 @@ func CreateNode(tx *store.Tx, n *api.Node) (*api.Node, error) {
 	if n == nil {
 		return nil, errkind.Field("node", "is empty")
 	}
-	err := first(
+	err := validate.First(
 		func() error {
 			if n.Role != api.NodeRole_WORKER || n.Spec.DesiredRole != api.NodeRole_WORKER || n.ManagerStatus != nil || n.ManagerEngine != nil {
 				return errkind.New(errkind.Refused, "the node of a manager cannot be created: managers create their own nodes").
@@ -43,7 +45,7 @@ func UpdateNode(tx *store.Tx, id string, version *api.Version, spec *api.NodeSpe
 	n := *old
 	n.Spec = *spec
 	if tx.CallerIsSwarmKit() {
-		keepOwnNodeFields(&old.Spec, &n.Spec)
+		olderclient.KeepOwnNodeFields(&old.Spec, &n.Spec)
 	}
 	return replaceNode(tx, old, &n)
 }
@@ -73,7 +75,7 @@ func updateNode(tx *store.Tx, n *api.Node) (*api.Node, error) {
 }
 
 func replaceNode(tx *store.Tx, old, n *api.Node) (*api.Node, error) {
-	err := first(
+	err := validate.First(
 		func() error { return checkRole(tx, old, &n.Spec) },
 		func() error { return checkNode(n) },
 		func() error { return checkDrain(tx, &old.Spec, &n.Spec) },
@@ -101,12 +103,12 @@ func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
 }
 
 func checkNode(n *api.Node) error {
-	return first(
-		func() error { return checkLabels("spec.annotations", &n.Spec.Annotations) },
-		func() error { return checkEnum("spec.desired_role", n.Spec.DesiredRole, api.NodeRole_name) },
-		func() error { return checkEnum("spec.membership", n.Spec.Membership, api.NodeSpec_Membership_name) },
+	return validate.First(
+		func() error { return validate.Labels("spec.annotations", &n.Spec.Annotations) },
+		func() error { return validate.Enum("spec.desired_role", n.Spec.DesiredRole, api.NodeRole_name) },
+		func() error { return validate.Enum("spec.membership", n.Spec.Membership, api.NodeSpec_Membership_name) },
 		func() error {
-			return checkEnum("spec.availability", n.Spec.Availability, api.NodeSpec_Availability_name)
+			return validate.Enum("spec.availability", n.Spec.Availability, api.NodeSpec_Availability_name)
 		},
 		func() error {
 			if n.Spec.ListenPort > math.MaxUint16 {
@@ -114,7 +116,7 @@ func checkNode(n *api.Node) error {
 			}
 			return nil
 		},
-		func() error { return checkEnum("status.state", n.Status.State, api.NodeStatus_State_name) },
+		func() error { return validate.Enum("status.state", n.Status.State, api.NodeStatus_State_name) },
 	)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -28,7 +29,7 @@ func checkDrain(tx *store.Tx, old, spec *api.NodeSpec) error {
 	if store.Verbatim(tx) {
 		return errkind.New(errkind.Refused, "a drain cannot have limits while the cluster follows a Docker swarm, which stops all tasks at once")
 	}
-	if err := checkDuration("spec.drain.deadline", spec.Drain.Deadline); err != nil {
+	if err := validate.Duration("spec.drain.deadline", spec.Drain.Deadline); err != nil {
 		return err
 	}
 	return checkFormat(tx, spec.Drain)

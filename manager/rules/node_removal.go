@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )
 
@@ -43,9 +44,9 @@ func RemoveNode(tx *store.Tx, id string, force bool) (*api.Node, error) {
 		err = orphan(tx, tasks)
 	}
 	if err == nil && n.ManagerStatus != nil { // its member was removed just now
-		err = BlockManager(tx, n)
+		err = certificates.BlockManager(tx, n)
 	} else if err == nil {
-		err = blockWorker(tx, n)
+		err = certificates.BlockWorker(tx, n)
 	}
 	if err != nil {
 		return nil, errkind.Naming(err, store.Nodes.Noun(), name)

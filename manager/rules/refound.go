@@ -2,6 +2,8 @@ package rules
 
 import (
 	"holdfast/api"
+	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
 )
 
@@ -15,18 +17,18 @@ func Refound(old *api.Cluster, incarnation uint64, how api.Refounding) (*api.Clu
 	how.FormerAddrs = how.FormerAddrs[:min(len(how.FormerAddrs), maxFormerAddrs)]
 	// Engines compare keys by their numbers alone, and the lost managers may have made more keys.
 	how.FirstKeyNumber = max(c.EncryptionKeyLamportClock+1, incarnation)
-	how.KeysBehind = len(c.NetworkBootstrapKeys) > 0 && (EngineKeysDue(c, now) == 0 || c.Refounding.GetKeysBehind())
+	how.KeysBehind = len(c.NetworkBootstrapKeys) > 0 && (clusterkeys.EngineKeysDue(c, now) == 0 || c.Refounding.GetKeysBehind())
 	c.Refounding = &how
 	if !how.Trial {
 		return c, nil
 	}
 	// With other keys, the cluster's managers, engines and clients neither trust the copy nor reach it.
-	authority, err := NewAuthority(now)
+	authority, err := certificates.NewAuthority(now)
 	if err != nil {
 		return nil, err
 	}
 	authority.LastForcedRotation = old.RootCA.LastForcedRotation
 	c.RootCA, c.ClientCertificates, c.NetworkBootstrapKeys = authority, nil, nil
 	c.Refounding = &api.Refounding{At: how.At, Trial: true}
-	return c, RenewEngineKeys(c, now)
+	return c, clusterkeys.RenewEngineKeys(c, now)
 }

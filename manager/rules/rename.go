@@ -6,6 +6,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -42,7 +43,7 @@ func (k dataKind[T]) rename(tx *store.Tx, id, name string) (T, error) {
 	if err != nil || k.table.Name(old) == name {
 		return old, err
 	}
-	if err := dataName().check("spec.annotations.name", name); err != nil {
+	if err := validate.DataName().Check("spec.annotations.name", name); err != nil {
 		var zero T
 		return zero, errkind.Naming(err, k.table.Noun(), k.table.Name(old))
 	}
@@ -61,7 +62,7 @@ func SpareName[T kinds.Typed[T]](tx *store.Tx, t *store.Table[T], name, id strin
 	const length = 12
 	for {
 		suffix := "-" + id[max(0, len(id)-length):]
-		spare := name[:min(len(name), dataName().max-len(suffix))] + suffix
+		spare := name[:min(len(name), validate.DataName().Max-len(suffix))] + suffix
 		if isFree(tx, t, spare) {
 			return spare
 		}

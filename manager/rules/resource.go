@@ -10,16 +10,13 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/jsonvalue"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/olderclient"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
 // minTTL is the shortest time to live. A shorter one would pass while a client looks for a new leader.
 const minTTL = time.Second
-
-// resourceName returns the rule for resources.
-func resourceName() nameRule {
-	return nameRule{253, "-_./", "letters, digits, -, _, . and /, and begin and end with a letter or digit"}
-}
 
 func createResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
 	if err := checkResource(tx, nil, r); err != nil {
@@ -36,7 +33,7 @@ func updateResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
 	if now, was := r.Annotations.Name, old.Annotations.Name; now != was {
 		return nil, errkind.Field("annotations.name", "cannot be changed from %s to %s", was, now).On(store.Resources.Noun(), was)
 	}
-	r = keptResourceFields(tx, old, r)
+	r = olderclient.KeptResourceFields(tx, old, r)
 	if err := checkResource(tx, old, r); err != nil {
 		return nil, err
 	}
@@ -49,8 +46,8 @@ func checkResource(tx *store.Tx, old, r *api.Resource) error {
 	if old != nil {
 		before = old
 	}
-	return errkind.Naming(first(
-		func() error { return checkAnnotations("annotations", &r.Annotations, resourceName()) },
+	return errkind.Naming(validate.First(
+		func() error { return validate.Annotations("annotations", &r.Annotations, validate.ResourceName()) },
 		func() error { return store.Resources.Describe().Check(view{tx}, before, r) },
 		func() error { return checkJSONSize(r) },
 		func() error { return checkJSON("payload", old.GetPayload(), r.Payload) },
@@ -86,7 +83,7 @@ func checkJSON(path string, stored, a *types.Any) error {
 }
 
 func checkTTL(d *types.Duration) error {
-	ttl, err := duration("ttl", d)
+	ttl, err := validate.ParseDuration("ttl", d)
 	if err == nil && d != nil && ttl < minTTL {
 		return errkind.Field("ttl", "is %v, must be at least %v", ttl, minTTL).WithHint("leave it out for a resource that does not expire")
 	}

@@ -9,6 +9,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -224,8 +225,8 @@ func (d described) remove(tx *store.Tx, id string) (state.Object, error) {
 
 func (d described) check(tx *store.Tx, old, now state.Object) error {
 	k := d.Describe()
-	return errkind.Naming(first(
-		func() error { return checkAnnotations(k.Annotations, now.Annotated(), dataName()) },
+	return errkind.Naming(validate.First(
+		func() error { return validate.Annotations(k.Annotations, now.Annotated(), validate.DataName()) },
 		func() error { return k.Check(view{tx}, old, now) },
 	), k.Noun, k.Name(now))
 }

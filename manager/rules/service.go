@@ -9,6 +9,9 @@ import (
 	"holdfast/errkind"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/quota"
+	"holdfast/manager/internal/spectemplate"
+	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -72,7 +75,7 @@ func storeService(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
 	if err := checkServiceFormat(tx, s); err != nil {
 		return nil, err
 	}
-	if err := recordOutcome(tx, old, s); err != nil {
+	if err := versionrecord.RecordOutcome(tx, old, s); err != nil {
 		return nil, err
 	}
 	return store.Services.Update(tx, s)
@@ -106,7 +109,7 @@ func checkChangedSpec(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) err
 // checkServiceSpec checks a service's spec, and replaces the names of networks with IDs. id is empty for a new service.
 // spec must be a shallow copy of the caller's.
 func checkServiceSpec(tx store.ReadTx, id string, spec *api.ServiceSpec) error {
-	return first(
+	return validate.First(
 		func() error {
 			if n := spec.Size(); n > maxSpecBytes {
 				return &errkind.Error{
@@ -115,18 +118,18 @@ func checkServiceSpec(tx store.ReadTx, id string, spec *api.ServiceSpec) error {
 			}
 			return nil
 		},
-		func() error { return checkAnnotations("spec.annotations", &spec.Annotations, dnsName()) },
+		func() error { return validate.Annotations("spec.annotations", &spec.Annotations, validate.DNSName()) },
 		func() error { return checkTaskSpec(tx, "spec.task", &spec.Task, true) },
 		func() error {
-			return checkTemplates("spec.task.container", &spec.Annotations, spec.Task.GetContainer())
+			return spectemplate.Check("spec.task.container", &spec.Annotations, spec.Task.GetContainer())
 		},
 		func() error { return checkMode(spec) },
 		func() error { return checkSchedule(tx, spec) },
 		func() error { return checkRollout("spec.update", spec.Update, false) },
 		func() error { return checkRollout("spec.rollback", spec.Rollback, true) },
-		func() error { return checkDuration("spec.start_deadline", spec.StartDeadline) },
-		func() error { return checkDuration("spec.restart_max_delay", spec.RestartMaxDelay) },
-		func() error { return checkDuration("spec.node_loss.delay", spec.NodeLoss.GetDelay()) },
+		func() error { return validate.Duration("spec.start_deadline", spec.StartDeadline) },
+		func() error { return validate.Duration("spec.restart_max_delay", spec.RestartMaxDelay) },
+		func() error { return validate.Duration("spec.node_loss.delay", spec.NodeLoss.GetDelay()) },
 		func() error { return checkEndpoint("spec.endpoint", spec.Endpoint) },
 		func() (err error) {
 			spec.Task.Networks, err = resolveNetworks(tx, "spec.task.networks", spec.Task.Networks)
@@ -186,15 +189,15 @@ func checkRollout(at string, u *api.UpdateConfig, rollback bool) error {
 	if rollback && (u.Canary > 0 || u.PromoteAfter != nil) {
 		return errkind.Field(at+".canary", "is set, but a rollback has no canaries")
 	}
-	return first(
+	return validate.First(
 		func() error { return checkCount(at+".canary", u.Canary) },
-		func() error { return checkDuration(at+".promote_after", u.PromoteAfter) },
-		func() error { return checkDuration(at+".delay", u.Delay) },
-		func() error { return checkDuration(at+".monitor", u.Monitor) },
-		func() error { return checkDuration(at+".progress_deadline", u.ProgressDeadline) },
+		func() error { return validate.Duration(at+".promote_after", u.PromoteAfter) },
+		func() error { return validate.Duration(at+".delay", u.Delay) },
+		func() error { return validate.Duration(at+".monitor", u.Monitor) },
+		func() error { return validate.Duration(at+".progress_deadline", u.ProgressDeadline) },
 		func() error {
-			return checkEnum(at+".failure_action", u.FailureAction, api.UpdateConfig_FailureAction_name)
+			return validate.Enum(at+".failure_action", u.FailureAction, api.UpdateConfig_FailureAction_name)
 		},
-		func() error { return checkEnum(at+".order", u.Order, api.UpdateConfig_UpdateOrder_name) },
+		func() error { return validate.Enum(at+".order", u.Order, api.UpdateConfig_UpdateOrder_name) },
 	)
 }

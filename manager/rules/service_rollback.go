@@ -3,8 +3,9 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -56,12 +57,12 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	s.UpdateStatus = &api.UpdateStatus{
 		State: api.UpdateStatus_ROLLBACK_STARTED, Message: "manually requested rollback", StartedAt: store.Timestamp(tx.Now()),
 	}
-	if kinds.IsJob(&s.Spec) { // it has no tasks to replace
+	if jobs.IsJob(&s.Spec) { // it has no tasks to replace
 		s.UpdateStatus = nil
 	}
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
 	}
-	recordRollback(tx, old, &s, version.GetIndex())
+	versionrecord.RecordRollback(tx, old, &s, version.GetIndex())
 	return storeService(tx, old, &s)
 }

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/servicelabel"
+	"holdfast/manager/internal/olderclient"
 	"holdfast/manager/state/store"
 )
 
@@ -70,7 +71,7 @@ func applyLabels(tx store.ReadTx, old, spec *api.ServiceSpec) error {
 		spec.Sticky = before.Sticky
 	}
 	if format < store.FormatCanaries && stored(servicelabel.Canary, servicelabel.PromoteAfter, servicelabel.RestartMaxDelay) {
-		copySettingsOfFormat3(&before, spec, func(string) bool { return true })
+		olderclient.CopySettingsOfFormat3(&before, spec, func(string) bool { return true })
 	}
 	return nil
 }

@@ -5,10 +5,15 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/jobrun"
+	"holdfast/manager/internal/olderclient"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -31,7 +36,7 @@ func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, 
 	s.Spec = *spec
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if from == Edited || from == Declared { // the others are stored specs, which have all fields
-		keepUnknownSettings(tx, &old.Spec, &s.Spec)
+		olderclient.KeepUnknownSettings(tx, &old.Spec, &s.Spec)
 	}
 	if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
 		return old, err
@@ -42,10 +47,10 @@ func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, 
 	}
 	s.UpdateStatus = from.statusAfter(tx, old, &s.Spec)
 	if from == Earlier {
-		recordRollback(tx, old, &s, 0)
+		versionrecord.RecordRollback(tx, old, &s, 0)
 	}
-	if kinds.AwaitsRetry(old) && kinds.AwaitsRetry(&s) {
-		BeginRun(&s, nil, tx.Now())
+	if jobs.AwaitsRetry(old) && jobs.AwaitsRetry(&s) {
+		jobrun.Begin(&s, nil, tx.Now())
 	} else if !changed && s.UpdateStatus == old.UpdateStatus {
 		return old, nil
 	}
@@ -70,9 +75,9 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 	if !unfinished || Earlier.admit(tx, nil, &before) != nil {
 		return supersedes
 	}
-	sameTasks := kinds.SameTasksAndPorts(&before, spec)
+	sameTasks := servicespec.SameTasksAndPorts(&before, spec)
 	switch {
-	case kinds.OnlyScales(&before, spec): // or an autoscaler would resume an update that has failed
+	case servicespec.OnlyScales(&before, spec): // or an autoscaler would resume an update that has failed
 		return keeps
 	case progress.IsPausedByUser(status) && sameTasks:
 		return keeps
@@ -103,7 +108,7 @@ func (from Source) statusAfter(tx *store.Tx, old *api.Service, spec *api.Service
 	if spec.Equal(&old.Spec) && status.GetState() != api.UpdateStatus_ROLLBACK_COMPLETED {
 		return status
 	}
-	if from == Earlier && spec.Update.GetCanary() > 0 && !kinds.SameTasksAndPorts(spec, &old.Spec) {
+	if from == Earlier && spec.Update.GetCanary() > 0 && !servicespec.SameTasksAndPorts(spec, &old.Spec) {
 		// Going back is not held after canaries: nobody may be there to promote them, as after a failed atomic deployment.
 		return &api.UpdateStatus{State: api.UpdateStatus_UPDATING, Message: "update in progress", Canary: &api.CanaryStatus{Promoted: true}}
 	}
@@ -200,7 +205,7 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 		return s, err
 	}
 	again := *s
-	BeginRun(&again, nil, tx.Now())
+	jobrun.Begin(&again, nil, tx.Now())
 	return storeService(tx, s, &again)
 }
 
@@ -232,7 +237,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	if s.RolledOut != nil { // it is the reconciler's, and clients get it without its credentials
 		s.RolledOut = old.RolledOut
 	}
-	mendForOlderClient(tx, old, &s)
+	olderclient.MendService(tx, old, &s)
 	beginsAnew := progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus) && s.UpdateStatus.StartedAt == nil
 	if progress.IsPaused(old.UpdateStatus) && beginsAnew {
 		s.UpdateStatus = resumed(tx, old.UpdateStatus, s.UpdateStatus)

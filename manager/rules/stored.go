@@ -2,7 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -20,4 +20,4 @@ func CheckStored(tx store.ReadTx, o state.Object) error {
 }
 
 // WithDefaults returns a copy of a service, with defaults for the values that its spec does not set.
-func WithDefaults(s *api.Service) *api.Service { return kinds.WithDefaults(s) }
+func WithDefaults(s *api.Service) *api.Service { return servicespec.WithDefaults(s) }

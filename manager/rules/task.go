@@ -7,6 +7,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/olderclient"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -20,7 +22,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		keepCredentials(&c.Spec, &s.Spec.Task)
 		t = &c
 	}
-	err := first(
+	err := validate.First(
 		func() error { return checkTask(t) },
 		func() error { return checkFormat(tx, t) },
 		func() error { return checkTaskSpec(tx, "spec", &t.Spec, false) },
@@ -45,13 +47,13 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	c := *t
 	keepCredentials(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
-	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), keptSlotState(tx, old.SlotState, c.SlotState)
+	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), olderclient.KeptSlotState(tx, old.SlotState, c.SlotState)
 	c.VolumeWait = cmp.Or(c.VolumeWait, old.VolumeWait)         // only the volume controller lets a task use its volumes
 	if task.Ended(&c) && !task.Ended(old) && c.EndedAt == nil { // restart delays count from it
 		c.EndedAt = store.Timestamp(tx.Now())
 	}
 	t = &c
-	err = first(
+	err = validate.First(
 		func() error { return checkTask(t) },
 		func() error { return checkFormat(tx, t) },
 		func() error {
@@ -84,11 +86,11 @@ func RemoveTask(tx *store.Tx, id string) (*api.Task, error) {
 
 // checkTask checks the fields of a task except its spec.
 func checkTask(t *api.Task) error {
-	return first(
-		func() error { return checkLabels("annotations", &t.Annotations) },
-		func() error { return checkLabels("service_annotations", &t.ServiceAnnotations) },
-		func() error { return checkEnum("desired_state", t.DesiredState, api.TaskState_name) },
-		func() error { return checkEnum("status.state", t.Status.State, api.TaskState_name) },
+	return validate.First(
+		func() error { return validate.Labels("annotations", &t.Annotations) },
+		func() error { return validate.Labels("service_annotations", &t.ServiceAnnotations) },
+		func() error { return validate.Enum("desired_state", t.DesiredState, api.TaskState_name) },
+		func() error { return validate.Enum("status.state", t.Status.State, api.TaskState_name) },
 	)
 }
 

@@ -5,16 +5,17 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
 // checkTaskSpec checks a task's spec. ofService is true for the spec of a service's tasks, which cannot be network
 // attachments.
 func checkTaskSpec(tx store.ReadTx, at string, s *api.TaskSpec, ofService bool) error {
-	return errkind.Within(first(
-		func() error { return checkResources("resources", s.Resources) },
+	return errkind.Within(validate.First(
+		func() error { return validate.Resources("resources", s.Resources) },
 		func() error { return checkRestart("restart", s.Restart) },
-		func() error { return checkPlacement("placement", s.Placement) },
+		func() error { return validate.Placement("placement", s.Placement) },
 		func() error { return checkRuntime(tx, s, ofService) },
 		func() error { return checkResourceReferences(tx, "resource_references", s.ResourceReferences) },
 	), at)
@@ -42,7 +43,7 @@ func checkContainerRuntime(tx store.ReadTx, c *api.ContainerSpec) error {
 	if c == nil {
 		return errkind.Field("", "is empty")
 	}
-	if err := checkContainer(c); err != nil {
+	if err := validate.Container(c); err != nil {
 		return err
 	}
 	if err := checkReferences(tx, "secrets", store.Secrets, secretReferences(c)); err != nil {
@@ -55,7 +56,7 @@ const minRuntimeKind = 3
 
 func checkGenericRuntime(at string, g *api.GenericRuntimeSpec) error {
 	kind := g.GetKind()
-	if err := dnsName().check(at+".kind", kind); err != nil {
+	if err := validate.DNSName().Check(at+".kind", kind); err != nil {
 		return err
 	}
 	switch {
@@ -73,11 +74,11 @@ func checkRestart(at string, r *api.RestartPolicy) error {
 	if r == nil {
 		return nil
 	}
-	return first(
+	return validate.First(
 		func() error {
-			return checkEnum(at+".condition", r.Condition, api.RestartPolicy_RestartCondition_name)
+			return validate.Enum(at+".condition", r.Condition, api.RestartPolicy_RestartCondition_name)
 		},
-		func() error { return checkDuration(at+".delay", r.Delay) },
-		func() error { return checkDuration(at+".window", r.Window) },
+		func() error { return validate.Duration(at+".delay", r.Delay) },
+		func() error { return validate.Duration(at+".window", r.Window) },
 	)
 }

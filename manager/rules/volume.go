@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
 
@@ -24,7 +25,7 @@ func createVolume(tx *store.Tx, given *api.Volume) (*api.Volume, error) {
 	if ManagesVolumes(tx) {
 		v.PublishStatus, v.PendingDelete, v.Failure = nil, false, ""
 	}
-	if err := first(
+	if err := validate.First(
 		func() error { return checkFormat(tx, &v) },
 		func() error { return checkVolumeSpec(tx, &v.Spec) },
 	); err != nil {
@@ -39,7 +40,7 @@ func updateVolume(tx *store.Tx, given *api.Volume) (*api.Volume, error) {
 	if old := store.Volumes.Get(tx, v.ID); old != nil && ManagesVolumes(tx) {
 		v.PublishStatus, v.VolumeInfo, v.PendingDelete, v.Failure = old.PublishStatus, old.VolumeInfo, old.PendingDelete, old.Failure
 	}
-	if err := first(
+	if err := validate.First(
 		func() error { return checkFormat(tx, &v) },
 		func() error { return checkAvailability(&v.Spec) },
 	); err != nil {
@@ -92,19 +93,19 @@ func checkVolumeSpec(tx store.ReadTx, spec *api.VolumeSpec) error {
 		}
 	}
 	const at = "spec.access_mode."
-	return first(
+	return validate.First(
 		func() error {
-			return checkEnum(at+"scope", spec.AccessMode.GetScope(), api.VolumeAccessMode_Scope_name)
+			return validate.Enum(at+"scope", spec.AccessMode.GetScope(), api.VolumeAccessMode_Scope_name)
 		},
 		func() error {
-			return checkEnum(at+"sharing", spec.AccessMode.GetSharing(), api.VolumeAccessMode_Sharing_name)
+			return validate.Enum(at+"sharing", spec.AccessMode.GetSharing(), api.VolumeAccessMode_Sharing_name)
 		},
 		func() error { return checkAvailability(spec) },
 	)
 }
 
 func checkAvailability(spec *api.VolumeSpec) error {
-	return checkEnum("spec.availability", spec.Availability, api.VolumeSpec_VolumeAvailability_name)
+	return validate.Enum("spec.availability", spec.Availability, api.VolumeSpec_VolumeAvailability_name)
 }
 
 // VolumeSecret returns the secret that a volume refers to by its ID or its name, or nil.

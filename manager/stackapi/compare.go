@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -127,10 +127,10 @@ func ignoreSpelling(a, b *entry) {
 		*i, *j = max(*i, *j), max(*i, *j)
 	}
 	sameLogin := x.Spec.Task.GetContainer().GetPullOptions().Equal(y.Spec.Task.GetContainer().GetPullOptions())
-	if sameLogin && kinds.SameTasks(&x.Spec.Task, &y.Spec.Task) {
+	if sameLogin && servicespec.SameTasks(&x.Spec.Task, &y.Spec.Task) {
 		x.Spec.Task = y.Spec.Task
 	}
-	if kinds.SamePorts(x.Spec.Endpoint, y.Spec.Endpoint) {
+	if servicespec.SamePorts(x.Spec.Endpoint, y.Spec.Endpoint) {
 		x.Spec.Endpoint = y.Spec.Endpoint
 	}
 }

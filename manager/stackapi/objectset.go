@@ -11,8 +11,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
 	"holdfast/internal/linediff"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -127,7 +127,7 @@ func (k kind[T, S]) dataOf(id string, spec *S) data {
 // serviceEntry returns the entry of a service.
 func serviceEntry(id string, given *api.ServiceSpec, n names) *entry {
 	spec := given.Copy()
-	spec.Task = *kinds.WithoutCredentials(&spec.Task)
+	spec.Task = *servicespec.WithoutCredentials(&spec.Task)
 	e := &entry{id: id, name: spec.Annotations.Name}
 	for _, r := range references(spec) {
 		name, d := n.of(r)

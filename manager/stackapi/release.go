@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -27,7 +27,7 @@ func newRelease(r *holdfast.DeployRequest) (api.Release, error) {
 		Volumes: r.Volumes, KeepOthers: r.KeepOthers, Compose: r.Compose,
 	}
 	for i := range kept.Services {
-		kept.Services[i].Task = *kinds.WithoutCredentials(&kept.Services[i].Task)
+		kept.Services[i].Task = *servicespec.WithoutCredentials(&kept.Services[i].Task)
 	}
 	for i := range kept.Secrets {
 		kept.Secrets[i].Data = nil

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
@@ -57,8 +57,8 @@ func (d *deployment) isDown(s *api.Service) (bool, error) {
 		return progress.HasFailed(s.UpdateStatus), nil
 	case s.RolledOut != nil && progress.IsUnfinished(s.UpdateStatus): // the update decides about its tasks
 		return false, nil
-	case kinds.Waits(s):
-		return kinds.AwaitsRetry(s), nil
+	case jobs.Waits(s):
+		return jobs.AwaitsRetry(s), nil
 	case d.releases.deployed().GetFailure() == "", s.Spec.Schedule != nil, progress.IsRollback(s.UpdateStatus):
 		return false, nil
 	}

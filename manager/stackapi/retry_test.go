@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
+	"holdfast/internal/jobs"
+	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/state/store"
 )
 
@@ -35,9 +35,9 @@ func TestJobIsDeployedAgain(t *testing.T) {
 	} {
 		w := newSwarm(t, true, true)
 		w.deploy(same)
-		w.control("shop_job", func(s *api.Service) { rules.EndRun(s, c.outcome, "", time.Now()) })
+		w.control("shop_job", func(s *api.Service) { jobrun.End(s, c.outcome, "", time.Now()) })
 		w.deploy(c.next)
-		if s := w.service("shop_job"); kinds.Runs(s) != c.runs {
+		if s := w.service("shop_job"); jobs.Runs(s) != c.runs {
 			t.Errorf("%s: the runs are %v", name, s.JobRuns)
 		}
 	}

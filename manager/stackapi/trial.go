@@ -10,6 +10,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
@@ -125,11 +127,11 @@ func (t *trial) judge() finding {
 		case stuck != nil:
 			since := latest(t.begins, store.Time(cmp.Or(stuck.EndedAt, stuck.Meta.CreatedAt)))
 			if settled = false; t.over(since.Add(restartTime)) {
-				why = fmt.Sprintf("a task is stuck in the state %s: %s", kinds.Word(stuck.Status.State),
+				why = fmt.Sprintf("a task is stuck in the state %s: %s", display.Word(stuck.Status.State),
 					cmp.Or(stuck.Status.Err, stuck.Status.Message))
 			}
-		case kinds.AwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
-			why = "its run has failed: " + kinds.LastRun(s.Service).Message
+		case jobs.AwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
+			why = "its run has failed: " + jobs.LastRun(s.Service).Message
 		case !s.count.Reached():
 			late = append(late, s)
 		default:
@@ -205,7 +207,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 	}
 	failures = nil
 	for _, s := range late {
-		if kinds.IsJob(&s.Spec) && slices.ContainsFunc(s.tasks, t.isUp) { // that may take any time, and others may wait for it
+		if jobs.IsJob(&s.Spec) && slices.ContainsFunc(s.tasks, t.isUp) { // that may take any time, and others may wait for it
 			return nil
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -98,7 +98,7 @@ func fixedPart(tx store.ReadTx, given *api.VolumeSpec) *api.Volume {
 	spec := given.Copy()
 	spec.Annotations, spec.Availability = api.Annotations{}, api.VolumeSpec_ACTIVE
 	if spec.Driver != nil {
-		spec.Driver.Name = kinds.PluginName(spec.Driver.Name)
+		spec.Driver.Name = clustervolume.PluginName(spec.Driver.Name)
 	}
 	if spec.CapacityRange.Size() == 0 {
 		spec.CapacityRange = nil

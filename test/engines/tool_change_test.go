@@ -12,8 +12,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/kinds"
 	"holdfast/internal/prereq"
+	"holdfast/internal/servicespec"
 )
 
 // spellings has ways to write the keys of a service. PORT stands for a number that no other service has.
@@ -119,7 +119,7 @@ func (w *walk) changeTools(flags string) {
 					s := now[name]
 					// A global job fails here for lack of a node, and every deployment retries a job that has failed.
 					runsAgain := s.Spec.GetGlobalJob() == nil && !old.JobStatus.Equal(s.JobStatus)
-					if runsAgain || !kinds.SameTasksAndPorts(&old.Spec, &s.Spec) {
+					if runsAgain || !servicespec.SameTasksAndPorts(&old.Spec, &s.Spec) {
 						w.t.Errorf("%s%s replaces the tasks of %s:\n%s", tool, flags, name,
 							cmp.Diff(strings.Fields(old.Spec.String()), strings.Fields(s.Spec.String())))
 					}

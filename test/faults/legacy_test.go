@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/test/testcluster"
 )
 
@@ -69,7 +69,7 @@ func TestUpgradeRecordsLegacyDefaults(t *testing.T) {
 		must(t, c, "stack", "diff", "-c", first, "shop")
 		must(t, c, "stack", "diff", "shop")
 
-		legacy := release.Format <= kinds.LastFormatWithLegacyDefaults
+		legacy := release.Format <= servicespec.LastFormatWithLegacyDefaults
 		for _, step := range []struct {
 			command, service string
 			want             bool

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -213,7 +213,7 @@ func hostPorts(_, after store.ReadTx) string {
 			if !onNode(t) || p.PublishMode != api.PortConfig_HOST || p.PublishedPort == 0 {
 				continue
 			}
-			port := t.NodeID + " " + kinds.Port(p.Protocol, p.PublishedPort)
+			port := t.NodeID + " " + display.Port(p.Protocol, p.PublishedPort)
 			if other := taken[port]; other != nil {
 				return fmt.Sprintf("%s is taken by %s\nand %s", port, describe(other), describe(t))
 			}
@@ -268,7 +268,7 @@ func twice(tasks []*api.Task, nodes []*api.Node, services []*api.Service) (found
 		}
 		for _, p := range s.Endpoint.GetPorts() {
 			if p.PublishMode == api.PortConfig_INGRESS && p.PublishedPort != 0 {
-				take("port "+kinds.Port(p.Protocol, p.PublishedPort), "service "+s.ID)
+				take("port "+display.Port(p.Protocol, p.PublishedPort), "service "+s.ID)
 			}
 		}
 	}

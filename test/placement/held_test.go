@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
@@ -91,7 +91,7 @@ func (w *world) checkServed() {
 		return
 	}
 	for _, s := range w.services() {
-		if kinds.IsJob(&s.Spec) || s.Spec.Sticky || s.Spec.NodeLoss != nil {
+		if jobs.IsJob(&s.Spec) || s.Spec.Sticky || s.Spec.NodeLoss != nil {
 			continue
 		}
 		tasks := find(tx, store.ByServiceID(s.ID))

@@ -9,7 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/task"
 	"holdfast/manager/controllers"
 	"holdfast/manager/state/store"
@@ -140,7 +140,7 @@ func (s *storage) Detach(_ context.Context, v *api.Volume, machine string, _ map
 func (s *storage) tell(e *engine) {
 	for o := range store.Volumes.After(s.store.Root(), "") {
 		v, _ := o.(*api.Volume)
-		status, at := kinds.VolumeStatusOn(v, e.id), mountPoint{v.Spec.Annotations.Name, machineOf(e)}
+		status, at := clustervolume.StatusOn(v, e.id), mountPoint{v.Spec.Annotations.Name, machineOf(e)}
 		switch status.GetState() {
 		case api.VolumePublishStatus_PUBLISHED:
 			if s.mounted[at] = true; !slices.Contains(s.attached[at.volume], at.machine) {

@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 )
@@ -36,7 +37,7 @@ Make a new backup after the rotation. Engines do not trust a cluster that is res
 With --force, finish a rotation in progress without waiting for the remaining engines. Those engines must leave the
 cluster and join it again.`,
 		Example: "  ctl cluster ca --rotate",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 	}
 	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the CA with a new one")
 	cmd.Flags().BoolVar(&detach, "detach", false, "do not wait until all nodes have new certificates")

@@ -13,6 +13,7 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/shell"
@@ -37,7 +38,7 @@ certificate also revokes the new one.
 
 The file also contains the private key, so treat it like a password.`,
 		Example: "  ctl cluster client-cert jane\n  ctl --addr 10.0.0.1:2377 --cert jane.pem service ls",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 	}
 	cmd.AddCommand(newClientCertLs(env), newClientCertRevoke(env))
 	cmd.Flags().StringVar(&file, "file", "", "`FILE` to write, which must not exist (default: NAME.pem)")

@@ -11,6 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/cli"
 )
 
@@ -18,7 +20,7 @@ func newClientCertLs(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls [flags]",
 		Short: "List unexpired client certificates",
-		Args:  command.NoArgs,
+		Args:  usage.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			found, err := find(ctx, c)
 			if err != nil {
@@ -41,13 +43,13 @@ close their connections.
 A user with admin access may have saved a backup, which contains the CA key. To invalidate that key too, run
 "ctl cluster ca --rotate".`,
 		Example: "  ctl cluster client-cert revoke jane",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 	}
 	cmd.Flags().BoolVar(&unlisted, "unlisted", false,
 		"accept a NAME that is not listed because an earlier Holdfast release issued its certificate")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		var revoked []*api.ClientCertificate
-		err := command.Each(args, func(arg string) error {
+		err := verbs.Each(args, func(arg string) error {
 			r, err := c.Access().RevokeCertificate(ctx, &holdfast.RevokeCertificateRequest{NameOrSerial: arg, Unlisted: unlisted})
 			revoked = append(revoked, r.GetRevoked()...)
 			return err

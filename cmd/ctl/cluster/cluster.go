@@ -10,15 +10,17 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "cluster" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("cluster", "Manage the cluster",
+	return usage.Group("cluster", "Manage the cluster",
 		newCA(env), newClientCert(env), newCompact(env), newInspect(env), newSnapshot(env), newStatus(env), newToken(env), newUnlock(env), newUnlockKey(env), newUpdate(env),
-		newHandBack(env), newSupport(env), command.NewHistory(env, kinds.Cluster()), command.NewDiff(env, kinds.Cluster()))
+		newHandBack(env), newSupport(env), past.NewHistory(env, kinds.Cluster()), past.NewDiff(env, kinds.Cluster()))
 }
 
 // update changes the settings and replaces keys. Both change and rotation may be nil.

@@ -9,6 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -23,7 +25,7 @@ func newCompact(env *command.Env) *cobra.Command {
 		Short: "Delete the history before a revision",
 		Long: "Delete the history before a revision, by default the current one.\n" +
 			"Prints the oldest revision that can still be read.",
-		Args: command.MaxArgs(1),
+		Args: usage.MaxArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runCompact(ctx, env, c, args)
 		}),
@@ -34,7 +36,7 @@ func runCompact(ctx context.Context, env *command.Env, c *client.Client, args []
 	req := &holdfast.CompactRequest{}
 	if len(args) > 0 {
 		// The API takes 0 for the current revision, which is hardly what somebody who types 0 means.
-		point, err := env.ParsePoint(args[0])
+		point, err := past.ParsePoint(env, args[0])
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/handbacktext"
 )
@@ -27,7 +28,7 @@ accept writes again.
 
 If no managers are running, use "managerd hand-back" instead.`,
 		Example: "  ctl cluster hand-back --dry-run",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be lost")

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
@@ -16,7 +17,7 @@ func newInspect(env *command.Env) *cobra.Command {
 	return env.WithLocal(&cobra.Command{
 		Use:   "inspect [flags] [NAME|ID]",
 		Short: "Show all details of the cluster",
-		Args:  command.MaxArgs(1),
+		Args:  usage.MaxArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runInspect(ctx, env, c, args)
 		}),

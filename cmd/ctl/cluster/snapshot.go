@@ -4,8 +4,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 )
 
 func newSnapshot(env *command.Env) *cobra.Command {
-	return command.Group("snapshot", "Save and inspect encrypted backups of the cluster", newSnapshotSave(env), newSnapshotInspect(env))
+	return usage.Group("snapshot", "Save and inspect encrypted backups of the cluster", newSnapshotSave(env), newSnapshotInspect(env))
 }

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/backupfile"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -42,7 +43,7 @@ func newSnapshotInspect(env *command.Env) *cobra.Command {
 		Use:     "inspect [flags] FILE",
 		Short:   "Verify a backup and show its contents",
 		Example: "  ctl cluster snapshot inspect --identity-file key.txt prod.backup",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
 			if env.Streams.InIsTerminal() {
 				keys.Ask = func() (string, error) { return env.Streams.ReadSecret("Passphrase of the backup: ") }

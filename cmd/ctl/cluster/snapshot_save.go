@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/backupfile"
 	"holdfast/internal/cli"
@@ -37,7 +38,7 @@ key pair. Anyone who can decrypt the backup can control the cluster.
 FILE is created, or replaced if it exists, only after the backup is complete.`,
 		Example: "  ctl cluster snapshot save prod.backup\n" +
 			"  ctl cluster snapshot save --recipient age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p prod.backup",
-		Args: command.ExactArgs(1),
+		Args: usage.ExactArgs(1),
 	}
 	cmd.Flags().StringArrayVar(&p.recipients, "recipient", nil, "encrypt the backup for this public `KEY`; can be repeated")
 	cmd.Flags().StringArrayVar(&p.recipientFiles, "recipients-file", nil,

@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/member"
 	"holdfast/internal/cli"
 	"holdfast/internal/clocktext"
@@ -81,7 +82,7 @@ func newStatus(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status [flags]",
 		Short: "Show the leader, the current revision and the state of each member",
-		Args:  command.NoArgs,
+		Args:  usage.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			return runStatus(ctx, env, c)
 		}),

@@ -14,6 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/member"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
@@ -38,7 +39,7 @@ problems.txt.
 The file contains no secrets, configs, service specs, tokens or keys. It does contain names, addresses and node
 labels.`,
 		Example: "  ctl cluster support support.tar.gz",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runSupport(ctx, env, c, args[0], cpu)
 		}),

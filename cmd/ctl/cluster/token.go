@@ -13,6 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/engine"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/jointext"
@@ -30,7 +31,7 @@ func newToken(env *command.Env) *cobra.Command {
 		Use:     "token [flags] [manager|worker]",
 		Short:   "Show or rotate the join tokens",
 		Example: "  ctl cluster token manager\n  ctl cluster token --rotate worker",
-		Args:    command.MaxArgs(1),
+		Args:    usage.MaxArgs(1),
 	}
 	cmd.Flags().BoolVar(&rotate, "rotate", false,
 		"replace the join token and invalidate the old one; nodes that have already joined are not affected")

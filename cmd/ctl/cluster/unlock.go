@@ -12,6 +12,7 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 )
 
@@ -27,7 +28,7 @@ managers were down, or if this manager's certificate has expired.
 A manager engine is locked with the same key. After a restart, first unlock the managers, and then run
 "docker swarm unlock" on each manager engine.`,
 		Example: "  ctl cluster unlock",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 	}
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 		key, err := env.Streams.ReadSecret("Unlock key: ")
@@ -48,7 +49,7 @@ func newUnlockKey(env *command.Env) *cobra.Command {
 		Use:     "unlock-key [flags]",
 		Short:   "Show or rotate the unlock key",
 		Example: "  ctl cluster unlock-key -q",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 	}
 	cmd.Flags().BoolVar(&rotate, "rotate", false, "replace the unlock key with a new one")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, _ []string) error {

@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -63,7 +64,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 		Use:     "update [flags]",
 		Short:   "Change cluster settings: history, Raft, certificates, upgrades and labels",
 		Example: "  ctl cluster update --history-revisions 50000 --history-bytes 256m",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 	}
 	fs := cmd.Flags()
 	fs.Uint64Var(&o.revisions, flagRevisions, 0, "number of revisions to keep; 0 for the default, 10,000")

@@ -6,12 +6,13 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/data"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "config" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("config", "Manage configs",
+	return usage.Group("config", "Manage configs",
 		append(data.Verbs(env, kinds.Config()), newCreate(env), data.NewRotate(env, kinds.Config()))...,
 	)
 }

@@ -12,12 +12,13 @@ import (
 	"holdfast/ca"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/contexts"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
 // New returns the command "context" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("context", "Manage contexts, which are named connections to remote clusters",
+	return usage.Group("context", "Manage contexts, which are named connections to remote clusters",
 		newCreate(env), newLs(env), newRm(env), newUse(env))
 }
 
@@ -29,7 +30,7 @@ func newCreate(env *command.Env) *cobra.Command {
 
 The certificate is copied into the context, so you can delete the original file.`,
 		Example: "  ctl context create --addr 10.0.0.1:2377,10.0.0.2:2377 --cert jane.pem prod",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
 			addrs, certificate, err := env.Remote()
 			if err != nil {
@@ -51,7 +52,7 @@ func newUse(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "use [flags] NAME",
 		Short: "Set the current context; \"" + contexts.Local + "\" is the cluster on this machine",
-		Args:  command.ExactArgs(1),
+		Args:  usage.ExactArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
 			if err := env.Contexts().Use(args[0]); err != nil {
 				return err
@@ -65,7 +66,7 @@ func newRm(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "rm [flags] NAME...",
 		Short: "Remove contexts and their certificates",
-		Args:  command.MinArgs(1),
+		Args:  usage.MinArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
 			for _, name := range args {
 				if err := env.Contexts().Remove(name); err != nil {
@@ -93,7 +94,7 @@ func newLs(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls",
 		Short: "List the contexts",
-		Args:  command.NoArgs,
+		Args:  usage.NoArgs,
 		RunE: env.RunOffline(func([]string) error {
 			all, err := entries(env.Contexts())
 			if err != nil {

@@ -9,11 +9,13 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
 type options struct {
-	from, to command.Point
+	from, to past.Point
 	kind     string
 	status   bool
 }
@@ -24,16 +26,16 @@ func New(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff --from REVISION [flags]",
 		Short: "Show what changed in the cluster between two revisions",
-		Long: "Show what changed in the cluster between two revisions, field by field.\n" + command.PointHelp + "\n\n" +
-			command.DiffExitCodes,
+		Long: "Show what changed in the cluster between two revisions, field by field.\n" + past.PointHelp + "\n\n" +
+			past.DiffExitCodes,
 		Example: "  ctl diff --from yesterday\n  ctl diff --from 120 --to 130 --kind service",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 	}
 	fs := cmd.Flags()
-	env.AddPoint(fs, &o.from, "from", "older `REVISION` (required); 0 is the empty cluster")
-	env.AddPoint(fs, &o.to, "to", "newer `REVISION` (default: the current one)")
+	past.AddPoint(env, fs, &o.from, "from", "older `REVISION` (required); 0 is the empty cluster")
+	past.AddPoint(env, fs, &o.to, "to", "newer `REVISION` (default: the current one)")
 	fs.StringVar(&o.kind, "kind", "", "only compare objects of this `KIND`, such as service")
-	command.AddStatusFlag(fs, &o.status)
+	past.AddStatusFlag(fs, &o.status)
 	cmd.RunE = env.RunDiff(func(ctx context.Context, c *client.Client, _ []string) error {
 		return run(ctx, env, c, o)
 	})
@@ -68,7 +70,7 @@ func run(ctx context.Context, env *command.Env, c *client.Client, o *options) er
 		return err
 	}
 	if !o.status {
-		command.DropStatus(r, found)
+		past.DropStatus(r, found)
 	}
-	return command.PrintDiff(env, found)
+	return past.PrintDiff(env, found)
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/diagnosis"
 )
@@ -34,7 +35,7 @@ func newLogLevel(env *command.Env) *cobra.Command {
 The command works without a leader. If a manager is unreachable, the command still changes the level of the other
 managers, and then fails.`,
 		Example: "  ctl member log-level debug\n  ctl member log-level --member m2 info",
-		Args:    command.MaxArgs(1),
+		Args:    usage.MaxArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			if len(args) == 0 {
 				return runLogLevel(ctx, env, c, only, "")

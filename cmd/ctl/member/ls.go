@@ -8,11 +8,12 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/internal/cli"
 )
 
 func newLs(env *command.Env) *cobra.Command {
-	return command.Relist{
+	return listing.Relist{
 		Use: "ls [flags]", Short: "List members", Kinds: []holdfast.Kind{holdfast.Kind_KIND_NODE}, List: runLs,
 	}.New(env)
 }

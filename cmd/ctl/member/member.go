@@ -11,13 +11,14 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 )
 
 // New returns the command "member" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("member", "Manage the members of the Raft group, which are the managers",
+	return usage.Group("member", "Manage the members of the Raft group, which are the managers",
 		newLs(env), newLogLevel(env), newRm(env), newUpdate(env), newMoveLeader(env))
 }
 

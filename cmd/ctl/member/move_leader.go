@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 )
 
@@ -20,7 +21,7 @@ manager, the one with the newest state is chosen.
 
 A leader transfers leadership automatically when you stop it.`,
 		Example: "  ctl member move-leader m2",
-		Args:    command.MaxArgs(1),
+		Args:    usage.MaxArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			members, err := list(ctx, c)
 			if err != nil {

@@ -8,6 +8,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/cli"
 )
 
@@ -18,7 +20,7 @@ func newRm(env *command.Env) *cobra.Command {
 		Short:   "Remove members from the Raft group permanently",
 		Long: `Remove members from the Raft group permanently. The removed managers stop.
 To free their hostnames, also remove their nodes with "ctl node rm".`,
-		Args: command.MinArgs(1),
+		Args: usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runRm(ctx, env, c, args)
 		}),
@@ -26,7 +28,7 @@ To free their hostnames, also remove their nodes with "ctl node rm".`,
 }
 
 func runRm(ctx context.Context, env *command.Env, c *client.Client, args []string) error {
-	return command.Each(args, func(arg string) error {
+	return verbs.Each(args, func(arg string) error {
 		members, err := list(ctx, c)
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -24,7 +25,7 @@ A manager reports its own address each time it starts, so also change its --adve
 
 In this command, --addr is the manager's new address. To connect to a remote cluster, use --context.`,
 		Example: "  ctl member update --addr 10.0.0.12:2377 m2",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runUpdate(ctx, env, c, args[0], addr)
 		}),

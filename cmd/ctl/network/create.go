@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -29,7 +30,7 @@ func newCreate(env *command.Env) *cobra.Command {
 		Use:     "create [flags] NAME",
 		Short:   "Create a network",
 		Example: "  ctl network create --subnet 10.1.0.0/16 --gateway 10.1.0.1 back",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runCreate(ctx, env, c, o, args[0])
 		}),

@@ -5,18 +5,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "network" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("network", "Manage networks",
+	return usage.Group("network", "Manage networks",
 		newCreate(env),
-		command.Ls{Kind: kinds.Network(), Print: list}.New(env),
-		command.NewInspect(env, kinds.Network()),
-		command.NewHistory(env, kinds.Network()),
-		command.NewDiff(env, kinds.Network()),
-		command.NewRestore(env, kinds.Network()),
+		listing.Ls{Kind: kinds.Network(), Print: list}.New(env),
+		verbs.NewInspect(env, kinds.Network()),
+		past.NewHistory(env, kinds.Network()),
+		past.NewDiff(env, kinds.Network()),
+		past.NewRestore(env, kinds.Network()),
 		newRm(env),
 	)
 }

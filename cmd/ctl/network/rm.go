@@ -7,13 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
 
 func newRm(env *command.Env) *cobra.Command {
-	cmd := command.NewRm(env, kinds.Network())
+	cmd := verbs.NewRm(env, kinds.Network())
 	force, remove := cmd.Flags().BoolP("force", "f", false, "do not fail if a network does not exist"), cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := remove(cmd, args)

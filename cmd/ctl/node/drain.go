@@ -13,6 +13,8 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -42,7 +44,7 @@ engine is working on a task, the limit is 10 times the --timeout. The nodes stay
 A task that cannot be placed on another node keeps running, unless --deadline or --force stops it. If a node is
 already draining, the command replaces its deadline. Without --deadline or --force, the drain has no deadline.`,
 		Example: "  ctl node drain worker-1\n  ctl node drain --deadline 5m worker-1\n  ctl node activate worker-1",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 	}
 	fs := cmd.Flags()
 	fs.BoolVarP(&o.detach, "detach", "d", false, "do not wait until the nodes are empty")
@@ -99,7 +101,7 @@ func newActivate(env *command.Env) *cobra.Command {
 		Long: `Make drained or paused nodes available for tasks again. Running tasks are not moved. To move some of them to the
 activated nodes, run "ctl service rebalance NAME…".`,
 		Example: "  ctl node activate worker-1",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			_, err := setAvailability(ctx, env, c, edit{availability: new(api.NodeSpec_ACTIVE)}, args)
 			return err
@@ -109,7 +111,7 @@ activated nodes, run "ctl service rebalance NAME…".`,
 
 // setAvailability changes the nodes one by one, and continues after an error. It returns the IDs of those that it has changed.
 func setAvailability(ctx context.Context, env *command.Env, c *client.Client, e edit, args []string) (ids []string, err error) {
-	err = command.Each(args, func(arg string) error {
+	err = verbs.Each(args, func(arg string) error {
 		n, err := setOne(ctx, c, arg, e)
 		if err != nil {
 			return err

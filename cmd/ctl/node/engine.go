@@ -13,6 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/engine"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/hostaddr"
 	"holdfast/internal/kinds"
@@ -39,7 +40,7 @@ func newJoinEngine(env *command.Env) *cobra.Command {
 
 With --manager, the engine becomes a manager engine, even if it has already joined. See "ctl node promote --help".`,
 		Example: "  ctl node join-engine --manager\n  ctl --context prod node join-engine",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			return runJoinEngine(ctx, env, c, host, asManager)
 		}),
@@ -178,7 +179,7 @@ func newLeaveEngine(env *command.Env) *cobra.Command {
 		Short: "Remove this machine's Docker Engine from the cluster",
 		Long: `Make this machine's Docker Engine leave the cluster, and remove its node. Its tasks stop immediately and are
 rescheduled on other nodes. To move them first, run "ctl node drain HOSTNAME".`,
-		Args: command.NoArgs,
+		Args: usage.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			return runLeaveEngine(ctx, env, c, host)
 		}),

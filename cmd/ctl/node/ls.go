@@ -10,13 +10,14 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/internal/cli"
 	"holdfast/internal/handbacktext"
 	"holdfast/internal/kinds"
 )
 
 func newLs(env *command.Env) *cobra.Command {
-	cmd := command.Ls{Kind: kinds.Node(), Print: printNodes}.New(env)
+	cmd := listing.Ls{Kind: kinds.Node(), Print: printNodes}.New(env)
 	cmd.Long = `List nodes.
 
 A manager and the engine on its machine are two nodes. The table shows them in one row, with the ID of the engine's

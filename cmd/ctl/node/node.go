@@ -5,16 +5,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "node" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("node", "Manage nodes",
+	return usage.Group("node", "Manage nodes",
 		newLs(env),
-		command.NewInspect(env, kinds.Node()),
-		command.NewHistory(env, kinds.Node()),
-		command.NewDiff(env, kinds.Node()),
+		verbs.NewInspect(env, kinds.Node()),
+		past.NewHistory(env, kinds.Node()),
+		past.NewDiff(env, kinds.Node()),
 		newUpdate(env),
 		newPromote(env),
 		newDemote(env),

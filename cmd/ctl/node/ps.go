@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/task"
 	"holdfast/internal/kinds"
 )
@@ -21,7 +22,7 @@ func newPs(env *command.Env) *cobra.Command {
 		Short:   "List the tasks on nodes",
 		Long:    "List the tasks on the given nodes, or on all nodes.",
 		Example: "  ctl node ps worker-1",
-		Args:    command.MinArgs(0),
+		Args:    usage.MinArgs(0),
 	}, findTasks)
 }
 

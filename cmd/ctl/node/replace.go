@@ -13,6 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -31,7 +32,7 @@ are the same machine.
 With one argument, exactly two engines must have that hostname. Otherwise, pass the hostnames or IDs of both nodes.
 If both nodes have a label, the value of the new node is kept.`,
 		Example: "  ctl node replace worker-1",
-		Args:    cobra.MatchAll(command.MinArgs(1), command.MaxArgs(2)),
+		Args:    cobra.MatchAll(usage.MinArgs(1), usage.MaxArgs(2)),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			pair, err := findPair(ctx, c, args)
 			if err != nil {

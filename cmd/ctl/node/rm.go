@@ -15,6 +15,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
@@ -22,7 +23,7 @@ import (
 
 func newRm(env *command.Env) *cobra.Command {
 	var force bool
-	cmd := command.NewRmBy(env, kinds.Node(), func(ctx context.Context, c *client.Client, id string) error {
+	cmd := verbs.NewRmBy(env, kinds.Node(), func(ctx context.Context, c *client.Client, id string) error {
 		lost, err := stickySlotsAt(ctx, c, id)
 		if err != nil {
 			return err

@@ -10,6 +10,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 )
 
@@ -94,15 +97,15 @@ func newRole(env *command.Env, verb, short string, e *edit) *cobra.Command {
 	return &cobra.Command{
 		Use:   verb + " [flags] HOSTNAME|ID…",
 		Short: short,
-		Args:  command.MinArgs(1),
+		Args:  usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			return command.Each(args, func(name string) error {
+			return verbs.Each(args, func(name string) error {
 				old, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), name)
 				if err != nil {
 					return err
 				}
 				if old.Spec.DesiredRole == *e.role {
-					env.Notef("node %s already has the %s role", name, kinds.Word(*e.role))
+					env.Notef("node %s already has the %s role", name, display.Word(*e.role))
 					return nil
 				}
 				n, err := setOne(ctx, c, old.ID, *e)

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -37,7 +38,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 		Use:     "update [flags] HOSTNAME|ID",
 		Short:   "Change the availability, the labels, the role or the address of a node",
 		Example: "  ctl node update --availability drain worker-1\n  ctl node update --label-add disk=ssd worker-1",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.availability, "availability", "", "availability of the node: active|pause|drain")

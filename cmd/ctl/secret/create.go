@@ -9,6 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/data"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/kinds"
 )
 
@@ -30,7 +31,7 @@ func newCreate(env *command.Env) *cobra.Command {
 	withFile := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if driver != "" {
-			return command.ExactArgs(1)(cmd, args)
+			return usage.ExactArgs(1)(cmd, args)
 		}
 		return withFile(cmd, args)
 	}

@@ -6,12 +6,13 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/data"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "secret" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("secret", "Manage secrets",
+	return usage.Group("secret", "Manage secrets",
 		append(data.Verbs(env, kinds.Secret()), newCreate(env), data.NewRotate(env, kinds.Secret()))...,
 	)
 }

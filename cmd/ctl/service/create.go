@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
@@ -35,7 +36,7 @@ func newCreate(env *command.Env) *cobra.Command {
 		Example: `  ctl service create --name web --replicas 3 --publish 8080:80 nginx:alpine
   ctl service create --name db --secret db-password --mount source=data,target=/var/lib/postgresql/data postgres:17
   ctl service create --name backup --mode replicated-job --schedule '0 3 * * *' alpine sh -c 'echo done'`,
-		Args: command.MinArgs(1),
+		Args: usage.MinArgs(1),
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runCreate(ctx, env, c, o, args)
 		}),

@@ -9,7 +9,7 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 )
 
 // common adds the flags that create and update share.
@@ -38,7 +38,7 @@ func (e *edits) common() {
 	e.text("replace-after", "", "`TIME` that a node may be down before its tasks are replaced; "+
 		"\"never\" waits for the node, so that a task and its successor never run at once",
 		func(s *api.ServiceSpec, v string) (err error) {
-			s.NodeLoss, err = kinds.ParseNodeLoss(v)
+			s.NodeLoss, err = servicespec.ParseNodeLoss(v)
 			return err
 		})
 	e.uint("max-concurrent", "number of tasks that a replicated job runs at the same time", setMaxConcurrent)

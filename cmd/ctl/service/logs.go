@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -35,7 +36,7 @@ node.
 On a terminal, control characters other than color codes are filtered out. Use --raw to print the logs unchanged.`,
 		Example: `  ctl service logs --since 10m web
   ctl service logs -f -n 0 web`,
-		Args: command.ExactArgs(1),
+		Args: usage.ExactArgs(1),
 		RunE: env.RunLong(func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
 	}
 	fs := cmd.Flags()

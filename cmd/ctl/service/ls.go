@@ -13,15 +13,17 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
+	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/verdict"
 )
 
 func newLs(env *command.Env) *cobra.Command {
-	return command.Ls{Kind: kinds.Service(), Print: Print}.New(env)
+	return listing.Ls{Kind: kinds.Service(), Print: Print}.New(env)
 }
 
 // Print prints a list of services. A table also shows the number of running tasks and, if some are missing, why.
@@ -85,7 +87,7 @@ func replicas(o kinds.Object, status *docker.Status, confirmed bool) string {
 func addRuns(notes map[string]string, services []kinds.Object) {
 	for _, o := range services {
 		s := o.(*api.Service) //nolint:errcheck // it is a list of services
-		if notes[s.ID] != "" || s.Spec.Schedule == nil && kinds.LastRun(s).GetOutcome() != api.JobRun_FAILED {
+		if notes[s.ID] != "" || s.Spec.Schedule == nil && jobs.LastRun(s).GetOutcome() != api.JobRun_FAILED {
 			continue
 		}
 		if lines := progress.Runs(s); len(lines) > 0 {

@@ -11,6 +11,8 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
@@ -21,13 +23,13 @@ func newPause(env *command.Env) *cobra.Command {
 		Long: `Pause the rolling updates of services. Tasks that were already replaced are kept. No more tasks are replaced until
 you run "ctl service resume" or change the service's task spec.`,
 		Example: "  ctl service pause web",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			format, err := clusterFormat(ctx, c)
 			if err != nil {
 				return err
 			}
-			return command.Each(args, func(arg string) error {
+			return verbs.Each(args, func(arg string) error {
 				s, err := editStatus(ctx, c, arg, func(s *api.Service) error { return change.Pause(s, format) })
 				if err != nil {
 					return err
@@ -53,9 +55,9 @@ func newResume(env *command.Env) *cobra.Command {
 		Short:   "Resume paused updates of services",
 		Long:    "Resume service updates that were paused, either by a user or because new tasks failed.\n\n" + rollout.Help,
 		Example: "  ctl service resume web",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
-			return command.Each(args, func(arg string) error {
+			return verbs.Each(args, func(arg string) error {
 				s, err := editStatus(ctx, c, arg, change.Resume)
 				if err != nil {
 					return err
@@ -76,9 +78,9 @@ func newPromote(env *command.Env) *cobra.Command {
 		Short:   "Continue updates that are held after their canaries",
 		Long:    "Continue updates that are held after their canaries (--update-canary), and replace the remaining tasks.\n\n" + rollout.Help,
 		Example: "  ctl service promote web",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
-			return command.Each(args, func(arg string) error {
+			return verbs.Each(args, func(arg string) error {
 				s, err := editStatus(ctx, c, arg, change.Promote)
 				if err != nil {
 					return err

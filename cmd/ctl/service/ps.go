@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/task"
 	"holdfast/internal/kinds"
 )
@@ -19,7 +20,7 @@ func newPs(env *command.Env) *cobra.Command {
 		Use:     "ps [flags] NAME|ID…",
 		Short:   "List the tasks of services",
 		Example: "  ctl service ps web",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 	}, findTasks)
 }
 

@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
@@ -29,7 +30,7 @@ Services with local volumes or --sticky are not rebalanced.
 
 To have the managers rebalance a service automatically, run "ctl service update --rebalance NAME".`,
 		Example: "  ctl service rebalance --dry-run web\n  ctl service rebalance web api",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runRebalance(ctx, env, c, wait, dryRun, args)
 		}),

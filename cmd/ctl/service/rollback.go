@@ -12,7 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
@@ -31,7 +33,7 @@ func newRollback(env *command.Env) *cobra.Command {
 		Long: "Roll a service back to an earlier version, by default the previous one.\n" +
 			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
 		Example: "  ctl service rollback web\n  ctl service rollback web --to 3\n  ctl service rollback web --to stable",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE:    o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
 	}
 	o.wait.AddFlag(cmd.Flags())
@@ -55,7 +57,7 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 		}
 		r.Number = stable.Number
 	}
-	if err := command.RunRestore(ctx, env, c, kinds.Service(), r, &o.confirm, name); err != nil {
+	if err := past.RunRestore(ctx, env, c, kinds.Service(), r, &o.confirm, name); err != nil {
 		return err
 	}
 	o.wait.For(r.ID)
@@ -69,7 +71,7 @@ func lastStable(ctx context.Context, c *client.Client, name string) (*api.Servic
 		return nil, nil, err
 	}
 	s, _ := found.(*api.Service)
-	versions, err := command.ServiceVersions(ctx, c, s.ID)
+	versions, err := past.ServiceVersions(ctx, c, s.ID)
 	if err != nil {
 		return nil, nil, err
 	}

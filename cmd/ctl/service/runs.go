@@ -11,8 +11,11 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 )
 
@@ -25,13 +28,13 @@ any failure.
 
 With -q, only the numbers of the runs that have started are printed.`,
 		Example: "  ctl service runs backup",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), args[0])
 			if err != nil {
 				return err
 			}
-			if !kinds.IsJob(&s.Spec) {
+			if !jobs.IsJob(&s.Spec) {
 				return errkind.New(errkind.Invalid, "is not a job").On("service", s.Spec.Annotations.Name).WithHint("to see its tasks: ctl service ps %s", cli.Clean(args[0]))
 			}
 			runs := slices.Clone(s.JobRuns)
@@ -53,7 +56,7 @@ func runsView() cli.View[*api.JobRun] {
 		return fmt.Sprint(r.Iteration.GetIndex())
 	}
 	at := func(t func(*api.JobRun) *types.Timestamp) func(*api.JobRun) string {
-		return func(r *api.JobRun) string { return kinds.FormatTime(t(r)) }
+		return func(r *api.JobRun) string { return display.Time(t(r)) }
 	}
 	return cli.View[*api.JobRun]{
 		ID: number, Name: number,
@@ -62,7 +65,7 @@ func runsView() cli.View[*api.JobRun] {
 			{Title: "DUE", Value: at((*api.JobRun).GetDueAt)},
 			{Title: "STARTED", Value: at((*api.JobRun).GetStartedAt)},
 			{Title: "ENDED", Value: at((*api.JobRun).GetEndedAt)},
-			{Title: "OUTCOME", Value: func(r *api.JobRun) string { return kinds.Word(r.Outcome) }},
+			{Title: "OUTCOME", Value: func(r *api.JobRun) string { return display.Word(r.Outcome) }},
 			{Title: "MESSAGE", Value: (*api.JobRun).GetMessage},
 		},
 	}

@@ -12,6 +12,8 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
@@ -24,7 +26,7 @@ func newScale(env *command.Env) *cobra.Command {
 		Long: "Scale services to a number of replicas. Scaling does not interrupt an update in progress or resume a paused update.\n\n" +
 			rollout.Help,
 		Example: "  ctl service scale web=5 api=3",
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runScale(ctx, env, c, wait, args)
 		}),
@@ -44,7 +46,7 @@ func runScale(ctx context.Context, env *command.Env, c *client.Client, wait *rol
 		}
 		wanted[arg] = n
 	}
-	return command.Each(args, func(arg string) error {
+	return verbs.Each(args, func(arg string) error {
 		name, _, _ := strings.Cut(arg, "=")
 		s, err := changeSpec(ctx, env, c, name, &api.UpdateServiceRequest{}, func(spec *api.ServiceSpec) error {
 			return change.Replicas(spec, wanted[arg])

@@ -5,18 +5,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/taskexec"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "service" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	cmd := command.Group("service", "Manage services",
+	cmd := usage.Group("service", "Manage services",
 		newCreate(env),
 		newLs(env),
-		command.NewInspect(env, kinds.Service()),
-		command.NewHistory(env, kinds.Service()),
-		command.NewDiff(env, kinds.Service()),
+		verbs.NewInspect(env, kinds.Service()),
+		past.NewHistory(env, kinds.Service()),
+		past.NewDiff(env, kinds.Service()),
 		newUpdate(env),
 		newScale(env),
 		newRebalance(env),
@@ -28,8 +31,8 @@ func New(env *command.Env) *cobra.Command {
 		newPromote(env),
 		newWhy(env),
 		newLogs(env),
-		command.NewRestore(env, kinds.Service()),
-		command.NewRm(env, kinds.Service()),
+		past.NewRestore(env, kinds.Service()),
+		verbs.NewRm(env, kinds.Service()),
 	)
 	cmd.AddCommand(taskexec.ForServices(env)...)
 	return cmd

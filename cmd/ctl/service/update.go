@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
@@ -40,7 +41,7 @@ func newUpdate(env *command.Env) *cobra.Command {
   ctl service update --resolve-image always --image nginx:1.29 web
   ctl service update --env-add LOG=debug --publish-rm 8080:80 web
   ctl service update --rollback web`,
-		Args: command.ExactArgs(1),
+		Args: usage.ExactArgs(1),
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runUpdate(ctx, env, c, o, args[0])
 		}),

@@ -9,6 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/verdict"
 )
@@ -18,7 +19,7 @@ func newWhy(env *command.Env) *cobra.Command {
 		Use:     "why [flags] NAME|ID",
 		Short:   "Explain why a service is not running as specified",
 		Example: "  ctl service why web",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE:    env.Run(func(ctx context.Context, c *client.Client, args []string) error { return runWhy(ctx, env, c, args[0]) }),
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/internal/cli"
 	"holdfast/internal/shell"
 )
@@ -83,16 +84,16 @@ func printChange(env *command.Env, ch *holdfast.StackChange) error {
 
 // dryRun is the output of a dry run with -o json.
 type dryRun struct {
-	Stack    string               `json:"stack"`
-	Release  uint64               `json:"release,string"`
-	Revision uint64               `json:"revision,string"`
-	Objects  []command.ObjectDiff `json:"objects"`
+	Stack    string            `json:"stack"`
+	Release  uint64            `json:"release,string"`
+	Revision uint64            `json:"revision,string"`
+	Objects  []past.ObjectDiff `json:"objects"`
 }
 
 // printDryRun prints what a deployment would change, in the format of diff.
 func printDryRun(env *command.Env, stack string, r *holdfast.DeployResponse) error {
-	objects := command.PlannedDiffs(r)
-	err := command.PrintObjectDiffs(env, objects, func(all []command.ObjectDiff) any {
+	objects := past.PlannedDiffs(r)
+	err := past.PrintObjectDiffs(env, objects, func(all []past.ObjectDiff) any {
 		return dryRun{Stack: stack, Release: r.Release, Revision: r.Revision, Objects: all}
 	})
 	if err != nil {

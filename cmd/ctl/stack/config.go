@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -23,7 +24,7 @@ keys that Holdfast ignores are left out. The command works without a manager.
 
 NAME is the stack name, which prefixes the names of the stack's objects. With -q, nothing is printed.`,
 		Example: "  ctl stack config -c app.yml -c prod.yml\n  ctl stack config -c app.yml --strict -q",
-		Args:    command.MaxArgs(1),
+		Args:    usage.MaxArgs(1),
 	}
 	o.addFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

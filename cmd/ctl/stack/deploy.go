@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/specwarn"
 )
@@ -44,7 +45,7 @@ func newDeploy(env *command.Env) *cobra.Command {
   ctl stack deploy --atomic -c app.yml shop
   ctl stack deploy --resolve-image always -c app.yml shop
   ctl stack deploy -c app.yml --dry-run shop`,
-		Args: command.ExactArgs(1),
+		Args: usage.ExactArgs(1),
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runDeploy(ctx, env, c, o, args[0])
 		}),

@@ -3,7 +3,7 @@ package stack
 import (
 	"github.com/spf13/cobra"
 
-	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -31,7 +31,7 @@ func newImport() *cobra.Command {
 // checkArgs requires NAME, but also accepts the deprecated form NAME RELEASE in place of --to.
 func (o *rollbackOptions) checkArgs(cmd *cobra.Command, args []string) (err error) {
 	if len(args) != 2 || cmd.Flags().Changed("to") {
-		return command.ExactArgs(1)(cmd, args)
+		return usage.ExactArgs(1)(cmd, args)
 	}
 	if o.to, err = parseRelease(args); err != nil {
 		return err

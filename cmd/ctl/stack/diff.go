@@ -10,7 +10,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/pin"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 )
@@ -36,9 +38,9 @@ func newDiff(env *command.Env) *cobra.Command {
 			"  diff NAME --to M              the current stack with release M\n" +
 			"  diff NAME -c FILE             the current stack with the file\n" +
 			"  diff NAME -c FILE --from N    release N with the file\n\n" +
-			command.DiffExitCodes,
+			past.DiffExitCodes,
 		Example: "  ctl stack diff shop --from 3\n  ctl stack diff shop -c compose.yml",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 	}
 	fs := cmd.Flags()
 	o.addFlags(fs)
@@ -141,11 +143,11 @@ func deployedRelease(ctx context.Context, c *client.Client, name string) (uint64
 
 // difference is the output with -o json.
 type difference struct {
-	Stack    string               `json:"stack"`
-	From     string               `json:"from"`
-	To       string               `json:"to"`
-	Revision uint64               `json:"revision,string"`
-	Objects  []command.ObjectDiff `json:"objects"`
+	Stack    string            `json:"stack"`
+	From     string            `json:"from"`
+	To       string            `json:"to"`
+	Revision uint64            `json:"revision,string"`
+	Objects  []past.ObjectDiff `json:"objects"`
 }
 
 func printDiff(env *command.Env, asked *holdfast.CompareStackRequest, r *holdfast.CompareStackResponse) error {
@@ -153,7 +155,7 @@ func printDiff(env *command.Env, asked *holdfast.CompareStackRequest, r *holdfas
 	if asked.Request != nil {
 		to = "files"
 	}
-	err := command.PrintObjectDiffs(env, r.Objects, func(all []command.ObjectDiff) any {
+	err := past.PrintObjectDiffs(env, r.Objects, func(all []past.ObjectDiff) any {
 		return difference{Stack: asked.Name, From: side(asked.From), To: to, Revision: r.Revision, Objects: all}
 	})
 	if err == nil && len(r.Objects) > 0 {

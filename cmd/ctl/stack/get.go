@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -23,7 +24,7 @@ If the release has no Compose file, the specs of its objects are printed instead
 releases recorded from a Docker swarm.
 
 With -o json, the whole release is printed. Secret data is never shown.`,
-		Args: command.Args(1, 2),
+		Args: usage.Args(1, 2),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runGet(ctx, env, c, args)
 		}),

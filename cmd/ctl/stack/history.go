@@ -9,6 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -26,7 +28,7 @@ why, and its outcome.
 
 With -q, only release numbers are printed.`,
 		Example: "  ctl stack history shop\n  ctl stack history -n 5 shop",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runHistory(ctx, env, c, o, args[0])
 		}),
@@ -55,7 +57,7 @@ func historyView(shown []*holdfast.Release) cli.View[*holdfast.Release] {
 			{Title: "WHEN", Value: releaseTime},
 			{Title: "WHO", Value: (*holdfast.Release).GetActor},
 			{Title: "STATUS", Value: (*holdfast.Release).GetStatus},
-			{Title: "CHANGED", Value: command.ReleaseChanges},
+			{Title: "CHANGED", Value: past.ReleaseChanges},
 			{Title: "MESSAGE", Value: (*holdfast.Release).GetMessage},
 		},
 	}

@@ -12,12 +12,13 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
+	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 )
 
 func newLs(env *command.Env) *cobra.Command {
-	cmd := command.Relist{
+	cmd := listing.Relist{
 		Use: "ls [flags]", Short: "List stacks", List: runLs,
 		Kinds: []holdfast.Kind{
 			holdfast.Kind_KIND_RELEASE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_NETWORK, holdfast.Kind_KIND_SECRET, holdfast.Kind_KIND_CONFIG,
@@ -69,7 +70,7 @@ func view(now time.Time, shown []*holdfast.Stack) cli.View[*holdfast.Stack] {
 			number("NETWORKS", (*holdfast.Stack).GetNetworks),
 			number("SECRETS", (*holdfast.Stack).GetSecrets),
 			number("CONFIGS", (*holdfast.Stack).GetConfigs),
-			release("AGE", func(r *holdfast.Release) string { return kinds.FormatAge(r.GetAt(), now) }),
+			release("AGE", func(r *holdfast.Release) string { return display.Age(r.GetAt(), now) }),
 		},
 	}
 	if slices.ContainsFunc(shown, func(s *holdfast.Stack) bool { return hasFailed(s.Release) }) {
@@ -80,4 +81,4 @@ func view(now time.Time, shown []*holdfast.Stack) cli.View[*holdfast.Stack] {
 
 func releaseNumber(r *holdfast.Release) string { return strconv.FormatUint(r.GetNumber(), 10) }
 
-func releaseTime(r *holdfast.Release) string { return kinds.FormatTime(r.GetAt()) }
+func releaseTime(r *holdfast.Release) string { return display.Time(r.GetAt()) }

@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
@@ -24,7 +25,7 @@ func newPromote(env *command.Env) *cobra.Command {
 		Long: "Continue all updates of a stack that are held after their canaries (the label holdfast.canary), in one transaction.\n\n" +
 			rollout.HelpRelease,
 		Example: "  ctl stack promote shop",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runPromote(ctx, env, c, wait, args[0])
 		}),

@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/task"
 	"holdfast/internal/kinds"
 )
@@ -22,7 +23,7 @@ func newPs(env *command.Env) *cobra.Command {
 	return task.Ps(env, &cobra.Command{
 		Use:   "ps [flags] NAME",
 		Short: "List the tasks of a stack",
-		Args:  command.ExactArgs(1),
+		Args:  usage.ExactArgs(1),
 	}, findTasks)
 }
 

@@ -13,6 +13,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/cli"
 	"holdfast/internal/task"
 )
@@ -31,9 +33,9 @@ func newRm(env *command.Env) *cobra.Command {
 		Long: `Remove stacks with all their objects and releases. Each stack is removed in one transaction.
 Cluster volumes are never removed, and neither are the secrets that they need.
 With --keep-history, you can restore a removed stack later with "ctl stack rollback".`,
-		Args: command.MinArgs(1),
+		Args: usage.MinArgs(1),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
-			return command.Each(args, func(name string) error { return runRm(ctx, env, c, o, name) })
+			return verbs.Each(args, func(name string) error { return runRm(ctx, env, c, o, name) })
 		}, func(ctx context.Context, c *client.Client, _ []string) error { return o.wait(ctx, env, c) }),
 	}
 	cmd.Flags().BoolVar(&o.keepHistory, "keep-history", false,

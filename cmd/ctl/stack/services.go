@@ -10,17 +10,19 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/service"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
 
 func newServices(env *command.Env) *cobra.Command {
-	filter := &command.Filter{}
+	filter := &listing.Filter{}
 	cmd := env.WithLocal(&cobra.Command{
 		Use:   "services [flags] NAME",
 		Short: "List the services of a stack",
-		Args:  command.ExactArgs(1),
+		Args:  usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runServices(ctx, env, c, filter, args[0])
 		}),
@@ -31,7 +33,7 @@ func newServices(env *command.Env) *cobra.Command {
 	return cmd
 }
 
-func runServices(ctx context.Context, env *command.Env, c *client.Client, filter *command.Filter, name string) error {
+func runServices(ctx context.Context, env *command.Env, c *client.Client, filter *listing.Filter, name string) error {
 	found, err := servicesOf(ctx, c, name)
 	if err != nil {
 		return err

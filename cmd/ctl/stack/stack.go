@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -16,7 +17,7 @@ const namespace = "com.docker.stack.namespace"
 
 // New returns the command "stack" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	return command.Group("stack", "Manage stacks",
+	return usage.Group("stack", "Manage stacks",
 		newDeploy(env),
 		newLs(env),
 		newServices(env),

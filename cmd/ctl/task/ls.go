@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
@@ -22,7 +23,7 @@ type lsOptions struct {
 
 func newLs(env *command.Env) *cobra.Command {
 	o := &lsOptions{}
-	return command.Ls{Kind: kinds.Task(), Flags: o.flags, Narrow: o.narrow, Print: o.printer.print}.New(env)
+	return listing.Ls{Kind: kinds.Task(), Flags: o.flags, Narrow: o.narrow, Print: o.printer.print}.New(env)
 }
 
 func (o *lsOptions) flags(fs *pflag.FlagSet) {

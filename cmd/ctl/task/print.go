@@ -15,13 +15,15 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
+	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/internal/cli"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 )
 
 // Ps completes a command that lists the tasks which find returns for its arguments.
 func Ps(env *command.Env, cmd *cobra.Command, find func(context.Context, *client.Client, []string) ([]kinds.Object, error)) *cobra.Command {
-	filter, p, fs := &command.Filter{}, &printer{byName: true}, cmd.Flags()
+	filter, p, fs := &listing.Filter{}, &printer{byName: true}, cmd.Flags()
 	filter.AddFlag(fs, kinds.Task())
 	env.AddFormat(fs)
 	env.AddNoTrunc(fs)
@@ -75,7 +77,7 @@ func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client,
 	}
 	since := cli.Column[kinds.Object]{
 		Title: "SINCE", Fit: cli.Fit{Where: cli.OnTerminal},
-		Value: func(o kinds.Object) string { return kinds.FormatAge(kinds.InStateSince(asTask(o)), env.Clock()) },
+		Value: func(o kinds.Object) string { return display.Age(kinds.InStateSince(asTask(o)), env.Clock()) },
 	}
 	if env.Printer().Wide {
 		view.Wide = append(view.Wide, since)

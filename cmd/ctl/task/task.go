@@ -5,18 +5,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/taskexec"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "task" with its subcommands.
 func New(env *command.Env) *cobra.Command {
-	cmd := command.Group("task", "Manage tasks",
+	cmd := usage.Group("task", "Manage tasks",
 		newLs(env),
-		command.NewInspect(env, kinds.Task()),
-		command.NewHistory(env, kinds.Task()),
-		command.NewDiff(env, kinds.Task()),
-		command.NewRm(env, kinds.Task()),
+		verbs.NewInspect(env, kinds.Task()),
+		past.NewHistory(env, kinds.Task()),
+		past.NewDiff(env, kinds.Task()),
+		verbs.NewRm(env, kinds.Task()),
 	)
 	cmd.AddCommand(taskexec.ForTasks(env)...)
 	return cmd

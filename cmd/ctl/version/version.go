@@ -5,6 +5,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/version"
 )
@@ -14,7 +15,7 @@ func New(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Show the version of ctl",
-		Args:  command.NoArgs,
+		Args:  usage.NoArgs,
 		RunE: env.RunOffline(func([]string) error {
 			v := version.Read()
 			p := env.Printer()

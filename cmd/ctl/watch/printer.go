@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/internal/cli"
 	"holdfast/internal/id"
 	"holdfast/internal/jsonvalue"
@@ -27,7 +28,7 @@ const maxChangedWidth = 80
 type printer struct {
 	env      *command.Env
 	previous bool
-	differ   command.Differ
+	differ   past.Differ
 	initial  []client.Event
 	rows     *cli.Stream // nil until the table was begun
 }
@@ -112,7 +113,7 @@ func (p *printer) changedValue(now, before *api.Resource) (string, error) {
 	}
 	fields, err := p.differ.Fields(before, now)
 	var texts []string
-	for _, l := range command.FieldLines(fields) {
+	for _, l := range past.FieldLines(fields) {
 		texts = append(texts, fmt.Sprintf("%s: %s → %s", l.Path, cmp.Or(l.Old, "(none)"), cmp.Or(l.New, "(none)")))
 	}
 	return strings.Join(texts, ", "), err

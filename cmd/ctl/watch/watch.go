@@ -11,13 +11,15 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/internal/cli"
 )
 
 type options struct {
-	from, after       command.Point
+	from, after       past.Point
 	initial, previous bool
-	selector          command.Selector
+	selector          listing.Selector
 }
 
 // New returns the command "watch".
@@ -36,8 +38,8 @@ With -o json, it prints one change per line.`,
   ctl watch --from 120 -l tier=front -o json`,
 	}
 	fs := cmd.Flags()
-	env.AddPoint(fs, &o.from, "from", "start with the changes of this `REVISION`")
-	env.AddPoint(fs, &o.after, "after", "start after this `REVISION`")
+	past.AddPoint(env, fs, &o.from, "from", "start with the changes of this `REVISION`")
+	past.AddPoint(env, fs, &o.after, "after", "start after this `REVISION`")
 	fs.BoolVar(&o.initial, "initial", false, "print the existing objects before the changes")
 	fs.BoolVar(&o.previous, "previous", false, "with -o json, also print each object as it was before the change")
 	o.selector.AddFlag(fs)
@@ -66,7 +68,7 @@ func (o *options) parse(ctx context.Context, c *client.Client, args []string) (c
 	var given []string
 	for _, f := range []struct {
 		flag  string
-		point *command.Point
+		point *past.Point
 		start func(uint64) client.Start
 	}{{"--from", &o.from, client.From}, {"--after", &o.after, client.After}} {
 		if !f.point.Given() {

@@ -13,7 +13,8 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 )
 
 // DockerServiceSpec is Docker's spec with the place where old clients have the networks.
@@ -44,7 +45,7 @@ func Service(s *api.Service, v Version) DockerService {
 			out.UpdateStatus.State = swarm.UpdateState(strings.ToLower(u.State.String()))
 		}
 	}
-	if kinds.IsJob(&s.Spec) { // the docker CLI panics at a job without a status
+	if jobs.IsJob(&s.Spec) { // the docker CLI panics at a job without a status
 		out.JobStatus = &swarm.JobStatus{
 			JobIteration:  swarm.Version{Index: s.JobStatus.GetJobIteration().GetIndex()},
 			LastExecution: orZero(showTime(s.JobStatus.GetLastExecution())),
@@ -55,7 +56,7 @@ func Service(s *api.Service, v Version) DockerService {
 
 // ServiceWithDefaults shows a service with defaults for what its spec does not set.
 func ServiceWithDefaults(s *api.Service, v Version) DockerService {
-	out := Service(kinds.WithDefaults(s), v)
+	out := Service(servicespec.WithDefaults(s), v)
 	t := &out.Spec.TaskTemplate
 	t.Resources = cmp.Or(t.Resources, &swarm.ResourceRequirements{})
 	t.Placement = cmp.Or(t.Placement, &swarm.Placement{})
@@ -75,7 +76,7 @@ func ServiceSpec(in *DockerServiceSpec, stored *api.ServiceSpec, v Version) (*ap
 	}
 	asked := in.ServiceSpec
 	asked.TaskTemplate.Networks = askedNetworks(in, &shown, v)
-	if v < jobsSince && asked.Mode == (swarm.ServiceMode{}) && stored != nil && kinds.IsJob(stored) {
+	if v < jobsSince && asked.Mode == (swarm.ServiceMode{}) && stored != nil && jobs.IsJob(stored) {
 		asked.Mode = shown.Mode
 	}
 	var r reader

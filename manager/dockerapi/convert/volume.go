@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 )
 
 // Docker's words for these enums are not derived from their names. Each list is in the order of its enum.
@@ -64,8 +64,8 @@ func Volume(v *api.Volume) volume.Volume {
 		ClusterVolume: c, CreatedAt: c.CreatedAt.Format(time.RFC3339), Name: v.Spec.Annotations.Name, Labels: v.Spec.Annotations.Labels,
 		Driver: v.Spec.Driver.GetName(), Options: v.Spec.Driver.GetOptions(), Scope: "global",
 	}
-	if v.PendingDelete || kinds.VolumeFailure(v) != "" {
-		out.Status = map[string]any{"Message": kinds.VolumeStatus(v)}
+	if v.PendingDelete || clustervolume.Failure(v) != "" {
+		out.Status = map[string]any{"Message": clustervolume.Status(v)}
 	}
 	return out
 }

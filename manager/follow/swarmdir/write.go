@@ -17,7 +17,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/id"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
 )
 
 // defaultPort is where the managers of a swarm listen.
@@ -119,7 +119,7 @@ func (m *manager) join(s *api.StoreSnapshot) (*api.StoreSnapshot, error) {
 		return nil, err
 	}
 	owner := ca.Identity{Name: m.NodeID, Role: ca.Manager, Cluster: c.ID}
-	chain, err := rules.SignNode(c, request, owner, time.Now())
+	chain, err := certificates.SignNode(c, request, owner, time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("certificate of the new manager: %w", err)
 	}
@@ -135,7 +135,7 @@ func (m *manager) join(s *api.StoreSnapshot) (*api.StoreSnapshot, error) {
 		changed.Nodes = append(changed.Nodes, n)
 	}
 	changed.Nodes = append(changed.Nodes, &api.Node{
-		ID: m.NodeID, Role: api.NodeRole_MANAGER, VXLANUDPPort: c.VXLANUDPPort, Certificate: rules.Issued(owner, request, chain),
+		ID: m.NodeID, Role: api.NodeRole_MANAGER, VXLANUDPPort: c.VXLANUDPPort, Certificate: certificates.Issued(owner, request, chain),
 		Spec: api.NodeSpec{DesiredRole: api.NodeRole_MANAGER, Membership: api.NodeSpec_ACCEPTED},
 	})
 	return &changed, nil

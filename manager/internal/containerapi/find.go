@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
@@ -56,7 +57,7 @@ func (s *Server) find(ctx context.Context, b *holdfast.ContainerBegin) (*api.Tas
 		return nil, errkind.New(errkind.NotFound, "not found").On(store.Tasks.Noun(), b.TaskID)
 	// A task with a health check is STARTING until it is healthy, which is when operators need a shell most.
 	case t.Status.State != api.TaskState_STARTING && !task.Running(t), t.Spec.GetContainer() == nil, containerOf(t) == "":
-		return nil, errkind.New(errkind.Refused, "has no running container; its state is %s", kinds.Word(t.Status.State)).
+		return nil, errkind.New(errkind.Refused, "has no running container; its state is %s", display.Word(t.Status.State)).
 			On(store.Tasks.Noun(), kinds.Task().Name(t))
 	// The ID becomes part of a URL, and an engine has reported it.
 	case !isContainerID(containerOf(t)):

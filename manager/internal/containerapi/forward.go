@@ -13,6 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/containers"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/wire"
 	"holdfast/manager/call"
@@ -51,7 +52,7 @@ func (s *Server) locate(ctx context.Context, nodeID string) (*api.Node, error) {
 
 // askManagers asks all other managers at once, and returns the first that has the session of a node's engine, or nil.
 func (s *Server) askManagers(ctx context.Context, tx store.ReadTx, nodeID string) (*api.Node, error) {
-	managers, err := store.Nodes.FindAll(tx, store.ByField("role", kinds.Word(api.NodeRole_MANAGER)))
+	managers, err := store.Nodes.FindAll(tx, store.ByField("role", display.Word(api.NodeRole_MANAGER)))
 	if err != nil {
 		return nil, err
 	}

@@ -13,9 +13,9 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/manager/internal/caclient"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/raft"
 )
 
@@ -62,7 +62,7 @@ func SignOwn(c *api.Cluster, nodeID string, key []byte, now time.Time) (ca.Bundl
 	if err != nil {
 		return ca.Bundle{}, err
 	}
-	chain, err := rules.SignNode(c, request, ca.Identity{Name: nodeID, Role: ca.Manager, Cluster: c.ID}, now)
+	chain, err := certificates.SignNode(c, request, ca.Identity{Name: nodeID, Role: ca.Manager, Cluster: c.ID}, now)
 	return ca.Bundle{Chain: chain, Key: key, Roots: c.RootCA.CACert}, err
 }
 

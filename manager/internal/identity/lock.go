@@ -8,9 +8,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/connection"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -89,7 +89,7 @@ func (k *Keeper) wantedLock() (lock statedir.Lock, others []string, ok bool) {
 			c = &swarm.Cluster
 		}
 	}
-	if lock.Key, lock.Former = rules.Locks(c); lock.Key != nil {
+	if lock.Key, lock.Former = clusterkeys.Locks(c); lock.Key != nil {
 		others = k.Member.Peers()
 	}
 	return lock, others, true

@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/manager/internal/caclient"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )
 
@@ -124,7 +124,7 @@ func (k *Keeper) updateCertificate(ctx context.Context, c *api.Cluster, due bool
 		return false, err
 	}
 	b.Roots = c.RootCA.CACert
-	if !due && rules.SignedNow(c, described) && k.recorded(b) {
+	if !due && certificates.SignedNow(c, described) && k.recorded(b) {
 		return false, k.use(b)
 	}
 	return true, k.renewThroughLeader(ctx, b)
@@ -149,7 +149,7 @@ func (k *Keeper) signAnew(c *api.Cluster, key []byte) (renewed bool, err error) 
 func (k *Keeper) settled(b ca.Bundle, due bool) (bool, error) {
 	c := k.Member.Cluster()
 	described, err := ca.Describe(b.Chain)
-	return !due && err == nil && rules.SignedNow(c, described) && k.recorded(b) && bytes.Equal(b.Roots, c.RootCA.CACert), err
+	return !due && err == nil && certificates.SignedNow(c, described) && k.recorded(b) && bytes.Equal(b.Roots, c.RootCA.CACert), err
 }
 
 // recorded reports whether this manager's node has its certificate, or does not exist yet.

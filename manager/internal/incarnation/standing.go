@@ -13,7 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )
 
@@ -38,7 +38,7 @@ func sign(c *api.Cluster, s *holdfast.Standing) (*holdfast.SignedStanding, error
 	}
 	signature, err := (&ca.Root{Certificate: c.RootCA.CACert, Key: c.RootCA.CAKey}).Sign(data)
 	return &holdfast.SignedStanding{
-		Standing: data, Signature: signature, Root: c.RootCA.CACert, Lineage: ca.Newest(rules.Lineage(c), maxLineage),
+		Standing: data, Signature: signature, Root: c.RootCA.CACert, Lineage: ca.Newest(certificates.Lineage(c), maxLineage),
 	}, err
 }
 

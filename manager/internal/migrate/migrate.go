@@ -15,6 +15,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/format1"
+	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -71,7 +73,7 @@ func (c *conversion) noteEndOfLog() {
 // completeCluster adds what a cluster of format 1 did not have. Controllers stay off: they would take over the tasks of the
 // operator's own controller.
 func (c *conversion) completeCluster(cluster *api.Cluster) (err error) {
-	if cluster.RootCA, err = rules.NewAuthority(c.now); err != nil {
+	if cluster.RootCA, err = certificates.NewAuthority(c.now); err != nil {
 		return err
 	}
 	cluster.Format = store.Format
@@ -81,7 +83,7 @@ func (c *conversion) completeCluster(cluster *api.Cluster) (err error) {
 	if spec.Orchestration.TaskHistoryRetentionLimit == 0 {
 		spec.Orchestration.TaskHistoryRetentionLimit = defaults.Orchestration.TaskHistoryRetentionLimit
 	}
-	return rules.RenewEngineKeys(cluster, c.now)
+	return clusterkeys.RenewEngineKeys(cluster, c.now)
 }
 
 // noteInvalid names the objects that today's validation refuses. It names only the field, since a message may quote a password.

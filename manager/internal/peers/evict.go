@@ -8,7 +8,7 @@ import (
 	"holdfast/ca"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
-	"holdfast/manager/rules"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )
 
@@ -17,7 +17,7 @@ const evictInterval = time.Second
 
 // CheckProof fails if the certificate of a connection is outdated, as far as this manager knows.
 func (m *Member) CheckProof(who ca.Identity, p ca.Proof) error {
-	return rules.CheckProof(store.Clusters.Get(m.Store.Root(), m.ClusterID), who, p, m.Clock())
+	return certificates.CheckProof(store.Clusters.Get(m.Store.Root(), m.ClusterID), who, p, m.Clock())
 }
 
 // EngineRole returns the role of a node that is or was a manager engine, and else "".
@@ -35,7 +35,7 @@ func (m *Member) EngineRole(nodeID string) ca.Role {
 // sweep returns why it has closed some, and when it must be called again at the latest, or 0.
 func (m *Member) Evict(ctx context.Context, sweep func(func(ca.Identity, ca.Proof) error) ([]error, time.Duration)) error {
 	check := func(who ca.Identity, p ca.Proof) error {
-		return cmp.Or(rules.CheckOwner(m.Store.Root(), who), m.CheckProof(who, p))
+		return cmp.Or(certificates.CheckOwner(m.Store.Root(), who), m.CheckProof(who, p))
 	}
 	version := func() uint64 { return store.Clusters.Version(m.Store.Root(), m.ClusterID) }
 	for {

@@ -24,7 +24,7 @@ import (
 	"github.com/distribution/reference"
 	"google.golang.org/grpc"
 
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 )
 
 // Capability is what a plugin is for, as in its manifest and in the description of a node.
@@ -64,7 +64,7 @@ type Dialer struct {
 
 // Dial connects to a plugin on this machine, or else on that of another manager. ctx limits only the time to connect.
 func (d *Dialer) Dial(ctx context.Context, name string, c Capability) (net.Conn, error) {
-	name = kinds.PluginName(name)
+	name = clustervolume.PluginName(name)
 	conn, err := d.dialHere(ctx, name, c)
 	if err == nil {
 		return conn, nil

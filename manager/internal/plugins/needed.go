@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 	"holdfast/manager/state/store"
 )
 
@@ -19,11 +19,11 @@ type Need struct {
 func Needs(tx store.ReadTx) (all []Need) {
 	for o := range store.Volumes.After(tx, "") {
 		v, _ := o.(*api.Volume)
-		all = append(all, Need{store.Volumes.Noun(), v.Spec.Annotations.Name, kinds.PluginName(v.Spec.Driver.GetName()), CSIController})
+		all = append(all, Need{store.Volumes.Noun(), v.Spec.Annotations.Name, clustervolume.PluginName(v.Spec.Driver.GetName()), CSIController})
 	}
 	for o := range store.Secrets.After(tx, "") {
 		if s, _ := o.(*api.Secret); s.Spec.Driver != nil {
-			all = append(all, Need{store.Secrets.Noun(), s.Spec.Annotations.Name, kinds.PluginName(s.Spec.Driver.Name), SecretProvider})
+			all = append(all, Need{store.Secrets.Noun(), s.Spec.Annotations.Name, clustervolume.PluginName(s.Spec.Driver.Name), SecretProvider})
 		}
 	}
 	return all
@@ -32,6 +32,6 @@ func Needs(tx store.ReadTx) (all []Need) {
 // IsOn reports whether the engine of a node has reported the plugin.
 func (n Need) IsOn(node *api.Node) bool {
 	return slices.ContainsFunc(node.GetDescription().GetEngine().GetPlugins(), func(p *api.PluginDescription) bool {
-		return p.GetType() == string(n.Capability) && kinds.PluginName(p.GetName()) == n.Plugin
+		return p.GetType() == string(n.Capability) && clustervolume.PluginName(p.GetName()) == n.Plugin
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"holdfast/api"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/kinds"
 )
 
@@ -89,7 +90,7 @@ func requestFor(s *api.Secret, t *api.Task) secretRequest {
 
 // Get returns the value of a secret for one task. No value is used for a second task, so a driver's DoNotReuse always holds.
 func (c *Secrets) Get(ctx context.Context, s *api.Secret, t *api.Task) ([]byte, error) {
-	driver := kinds.PluginName(s.Spec.Driver.GetName())
+	driver := clustervolume.PluginName(s.Spec.Driver.GetName())
 	turns := c.turnsOf(driver)
 	if err := turns.Acquire(ctx, 1); err != nil {
 		return nil, err

@@ -6,8 +6,8 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/id"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/statedir"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -20,7 +20,7 @@ func Found(stateDir, addr, hostname string, s *store.MemoryStore, c *api.Cluster
 		if _, err := furnish(dir, c, r.NodeID); err != nil {
 			return err
 		}
-		if _, err := dir.Vault.Seal(statedir.Lock{Key: rules.KeyInForce(c)}, nil); err != nil {
+		if _, err := dir.Vault.Seal(statedir.Lock{Key: clusterkeys.KeyInForce(c)}, nil); err != nil {
 			return err
 		}
 		return r.write(dir.Raft(), addr, hostname)

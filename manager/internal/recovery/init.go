@@ -9,6 +9,8 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/id"
+	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/statedir"
@@ -81,12 +83,12 @@ func firstEntry(cluster *api.Cluster, node *api.Node) ([]byte, error) {
 
 // newCluster returns the first version of the cluster object, with a new root, new join tokens, and keys for the engines.
 func newCluster(clusterID string) (*api.Cluster, error) {
-	authority, err := rules.NewAuthority(time.Now())
+	authority, err := certificates.NewAuthority(time.Now())
 	if err != nil {
 		return nil, err
 	}
 	c := &api.Cluster{ID: clusterID, Format: store.Format, Spec: rules.DefaultClusterSpec(), RootCA: authority}
-	return c, rules.RenewEngineKeys(c, time.Now())
+	return c, clusterkeys.RenewEngineKeys(c, time.Now())
 }
 
 // furnish writes all that a manager needs except its log: its ID, a new certificate, and a data key.
@@ -99,7 +101,7 @@ func furnish(dir *statedir.Dir, c *api.Cluster, nodeID string) (api.Certificate,
 	if err == nil {
 		err = cmp.Or(dir.SetNodeID(nodeID), dir.SetCertificate(b), dir.NewVault())
 	}
-	return rules.Issued(ca.Identity{Name: nodeID, Role: ca.Manager}, request, b.Chain), err
+	return certificates.Issued(ca.Identity{Name: nodeID, Role: ca.Manager}, request, b.Chain), err
 }
 
 func newIdentity(c Created) storage.Identity {

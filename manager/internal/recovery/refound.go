@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
@@ -118,7 +119,7 @@ func plan(s *store.MemoryStore, c *api.Cluster, o Options, self uint64, more ...
 	if len(r.Serving) > 0 && !o.Force {
 		return nil, errServing(r.Serving)
 	}
-	r.UnlockKey, _ = rules.UnlockKeys(c)
+	r.UnlockKey, _ = clusterkeys.UnlockKeys(c)
 	r.newest, r.how = newest, api.Refounding{Forced: o.Force, Trial: o.Trial, FormerAddrs: addrs}
 	return r, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/shell"
 	"holdfast/manager/internal/relay/tunnel"
@@ -42,6 +43,6 @@ func (l launch) timeout(state api.TaskState) error {
 		return errkind.New(errkind.DeadlineReached, "the registry of the image %s did not answer within %v", l.image.reference, startTimeout).
 			WithHint("no registry is needed if a task on the node has an image with a digest: see --resolve-image. Otherwise, " + hintSSH)
 	}
-	return errkind.New(errkind.DeadlineReached, "the relay did not start within %v; its last state was %s", startTimeout, kinds.Word(state)).
+	return errkind.New(errkind.DeadlineReached, "the relay did not start within %v; its last state was %s", startTimeout, display.Word(state)).
 		WithHint(hintSSH)
 }

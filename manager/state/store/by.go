@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 )
 
@@ -100,7 +101,7 @@ func ByDependency(name string) By { return value("depends-on", strings.ToLower(n
 // ByPublishedPort selects services that publish a port, through the ingress network or on hosts. Port 0 selects
 // nothing.
 func ByPublishedPort(protocol api.PortConfig_Protocol, port uint32) By {
-	return value("port", kinds.Port(protocol, port))
+	return value("port", display.Port(protocol, port))
 }
 
 // StackLabel is the label that holds the name of an object's stack.
@@ -126,16 +127,16 @@ func ByServiceState(serviceID string, s api.TaskState) By {
 }
 
 // ByDesiredState selects tasks by desired state.
-func ByDesiredState(s api.TaskState) By { return value("desired-state", kinds.Word(s)) }
+func ByDesiredState(s api.TaskState) By { return value("desired-state", display.Word(s)) }
 
 // ByTaskState selects tasks by current state.
-func ByTaskState(s api.TaskState) By { return value("state", kinds.Word(s)) }
+func ByTaskState(s api.TaskState) By { return value("state", display.Word(s)) }
 
 // ByRole selects nodes by their observed role.
-func ByRole(r api.NodeRole) By { return value("role", kinds.Word(r)) }
+func ByRole(r api.NodeRole) By { return value("role", display.Word(r)) }
 
 // ByMembership selects nodes by membership.
-func ByMembership(m api.NodeSpec_Membership) By { return value("membership", kinds.Word(m)) }
+func ByMembership(m api.NodeSpec_Membership) By { return value("membership", display.Word(m)) }
 
 // ByField selects objects by the value of a field, as named in the description of their kind.
 func ByField(name, v string) By { return value(name, v) }

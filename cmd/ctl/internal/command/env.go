@@ -1,5 +1,5 @@
-// Package command holds the building blocks of ctl's commands: the environment they run in, the global flags, and the
-// verbs that work the same for every kind of object, such as ls and inspect.
+// Package command is the environment in which ctl's commands run: the global flags, the connection to the managers, finding
+// objects by name, and printing.
 //
 // main creates one Env and passes it to all constructors. Nothing changes it but the parsing of the flags.
 //
@@ -13,6 +13,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -112,6 +113,15 @@ func (e *Env) Printer() cli.Printer {
 		p.Format = cli.ID
 	}
 	return p
+}
+
+// Buffered returns a copy of the environment that prints to a buffer, with tables as wide as the terminal. It leaves out YAML and
+// templates, which Printer.Line applies when the buffer is printed.
+func (e *Env) Buffered(out *bytes.Buffer) *Env {
+	env := *e
+	env.Streams.Out, env.width = out, e.Streams.TerminalWidth()
+	env.output.YAML, env.output.Template = false, nil
+	return &env
 }
 
 // HumanOutput reports whether the output is for people, and not JSON or a plain list of names or IDs.

@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 )
 
@@ -25,8 +26,8 @@ func (e *Env) AddFormat(fs *pflag.FlagSet) {
 			"json shows the available placeholders")
 }
 
-// addInspectFormat adds docker's --format and --pretty to inspect.
-func (e *Env) addInspectFormat(cmd *cobra.Command) {
+// AddInspectFormat adds docker's --format and --pretty to inspect.
+func (e *Env) AddInspectFormat(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&e.template, "format", "f", "", "print objects in Docker's format, using a `TEMPLATE` such as '{{.ID}}', or json")
 	pretty := cmd.Flags().Bool("pretty", false, "print objects in Docker's format, as YAML")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
@@ -96,7 +97,7 @@ func PrintList(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, o
 	return docker.Nodes(cluster, hostname).PrintObjects(p, format, objects)
 }
 
-func printInspected(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, objects []kinds.Object) (err error) {
+func PrintInspected(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, objects []kinds.Object) (err error) {
 	if env.template == "" {
 		return cli.PrintObjects(env.Printer(), ViewOf(k), objects)
 	}
@@ -113,8 +114,8 @@ func printInspected(ctx context.Context, env *Env, c *client.Client, k *kinds.Ki
 	return docker.Inspect(env.Printer(), env.template, shapes)
 }
 
-// dockerHas reports whether docker shows objects of a kind, so that there is a --format for them.
-func dockerHas(k *kinds.Kind) bool {
+// DockerHas reports whether docker shows objects of a kind, so that there is a --format for them.
+func DockerHas(k *kinds.Kind) bool {
 	return slices.Contains([]string{"service", "task", "node", "network", "secret", "config"}, k.Noun)
 }
 
@@ -130,8 +131,8 @@ func clusterOf(ctx context.Context, c *client.Client) (*api.Cluster, error) {
 	return all[0].(*api.Cluster), err //nolint:errcheck // Find has checked the kind
 }
 
-// of lets a function of one type of object take any, in a list that has only this type.
-func of[T kinds.Object, V any](f func(T) V) func(kinds.Object) V {
+// Of lets a function of one type of object take any, in a list that has only this type.
+func Of[T kinds.Object, V any](f func(T) V) func(kinds.Object) V {
 	return func(o kinds.Object) V { return f(o.(T)) } //nolint:errcheck // see above
 }
 
@@ -145,12 +146,12 @@ func wideColumns(k *kinds.Kind) []cli.Column[kinds.Object] {
 	}
 	switch k.Number {
 	case holdfast.Kind_KIND_NODE:
-		add("ADDRESS", of(func(n *api.Node) string { return n.Status.Addr }))
-		add("ENGINE VERSION", of(func(n *api.Node) string { return n.Description.GetEngine().GetEngineVersion() }))
+		add("ADDRESS", Of(func(n *api.Node) string { return n.Status.Addr }))
+		add("ENGINE VERSION", Of(func(n *api.Node) string { return n.Description.GetEngine().GetEngineVersion() }))
 	case holdfast.Kind_KIND_TASK:
-		add("PORTS", of(docker.TaskPorts))
+		add("PORTS", Of(docker.TaskPorts))
 	}
-	add("CREATED", func(o kinds.Object) string { return kinds.FormatTime(o.GetMeta().CreatedAt) })
-	add("LABELS", func(o kinds.Object) string { return kinds.FormatLabels(k.Labels(o)) })
+	add("CREATED", func(o kinds.Object) string { return display.Time(o.GetMeta().CreatedAt) })
+	add("LABELS", func(o kinds.Object) string { return display.Labels(k.Labels(o)) })
 	return all
 }

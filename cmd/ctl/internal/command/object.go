@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 )
 
@@ -48,7 +49,7 @@ func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 		column := cli.Column[kinds.Object]{Title: c.Title, Value: c.Value}
 		switch {
 		case c.Title == "IMAGE":
-			column.Brief = func(o kinds.Object) string { return kinds.ShortImage(c.Value(o)) }
+			column.Brief = func(o kinds.Object) string { return display.ShortImage(c.Value(o)) }
 		case c.Title == "NAME" && k.Number == holdfast.Kind_KIND_TASK: // it ends with the ID, which has a column of its own
 			column.Brief = func(o kinds.Object) string { return strings.TrimSuffix(c.Value(o), "."+o.GetID()) }
 		case c.Title == "ID":
@@ -67,9 +68,9 @@ func PrintCreated(env *Env, k *kinds.Kind, o kinds.Object) error {
 	return cli.PrintCreated(env.Printer(), ViewOf(k), k.Redact(o))
 }
 
-// unwrap returns the object that a manager sent, or an error if it is not of the kind. It removes secret data, even
+// Unwrap returns the object that a manager sent, or an error if it is not of the kind. It removes secret data, even
 // though managers should not have sent any.
-func unwrap(k *kinds.Kind, o *holdfast.Object) (kinds.Object, error) {
+func Unwrap(k *kinds.Kind, o *holdfast.Object) (kinds.Object, error) {
 	found := o.Value()
 	if found == nil || o.ValueField() != int32(k.Number) || found.GetID() == "" {
 		return nil, errkind.New(errkind.Internal, "the manager sent an object that is not a %s or has no ID", k.Noun)
@@ -84,7 +85,7 @@ func Find(ctx context.Context, c *client.Client, k *kinds.Kind, r *holdfast.List
 		for o, err := range c.Find(ctx, r) {
 			var found kinds.Object
 			if err == nil {
-				found, err = unwrap(k, o)
+				found, err = Unwrap(k, o)
 			}
 			if !yield(found, err) {
 				return
@@ -110,7 +111,7 @@ func Resolve(ctx context.Context, c *client.Client, k *kinds.Kind, arg string) (
 	if err != nil {
 		return nil, err
 	}
-	return unwrap(k, o)
+	return Unwrap(k, o)
 }
 
 // ResolveAs is Resolve with the concrete type of the object.
@@ -135,7 +136,7 @@ func Edit[T kinds.Typed[T]](
 		if err != nil {
 			return none, err
 		}
-		now, err := unwrap(k, r.Object)
+		now, err := Unwrap(k, r.Object)
 		if err != nil {
 			return none, err
 		}

@@ -38,9 +38,9 @@ func resourceColumns() []cli.Column[kinds.Object] {
 		return kinds.TTL(r).String()
 	}
 	return []cli.Column[kinds.Object]{
-		{Title: "TTL", Value: of(ttl), Fit: cli.Fit{Optional: true}},
-		{Title: "VALUE", Value: of(func(r *api.Resource) string { return ValueText(r.Payload) })},
-		{Title: "STATUS", Value: of(func(r *api.Resource) string { return ValueText(r.Status) })},
+		{Title: "TTL", Value: Of(ttl), Fit: cli.Fit{Optional: true}},
+		{Title: "VALUE", Value: Of(func(r *api.Resource) string { return ValueText(r.Payload) })},
+		{Title: "STATUS", Value: Of(func(r *api.Resource) string { return ValueText(r.Status) })},
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // ParseTime returns the time that an argument stands for: today, yesterday, 2h (ago), 3d, 15:04, 2006-01-02, or one that docker takes.
 func (e *Env) ParseTime(text string) (time.Time, error) {
-	at, ok := parseTime(text, e.Clock())
+	at, ok := ParseTime(text, e.Clock())
 	if !ok { // where a number is no revision, it needs no @
 		at, ok = parseUnix("@" + text)
 	}
@@ -21,8 +21,8 @@ func (e *Env) ParseTime(text string) (time.Time, error) {
 	return at, nil
 }
 
-// parseTime returns the time that a text stands for. One without a zone is in that of now.
-func parseTime(text string, now time.Time) (time.Time, bool) {
+// ParseTime returns the time that a text stands for. One without a zone is in that of now.
+func ParseTime(text string, now time.Time) (time.Time, bool) {
 	text = strings.TrimSpace(text)
 	if d, ok := parseAge(text); ok {
 		return now.Add(-d), true

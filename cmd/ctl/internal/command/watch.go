@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 )
 
@@ -55,14 +56,14 @@ type Change struct {
 	Left     bool            `json:"left,omitempty"`
 }
 
-// present is the action shown for an object that existed when the watch started.
-const present = "present"
+// Present is the action shown for an object that existed when the watch started.
+const Present = "present"
 
 // PrintChange prints an event as a line of JSON. If previous is set, it includes the object before the change.
 func PrintChange(p cli.Printer, k *kinds.Kind, ev client.Event, action string, previous bool) error {
 	c := Change{
 		Revision: ev.Revision, Action: action, Kind: k.Noun, Left: ev.Left,
-		At: kinds.FormatTime(ev.At), Actor: ev.Actor, Message: ev.Message,
+		At: display.Time(ev.At), Actor: ev.Actor, Message: ev.Message,
 	}
 	var err error
 	if c.Object, err = encode(p, k, ev.Object); err != nil {
@@ -88,7 +89,7 @@ func encode(p cli.Printer, k *kinds.Kind, o *holdfast.Object) ([]byte, error) {
 // ActionOf returns the word for the action of an event, such as created.
 func ActionOf(ev client.Event) string {
 	if ev.Type == client.Present {
-		return present
+		return Present
 	}
 	return ActionWord(ev.Action)
 }

@@ -3,24 +3,19 @@ package command_test
 import (
 	"bytes"
 	"context"
-	"errors"
-	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/test/bufconn"
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/commandtest"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/codec"
 )
 
 // server is a server whose watchers never get an event. If it is silent, they do not even start.
@@ -39,30 +34,6 @@ func (s server) Watch(stream holdfast.Watch_WatchServer) error {
 	}
 	<-stream.Context().Done()
 	return nil
-}
-
-// serve starts a server that runs until the test ends, and returns a client of it.
-func serve(t *testing.T, s holdfast.WatchServer) *client.Client {
-	l := bufconn.Listen(1 << 16)
-	g := grpc.NewServer(grpc.ForceServerCodecV2(codec.New()),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second})) // as managers do
-	holdfast.RegisterWatchServer(g, s)
-	served := make(chan error, 1)
-	go func() { served <- g.Serve(l) }()
-	c, err := client.New(client.Options{
-		Endpoints: []string{"unix:///m"},
-		Dial:      func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		g.Stop()
-		if err := errors.Join(c.Close(), <-served); err != nil {
-			t.Error(err)
-		}
-	})
-	return c
 }
 
 // TestWatchEnds checks that an interrupt and the end of --timeout are not failures, but that a watch that could not
@@ -91,7 +62,7 @@ func TestWatchEnds(t *testing.T) {
 				}
 				var errs bytes.Buffer
 				env := &command.Env{Streams: cli.Streams{Err: &errs}}
-				err := command.Watch(ctx, env, serve(t, server{silent: c.silent}), client.WatchOptions{},
+				err := command.Watch(ctx, env, commandtest.Serve(t, server{silent: c.silent}), client.WatchOptions{},
 					func(client.Event) error { return c.broken })
 				if c.fails != (err != nil) || c.fails && !errkind.Is(err, c.kind) {
 					t.Errorf("got %v", err)

@@ -15,6 +15,8 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/contexts"
+	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -26,7 +28,7 @@ func New(env *command.Env) *cobra.Command {
 		Example: `  source <(ctl completion bash)    # in ~/.bashrc; needs the package bash-completion
   source <(ctl completion zsh)     # in ~/.zshrc, after compinit
   ctl completion fish | source     # in ~/.config/fish/config.fish`,
-		Args: command.ExactArgs(1),
+		Args: usage.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch root, out := cmd.Root(), env.Streams.Out; args[0] {
 			case "bash":
@@ -103,7 +105,7 @@ func placeholder(use string, n int) string {
 
 func (r request) flag(f *pflag.Flag) ([]string, cobra.ShellCompDirective) {
 	switch v := f.Value.(type) {
-	case *command.Filter:
+	case *listing.Filter:
 		return r.offer(asKeys(v.Keys()))
 	case *cli.Output:
 		return r.offer(cli.Outputs())

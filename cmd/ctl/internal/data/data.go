@@ -17,6 +17,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -42,7 +43,7 @@ func NewCreate(env *command.Env, noun string, create func(context.Context, *clie
 		Use:     "create [flags] NAME FILE|-",
 		Short:   "Create a " + noun + " from a file or from standard input",
 		Example: example,
-		Args:    command.ExactArgs(2), //nolint:mnd // NAME and FILE
+		Args:    usage.ExactArgs(2), //nolint:mnd // NAME and FILE
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			parsed, err := values.ParseLabels(labels)
 			if err != nil {
@@ -79,7 +80,7 @@ func NewRotate(env *command.Env, k *kinds.Kind) *cobra.Command {
 			"A new %[1]s takes over the name. The old %[1]s is renamed and kept, so that services can be rolled back.\n\n%[2]s",
 			k.Noun, rollout.Help),
 		Example: example,
-		Args:    command.ExactArgs(2), //nolint:mnd // NAME and FILE
+		Args:    usage.ExactArgs(2), //nolint:mnd // NAME and FILE
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			old, err := command.Resolve(ctx, c, k, args[0])
 			if err != nil {

@@ -4,12 +4,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
-// Verbs returns command.Verbs for secrets or configs. Their "ls" also accepts --all, which showed the objects that stored releases.
+// Verbs returns verbs.All for secrets or configs. Their "ls" also accepts --all, which showed the objects that stored releases.
 func Verbs(env *command.Env, k *kinds.Kind) []*cobra.Command {
-	verbs := command.Verbs(env, k)
+	verbs := verbs.All(env, k)
 	for _, cmd := range verbs {
 		if cmd.Name() != "ls" {
 			continue

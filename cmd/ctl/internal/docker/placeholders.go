@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/manager/dockerapi/convert"
 )
@@ -81,7 +82,7 @@ func Networks(whole bool) List[*api.Network] {
 			{"IPv4", "IPV4", func(*api.Network) any { return "true" }},
 			{"IPv6", "IPV6", func(n *api.Network) any { return strconv.FormatBool(n.Spec.Ipv6Enabled) }},
 			{"Internal", "INTERNAL", func(n *api.Network) any { return strconv.FormatBool(n.Spec.Internal) }},
-			{"Labels", "LABELS", func(n *api.Network) any { return kinds.FormatLabels(n.Spec.Annotations.Labels) }},
+			{"Labels", "LABELS", func(n *api.Network) any { return display.Labels(n.Spec.Annotations.Labels) }},
 			{"CreatedAt", "CREATED AT", func(n *api.Network) any { return timeOf(n.Meta.CreatedAt).String() }},
 		},
 	}
@@ -107,7 +108,7 @@ func data[T kinds.Object](now time.Time) List[T] {
 			{"Name", "NAME", func(o T) any { return o.Annotated().Name }},
 			{"CreatedAt", "CREATED", func(o T) any { return ago(o.GetMeta().CreatedAt, now) }},
 			{"UpdatedAt", "UPDATED", func(o T) any { return ago(o.GetMeta().UpdatedAt, now) }},
-			{"Labels", "LABELS", func(o T) any { return kinds.FormatLabels(o.Annotated().Labels) }},
+			{"Labels", "LABELS", func(o T) any { return display.Labels(o.Annotated().Labels) }},
 		},
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -26,7 +26,7 @@ func shortID(id string, whole bool) string {
 
 // word returns the value of an enum with a capital, such as "Running".
 func word(v fmt.Stringer) string {
-	w := kinds.Word(v)
+	w := display.Word(v)
 	return strings.ToUpper(w[:1]) + w[1:]
 }
 
@@ -98,7 +98,7 @@ func portRange(first, last *api.PortConfig) string {
 		}
 		return fmt.Sprintf("%d-%d", from, to)
 	}
-	return "*:" + span(first.PublishedPort, last.PublishedPort) + "->" + span(first.TargetPort, last.TargetPort) + "/" + kinds.Word(first.Protocol)
+	return "*:" + span(first.PublishedPort, last.PublishedPort) + "->" + span(first.TargetPort, last.TargetPort) + "/" + display.Word(first.Protocol)
 }
 
 // TaskPorts returns the ports that a task publishes on its own node.

@@ -13,9 +13,9 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 )
 
 // level says how something stands. Each has a sign and a colour in the style sheet.
@@ -64,9 +64,9 @@ func functions(clock func() time.Time) template.FuncMap {
 	return template.FuncMap{
 		"timed":   func(line string) sentence { return timed(times, line, clock()) },
 		"when":    func(t *types.Timestamp) string { return relative(t, clock()) },
-		"exactly": kinds.FormatTime,
+		"exactly": display.Time,
 		"text":    cli.Clean, // shows control characters, also those that would turn the text around
-		"changed": command.ReleaseChanges,
+		"changed": past.ReleaseChanges,
 		"count":   count,
 		"short":   shortID,
 	}
@@ -88,7 +88,7 @@ func timed(pattern *regexp.Regexp, line string, now time.Time) sentence {
 	}
 	// A restart is often only seconds away, which relative would take for a difference between clocks.
 	if s.Relative = relative(timestamp(at), now); strings.HasSuffix(s.Before, " is ") || strings.HasSuffix(s.Before, " due ") {
-		s.Relative = "in " + kinds.FormatAge(timestamp(now), at)
+		s.Relative = "in " + display.Age(timestamp(now), at)
 	}
 	return s
 }
@@ -113,7 +113,7 @@ func imageOf(spec *api.TaskSpec) string {
 	if strings.HasPrefix(image, id) {
 		return image[:min(len(image), len(id)+digits)]
 	}
-	return kinds.ShortImage(image)
+	return display.ShortImage(image)
 }
 
 // labelsOf returns labels as KEY=VALUE, without those that say which stack an object belongs to.
@@ -142,9 +142,9 @@ func relative(t *types.Timestamp, now time.Time) string {
 	case at.Sub(now) > 2*year:
 		return "in " + count(int(at.Sub(now)/year), "year")
 	case at.Sub(now) > skew:
-		return "in " + kinds.FormatAge(timestamp(now), at)
+		return "in " + display.Age(timestamp(now), at)
 	}
-	return kinds.FormatAge(t, now) + " ago"
+	return display.Age(t, now) + " ago"
 }
 
 func timeOf(t *types.Timestamp) time.Time { return time.Unix(t.GetSeconds(), int64(t.GetNanos())) }

@@ -2,7 +2,7 @@ package page
 
 import (
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/internal/verdict"
@@ -18,7 +18,7 @@ func stateOf(v verdict.State) state {
 
 // taskState sums a task up. One that no longer stands for its slot is history, whatever became of it.
 func taskState(t *api.Task, node *api.Node) state {
-	word := kinds.Word(t.Status.State)
+	word := display.Word(t.Status.State)
 	switch {
 	case task.Lost(t, node) && task.Current(t):
 		return state{bad, "unknown"}
@@ -48,7 +48,7 @@ func taskStates(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) f
 	}
 	return func(t *api.Task) state {
 		if justFailed[t] {
-			return state{bad, kinds.Word(t.Status.State)}
+			return state{bad, display.Word(t.Status.State)}
 		}
 		return taskState(t, nodes[t.NodeID])
 	}
@@ -62,7 +62,7 @@ func nodeState(n *api.Node) state {
 	case n.Status.State == api.NodeStatus_DOWN:
 		return state{bad, "down"}
 	case n.Status.State != api.NodeStatus_READY:
-		return state{busy, kinds.Word(n.Status.State)}
+		return state{busy, display.Word(n.Status.State)}
 	case n.Spec.Availability == api.NodeSpec_DRAIN:
 		return state{idle, "drained"}
 	case n.Spec.Availability == api.NodeSpec_PAUSE:

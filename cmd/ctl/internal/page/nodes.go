@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 )
@@ -47,7 +48,7 @@ func nodeName(n *api.Node) string { return cmp.Or(kinds.Node().Name(n), shortID(
 
 func cardOf(q *request, n *api.Node, tasks []*api.Task, draining drains) nodeCard {
 	card := nodeCard{
-		ID: n.ID, Name: nodeName(n), Addr: n.Status.Addr, Role: kinds.Word(n.Role), State: draining.state(n),
+		ID: n.ID, Name: nodeName(n), Addr: n.Status.Addr, Role: display.Word(n.Role), State: draining.state(n),
 		Engine: n.Description.GetEngine().GetEngineVersion(), Why: draining.why(q, n),
 	}
 	var tiles []tile

@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
@@ -42,7 +43,7 @@ func planRestore(ctx context.Context, q *request, action string) (*plan, error) 
 		if err != nil {
 			return nil, err
 		}
-		command.DropStatus(r, differences)
+		past.DropStatus(r, differences)
 		p.Diffs = diffsOf(differences.Objects)
 	}
 	p.Title, p.args = fmt.Sprintf("Restore %s %s as in v%s", k.Noun, name, number), []string{k.Noun, "restore", arg, "--version", number}
@@ -115,7 +116,7 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 	}
 	p := &plan{
 		Title: fmt.Sprintf("Roll %s back to release %d", name, number), Note: fmt.Sprintf("This becomes release %d.", planned.Release),
-		Diffs: diffsOf(command.PlannedDiffs(planned)), Back: address("stack", "name", name),
+		Diffs: diffsOf(past.PlannedDiffs(planned)), Back: address("stack", "name", name),
 		args: []string{"stack", "rollback", name, "--to", decimal(number)},
 		run: func(ctx context.Context) error {
 			_, err := q.client.Stacks().Rollback(ctx, &holdfast.RollbackRequest{Name: name, Number: number, Expect: expect})

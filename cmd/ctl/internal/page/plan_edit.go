@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/errkind"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 )
 
@@ -55,7 +56,7 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 		return nil, err
 	}
 	next, name := s.Copy(), s.Spec.Annotations.Name
-	switch isJob := kinds.IsJob(&s.Spec); {
+	switch isJob := jobs.IsJob(&s.Spec); {
 	case isJob && action == "restart":
 		return nil, errkind.New(errkind.Refused, "is a job, which can be run but not restarted").On("service", name)
 	case !isJob && action == "run":
@@ -66,7 +67,7 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 	p.Title, p.Note = "Restart "+name, "A rolling update replaces all tasks, following the service's update settings."
 	if action == "run" {
 		p.Title, p.Note = "Run "+name+" now", "A new run of the job starts."
-		if kinds.LastRun(s) != nil && kinds.LastRun(s).Outcome == api.JobRun_RUNNING {
+		if jobs.LastRun(s) != nil && jobs.LastRun(s).Outcome == api.JobRun_RUNNING {
 			// The user must have read this warning, also if the schedule started the run after the plan was shown.
 			p.Note, p.Seen = "The job is running. That run is stopped, and a new run starts.", p.Seen+" running"
 		}

@@ -7,8 +7,11 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 )
 
 // shownVersions is the number of versions on the page of a service. The timeline has the others.
@@ -102,7 +105,7 @@ func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 		v.Actions = append(v.Actions, link{"Resume…", address("do", "action", "resume", "id", s.ID)})
 	case v.Updating:
 		v.Actions = append(v.Actions, link{"Pause…", address("do", "action", "pause", "id", s.ID)})
-	case kinds.IsJob(&s.Spec):
+	case jobs.IsJob(&s.Spec):
 		v.Actions = append(v.Actions, link{"Run now…", address("do", "action", "run", "id", s.ID)})
 	default:
 		v.Actions = append(v.Actions, link{"Restart…", address("do", "action", "restart", "id", s.ID)})
@@ -124,7 +127,7 @@ func wayBack(s *api.Service, history []*holdfast.Version) *holdfast.Version {
 		spec := earlier.Object.GetService().Spec.Copy()
 		spec.Task.ForceUpdate = s.Spec.Task.ForceUpdate
 		switch result := earlier.Outcome.GetResult(); {
-		case earlier.Number >= s.Meta.Generation, spec.Equal(&s.Spec), kinds.OnlyScales(spec, &s.Spec):
+		case earlier.Number >= s.Meta.Generation, spec.Equal(&s.Spec), servicespec.OnlyScales(spec, &s.Spec):
 		case result == api.VersionRecord_STABLE:
 			return earlier
 		case result == api.VersionRecord_UNKNOWN && untried == nil:
@@ -140,13 +143,13 @@ func rollbackLink(id string, version uint64) link {
 
 func runsOf(s *api.Service) (rows []runRow) {
 	for _, run := range s.JobRuns {
-		row := runRow{run, state{idle, kinds.Word(run.Outcome)}}
+		row := runRow{run, state{idle, display.Word(run.Outcome)}}
 		switch {
 		case run.Outcome == api.JobRun_RUNNING:
 			row.State.Level = busy
 		case run.Outcome == api.JobRun_COMPLETE:
 			row.State.Level = good
-		case run.Outcome == api.JobRun_FAILED && run == kinds.LastRun(s):
+		case run.Outcome == api.JobRun_FAILED && run == jobs.LastRun(s):
 			row.State.Level = bad
 		}
 		rows = append(rows, row)

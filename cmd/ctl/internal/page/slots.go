@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -88,7 +88,7 @@ type taskVersions struct {
 func (v *taskVersions) present() string { return "v" + decimal(v.service.Meta.Generation) }
 
 func (v *taskVersions) of(t *api.Task) string {
-	if task.UpToDate(v.service, t) || !task.Assigned(t) && kinds.SameTasks(&v.service.Spec.Task, &t.Spec) {
+	if task.UpToDate(v.service, t) || !task.Assigned(t) && servicespec.SameTasks(&v.service.Spec.Task, &t.Spec) {
 		return v.present()
 	}
 	key := t.SpecVersion.GetIndex()
@@ -97,7 +97,7 @@ func (v *taskVersions) of(t *api.Task) string {
 	}
 	v.known[key] = "earlier"
 	for _, earlier := range v.history {
-		if earlier.Number < v.service.Meta.Generation && kinds.SameTasks(&earlier.Object.GetService().Spec.Task, &t.Spec) {
+		if earlier.Number < v.service.Meta.Generation && servicespec.SameTasks(&earlier.Object.GetService().Spec.Task, &t.Spec) {
 			v.known[key] = "v" + decimal(earlier.Number)
 			break
 		}

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/shell"
 )
@@ -95,7 +96,7 @@ func scheduleValues(s *api.Schedule) []settingValue {
 	if s == nil {
 		return nil
 	}
-	note := cmp.Or(s.TimeZone, "UTC") + ", on overlap: " + kinds.Word(s.Overlap)
+	note := cmp.Or(s.TimeZone, "UTC") + ", on overlap: " + display.Word(s.Overlap)
 	if s.Suspended {
 		note += ", suspended"
 	}
@@ -135,7 +136,7 @@ func resourcesText(r *api.Resources) string {
 // mountValues leaves out the options of volume drivers, which often contain the passwords of network file systems.
 func mountValues(mounts []*api.Mount) (values []settingValue) {
 	for _, m := range mounts {
-		v := settingValue{link{Text: m.GetTarget()}, kinds.Word(m.GetType())}
+		v := settingValue{link{Text: m.GetTarget()}, display.Word(m.GetType())}
 		if m.GetSource() != "" {
 			v.Text = m.Source + " → " + m.Target
 		}

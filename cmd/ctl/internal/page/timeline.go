@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 )
@@ -25,7 +26,7 @@ type entry struct {
 	Image                      string // of a service that was created or removed
 	Number                     uint64
 	At                         *types.Timestamp
-	Lines                      []command.FieldLine
+	Lines                      []past.FieldLine
 	Present                    bool
 	Outcome                    *state // of a version of a service, if it is known
 	Failure, Rollback          string
@@ -35,13 +36,13 @@ type entry struct {
 // diff is how an object differs.
 type diff struct {
 	Noun, Name, Verb string
-	Lines            []command.FieldLine
+	Lines            []past.FieldLine
 }
 
 func diffsOf(objects []*holdfast.ObjectDiff) (all []diff) {
 	for _, o := range objects {
 		name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), shortID(o.ID))
-		all = append(all, diff{command.KindOf(o.Kind).Noun, name, command.DiffWord(o.Action), command.FieldLines(o.Fields)})
+		all = append(all, diff{command.KindOf(o.Kind).Noun, name, past.DiffWord(o.Action), past.FieldLines(o.Fields)})
 	}
 	return all
 }
@@ -54,7 +55,7 @@ func entryOf(v *holdfast.Version) entry {
 	k, o := kindOf(v), v.Object.Value()
 	e := entry{
 		Key: "r" + decimal(v.Revision), Noun: k.Noun, Verb: command.ActionWord(v.Action), Actor: v.Actor, Message: v.Message,
-		Number: v.Number, At: v.At, Lines: command.FieldLines(v.Fields),
+		Number: v.Number, At: v.At, Lines: past.FieldLines(v.Fields),
 	}
 	switch v.Outcome.GetResult() {
 	case api.VersionRecord_STABLE:
@@ -63,7 +64,7 @@ func entryOf(v *holdfast.Version) entry {
 		e.Outcome, e.Failure = &state{bad, "failed"}, v.Outcome.Reason
 	}
 	if v.Outcome.GetRollback() {
-		e.Rollback = command.RollbackText(v.Outcome.RollbackTo)
+		e.Rollback = past.RollbackText(v.Outcome.RollbackTo)
 	}
 	if o == nil { // of a newer manager
 		return e

@@ -10,6 +10,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/internal/clustervolume"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 )
 
@@ -65,8 +67,8 @@ func volumes(ctx context.Context, q *request) (volumesView, error) {
 func volumeRowOf(o *api.Volume, nodes map[string]*api.Node, users map[string][]string) volumeRow {
 	row := volumeRow{
 		ID: o.ID, Name: o.Spec.Annotations.Name, Driver: o.Spec.Driver.GetName(), Group: o.Spec.Group,
-		Access: accessText(o.Spec.AccessMode), Availability: kinds.Word(o.Spec.Availability),
-		State: volumeState(o), Failure: kinds.VolumeFailure(o),
+		Access: accessText(o.Spec.AccessMode), Availability: display.Word(o.Spec.Availability),
+		State: volumeState(o), Failure: clustervolume.Failure(o),
 	}
 	var attached []link
 	for _, status := range o.PublishStatus {
@@ -100,9 +102,9 @@ func accessText(m *api.VolumeAccessMode) string {
 }
 
 func volumeState(o *api.Volume) state {
-	word, _, _ := strings.Cut(kinds.VolumeStatus(o), ":")
+	word, _, _ := strings.Cut(clustervolume.Status(o), ":")
 	switch {
-	case kinds.VolumeFailure(o) != "":
+	case clustervolume.Failure(o) != "":
 		return state{bad, word}
 	case o.PendingDelete, o.VolumeInfo == nil:
 		return state{busy, word}
@@ -116,7 +118,7 @@ func volumeState(o *api.Volume) state {
 func volumeProblems(ctx context.Context, q *request) (problems []problem, _ error) {
 	all, err := readVolumes(ctx, q)
 	for _, o := range all {
-		if why, name := kinds.VolumeFailure(o), o.Spec.Annotations.Name; why != "" {
+		if why, name := clustervolume.Failure(o), o.Spec.Annotations.Name; why != "" {
 			problems = append(problems, problem{volumeState(o), link{"Volume " + name, address("volumes", "text", name)}, []string{why}})
 		}
 	}

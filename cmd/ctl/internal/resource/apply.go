@@ -12,6 +12,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/manifest"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -43,7 +45,7 @@ Applying a file replaces the resource's value, labels and time to live. The stat
 contains one. If no extension defines the kind yet, the extension is created. The command also accepts the output
 of "ctl resource inspect".`,
 		Example: "  ctl resource apply -f widgets.yml --dry-run\n  ctl resource apply -f widgets.yml -m 'paint them red'",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 	}
 	cmd.Flags().StringArrayVarP(&o.files, "file", "f", nil, "JSON or YAML `FILE`, or - for standard input; may be repeated")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the resources and print what would change, but change nothing")
@@ -102,16 +104,16 @@ func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []
 	if err != nil {
 		return err
 	}
-	return command.PrintObjectDiffs(env, diffs, func(all []command.ObjectDiff) any {
+	return past.PrintObjectDiffs(env, diffs, func(all []past.ObjectDiff) any {
 		return applied{Revision: p.revision, DryRun: dryRun, Objects: all}
 	})
 }
 
 // applied is the output of apply with -o json.
 type applied struct {
-	Revision uint64               `json:"revision,string"` // of the transaction or, if there was none, the one that was read
-	DryRun   bool                 `json:"dryRun,omitempty"`
-	Objects  []command.ObjectDiff `json:"objects"`
+	Revision uint64            `json:"revision,string"` // of the transaction or, if there was none, the one that was read
+	DryRun   bool              `json:"dryRun,omitempty"`
+	Objects  []past.ObjectDiff `json:"objects"`
 }
 
 // commit runs the plan as one transaction.

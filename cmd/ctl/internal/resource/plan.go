@@ -7,8 +7,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/manifest"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
 	"holdfast/internal/jsonvalue"
 	"holdfast/internal/kinds"
@@ -109,7 +109,7 @@ func (s step) operation() *holdfast.Operation {
 
 // diffs returns what each step changes.
 func (p *plan) diffs() ([]*holdfast.ObjectDiff, error) {
-	var differ command.Differ
+	var differ past.Differ
 	var all []*holdfast.ObjectDiff
 	for _, s := range p.steps {
 		d := &holdfast.ObjectDiff{

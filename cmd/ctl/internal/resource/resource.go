@@ -5,12 +5,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "resource".
 func New(env *command.Env) *cobra.Command {
-	cmd := command.Group("resource", "Manage resources", append(command.Verbs(env, kinds.Resource()), newApply(env))...)
+	cmd := usage.Group("resource", "Manage resources", append(verbs.All(env, kinds.Resource()), newApply(env))...)
 	cmd.Long = `Manage resources, which are objects of user-defined kinds.
 
 Specify a resource as KIND/NAME. The first slash separates the kind from the name. You can omit KIND/ if the name

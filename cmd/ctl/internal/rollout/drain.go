@@ -15,6 +15,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
@@ -91,7 +92,7 @@ func holdUp(t *api.Task, newer []*api.Task, nodes map[string]*api.Node) string {
 	case task.Held(next) && i+1 < len(newer) && task.Exited(newer[i+1]):
 		return "keeps running: its successor failed, and will be retried: " + newer[i+1].Status.Err
 	default:
-		return "keeps running until its successor starts" + where + "; the successor is " + kinds.Word(next.Status.State)
+		return "keeps running until its successor starts" + where + "; the successor is " + display.Word(next.Status.State)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
@@ -64,10 +66,10 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	case s.isScheduled(), s.awaitsPromotion() && !s.scaled:
 		s.end(nil)
 		return now
-	case kinds.Waits(s.now) && verdict.OfRollout(s.now) == verdict.RunFailed:
+	case jobs.Waits(s.now) && verdict.OfRollout(s.now) == verdict.RunFailed:
 		s.fail(nodes, "its run has failed")
 		return now
-	case kinds.Waits(s.now):
+	case jobs.Waits(s.now):
 		s.end(nil)
 		return now
 	}
@@ -143,9 +145,9 @@ func (s *service) patience(nodes map[string]*api.Node, timeout time.Duration) (d
 	for _, t := range s.tasks {
 		switch {
 		case !task.Current(t):
-		case kinds.IsJob(&s.now.Spec) && task.Up(t, nodes[t.NodeID]): // it may take any time
+		case jobs.IsJob(&s.now.Spec) && task.Up(t, nodes[t.NodeID]): // it may take any time
 			return 0, false
-		case progress.IsStuck(s.now, t, nodes) && (!kinds.IsJob(&s.now.Spec) || task.Unsupported(t)): // a job goes on with its other tasks
+		case progress.IsStuck(s.now, t, nodes) && (!jobs.IsJob(&s.now.Spec) || task.Unsupported(t)): // a job goes on with its other tasks
 			return progress.Monitor(s.now), true
 		case task.Held(t), task.Starting(t):
 			d = busyFactor * timeout
@@ -180,9 +182,9 @@ func (s *service) lines(nodes map[string]*api.Node) (all []string) {
 					place = kinds.Node().Name(n)
 				}
 			}
-			line := place + ": " + kinds.Word(t.Status.State)
+			line := place + ": " + display.Word(t.Status.State)
 			runs := task.Up(t, nodes[t.NodeID]) && task.UpToDate(s.now, t)
-			if why := progress.Reason(s.now, t, slot[i+1:], nodes); why != kinds.Word(t.Status.State) && !runs {
+			if why := progress.Reason(s.now, t, slot[i+1:], nodes); why != display.Word(t.Status.State) && !runs {
 				line += ": " + why
 			}
 			all = append(all, line)

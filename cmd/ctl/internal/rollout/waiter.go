@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 )
@@ -31,7 +32,7 @@ type watcher interface {
 // waiter waits for services, or for a release of a stack. It follows them, their tasks and the nodes with one watch for each kind.
 type waiter struct {
 	env      *command.Env
-	display  *display
+	screen   *screen
 	release  *release            // whose outcome is waited for, or nil to judge the services
 	services map[string]*service // by ID
 	nodes    map[string]*api.Node
@@ -42,7 +43,7 @@ type waiter struct {
 
 func newWaiter(env *command.Env, ids []string, since uint64) *waiter {
 	w := &waiter{
-		env: env, display: newDisplay(env), services: map[string]*service{}, nodes: map[string]*api.Node{}, synced: map[holdfast.Kind]bool{},
+		env: env, screen: newScreen(env), services: map[string]*service{}, nodes: map[string]*api.Node{}, synced: map[holdfast.Kind]bool{},
 		lost: map[holdfast.Kind]error{},
 	}
 	for _, id := range ids {
@@ -158,7 +159,7 @@ func follow(ctx context.Context, c watcher, kind holdfast.Kind, selector holdfas
 func (w *waiter) apply(u update, now time.Time) {
 	if u.lost != nil && len(w.lost) == 0 {
 		w.lostAt = now
-		w.display.note("the connection was lost; retrying: " + u.lost.Error())
+		w.screen.note("the connection was lost; retrying: " + u.lost.Error())
 	}
 	if w.lost[u.kind] = u.lost; u.lost == nil {
 		delete(w.lost, u.kind)
@@ -217,7 +218,7 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 		}
 		if s.name == o.ID { // it is seen for the first time
 			s.name, s.rollingBack = o.Spec.Annotations.Name, progress.IsRollback(o.UpdateStatus)
-			s.runs = kinds.Runs(o) && kinds.LastRun(o).DueAt == nil
+			s.runs = jobs.Runs(o) && jobs.LastRun(o).DueAt == nil
 		}
 		s.now = o
 	case *api.Task:
@@ -265,10 +266,10 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 	if w.release != nil {
 		over, news, err := w.release.judge()
 		if news != "" {
-			w.display.note(news)
+			w.screen.note(news)
 		}
 		over = over || w.isAtCanaryStage()
-		if w.display.show(now, w.sorted(), w.nodes, over); over {
+		if w.screen.show(now, w.sorted(), w.nodes, over); over {
 			return 0, err
 		}
 		return rarely, nil
@@ -285,7 +286,7 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 			}
 		}
 	}
-	w.display.show(now, w.sorted(), w.nodes, again == 0)
+	w.screen.show(now, w.sorted(), w.nodes, again == 0)
 	return min(again, rarely), nil
 }
 

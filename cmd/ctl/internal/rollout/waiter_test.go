@@ -426,7 +426,7 @@ func TestInterrupt(t *testing.T) {
 // On a terminal, the lines are replaced and cut.
 func TestTerminal(t *testing.T) {
 	var out bytes.Buffer
-	d := &display{out: &out, width: 20, height: 5}
+	d := &screen{out: &out, width: 20, height: 5}
 	s := &service{name: "web", now: web(2), tasks: map[string]*api.Task{
 		"a": newTask("a", 1, running), "b": with(newTask("b", 2, pending), running, "no room at all"),
 	}}

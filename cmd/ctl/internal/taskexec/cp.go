@@ -18,7 +18,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/archive"
-	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/containers"
@@ -45,7 +45,7 @@ write a tar archive.
 
 The copies belong to root in the container, and to you on this machine.`,
 		Example: fmt.Sprintf("  ctl %s cp %s:/etc/nginx/nginx.conf .\n  ctl %[1]s cp ./site %[2]s:/usr/share/nginx", n.name, n.example),
-		Args:    command.ExactArgs(2),
+		Args:    usage.ExactArgs(2),
 		RunE:    n.env.RunLong(o.run),
 	}
 	cmd.Flags().BoolVarP(&o.followLink, "follow-link", "L", false, "if the source is a symbolic link, copy its target instead")

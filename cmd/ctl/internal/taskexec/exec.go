@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
@@ -40,7 +40,7 @@ func (n noun) newExec() *cobra.Command {
 
 As with docker exec, the command keeps running if ctl is interrupted or loses its connection.`,
 		Example: fmt.Sprintf("  ctl %s exec -it %s -- sh\n  ctl %[1]s exec -i %[2]s -- psql <dump.sql", n.name, n.example),
-		Args:    command.MinArgs(2),
+		Args:    usage.MinArgs(2),
 		RunE:    n.env.RunLong(o.run),
 	}
 	fs := cmd.Flags()

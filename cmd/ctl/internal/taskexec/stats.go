@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -22,7 +22,7 @@ func (n noun) newStats() *cobra.Command {
 		Short:   "Show the resource usage of running tasks",
 		Long:    "Show one sample of the resource usage of running tasks, as docker stats --no-stream does.",
 		Example: fmt.Sprintf("  ctl %s stats %s", n.name, n.example),
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 		RunE: n.env.RunLong(func(ctx context.Context, c *client.Client, args []string) error {
 			stats := &holdfast.ContainerBegin_Stats{Stats: &holdfast.ContainerStats{}}
 			answers, err := ask[container.StatsResponse](ctx, n, c, args[0], holdfast.ContainerBegin{Operation: stats})

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -72,7 +72,7 @@ func (n noun) newTop() *cobra.Command {
 		Use:     "top [flags] " + n.placeholder + " [PS-OPTION…]",
 		Short:   "List the processes in the containers of running tasks",
 		Example: fmt.Sprintf("  ctl %s top %s\n  ctl %[1]s top %[2]s -o pid,rss,args", n.name, n.example),
-		Args:    command.MinArgs(1),
+		Args:    usage.MinArgs(1),
 		RunE:    n.env.RunLong(n.runTop),
 	}
 	cmd.Flags().SetInterspersed(false) // the options are for ps

@@ -12,6 +12,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/page"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
 )
 
@@ -31,7 +32,7 @@ func New(env *command.Env) *cobra.Command {
 The web UI is served on 127.0.0.1 until ctl is interrupted. Anyone who has its URL has your permissions, so do not
 share the URL.`,
 		Example: "  ctl ui\n  ctl --context prod ui\n  ctl ui --no-browser --port 8377    # behind ssh -L 8377:127.0.0.1:8377",
-		Args:    command.NoArgs,
+		Args:    usage.NoArgs,
 		RunE:    env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error { return o.run(ctx, env, c) }),
 	}
 	cmd.Flags().Uint16Var(&o.port, "port", 0, "listen on this `PORT` (default: any free port)")

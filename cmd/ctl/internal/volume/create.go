@@ -12,6 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -32,7 +33,7 @@ func newCreate(env *command.Env) *cobra.Command {
 As in docker, the default type is block, which gives a task a raw device. For a file system, use --type mount.`,
 		Example: `  ctl volume create --driver csi --type mount --required-bytes 10g data
   ctl service create --name db --mount type=cluster,source=data,target=/data postgres`,
-		Args: command.ExactArgs(1),
+		Args: usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runCreate(ctx, env, c, o, args[0])
 		}),

@@ -10,13 +10,14 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
 )
 
 func newRm(env *command.Env) *cobra.Command {
 	var force, purge, yes bool
-	cmd := command.NewRmBy(env, kinds.Volume(), func(ctx context.Context, c *client.Client, id string) error {
+	cmd := verbs.NewRmBy(env, kinds.Volume(), func(ctx context.Context, c *client.Client, id string) error {
 		if !purge {
 			_, err := c.Control().RemoveVolume(ctx, &api.RemoveVolumeRequest{VolumeID: id, Force: force})
 			return err

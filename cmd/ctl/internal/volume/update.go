@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
@@ -27,7 +28,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 		Long: `Change the availability or the labels of a cluster volume. Its other settings cannot be changed.
 New tasks cannot use a paused volume. Draining a volume also stops the tasks that use it.`,
 		Example: "  ctl volume update --availability drain data",
-		Args:    command.ExactArgs(1),
+		Args:    usage.ExactArgs(1),
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.availability, "availability", "", "availability of the volume: active|pause|drain")

@@ -5,20 +5,24 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/internal/kinds"
 )
 
 // New returns the command "volume" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	k := kinds.Volume()
-	return command.Group("volume", "Manage cluster volumes",
+	return usage.Group("volume", "Manage cluster volumes",
 		newCreate(env),
 		newUpdate(env),
-		command.NewLs(env, k),
-		command.NewInspect(env, k),
-		command.NewHistory(env, k),
-		command.NewDiff(env, k),
-		command.NewRestore(env, k),
+		listing.NewLs(env, k),
+		verbs.NewInspect(env, k),
+		past.NewHistory(env, k),
+		past.NewDiff(env, k),
+		past.NewRestore(env, k),
 		newRm(env),
 	)
 }

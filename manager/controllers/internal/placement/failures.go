@@ -8,7 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -71,7 +71,7 @@ func missedDeadline(v *view, t *api.Task, stopped time.Time) bool {
 	if s == nil || hasRun(t) {
 		return false
 	}
-	deadline, err := types.DurationFromProto(kinds.SpecInEffect(v.cluster, s).StartDeadline)
+	deadline, err := types.DurationFromProto(servicespec.SpecInEffect(v.cluster, s).StartDeadline)
 	if err != nil || deadline == 0 { // it has none
 		return false
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 )
 
 // resource is something of which a node has only so much.
@@ -50,7 +50,7 @@ func amountsOf(spec *api.TaskSpec, ports []*api.PortConfig) (all []amount) {
 	}
 	for _, p := range ports {
 		if p.GetPublishMode() == api.PortConfig_HOST && p.PublishedPort != 0 {
-			add(resource{class: hostPort, name: kinds.Port(p.Protocol, p.PublishedPort)}, 1)
+			add(resource{class: hostPort, name: display.Port(p.Protocol, p.PublishedPort)}, 1)
 		}
 	}
 	return all

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -61,9 +61,9 @@ func (n *volumeNeed) on(h *host) (chosen []*api.VolumeAttachment, _ refusal) {
 
 // refuses returns why a node cannot have a volume beside those that were chosen for the same task.
 func (n *volumeNeed) refuses(h *host, o offer, chosen []*api.VolumeAttachment) refusal {
-	switch info, name := kinds.CSIInfoOf(h.node.Node, o.Volume), o.Spec.Annotations.Name; {
+	switch info, name := clustervolume.CSIInfoOf(h.node.Node, o.Volume), o.Spec.Annotations.Name; {
 	case info == nil:
-		return refusal("without the CSI plugin " + kinds.PluginName(o.Spec.Driver.GetName()))
+		return refusal("without the CSI plugin " + clustervolume.PluginName(o.Spec.Driver.GetName()))
 	case !n.reaches(h, info, o.VolumeInfo.AccessibleTopology):
 		return refusal("outside the topology of the volume " + name)
 	case o.node != "" && o.node != h.id:
@@ -102,11 +102,11 @@ func labelOf(h *host, key string) string {
 // countWith returns how many volumes of one driver the tasks on a node would have, with v and the chosen ones. The task's own slot does not
 // count, because it gives its volumes up.
 func (n *volumeNeed) countWith(h *host, v *api.Volume, chosen []*api.VolumeAttachment) (count int64) {
-	driver := kinds.PluginName(v.Spec.Driver.GetName())
+	driver := clustervolume.PluginName(v.Spec.Driver.GetName())
 	for _, other := range n.allVolumes() {
 		isChosen := other.ID == v.ID || slices.ContainsFunc(chosen, func(a *api.VolumeAttachment) bool { return a.ID == other.ID })
 		isHere := func(t *api.Task) bool { return t.NodeID == h.id && task.KeepsVolumes(t, n.task) }
-		if kinds.PluginName(other.Spec.Driver.GetName()) == driver && (isChosen || slices.ContainsFunc(n.usersOf(other.ID), isHere)) {
+		if clustervolume.PluginName(other.Spec.Driver.GetName()) == driver && (isChosen || slices.ContainsFunc(n.usersOf(other.ID), isHere)) {
 			count++
 		}
 	}

@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
+	"holdfast/internal/display"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -66,9 +67,9 @@ func (u *volumeUse) offer(t *api.Task, m *api.Mount, v *api.Volume) (o offer, re
 	name := "volume " + v.Spec.Annotations.Name
 	switch {
 	case v.PendingDelete, v.VolumeInfo == nil:
-		return o, name + " is " + kinds.VolumeStatus(v)
+		return o, name + " is " + clustervolume.Status(v)
 	case v.Spec.Availability != api.VolumeSpec_ACTIVE:
-		return o, name + " has the availability " + kinds.Word(v.Spec.Availability)
+		return o, name + " has the availability " + display.Word(v.Spec.Availability)
 	case v.Spec.AccessMode.GetSharing() == api.VolumeAccessMode_READ_ONLY && !m.Readonly:
 		return o, name + " is read-only, but the mount is not"
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -39,7 +39,7 @@ func (c classifier) adoptAttempts(t *draft, history []*draft) {
 	inCrashLoop := true // until a task turns up that has worked
 	for _, old := range history {
 		// Attempts count for one spec, and for one run of a job.
-		if !kinds.SameWork(&old.Spec, &t.Spec) || !old.JobIteration.Equal(t.JobIteration) {
+		if !servicespec.SameWork(&old.Spec, &t.Spec) || !old.JobIteration.Equal(t.JobIteration) {
 			break
 		}
 		if !task.Exited(old.Task) { // it was moved or lost, which is no attempt

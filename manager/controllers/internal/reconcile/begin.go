@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 )
 
 // maxRolledOutBytes bounds the spec in Service.RolledOut, because the service must have room for two specs of the largest size.
@@ -78,7 +78,7 @@ func findEarlierSpec(slots []*slot) *api.RolledOut {
 			continue
 		}
 		// The current task may be between two restarts, so its history counts, too.
-		i := slices.IndexFunc(s.tasks, func(t *draft) bool { return t.hasRun() && kinds.SameWork(&t.Spec, &s.current.Spec) })
+		i := slices.IndexFunc(s.tasks, func(t *draft) bool { return t.hasRun() && servicespec.SameWork(&t.Spec, &s.current.Spec) })
 		if i < 0 {
 			continue
 		}

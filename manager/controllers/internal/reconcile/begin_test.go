@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/manager/state/store"
 )
 
@@ -29,6 +29,6 @@ func TestBeginning(t *testing.T) {
 			return "nothing"
 		}
 		from := begun.rolledOut.GetTask().GetContainer().GetImage()
-		return fmt.Sprintf("%s, %d served, from %q", kinds.Word(begun.status.State), begun.status.Progress.IdleSlots, from)
+		return fmt.Sprintf("%s, %d served, from %q", display.Word(begun.status.State), begun.status.Progress.IdleSlots, from)
 	})
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/manager/state/store"
 )
 
@@ -58,7 +58,7 @@ func (j judge) holdCanaries(status *api.UpdateStatus, found *survey) ruling {
 		return result
 	default:
 		result.wakeAt = promoteAt
-		status.Message += "; it continues at " + kinds.FormatTime(store.Timestamp(promoteAt)) + " unless a canary fails"
+		status.Message += "; it continues at " + display.Time(store.Timestamp(promoteAt)) + " unless a canary fails"
 	}
 	name := j.service.Spec.Annotations.Name
 	status.Message += fmt.Sprintf("; to continue: ctl service promote %s; to abort: ctl service rollback %[1]s", name)

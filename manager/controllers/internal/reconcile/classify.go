@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -98,7 +98,7 @@ func (c classifier) isOutdated(t *draft) bool {
 	}
 	// The comparison is with the spec as the user gave it, because tasks are made from that.
 	want := &c.service.Spec
-	if !kinds.SameWork(&t.Spec, &want.Task) {
+	if !servicespec.SameWork(&t.Spec, &want.Task) {
 		return true
 	}
 	// New credentials matter only to a task that could not pull its image.
@@ -108,7 +108,7 @@ func (c classifier) isOutdated(t *draft) bool {
 	}
 	// A task gets the service's ports with its node, unless it keeps those of an earlier spec.
 	hasPorts := task.Assigned(t.Task) || t.Endpoint != nil
-	if hasPorts && !kinds.SamePorts(t.Endpoint.GetSpec(), want.Endpoint) {
+	if hasPorts && !servicespec.SamePorts(t.Endpoint.GetSpec(), want.Endpoint) {
 		return true
 	}
 	return !c.acceptPlacement(t, want.Task.Placement)

@@ -26,7 +26,7 @@ const (
 	actionNone     action = iota // leave the task exactly as it is
 	actionWait                   // record what the slot waits for, which may be nothing
 	actionTryStart               // let the held task start, if the start gate allows it
-	actionReplace                // stop the task and create a successor, which uses no attempt and has no delay
+	actionReplace                // stop the task, and create a successor at once, unless it is a job that must not run twice
 	actionRestart                // create a successor for the ended task, which uses an attempt and waits for the restart delay
 	actionHandOver               // create a successor, and leave the task running until that takes over
 	actionAbort                  // stop the task, and create no successor

@@ -12,14 +12,15 @@
 //   - A slot is a place for one running task. A replicated service numbers its slots from 1. A global service has one on each node.
 //   - The current task of a slot is the newest one that still counts. A slot without one is vacant. Other tasks are history.
 //   - A task is outdated if its service asks for another spec now.
-//   - A task is held while its desired state is READY. It gets a node and its image is pulled, but it does not start. Each task begins so.
+//   - A task is held while its desired state is READY. It gets a node and its image is pulled, but it does not start. A new task is
+//     held only if something is in its way. Otherwise it may start as soon as the scheduler has found a node for it.
 //   - A task is final if it has ended and gets no successor. It stays the current task, so that its slot is not filled again.
 //   - In a handover, a running task (the incumbent) is not told to stop until its successor is ready to take over.
 //   - A slot of a global service is frozen while its node takes no new tasks. It keeps what it has.
 //   - The home of a slot is the node that has the data of its local volumes.
 //   - The rollout is the rolling update or rollback that goes on. It gives each outdated slot a turn, in which its task is replaced.
 //   - The verdict of a slot says whether its first new task in the rollout has stayed up, or has failed.
-//   - Canaries are the slots that get a new spec first. The rollout is then held until it is promoted.
+//   - Canaries are the slots that get a new spec first. The rollout is then held until it is promoted. That is unrelated to held tasks.
 //
 // # Stages
 //
@@ -78,7 +79,8 @@
 //   - When a task must leave its node at once: evictions.reason.
 //   - What a task must wait for before it starts: startGate.obstacle.
 //   - Whether a task that has ended is restarted: serviceSpec.mayRestart. What else becomes of one slot: decider.decide.
-//   - When an incumbent stops: handovers.fateOf.
+//   - When an incumbent stops: handovers.fateOf. In a stop-first slot, startGate.relieveIncumbents stops it before its successor starts.
+//   - Which slots are updated now, and whether they start first: turns.next.
 //   - Which spec a new task gets: templates.
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.
 //

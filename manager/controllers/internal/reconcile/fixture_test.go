@@ -12,7 +12,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/manager/state/store"
 )
 
@@ -46,7 +46,7 @@ func withoutTasks(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 	for _, option := range options {
 		option(&f.Service.Spec)
 	}
-	if kinds.IsJob(&f.Service.Spec) {
+	if jobs.IsJob(&f.Service.Spec) {
 		f.Service.JobStatus, f.Service.JobRuns = &api.JobStatus{JobIteration: &api.Version{Index: 1}}, []*api.JobRun{{}}
 	}
 	return f

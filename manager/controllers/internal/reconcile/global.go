@@ -8,7 +8,7 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// leftNode says why a task of a global service is stopped.
+// leftNode says why a task of a global service is stopped. It also describes any task of a job that was stopped on its node.
 const leftNode = "the node is no longer eligible for the service"
 
 // global is stage 3 for a service or job that has one slot on each node that fits.

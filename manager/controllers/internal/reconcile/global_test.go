@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/internal/task"
 )
 
@@ -25,7 +25,7 @@ func TestGlobalSlots(t *testing.T) {
 	}, func(p *pass) string {
 		p.global().leaveNodes(p.slots.all, p.editor())
 		slots := list(p.slots.all, func(s *slot) string {
-			text := currentID(s) + " " + kinds.Word(s.tasks[0].DesiredState)
+			text := currentID(s) + " " + display.Word(s.tasks[0].DesiredState)
 			if s.frozen {
 				text += " frozen"
 			}

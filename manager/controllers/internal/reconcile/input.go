@@ -22,7 +22,7 @@ type Input struct {
 	Format       uint32 // of the cluster
 	Now          time.Time
 	LeaderSince  time.Time // before it, there may have been no leader to hear the engines
-	// LegacyDefaults is set if the service has the defaults of release 0.3.0: see kinds.HasLegacyDefaults.
+	// LegacyDefaults is set if the service has the defaults of release 0.3.0: see servicespec.HasLegacyDefaults.
 	LegacyDefaults bool
 	// ClockDistrusted is set if Now may be wrong. Then no task is given up, and no scheduled run begins.
 	ClockDistrusted bool

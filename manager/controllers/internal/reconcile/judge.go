@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/display"
 	"holdfast/manager/state/store"
 )
 
@@ -167,7 +167,7 @@ func (j judge) describeTask(id string) string {
 	if t.Status.Err == "" && t.Status.State <= api.TaskState_RUNNING {
 		return name + ": it did not start in time, or its node was lost"
 	}
-	return name + ": " + cmp.Or(t.Status.Err, "it ended in the state "+kinds.Word(t.Status.State))
+	return name + ": " + cmp.Or(t.Status.Err, "it ended in the state "+display.Word(t.Status.State))
 }
 
 // stoppedFirstNote returns what the message of an update adds if that has stopped tasks first.

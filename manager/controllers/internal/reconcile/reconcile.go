@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
+	"holdfast/internal/jobs"
+	"holdfast/manager/internal/jobrun"
 )
 
 // Service reconciles one service.
@@ -68,7 +68,7 @@ func (p *pass) runJob() {
 	p.service.Homes = p.homes.remember(p.service.Homes, vacated) // the next run needs the data of the last one
 
 	switch {
-	case !kinds.Runs(&p.service):
+	case !jobs.Runs(&p.service):
 		j.closeRun(p.slots.all, p.editor())
 	case earlierRunHasEnded: // otherwise the run waits, because two runs never overlap
 		// These are stages 2, 3 and 5. A job has no rollout, and its tasks are not moved while they work.
@@ -76,7 +76,7 @@ func (p *pass) runJob() {
 		slots := p.scale()
 		p.advance(slots)
 		if outcome, why := j.outcome(slots); outcome != api.JobRun_RUNNING {
-			rules.EndRun(&p.service, outcome, why, p.clock.now)
+			jobrun.End(&p.service, outcome, why, p.clock.now)
 		}
 	}
 	p.wakeAt(followSchedule(&p.service, p.clock))

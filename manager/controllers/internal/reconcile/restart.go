@@ -7,7 +7,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -64,7 +64,7 @@ func (s *serviceSpec) countAttempt(state *api.SlotState, t *draft, policy *api.R
 // restartPause returns the pause before a restart. If the service has a maximum for it, it doubles with each crash after the first,
 // which spares registries and logs.
 func (s *serviceSpec) restartPause(policy *api.RestartPolicy, crashes uint32) time.Duration {
-	pause, most := kinds.DefaultRestartDelay, duration(s.RestartMaxDelay)
+	pause, most := servicespec.DefaultRestartDelay, duration(s.RestartMaxDelay)
 	if policy.GetDelay() != nil {
 		pause = duration(policy.Delay)
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -39,7 +39,7 @@ type rollout struct {
 
 	// canariesOnly means that it has not been promoted, and may give its spec only to the canaries.
 	canariesOnly bool
-	// withholdsSpec means that it is held up, so that only the slots which have had their turn get its spec.
+	// withholdsSpec means that it gives no turns for now, so that only the slots which have had theirs get its spec.
 	withholdsSpec bool
 	// startsFirst means that a successor starts while the incumbent runs. That goes for drains and rebalancing, too.
 	startsFirst bool
@@ -86,7 +86,7 @@ func newRollout(s *api.Service, spec *serviceSpec, dependency Unmet, c clock) *r
 
 // asksFor reports whether a service asks for the spec from before its unfinished rollout again.
 func asksFor(s *api.Service, before *api.RolledOut) bool {
-	return before.GetTask() != nil && kinds.SameTasksAndPorts(&api.ServiceSpec{Task: *before.Task, Endpoint: before.Endpoint}, &s.Spec)
+	return before.GetTask() != nil && servicespec.SameTasksAndPorts(&api.ServiceSpec{Task: *before.Task, Endpoint: before.Endpoint}, &s.Spec)
 }
 
 // idle reports whether no rollout has begun, or the last one has completed.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/manager/rules"
+	"holdfast/internal/jobs"
+	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/state/store"
 )
 
@@ -21,14 +21,14 @@ func followSchedule(s *api.Service, c clock) (wakeAt time.Time) {
 	}
 	switch {
 	case due == nil: // only the time of the next run is missing
-	case !kinds.Runs(s) || schedule.Overlap == api.Schedule_REPLACE:
-		rules.BeginRun(s, due, c.now)
+	case !jobs.Runs(s) || schedule.Overlap == api.Schedule_REPLACE:
+		jobrun.Begin(s, due, c.now)
 	case schedule.Overlap == api.Schedule_WAIT: // it stays due until the run that goes on has ended
 		return time.Time{}
 	default:
-		rules.AddRun(s, &api.JobRun{Outcome: api.JobRun_SKIPPED, DueAt: due, Message: "the previous run was still in progress"})
+		jobrun.Add(s, &api.JobRun{Outcome: api.JobRun_SKIPPED, DueAt: due, Message: "the previous run was still in progress"})
 	}
 	// Writing this causes another pass, which sets the timer.
-	s.NextRun = rules.NextRun(&s.Spec, c.now)
+	s.NextRun = jobrun.Next(&s.Spec, c.now)
 	return time.Time{}
 }

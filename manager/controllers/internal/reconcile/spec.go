@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
 )
@@ -23,12 +24,12 @@ func newServiceSpec(s *api.Service, legacyDefaults bool) *serviceSpec {
 	}
 	spec.ServiceSpec = rules.WithDefaults(s).Spec
 	if legacyDefaults {
-		spec.ServiceSpec = kinds.WithLegacyDefaults(spec.ServiceSpec)
+		spec.ServiceSpec = servicespec.WithLegacyDefaults(spec.ServiceSpec)
 	}
 	return spec
 }
 
-func (s *serviceSpec) isJob() bool { return kinds.IsJob(&s.ServiceSpec) }
+func (s *serviceSpec) isJob() bool { return jobs.IsJob(&s.ServiceSpec) }
 
 // isGlobal reports whether the service or job has one slot on each node.
 func (s *serviceSpec) isGlobal() bool { return s.GetGlobal() != nil || s.GetGlobalJob() != nil }

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -105,7 +107,7 @@ func (v surveyor) countStep(found *survey, s standing) {
 		// The grace period of the predecessor is intended, however long it is.
 		if t.SlotState.Wait != api.SlotState_PREDECESSOR {
 			found.progressedAt(t.startableAt())
-			found.stuckOn = cmp.Or(t.Status.Err, "a task is "+kinds.Word(t.Status.State))
+			found.stuckOn = cmp.Or(t.Status.Err, "a task is "+display.Word(t.Status.State))
 		}
 	case stepMonitored: // countFirstTasks decides whether it is busy
 		found.progressedAt(store.Time(t.RunningAt).Add(v.rollout.monitor()))
@@ -130,7 +132,7 @@ func hasSpec(t *draft, before *api.RolledOut) bool {
 	if before.Task == nil { // it was too large to be stored
 		return t.SpecVersion.GetIndex() <= before.GetSpecVersion().GetIndex()
 	}
-	return kinds.SameWork(&t.Spec, before.Task) && kinds.SamePorts(t.Endpoint.GetSpec(), before.Endpoint)
+	return servicespec.SameWork(&t.Spec, before.Task) && servicespec.SamePorts(t.Endpoint.GetSpec(), before.Endpoint)
 }
 
 // countFirstTasks adds what follows from the first task that the rollout has started in each slot: its failure, and the waits after it.

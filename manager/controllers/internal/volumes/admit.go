@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
@@ -107,7 +108,7 @@ func (w *world) otherUser(v *api.Volume, t *api.Task) (worst obstacle) {
 
 // missingAttachment returns the obstacle if a volume is not attached to a node.
 func (w *world) missingAttachment(v *api.Volume, nodeID string) obstacle {
-	name, status := v.Spec.Annotations.Name, kinds.VolumeStatusOn(v, nodeID)
+	name, status := v.Spec.Annotations.Name, clustervolume.StatusOn(v, nodeID)
 	if status.GetState() == attached {
 		return obstacle{}
 	}
@@ -116,10 +117,10 @@ func (w *world) missingAttachment(v *api.Volume, nodeID string) obstacle {
 			status = other
 		}
 	}
-	driver, n := kinds.PluginName(v.Spec.Driver.GetName()), w.node(cmp.Or(status.GetNodeID(), nodeID))
+	driver, n := clustervolume.PluginName(v.Spec.Driver.GetName()), w.node(cmp.Or(status.GetNodeID(), nodeID))
 	var found obstacle
 	switch {
-	case status == nil && kinds.CSIInfoOf(n, v) == nil:
+	case status == nil && clustervolume.CSIInfoOf(n, v) == nil:
 		return obstacle{isFinal: true, reason: "its node no longer has the CSI plugin " + driver}
 	case status == nil || status.State == attaching:
 		found = waitFor("waiting for the driver %s to attach the volume %s", driver, name)

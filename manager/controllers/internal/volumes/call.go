@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -88,7 +88,7 @@ func (c call) make(ctx context.Context, d Driver, tx store.ReadTx, v *api.Volume
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	switch status := kinds.VolumeStatusOn(v, c.node); {
+	switch status := clustervolume.StatusOn(v, c.node); {
 	case c.verb == create:
 		a.info, a.err = d.Create(ctx, v, secrets)
 	case c.verb == remove && v.VolumeInfo != nil:
@@ -116,7 +116,7 @@ func (c call) record(tx *store.Tx, a answer) error {
 		return nil
 	}
 	v := old.Copy()
-	status, failure := kinds.VolumeStatusOn(v, c.node), ""
+	status, failure := clustervolume.StatusOn(v, c.node), ""
 	if a.err != nil {
 		failure = a.err.Error()
 	}

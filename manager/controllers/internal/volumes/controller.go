@@ -19,7 +19,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
+	"holdfast/internal/display"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -148,7 +149,7 @@ func (c *Controller) concerned(tx store.ReadTx, changes leader.Changes, now time
 		}
 	}
 	if changes.All { // tasks may wait for a volume that was removed by force
-		assigned, _ := store.Tasks.FindAll(tx, store.ByField("state", kinds.Word(api.TaskState_ASSIGNED))) // the table has this index
+		assigned, _ := store.Tasks.FindAll(tx, store.ByField("state", display.Word(api.TaskState_ASSIGNED))) // the table has this index
 		for _, t := range assigned {
 			for _, a := range t.Volumes {
 				ids[a.GetID()] = true
@@ -193,7 +194,7 @@ func (c *Controller) settle(ctx context.Context, id string, now time.Time) (next
 // startCall begins a call that a volume needs, unless one is under way. It returns when a failed call is due again, or zero.
 func (c *Controller) startCall(ctx context.Context, id string, now time.Time) (next time.Time) {
 	v := store.Volumes.Get(c.Store.Root(), id)
-	needed, driver := callsFor(v), kinds.PluginName(v.GetSpec().Driver.GetName())
+	needed, driver := callsFor(v), clustervolume.PluginName(v.GetSpec().Driver.GetName())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.retries, func(old call, _ retry) bool { return old.volume == id && !slices.Contains(needed, old) })

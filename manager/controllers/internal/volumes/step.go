@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -62,12 +62,12 @@ func step(tx store.ReadTx, id string, now time.Time) (r result) {
 	}
 	for _, node := range slices.Concat(holders, waiters) {
 		isElsewhere := task.IsSingleNode(v) && len(v.PublishStatus) > 0
-		if kinds.VolumeStatusOn(v, node) == nil && !isElsewhere && v.VolumeInfo != nil {
+		if clustervolume.StatusOn(v, node) == nil && !isElsewhere && v.VolumeInfo != nil {
 			v.PublishStatus = append(v.PublishStatus, &api.VolumePublishStatus{NodeID: node, State: attaching, Revision: tx.Revision()})
 		}
 	}
 	for _, status := range v.PublishStatus {
-		status.CSINodeID = cmp.Or(status.CSINodeID, kinds.CSIInfoOf(w.node(status.NodeID), v).GetNodeID())
+		status.CSINodeID = cmp.Or(status.CSINodeID, clustervolume.CSIInfoOf(w.node(status.NodeID), v).GetNodeID())
 	}
 	if !v.Equal(old) {
 		r.volume = v
@@ -82,7 +82,7 @@ func (w *world) nodesOf(v *api.Volume) (holders, waiters []string) {
 		case n == nil:
 		case task.HoldsVolumes(t):
 			holders = append(holders, t.NodeID)
-		case task.Live(t) && n.Status.State == api.NodeStatus_READY && !v.PendingDelete && kinds.CSIInfoOf(n, v) != nil:
+		case task.Live(t) && n.Status.State == api.NodeStatus_READY && !v.PendingDelete && clustervolume.CSIInfoOf(n, v) != nil:
 			waiters = append(waiters, t.NodeID)
 		}
 	}

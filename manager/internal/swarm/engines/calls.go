@@ -17,9 +17,9 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/dockerview"
 	"holdfast/manager/internal/swarm/machines"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -63,7 +63,7 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 // unlockKey returns the key that engines are fed, or nil.
 func (c Calls) unlockKey() (key []byte) {
 	if cluster := store.Clusters.Get(c.Store.Root(), c.ClusterID); cluster != nil {
-		key = rules.KeyInForce(cluster)
+		key = clusterkeys.KeyInForce(cluster)
 	}
 	return key
 }

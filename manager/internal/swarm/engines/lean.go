@@ -8,6 +8,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/dockerview"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -30,7 +32,7 @@ func lean(o state.Object) state.Object {
 		}
 	case *api.Service:
 		s := &api.Service{ID: o.ID, Meta: o.Meta, Spec: o.Spec, UpdateStatus: o.UpdateStatus}
-		s.Spec.Task = *kinds.WithoutCredentials(&o.Spec.Task)
+		s.Spec.Task = *servicespec.WithoutCredentials(&o.Spec.Task)
 		return s
 	case *api.Network:
 		return o
@@ -95,7 +97,7 @@ func leanCluster(c *api.Cluster, m mark, revision uint64) (*api.Cluster, error) 
 	}
 	out.Spec.Annotations.Labels = map[string]string{markLabel: string(text)}
 	// An engine has only one key. If it restarted with one that nobody has seen, and that key was then replaced, it would be lost.
-	if key := rules.KeyInForce(c); key != nil {
+	if key := clusterkeys.KeyInForce(c); key != nil {
 		out.Spec.EncryptionConfig.AutoLockManagers = true
 		out.UnlockKeys = []*api.EncryptionKey{{Subsystem: string(ca.Manager), Key: key}}
 	}

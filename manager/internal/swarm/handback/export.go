@@ -5,10 +5,12 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 	"holdfast/manager/follow"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -21,7 +23,7 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 			o = t.Describe().Copy(o)
 			switch o := o.(type) {
 			case *api.Cluster:
-				key := rules.KeyInForce(o)
+				key := clusterkeys.KeyInForce(o)
 				if o.UnlockKeys, o.Spec.EncryptionConfig.AutoLockManagers = nil, key != nil; key != nil {
 					o.UnlockKeys = []*api.EncryptionKey{{Subsystem: string(ca.Manager), Key: key}}
 				}
@@ -97,7 +99,7 @@ func exportTask(t *api.Task, s *api.Service) {
 // exportVolume changes a volume. SwarmKit finds its driver only by the name with the tag, and its secrets only by their IDs.
 func exportVolume(tx store.ReadTx, v *api.Volume) {
 	if v.Spec.Driver != nil {
-		v.Spec.Driver.Name = kinds.PluginName(v.Spec.Driver.Name)
+		v.Spec.Driver.Name = clustervolume.PluginName(v.Spec.Driver.Name)
 	}
 	for _, ref := range v.Spec.Secrets {
 		if s := rules.VolumeSecret(tx, ref); s != nil {

@@ -9,6 +9,8 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/constraint"
+	"holdfast/internal/display"
+	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/locktext"
 	"holdfast/internal/progress"
@@ -58,7 +60,7 @@ func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
 }
 
 func managerEngines(tx store.ReadTx) []*api.Node {
-	managers, _ := store.Nodes.FindAll(tx, store.ByField("role", kinds.Word(api.NodeRole_MANAGER))) // the table has this index
+	managers, _ := store.Nodes.FindAll(tx, store.ByField("role", display.Word(api.NodeRole_MANAGER))) // the table has this index
 	return slices.DeleteFunc(managers, func(n *api.Node) bool { return !kinds.IsManagerEngine(n) })
 }
 
@@ -88,7 +90,7 @@ func warnings(tx store.ReadTx) []string {
 		spec := &s.Spec
 		for text, applies := range map[string]bool{
 			"its schedule is lost":                    spec.Schedule != nil,
-			"it has not run yet, and would run now":   kinds.IsJob(spec) && len(s.JobRuns) == 0,
+			"it has not run yet, and would run now":   jobs.IsJob(spec) && len(s.JobRuns) == 0,
 			"its dependencies are lost":               len(spec.DependsOn) > 0,
 			"its slots no longer stay on their nodes": spec.Sticky,
 			"its node loss policy is lost":            spec.NodeLoss != nil,
@@ -99,7 +101,7 @@ func warnings(tx store.ReadTx) []string {
 			"its legacy defaults are lost":            s.LegacyDefaults,
 			"Docker continues its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 
-			"its last run has failed, and Docker may run it again":   kinds.LastRun(s).GetOutcome() == api.JobRun_FAILED,
+			"its last run has failed, and Docker may run it again":   jobs.LastRun(s).GetOutcome() == api.JobRun_FAILED,
 			"its update is held at the canary stage" + staysHalfDone: progress.AwaitsPromotion(s.UpdateStatus),
 			"its update is paused" + staysHalfDone:                   progress.IsPaused(s.UpdateStatus) && !progress.AwaitsPromotion(s.UpdateStatus),
 		} {
@@ -163,7 +165,7 @@ func evicts(n *api.Node, s *api.Service) string {
 		return "the node is being drained"
 	}
 	for _, c := range constraint.ParseSet(s.Spec.Task.Placement.GetConstraints()) {
-		matches := c.Matches(constraint.Node{Node: n, Role: kinds.Word(n.Role)})
+		matches := c.Matches(constraint.Node{Node: n, Role: display.Word(n.Role)})
 		if strings.EqualFold(c.Key, "node.platform.arch") {
 			matches = strings.EqualFold(c.Value, n.Description.GetPlatform().GetArchitecture()) != c.Negated
 		}

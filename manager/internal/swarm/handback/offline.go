@@ -16,6 +16,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/handbacktext"
 	"holdfast/internal/shell"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
@@ -67,7 +68,7 @@ func (o Offline) load() (p Planned, err error) {
 			return p, err
 		}
 		if p.begun = store.HandedBack(clusterOf(p.state)); p.begun {
-			p.UnlockKey = rules.KeyInForce(clusterOf(p.state))
+			p.UnlockKey = clusterkeys.KeyInForce(clusterOf(p.state))
 			return p, nil
 		}
 	}
@@ -89,7 +90,7 @@ func (o Offline) load() (p Planned, err error) {
 	if cluster == nil {
 		return p, errkind.New(errkind.Refused, "the state contains no cluster object").WithHint("use another manager's state directory")
 	}
-	p.Addr, p.UnlockKey = cmp.Or(o.Addr, p.Addr), rules.KeyInForce(cluster)
+	p.Addr, p.UnlockKey = cmp.Or(o.Addr, p.Addr), clusterkeys.KeyInForce(cluster)
 	return p, nil
 }
 

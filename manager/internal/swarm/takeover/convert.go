@@ -7,8 +7,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/constraint"
-	"holdfast/internal/kinds"
+	"holdfast/internal/jobs"
 	"holdfast/internal/task"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -82,7 +83,7 @@ func convertCluster(swarm *api.Swarm, follower string, now time.Time) *api.Clust
 		if c.BlacklistedCertificates == nil {
 			c.BlacklistedCertificates = map[string]*api.BlacklistedCertificate{}
 		}
-		c.BlacklistedCertificates[follower] = &api.BlacklistedCertificate{Expiry: store.Timestamp(now.Add(rules.LongestCertExpiry(c)))}
+		c.BlacklistedCertificates[follower] = &api.BlacklistedCertificate{Expiry: store.Timestamp(now.Add(certificates.LongestCertExpiry(c)))}
 	}
 	return c
 }
@@ -105,7 +106,7 @@ func convertNode(n *api.Node, members []*api.Node) {
 
 // convertJob gives a job a run that goes on. The controllers end it if its tasks have ended.
 func convertJob(s *api.Service) {
-	if kinds.IsJob(&s.Spec) {
+	if jobs.IsJob(&s.Spec) {
 		s.JobStatus = cmp.Or(s.JobStatus, &api.JobStatus{})
 		s.JobStatus.JobIteration = cmp.Or(s.JobStatus.JobIteration, &api.Version{})
 		s.JobRuns = []*api.JobRun{{Iteration: s.JobStatus.JobIteration, StartedAt: cmp.Or(s.JobStatus.LastExecution, s.Meta.CreatedAt)}}

@@ -10,6 +10,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/manager/follow/member"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/internal/swarm/engines"
@@ -44,7 +45,7 @@ func Run(ctx context.Context, o Options) (unlockKey []byte, err error) {
 		err = o.withCopy(ctx, followed, func(ctx context.Context, a *attempt) error {
 			err := a.run(ctx)
 			accepted = err == nil
-			unlockKey = rules.KeyInForce(&store.Swarms.Get(a.mirror.Store.Root(), a.mirror.Swarm).Cluster)
+			unlockKey = clusterkeys.KeyInForce(&store.Swarms.Get(a.mirror.Store.Root(), a.mirror.Swarm).Cluster)
 			return err
 		})
 		// A takeover from another machine reads the swarm as one of its nodes. The converted engines no longer know that node.
@@ -96,7 +97,7 @@ func (o Options) withPrepared(use func(prepared) error) (err error) {
 		return err
 	}
 	p.incarnation, _ = p.Position()
-	p.unlockKey = rules.KeyInForce(store.Clusters.Get(p.Root(), p.clusterID))
+	p.unlockKey = clusterkeys.KeyInForce(store.Clusters.Get(p.Root(), p.clusterID))
 	b, err := dir.Certificate()
 	if err == nil {
 		err = p.keys.Replace(b)

@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/id"
 	"holdfast/internal/task"
 	"holdfast/manager/follow"
+	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/plugins"
@@ -300,7 +301,7 @@ func (a *attempt) prepare(ctx context.Context, dockers engines.Group, term uint6
 			return err
 		}
 	}
-	if key := rules.KeyInForce(c.cluster); key != nil {
+	if key := clusterkeys.KeyInForce(c.cluster); key != nil {
 		a.UnlockKey = func() ([]byte, error) { return key, nil }
 	}
 	return recovery.Found(statedir.Prepared(a.StateDir), a.Addr, a.Hostname, c.MemoryStore, c.cluster, c.incarnation)

@@ -1,0 +1,151 @@
+package listing
+
+import (
+	"context"
+	"strings"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/id"
+	"holdfast/internal/kinds"
+)
+
+// nameWidth is the initial width of the NAME column. Names that come later may be longer.
+const nameWidth = 20
+
+// watch lists the selected objects, and then prints each change. If it missed changes because they were compacted, it
+// starts over with a new list.
+func (l Ls) watch(ctx context.Context, env *command.Env, c *client.Client, o *lsOptions, s holdfast.Selector) error {
+	for {
+		f := &follower{env: env, kind: l.Kind, view: command.ViewOf(l.Kind).For(env.Printer()), filter: &o.filter}
+		err := command.Watch(ctx, env, c, client.WatchOptions{
+			Kinds: []holdfast.Kind{l.Kind.Number}, Selector: s, Initial: true,
+			Previous: true, // the event of a removal has little more than the ID of the object
+		}, f.handle)
+		if !f.listed || !errkind.Is(err, errkind.OutOfRange) {
+			return err
+		}
+		env.Notef("some changes were compacted before they could be shown (%v); listing again", err)
+	}
+}
+
+// follower prints the existing objects, and then each change.
+type follower struct {
+	env     *command.Env
+	kind    *kinds.Kind
+	view    cli.View[kinds.Object]
+	filter  *Filter
+	initial []client.Event
+	listed  bool
+	rows    *cli.Stream // nil unless a table was begun
+}
+
+func (f *follower) handle(ev client.Event) error {
+	switch ev.Type {
+	case client.Present:
+		f.initial = append(f.initial, ev)
+	case client.Restarted:
+		f.initial = nil
+	case client.Synced:
+		return f.list()
+	case client.Changed:
+		return f.change(ev)
+	}
+	return nil
+}
+
+// list prints the objects that existed at the start.
+func (f *follower) list() error {
+	f.listed = true
+	var rows [][]string
+	for _, ev := range f.initial {
+		o, err := command.Unwrap(f.kind, ev.Object)
+		switch {
+		case err != nil:
+			return err
+		case !f.filter.passes(o):
+		case f.table():
+			rows = append(rows, f.row(command.Present, o))
+		default:
+			if err := f.line(ev, command.Present, o); err != nil {
+				return err
+			}
+		}
+	}
+	f.initial = nil
+	if !f.table() {
+		return nil
+	}
+	titles := []string{"ACTION"}
+	for _, c := range f.view.Columns {
+		titles = append(titles, c.Title)
+	}
+	widths := []string{"created", strings.Repeat("x", id.Length)}
+	if len(titles) > 2 && titles[2] == "NAME" {
+		widths = append(widths, strings.Repeat("x", nameWidth))
+	}
+	var err error
+	f.rows, err = cli.NewStream(f.env.Printer(), titles, widths, rows...)
+	return err
+}
+
+// change prints a change. A removed object is shown as it was before.
+func (f *follower) change(ev client.Event) error {
+	shown, err := command.Unwrap(f.kind, ev.Object)
+	if err != nil {
+		return err
+	}
+	removed := ev.Action == holdfast.Action_ACTION_REMOVE
+	is, was := !removed && f.filter.passes(shown), removed
+	if ev.Previous != nil {
+		before, err := command.Unwrap(f.kind, ev.Previous)
+		if err != nil {
+			return err
+		}
+		was = f.filter.passes(before)
+		if !is {
+			shown = before
+		}
+	}
+	action := command.ActionOf(ev)
+	switch {
+	case !is && !was:
+		return nil
+	// Managers report an object that starts to match a selector as created, and one that no longer matches as removed.
+	// Do the same for the part of the filter that is applied here.
+	case is && !was && f.filter.clientSide():
+		action = command.ActionWord(holdfast.Action_ACTION_CREATE)
+	case !is:
+		ev.Left = ev.Left || !removed
+		action = command.ActionWord(holdfast.Action_ACTION_REMOVE)
+	}
+	if f.table() {
+		return f.rows.Print(f.row(action, shown))
+	}
+	return f.line(ev, action, shown)
+}
+
+func (f *follower) table() bool {
+	format := f.env.Printer().Format
+	return format == "" || format == cli.Table
+}
+
+func (f *follower) row(action string, o kinds.Object) []string {
+	row := []string{action}
+	for _, c := range f.view.Columns {
+		row = append(row, c.Value(o))
+	}
+	return row
+}
+
+// line prints a change in a format other than a table.
+func (f *follower) line(ev client.Event, action string, o kinds.Object) error {
+	p := f.env.Printer()
+	if p.Format == cli.JSON {
+		return command.PrintChange(p, f.kind, ev, action, false)
+	}
+	return cli.PrintList(p, f.view, []kinds.Object{o})
+}

@@ -1,0 +1,122 @@
+package rollout
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/api"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+	"holdfast/internal/progress"
+)
+
+// rarely is the time between two lines about the same service if they do not go to a terminal.
+const rarely = 10 * time.Second
+
+// screen shows how far services are, on standard error. On a terminal it replaces what it has shown before.
+type screen struct {
+	out           io.Writer
+	quiet         bool
+	width, height int // of the terminal, or 0
+
+	drawn   int // lines on the terminal that are to be replaced
+	last    []string
+	printed time.Time
+}
+
+func newScreen(env *command.Env) *screen {
+	d := &screen{out: env.Streams.Err, quiet: env.Quiet(), printed: time.Now()}
+	d.width, d.height = env.Streams.ErrSize(env.Lookup)
+	return d
+}
+
+// show shows the services. last says that nothing more will change.
+func (d *screen) show(now time.Time, services []*service, nodes map[string]*api.Node, last bool) {
+	leaves := slices.ContainsFunc(services, func(s *service) bool { return s.leaves != nil })
+	services = slices.DeleteFunc(slices.Clone(services), func(s *service) bool { return s.now == nil }) // those that were removed
+	switch {
+	case d.quiet:
+	case leaves && d.height > 0:
+		d.redraw(leaving(services, nodes))
+	case leaves:
+		d.rarely(now, leaving(services, nodes), last)
+	case d.height > 0 && len(services) == 1:
+		d.redraw(d.tasks(services[0], nodes, last))
+	case d.height > 0:
+		var lines []string
+		for _, s := range services {
+			line := fmt.Sprintf("%s: %s", s.name, s.progress(nodes))
+			if reasons := progress.Reasons(s.now, s.sorted(), nodes); len(reasons) > 0 {
+				line += "; " + reasons[0]
+			}
+			lines = append(lines, line)
+		}
+		d.redraw(lines)
+	default:
+		var lines []string
+		for _, s := range services {
+			lines = append(lines, fmt.Sprintf("%s: %s", s.name, s.progress(nodes)))
+		}
+		d.rarely(now, lines, last)
+	}
+}
+
+// rarely prints the lines if they have changed, and not too soon after the last time.
+func (d *screen) rarely(now time.Time, lines []string, last bool) {
+	if !slices.Equal(lines, d.last) && (last || now.Sub(d.printed) >= rarely) {
+		d.last, d.printed = lines, now
+		d.print(lines)
+	}
+}
+
+// tasks returns the lines for a single service: how far it is, and one for each task, if they fit.
+func (d *screen) tasks(s *service, nodes map[string]*api.Node, last bool) []string {
+	if s.isScheduled() {
+		return []string{s.progress(nodes)}
+	}
+	all := s.count(nodes)
+	lines := []string{fmt.Sprintf("overall progress: %v", all)}
+	if tasks := s.lines(nodes); len(tasks) < d.height-2 {
+		lines = append(lines, tasks...)
+	}
+	if all.Reached() && !last {
+		lines = append(lines, fmt.Sprintf("verify: the tasks must stay up for %v", progress.Monitor(s.now)))
+	}
+	return lines
+}
+
+// redraw replaces the lines on the terminal. It leaves out those that do not fit.
+func (d *screen) redraw(lines []string) {
+	lines = lines[:min(len(lines), max(d.height-1, 1))]
+	if d.drawn > 0 {
+		d.write(fmt.Sprintf("\x1b[%dA\x1b[J", d.drawn)) // up, and erase to the end
+	}
+	for i, line := range lines {
+		if text := []rune(cli.Clean(line)); len(text) >= d.width {
+			lines[i] = string(text[:max(d.width-2, 0)]) + "…"
+		}
+	}
+	d.print(lines)
+	d.drawn = len(lines)
+}
+
+// note prints a message above what is shown next.
+func (d *screen) note(text string) {
+	d.drawn = 0
+	d.print([]string{text})
+}
+
+func (d *screen) print(lines []string) {
+	var b strings.Builder
+	for _, line := range lines {
+		b.WriteString(cli.Clean(line) + "\n")
+	}
+	d.write(b.String())
+}
+
+func (d *screen) write(text string) {
+	io.WriteString(d.out, text) //nolint:errcheck // there is nowhere to report that standard error cannot be written
+}

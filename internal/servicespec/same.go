@@ -1,0 +1,60 @@
+package servicespec
+
+import (
+	"crypto/sha256"
+
+	"holdfast/api"
+)
+
+// SameWork reports whether tasks with two specs run the same. Constraints matter only when a task gets its node, and credentials only when
+// its image is pulled.
+func SameWork(a, b *api.TaskSpec) bool {
+	x, y := *WithoutCredentials(a), *WithoutCredentials(b)
+	x.Placement, y.Placement = nil, nil
+	switch {
+	case x.Equal(&y):
+		return true
+	case x.ForceUpdate != y.ForceUpdate, !SameImage(x.GetContainer().GetImage(), y.GetContainer().GetImage()):
+		return false // most updates end here, without the copies that meaning makes
+	}
+	return meaning(&x).Equal(meaning(&y))
+}
+
+// SameTasks reports whether tasks with two specs run the same, and on the same nodes.
+func SameTasks(a, b *api.TaskSpec) bool {
+	return SameWork(a, b) && unlessEmpty(a.Placement).Equal(unlessEmpty(b.Placement))
+}
+
+// SamePorts reports whether two endpoint specs, which may be nil, have the same mode and publish the same ports.
+func SamePorts(a, b *api.EndpointSpec) bool {
+	if a.GetMode() != b.GetMode() || len(a.GetPorts()) != len(b.GetPorts()) {
+		return false
+	}
+	return len(a.GetPorts()) == 0 || a.Equal(b) || withSortedPorts(a).Equal(withSortedPorts(b))
+}
+
+// SameTasksAndPorts reports whether a change from one spec of a service to another replaces no task.
+func SameTasksAndPorts(a, b *api.ServiceSpec) bool {
+	return SameTasks(&a.Task, &b.Task) && SamePorts(a.Endpoint, b.Endpoint)
+}
+
+// WorkDigest identifies the work of a job. It leaves out what a forced run, another placement or a rotated secret changes.
+func WorkDigest(spec *api.TaskSpec) ([]byte, error) {
+	work := meaning(WithoutCredentials(spec))
+	work.Placement, work.ForceUpdate = nil, 0
+	if c := work.GetContainer(); c != nil {
+		c.Secrets, c.Configs = nil, nil
+	}
+	encoded, err := work.Marshal()
+	sum := sha256.Sum256(encoded)
+	return sum[:16], err
+}
+
+// OnlyScales reports whether two specs of a replicated service differ in the number of replicas, and mean the same otherwise.
+func OnlyScales(a, b *api.ServiceSpec) bool {
+	rest := func(s api.ServiceSpec) *api.ServiceSpec {
+		s.Mode, s.Task, s.Endpoint = nil, api.TaskSpec{}, nil
+		return &s
+	}
+	return a.GetReplicated().GetReplicas() != b.GetReplicated().GetReplicas() && SameTasksAndPorts(a, b) && rest(*a).Equal(rest(*b))
+}

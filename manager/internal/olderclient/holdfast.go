@@ -1,0 +1,104 @@
+package olderclient
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/jobs"
+	"holdfast/internal/progress"
+	"holdfast/internal/servicelabel"
+	"holdfast/manager/state/store"
+)
+
+// A client sends back a whole spec or object, without the fields that it does not know. The functions in this file put those back.
+
+// KeepUnknownSettings gives a spec the stored settings that the caller cannot express. spec must be a shallow copy of the caller's.
+func KeepUnknownSettings(tx *store.Tx, stored, spec *api.ServiceSpec) {
+	if tx.CallerIsSwarmKit() {
+		keepOwnServiceFields(stored, spec)
+		return
+	}
+	if tx.CallerKnows(store.FormatCanaries) || hasSettingsOfFormat3(spec) {
+		return
+	}
+	// Every client can express a label, so a setting that came from one follows that label.
+	CopySettingsOfFormat3(stored, spec, func(label string) bool { return stored.Annotations.Labels[label] == "" })
+}
+
+func hasSettingsOfFormat3(s *api.ServiceSpec) bool {
+	return s.GetUpdate().GetCanary() > 0 || s.GetUpdate().GetPromoteAfter() != nil || s.GetRestartMaxDelay() != nil
+}
+
+func hasStatusOfFormat3(s *api.Service) bool {
+	u := s.UpdateStatus
+	return s.RolledOut != nil || u.GetCanary() != nil || u.GetFirstStartedAt() != nil || u.GetRetrying() || u.GetProgress().GetStalled() ||
+		slices.ContainsFunc(s.Homes, func(h *api.SlotHome) bool { return h.GetHostname() != "" }) ||
+		slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return len(r.GetSpecDigest()) > 0 })
+}
+
+// CopySettingsOfFormat3 copies the settings whose labels are selected from one spec to another, which may be a shallow copy.
+func CopySettingsOfFormat3(from, to *api.ServiceSpec, selected func(label string) bool) {
+	if n := from.Update.GetCanary(); selected(servicelabel.Canary) && n != to.Update.GetCanary() {
+		servicelabel.OwnUpdate(to).Canary = n
+	}
+	if d := from.Update.GetPromoteAfter(); selected(servicelabel.PromoteAfter) && !d.Equal(to.Update.GetPromoteAfter()) {
+		servicelabel.OwnUpdate(to).PromoteAfter = d
+	}
+	if selected(servicelabel.RestartMaxDelay) {
+		to.RestartMaxDelay = from.RestartMaxDelay
+	}
+}
+
+// MendService corrects a whole service that a client has sent back. One that does not know format 2 either drops its fields, or
+// leaves paused_by_user set when it resumes an update.
+func MendService(tx *store.Tx, old, s *api.Service) {
+	if len(s.Homes) == 0 {
+		s.Homes = old.Homes
+	}
+	if old.UpdateStatus.GetPausedByUser() && s.UpdateStatus != nil && !progress.IsPaused(s.UpdateStatus) {
+		s.UpdateStatus = s.UpdateStatus.Copy()
+		s.UpdateStatus.PausedByUser = false
+	}
+	KeepUnknownSettings(tx, &old.Spec, &s.Spec)
+	if tx.CallerKnows(store.FormatCanaries) || hasStatusOfFormat3(s) {
+		return
+	}
+	if s.PreviousSpec != nil && old.PreviousSpec != nil && s.PreviousSpecVersion.Equal(old.PreviousSpecVersion) {
+		s.PreviousSpec = new(*s.PreviousSpec)
+		KeepUnknownSettings(tx, old.PreviousSpec, s.PreviousSpec)
+	}
+	s.RolledOut = old.RolledOut
+	if slices.EqualFunc(s.Homes, old.Homes, func(a, b *api.SlotHome) bool { return a.GetSlot() == b.Slot && a.GetNodeID() == b.NodeID }) {
+		s.Homes = old.Homes
+	}
+	if len(s.JobRuns) == len(old.JobRuns) && jobs.LastRun(s).GetOutcome() == jobs.LastRun(old).GetOutcome() {
+		s.JobRuns = old.JobRuns
+	}
+	if was := old.UpdateStatus; progress.IsUnfinished(was) && progress.IsUnfinished(s.UpdateStatus) {
+		u := s.UpdateStatus.Copy()
+		u.Canary, u.FirstStartedAt, u.Retrying = was.Canary, was.FirstStartedAt, was.Retrying
+		s.UpdateStatus = u
+	}
+}
+
+// KeptSlotState returns the state of a slot that a client has sent back, with the stored fields that the client does not know.
+func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
+	if sent == nil || stored == nil || tx.CallerKnows(store.FormatCanaries) {
+		return cmp.Or(sent, stored)
+	}
+	kept := *sent
+	kept.HomeHostname, kept.LeftVolumeOn = stored.HomeHostname, stored.LeftVolumeOn
+	kept.DataUntried, kept.LeavesHome = stored.DataUntried, stored.LeavesHome
+	return &kept
+}
+
+// KeptResourceFields returns a resource that a client has sent back, with the stored fields that the client does not know.
+func KeptResourceFields(tx *store.Tx, stored, sent *api.Resource) *api.Resource {
+	if tx.CallerKnows(store.FormatResources) {
+		return sent
+	}
+	kept := *sent
+	kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
+	return &kept
+}

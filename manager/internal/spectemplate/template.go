@@ -1,0 +1,112 @@
+package spectemplate
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/manager/internal/validate"
+)
+
+// maxTemplate is the maximum size of a template.
+const maxTemplate = 64 << 10
+
+// templateContext holds the values that templates can use, as in SwarmKit.
+type templateContext struct {
+	Service struct {
+		ID, Name string
+		Labels   map[string]string
+	}
+	Node struct {
+		ID, Hostname string
+		Platform     struct{ Architecture, OS string }
+	}
+	Task struct{ ID, Name, Slot string }
+}
+
+// Check refuses templates that a worker could not expand, by expanding them for a made-up task. The container
+// must have passed checkContainer. It is nil for other runtimes.
+func Check(at string, service *api.Annotations, c *api.ContainerSpec) error {
+	x := expansion{at: at, service: service}
+	x.expand(c.GetHostname(), "hostname")
+	for i, env := range c.GetEnv() {
+		_, value, _ := strings.Cut(env, "=")
+		x.expand(value, "env[%d]", i)
+	}
+	mounts := slices.Clone(c.GetMounts())
+	for i, m := range mounts {
+		x.expand(m.Source, "mounts[%d].source", i)
+		mounts[i] = m.Copy()
+		mounts[i].Target = x.expand(m.Target, "mounts[%d].target", i)
+		labels, options := m.VolumeOptions.GetLabels(), m.VolumeOptions.GetDriverConfig().GetOptions()
+		for _, key := range slices.Sorted(maps.Keys(labels)) {
+			x.expand(labels[key], "mounts[%d].volume_options.labels[%q]", i, key)
+		}
+		for _, key := range slices.Sorted(maps.Keys(options)) {
+			x.expand(options[key], "mounts[%d].volume_options.driver_config.options[%q]", i, key)
+		}
+	}
+	if x.err != nil {
+		return x.err
+	}
+	return errkind.Within(validate.Mounts("mounts", mounts), at) // expanded targets may be equal
+}
+
+// expansion expands the templates of one service and keeps the first error.
+type expansion struct {
+	at      string
+	service *api.Annotations
+	context *templateContext // nil until the first template; most services have none
+	budget  *templateBudget
+	err     error
+}
+
+// begin makes up the task.
+func (x *expansion) begin() {
+	x.context, x.budget = &templateContext{}, new(templateBudget(maxTemplateWork))
+	c, anyID := x.context, strings.Repeat("0", 25)
+	c.Service.ID, c.Service.Name, c.Service.Labels = anyID, x.service.Name, x.service.Labels
+	c.Node.ID, c.Node.Hostname = anyID, "hostname"
+	c.Node.Platform.Architecture, c.Node.Platform.OS = "x86_64", "linux"
+	c.Task.ID, c.Task.Name, c.Task.Slot = anyID, x.service.Name+".1."+anyID, "1"
+}
+
+// expand returns the text of a field, expanded for the made-up task.
+func (x *expansion) expand(text, field string, args ...any) string {
+	if x.err != nil || !strings.Contains(text, "{{") {
+		return text
+	}
+	at := x.at + "." + fmt.Sprintf(field, args...)
+	if len(text) > maxTemplate {
+		x.err = templateLimit(at, fmt.Sprintf("%d bytes", maxTemplate), "the template has %d bytes", len(text))
+		return text
+	}
+	if x.context == nil {
+		x.begin()
+	}
+	expanded, err := x.budget.execute(text, x.context)
+	switch {
+	case errors.Is(err, errTemplateWork):
+		x.err = templateLimit(at, fmt.Sprint(maxTemplateWork), "%v", errTemplateWork)
+	case err != nil:
+		why := strings.TrimLeft(strings.TrimPrefix(err.Error(), "template:"), " :")
+		why = strings.ReplaceAll(why, `executing "" `, "")
+		why, _, _ = strings.Cut(strings.Join(strings.Fields(why), " "), " in type ")
+		x.err = errkind.Field(at, "the template cannot be expanded: %.200s", why).
+			WithHint(`it can use .Service.ID, .Service.Name, .Service.Labels, .Node.ID, .Node.Hostname, ` +
+				`.Node.Platform.OS, .Node.Platform.Architecture, .Task.ID, .Task.Name, .Task.Slot and join; ` +
+				`a literal {{ is written {{"{{"}}`)
+	}
+	return expanded
+}
+
+func templateLimit(at, most, format string, args ...any) error {
+	return &errkind.Error{
+		Kind: errkind.Limit, Field: at, Max: most, Msg: fmt.Sprintf(format, args...),
+		Hint: "use less text, fewer loops or smaller widths in the templates",
+	}
+}

@@ -1,0 +1,93 @@
+// Package versionrecord notes in a service how the earlier versions of its spec have done.
+package versionrecord
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/api"
+	"holdfast/internal/verdict"
+	"holdfast/manager/state/store"
+)
+
+// The outcome of a version is stored by the transaction that replaces the version, so it costs no write of its own.
+
+const (
+	maxVersionRecords = 20
+	maxReasonBytes    = 250
+)
+
+// OutcomeOf returns how the current version of a service's spec is doing, and the reason if it has failed.
+func OutcomeOf(tx store.ReadTx, s *api.Service, now time.Time) (_ api.VersionRecord_Outcome, reason string, _ error) {
+	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
+	if err != nil {
+		return api.VersionRecord_UNKNOWN, "", err
+	}
+	outcome, reason := verdict.OfVersion(s, tasks, now)
+	return outcome, reason, nil
+}
+
+// RecordOutcome notes in s how the version of old was doing, if s replaces that version.
+func RecordOutcome(tx *store.Tx, old, s *api.Service) error {
+	isFromThisTx := old.Meta.SpecVersion.Index == tx.Revision()+1
+	if isFromThisTx || s.Spec.Equal(&old.Spec) || !keepsRecords(tx) {
+		return nil
+	}
+	outcome, reason, err := OutcomeOf(tx, old, tx.Now())
+	if outcome != api.VersionRecord_UNKNOWN {
+		editRecord(s, old.Meta.SpecVersion.Index, func(r *api.VersionRecord) { r.Outcome, r.Reason = outcome, shortReason(reason) })
+	}
+	return err
+}
+
+// RecordRollback notes in s that its new version restores an earlier one. to is the revision of that version, or 0 if it is not known.
+func RecordRollback(tx *store.Tx, old, s *api.Service, to uint64) {
+	if !s.Spec.Equal(&old.Spec) && keepsRecords(tx) {
+		editRecord(s, tx.Revision()+1, func(r *api.VersionRecord) { r.Rollback, r.RollbackTo = true, to })
+	}
+}
+
+// RecordFailure notes in s, which may be a shallow copy, that the version which a revision made has failed.
+func RecordFailure(tx *store.Tx, s *api.Service, revision uint64, reason string) {
+	if keepsRecords(tx) {
+		editRecord(s, revision, func(r *api.VersionRecord) { r.Outcome, r.Reason = api.VersionRecord_FAILED, shortReason(reason) })
+	}
+}
+
+// keepsRecords reports whether records can be stored. The services of a followed swarm have only the fields that the swarm stores.
+func keepsRecords(tx *store.Tx) bool {
+	return !store.Verbatim(tx) && store.FormatOf(tx) >= store.FormatOutcomes
+}
+
+// editRecord changes or adds the record of a version. s may be a shallow copy.
+func editRecord(s *api.Service, revision uint64, edit func(*api.VersionRecord)) {
+	records := slices.Clone(s.VersionRecords)
+	i, found := slices.BinarySearchFunc(records, revision, func(r *api.VersionRecord, revision uint64) int {
+		return cmp.Compare(r.Revision, revision)
+	})
+	if found {
+		records[i] = records[i].Copy()
+	} else {
+		records = slices.Insert(records, i, &api.VersionRecord{Revision: revision})
+	}
+	edit(records[i])
+	if len(records) > maxVersionRecords {
+		// The last stable version is the way back, however many attempts have failed since.
+		isStable := func(r *api.VersionRecord) bool { return r.Outcome == api.VersionRecord_STABLE }
+		oldest := 0
+		if isStable(records[0]) && !slices.ContainsFunc(records[1:], isStable) {
+			oldest = 1
+		}
+		records = slices.Delete(records, oldest, oldest+1)
+	}
+	s.VersionRecords = records
+}
+
+func shortReason(reason string) string {
+	if len(reason) <= maxReasonBytes {
+		return reason
+	}
+	return strings.ToValidUTF8(reason[:maxReasonBytes], "") + "…"
+}
