@@ -5,9 +5,10 @@ package api
 
 import (
 	bytes "bytes"
-	types "github.com/gogo/protobuf/types"
 	maps "maps"
 	slices "slices"
+
+	types "github.com/gogo/protobuf/types"
 )
 
 // Copy returns a deep copy of m, or nil if m is nil.
@@ -572,6 +573,45 @@ func (m *TaskStatus) CopyInto(c *TaskStatus) {
 	if m.AppliedAt != nil {
 		c.AppliedAt = &types.Timestamp{Seconds: m.AppliedAt.Seconds, Nanos: m.AppliedAt.Nanos, XXX_unrecognized: bytes.Clone(m.AppliedAt.XXX_unrecognized)}
 	}
+	c.Reason = m.Reason.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *TaskReason) Copy() *TaskReason {
+	if m == nil {
+		return nil
+	}
+	c := new(TaskReason)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *TaskReason) CopyInto(c *TaskReason) {
+	*c = *m
+	if m.Refusals != nil {
+		c.Refusals = make([]*NodeRefusal, len(m.Refusals))
+		for i := range m.Refusals {
+			c.Refusals[i] = m.Refusals[i].Copy()
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *NodeRefusal) Copy() *NodeRefusal {
+	if m == nil {
+		return nil
+	}
+	c := new(NodeRefusal)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *NodeRefusal) CopyInto(c *NodeRefusal) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -9,6 +9,7 @@
 package errkind
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 )
@@ -46,6 +47,9 @@ type Error struct {
 	Msg    string // what happened
 	Hint   string // what to do
 	Err    error  // cause; Msg includes its text where it matters
+
+	code string
+	args string // a JSON array, so that an Error stays comparable
 }
 
 // Error returns the object, the field and what happened, on one line.
@@ -91,6 +95,25 @@ func Field(path, format string, args ...any) *Error {
 func (e *Error) WithHint(format string, args ...any) *Error {
 	e.Hint = fmt.Sprintf(format, args...)
 	return e
+}
+
+// WithCode sets what Code returns, and returns e.
+func (e *Error) WithCode(code string, args ...string) *Error {
+	e.code, e.args = code, ""
+	if len(args) > 0 {
+		encoded, _ := json.Marshal(args) // strings can always be encoded
+		e.args = string(encoded)
+	}
+	return e
+}
+
+// Code returns a word that identifies the error whatever its message says, such as "NAME_TAKEN", and the values that the message names.
+// It returns "" for an error that has no code. Managers of release 0.4.0 and earlier send none.
+func (e *Error) Code() (code string, args []string) {
+	if e.args != "" && json.Unmarshal([]byte(e.args), &args) != nil {
+		return "", nil
+	}
+	return e.code, args
 }
 
 // On sets the object that the error is about, and returns e.

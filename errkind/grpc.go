@@ -23,6 +23,8 @@ const (
 	keyNow    = "revision_now"
 	keyHint   = "hint"
 	keyMsg    = "message"
+	keyCode   = "code"
+	keyArgs   = "arguments"
 )
 
 // wireKind is the encoding of a kind in a gRPC status.
@@ -84,7 +86,7 @@ func Info(err error) (reason, message string, details map[string]string) {
 func FromInfo(reason, message string, details map[string]string) *Error {
 	e := &Error{
 		Object: details[keyObject], ID: details[keyID], Field: details[keyField], Max: details[keyMax],
-		Hint: details[keyHint], Msg: details[keyMsg],
+		Hint: details[keyHint], Msg: details[keyMsg], code: details[keyCode], args: details[keyArgs],
 	}
 	if e.Msg == "" {
 		e.Msg = message
@@ -131,7 +133,7 @@ func (e *Error) details() map[string]string {
 	details := make(map[string]string)
 	for key, value := range map[string]string{
 		keyObject: e.Object, keyID: e.ID, keyField: e.Field, keyMax: e.Max,
-		keySeen: revision(e.Seen), keyNow: revision(e.Now), keyHint: e.Hint, keyMsg: e.Msg,
+		keySeen: revision(e.Seen), keyNow: revision(e.Now), keyHint: e.Hint, keyMsg: e.Msg, keyCode: e.code, keyArgs: e.args,
 	} {
 		if value != "" {
 			details[key] = value

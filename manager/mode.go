@@ -15,6 +15,7 @@ import (
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
 	"holdfast/manager/follow/member"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/following"
@@ -92,7 +93,7 @@ func (s *services) lead(ctx context.Context) error {
 	for s.leading.Acquire(ctx, 1) == nil {
 		err := s.leadUntilHandBack(ctx)
 		s.leading.Release(1)
-		if err != nil || s.member.Node.WaitFor(ctx, func() bool { return !store.HandedBack(s.member.Cluster()) }) != nil || ctx.Err() != nil {
+		if err != nil || s.member.Node.WaitFor(ctx, func() bool { return !handedback.Is(s.member.Cluster()) }) != nil || ctx.Err() != nil {
 			return err
 		}
 		s.member.Logger.Warn("the hand-back was aborted; this manager accepts writes again")
@@ -102,10 +103,11 @@ func (s *services) lead(ctx context.Context) error {
 
 func (s *services) leadUntilHandBack(ctx context.Context) error {
 	defer s.feeder.Wait()
+	defer s.driverCalls.Wait() // they end with the term in which they began
 	group, ctx := errgroup.WithContext(ctx)
 	leading, stop := context.WithCancel(ctx)
 	group.Go(func() error { return s.member.Lead(leading, s.leaderTasks) })
-	if s.member.Node.WaitFor(ctx, func() bool { return store.HandedBack(s.member.Cluster()) }) == nil {
+	if s.member.Node.WaitFor(ctx, func() bool { return handedback.Is(s.member.Cluster()) }) == nil {
 		s.member.Logger.Warn("the cluster was handed back to Docker; this manager now serves only the cluster's history")
 	}
 	stop()
@@ -115,7 +117,7 @@ func (s *services) leadUntilHandBack(ctx context.Context) error {
 // describeMigration returns the state of a hand-back, and the manager engines that should take a feed and do not.
 func (s *services) describeMigration() (handBack string, unfed []string) {
 	c := s.member.Cluster()
-	if !store.HandedBack(c) && !s.mode.follows {
+	if !handedback.Is(c) && !s.mode.follows {
 		unfed = s.feeder.Unfed()
 	}
 	return string(handback.StateOf(c)), unfed
@@ -169,7 +171,7 @@ func (s *services) leaderTasks() []leader.Task {
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
 		&controllers.Volumes{
 			Store: m.Store, Driver: plugins.CSI{Dial: s.dialCSI}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
-			Go: func(call func()) { go call() },
+			Go: s.driverCalls.Go,
 		},
 		&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock},
 	)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"
@@ -177,7 +178,7 @@ func (m *Manager) checkOwnLog(ctx context.Context) error {
 }
 
 func (m *Manager) checkHandedBack() error {
-	if store.HandedBack(m.member.Cluster()) {
+	if handedback.Is(m.member.Cluster()) {
 		return m.cfg.IfHandedBack
 	}
 	return nil

@@ -3,6 +3,7 @@ package manager
 import (
 	"context"
 	"crypto/rand"
+	"sync"
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
@@ -67,6 +68,8 @@ type services struct {
 	handsBack bool
 	handBack  *handback.Server
 	leading   *semaphore.Weighted // held while this manager may run the leader's tasks
+
+	driverCalls sync.WaitGroup // of the volume controller
 }
 
 // serve makes the two gRPC servers, one for each listener. Both have the same services, but only the remote one has

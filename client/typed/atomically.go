@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
 	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
@@ -36,12 +37,13 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 	if outer := transactionIn(ctx); outer != nil {
 		return outer.nest(ctx, fn)
 	}
-	for bound := minConflictPause; ; bound = min(2*bound, maxConflictPause) {
+	bounds := backoff.ExponentialBackOff{InitialInterval: minConflictPause, MaxInterval: maxConflictPause, Multiplier: 2}
+	for {
 		conflict, err := attempt(ctx, c, fn)
 		if !conflict {
 			return err
 		}
-		if !pause(ctx, rand.N(bound)) {
+		if !pause(ctx, rand.N(bounds.NextBackOff())) {
 			return ended(ctx, "every attempt of the transaction conflicted with concurrent writes, and nothing was written")
 		}
 	}

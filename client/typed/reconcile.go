@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
+
 	"holdfast/api"
 )
 
@@ -115,7 +117,7 @@ type retries struct {
 
 type retry struct {
 	timer   *time.Timer
-	backoff time.Duration // after the last failure; 0 if the last call has not failed
+	backoff *backoff.ExponentialBackOff // nil if the last call has not failed
 }
 
 // after replaces the retry of a name according to the result of its last call.
@@ -130,9 +132,10 @@ func (r *retries) after(name string, err error) (delay time.Duration, failed boo
 	}
 	var next retry
 	again, isAgain := errors.AsType[againError](err)
-	if delay = time.Duration(again); !isAgain {
-		next.backoff = min(max(2*last.backoff, minBackoff), maxBackoff)
-		delay = next.backoff
+	delay = time.Duration(again)
+	if !isAgain {
+		next.backoff = cmp.Or(last.backoff, &backoff.ExponentialBackOff{InitialInterval: minBackoff, MaxInterval: maxBackoff, Multiplier: 2})
+		delay = next.backoff.NextBackOff()
 	}
 	next.timer = time.AfterFunc(delay, func() { r.names.add(name) })
 	r.waiting[name] = next

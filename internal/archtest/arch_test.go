@@ -47,6 +47,7 @@ func layers() [][]string {
 		{"manager/state/raft", "manager/state/store"},
 		{"manager/state/raft/transport", "manager/state/raft/storage"},
 		{"manager/state/raft/membership"},
+		{"manager/internal/handedback"},
 		{"manager/state"},
 		{"watch"},
 		{"client/typed"},

@@ -29,6 +29,7 @@ func all() Fields {
 		field[api.Cluster](4, "LegacyDefaultsUntil", legacy),
 		field[api.UpdateServiceRequest](4, "ClearLegacyDefaults", legacy),
 		field[api.NodeStatus](4, "Awaited", "the nodes that a takeover waits for"),
+		field[api.TaskStatus](4, "Reason", "the reasons of tasks"),
 		field[api.ClusterSpec](4, "ResourceQuota", "resource quotas"),
 		field[api.UpdateNodeRequest](4, "ManagerEngineAddr", "changes of the address of a manager engine"),
 

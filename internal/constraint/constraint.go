@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // The characters of keys and values, as in Swarm.
@@ -31,7 +32,7 @@ func Parse(text string) (Constraint, *errkind.Error) {
 		at = other
 	}
 	if at < 0 {
-		return Constraint{}, errkind.New(errkind.Invalid, "%q is not a valid constraint", text).WithHint("use KEY==VALUE or KEY!=VALUE")
+		return Constraint{}, errcode.InvalidConstraint.New(text).WithHint("use KEY==VALUE or KEY!=VALUE")
 	}
 	c := Constraint{Key: strings.TrimSpace(text[:at]), Value: strings.TrimSpace(text[at+2:]), Negated: text[at] == '!'}
 	switch {

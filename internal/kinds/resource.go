@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // Fields of resources.
@@ -46,11 +47,11 @@ func checkResource(v View, old, now *api.Resource) error {
 	case now == nil:
 		return nil
 	case old != nil && now.Kind != old.Kind:
-		return errkind.Field("kind", "cannot be changed from %s to %s", old.Kind, now.Kind)
+		return errcode.ImmutableValue.At("kind", old.Kind, now.Kind)
 	case old != nil: // earlier releases may have stored duplicates of a name, which must remain usable
 		return nil
 	case now.Kind == "":
-		return errkind.Field("kind", "is empty")
+		return errcode.Empty.At("kind")
 	}
 	for other := range v.Having(holdfast.Kind_KIND_RESOURCE, FieldName, strings.ToLower(now.Annotations.Name)) {
 		if kind := ResourceKind(other); strings.EqualFold(kind, now.Kind) {

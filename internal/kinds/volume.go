@@ -8,6 +8,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/clustervolume"
 	"holdfast/internal/display"
+	"holdfast/internal/errcode"
 )
 
 func volume() Description[*api.Volume] {
@@ -53,9 +54,9 @@ func checkVolume(v View, old, now *api.Volume) error {
 	}
 	switch {
 	case now.Spec.Driver.GetName() == "":
-		return errkind.Field("spec.driver.name", "is empty")
+		return errcode.Empty.At("spec.driver.name")
 	case now.Spec.AccessMode.GetAccessType() == nil:
-		return errkind.Field("spec.access_mode.access_type", "is empty").WithHint("set either block or mount")
+		return errcode.Empty.At("spec.access_mode.access_type").WithHint("set either block or mount")
 	}
 	for _, s := range now.Spec.Secrets {
 		if v.Lookup(holdfast.Kind_KIND_SECRET, s.Secret) != nil {

@@ -112,6 +112,9 @@ func IsRollback(u *api.UpdateStatus) bool {
 	return u.GetState() == api.UpdateStatus_ROLLBACK_STARTED || u.GetState() == api.UpdateStatus_ROLLBACK_COMPLETED
 }
 
+// RolledBack begins the message of an automatic rollback. These are SwarmKit's words, so they must not change.
+const RolledBack = "update rolled back"
+
 // WasRolledBack reports whether the last change of a service's spec was an automatic rollback. That removes the failed spec, as SwarmKit
 // does, and leaves its version.
 func WasRolledBack(s *api.Service) bool {

@@ -14,7 +14,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
@@ -80,7 +80,7 @@ func (a *Allocator) otherTasks(s *api.Service, value string) []string {
 func (a *Allocator) network(id string) (*api.Network, error) {
 	n := store.Networks.Get(a.tx, id)
 	if n == nil {
-		return nil, errkind.New(errkind.NotFound, "not found").On(store.Networks.Noun(), id)
+		return nil, errcode.NotFound.New().On(store.Networks.Noun(), id)
 	}
 	if n.DriverState != nil && n.IPAM != nil {
 		return n, nil

@@ -2,7 +2,7 @@ package allocator
 
 import (
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
@@ -42,7 +42,7 @@ func (a *Allocator) Service(s *api.Service) error {
 func (a *Allocator) ingress() (string, error) {
 	id, err := Ingress(a.tx)
 	if err == nil && id == "" {
-		err = errkind.New(errkind.Refused, "ports cannot be published, because there is no ingress network").
+		err = errcode.NoIngress.New().
 			WithHint("publish the ports in host mode, or create an ingress network: ctl network create --ingress ingress")
 	}
 	return id, err

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
@@ -157,7 +158,7 @@ func short(n *api.Network) *api.Network {
 // of the task.
 func (a *Allocator) Node(id string, networks []string) error {
 	if store.Nodes.Version(a.tx, id) == 0 {
-		return errkind.New(errkind.NotFound, "not found").On(store.Nodes.Noun(), id)
+		return errcode.NotFound.New().On(store.Nodes.Noun(), id)
 	}
 	if len(networks) == 0 {
 		return nil

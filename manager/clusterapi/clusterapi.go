@@ -19,10 +19,12 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/internal/locktext"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
@@ -133,7 +135,7 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 
 // heldNodes returns the hostnames of the nodes that have not connected since the takeover.
 func heldNodes(tx store.ReadTx) (names []string) {
-	if c := store.ClusterOf(tx); c.GetTakeOver() == nil || store.HandedBack(c) {
+	if c := store.ClusterOf(tx); c.GetTakeOver() == nil || handedback.Is(c) {
 		return nil
 	}
 	for o := range store.Nodes.After(tx, "") {
@@ -227,7 +229,7 @@ func (s *Server) members(st raft.Status) []*holdfast.Member {
 // RemoveMember implements holdfast.ClusterServer.
 func (s *Server) RemoveMember(ctx context.Context, r *holdfast.RemoveMemberRequest) (*holdfast.RemoveMemberResponse, error) {
 	if r.RaftID == 0 {
-		return nil, errkind.Field("raft_id", "is empty")
+		return nil, errcode.Empty.At("raft_id")
 	}
 	if err := s.cfg.Node.Remove(ctx, r.RaftID); err != nil {
 		return nil, fmt.Errorf("remove member: %w", err)
@@ -248,7 +250,7 @@ const recordTimeout = 5 * time.Second
 func (s *Server) UpdateMember(ctx context.Context, r *holdfast.UpdateMemberRequest) (*holdfast.UpdateMemberResponse, error) {
 	p, ok := s.cfg.Store.Applied().Peer(r.RaftID)
 	if !ok {
-		return nil, errkind.New(errkind.NotFound, "not found").On("member", fmt.Sprint(r.RaftID))
+		return nil, errcode.NotFound.New().On("member", fmt.Sprint(r.RaftID))
 	}
 	if err := checkAddr(r.Addr); err != nil {
 		return nil, err
@@ -275,7 +277,7 @@ func (s *Server) MoveLeader(ctx context.Context, r *holdfast.MoveLeaderRequest) 
 	if p, ok := s.cfg.Store.Applied().Peer(r.RaftID); r.RaftID != 0 {
 		switch {
 		case !ok:
-			return nil, errkind.New(errkind.NotFound, "not found").On("member", fmt.Sprint(r.RaftID))
+			return nil, errcode.NotFound.New().On("member", fmt.Sprint(r.RaftID))
 		case p.Learner:
 			return nil, errkind.New(errkind.Refused, "is still joining, and cannot become the leader yet").On("member", p.Hostname)
 		case r.RaftID == s.cfg.RaftID:

@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/call"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -178,7 +179,7 @@ func (c *Config) callBack(ctx context.Context, nodeID, addr string) error {
 // Leave implements api.RaftMembershipServer.
 func (m *Membership) Leave(ctx context.Context, r *api.LeaveRequest) (*api.LeaveResponse, error) {
 	if r.Node == nil || r.Node.RaftID == 0 {
-		return nil, errkind.Field("node.raft_id", "is empty")
+		return nil, errcode.Empty.At("node.raft_id")
 	}
 	if err := m.cfg.Node.Remove(ctx, r.Node.RaftID); err != nil {
 		return nil, fmt.Errorf("leave: %w", err)

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -83,7 +84,7 @@ func (m *Membership) checkRemoved(name string, peers []holdfast.Peer) error {
 	}
 	former, err := rules.FormerManagers(m.cfg.Store.Root(), peers, name)
 	if err == nil && len(former) == 0 {
-		err = errkind.New(errkind.NotFound, "not found").On("member", name).WithHint("--replace takes a hostname or a node ID from: ctl member ls")
+		err = errcode.NotFound.New().On("member", name).WithHint("--replace takes a hostname or a node ID from: ctl member ls")
 	}
 	return err
 }

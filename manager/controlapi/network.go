@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -77,7 +77,7 @@ type networkRequest interface {
 
 func checkNetworkRequest(req networkRequest) error {
 	if req.GetName() == "" && req.GetNetworkID() == "" {
-		return errkind.Field("network_id", "is empty").WithHint("set network_id or name")
+		return errcode.Empty.At("network_id").WithHint("set network_id or name")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/internal/protofield"
 	"holdfast/manager/query"
@@ -43,7 +44,7 @@ func New(s Store, r query.Reader) *Server {
 func get[T kinds.Typed[T]](ctx context.Context, s *Server, t *store.Table[T], id string) (T, error) {
 	var none T
 	if id == "" {
-		return none, errkind.Field(t.Noun()+"_id", "is empty")
+		return none, errcode.Empty.At(t.Noun() + "_id")
 	}
 	tx, err := s.reader.Read(ctx)
 	if err != nil {
@@ -105,7 +106,7 @@ func update[T kinds.Typed[T]](
 			return o, err
 		}
 		if version == nil {
-			return o, errkind.Field(t.Noun()+"_version", "is empty").On(t.Noun(), id)
+			return o, errcode.Empty.At(t.Noun()+"_version").On(t.Noun(), id)
 		}
 		o = old.(T).Copy() //nolint:errcheck // the table's type
 		change(o)

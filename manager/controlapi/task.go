@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/servicespec"
@@ -18,7 +18,7 @@ import (
 // GetTask returns a task, as shown by asShown.
 func (s *Server) GetTask(ctx context.Context, req *api.GetTaskRequest) (*api.GetTaskResponse, error) {
 	if req.TaskID == "" {
-		return nil, errkind.Field("task_id", "is empty")
+		return nil, errcode.Empty.At("task_id")
 	}
 	tx, err := s.reader.Read(ctx)
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -13,7 +13,7 @@ import (
 // CreateVolume creates a volume.
 func (s *Server) CreateVolume(ctx context.Context, req *api.CreateVolumeRequest) (*api.CreateVolumeResponse, error) {
 	if req.Spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Volumes.Noun(), "")
+		return nil, errcode.Empty.At("spec").On(store.Volumes.Noun(), "")
 	}
 	o, err := create(ctx, s, store.Volumes, &api.Volume{Spec: *req.Spec})
 	if err != nil {
@@ -34,7 +34,7 @@ func (s *Server) GetVolume(ctx context.Context, req *api.GetVolumeRequest) (*api
 // UpdateVolume replaces the labels and the availability of a volume.
 func (s *Server) UpdateVolume(ctx context.Context, req *api.UpdateVolumeRequest) (*api.UpdateVolumeResponse, error) {
 	if req.Spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Volumes.Noun(), req.VolumeID)
+		return nil, errcode.Empty.At("spec").On(store.Volumes.Noun(), req.VolumeID)
 	}
 	o, err := update(ctx, s, store.Volumes, req.VolumeID, req.VolumeVersion, func(o *api.Volume) { o.Spec = *req.Spec })
 	if err != nil {

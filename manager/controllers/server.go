@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/state/store"
@@ -63,7 +63,7 @@ func (s *Server) Rebalance(ctx context.Context, r *holdfast.RebalanceRequest) (*
 func rebalanceService(tx *store.Tx, v *view, id string) (*holdfast.ServiceBalance, error) {
 	s := store.Services.Get(tx, id)
 	if s == nil {
-		return nil, errkind.New(errkind.NotFound, "not found").On(store.Services.Noun(), id)
+		return nil, errcode.NotFound.New().On(store.Services.Noun(), id)
 	}
 	if err := forgetFailedMoves(tx, id); err != nil {
 		return nil, err

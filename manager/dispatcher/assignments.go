@@ -30,6 +30,7 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 	}
 	a := newAssigned(own.node, s.reports.task, s.reports.volume)
 	a.providers.ctx, a.providers.provide, a.providers.wake = ctx, s.cfg.Provide, func() { signal(own.queued) }
+	defer a.providers.stop()
 	tracker := s.cfg.Store.NewWaker().Track(
 		store.Value{Kind: holdfast.Kind_KIND_TASK, Index: "node", Value: own.node},
 		store.Value{Kind: holdfast.Kind_KIND_VOLUME, Index: kinds.FieldVolumeNode, Value: own.node},

@@ -138,6 +138,7 @@ func updateStatus(tx *store.Tx, r *holdfast.TaskReport) error {
 	}
 	t := old.Copy()
 	t.Status = *r.Status
+	t.Status.Reason = nil // only managers set it
 	if r.Status.State == api.TaskState_RUNNING && old.Status.State < api.TaskState_RUNNING {
 		t.RunningAt = store.Timestamp(tx.Now())
 	} else if task.Ended(t) {

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/allocator"
 	"holdfast/manager/call"
 	"holdfast/manager/query"
@@ -73,7 +74,7 @@ func (n *Networks) DetachNetwork(ctx context.Context, r *api.DetachNetworkReques
 		t := store.Tasks.Get(tx, r.AttachmentID)
 		switch {
 		case t == nil:
-			return errkind.New(errkind.NotFound, "not found").On(store.Tasks.Noun(), r.AttachmentID)
+			return errcode.NotFound.New().On(store.Tasks.Noun(), r.AttachmentID)
 		case t.NodeID != call.CallerFrom(ctx).Name || t.Spec.GetAttachment() == nil:
 			return errkind.New(errkind.NotAllowed, "belongs to another node").On(store.Tasks.Noun(), r.AttachmentID)
 		}

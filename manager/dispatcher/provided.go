@@ -3,6 +3,7 @@ package dispatcher
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,7 @@ type providers struct {
 	provide ProvideFunc
 	wake    func() // makes the stream look at its tasks again
 	open    map[string]*provision
+	calls   sync.WaitGroup
 }
 
 // provision is the request for the secrets of one task.
@@ -44,11 +46,11 @@ func (p *providers) of(t *api.Task, secrets []*api.Secret) *provision {
 		ctx, cancel := context.WithCancel(p.ctx)
 		one = &provision{cancel: cancel, done: make(chan struct{})}
 		p.open[t.ID] = one
-		go func() {
+		p.calls.Go(func() {
 			one.secrets, one.err = p.ask(ctx, t, secrets, one)
 			close(one.done)
 			p.wake()
-		}()
+		})
 	}
 	one.isWanted = true
 	return one
@@ -111,4 +113,12 @@ func (p *providers) sweep() {
 func (p *providers) forget(taskID string) {
 	p.open[taskID].cancel()
 	delete(p.open, taskID)
+}
+
+// stop cancels all requests, and waits until no driver is being called.
+func (p *providers) stop() {
+	for id := range p.open {
+		p.forget(id)
+	}
+	p.calls.Wait()
 }

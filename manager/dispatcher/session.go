@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/state/store"
 )
 
@@ -40,7 +41,7 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 		return err
 	}
 	switch n := store.Nodes.Get(tx, caller.Name); {
-	case store.HandedBack(s.cluster(tx)):
+	case handedback.Is(s.cluster(tx)):
 		return s.redirect(tx, r.SessionID, stream)
 	case n == nil:
 		return s.farewell(tx, caller.Name, stream)
@@ -147,7 +148,7 @@ func (s *Server) redirect(tx store.ReadTx, lastID string, stream api.Dispatcher_
 	if err == nil {
 		err = stream.Send(&api.SessionMessage{SessionID: lastID, Managers: managers})
 	}
-	return cmp.Or(err, store.ErrHandedBack())
+	return cmp.Or(err, handedback.Refusal())
 }
 
 // sessionMessage returns what a worker must know of the cluster.
@@ -157,8 +158,8 @@ func (s *Server) sessionMessage(tx store.ReadTx, own *session) (*api.SessionMess
 		return nil, errkind.New(errkind.NotFound, "node not registered").On(store.Nodes.Noun(), own.node)
 	}
 	c := s.cluster(tx)
-	if store.HandedBack(c) { // the worker goes to one of the engines
-		return nil, store.ErrHandedBack()
+	if handedback.Is(c) { // the worker goes to one of the engines
+		return nil, handedback.Refusal()
 	}
 	m := &api.SessionMessage{
 		SessionID: own.id, Node: outgoingNode(n, c), NetworkBootstrapKeys: c.NetworkBootstrapKeys, RootCA: c.RootCA.CACert,

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"holdfast/ca"
+	"holdfast/internal/enginesocket"
 	"holdfast/manager/call"
 )
 
@@ -30,12 +30,7 @@ type engine struct {
 }
 
 func newEngine(path string, logger *slog.Logger) *engine {
-	return &engine{path: path, logger: logger, transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", path)
-		},
-		DisableKeepAlives: true, DisableCompression: true,
-	}}
+	return &engine{path: path, logger: logger, transport: enginesocket.Transport(path)}
 }
 
 func (e *engine) unreachable(err error) error {

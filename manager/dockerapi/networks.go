@@ -13,6 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/filter"
 	"holdfast/manager/dockerapi/convert"
 	"holdfast/manager/rules"
@@ -105,7 +106,7 @@ func (s *Server) findNetwork(ctx context.Context, q *request) (*api.Network, err
 	scope := q.query.Get("scope")
 	n, err := resolve[*api.Network](ctx, s, q.name)
 	if scope != "" && scope != swarmScope {
-		n, err = nil, errkind.New(errkind.NotFound, "not found").On("network", q.name)
+		n, err = nil, errcode.NotFound.New().On("network", q.name)
 	}
 	if q.engine == nil || scope == swarmScope {
 		return n, err

@@ -25,6 +25,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/state/store"
 )
 
@@ -155,7 +156,7 @@ func (g *Gossip) step(tx store.ReadTx) {
 		return
 	}
 	problem := ""
-	if store.HandedBack(c) || g.isBesideEngine(tx) {
+	if handedback.Is(c) || g.isBesideEngine(tx) {
 		problem = errors.Join(errors.New("the gossip port is reserved for the Docker Engine"), g.leave()).Error()
 	} else if err := g.takePart(tx, keys); err != nil {
 		problem = err.Error()

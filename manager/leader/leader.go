@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
+
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/state"
@@ -70,7 +72,8 @@ type Store interface {
 func Run(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) {
 	var group sync.WaitGroup
 	for _, t := range tasks {
-		r := runner{task: t, store: s, logger: logger.With("task", t.Name()), backoff: minBackoff}
+		r := runner{task: t, store: s, logger: logger.With("task", t.Name())}
+		r.backoff = backoff.ExponentialBackOff{InitialInterval: minBackoff, MaxInterval: maxBackoff, Multiplier: 2}
 		group.Go(func() { r.run(ctx) })
 	}
 	group.Wait()
@@ -81,7 +84,7 @@ type runner struct {
 	task    Task
 	store   Store
 	logger  *slog.Logger
-	backoff time.Duration
+	backoff backoff.ExponentialBackOff
 	logged  string // the last failure that was logged; "" after a success
 }
 
@@ -96,8 +99,7 @@ func (r *runner) run(ctx context.Context) {
 		}
 		r.failed(err)
 		select {
-		case <-time.After(r.backoff):
-			r.backoff = min(2*r.backoff, maxBackoff)
+		case <-time.After(r.backoff.NextBackOff()):
 		case <-ctx.Done():
 			return
 		}
@@ -190,7 +192,7 @@ func (r *runner) failed(err error) {
 }
 
 func (r *runner) succeeded() {
-	r.backoff = minBackoff
+	r.backoff.Reset()
 	if r.logged != "" {
 		r.logged = ""
 		r.logger.Info("a leader task succeeded after earlier failures")

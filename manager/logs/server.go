@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -57,7 +58,7 @@ func (s *Server) SubscribeLogs(q *api.SubscribeLogsRequest, stream api.Logs_Subs
 		q.Options = &api.LogSubscriptionOptions{}
 	}
 	if named(q.Selector) == 0 {
-		return errkind.Field("selector", "is empty").WithHint("name a service, a task or a node by its ID")
+		return errcode.Empty.At("selector").WithHint("name a service, a task or a node by its ID")
 	}
 	if missing := absent(tx, q.Selector); len(missing) > 0 {
 		return missing[0]
@@ -88,7 +89,7 @@ func (s *Server) SubscribeLogs(q *api.SubscribeLogsRequest, stream api.Logs_Subs
 func absent(tx store.ReadTx, s *api.LogSelector) (all []error) {
 	note := func(exists bool, noun, id string) {
 		if !exists {
-			all = append(all, errkind.New(errkind.NotFound, "not found").On(noun, id))
+			all = append(all, errcode.NotFound.New().On(noun, id))
 		}
 	}
 	for _, id := range s.GetServiceIDs() {

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
@@ -54,7 +55,7 @@ func checkRead(r *holdfast.ReadRequest) error {
 		}
 	}
 	if len(r.Operations) == 0 {
-		return errkind.Field("operations", "is empty")
+		return errcode.Empty.At("operations")
 	}
 	for i, operation := range r.Operations {
 		path := readPath(i, operation)
@@ -73,7 +74,7 @@ func checkRead(r *holdfast.ReadRequest) error {
 					WithHint("get the next page with List")
 			}
 		default:
-			return errkind.Field(path, "is empty").WithHint("set get or list")
+			return errcode.Empty.At(path).WithHint("set get or list")
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -69,7 +70,7 @@ func target(operation *holdfast.Operation) (*store.AnyTable, string, error) {
 	}
 	o := given.Value()
 	if o == nil {
-		return nil, "", errkind.Field("object", "is empty")
+		return nil, "", errcode.Empty.At("object")
 	}
 	return store.TableOf(store.KindOf(o).Number), o.GetID(), nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -81,7 +82,7 @@ func checkTxn(r *holdfast.TxnRequest) error {
 		}
 	}
 	if len(r.Operations) == 0 {
-		return errkind.Field("operations", "is empty")
+		return errcode.Empty.At("operations")
 	}
 	if n := r.Size(); n > store.MaxTransactionBytes {
 		return &errkind.Error{
@@ -117,14 +118,14 @@ func checkOperation(path string, o *holdfast.Operation) error {
 	case *holdfast.Operation_DryRun:
 		return errkind.Field(path+".dry_run", "must be the last operation")
 	default:
-		return errkind.Field(path, "is empty").WithHint("set create, update, remove, restore or rotate")
+		return errcode.Empty.At(path).WithHint("set create, update, remove, restore or rotate")
 	}
 	k, id, err := target(o)
 	if err != nil {
 		return errkind.Within(err, path)
 	}
 	if id == "" && o.GetCreate() == nil {
-		return errkind.Field(path+".id", "is empty").On(k.Noun(), "")
+		return errcode.Empty.At(path+".id").On(k.Noun(), "")
 	}
 	return nil
 }

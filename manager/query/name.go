@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -46,7 +47,7 @@ func (n Name) MatchesKind(o state.Object) bool {
 // Get returns the object with the name. It fails as ByName does.
 func (n Name) Get(tx store.ReadTx, t *store.AnyTable) (state.Object, error) {
 	if n.Name == "" {
-		return nil, errkind.Field("name", "is empty")
+		return nil, errcode.Empty.At("name")
 	}
 	named, err := t.Find(tx, store.ByName(n.Name))
 	if err != nil {

@@ -20,6 +20,9 @@ func (l *Names) Add(name string) {
 	l.first = append(l.first, name)
 }
 
+// First returns the name that was added first. There must be one.
+func (l *Names) First() string { return l.first[0] }
+
 // Count returns the number of names that were added.
 func (l *Names) Count() int { return len(l.first) + l.more }
 

@@ -10,6 +10,7 @@ package query
 import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -25,7 +26,7 @@ func Table(path string, kind holdfast.Kind) (*store.AnyTable, error) {
 	case t != nil:
 		return t, nil
 	case kind == holdfast.Kind_KIND_UNSPECIFIED:
-		return nil, errkind.Field(path, "is empty")
+		return nil, errcode.Empty.At(path)
 	}
 	return nil, errkind.Field(path, "%d is not a kind of object", int32(kind))
 }
@@ -34,7 +35,7 @@ func Table(path string, kind holdfast.Kind) (*store.AnyTable, error) {
 // ID is empty.
 func ByID(tx store.ReadTx, t *store.AnyTable, id string) (state.Object, error) {
 	if id == "" {
-		return nil, errkind.Field(t.Noun()+"_id", "is empty")
+		return nil, errcode.Empty.At(t.Noun() + "_id")
 	}
 	if o := t.Get(tx, id); o != nil {
 		return o, nil
@@ -57,5 +58,5 @@ func Get(tx store.ReadTx, t *store.AnyTable, id, name string) (state.Object, err
 }
 
 func notFound(t *store.AnyTable, id string) error {
-	return errkind.New(errkind.NotFound, "not found").On(t.Noun(), id)
+	return errcode.NotFound.New().On(t.Noun(), id)
 }

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
@@ -23,8 +24,7 @@ func resolveNetworks(
 			return nil, err
 		}
 		if n.Spec.Ingress {
-			return nil, errkind.Field(at, "%s is the ingress network, which services cannot be attached to",
-				n.Spec.Annotations.Name).WithHint("publish a port instead")
+			return nil, errcode.AttachedToIngress.At(at, n.Spec.Annotations.Name).WithHint("publish a port instead")
 		}
 		if n.ID == a.Target {
 			continue
@@ -40,14 +40,14 @@ func resolveNetworks(
 
 func targetNetwork(tx store.ReadTx, at, target string) (*api.Network, error) {
 	if target == "" {
-		return nil, errkind.Field(at, "is empty")
+		return nil, errcode.Empty.At(at)
 	}
 	if n := store.Networks.Get(tx, target); n != nil {
 		return n, nil
 	}
 	n, err := typed[*api.Network](query.ByName(tx, store.Networks.AnyTable, target))
 	if errkind.Is(err, errkind.NotFound) {
-		return nil, errkind.Field(at, "network %s not found", target).WithHint("create the network first")
+		return nil, errcode.NetworkNotFound.At(at, target).WithHint("create the network first")
 	}
 	return n, err
 }

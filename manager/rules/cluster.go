@@ -14,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clusterkeys"
@@ -71,7 +72,7 @@ func UpdateCluster(
 	}
 	noun, name := store.Clusters.Noun(), old.Spec.Annotations.Name
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(noun, name)
+		return nil, errcode.Empty.At("spec").On(noun, name)
 	}
 	if tx.CallerIsSwarmKit() {
 		spec = new(*spec)
@@ -168,7 +169,7 @@ func rotate(c *api.Cluster, r *api.KeyRotation) error {
 
 func checkClusterSpec(s *api.ClusterSpec) error {
 	if s.Annotations.Name != kinds.ClusterName {
-		return errkind.Field("spec.annotations.name", "must be %s, is %q", kinds.ClusterName, s.Annotations.Name)
+		return errcode.WrongClusterName.At("spec.annotations.name", kinds.ClusterName, s.Annotations.Name)
 	}
 	return validate.First(
 		func() error { return validate.Labels("spec.annotations", &s.Annotations) },
@@ -209,7 +210,7 @@ func checkAcceptance(at string, p *api.AcceptancePolicy) error {
 			return err
 		}
 		if s := policy.GetSecret(); s != nil && !strings.EqualFold(s.Alg, "bcrypt") {
-			return errkind.Field(at+".secret.alg", "%q is not supported", s.Alg).WithHint("use bcrypt")
+			return errcode.Unsupported.At(at+".secret.alg", s.Alg).WithHint("use bcrypt")
 		}
 	}
 	return nil
@@ -269,7 +270,7 @@ func checkCA(at string, c *api.CAConfig) error {
 		return err
 	}
 	if c.NodeCertExpiry != nil && expiry < minCertExpiry {
-		return errkind.Field(at+".node_cert_expiry", "is %v, must be at least %v", expiry, minCertExpiry)
+		return errcode.TooShort.At(at+".node_cert_expiry", expiry, minCertExpiry)
 	}
 	for i, ca := range c.ExternalCAs {
 		at := fmt.Sprintf("%s.external_cas[%d]", at, i)

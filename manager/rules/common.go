@@ -2,7 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
@@ -28,7 +28,7 @@ func forUpdate(tx *store.Tx, t *store.AnyTable, id string, version *api.Version)
 		return nil, err
 	}
 	if version == nil {
-		return nil, errkind.Field(t.Noun()+"_version", "is empty").On(t.Noun(), id).
+		return nil, errcode.Empty.At(t.Noun()+"_version").On(t.Noun(), id).
 			WithHint("set it to the version of the %s that the change is based on", t.Noun())
 	}
 	return o, t.CheckSpecVersion(o, version.Index)

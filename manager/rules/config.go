@@ -2,7 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -34,7 +34,7 @@ func configParts(s *api.ConfigSpec) dataParts {
 // CreateConfig creates a config.
 func CreateConfig(tx *store.Tx, spec *api.ConfigSpec) (*api.Config, error) {
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Configs.Noun(), "")
+		return nil, errcode.Empty.At("spec").On(store.Configs.Noun(), "")
 	}
 	return configs().create(tx, &api.Config{Spec: *spec})
 }
@@ -43,7 +43,7 @@ func CreateConfig(tx *store.Tx, spec *api.ConfigSpec) (*api.Config, error) {
 // empty.
 func UpdateConfig(tx *store.Tx, id string, version *api.Version, spec *api.ConfigSpec) (*api.Config, error) {
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Configs.Noun(), id)
+		return nil, errcode.Empty.At("spec").On(store.Configs.Noun(), id)
 	}
 	return configs().update(tx, id, version, configParts(spec))
 }

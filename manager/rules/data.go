@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
@@ -56,12 +57,11 @@ func (k dataKind[T]) check(tx *store.Tx, p dataParts) error {
 	}
 	switch n := len(*p.data); {
 	case n == 0:
-		return errkind.Field("spec.data", "is empty")
+		return errcode.Empty.At("spec.data")
 	case n >= k.limit:
-		return &errkind.Error{
-			Kind: errkind.Limit, Field: "spec.data", Max: fmt.Sprintf("%d bytes", k.limit-1),
-			Msg: fmt.Sprintf("has %d bytes, must be smaller than %d", n, k.limit),
-		}
+		e := errcode.DataTooLarge.At("spec.data", n, k.limit)
+		e.Max = fmt.Sprintf("%d bytes", k.limit-1)
+		return e
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (k dataKind[T]) checkSame(old, spec dataParts) error {
 	default:
 		return nil
 	}
-	return errkind.Field(field, "cannot be changed: only the labels can be updated").
+	return errcode.OnlyLabelsChange.At(field).
 		WithHint("create another %s and change the services to use it", k.table.Noun())
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/display"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
@@ -46,7 +48,7 @@ func checkEndpoint(at string, e *api.EndpointSpec) error {
 			return err
 		}
 		if e.Mode == api.EndpointSpec_DNSRR && p.PublishMode == api.PortConfig_INGRESS {
-			return errkind.Field(at+".publish_mode", "a port cannot be published through the ingress network in dnsrr mode").
+			return errcode.IngressWithDNSRR.At(at + ".publish_mode").
 				WithHint("publish it in host mode, or use vip mode")
 		}
 		taken := publishedPort(p)
@@ -54,7 +56,7 @@ func checkEndpoint(at string, e *api.EndpointSpec) error {
 			continue
 		}
 		if seen[taken] {
-			return errkind.Field(at+".published_port", "%s is published twice", taken)
+			return errcode.PublishedTwice.At(at+".published_port", taken)
 		}
 		seen[taken] = true
 	}
@@ -64,7 +66,7 @@ func checkEndpoint(at string, e *api.EndpointSpec) error {
 func checkPort(at string, p *api.PortConfig) error {
 	switch {
 	case p.GetTargetPort() == 0:
-		return errkind.Field(at+".target_port", "is empty")
+		return errcode.Empty.At(at + ".target_port")
 	case p.TargetPort > maxPort:
 		return errkind.Field(at+".target_port", "is %d, must be at most 65535", p.TargetPort)
 	case p.PublishedPort > maxPort:
@@ -106,7 +108,7 @@ func checkPortsFree(tx store.ReadTx, at, id string, ports []*api.PortConfig) err
 			if ingressOf[s.ID][taken] {
 				use = "an ingress port"
 			}
-			e := errkind.New(errkind.Refused, "port %s is already in use by service %s (%s) as %s", taken, s.Spec.Annotations.Name, s.ID, use)
+			e := errcode.PortInUse.New(taken.number, display.Word(taken.protocol), s.Spec.Annotations.Name, s.ID, use)
 			e.Field = fmt.Sprintf("%s.ports[%d].published_port", at, i)
 			return e.WithHint("publish another port, or remove it from that service first")
 		}

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/jobs"
 	"holdfast/internal/schedule"
 	"holdfast/internal/servicespec"
@@ -16,7 +17,7 @@ import (
 
 func checkJob(spec *api.ServiceSpec) error {
 	if spec.Update != nil {
-		return errkind.Field("spec.update", "a job cannot have an update config")
+		return errcode.JobWithUpdateConfig.At("spec.update")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
@@ -29,7 +30,7 @@ const overlay = "overlay"
 // CreateNetwork creates a network.
 func CreateNetwork(tx *store.Tx, spec *api.NetworkSpec) (*api.Network, error) {
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Networks.Noun(), "")
+		return nil, errcode.Empty.At("spec").On(store.Networks.Noun(), "")
 	}
 	return createNetwork(tx, &api.Network{Spec: *spec})
 }
@@ -157,8 +158,11 @@ func notUsedByServices(tx store.ReadTx, users store.By, counts func(*api.Service
 	if names.Count() == 0 {
 		return nil
 	}
-	return errkind.New(errkind.Refused, "is in use by the services %s", names.String()).
-		WithHint("remove or change these services first")
+	code := errcode.UsedByServices
+	if names.Count() == 1 {
+		code = errcode.UsedByService
+	}
+	return code.New(names.String()).WithHint("remove or change these services first")
 }
 
 // notUsedByTasks fails if the selector matches tasks that may still run, and names them.
@@ -177,7 +181,7 @@ func notUsedByTasks(tx store.ReadTx, users store.By) error {
 	if names.Count() == 0 {
 		return nil
 	}
-	return errkind.New(errkind.Refused, "is in use by the tasks %s", names.String()).
+	return errcode.UsedByTasks.New(names.String()).
 		WithHint("wait until these tasks have ended, or remove them first")
 }
 
@@ -199,7 +203,7 @@ func ingressNotNeeded(tx store.ReadTx) error {
 	if names.Count() == 0 {
 		return nil
 	}
-	return errkind.New(errkind.Refused, "the services %s publish ports through it", names.String()).
+	return errcode.IngressInUse.New(names.String(), names.First()).
 		WithHint("remove or change these services first")
 }
 
@@ -224,7 +228,7 @@ func checkIngress(tx store.ReadTx, s *api.NetworkSpec) error {
 		return nil
 	}
 	if s.Attachable {
-		return errkind.Field("spec.attachable", "an ingress network cannot be attachable")
+		return errcode.IngressAttachable.At("spec.attachable")
 	}
 	if s.DriverConfig != nil && s.DriverConfig.Name != overlay {
 		return errkind.Field("spec.driver_config.name", "an ingress network cannot have the driver %s",
@@ -236,8 +240,7 @@ func checkIngress(tx store.ReadTx, s *api.NetworkSpec) error {
 	}
 	for n := range networks {
 		if n.Spec.Ingress {
-			e := errkind.New(errkind.Exists, "there already is an ingress network: %s (%s)",
-				n.Spec.Annotations.Name, n.ID)
+			e := errcode.IngressExists.New(n.Spec.Annotations.Name, n.ID)
 			e.Field = "spec.ingress"
 			return e.WithHint("remove the existing one first")
 		}
@@ -248,7 +251,7 @@ func checkIngress(tx store.ReadTx, s *api.NetworkSpec) error {
 // checkDriver checks a driver. Nil selects the default driver.
 func checkDriver(at string, d *api.Driver) error {
 	if d != nil && d.Name == "" {
-		return errkind.Field(at+".name", "is empty").WithHint("omit the whole driver to use the default one")
+		return errcode.Empty.At(at + ".name").WithHint("omit the whole driver to use the default one")
 	}
 	return nil
 }
@@ -271,7 +274,7 @@ func checkIPAM(at string, o *api.IPAMOptions) error {
 // checkPool checks that an address range and a gateway are within their subnet.
 func checkPool(at string, c *api.IPAMConfig) error {
 	if c.GetSubnet() == "" {
-		return errkind.Field(at+".subnet", "is empty")
+		return errcode.Empty.At(at + ".subnet")
 	}
 	if err := validate.Enum(at+".family", c.Family, api.IPAMConfig_AddressFamily_name); err != nil {
 		return err

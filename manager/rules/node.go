@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/olderclient"
 	"holdfast/manager/internal/validate"
@@ -14,7 +15,7 @@ import (
 // CreateNode creates the node of a worker. Managers create their own nodes.
 func CreateNode(tx *store.Tx, n *api.Node) (*api.Node, error) {
 	if n == nil {
-		return nil, errkind.Field("node", "is empty")
+		return nil, errcode.Empty.At("node")
 	}
 	err := validate.First(
 		func() error {
@@ -40,7 +41,7 @@ func UpdateNode(tx *store.Tx, id string, version *api.Version, spec *api.NodeSpe
 		return nil, err
 	}
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Nodes.Noun(), id)
+		return nil, errcode.Empty.At("spec").On(store.Nodes.Noun(), id)
 	}
 	n := *old
 	n.Spec = *spec

@@ -8,7 +8,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
+	"holdfast/internal/taskreason"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )
@@ -114,16 +116,16 @@ func removable(tx *store.Tx, id string, force bool) (*api.Node, error) {
 	}
 	name := nodeName(n)
 	if slices.ContainsFunc(tx.Peers(), func(p holdfast.Peer) bool { return p.NodeID == id }) {
-		return nil, errkind.New(errkind.Refused, "is a manager and still a member of the cluster").
+		return nil, errcode.NodeIsMember.New().
 			On(store.Nodes.Noun(), name).WithHint("remove the manager from the cluster first: ctl member rm %s", name)
 	}
 	if kinds.IsManagerEngine(n) && n.Status.State == api.NodeStatus_READY { // only a worker is told to stop its containers
-		return nil, errkind.New(errkind.Refused, "is a cluster manager, and must be demoted to worker before removal").
+		return nil, errcode.NodeIsManagerEngine.New().
 			On(store.Nodes.Noun(), name).WithHint("ctl node demote %s", name)
 	}
 	// A manager's node may still be READY although the manager was just removed.
 	if n.Status.State == api.NodeStatus_READY && n.ManagerStatus == nil && !force {
-		return nil, errkind.New(errkind.Refused, "is not down").
+		return nil, errcode.NodeNotDown.New().
 			On(store.Nodes.Noun(), name).WithHint("stop the node, or use --force")
 	}
 	return n, nil
@@ -155,10 +157,8 @@ func orphan(tx *store.Tx, tasks []*api.Task) error {
 	for _, t := range tasks {
 		orphan := *t
 		orphan.EndedAt = store.Timestamp(tx.Now())
-		orphan.Status = api.TaskStatus{
-			Timestamp: store.Timestamp(tx.Now()), State: api.TaskState_ORPHANED,
-			Message: "task belonged to a node that has been removed",
-		}
+		orphan.Status = api.TaskStatus{Timestamp: store.Timestamp(tx.Now()), State: api.TaskState_ORPHANED}
+		taskreason.OfRemovedNode().Set(&orphan.Status, store.FormatOf(tx))
 		if _, err := store.Tasks.Update(tx, &orphan); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
@@ -46,17 +47,17 @@ func checkReferences[T kinds.Typed[T]](tx store.ReadTx, path string, t *store.Ta
 		at := fmt.Sprintf("%s[%d].", path, i)
 		switch {
 		case r.id == "":
-			return errkind.Field(at+noun+"_id", "is empty")
+			return errcode.Empty.At(at + noun + "_id")
 		case r.name == "":
-			return errkind.Field(at+noun+"_name", "is empty")
+			return errcode.Empty.At(at + noun + "_name")
 		case r.file == nil && !r.elsewhere:
-			return errkind.Field(at+"file", "is empty").WithHint("set the file for the %s", noun)
+			return errcode.Empty.At(at+"file").WithHint("set the file for the %s", noun)
 		case r.file != nil && r.file.Name == "":
-			return errkind.Field(at+"file.name", "is empty")
+			return errcode.Empty.At(at + "file.name")
 		}
 		o := t.Get(tx, r.id)
 		if o == zero {
-			return errkind.Field(at+noun+"_id", "%s %s (%s) not found", noun, r.id, r.name).
+			return errcode.DataNotFound.At(at+noun+"_id", noun, r.id, r.name).
 				WithHint("create the %s first", noun)
 		}
 		if t.Name(o) != r.name && !slices.Contains(FormerNames(o.Annotated()), r.name) {
@@ -66,8 +67,7 @@ func checkReferences[T kinds.Typed[T]](tx store.ReadTx, path string, t *store.Ta
 			continue
 		}
 		if other, taken := files[r.file.Name]; taken {
-			return errkind.Field(at+"file.name", "%ss %s and %s use the same file %s",
-				noun, other, r.name, r.file.Name)
+			return errcode.FileConflict.At(at+"file.name", noun, other, r.name, r.file.Name)
 		}
 		files[r.file.Name] = r.name
 	}
@@ -79,7 +79,7 @@ func checkResourceReferences(tx store.ReadTx, path string, refs []*api.ResourceR
 	for i, r := range refs {
 		at := fmt.Sprintf("%s[%d]", path, i)
 		if r.GetResourceID() == "" {
-			return errkind.Field(at+".resource_id", "is empty")
+			return errcode.Empty.At(at + ".resource_id")
 		}
 		kind, ok := map[api.ResourceType]holdfast.Kind{
 			api.ResourceType_TASK: holdfast.Kind_KIND_TASK, api.ResourceType_SECRET: holdfast.Kind_KIND_SECRET,

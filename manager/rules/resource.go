@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/jsonvalue"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/olderclient"
@@ -31,7 +32,7 @@ func updateResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
 		return nil, err
 	}
 	if now, was := r.Annotations.Name, old.Annotations.Name; now != was {
-		return nil, errkind.Field("annotations.name", "cannot be changed from %s to %s", was, now).On(store.Resources.Noun(), was)
+		return nil, errcode.ImmutableValue.At("annotations.name", was, now).On(store.Resources.Noun(), was)
 	}
 	r = olderclient.KeptResourceFields(tx, old, r)
 	if err := checkResource(tx, old, r); err != nil {
@@ -85,7 +86,7 @@ func checkJSON(path string, stored, a *types.Any) error {
 func checkTTL(d *types.Duration) error {
 	ttl, err := validate.ParseDuration("ttl", d)
 	if err == nil && d != nil && ttl < minTTL {
-		return errkind.Field("ttl", "is %v, must be at least %v", ttl, minTTL).WithHint("leave it out for a resource that does not expire")
+		return errcode.TooShort.At("ttl", ttl, minTTL).WithHint("leave it out for a resource that does not expire")
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/validate"
@@ -116,7 +117,7 @@ func untyped[T kinds.Typed[T]](o T, err error) (state.Object, error) {
 // is empty. A cluster cannot be created, and a node only as a worker.
 func Create(tx *store.Tx, o state.Object) (state.Object, error) {
 	if o == nil {
-		return nil, errkind.Field("object", "is empty")
+		return nil, errcode.Empty.At("object")
 	}
 	if i := o.GetID(); i != "" && !id.Valid(i) {
 		return nil, errkind.Field("id", "%q is not a valid ID", i).
@@ -131,7 +132,7 @@ func Create(tx *store.Tx, o state.Object) (state.Object, error) {
 // the data of a secret may be omitted.
 func Update(tx *store.Tx, o state.Object, specOnly bool) (state.Object, error) {
 	if o == nil {
-		return nil, errkind.Field("object", "is empty")
+		return nil, errcode.Empty.At("object")
 	}
 	t := store.TableOf(store.KindOf(o).Number)
 	r, meta := rulesOf(t), o.GetMeta()
@@ -158,7 +159,7 @@ func Update(tx *store.Tx, o state.Object, specOnly bool) (state.Object, error) {
 // Remove removes an object of any kind and returns it. If version is not 0, it must be the object's current version.
 func Remove(tx *store.Tx, t *store.AnyTable, id string, version uint64) (state.Object, error) {
 	if id == "" {
-		return nil, errkind.Field("id", "is empty").On(t.Noun(), "")
+		return nil, errcode.Empty.At("id").On(t.Noun(), "")
 	}
 	if _, err := query.ByID(tx, t, id); err != nil {
 		return nil, err
@@ -204,7 +205,7 @@ func (d described) update(tx *store.Tx, o state.Object) (state.Object, error) {
 		return nil, err
 	}
 	if now, was := d.Describe().Name(o), d.Describe().Name(old); now != was {
-		return nil, errkind.Field(d.Describe().Annotations+".name", "cannot be changed from %s to %s", was, now).On(d.Noun(), was)
+		return nil, errcode.ImmutableValue.At(d.Describe().Annotations+".name", was, now).On(d.Noun(), was)
 	}
 	if err := d.check(tx, old, o); err != nil {
 		return nil, err

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -32,7 +32,7 @@ func secretParts(s *api.SecretSpec) dataParts {
 // CreateSecret creates a secret. The result contains the data: redact it before you return it to a client.
 func CreateSecret(tx *store.Tx, spec *api.SecretSpec) (*api.Secret, error) {
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Secrets.Noun(), "")
+		return nil, errcode.Empty.At("spec").On(store.Secrets.Noun(), "")
 	}
 	return secrets().create(tx, &api.Secret{Spec: *spec})
 }
@@ -41,7 +41,7 @@ func CreateSecret(tx *store.Tx, spec *api.SecretSpec) (*api.Secret, error) {
 // empty. The result contains the data: redact it before you return it to a client.
 func UpdateSecret(tx *store.Tx, id string, version *api.Version, spec *api.SecretSpec) (*api.Secret, error) {
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Secrets.Noun(), id)
+		return nil, errcode.Empty.At("spec").On(store.Secrets.Noun(), id)
 	}
 	return secrets().update(tx, id, version, secretParts(spec))
 }

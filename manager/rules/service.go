@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/internal/spectemplate"
@@ -29,7 +30,7 @@ func CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 // CreateService creates a service with a spec from this source.
 func (from Source) CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Services.Noun(), "")
+		return nil, errcode.Empty.At("spec").On(store.Services.Noun(), "")
 	}
 	return from.create(tx, api.Service{Spec: *spec})
 }
@@ -92,12 +93,11 @@ func RemoveService(tx *store.Tx, id string) (*api.Service, error) {
 // checkChangedSpec checks a spec that is to replace that of old, and resolves the names in it.
 func checkChangedSpec(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) error {
 	if spec.Annotations.Name != old.Spec.Annotations.Name {
-		return errkind.Field("spec.annotations.name", "cannot be changed from %s to %s",
-			old.Spec.Annotations.Name, spec.Annotations.Name).
+		return errcode.ImmutableValue.At("spec.annotations.name", old.Spec.Annotations.Name, spec.Annotations.Name).
 			WithHint("create a service with the new name and remove this one")
 	}
 	if reflect.TypeOf(spec.Mode) != reflect.TypeOf(old.Spec.Mode) {
-		return errkind.Field("spec.mode", "cannot be changed").
+		return errcode.Immutable.At("spec.mode").
 			WithHint("remove the service and create it in the other mode")
 	}
 	if err := checkServiceSpec(tx, old.ID, spec); err != nil {
@@ -161,7 +161,7 @@ func checkMode(spec *api.ServiceSpec) error {
 	case *api.ServiceSpec_GlobalJob:
 		return checkJob(spec)
 	}
-	return errkind.Field("spec.mode", "is empty").
+	return errcode.Empty.At("spec.mode").
 		WithHint("set one of replicated, global, replicated_job and global_job")
 }
 
@@ -171,7 +171,7 @@ func checkCount(at string, n uint64) error {
 	}
 	e := errkind.Field(at, "is %d, must be from 0 to %d", n, maxReplicas)
 	if int64(n) < 0 { //nolint:gosec // some clients send a negative number
-		e = errkind.Field(at, "is %d, must not be negative", int64(n)) //nolint:gosec // see above
+		e = errcode.Negative.At(at, int64(n)) //nolint:gosec // see above
 	}
 	e.Max = fmt.Sprint(maxReplicas)
 	return e

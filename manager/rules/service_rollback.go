@@ -3,6 +3,7 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/manager/internal/versionrecord"
@@ -20,7 +21,7 @@ func RollbackService(tx *store.Tx, id string, version *api.Version) (*api.Servic
 		return nil, err
 	}
 	if old.PreviousSpec == nil {
-		return nil, errkind.New(errkind.Refused, "does not have a previous spec to roll back to").
+		return nil, errcode.NoPreviousSpec.New().
 			On(store.Services.Noun(), old.Spec.Annotations.Name)
 	}
 	return Edited.rollBack(tx, old, *old.PreviousSpec, old.PreviousSpecVersion)
@@ -33,7 +34,7 @@ func CheckPlainRollback(s *api.Service) error {
 		return nil
 	}
 	name := s.Spec.Annotations.Name
-	return errkind.New(errkind.Refused, "does not have a previous spec: its failed update was already rolled back").
+	return errcode.AlreadyRolledBack.New().
 		On(store.Services.Noun(), name).
 		WithHint("to deploy a particular version, find it with ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
 }

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
@@ -30,7 +31,7 @@ func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, 
 		return nil, err
 	}
 	if spec == nil {
-		return nil, errkind.Field("spec", "is empty").On(store.Services.Noun(), id)
+		return nil, errcode.Empty.At("spec").On(store.Services.Noun(), id)
 	}
 	s := *old
 	s.Spec = *spec

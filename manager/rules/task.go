@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/olderclient"
@@ -15,7 +16,7 @@ import (
 // CreateTask creates a task. Its service and node must exist.
 func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	if t == nil {
-		return nil, errkind.Field("task", "is empty")
+		return nil, errcode.Empty.At("task")
 	}
 	if s := store.Services.Get(tx, t.ServiceID); s != nil {
 		c := *t
@@ -38,7 +39,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 // UpdateTask replaces a task, whose version must be the current one. The task's service cannot be changed.
 func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	if t == nil {
-		return nil, errkind.Field("task", "is empty")
+		return nil, errcode.Empty.At("task")
 	}
 	old, err := get(tx, store.Tasks, t.ID)
 	if err != nil {
@@ -65,7 +66,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		func() error { return checkSecretDrivers(tx, &old.Spec, &t.Spec) },
 		func() error {
 			if t.ServiceID != old.ServiceID {
-				return errkind.Field("service_id", "cannot be changed")
+				return errcode.Immutable.At("service_id")
 			}
 			return checkTaskPlace(tx, t, old)
 		},

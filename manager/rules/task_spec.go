@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )
@@ -32,16 +33,16 @@ func checkRuntime(tx store.ReadTx, s *api.TaskSpec, ofService bool) error {
 			return errkind.Field("attachment", "cannot be the runtime of a service")
 		}
 		if r.Attachment.GetContainerID() == "" {
-			return errkind.Field("attachment.container_id", "is empty")
+			return errcode.Empty.At("attachment.container_id")
 		}
 		return nil
 	}
-	return errkind.Field("runtime", "is empty").WithHint("set a container or a generic runtime")
+	return errcode.Empty.At("runtime").WithHint("set a container or a generic runtime")
 }
 
 func checkContainerRuntime(tx store.ReadTx, c *api.ContainerSpec) error {
 	if c == nil {
-		return errkind.Field("", "is empty")
+		return errcode.Empty.At("")
 	}
 	if err := validate.Container(c); err != nil {
 		return err

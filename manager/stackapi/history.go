@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )
@@ -99,7 +100,7 @@ func (s *Server) GetRelease(ctx context.Context, r *holdfast.GetReleaseRequest) 
 // if the stack has neither releases nor objects.
 func (s *Server) readStack(ctx context.Context, stack string, mustExist bool) (store.ReadTx, releases, error) {
 	if stack == "" {
-		return nil, nil, errkind.Field("name", "is empty").On("stack", "")
+		return nil, nil, errcode.Empty.At("name").On("stack", "")
 	}
 	tx, err := s.reader.Read(ctx)
 	if err != nil {
@@ -113,7 +114,7 @@ func (s *Server) readStack(ctx context.Context, stack string, mustExist bool) (s
 }
 
 func notFound(stack string) error {
-	return errkind.New(errkind.NotFound, "not found").On("stack", stack)
+	return errcode.NotFound.New().On("stack", stack)
 }
 
 // size returns the number of a stack's objects, without its releases and without the objects whose IDs are in except.

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
@@ -142,6 +143,6 @@ func usedByTasks(tasks []string) error {
 	if n := len(tasks) - maxUsers; n > 0 {
 		tasks, more = tasks[:maxUsers], fmt.Sprintf(" and %d more", n)
 	}
-	return errkind.New(errkind.Refused, "is in use by the tasks %s%s", strings.Join(tasks, ", "), more).
+	return errcode.UsedByTasks.New(strings.Join(tasks, ", ") + more).
 		WithHint("wait until these tasks have ended, or remove them")
 }

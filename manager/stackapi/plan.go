@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -85,15 +86,15 @@ func newPlan(r *holdfast.DeployRequest) (*plan, error) {
 func checkStackName(name string) error {
 	switch {
 	case name == "":
-		return errkind.Field("name", "is empty").On("stack", "")
+		return errcode.Empty.At("name").On("stack", "")
 	case len(name) > maxStackName:
-		e := errkind.Field("name", "has %d characters, at most %d are allowed", len(name), maxStackName)
+		e := errcode.NameTooLong.At("name", len(name), maxStackName)
 		e.Max = fmt.Sprintf("%d characters", maxStackName)
 		return e.On("stack", "")
 	}
 	const characters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 	if strings.Trim(name, characters) != "" || strings.Trim(name, "-_") != name {
-		return errkind.Field("name", "%q is not a valid name", name).On("stack", "").
+		return errcode.InvalidName.At("name", name).On("stack", "").
 			WithHint("use letters and digits, with - and _ only between them")
 	}
 	return nil
@@ -106,7 +107,7 @@ func (k kind[T, S]) newWanted(stack string, specs []S, external []string) (wante
 		a := k.annotations(&spec)
 		path := fmt.Sprintf("%s[%d]", k.field, i)
 		if a.Name == "" {
-			return want, errkind.Field(path+".annotations.name", "is empty").On(k.table.Noun(), "")
+			return want, errcode.Empty.At(path+".annotations.name").On(k.table.Noun(), "")
 		}
 		key := strings.ToLower(a.Name)
 		if other, taken := want.paths[key]; taken {
@@ -125,7 +126,7 @@ func (k kind[T, S]) newWanted(stack string, specs []S, external []string) (wante
 	for i, name := range external {
 		path := fmt.Sprintf("%s[%d]", k.external, i)
 		if name == "" {
-			return want, errkind.Field(path, "is empty")
+			return want, errcode.Empty.At(path)
 		}
 		if own, taken := want.paths[strings.ToLower(name)]; taken {
 			return want, errkind.Field(path, "is external, but %s has the same name", own).On(k.table.Noun(), name)
@@ -175,7 +176,7 @@ func (k kind[T, S]) newWantedData(stack string, specs []S, external []string, st
 // checked when the object is created.
 func checkDataName(path string, a *api.Annotations) *errkind.Error {
 	if n := len(a.Name); n > maxDataName {
-		e := errkind.Field(path+".annotations.name", "has %d characters, at most %d are allowed", n, maxDataName)
+		e := errcode.NameTooLong.At(path+".annotations.name", n, maxDataName)
 		e.Max = fmt.Sprintf("%d characters", maxDataName)
 		return e
 	}

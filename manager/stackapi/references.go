@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -82,7 +83,7 @@ func (d *deployment) resolve(it *item[api.ServiceSpec]) (*api.ServiceSpec, error
 		to, ok := d.refs[r.noun][strings.ToLower(name)]
 		switch {
 		case name == "":
-			return nil, errkind.Field(path, "is empty").On(store.Services.Noun(), it.name)
+			return nil, errcode.Empty.At(path).On(store.Services.Noun(), it.name)
 		case !ok:
 			return nil, errkind.Field(path, "%s %q is neither in %[1]ss nor in external_%[1]ss of the request", r.noun, name).
 				On(store.Services.Noun(), it.name).WithHint("declare the %s in the stack, or as external", r.noun)

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -18,7 +18,7 @@ const hintFewer = "first deploy it with fewer services, secrets and configs, and
 // Remove removes all objects of a stack.
 func (s *Server) Remove(ctx context.Context, r *holdfast.RemoveStackRequest) (*holdfast.RemoveStackResponse, error) {
 	if r.Name == "" {
-		return nil, errkind.Field("name", "is empty").On("stack", "")
+		return nil, errcode.Empty.At("name").On("stack", "")
 	}
 	d, result, err := s.update(ctx, r.Name, false, func(d *deployment) error { return d.removeAll(r.KeepHistory) })
 	if err != nil {

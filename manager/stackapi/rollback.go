@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -20,7 +21,7 @@ var errDecode = errors.New("the release must be decoded first")
 // Rollback deploys the request of an earlier release again, as a new release.
 func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*holdfast.DeployResponse, error) {
 	if r.Name == "" {
-		return nil, errkind.Field("name", "is empty").On("stack", "")
+		return nil, errcode.Empty.At("name").On("stack", "")
 	}
 	var expect *uint64
 	if e, ok := r.Expect.(*holdfast.RollbackRequest_ExpectRelease); ok {

@@ -22,6 +22,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/diagnosis"
+	"holdfast/internal/errcode"
 	"holdfast/internal/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/state"
@@ -108,7 +109,7 @@ func (s *Server) relay(ctx context.Context, raftID uint64, patience time.Duratio
 	}
 	peer, ok := s.cfg.Store.Applied().Peer(raftID)
 	if !ok {
-		return errkind.New(errkind.NotFound, "not found").On("member", strconv.FormatUint(raftID, 10)).WithHint("ctl member ls shows the members")
+		return errcode.NotFound.New().On("member", strconv.FormatUint(raftID, 10)).WithHint("ctl member ls shows the members")
 	}
 	ctx, cancel := context.WithTimeout(call.OnBehalf(ctx, strconv.FormatUint(s.cfg.RaftID, 10)), patience)
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -42,7 +43,7 @@ func (w *stream) job(r *holdfast.WatchRequest) func() error {
 		return func() error { return w.progressRequested(r.Progress.WatcherID) }
 	}
 	return func() error {
-		return errkind.Field("request", "is empty").WithHint("set create, cancel or progress")
+		return errcode.Empty.At("request").WithHint("set create, cancel or progress")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -22,7 +23,7 @@ type swarmEntry struct {
 
 func newSwarmEntries(from []*api.WatchRequest_WatchEntry) ([]swarmEntry, error) {
 	if len(from) == 0 {
-		return nil, errkind.Field("entries", "is empty").WithHint("add an entry for each kind of object to watch")
+		return nil, errcode.Empty.At("entries").WithHint("add an entry for each kind of object to watch")
 	}
 	entries := make([]swarmEntry, len(from))
 	for i, e := range from {
@@ -112,7 +113,7 @@ func newSwarmFilter(path string, k *store.AnyTable, s *api.SelectBy) (_ func(sta
 		matches, err := byCustom(path+".custom_prefix", k, f.CustomPrefix, strings.HasPrefix)
 		return matches, by, err
 	case nil:
-		return nil, by, errkind.Field(path, "is empty")
+		return nil, by, errcode.Empty.At(path)
 	default:
 		return nil, by, errkind.Field(path, "%ss cannot be selected by this filter", k.Noun())
 	}
@@ -129,7 +130,7 @@ func byCustom(path string, k *store.AnyTable, s *api.SelectByCustom, same func(h
 		return nil, errkind.Field(path+".kind", "is %q, but the entry watches %ss", s.GetKind(), k.Noun())
 	}
 	if s.GetIndex() == "" {
-		return nil, errkind.Field(path+".index", "is empty")
+		return nil, errcode.Empty.At(path + ".index")
 	}
 	return func(o state.Object) bool {
 		return slices.ContainsFunc(o.Annotated().Indices, func(i *api.IndexEntry) bool {

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 func showContainer(c *api.ContainerSpec) *swarm.ContainerSpec {
@@ -67,7 +68,7 @@ func (r *reader) container(at string, c *swarm.ContainerSpec) *api.ContainerSpec
 
 func (r *reader) nameserver(at string, a netip.Addr) string {
 	if !a.IsValid() {
-		r.fail(errkind.Field(at, "is empty").WithHint("use an IP address"))
+		r.fail(errcode.Empty.At(at).WithHint("use an IP address"))
 	}
 	return readAddress(a)
 }

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 const (
@@ -49,7 +50,7 @@ func NetworkSpec(in *network.CreateRequest) (*api.NetworkSpec, error) {
 		return nil, errkind.Field("ConfigOnly", "a config-only network is local to one engine, and cannot be created in the cluster").
 			WithHint("create it on each node")
 	case in.EnableIPv4 != nil && !*in.EnableIPv4:
-		return nil, errkind.Field("EnableIPv4", "IPv4 cannot be disabled in a network of the cluster")
+		return nil, errcode.IPv4Disabled.At("EnableIPv4")
 	}
 	out := &api.NetworkSpec{
 		Annotations:  api.Annotations{Name: in.Name, Labels: in.Labels},

@@ -6,7 +6,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // Node shows a node. cluster may be nil.
@@ -57,10 +57,10 @@ func NodeSpec(in *swarm.NodeSpec, stored *api.NodeSpec) (*api.NodeSpec, error) {
 	const hint = "send the whole spec of the node"
 	var r reader
 	if in.Role == "" {
-		r.fail(errkind.Field("Role", "is empty").WithHint(hint))
+		r.fail(errcode.Empty.At("Role").WithHint(hint))
 	}
 	if in.Availability == "" {
-		r.fail(errkind.Field("Availability", "is empty").WithHint(hint))
+		r.fail(errcode.Empty.At("Availability").WithHint(hint))
 	}
 	spec := stored.Copy()
 	spec.Annotations.Name, spec.Annotations.Labels = in.Name, in.Labels

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // Task shows a task.
@@ -68,7 +69,7 @@ func (r *reader) taskSpec(at string, t *swarm.TaskSpec) api.TaskSpec {
 	case t.Runtime == swarm.RuntimePlugin || t.PluginSpec != nil:
 		r.fail(errkind.Field(at+".Runtime", "plugins cannot be run as services").WithHint("install the plugin on each node: docker plugin install"))
 	case t.Runtime != "" && t.Runtime != swarm.RuntimeContainer:
-		r.fail(errkind.Field(at+".Runtime", "%q is not supported", t.Runtime).WithHint("use container"))
+		r.fail(errcode.Unsupported.At(at+".Runtime", t.Runtime).WithHint("use container"))
 	case t.NetworkAttachmentSpec != nil:
 		r.fail(errkind.Field(at+".NetworkAttachmentSpec", "cannot be set for a service").WithHint(hint))
 	case t.ContainerSpec == nil:

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // reader turns Docker's types into ours. It notes the first fault and goes on.
@@ -26,7 +27,7 @@ func (r *reader) fail(err *errkind.Error) {
 // atMostOne notes a fault if several alternatives are set.
 func (r *reader) atMostOne(at, what string, set ...bool) {
 	if i := slices.Index(set, true); slices.Contains(set[i+1:], true) {
-		r.fail(errkind.Field(at, "must specify only one %s", what))
+		r.fail(errcode.OnlyOne.At(at, what))
 	}
 }
 
@@ -85,7 +86,7 @@ func choose[E enum, S ~string](r *reader, at string, text S) E {
 		}
 		words = append(words, word[string](e))
 	}
-	r.fail(errkind.Field(at, "%q is not supported", text).WithHint("use one of %s", strings.Join(words, ", ")))
+	r.fail(errcode.Unsupported.At(at, text).WithHint("use one of %s", strings.Join(words, ", ")))
 	return 0
 }
 

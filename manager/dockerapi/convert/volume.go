@@ -8,8 +8,8 @@ import (
 	"github.com/moby/moby/api/types/volume"
 
 	"holdfast/api"
-	"holdfast/errkind"
 	"holdfast/internal/clustervolume"
+	"holdfast/internal/errcode"
 )
 
 // Docker's words for these enums are not derived from their names. Each list is in the order of its enum.
@@ -39,7 +39,7 @@ func chooseFrom[E enum, S ~string](r *reader, at string, words []S, text S) E {
 	i := slices.Index(words, text)
 	if i < 0 && text != "" {
 		all := each(words, func(s S) string { return string(s) })
-		r.fail(errkind.Field(at, "%q is not supported", text).WithHint("use one of %s", strings.Join(all, ", ")))
+		r.fail(errcode.Unsupported.At(at, text).WithHint("use one of %s", strings.Join(all, ", ")))
 	}
 	return E(max(i, 0))
 }

@@ -9,16 +9,16 @@ import (
 	"net"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
-
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
 	"holdfast/internal/connection"
+	"holdfast/internal/errcode"
 	"holdfast/manager/receive"
 )
 
@@ -121,7 +121,7 @@ func (s *server) ResolveAddress(_ context.Context, r *api.ResolveAddressRequest)
 	if addr := s.roster.addr(r.RaftID); addr != "" {
 		return &api.ResolveAddressResponse{Addr: addr}, nil
 	}
-	return nil, errkind.New(errkind.NotFound, "not found").On("member", fmt.Sprintf("%x", r.RaftID))
+	return nil, errcode.NotFound.New().On("member", fmt.Sprintf("%x", r.RaftID))
 }
 
 // ProcessRaftMessage implements api.RaftServer.

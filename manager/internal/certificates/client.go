@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -75,7 +76,7 @@ func RevokeClientCertificates(tx *store.Tx, c *api.Cluster, which string, unlist
 			slices.DeleteFunc(c.ClientCertificates, func(r *api.ClientCertificate) bool { return r.Name == which && r.Serial == "" }),
 			&api.ClientCertificate{Name: which, Expiry: store.Timestamp(tx.Now().Add(MaxClientCertificate))})
 	default:
-		return nil, errkind.New(errkind.NotFound, "not found").On("certificate", which).
+		return nil, errcode.NotFound.New().On("certificate", which).
 			WithHint("see: ctl cluster client-cert ls. For a name whose certificate was made by an earlier release, add --unlisted")
 	}
 	var revoked []*api.ClientCertificate

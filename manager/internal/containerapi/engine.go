@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -31,15 +30,6 @@ const (
 type engine struct {
 	transport http.RoundTripper
 	container string
-}
-
-func socketTransport(path string) http.RoundTripper {
-	return &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", path)
-		},
-		DisableKeepAlives: true, DisableCompression: true,
-	}
 }
 
 // runsTask reports whether the container exists on this engine, and belongs to a task. The ID alone is not enough, because another node has

@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/display"
+	"holdfast/internal/errcode"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
@@ -32,7 +33,7 @@ func checkBegin(b *holdfast.ContainerBegin) error {
 	case (b.TaskID == "") == (b.Container == ""):
 		return errkind.Field("begin", "set either task_id or container")
 	case b.GetExec() != nil && len(b.GetExec().Command) == 0:
-		return errkind.Field("begin.exec.command", "is empty")
+		return errcode.Empty.At("begin.exec.command")
 	}
 	return nil
 }
@@ -54,7 +55,7 @@ func (s *Server) find(ctx context.Context, b *holdfast.ContainerBegin) (*api.Tas
 	}
 	switch {
 	case t == nil:
-		return nil, errkind.New(errkind.NotFound, "not found").On(store.Tasks.Noun(), b.TaskID)
+		return nil, errcode.NotFound.New().On(store.Tasks.Noun(), b.TaskID)
 	// A task with a health check is STARTING until it is healthy, which is when operators need a shell most.
 	case t.Status.State != api.TaskState_STARTING && !task.Running(t), t.Spec.GetContainer() == nil, containerOf(t) == "":
 		return nil, errkind.New(errkind.Refused, "has no running container; its state is %s", display.Word(t.Status.State)).
@@ -117,5 +118,5 @@ func taskOfContainer(tx store.ReadTx, container string) (found *api.Task, err er
 }
 
 func errNoContainer(name string) error {
-	return errkind.New(errkind.NotFound, "not found").On("container", name)
+	return errcode.NotFound.New().On("container", name)
 }

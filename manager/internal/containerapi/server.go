@@ -17,8 +17,10 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/enginesocket"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/relay"
 	"holdfast/manager/state/store"
 )
@@ -60,7 +62,7 @@ type Server struct {
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, streams: make(chan struct{}, maxStreams)}
 	if cfg.LocalEngine != "" {
-		s.local = socketTransport(cfg.LocalEngine)
+		s.local = enginesocket.Transport(cfg.LocalEngine)
 	}
 	return s
 }
@@ -139,8 +141,8 @@ func (s *Server) checkAllowed() error {
 	case s.cfg.Follows:
 		return errkind.New(errkind.Refused, "a follower cannot reach containers, because the engines are connected to Docker's managers").
 			WithHint("use the node's own engine instead: ssh NODE docker exec -it CONTAINER COMMAND")
-	case store.HandedBack(c):
-		return store.ErrHandedBack()
+	case handedback.Is(c):
+		return handedback.Refusal()
 	case c.GetFormat() < store.FormatExec:
 		return errkind.New(errkind.Refused, "exec, cp, top and stats need cluster format %d, but the cluster uses format %d",
 			store.FormatExec, c.GetFormat()).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")

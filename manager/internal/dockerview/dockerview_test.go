@@ -2,7 +2,6 @@ package dockerview
 
 import (
 	"errors"
-	"regexp"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -41,17 +40,6 @@ func TestError(t *testing.T) {
 	} {
 		if code, text := Error(c.err); code != c.code || text != c.text {
 			t.Errorf("%v: got %v %q, want %v %q", c.err, code, text, c.code, c.text)
-		}
-	}
-}
-
-func TestWordingsUseOnlyTheirGroups(t *testing.T) {
-	for _, w := range wordings() {
-		groups := regexp.MustCompile(w.msg).NumSubexp()
-		for _, used := range regexp.MustCompile(`\{(\d)\}`).FindAllStringSubmatch(w.text, -1) {
-			if int(used[1][0]-'0') > groups {
-				t.Errorf("%q uses %s, but %q has %d groups", w.text, used[0], w.msg, groups)
-			}
 		}
 	}
 }

@@ -2,13 +2,13 @@ package dockerview
 
 import (
 	"errors"
-	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // Error returns the gRPC code and the text of an error for Docker's clients. If a Docker swarm has the same error, the code is the
@@ -19,19 +19,11 @@ func Error(err error) (codes.Code, string) {
 	if !ok {
 		return code, text
 	}
-	switch {
-	case e.Kind == errkind.NotFound && e.Msg == "not found":
-		text = fmt.Sprintf("%s %s not found", e.Object, e.ID)
-	case e.Kind == errkind.OutOfSequence:
-		const words = "update out of sequence: "
-		code, text = codes.Unknown, words+strings.Replace(text, "version: "+words, "", 1)
-	case e.Kind == errkind.Invalid, e.Kind == errkind.Refused, e.Kind == errkind.Exists, e.Kind == errkind.Limit:
-		for _, w := range wordings() {
-			if words, matches := w.words(e); matches {
-				code, text = w.code, strings.Replace(words, ownText, text, 1)
-				break
-			}
-		}
+	own, args := codeOf(e)
+	if w, found := wordingOf(e, own); found {
+		code, text = w.code, errcode.Expand(w.text, args, "{object}", e.Object, "{id}", e.ID, ownText, text)
+	} else if e.Kind == errkind.OutOfSequence { // Docker's tools repeat a change when they see these words
+		code, text = codes.Unknown, outOfSequence+text
 	}
 	if e.Hint != "" {
 		text += "; " + e.Hint
@@ -39,33 +31,42 @@ func Error(err error) (codes.Code, string) {
 	return code, text
 }
 
+// codeOf returns the code of an error, and its arguments.
+func codeOf(e *errkind.Error) (errcode.Code, []string) {
+	if code, args := e.Code(); code != "" {
+		return errcode.Code(code), args
+	}
+	switch e.Kind {
+	case errkind.NotFound, errkind.OutOfSequence, errkind.Invalid, errkind.Refused, errkind.Exists, errkind.Limit:
+		return parseError(e.Msg)
+	default: // no error of another kind had a wording
+		return "", nil
+	}
+}
+
 // ownText stands for Holdfast's text in a wording.
 const ownText = "{own}"
 
 // wording says how a Docker swarm reports one of Holdfast's errors.
 type wording struct {
-	objects string // the kinds of object, separated by spaces; empty for any
-	field   string // the end of the field's path, without indexes
-	msg     string // a regular expression for the message
+	objects string       // the kinds of object, separated by spaces; empty for any
+	field   string       // the end of the field's path, without indexes
+	own     errcode.Code // empty for any error that says the field is invalid
 	code    codes.Code
-	// text may contain {object} and {id} of the error, {0} for the match of msg, {1} and so on for its groups, and ownText.
+	// text may contain {object} and {id} of the error, ownText, and the arguments as for errcode.Expand.
 	text string
 }
 
-// words returns the text for an error, if the wording applies to it.
-func (w wording) words(e *errkind.Error) (text string, matches bool) {
-	if w.objects != "" && !strings.Contains(" "+w.objects+" ", " "+e.Object+" ") || !strings.HasSuffix(withoutIndexes(e.Field), w.field) {
-		return "", false
+func wordingOf(e *errkind.Error, own errcode.Code) (_ wording, found bool) {
+	field := withoutIndexes(e.Field)
+	for _, w := range wordings() {
+		sameError := w.own == own && own != "" || w.own == "" && e.Kind == errkind.Invalid
+		sameObject := w.objects == "" || slices.Contains(strings.Fields(w.objects), e.Object)
+		if sameError && sameObject && strings.HasSuffix(field, w.field) {
+			return w, true
+		}
 	}
-	groups := regexp.MustCompile(w.msg).FindStringSubmatch(e.Msg)
-	if groups == nil {
-		return "", false
-	}
-	pairs := []string{"{object}", e.Object, "{id}", e.ID}
-	for i, group := range groups {
-		pairs = append(pairs, fmt.Sprintf("{%d}", i), group)
-	}
-	return strings.NewReplacer(pairs...).Replace(w.text), true
+	return wording{}, false
 }
 
 // withoutIndexes turns "ports[0].protocol" into "ports.protocol".

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/progress"
+	"holdfast/internal/taskreason"
 )
 
 // Service returns a service with Swarm's message for a completed rollback. The reason for an automatic rollback follows that message.
@@ -19,7 +20,7 @@ func Service(s *api.Service) *api.Service {
 	}
 	const completed = "rollback completed"
 	shown, status := *s, *s.UpdateStatus
-	if strings.HasPrefix(status.Message, "update rolled back") {
+	if strings.HasPrefix(status.Message, progress.RolledBack) {
 		status.Message = completed + ": " + status.Message
 	} else {
 		status.Message = completed
@@ -31,19 +32,23 @@ func Service(s *api.Service) *api.Service {
 // Task returns a task with Swarm's wording of the statuses that managers write. The result is t itself, or a shallow copy.
 func Task(t *api.Task) *api.Task { return new(Wordings).Task(t) }
 
-// Wordings rewords the statuses of a list of tasks. Pending tasks mostly have the same reason as the task before them, and rewording a
-// reason takes long, so it remembers the last one. The zero value is ready to use, by one goroutine.
-type Wordings struct{ storedReason, shownReason string }
+// Wordings rewords the statuses of a list of tasks. Pending tasks mostly have the same status as the task before them, and rewording that
+// takes long, so it remembers the last one. The zero value is ready to use, by one goroutine.
+type Wordings struct{ stored, shown texts }
+
+type texts struct{ message, err string }
 
 // Of returns the message and the error of a task's status in Swarm's words.
 func (w *Wordings) Of(s *api.TaskStatus) (message, reason string) {
-	if s.State != api.TaskState_PENDING {
-		return taskMessage(s), s.Err
+	stored := texts{s.Message, s.Err}
+	if s.State != api.TaskState_PENDING || s.Err == "" {
+		shown := reword(s)
+		return shown.message, shown.err
 	}
-	if s.Err != w.storedReason {
-		w.storedReason, w.shownReason = s.Err, noSuitableNode(s.Err)
+	if stored != w.stored {
+		w.stored, w.shown = stored, reword(s)
 	}
-	return taskMessage(s), w.shownReason
+	return w.shown.message, w.shown.err
 }
 
 // Task is like the function Task.
@@ -57,49 +62,39 @@ func (w *Wordings) Task(t *api.Task) *api.Task {
 	return &shown
 }
 
-func taskMessage(s *api.TaskStatus) string {
-	switch m := s.Message; {
-	case s.State == api.TaskState_NEW && m == "":
-		return "created"
-	case s.State == api.TaskState_PENDING && isUnscheduled(m):
-		return "pending task scheduling"
-	case s.State == api.TaskState_ASSIGNED && strings.HasPrefix(m, "assigned to "):
-		return "scheduler assigned task to node"
-	case s.State == api.TaskState_ORPHANED && m == "task belonged to a node that has been removed":
-		return "Task belonged to a node that has been deleted"
+func reword(s *api.TaskStatus) texts {
+	const scheduling = "pending task scheduling"
+	reason := s.Reason
+	if reason == nil {
+		reason = parseReason(s)
 	}
-	return s.Message
+	// A code counts only in its own state, since a client may have changed the state and left the code.
+	switch code, pending := reason.GetCode(), s.State == api.TaskState_PENDING; {
+	case s.State == api.TaskState_NEW && s.Message == "":
+		return texts{"created", s.Err}
+	case pending && code == taskreason.NoEngine:
+		return texts{scheduling, "no suitable node: " + s.Err}
+	case pending && code == taskreason.NoSuitableNode:
+		return texts{scheduling, noSuitableNode(reason.Refusals, s.Err)}
+	case pending && (code == taskreason.Unscheduled || s.Message == "" || s.Message == "created"): // a new task has SwarmKit's message
+		return texts{scheduling, s.Err}
+	case s.State == api.TaskState_ASSIGNED && code == taskreason.Assigned:
+		return texts{"scheduler assigned task to node", s.Err}
+	case s.State == api.TaskState_ORPHANED && code == taskreason.NodeRemoved:
+		return texts{"Task belonged to a node that has been deleted", s.Err}
+	}
+	return texts{s.Message, s.Err}
 }
 
-// isUnscheduled reports whether a pending task's message only says that the task has not been scheduled yet.
-func isUnscheduled(message string) bool {
-	return slices.Contains([]string{
-		"", "created", "waiting for a node", "waiting for an address",
-		"waits for a node", "waits for an address", // as stored by managers before 0.4.0
-	}, message)
-}
-
-// noSuitableNode rewords the scheduler's reason, such as "no suitable node: 1 node is down, 2 nodes are on a different platform". The
-// scheduler's own text follows Swarm's if it is more precise.
-func noSuitableNode(reason string) string {
+// noSuitableNode returns Swarm's text for some refusals. The scheduler's own text follows it if that is more precise.
+func noSuitableNode(refusals []*api.NodeRefusal, own string) string {
 	const none = "no suitable node"
-	if strings.HasPrefix(reason, "no Docker Engine has joined") {
-		return none + ": " + reason
-	}
-	own, ok := strings.CutPrefix(reason, none+": ")
-	if !ok {
-		return reason
-	}
 	counts, details := map[string]int{}, ""
-	for part := range strings.SplitSeq(own, ", ") {
-		words := strings.SplitN(part, " ", 4) // the number, "node", "is", and the refusal
-		n, err := strconv.Atoi(words[0])
-		if err != nil || len(words) < 4 {
-			return reason
-		}
-		format, exact := swarmRefusal(words[3])
-		if counts[format] += n; !exact {
-			details = ": " + own
+	for _, r := range refusals {
+		format, exact := swarmRefusal(r.GetCode())
+		counts[format] += int(r.GetNodes())
+		if !exact {
+			details = ": " + strings.TrimPrefix(own, none+": ") // which would only repeat Swarm's words
 		}
 	}
 	formats := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], cmp.Compare(a, b)) })
@@ -114,21 +109,19 @@ func noSuitableNode(reason string) string {
 }
 
 // swarmRefusal returns Swarm's words for why nodes refuse a task, and whether they say as much as the scheduler's.
-func swarmRefusal(why string) (format string, exact bool) {
-	if strings.HasPrefix(why, "excluded by the constraint") { // scripts compare Swarm's whole text, so the constraint is left out
+func swarmRefusal(code string) (format string, exact bool) {
+	switch code {
+	case taskreason.Constraint: // scripts compare Swarm's whole text, so the constraint is left out
 		return "scheduling constraints not satisfied on {nodes}", true
-	}
-	switch why {
-	case "on a different platform", "of another platform": // managers before 0.4.0 store the second text
+	case taskreason.Platform:
 		return "unsupported platform on {nodes}", true
-	case "without enough free resources":
+	case taskreason.Resources:
 		return "insufficient resources on {nodes}", true
-	case "at the maximum of tasks per node":
+	case taskreason.MaxReplicas:
 		return "max replicas per node limit exceed", true
-	case "without a free host port":
+	case taskreason.HostPort:
 		return "host-mode port already in use on {nodes}", true
-	}
-	if strings.Contains(why, " plugin ") {
+	case taskreason.Plugin:
 		return "missing plugin on {nodes}", false
 	}
 	return "{nodes} not available for new tasks", false

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"google.golang.org/grpc/codes"
+
+	"holdfast/internal/errcode"
 )
 
 const (
@@ -13,137 +15,140 @@ const (
 	data      = "secret config"
 	nameField = "annotations.name"
 	andOwn    = ": " + ownText
+	anyError  = ""
+
+	outOfSequence = "update out of sequence: "
 )
 
 // wordings lists the errors that a Docker swarm has too. The first match counts. TestAnswersBesideStockSwarm in test/engines provokes
 // them, and compares the results with a real swarm's.
 func wordings() []wording {
 	return slices.Concat(
-		nameWordings(), dataWordings(), networkWordings(), serviceWordings(), taskWordings(), clusterWordings(), jsonWordings(),
+		objectWordings(), nameWordings(), dataWordings(), networkWordings(), serviceWordings(), taskWordings(), clusterWordings(),
+		jsonWordings(),
 	)
 }
 
-func nameWordings() []wording {
-	const taken = "name conflicts with an existing object"
+func objectWordings() []wording {
+	const changed = outOfSequence + "{object} {id}: the change was made from revision {1}, "
 	return []wording{
-		{"service", "", "^" + taken, codes.AlreadyExists, taken + ": service {id} already exists"},
-		{"network", "", "^" + taken, codes.AlreadyExists, "network with name {id} already exists: " + taken},
-		{"", "", "^" + taken, codes.AlreadyExists, "{object} {id} already exists: " + taken},
-		{"service", nameField, `^cannot be changed`, codes.Unimplemented, "renaming services is not supported" + andOwn},
-		{data, "", `^cannot be changed: only the labels`, invalid, "only updates to Labels are allowed" + andOwn},
-		{data, nameField, `^is empty`, invalid, "name must be provided"},
-		{
-			data, nameField, `^has \d+ characters|is not a valid name$`, invalid,
-			"invalid name, only 64 [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]" + andOwn,
-		},
-		{"service network", nameField, `^is empty`, invalid, "meta: name must be provided"},
-		{"service network", nameField, `^has \d+ characters`, invalid, "name must be 63 characters or fewer" + andOwn},
-		{"service network", nameField, `is not a valid name$`, invalid, "name must be valid as a DNS name component" + andOwn},
+		{"", "", errcode.NotFound, codes.NotFound, "{object} {id} not found"},
+		{"", "", errcode.ObjectChanged, codes.Unknown, changed + "the object is now at {2}"},
+		{"", "", errcode.SpecChanged, codes.Unknown, changed + "the spec last changed at {2}"},
+	}
+}
+
+func nameWordings() []wording {
+	const (
+		taken       = "name conflicts with an existing object"
+		invalidData = "invalid name, only 64 [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]" + andOwn
+	)
+	return []wording{
+		{"service", "", errcode.NameTaken, codes.AlreadyExists, taken + ": service {id} already exists"},
+		{"network", "", errcode.NameTaken, codes.AlreadyExists, "network with name {id} already exists: " + taken},
+		{"", "", errcode.NameTaken, codes.AlreadyExists, "{object} {id} already exists: " + taken},
+		{"service", nameField, errcode.ImmutableValue, codes.Unimplemented, "renaming services is not supported" + andOwn},
+		{data, "", errcode.OnlyLabelsChange, invalid, "only updates to Labels are allowed" + andOwn},
+		{data, nameField, errcode.Empty, invalid, "name must be provided"},
+		{data, nameField, errcode.NameTooLong, invalid, invalidData},
+		{data, nameField, errcode.InvalidName, invalid, invalidData},
+		{"service network", nameField, errcode.Empty, invalid, "meta: name must be provided"},
+		{"service network", nameField, errcode.NameTooLong, invalid, "name must be 63 characters or fewer" + andOwn},
+		{"service network", nameField, errcode.InvalidName, invalid, "name must be valid as a DNS name component" + andOwn},
 	}
 }
 
 func dataWordings() []wording {
 	const size = "{object} data must be larger than 0 and less than "
 	return []wording{
-		{"secret", "spec.data", `^is empty`, invalid, size + "512000 bytes"},
-		{"config", "spec.data", `^is empty`, invalid, size + "1024000 bytes"},
-		{data, "spec.data", `must be smaller than (\d+)`, invalid, size + "{1} bytes" + andOwn},
-		{data, "", `^is in use by the services (\S+)$`, invalid, "{object} '{id}' is in use by the following service: {1}"},
-		{data, "", `^is in use by the services (.+)`, invalid, "{object} '{id}' is in use by the following services: {1}"},
-		{"service", "_id", `^(secret|config) \S+ \((.+)\) not found`, invalid, "{1} not found: {2}" + andOwn},
-		{"service", "secret_id", `^is empty`, invalid, "malformed secret reference" + andOwn},
-		{"service", "secret_name", `^is empty`, invalid, "malformed secret reference" + andOwn},
-		{"service", "config_id", `^is empty`, invalid, "malformed config reference" + andOwn},
-		{"service", "config_name", `^is empty`, invalid, "malformed config reference" + andOwn},
-		{
-			"service", "file.name", `^(secret|config)s (\S+) and (\S+) use the same file (.+)`, invalid,
-			"{1} references '{2}' and '{3}' have a conflicting target: '{4}'",
-		},
+		{"secret", "spec.data", errcode.Empty, invalid, size + "512000 bytes"},
+		{"config", "spec.data", errcode.Empty, invalid, size + "1024000 bytes"},
+		{data, "spec.data", errcode.DataTooLarge, invalid, size + "{2} bytes" + andOwn},
+		{data, "", errcode.UsedByService, invalid, "{object} '{id}' is in use by the following service: {1}"},
+		{data, "", errcode.UsedByServices, invalid, "{object} '{id}' is in use by the following services: {1}"},
+		{"service", "_id", errcode.DataNotFound, invalid, "{1} not found: {3}" + andOwn},
+		{"service", "secret_id", errcode.Empty, invalid, "malformed secret reference" + andOwn},
+		{"service", "secret_name", errcode.Empty, invalid, "malformed secret reference" + andOwn},
+		{"service", "config_id", errcode.Empty, invalid, "malformed config reference" + andOwn},
+		{"service", "config_name", errcode.Empty, invalid, "malformed config reference" + andOwn},
+		{"service", "file.name", errcode.FileConflict, invalid, "{1} references '{2}' and '{3}' have a conflicting target: '{4}'"},
 	}
 }
 
 func networkWordings() []wording {
+	const port = "published_port"
 	return []wording{
-		{"network", "", `^is in use by the (service|task)s (.+)`, refused, "network {id} is in use by {1} {2}"},
-		{
-			"network", "", `^the services ([^\s,]+).* publish ports`, refused,
-			"ingress network cannot be removed because service {1} depends on it" + andOwn,
-		},
-		{"network", "spec.ingress", `^there already is .* \((\w+)\)`, codes.AlreadyExists, "ingress network ({1}) is already present" + andOwn},
-		{"network", "spec.attachable", `ingress network`, invalid, "ingress network cannot be attachable"},
-		{"service", "", `there is no ingress network`, refused, "service needs ingress network, but no ingress network is present"},
-		{
-			"service", "networks.target", `^(\S+) is the ingress network`, invalid,
-			`Service cannot be explicitly attached to the ingress network "{1}"`,
-		},
-		{"service", "networks.target", `^network \S+ not found`, invalid, "{0}"},
-		{"service", "published_port", `is published twice`, invalid, "EndpointSpec: duplicate published ports provided" + andOwn},
-		{
-			"service", "published_port", `^port (\d+)/\w+ is already in use by service (\S+) (.+)`, invalid,
-			"port '{1}' is already in use by service '{2}' {3}",
-		},
-		{"service", "publish_mode", `in dnsrr mode`, invalid, "EndpointSpec: port published with ingress mode can't be used with dnsrr mode"},
+		{"network", "", errcode.UsedByService, refused, "network {id} is in use by service {1}"},
+		{"network", "", errcode.UsedByServices, refused, "network {id} is in use by service {1}"},
+		{"network", "", errcode.UsedByTasks, refused, "network {id} is in use by task {1}"},
+		{"network", "", errcode.IngressInUse, refused, "ingress network cannot be removed because service {2} depends on it" + andOwn},
+		{"network", "", errcode.IngressExists, codes.AlreadyExists, "ingress network ({2}) is already present" + andOwn},
+		{"network", "", errcode.IngressAttachable, invalid, "ingress network cannot be attachable"},
+		{"service", "", errcode.NoIngress, refused, "service needs ingress network, but no ingress network is present"},
+		{"service", "networks.target", errcode.AttachedToIngress, invalid, "Service cannot be explicitly attached to the ingress network {1q}"},
+		{"service", "networks.target", errcode.NetworkNotFound, invalid, "network {1} not found"},
+		{"service", port, errcode.PublishedTwice, invalid, "EndpointSpec: duplicate published ports provided" + andOwn},
+		{"service", port, errcode.PortInUse, invalid, "port '{1}' is already in use by service '{3}' ({4}) as {5}"},
+		{"service", "", errcode.IngressWithDNSRR, invalid, "EndpointSpec: port published with ingress mode can't be used with dnsrr mode"},
 	}
 }
 
 func serviceWordings() []wording {
-	const negative = `must not be negative`
+	const noPrevious, constraints = "service {id} does not have a previous spec", "placement.constraints"
 	return []wording{
-		{"service", "spec.mode", `^cannot be changed`, codes.Unimplemented, "service mode change is not allowed"},
-		{"service", "", `^does not have a previous spec.*`, refused, "service {id} {0}"},
-		{"service", "spec.update", `^a job cannot`, invalid, "Jobs may not have an update config"},
-		{"service", "update.delay", negative, invalid, "TaskSpec: update-delay cannot be negative"},
-		{"service", "update.monitor", negative, invalid, "TaskSpec: update-monitor cannot be negative"},
-		{"service", "update.max_failure_ratio", ``, invalid, "TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1"},
-		{"service", "restart.delay", negative, invalid, "TaskSpec: restart-delay cannot be negative"},
-		{"service", "restart.window", negative, invalid, "TaskSpec: restart-window cannot be negative"},
-		{"service", "placement.constraints", `not a valid constraint`, codes.Unknown, "constraint expected one operator from ==, !=" + andOwn},
-		{"service", "placement.constraints", ``, codes.Unknown, ownText},
+		{"service", "spec.mode", errcode.Immutable, codes.Unimplemented, "service mode change is not allowed"},
+		{"service", "", errcode.NoPreviousSpec, refused, noPrevious + " to roll back to"},
+		{"service", "", errcode.AlreadyRolledBack, refused, noPrevious + ": its failed update was already rolled back"},
+		{"service", "", errcode.JobWithUpdateConfig, invalid, "Jobs may not have an update config"},
+		{"service", "update.delay", errcode.Negative, invalid, "TaskSpec: update-delay cannot be negative"},
+		{"service", "update.monitor", errcode.Negative, invalid, "TaskSpec: update-monitor cannot be negative"},
+		{"service", "update.max_failure_ratio", anyError, invalid, "TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1"},
+		{"service", "restart.delay", errcode.Negative, invalid, "TaskSpec: restart-delay cannot be negative"},
+		{"service", "restart.window", errcode.Negative, invalid, "TaskSpec: restart-window cannot be negative"},
+		{"service", constraints, errcode.InvalidConstraint, codes.Unknown, "constraint expected one operator from ==, !=" + andOwn},
+		{"service", constraints, anyError, codes.Unknown, ownText},
 	}
 }
 
 func taskWordings() []wording {
 	const tooShort = " in HealthConfig cannot be less than 1ms"
 	return []wording{
-		{"service", "nano_cpus", `^is (\S+) CPUs`, invalid, "invalid cpu value {1}: Must be at least 0.001" + andOwn},
-		{"service", "memory_bytes", `^is (\S+) bytes`, invalid, "invalid memory value {1}: Must be at least 4MiB" + andOwn},
-		{"service", "container.image", `^is empty`, invalid, "ContainerSpec: image reference must be provided" + andOwn},
-		{
-			"service", "container.image", `^(".*") is not a valid image reference(.*)`, invalid,
-			"ContainerSpec: {1} is not a valid repository/tag{2}",
-		},
-		{"service", "mounts.target", `^(.+) is mounted twice`, invalid, "ContainerSpec: duplicate mount point: {1}"},
-		{"service", "healthcheck.interval", ``, invalid, "ContainerSpec: Interval" + tooShort},
-		{"service", "healthcheck.timeout", ``, invalid, "ContainerSpec: Timeout" + tooShort},
-		{"service", "healthcheck.start_period", ``, invalid, "ContainerSpec: StartPeriod" + tooShort},
-		{"service", "healthcheck.start_interval", ``, invalid, "ContainerSpec: StartInterval" + tooShort},
-		{"service", "healthcheck.retries", ``, invalid, "ContainerSpec: Retries in HealthConfig cannot be negative"},
+		{"service", "", errcode.TooLittleCPU, invalid, "invalid cpu value {1}: Must be at least 0.001" + andOwn},
+		{"service", "memory_bytes", errcode.TooLittleMemory, invalid, "invalid memory value {1}: Must be at least 4MiB" + andOwn},
+		{"service", "container.image", errcode.Empty, invalid, "ContainerSpec: image reference must be provided" + andOwn},
+		{"service", "container.image", errcode.InvalidImage, invalid, "ContainerSpec: {1q} is not a valid repository/tag: {2}"},
+		{"service", "mounts.target", errcode.MountedTwice, invalid, "ContainerSpec: duplicate mount point: {1}"},
+		{"service", "healthcheck.interval", anyError, invalid, "ContainerSpec: Interval" + tooShort},
+		{"service", "healthcheck.timeout", anyError, invalid, "ContainerSpec: Timeout" + tooShort},
+		{"service", "healthcheck.start_period", anyError, invalid, "ContainerSpec: StartPeriod" + tooShort},
+		{"service", "healthcheck.start_interval", anyError, invalid, "ContainerSpec: StartInterval" + tooShort},
+		{"service", "healthcheck.retries", anyError, invalid, "ContainerSpec: Retries in HealthConfig cannot be negative"},
 	}
 }
 
 func clusterWordings() []wording {
 	const member = "node {id} is a cluster manager and is a member of the raft cluster"
 	return []wording{
-		{"node", "", `^is a cluster manager`, refused, member + ". It must be demoted to worker before removal"},
-		{"node", "", `^is a manager and still a member`, refused, member},
-		{"node", "", `^is not down`, refused, "node {id} is not down and can't be removed"},
-		{"cluster", nameField, `^must be (\w+)`, invalid, `swarm spec must be named "{1}"`},
-		{"cluster", "node_cert_expiry", `must be at least (\S+)`, invalid, "minimum certificate expiry time is: {1}"},
-		{"cluster", "heartbeat_period", `must not be negative`, invalid, "heartbeat time period cannot be a negative duration"},
+		{"node", "", errcode.NodeIsManagerEngine, refused, member + ". It must be demoted to worker before removal"},
+		{"node", "", errcode.NodeIsMember, refused, member},
+		{"node", "", errcode.NodeNotDown, refused, "node {id} is not down and can't be removed"},
+		{"cluster", nameField, errcode.WrongClusterName, invalid, "swarm spec must be named {1q}"},
+		{"cluster", "node_cert_expiry", errcode.TooShort, invalid, "minimum certificate expiry time is: {2}"},
+		{"cluster", "heartbeat_period", errcode.Negative, invalid, "heartbeat time period cannot be a negative duration"},
 	}
 }
 
 // jsonWordings are for the errors that only a managerd finds, when it converts Docker's JSON. An engine finds them itself.
 func jsonWordings() []wording {
-	const unknown = `^"(.*)" is not supported`
+	const unknown = errcode.Unsupported
 	return []wording{
-		{"", "Availability", unknown, invalid, `invalid Availability: "{1}"`},
-		{"", "Role", unknown, invalid, `invalid Role: "{1}"`},
-		{"", "EndpointSpec.Mode", unknown, invalid, `invalid resolution mode: "{1}"`},
-		{"", "RestartPolicy.Condition", unknown, invalid, `invalid RestartCondition: "{1}"`},
+		{"", "Availability", unknown, invalid, "invalid Availability: {1q}"},
+		{"", "Role", unknown, invalid, "invalid Role: {1q}"},
+		{"", "EndpointSpec.Mode", unknown, invalid, "invalid resolution mode: {1q}"},
+		{"", "RestartPolicy.Condition", unknown, invalid, "invalid RestartCondition: {1q}"},
 		{"", "Config.FailureAction", unknown, invalid, "unrecognized update failure action {1}"},
 		{"", "Config.Order", unknown, invalid, "unrecognized update order {1}"},
-		{"", "Mode", `^must specify only one service mode`, invalid, "{0}"},
-		{"", "EnableIPv4", `^IPv4 cannot be disabled`, invalid, "IPv4 cannot be disabled in a Swarm scoped network"},
+		{"", "Mode", errcode.OnlyOne, invalid, "must specify only one {1}"},
+		{"", "", errcode.IPv4Disabled, invalid, "IPv4 cannot be disabled in a Swarm scoped network"},
 	}
 }

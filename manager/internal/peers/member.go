@@ -23,6 +23,7 @@ import (
 	"holdfast/manager/backup"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/clocks"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/metrics"
 	"holdfast/manager/proxy"
 	"holdfast/manager/state"
@@ -93,6 +94,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 		m.Store, err = store.New(store.Options{
 			ClusterID: ident.ClusterID, Proposer: n, Clock: m.Clock, NewID: id.NewSequence(m.Clock).New, NewTxnID: id.NewTransaction,
 			Distrusts: m.Clocks.Distrusts, MaxPending: maxPending, Committed: counts.Committed, Full: counts.Counter(metrics.PendingWrites),
+			Admit: handedback.Admit,
 		})
 		return m.Store, m.Transport, err
 	}

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/internal/clustervolume"
+	"holdfast/internal/enginesocket"
 )
 
 // Capability is what a plugin is for, as in its manifest and in the description of a node.
@@ -127,11 +128,8 @@ func (d *Dialer) describe(ctx context.Context, name string) (p description, _ er
 	if d.Engine == "" {
 		return p, errMissing
 	}
-	engine := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", d.Engine)
-	}}
 	r := &http.Request{Header: http.Header{}, URL: &url.URL{Scheme: "http", Host: "engine", Path: "/plugins/" + name + "/json"}}
-	reply, err := engine.RoundTrip(r.WithContext(ctx))
+	reply, err := enginesocket.Transport(d.Engine).RoundTrip(r.WithContext(ctx))
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, errMissing
 	} else if err != nil {

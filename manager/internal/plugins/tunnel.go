@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"holdfast/api/holdfast"
@@ -39,6 +40,7 @@ func (s *Server) Dial(stream holdfast.Plugins_DialServer) error {
 	if err := stream.Send(&holdfast.PluginResponse{}); err != nil {
 		return err
 	}
+	// Nothing can wait for this goroutine: Recv returns only once this handler has.
 	go receiveInto(conn, stream.Recv)
 	sendFrom(conn, func(data []byte) error { return stream.Send(&holdfast.PluginResponse{Data: data}) })
 	return nil
@@ -76,11 +78,13 @@ func (d *Dialer) dialElsewhere(ctx context.Context, name string, c Capability) (
 		return nil, errMissing
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout+time.Second) // the other manager's own limit comes first, with its reason
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
 	defer cancel()
 	peers := d.Peers()
 	first, failures := make(chan net.Conn), make(chan error, len(peers))
 	for _, addr := range peers {
-		go func() {
+		attempts.Go(func() {
 			conn, err := d.dialThrough(ctx, addr, &holdfast.PluginRequest{Name: name, Capability: string(c)})
 			if err != nil {
 				failures <- err
@@ -91,7 +95,7 @@ func (d *Dialer) dialElsewhere(ctx context.Context, name string, c Capability) (
 			case <-ctx.Done():
 				failures <- errors.Join(ctx.Err(), conn.Close())
 			}
-		}()
+		})
 	}
 	why := errMissing
 	for range peers {
@@ -126,10 +130,26 @@ func (d *Dialer) dialThrough(ctx context.Context, addr string, r *holdfast.Plugi
 		return nil, cmp.Or(err, ctx.Err())
 	}
 	conn, inner := net.Pipe()
-	go receiveInto(inner, stream.Recv)
-	go func() {
+	t := &tunnel{Conn: conn, end: end}
+	t.copying.Go(func() { receiveInto(inner, stream.Recv) })
+	t.copying.Go(func() {
 		defer end()
 		sendFrom(inner, func(data []byte) error { return stream.Send(&holdfast.PluginRequest{Data: data}) })
-	}()
-	return conn, nil
+	})
+	return t, nil
+}
+
+// tunnel is a connection to a plugin through another manager.
+type tunnel struct {
+	net.Conn
+	end     context.CancelFunc // of the stream
+	copying sync.WaitGroup
+}
+
+// Close ends the stream, and waits until nothing is copied any more.
+func (t *tunnel) Close() error {
+	err := t.Conn.Close()
+	t.end()
+	t.copying.Wait()
+	return err
 }

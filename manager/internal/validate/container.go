@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // Container checks a container's spec, except for references to other objects.
@@ -25,13 +26,13 @@ func Container(c *api.ContainerSpec) error {
 
 func checkImage(at, image string) error {
 	if image == "" {
-		return errkind.Field(at, "is empty")
+		return errcode.Empty.At(at)
 	}
 	if plainImage(image) {
 		return nil
 	}
 	if _, err := reference.ParseNormalizedNamed(image); err != nil {
-		return errkind.Field(at, "%q is not a valid image reference: %v", image, err)
+		return errcode.InvalidImage.At(at, image, err)
 	}
 	return nil
 }
@@ -56,7 +57,7 @@ func Mounts(at string, mounts []*api.Mount) error {
 		}
 		target := path.Clean(m.Target)
 		if seen[target] {
-			return errkind.Field(at+".target", "%s is mounted twice", m.Target)
+			return errcode.MountedTwice.At(at+".target", m.Target)
 		}
 		seen[target] = true
 	}
@@ -65,7 +66,7 @@ func Mounts(at string, mounts []*api.Mount) error {
 
 func checkMount(at string, m *api.Mount) error {
 	if m.GetTarget() == "" {
-		return errkind.Field(at+".target", "is empty")
+		return errcode.Empty.At(at + ".target")
 	}
 	if err := Enum(at+".type", m.Type, api.Mount_Type_name); err != nil {
 		return err
@@ -81,14 +82,14 @@ func checkMount(at string, m *api.Mount) error {
 	switch m.Type {
 	case api.Mount_BIND, api.Mount_NPIPE, api.Mount_CLUSTER:
 		if m.Source == "" {
-			return errkind.Field(at+".source", "is empty").WithHint("a %s mount needs a source", m.Type)
+			return errcode.Empty.At(at+".source").WithHint("a %s mount needs a source", m.Type)
 		}
 	case api.Mount_TMPFS:
 		if m.Source != "" {
 			return errkind.Field(at+".source", "must be empty for a tmpfs mount")
 		}
 		if n := m.TmpfsOptions.GetSizeBytes(); n < 0 {
-			return errkind.Field(at+".tmpfs_options.size_bytes", "is %d, must not be negative", n)
+			return errcode.Negative.At(at+".tmpfs_options.size_bytes", n)
 		}
 	case api.Mount_VOLUME: // an empty source makes an anonymous volume
 	}
@@ -100,7 +101,7 @@ func checkHealth(at string, h *api.HealthConfig) error {
 		return nil
 	}
 	if h.Retries < 0 {
-		return errkind.Field(at+".retries", "is %d, must not be negative", h.Retries)
+		return errcode.Negative.At(at+".retries", h.Retries)
 	}
 	return First(
 		func() error { return checkProbeTime(at+".interval", h.Interval) },

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // NameRule describes the valid names of a kind.
@@ -29,9 +30,9 @@ func DataName() NameRule {
 func (r NameRule) Check(path, name string) error {
 	switch {
 	case name == "":
-		return errkind.Field(path, "is empty")
+		return errcode.Empty.At(path)
 	case len(name) > r.Max:
-		e := errkind.Field(path, "has %d characters, at most %d are allowed", len(name), r.Max)
+		e := errcode.NameTooLong.At(path, len(name), r.Max)
 		e.Max = fmt.Sprintf("%d characters", r.Max)
 		return e
 	}
@@ -39,7 +40,7 @@ func (r NameRule) Check(path, name string) error {
 		if isAlphanumeric(name[i]) || strings.IndexByte(r.inner, name[i]) >= 0 && i > 0 && i < len(name)-1 {
 			continue
 		}
-		return errkind.Field(path, "%q is not a valid name", name).WithHint("use %s", r.text)
+		return errcode.InvalidName.At(path, name).WithHint("use %s", r.text)
 	}
 	return nil
 }
@@ -63,7 +64,7 @@ func Labels(path string, a *api.Annotations) error {
 	}
 	for i, x := range a.Indices {
 		if x.GetKey() == "" {
-			return errkind.Field(fmt.Sprintf("%s.indices[%d].key", path, i), "is empty")
+			return errcode.Empty.At(fmt.Sprintf("%s.indices[%d].key", path, i))
 		}
 	}
 	return nil

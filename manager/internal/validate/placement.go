@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"holdfast/api"
-	"holdfast/errkind"
 	"holdfast/internal/constraint"
+	"holdfast/internal/errcode"
 )
 
 // Placement checks constraints and preferences. p may be nil.
@@ -21,7 +21,7 @@ func Placement(path string, p *api.Placement) error {
 	}
 	for i, pref := range p.Preferences {
 		if pref.GetSpread() == nil {
-			return errkind.Field(fmt.Sprintf("%s.preferences[%d]", path, i), "is empty").WithHint("set spread.spread_descriptor")
+			return errcode.Empty.At(fmt.Sprintf("%s.preferences[%d]", path, i)).WithHint("set spread.spread_descriptor")
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 const (
@@ -43,10 +44,9 @@ func checkAmounts(path string, r *api.Resources) error {
 	case r == nil:
 		return nil
 	case r.NanoCPUs != 0 && r.NanoCPUs < minNanoCPUs:
-		return errkind.Field(path+".nano_cpus", "is %g CPUs, must be 0 or at least 0.001",
-			float64(r.NanoCPUs)/nanosPerCPU)
+		return errcode.TooLittleCPU.At(path+".nano_cpus", float64(r.NanoCPUs)/nanosPerCPU)
 	case r.MemoryBytes != 0 && r.MemoryBytes < minMemoryBytes:
-		return errkind.Field(path+".memory_bytes", "is %d bytes, must be 0 or at least 4 MiB", r.MemoryBytes)
+		return errcode.TooLittleMemory.At(path+".memory_bytes", r.MemoryBytes)
 	}
 	return checkGeneric(path+".generic", r.Generic)
 }
@@ -55,7 +55,7 @@ func checkAmounts(path string, r *api.Resources) error {
 func checkGeneric(path string, resources []*api.GenericResource) error {
 	for i, r := range resources {
 		if r.GetResource() == nil {
-			return errkind.Field(fmt.Sprintf("%s[%d]", path, i), "is empty")
+			return errcode.Empty.At(fmt.Sprintf("%s[%d]", path, i))
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // Enum refuses a value that the enum does not define.
@@ -41,7 +42,7 @@ func ParseDuration(path string, d *types.Duration) (time.Duration, error) {
 		return 0, errkind.Field(path, "is not a duration: %d s and %d ns", d.Seconds, d.Nanos)
 	}
 	if v < 0 {
-		return 0, errkind.Field(path, "is %v, must not be negative", v)
+		return 0, errcode.Negative.At(path, v)
 	}
 	return v, nil
 }

@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"holdfast/errkind"
+	"holdfast/internal/errcode"
 )
 
 // MaxSkew is how far a stored time may be ahead of the leader's clock before it counts as wrong. Clocks that are synchronized differ by
@@ -37,7 +37,7 @@ func (tx *Tx) HasPassed(at time.Time) bool { return !tx.distrusted && at.Before(
 func (t *AnyTable) Backdate(tx *Tx, id string) error {
 	old := t.Get(tx, id)
 	if old == nil {
-		return errkind.New(errkind.NotFound, "not found").On(t.Noun(), id)
+		return errcode.NotFound.New().On(t.Noun(), id)
 	}
 	m := old.GetMeta()
 	created, changed := IsFuture(Time(m.CreatedAt), tx.now), IsFuture(Time(SpecAt(&m)), tx.now)

@@ -85,8 +85,8 @@ func (r *root) reader() *memdb.Txn {
 	return r.db.Txn(false)
 }
 
-// ClusterOf returns the cluster object of a view, or nil if there is none. Most writes ask for it several times, so it takes no search
-// unless the object has changed.
+// ClusterOf returns the cluster object of a view, or nil if there is none. Every call asks for it, so it is neither searched for nor
+// decoded again until it has changed.
 func ClusterOf(tx ReadTx) *api.Cluster {
 	d := clusterDirectory(tx)
 	if d != nil && d.cluster.Load() != nil {

@@ -135,9 +135,3 @@ func (r *root) removedBefore(t *AnyTable, id string, next uint64) (last uint64) 
 	}
 	return last
 }
-
-// decoded is an object with the encoding that it was decoded from.
-type decoded struct {
-	data   []byte
-	object state.Object
-}

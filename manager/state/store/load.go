@@ -20,7 +20,7 @@ func (s *MemoryStore) load(r state.SectionReader) (*root, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := &root{db: db, keys: newIndexes(), versions: newVersions(), single: &s.single, tallies: &rootTallies{}}
+	next := &root{db: db, keys: newIndexes(), versions: newVersions(), tallies: &rootTallies{}}
 	l := &loader{store: s, next: next, requests: map[string]uint64{}}
 	l.txn, l.objects, l.last = db.Txn(true), map[*AnyTable]*filler{}, map[*AnyTable]string{}
 	for _, t := range tables {

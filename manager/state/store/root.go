@@ -1,7 +1,6 @@
 package store
 
 import (
-	"sync/atomic"
 	"time"
 
 	memdb "github.com/hashicorp/go-memdb"
@@ -33,7 +32,6 @@ type root struct {
 	versions    versions
 	usage       usage
 	timesLeft   timesLeft
-	single      *atomic.Pointer[decoded] // the cluster object, which every call reads
 	tallies     *rootTallies
 	requests    requestTable
 	peers       []holdfast.Peer
@@ -73,7 +71,7 @@ func New(o Options) (*MemoryStore, error) {
 	s := &MemoryStore{opts: o}
 	s.queue.init(o)
 	s.root.Store(&root{
-		db: db, keys: newIndexes(), versions: newVersions(), incarnation: 1, format: 1, single: &s.single, tallies: &rootTallies{},
+		db: db, keys: newIndexes(), versions: newVersions(), incarnation: 1, format: 1, tallies: &rootTallies{},
 	})
 	return s, nil
 }

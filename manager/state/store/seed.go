@@ -60,12 +60,15 @@ func (s *MemoryStore) Reseed(clusterID string, revision uint64, at time.Time, ob
 // Fork returns a store that begins with this one's state, and goes its own way. It must not be called while this store is written to.
 func (s *MemoryStore) Fork(o Options) (*MemoryStore, error) {
 	o.ClusterID = s.opts.ClusterID
+	if o.Admit == nil {
+		o.Admit = s.opts.Admit
+	}
 	fork, err := New(o)
 	if err != nil {
 		return nil, err
 	}
 	next := *s.root.Load()
-	next.single, next.tallies = &fork.single, &rootTallies{}
+	next.tallies = &rootTallies{}
 	next.log.blocks, next.log.tail = slices.Clip(next.log.blocks), slices.Clip(next.log.tail)
 	next.requests.detach()
 	fork.root.Store(&next)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/api"
 	"holdfast/manager/state"
 )
 
@@ -22,6 +23,9 @@ type Options struct {
 	Committed func(Stages)
 	// Full is called once for each write that arrives while too many are pending. It may be nil.
 	Full func()
+	// Admit can refuse a transaction that has changed something, before that is proposed. It gets the cluster object as it was before the
+	// transaction, or nil. It runs under the write lock, and must not change its arguments. It may be nil.
+	Admit func(before *api.Cluster, changes []state.Change) error
 
 	MaxPending      int // uncommitted transactions; default 4096
 	MaxPendingBytes int // default 64 MiB
@@ -37,6 +41,9 @@ type Options struct {
 }
 
 func (o *Options) setDefaults() {
+	if o.Admit == nil {
+		o.Admit = func(*api.Cluster, []state.Change) error { return nil }
+	}
 	if o.Wait == nil {
 		o.Wait = state.Block
 	}
@@ -90,8 +97,7 @@ type MemoryStore struct {
 	// distrusted is the revision of the last transaction that this leader has begun with a time that may be wrong.
 	distrusted atomic.Uint64
 
-	single atomic.Pointer[decoded] // see root
-	packer packer                  // used by Apply and Restore
+	packer packer // used by Apply and Restore
 
 	events publisher
 }

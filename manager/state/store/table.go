@@ -33,6 +33,11 @@ func (t *AnyTable) Noun() string { return t.config.Name }
 
 // Get returns the object with an ID, or nil.
 func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
+	if t.Kind() == holdfast.Kind_KIND_CLUSTER && clusterDirectory(tx) != nil {
+		if c := ClusterOf(tx); c != nil && c.ID == id {
+			return c
+		}
+	}
 	v := tx.view()
 	r := t.pageOf(v, id).get(id)
 	if v.over != nil {
@@ -48,14 +53,6 @@ func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
 
 // object returns the object of a record in a root. It is decoded only if the root does not have it decoded.
 func (t *AnyTable) object(root *root, r record) state.Object {
-	if t.config.Kind.Single {
-		if kept := root.single.Load(); kept != nil && &kept.data[0] == &r.data[0] {
-			return kept.object
-		}
-		o := t.decode(r)
-		root.single.Store(&decoded{r.data, o})
-		return o
-	}
 	if e := root.log.unpacked(r.version); e != nil && e.recent.Load() != nil {
 		if c, ok := e.decodedChange(objectKey{t.Kind(), r.id}); ok {
 			return c.New

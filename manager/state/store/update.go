@@ -32,7 +32,7 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 	}
 	for began := s.measured(); ; {
 		run, err := s.atHead(ctx, func(tx *Tx) (*pending, error) {
-			handedBack := HandedBack(Clusters.Get(tx, s.opts.ClusterID))
+			before := Clusters.Get(tx, s.opts.ClusterID)
 			if err := fn(tx); err != nil {
 				return nil, err
 			}
@@ -40,8 +40,8 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 			if len(changelist) == 0 {
 				return nil, nil
 			}
-			if handedBack && !abortsHandBack(changelist) {
-				return nil, ErrHandedBack()
+			if err := s.opts.Admit(before, changelist); err != nil {
+				return nil, err
 			}
 			if err := tx.checkQuota(s.head.usage, changelist); err != nil {
 				return nil, err

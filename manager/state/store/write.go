@@ -1,13 +1,13 @@
 package store
 
 import (
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state"
@@ -47,15 +47,11 @@ func (t *AnyTable) newID(tx *Tx) string {
 func (t *AnyTable) Update(tx *Tx, o state.Object) (state.Object, error) {
 	old := t.Get(tx, o.GetID())
 	if old == nil {
-		return nil, errkind.New(errkind.NotFound, "not found").On(t.Noun(), o.GetID())
+		return nil, errcode.NotFound.New().On(t.Noun(), o.GetID())
 	}
 	given, present := o.GetMeta(), old.GetMeta()
 	if seen, now := given.Version.Index, present.Version.Index; seen != now {
-		return nil, (&errkind.Error{
-			Kind: errkind.OutOfSequence, Seen: seen, Now: now, Field: "meta.version",
-			Msg:  fmt.Sprintf("update out of sequence: the change was made from revision %d, the object is now at %d", seen, now),
-			Hint: "read the object again and repeat the change",
-		}).On(t.Noun(), o.GetID())
+		return nil, outOfSequence(errcode.ObjectChanged, "meta.version", seen, now, now).On(t.Noun(), o.GetID())
 	}
 	o = t.config.Kind.Copy(o)
 	o.SetMeta(present)
@@ -73,7 +69,7 @@ func (t *AnyTable) Update(tx *Tx, o state.Object) (state.Object, error) {
 func (t *AnyTable) Delete(tx *Tx, id string) (state.Object, error) {
 	old := t.Get(tx, id)
 	if old == nil {
-		return nil, errkind.New(errkind.NotFound, "not found").On(t.Noun(), id)
+		return nil, errcode.NotFound.New().On(t.Noun(), id)
 	}
 	return old, tx.record(t, state.Change{Kind: t.Kind(), Old: old})
 }
@@ -90,12 +86,7 @@ func (t *AnyTable) CheckSpecVersion(o state.Object, seen uint64) error {
 	if m.SpecVersion.Index <= seen && seen <= m.Version.Index {
 		return nil
 	}
-	return (&errkind.Error{
-		Kind: errkind.OutOfSequence, Seen: seen, Now: m.Version.Index, Field: "version",
-		Msg: fmt.Sprintf("update out of sequence: the change was made from revision %d, the spec last changed at %d",
-			seen, m.SpecVersion.Index),
-		Hint: "read the object again and repeat the change",
-	}).On(t.Noun(), o.GetID())
+	return outOfSequence(errcode.SpecChanged, "version", seen, m.SpecVersion.Index, m.Version.Index).On(t.Noun(), o.GetID())
 }
 
 func (t *AnyTable) store(tx *Tx, old, o state.Object) error {
@@ -153,11 +144,8 @@ func (t *AnyTable) checkName(tx *Tx, o state.Object) error {
 	}
 	for id := range t.having(tx, kinds.FieldName, strings.ToLower(name)) {
 		if id != o.GetID() {
-			return (&errkind.Error{
-				Kind: errkind.Exists, Field: t.config.Kind.Annotations + ".name",
-				Msg:  fmt.Sprintf("name conflicts with an existing object: %s is %s", name, id),
-				Hint: "choose another name, or remove the existing object first",
-			}).On(t.Noun(), name)
+			return errcode.NameTaken.At(t.config.Kind.Annotations+".name", name, id).
+				WithHint("choose another name, or remove the existing object first").On(t.Noun(), name)
 		}
 	}
 	return nil
@@ -192,4 +180,11 @@ func CountHeld(tx ReadTx, field, prefix string) (n uint64) {
 		}
 	}
 	return n
+}
+
+// outOfSequence returns the error for a change that was made from the revision seen, though its subject has changed since.
+func outOfSequence(code errcode.Code, field string, seen, changed, now uint64) *errkind.Error {
+	e := code.At(field, seen, changed).WithHint("read the object again and repeat the change")
+	e.Seen, e.Now = seen, now
+	return e
 }

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"slices"
@@ -21,6 +20,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/enginesocket"
 )
 
 // Default is the socket of an engine that was installed as usual.
@@ -44,12 +44,7 @@ func New(host string) (*Engine, error) {
 		}
 	}
 	e := &Engine{host: host}
-	e.http.Transport = &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", path)
-		},
-	}
+	e.http.Transport = enginesocket.Transport(path)
 	return e, nil
 }
 

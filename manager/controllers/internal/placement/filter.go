@@ -1,39 +1,50 @@
 package placement
 
 import (
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/constraint"
+	"holdfast/internal/taskreason"
 )
 
-// refusal says why a node does not get a task. It completes "2 nodes are …".
+// refusal says why a node does not get a task. It is a code of package taskreason. An argument follows after a space.
 type refusal string
 
 const (
 	accepted       refusal = ""
-	removed        refusal = "no longer in the cluster"
-	down           refusal = "down"
-	drained        refusal = "drained"
-	paused         refusal = "paused"
-	constrained    refusal = "excluded by the constraint" // followed by the constraint
-	otherSystem    refusal = "on a different platform"
-	full           refusal = "without enough free resources"
-	crowded        refusal = "at the maximum of tasks per node"
-	portTaken      refusal = "without a free host port"
-	inLeftover     refusal = "still in a removed network with the same name or subnet"
-	tooManyVolumes refusal = "at the maximum of cluster volumes"
-	tooFewVolumes  refusal = "without enough volumes of the group"
-	failing        refusal = "known to fail the tasks of this service"
+	removed        refusal = taskreason.Removed
+	down           refusal = taskreason.Down
+	drained        refusal = taskreason.Drained
+	paused         refusal = taskreason.Paused
+	constrained    refusal = taskreason.Constraint
+	otherSystem    refusal = taskreason.Platform
+	full           refusal = taskreason.Resources
+	crowded        refusal = taskreason.MaxReplicas
+	portTaken      refusal = taskreason.HostPort
+	inLeftover     refusal = taskreason.RemovedNetwork
+	tooManyVolumes refusal = taskreason.MaxVolumes
+	tooFewVolumes  refusal = taskreason.VolumeGroup
+	failing        refusal = taskreason.Failing
 )
+
+func (r refusal) with(argument string) refusal { return r + " " + refusal(argument) }
+
+func (r refusal) parts() (code, argument string) {
+	code, argument, _ = strings.Cut(string(r), " ")
+	return code, argument
+}
+
+// String completes "2 nodes are …".
+func (r refusal) String() string { return taskreason.Words(r.parts()) }
 
 // unmetConstraints returns the refusal for each constraint. A comma would end the refusal in a list, and is never part of a valid
 // constraint.
 func unmetConstraints(constraints []string) (all []refusal) {
 	for _, text := range constraints {
-		all = append(all, constrained+" "+refusal(strings.ReplaceAll(strings.TrimSpace(text), ", ", ",")))
+		all = append(all, constrained.with(strings.ReplaceAll(strings.TrimSpace(text), ", ", ",")))
 	}
 	return all
 }
@@ -80,7 +91,7 @@ func (h *host) unfit(d *demand) refusal {
 	}
 	for _, p := range d.plugins {
 		if !hasPlugin(h.node.Description.GetEngine(), p) {
-			return refusal("without the " + strings.ToLower(p.kind) + " plugin " + p.name)
+			return refusal(taskreason.Plugin).with(strings.ToLower(p.kind) + " " + p.name)
 		}
 	}
 	_, why := d.volumes.on(h)
@@ -122,16 +133,14 @@ type refusals map[refusal]int
 // forRoom reports whether a node may accept the task once another one has left it.
 func (r refusals) forRoom() bool { return r[full]+r[crowded]+r[portTaken] > 0 }
 
-// String returns a text such as "1 node is down, 2 nodes are drained".
-func (r refusals) String() string {
-	var parts []string
-	for why, n := range r {
-		verb := "node is"
-		if n > 1 {
-			verb = "nodes are"
-		}
-		parts = append(parts, fmt.Sprintf("%d %s %s", n, verb, why))
+// list returns the refusals as they are stored.
+func (r refusals) list() (all []*api.NodeRefusal) {
+	for _, why := range slices.Sorted(maps.Keys(r)) {
+		code, argument := why.parts()
+		all = append(all, &api.NodeRefusal{Code: code, Argument: argument, Nodes: uint32(r[why])}) //nolint:gosec // a number of nodes
 	}
-	slices.Sort(parts)
-	return strings.Join(parts, ", ")
+	return all
 }
+
+// String returns a text such as "1 node is down, 2 nodes are drained".
+func (r refusals) String() string { return taskreason.List(r.list()) }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/taskreason"
 	"holdfast/manager/state/store"
 )
 
@@ -16,9 +17,6 @@ const (
 	batchNodes = 200_000 // how often a node is looked at
 	turnTasks  = 100
 )
-
-// What pending tasks say in Status.Message.
-const waitsForNode, waitsForAddress, waitsForVolume = "waiting for a node", "waiting for an address", "waiting for a volume"
 
 // decision gives a node to a task, or tells it why it waits.
 type decision struct {
@@ -59,14 +57,14 @@ func (p *planner) turn(g *group) lane {
 		need, reason := p.volumes.needOf(p.cluster, store.Tasks.Get(p.volumes.tx, g.task))
 		if need == nil {
 			p.promise(g, claim{})
-			return p.explain(g, wait{message: waitsForVolume, reason: reason})
+			return p.explain(g, wait{Status: taskreason.Status{Message: "waiting for a volume", Err: reason}})
 		}
 		g.demand.volumes = need
 		defer func() { g.demand.volumes = nil }()
 	}
 	switch why, lacks := p.unaddressed[g]; {
 	case lacks:
-		return p.explain(g, wait{message: waitsForAddress, reason: why.Error()})
+		return p.explain(g, wait{Status: taskreason.WaitingForAddress(why.Error())})
 	case g.home.id != "":
 		return p.toHome(g)
 	case g.node != "":
@@ -90,7 +88,7 @@ func (p *planner) toHome(g *group) lane {
 	if now != accepted && later == accepted {
 		p.promise(g, d.on(h))
 		reason := fmt.Sprintf("the slot's data is on node %s, which is %s until other tasks have stopped there", h.name(), now)
-		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true, forAnyNode: h.id != g.home.id})
+		return p.explain(g, wait{Status: taskreason.WaitingForNode(reason), forRoom: true, forAnyNode: h.id != g.home.id})
 	}
 	p.promise(g, claim{})
 	switch {
@@ -100,7 +98,7 @@ func (p *planner) toHome(g *group) lane {
 	case g.sticky && h.isEngine():
 		reason := fmt.Sprintf("the slot is sticky, and is waiting for node %s, which is %s", h.name(), now)
 		mayPassOn := now == down || h.id != g.home.id // any node that joins may be the same machine
-		return p.explain(g, wait{message: waitsForNode, reason: reason, forRoom: true, forAnyNode: mayPassOn})
+		return p.explain(g, wait{Status: taskreason.WaitingForNode(reason), forRoom: true, forAnyNode: mayPassOn})
 	case g.lane == returning: // it must not take the room of a task that can return
 		return free
 	}
@@ -149,10 +147,7 @@ func (p *planner) toBest(g *group) lane {
 }
 
 func noNode(r refusals) wait {
-	if len(r) == 0 {
-		return wait{message: waitsForNode, reason: "no Docker Engine has joined; to add one: ctl cluster token worker"}
-	}
-	return wait{message: waitsForNode, reason: "no suitable node: " + r.String(), forRoom: r.forRoom()}
+	return wait{Status: taskreason.Refused(r.list()), forRoom: r.forRoom()}
 }
 
 // assign gives a node to the first task of a group.
@@ -172,7 +167,7 @@ func (p *planner) assign(g *group, h *host) {
 
 // explain tells the tasks of a group why they wait, unless they say so already.
 func (p *planner) explain(g *group, w wait) lane {
-	if w != g.wait {
+	if !w.sameAs(g.wait) {
 		g.wait, g.untold = w, g.tasks.Front()
 	}
 	for g.untold != nil {
@@ -180,7 +175,7 @@ func (p *planner) explain(g *group, w wait) lane {
 			return g.lane
 		}
 		t := valueOf[pending](g.untold)
-		if g.untold = g.untold.Next(); t.says.Value() != w.reason {
+		if g.untold = g.untold.Next(); t.says.Value() != w.Err {
 			p.decide(decision{task: t, wait: w})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/task"
+	"holdfast/internal/taskreason"
 )
 
 // queue has the pending tasks, in groups that take turns.
@@ -56,9 +57,15 @@ type group struct {
 
 // wait is why tasks stay pending.
 type wait struct {
-	message, reason string
-	forRoom         bool // it may end when another task does
-	forAnyNode      bool // and not only for the node or the home of the group
+	taskreason.Status
+	forRoom    bool // it may end when another task does
+	forAnyNode bool // and not only for the node or the home of the group
+}
+
+// sameAs reports whether two waits are equal. Their codes are if their texts are.
+func (w wait) sameAs(other wait) bool {
+	w.Reason, other.Reason = nil, nil
+	return w == other
 }
 
 // pending is a task in the queue.

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/clustervolume"
 	"holdfast/internal/task"
+	"holdfast/internal/taskreason"
 	"holdfast/manager/state/store"
 )
 
@@ -63,11 +64,11 @@ func (n *volumeNeed) on(h *host) (chosen []*api.VolumeAttachment, _ refusal) {
 func (n *volumeNeed) refuses(h *host, o offer, chosen []*api.VolumeAttachment) refusal {
 	switch info, name := clustervolume.CSIInfoOf(h.node.Node, o.Volume), o.Spec.Annotations.Name; {
 	case info == nil:
-		return refusal("without the CSI plugin " + clustervolume.PluginName(o.Spec.Driver.GetName()))
+		return refusal(taskreason.Plugin).with("CSI " + clustervolume.PluginName(o.Spec.Driver.GetName()))
 	case !n.reaches(h, info, o.VolumeInfo.AccessibleTopology):
-		return refusal("outside the topology of the volume " + name)
+		return refusal(taskreason.Topology).with(name)
 	case o.node != "" && o.node != h.id:
-		return refusal("not where the volume " + name + " is in use")
+		return refusal(taskreason.VolumeElsewhere).with(name)
 	case info.MaxVolumesPerNode > 0 && n.countWith(h, o.Volume, chosen) > info.MaxVolumesPerNode:
 		return tooManyVolumes
 	}

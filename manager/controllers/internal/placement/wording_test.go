@@ -20,7 +20,7 @@ func TestReasonsForDockerClients(t *testing.T) {
 		"without the log plugin x": "(missing plugin on 2 nodes): 2 nodes are without the log plugin x",
 	} {
 		w := noNode(refusals{why: 2})
-		got := dockerview.Task(&api.Task{Status: api.TaskStatus{State: api.TaskState_PENDING, Message: w.message, Err: w.reason}}).Status
+		got := dockerview.Task(&api.Task{Status: api.TaskStatus{State: api.TaskState_PENDING, Message: w.Message, Err: w.Err}}).Status
 		if strings.TrimPrefix(got.Err, "no suitable node ") != want || got.Message != "pending task scheduling" {
 			t.Errorf("%s: got %q and %q, want %q", why, got.Message, got.Err, want)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/taskreason"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/split"
 	"holdfast/manager/state/store"
@@ -75,7 +76,7 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 			continue
 		}
 		if d.host == nil {
-			t.Status.Message, t.Status.Err = d.wait.message, d.wait.reason
+			d.wait.Set(&t.Status, w.head.format)
 		} else if err := w.assign(&t, service, d); isStoreLimit(err) {
 			return err
 		} else if err != nil {
@@ -92,7 +93,8 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 // assign gives a task its node, and takes the addresses that both need.
 func (w *writer) assign(t *api.Task, s *api.Service, d decision) error {
 	t.NodeID, t.AssignedGenericResources = d.host.id, d.resources
-	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_ASSIGNED, "assigned to "+d.host.name(), ""
+	t.Status.State = api.TaskState_ASSIGNED
+	taskreason.AssignedTo(d.host.name()).Set(&t.Status, w.head.format)
 	if w.head.format >= store.FormatSlots {
 		t.AssignedAt = store.Timestamp(w.tx.Now())
 	}

@@ -77,7 +77,8 @@ func (t *draft) stop(why string, c clock) {
 	}
 	t.DesiredState = api.TaskState_SHUTDOWN
 	if !task.Assigned(t.Task) { // no engine will report its end
-		t.Status.State, t.Status.Message, t.EndedAt = api.TaskState_SHUTDOWN, why, c.timestamp()
+		t.Status.State, t.Status.Message, t.Status.Reason = api.TaskState_SHUTDOWN, why, nil
+		t.EndedAt = c.timestamp()
 	}
 }
 

@@ -83,5 +83,5 @@ func (h history) orphan(t *draft) {
 		return
 	}
 	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_ORPHANED, "given up", "its node has been down for a day"
-	t.EndedAt = h.clock.timestamp()
+	t.Status.Reason, t.EndedAt = nil, h.clock.timestamp()
 }

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/display"
+	"holdfast/internal/progress"
 	"holdfast/manager/state/store"
 )
 
@@ -145,7 +146,7 @@ func (j judge) fail(why string) ruling {
 		status.State, status.Message = api.UpdateStatus_ROLLBACK_PAUSED, "rollback paused "+why
 	case j.rollout.config.FailureAction == api.UpdateConfig_ROLLBACK && j.service.PreviousSpec != nil:
 		// The caller gives the service its previous spec. The pause is what it writes if that fails.
-		failed.rollBack = "update rolled back " + why
+		failed.rollBack = progress.RolledBack + " " + why
 	}
 	return ruling{failed: failed}
 }

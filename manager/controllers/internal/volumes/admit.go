@@ -61,7 +61,7 @@ func (w *world) admit(t *api.Task, now time.Time) *api.Task {
 		worst = worst.or(w.otherUser(v, t)).or(w.missingAttachment(v, t.NodeID))
 	}
 	next := *t
-	next.Status.Message, next.Status.Err = worst.reason, ""
+	next.Status.Message, next.Status.Err, next.Status.Reason = worst.reason, "", nil
 	switch {
 	case worst.isFinal: // an orphaned task is replaced at once, and uses up no restart
 		next.Status.State, next.EndedAt = api.TaskState_ORPHANED, store.Timestamp(now)

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/clustervolume"
@@ -65,7 +67,7 @@ type Controller struct {
 // retry is when a call that has failed is made again.
 type retry struct {
 	at    time.Time
-	pause time.Duration
+	pause *backoff.ExponentialBackOff
 }
 
 // Name implements leader.Task.
@@ -260,8 +262,9 @@ func (c *Controller) call(ctx context.Context, one call) (ok bool) {
 func (c *Controller) finish(one call, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if pause := min(max(2*c.retries[one].pause, minPause), maxPause); !ok {
-		c.retries[one] = retry{at: c.Clock().Add(pause), pause: pause}
+	if !ok {
+		pause := cmp.Or(c.retries[one].pause, &backoff.ExponentialBackOff{InitialInterval: minPause, MaxInterval: maxPause, Multiplier: 2})
+		c.retries[one] = retry{at: c.Clock().Add(pause.NextBackOff()), pause: pause}
 	}
 	delete(c.busy, one.volume)
 	c.queued[one.volume] = true

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/call"
 )
 
@@ -57,7 +58,7 @@ func (f *Feeder) receive(from call.Caller, data []byte) error {
 func (f *Feeder) ResolveAddress(_ context.Context, r *api.ResolveAddressRequest) (*api.ResolveAddressResponse, error) {
 	p, ok := f.Store.Applied().Peer(r.RaftID)
 	if !ok {
-		return nil, errkind.New(errkind.NotFound, "not found").On("member", strconv.FormatUint(r.RaftID, 10))
+		return nil, errcode.NotFound.New().On("member", strconv.FormatUint(r.RaftID, 10))
 	}
 	return &api.ResolveAddressResponse{Addr: p.Addr}, nil
 }

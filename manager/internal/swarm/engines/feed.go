@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/watch"
@@ -60,8 +61,8 @@ func (f *feed) run(ctx context.Context) error {
 		return err
 	}
 	defer w.Stop() //nolint:errcheck // it fails only if the store was closed
-	if store.HandedBack(store.Clusters.Get(tx, f.ClusterID)) {
-		return store.ErrHandedBack()
+	if handedback.Is(store.Clusters.Get(tx, f.ClusterID)) {
+		return handedback.Refusal()
 	}
 	if err := f.catchUp(ctx, tx); err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/handbacktext"
 	"holdfast/internal/shell"
 	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
@@ -67,7 +68,7 @@ func (o Offline) load() (p Planned, err error) {
 		if p.state, p.Addr, err = read(p.Dir, o.UnlockKey); err != nil {
 			return p, err
 		}
-		if p.begun = store.HandedBack(clusterOf(p.state)); p.begun {
+		if p.begun = handedback.Is(clusterOf(p.state)); p.begun {
 			p.UnlockKey = clusterkeys.KeyInForce(clusterOf(p.state))
 			return p, nil
 		}
@@ -114,7 +115,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 	}
 	defer func() { err = errors.Join(err, g.Close()) }()
 	p.Plan = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
-	if store.HandedBack(cluster) {
+	if handedback.Is(cluster) {
 		return p, nil
 	}
 	if err := check(ctx, tx, g); err != nil {
@@ -166,7 +167,7 @@ func (o Offline) Abort(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !p.begun && store.HandedBack(clusterOf(p.state)) {
+	if !p.begun && handedback.Is(clusterOf(p.state)) {
 		return errkind.New(errkind.Refused, "this hand-back was started while the managers were running").
 			WithHint("start the managers, and run: ctl cluster hand-back --abort")
 	}

@@ -18,6 +18,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/handbacktext"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -70,7 +71,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	switch {
 	case StateOf(c) == Found:
 		err = errFound()
-	case !store.HandedBack(c):
+	case !handedback.Is(c):
 		if err = check(ctx, tx, g); err == nil {
 			err = s.checkFeeds(ctx)
 		}
@@ -79,7 +80,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 		return nil, err
 	}
 	reply = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
-	if !store.HandedBack(c) {
+	if !handedback.Is(c) {
 		reply.HeldCanaries = heldCanaries(tx)
 	}
 	if s.HasSession == nil {
@@ -88,7 +89,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	if r.DryRun {
 		return reply, nil
 	}
-	if !store.HandedBack(c) {
+	if !handedback.Is(c) {
 		if reply.Missed, err = s.commit(ctx, g, r.Accept); err != nil {
 			return nil, err
 		}

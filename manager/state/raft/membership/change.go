@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/state"
 )
 
@@ -25,7 +26,7 @@ func CheckChange(change state.ChangeType, peer holdfast.Peer, peers []holdfast.P
 	}
 	switch {
 	case peer.RaftID == 0:
-		return false, errkind.Field("raft_id", "is empty")
+		return false, errcode.Empty.At("raft_id")
 	case gone:
 		return false, errkind.New(errkind.Refused, "was removed, and its ID is never used again").
 			On("member", fmt.Sprint(peer.RaftID)).
