@@ -192,7 +192,8 @@ func (b *batches) run() {
 	for {
 		b.mu.Lock()
 		now := b.next
-		if b.next = nil; now == nil {
+		b.next = nil
+		if now == nil {
 			b.running--
 			b.mu.Unlock()
 			return

@@ -78,7 +78,8 @@ func run(ctx context.Context) error {
 			name := fresh().name()
 			for i, works := range worksOf(name, o.works) {
 				own := o
-				if own.works = works; len(works) == 0 {
+				own.works = works
+				if len(works) == 0 {
 					continue
 				}
 				if err := all.measure(ctx, fresh(), filepath.Join(dir, fmt.Sprintf("%s%d-%d", name, round, i)), own); err != nil {

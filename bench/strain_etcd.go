@@ -33,7 +33,8 @@ func (s etcdStrainer) status(ctx context.Context) (leader int, term uint64, err 
 		for i := range members {
 			once, done := context.WithTimeout(ctx, time.Second)
 			st, err := s.all.Status(once, s.cluster.clientURL(i))
-			if done(); err == nil && st.Leader == st.Header.MemberId {
+			done()
+			if err == nil && st.Leader == st.Header.MemberId {
 				leader, term = i, st.RaftTerm
 				return nil
 			}

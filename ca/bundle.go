@@ -88,7 +88,8 @@ func ParseBundle(data []byte) (Bundle, error) {
 	var b Bundle
 	for {
 		var block *pem.Block
-		if block, data = pem.Decode(data); block == nil {
+		block, data = pem.Decode(data)
+		if block == nil {
 			break
 		}
 		encoded := pem.EncodeToMemory(block)

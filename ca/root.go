@@ -242,7 +242,8 @@ func parse(data []byte) ([]*x509.Certificate, error) {
 	var all []*x509.Certificate
 	for {
 		var block *pem.Block
-		if block, data = pem.Decode(data); block == nil {
+		block, data = pem.Decode(data)
+		if block == nil {
 			break
 		}
 		if block.Type != pemCertificate {

@@ -99,7 +99,8 @@ func (l *call) run(ctx context.Context, do func(context.Context, *endpoint) erro
 
 // pause counts a failure, and waits after each round through all endpoints. It returns false if the call must end.
 func (l *call) pause(ctx context.Context) bool {
-	if l.failures++; l.suspect() {
+	l.failures++
+	if l.suspect() {
 		return false
 	}
 	if l.failures%len(l.c.endpoints) != 0 {

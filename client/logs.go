@@ -23,7 +23,8 @@ import (
 func (c *Client) ReadLogs(ctx context.Context, q *api.SubscribeLogsRequest) iter.Seq2[*api.SubscribeLogsMessage, error] {
 	return func(yield func(*api.SubscribeLogsMessage, error) bool) {
 		r := &logReader{request: q.Copy(), yield: yield, call: newCall(c, false, "")}
-		if r.options = r.request.Options; r.options == nil {
+		r.options = r.request.Options
+		if r.options == nil {
 			r.options = &api.LogSubscriptionOptions{}
 		}
 		r.call.onRetry = r.lost
@@ -64,7 +65,8 @@ func (r *logReader) run(parent context.Context, e *endpoint) error {
 	if !slow.Stop() && parent.Err() == nil {
 		return status.Errorf(codes.DeadlineExceeded, "the manager did not answer within %v", createWait)
 	}
-	if r.accepted = err == nil && len(header) > 0; r.accepted {
+	r.accepted = err == nil && len(header) > 0
+	if r.accepted {
 		r.call.waiting.end()
 		r.call.c.prefer(e)
 		r.call.endless = r.options.Follow
@@ -81,7 +83,8 @@ func (r *logReader) run(parent context.Context, e *endpoint) error {
 			}
 			return r.broken(err)
 		}
-		if m.Messages = r.position.New(m.Messages); len(m.Messages)+len(m.Notices) > 0 && !r.yield(m, nil) {
+		m.Messages = r.position.New(m.Messages)
+		if len(m.Messages)+len(m.Notices) > 0 && !r.yield(m, nil) {
 			r.stopped = true
 			return nil
 		}

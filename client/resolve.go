@@ -39,7 +39,8 @@ func (c *Client) Resolve(ctx context.Context, kind holdfast.Kind, arg string) (*
 			if err != nil {
 				return nil, err
 			}
-			if found = append(found, o); len(found) > maxListed {
+			found = append(found, o)
+			if len(found) > maxListed {
 				break
 			}
 		}

@@ -120,7 +120,8 @@ func (g *gatherer) leave(w *write) bool {
 		g.waiting = slices.DeleteFunc(g.waiting, func(other *write) bool { return other == w })
 		return false
 	}
-	if w.flight.left--; w.flight.left == 0 {
+	w.flight.left--
+	if w.flight.left == 0 {
 		w.flight.cancel()
 	}
 	return true

@@ -139,7 +139,8 @@ func Within(err error, path string) error {
 		return err
 	}
 	at := *e
-	if at.Field = path; e.Field != "" {
+	at.Field = path
+	if e.Field != "" {
 		at.Field = path + "." + e.Field
 	}
 	return &at

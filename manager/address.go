@@ -41,7 +41,8 @@ func (m *Manager) followAddress(ctx context.Context) error {
 				next = addr
 			}
 		}
-		if wasMissing = isMissing && next == chosen; next != chosen {
+		wasMissing = isMissing && next == chosen
+		if next != chosen {
 			chosen = next
 			m.member.Advertise(next)
 		}

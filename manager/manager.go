@@ -154,7 +154,8 @@ func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
 	if addr == "" {
 		addr, err = m.advertised()
 	}
-	if self.SetAddr(addr); err != nil || m.cfg.Metrics == "" {
+	self.SetAddr(addr)
+	if err != nil || m.cfg.Metrics == "" {
 		return err
 	}
 	stop, err := listen.Metrics(m.cfg.Metrics, m.metrics.Handler(), m.cfg.Logger) // a manager that starts, or is locked, answers too
@@ -199,7 +200,8 @@ func (m *Manager) openLog(ctx context.Context, self *peers.Self) error {
 			WithHint("to stay in that cluster, start without --join-addr and --join-token; to join a different cluster, " +
 				"use another state directory")
 	}
-	if self.NodeID, err = m.dir.NodeID(); err != nil || !hasLog {
+	self.NodeID, err = m.dir.NodeID()
+	if err != nil || !hasLog {
 		return err
 	}
 	if err := m.dir.OpenVault(); err != nil || !m.dir.Vault.Locked() || m.cfg.UnlockKey == nil {

@@ -43,7 +43,8 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	defer stopNode()
 	var raftErr error
 	group.Go(func() error {
-		if raftErr = m.member.Node.Run(nodeCtx); raftErr == nil && groupCtx.Err() == nil {
+		raftErr = m.member.Node.Run(nodeCtx)
+		if raftErr == nil && groupCtx.Err() == nil {
 			raftErr = errors.New("raft stopped unexpectedly")
 		}
 		return raftErr
@@ -58,7 +59,8 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	<-groupCtx.Done()
 	m.stop()
 	stopNode()
-	if err = group.Wait(); raftErr != nil { // others may have noticed first that raft has stopped, and do not know why
+	err = group.Wait()
+	if raftErr != nil { // others may have noticed first that raft has stopped, and do not know why
 		err = raftErr
 	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
@@ -203,7 +205,8 @@ func (m *Manager) noteRotations(ctx context.Context) error {
 	began, seen := m.cfg.clock(), time.Time{}
 	rotatedAt := func() time.Time { return store.Time(m.member.Cluster().GetRootCA().RotatedAt) }
 	for m.member.Node.WaitFor(ctx, func() bool { return rotatedAt().After(seen) }) == nil {
-		if seen = rotatedAt(); seen.After(began) {
+		seen = rotatedAt()
+		if seen.After(began) {
 			m.cfg.Logger.Warn("the root CA was rotated: engines will not trust a cluster restored from an earlier backup, " +
 				"so save a new backup")
 		}

@@ -91,7 +91,8 @@ func (c *Cache[T]) apply(b batch) {
 	for _, e := range b.events {
 		r := e.Object.GetResource()
 		name := keyFor(r).name
-		if delete(gone, name); e.Action == holdfast.Action_ACTION_REMOVE {
+		delete(gone, name)
+		if e.Action == holdfast.Action_ACTION_REMOVE {
 			r = nil
 		}
 		c.set(name, r)
@@ -108,7 +109,8 @@ func (c *Cache[T]) set(name string, r *api.Resource) {
 		return
 	}
 	for _, key := range old.keys {
-		if delete(c.byKey[key], name); len(c.byKey[key]) == 0 {
+		delete(c.byKey[key], name)
+		if len(c.byKey[key]) == 0 {
 			delete(c.byKey, key)
 		}
 	}

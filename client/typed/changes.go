@@ -51,7 +51,8 @@ func (t *Table[T]) History(ctx context.Context, name string) iter.Seq2[Change[T]
 				return
 			}
 			c := Change[T]{Action: actionOf(v.Action), Revision: v.Revision, At: timeOf(v.At), Actor: v.Actor, Message: v.Message}
-			if c.Item, err = t.decode(v.Object.GetResource()); !yield(c, err) {
+			c.Item, err = t.decode(v.Object.GetResource())
+			if !yield(c, err) {
 				return
 			}
 		}
@@ -77,7 +78,8 @@ func (t *Table[T]) Watch(ctx context.Context, selector string, after uint64) ite
 			}
 			for _, e := range b.events {
 				c := Change[T]{Action: actionOf(e.Action), Revision: e.Revision, At: timeOf(e.At), Actor: e.Actor, Message: e.Message}
-				if c.Item, err = t.decode(resourceOf(e)); !yield(c, err) {
+				c.Item, err = t.decode(resourceOf(e))
+				if !yield(c, err) {
 					return
 				}
 			}

@@ -142,7 +142,8 @@ func (t *term) keepAlive(ctx context.Context) {
 	for {
 		valid, cancel := context.WithDeadline(ctx, t.renewed.Add(t.ttl))
 		lost := !pause(valid, time.Until(t.renewed.Add(t.ttl/renewalsPerTTL))) || !t.renew(valid)
-		if cancel(); lost {
+		cancel()
+		if lost {
 			return
 		}
 	}
@@ -155,7 +156,8 @@ func (t *term) renew(ctx context.Context) bool {
 		call, cancel := context.WithTimeout(ctx, t.ttl/renewalsPerTTL)
 		sent := time.Now()
 		reply, err := t.leaders.c.Expiry().Renew(call, &holdfast.RenewRequest{ID: t.item.ID})
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			t.renewed = sent
 			return reply.Version == t.item.Meta.Version.Index
 		}

@@ -68,7 +68,8 @@ func list(ctx context.Context, c *client.Client, first *holdfast.ListRequest, ea
 				return page.Revision, nil
 			}
 		}
-		if request.Continue = page.Continue; page.Continue == "" {
+		request.Continue = page.Continue
+		if page.Continue == "" {
 			return page.Revision, nil
 		}
 		ctx = client.ReadAtLeast(ctx, page.Revision) // the token has the revision

@@ -79,7 +79,8 @@ func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.R
 
 // fetch reads a resource at the transaction's revision.
 func (tx *transaction) fetch(ctx context.Context, k key) (r *api.Resource, err error) {
-	if r = tx.listed[k]; r != nil {
+	r = tx.listed[k]
+	if r != nil {
 		return r, nil
 	}
 	if tx.revision == 0 {
@@ -104,7 +105,8 @@ func (tx *transaction) list(ctx context.Context, c *client.Client, request *hold
 	if err = cmp.Or(tx.check(c), err); err != nil {
 		return nil, err
 	}
-	if ctx = latest(ctx); tx.revision != 0 {
+	ctx = latest(ctx)
+	if tx.revision != 0 {
 		ctx = client.ReadAt(ctx, tx.revision)
 	}
 	found := map[key]*api.Resource{}

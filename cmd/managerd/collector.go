@@ -66,10 +66,12 @@ type activity struct {
 
 // cameToRest is called each second. It reports, once, that a burst of work is over.
 func (a *activity) cameToRest(allocated uint64) bool {
-	if a.quiet++; allocated-a.last > quietBytes {
+	a.quiet++
+	if allocated-a.last > quietBytes {
 		a.quiet = 0
 	}
-	if a.last = allocated; a.quiet < quietSeconds || allocated-a.atRest < burstBytes {
+	a.last = allocated
+	if a.quiet < quietSeconds || allocated-a.atRest < burstBytes {
 		return false
 	}
 	a.atRest = allocated

@@ -21,7 +21,8 @@ func (p *program) confirm(question string, yes bool) error {
 	}
 	p.printf("%s [y/N] ", question)
 	answer, err := bufio.NewReader(os.Stdin).ReadString('\n')
-	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || answer != "y" && answer != "yes" {
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	if err != nil || answer != "y" && answer != "yes" {
 		return errkind.New(errkind.Refused, "not confirmed, so nothing was done")
 	}
 	return nil

@@ -32,7 +32,8 @@ flags, and ctl finds it automatically. It listens on loopback only, and keeps it
 			p.started = true
 			own := stateDir == ""
 			if own {
-				if stateDir = devdir.Folder(os.Getenv); stateDir == "" {
+				stateDir = devdir.Folder(os.Getenv)
+				if stateDir == "" {
 					return errkind.Field("--state-dir", "is required, because neither HOME nor XDG_STATE_HOME is set")
 				}
 			}

@@ -133,10 +133,12 @@ func (p *program) beginFollowing(cmd *cobra.Command, o *following, cfg manager.C
 
 // whereAndWho returns the address and the hostname that a manager will have.
 func whereAndWho(cfg manager.Config) (addr, hostname string, err error) {
-	if hostname = cfg.Hostname; hostname == "" {
+	hostname = cfg.Hostname
+	if hostname == "" {
 		hostname, err = os.Hostname()
 	}
-	if addr = cfg.Advertise; addr == "" && err == nil {
+	addr = cfg.Advertise
+	if addr == "" && err == nil {
 		addr, err = manager.Advertised(cfg.Remote)
 	}
 	return addr, hostname, err

@@ -25,7 +25,8 @@ func (p *program) joinCommand() *cobra.Command {
 		Long:  joinHelp,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.join = args[0]; o.token == "" && o.tokenFile == "" {
+			o.join = args[0]
+			if o.token == "" && o.tokenFile == "" {
 				o.tokenFile = "-"
 			}
 			cfg, err := o.config(p.stderr)

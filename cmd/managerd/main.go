@@ -56,7 +56,8 @@ func (p *program) rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.ExplainFlagError(err) })
 	root.CompletionOptions.HiddenDefaultCmd = true // packages install its output
 	build := version.Read()
-	if root.Version = build.Version; build.Revision != "" {
+	root.Version = build.Version
+	if build.Revision != "" {
 		root.Version += "\ncommit " + build.Revision
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {

@@ -36,7 +36,8 @@ func cgroupMemory(root fs.FS) (limit uint64, ok bool, err error) {
 			if err != nil {
 				return 0, false, err
 			}
-			if text = strings.TrimSpace(text); text != "" && text != "max" {
+			text = strings.TrimSpace(text)
+			if text != "" && text != "max" {
 				n, err := strconv.ParseUint(text, 10, 64)
 				if err != nil {
 					return 0, false, fmt.Errorf("/%s: %w", name, err)

@@ -27,7 +27,8 @@ func useStored(cfg *manager.Config, flags *pflag.FlagSet) error {
 		cfg.Hostname = name
 	}
 	if addr := stored[settings.Gossip]; addr != "" && !flags.Changed(settings.Gossip) {
-		if cfg.Gossip = addr; addr == noGossip {
+		cfg.Gossip = addr
+		if addr == noGossip {
 			cfg.Gossip = ""
 		}
 	}

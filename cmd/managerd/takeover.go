@@ -107,7 +107,8 @@ func (p *program) takeOverCommand() *cobra.Command {
 				storeOnce(cfg, cmd.Flags()) // the command may have been interrupted before it stored them
 				return p.serveAgain(cmd.Context(), cfg)
 			}
-			if cfg.UnlockKey, err = p.takeOver(cmd.Context(), &o, cfg, args); err != nil || o.dryRun {
+			cfg.UnlockKey, err = p.takeOver(cmd.Context(), &o, cfg, args)
+			if err != nil || o.dryRun {
 				return err
 			}
 			storeOnce(cfg, cmd.Flags())

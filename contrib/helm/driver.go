@@ -127,7 +127,8 @@ func (d *Driver) Update(text string, rel release.Releaser) error {
 			record.Labels[labelCreatedAt] = created
 		}
 		record.Labels[labelModifiedAt] = seconds(d.o.Clock())
-		if _, err = d.o.Driver.Update(ctx, old.Version, record); !errkind.Is(err, errkind.OutOfSequence) {
+		_, err = d.o.Driver.Update(ctx, old.Version, record)
+		if !errkind.Is(err, errkind.OutOfSequence) {
 			break
 		}
 	}

@@ -99,7 +99,8 @@ func painter(widgets *typed.Table[Widget]) func(context.Context) error {
 
 func awaitPaint(ctx context.Context, widgets *typed.Table[Widget], color string) {
 	for change, err := range widgets.Watch(ctx, "", 0) {
-		if check(err); change.Value.Painted == color {
+		check(err)
+		if change.Value.Painted == color {
 			fmt.Println(change.Name, "is", color)
 			return
 		}

@@ -37,7 +37,8 @@ func (r *Reader) ReadAll(object func(kinds.Object) error) (*Contents, error) {
 			err = c.addHeader(r.Header, record)
 		case SectionObjects:
 			var o kinds.Object
-			if o, err = c.addObject(all, record); err == nil && object != nil {
+			o, err = c.addObject(all, record)
+			if err == nil && object != nil {
 				err = object(o)
 			}
 		case SectionLog:

@@ -67,7 +67,8 @@ func passphrasesIn(file string) ([]string, error) {
 	if err != nil { // random bytes are a good passphrase
 		text = string(data)
 	}
-	if text = strings.TrimSpace(text); text == "" {
+	text = strings.TrimSpace(text)
+	if text == "" {
 		return nil, errkind.Field("--passphrase-file", "%s is empty", file)
 	}
 	return slices.Compact([]string{text, strings.TrimSpace(string(data))}), nil
@@ -128,7 +129,8 @@ func (p passphrase) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 		if i, err = age.NewScryptIdentity(text); err != nil {
 			break
 		}
-		if key, err = i.Unwrap(stanzas); !errors.Is(err, age.ErrIncorrectIdentity) {
+		key, err = i.Unwrap(stanzas)
+		if !errors.Is(err, age.ErrIncorrectIdentity) {
 			break
 		}
 	}

@@ -64,7 +64,8 @@ func (r *Reader) Next() (section string, record []byte, err error) {
 	for r.err == nil {
 		var kind byte
 		before = r.sum.Sum(before[:0])
-		if kind, r.err = r.frame(); r.err != nil {
+		kind, r.err = r.frame()
+		if r.err != nil {
 			break
 		}
 		switch {

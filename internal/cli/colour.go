@@ -41,7 +41,8 @@ func CleanKeepingColours(line string) string {
 			n = len(line)
 		}
 		b.WriteString(Clean(line[:n]))
-		if line = line[n:]; line == "" {
+		line = line[n:]
+		if line == "" {
 			break
 		}
 		length := 1

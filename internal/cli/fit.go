@@ -113,7 +113,8 @@ func (t *fitted) shortenTimes() {
 // ShortTime returns a time as the user's clock shows it. Within half a year of now, it has seconds in place of the year.
 func ShortTime(at, now time.Time) string {
 	const halfYear = 183 * 24 * time.Hour
-	if at = at.In(now.Location()); now.Sub(at).Abs() < halfYear {
+	at = at.In(now.Location())
+	if now.Sub(at).Abs() < halfYear {
 		return at.Format("Jan 02 15:04:05")
 	}
 	return at.Format("2006-01-02 15:04")
@@ -131,7 +132,8 @@ func (t *fitted) shortenTitles() {
 // moveExplanations saves a last column that explains something from being cut: it is what the user is looking for.
 func (t *fitted) moveExplanations() {
 	last := len(t.columns) - 1
-	if t.explainsBelow = slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE"}, t.columns[last].title()); t.explainsBelow {
+	t.explainsBelow = slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE"}, t.columns[last].title())
+	if t.explainsBelow {
 		t.columns = t.columns[:last]
 	}
 }
@@ -179,7 +181,8 @@ func (t *fitted) cut() {
 	}
 	for i, c := range t.columns {
 		for row, cell := range c.cells {
-			if c.cells[row] = cutCell(cell, widths[i]); row == 0 {
+			c.cells[row] = cutCell(cell, widths[i])
+			if row == 0 {
 				c.cells[row] = Cut(cell, widths[i])
 			}
 		}

@@ -70,7 +70,8 @@ func (p Printer) document(data []byte, stream bool) error {
 		}
 		return p.Text(strings.TrimSuffix(text, "\n") + "\n")
 	case p.YAML:
-		if data, err = yaml.JSONToYAML(escapeControls(data)); stream {
+		data, err = yaml.JSONToYAML(escapeControls(data))
+		if stream {
 			b.WriteString("---\n")
 		}
 		b.Write(bytes.TrimSuffix(data, []byte("\n")))

@@ -52,7 +52,8 @@ func leadingObjects(data []byte) (parts [][]byte, rest []byte) {
 		if size < 0 || number != objectsField || kind != protowire.BytesType {
 			break
 		}
-		if end += size; end >= listPart {
+		end += size
+		if end >= listPart {
 			parts, data, end = append(parts, data[:end]), data[end:], 0
 		}
 	}

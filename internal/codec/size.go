@@ -150,7 +150,8 @@ func count(packed []byte, wire protowire.Type) (int, error) {
 		n, cut = len(packed)/8, len(packed)%8 != 0
 	default:
 		for _, b := range packed {
-			if cut = b >= 0x80; !cut { // the last byte of a number
+			cut = b >= 0x80
+			if !cut { // the last byte of a number
 				n++
 			}
 		}

@@ -57,7 +57,8 @@ func (l layer) at(path ...string) (any, bool) {
 func (l layer) tagged(path ...string) bool {
 	node := l.root
 	for _, key := range path {
-		if node = valueOf(node, key); isMergeTag(node) {
+		node = valueOf(node, key)
+		if isMergeTag(node) {
 			return true
 		}
 	}

@@ -16,7 +16,8 @@ func (d difference) environment(merged types.MappingWithEquals, shell types.Mapp
 	docker, files := map[string]string{}, map[string]int{}
 	for _, l := range d.layers {
 		for name, value := range variablesOf(mapping(l.model, d.path...), shell) {
-			if files[name]++; value != "" {
+			files[name]++
+			if value != "" {
 				docker[name] = value
 			}
 		}
@@ -49,7 +50,8 @@ func variablesOf(service map[string]any, shell types.Mapping) map[string]string 
 		return all
 	}
 	for name, value := range own.Resolve(shell.Resolve) {
-		if all[name] = ""; value != nil {
+		all[name] = ""
+		if value != nil {
 			all[name] = *value
 		}
 	}

@@ -130,7 +130,8 @@ func (d difference) lists() {
 func repeatedKeys(list any, key func(map[string]any) string) (repeated []string) {
 	count := map[string]int{}
 	for _, entry := range entries(list) {
-		if count[key(entry)]++; count[key(entry)] == 2 {
+		count[key(entry)]++
+		if count[key(entry)] == 2 {
 			repeated = append(repeated, key(entry))
 		}
 	}
@@ -164,7 +165,8 @@ func (d difference) logging() {
 		if i == 0 || own != "" && driver != "" && own != driver {
 			hasOptions, lost = version["options"] != nil, false
 		}
-		if lost = lost || options && !hasOptions; own != "" {
+		lost = lost || options && !hasOptions
+		if own != "" {
 			driver = own
 		}
 	}

@@ -62,7 +62,8 @@ func (p *Position) New(lines []api.LogMessage) []api.LogMessage {
 		if before, known := p.skip[m.Context.TaskID]; known && err == nil && !at.After(before) {
 			continue
 		}
-		if p.shown[m.Context.TaskID] = at; at.After(p.last) {
+		p.shown[m.Context.TaskID] = at
+		if at.After(p.last) {
 			p.last = at
 		}
 		kept = append(kept, m)

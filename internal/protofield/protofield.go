@@ -71,7 +71,8 @@ func First(data []byte) (number protowire.Number, kind protowire.Type, content [
 	const more, lowestTag = 0x80, 1 << 3
 	if len(data) >= 2 && data[0] >= lowestTag && data[0] < more && data[1] < more { // the usual case: a tag and a number of one byte each
 		number, kind = protowire.DecodeTag(uint64(data[0]))
-		if size = 2 + int(data[1]); kind == protowire.BytesType && size <= len(data) {
+		size = 2 + int(data[1])
+		if kind == protowire.BytesType && size <= len(data) {
 			return number, kind, data[2:size], size
 		}
 		if kind == protowire.VarintType {
@@ -85,7 +86,8 @@ func First(data []byte) (number protowire.Number, kind protowire.Type, content [
 	case kind == protowire.BytesType:
 		content, size = protowire.ConsumeBytes(data[tag:])
 	default:
-		if size = protowire.ConsumeFieldValue(number, kind, data[tag:]); size > 0 && kind == protowire.VarintType {
+		size = protowire.ConsumeFieldValue(number, kind, data[tag:])
+		if size > 0 && kind == protowire.VarintType {
 			content = data[tag:][:size]
 		}
 	}

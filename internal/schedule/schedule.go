@@ -107,7 +107,8 @@ func (s *Schedule) Next(after time.Time) time.Time {
 		return s.cron.Next(after.In(s.zone)).UTC()
 	}
 	for clock := shown(after.In(s.zone)); ; {
-		if clock = s.cron.Next(clock); clock.IsZero() {
+		clock = s.cron.Next(clock)
+		if clock.IsZero() {
 			return clock
 		}
 		if at := s.when(clock); at.After(after) {

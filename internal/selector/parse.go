@@ -86,7 +86,8 @@ func (p *parser) requirement() (requirement, error) {
 	}
 	r.column = p.column(p.t.at)
 	var err error
-	if r.key, err = p.key(r.op == exists); err != nil || r.op == absent {
+	r.key, err = p.key(r.op == exists)
+	if err != nil || r.op == absent {
 		return r, err
 	}
 	switch {

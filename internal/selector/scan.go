@@ -88,7 +88,8 @@ func (s *scanner) quoted() (token, error) {
 			t.text = b.String()
 			return t, s.valid(t)
 		case '\\':
-			if i++; i == len(s.text) {
+			i++
+			if i == len(s.text) {
 				break // leaves the switch; the loop ends too
 			}
 			if s.text[i] != '"' && s.text[i] != '\\' {

@@ -101,7 +101,8 @@ func nodeLoss(s *api.ServiceSpec) string {
 }
 
 func setNodeLoss(s *api.ServiceSpec, text string) (err error) {
-	if s.NodeLoss = nil; text != "" {
+	s.NodeLoss = nil
+	if text != "" {
 		s.NodeLoss, err = servicespec.ParseNodeLoss(text)
 	}
 	return err
@@ -206,7 +207,8 @@ func durationText(d *types.Duration) string {
 }
 
 func setDuration(field **types.Duration, text string) error {
-	if *field = nil; text == "" {
+	*field = nil
+	if text == "" {
 		return nil
 	}
 	d, err := time.ParseDuration(text)

@@ -62,10 +62,12 @@ func respellContainer(c *api.ContainerSpec) {
 }
 
 func respellMount(m *api.Mount) {
-	if m.Target = path.Clean(m.Target); m.Type == api.Mount_BIND {
+	m.Target = path.Clean(m.Target)
+	if m.Type == api.Mount_BIND {
 		m.Source = path.Clean(m.Source)
 	}
-	if m.Consistency = api.Mount_DEFAULT; m.BindOptions != nil { // engines ignore both
+	m.Consistency = api.Mount_DEFAULT
+	if m.BindOptions != nil { // engines ignore both
 		m.BindOptions.Createmountpoint = false
 	}
 	if m.VolumeOptions != nil {

@@ -47,7 +47,8 @@ func (d *Decoder) DecodeInto(t *api.Task, data []byte) (template *api.Task, err 
 			d.own = append(d.own, f.Raw...)
 		}
 	}
-	if template = d.templates[string(d.copied)]; template == nil {
+	template = d.templates[string(d.copied)]
+	if template == nil {
 		template = &api.Task{}
 		if err := template.Unmarshal(d.copied); err != nil {
 			return nil, err

@@ -42,7 +42,8 @@ func (a *Allocator) free(n *api.Network, count int) (found []netip.Prefix, err e
 			if a.taken(kinds.HeldAddress(n.ID, ip.Addr().String())) {
 				continue
 			}
-			if found = append(found, ip); len(found) == count {
+			found = append(found, ip)
+			if len(found) == count {
 				return found, nil
 			}
 		}

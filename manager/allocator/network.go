@@ -209,7 +209,8 @@ func (u *usedNetworks) overlapping(subnet netip.Prefix) (netip.Prefix, string) {
 func (u *usedNetworks) nextVXLANs(n int) (string, error) {
 	var ids []string
 	for i, id := 0, u.highest; i <= lastVXLAN && len(ids) < n; i++ {
-		if id++; id > lastVXLAN {
+		id++
+		if id > lastVXLAN {
 			id = firstVXLAN
 		}
 		if text := strconv.Itoa(id); !u.vxlans[text] {

@@ -32,7 +32,8 @@ func (a *Allocator) Service(s *api.Service) error {
 			return err
 		}
 	}
-	if s.Endpoint = e.next; spec == nil && len(e.next.VirtualIPs) == 0 {
+	s.Endpoint = e.next
+	if spec == nil && len(e.next.VirtualIPs) == 0 {
 		s.Endpoint = nil
 	}
 	return nil

@@ -93,7 +93,8 @@ func (s *Schedule) Run(ctx context.Context) error {
 func (s *Schedule) attempt() (time.Duration, error) {
 	unusable := s.check()
 	wait, err := s.next() // also after a failed check, so that Last knows the existing backups
-	if err = cmp.Or(unusable, err); err != nil || wait > 0 {
+	err = cmp.Or(unusable, err)
+	if err != nil || wait > 0 {
 		return wait, err
 	}
 	return 0, s.save()

@@ -137,8 +137,10 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 			return err
 		}
 		isEngine := r.Token != "" && r.NodeID == "" || store.Nodes.Get(tx, owner.Name).GetManagerEngine() != nil
-		if resp.NodeID = owner.Name; owner.Role == ca.Manager && !isEngine {
-			if resp.Certificate = chain; store.Nodes.Get(tx, owner.Name) == nil {
+		resp.NodeID = owner.Name
+		if owner.Role == ca.Manager && !isEngine {
+			resp.Certificate = chain
+			if store.Nodes.Get(tx, owner.Name) == nil {
 				return nil // the node comes with the member
 			}
 		}
@@ -202,7 +204,8 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 		owner.Name, owner.Role = r.NodeID, ca.Manager
 		return owner, checkReturning(tx, c, r, now)
 	case caller.Role == ca.Worker || caller.Role == call.ManagerEngine: // its role may have been changed
-		if owner.Role = ca.Worker; kinds.IsManagerEngine(store.Nodes.Get(tx, caller.Name)) {
+		owner.Role = ca.Worker
+		if kinds.IsManagerEngine(store.Nodes.Get(tx, caller.Name)) {
 			owner.Role = ca.Manager
 		}
 	case caller.Role != ca.Manager:
@@ -238,7 +241,8 @@ func keep(tx *store.Tx, nodeID string, r *api.IssueNodeCertificateRequest, issue
 			WithHint("rejoin the node with a join token")
 	default:
 		spec := api.NodeSpec{DesiredRole: issued.Role, Membership: api.NodeSpec_ACCEPTED, Availability: r.Availability}
-		if n, write = (&api.Node{ID: nodeID, Role: issued.Role, Spec: spec}), store.Nodes.Create; issued.Role == api.NodeRole_MANAGER {
+		n, write = (&api.Node{ID: nodeID, Role: issued.Role, Spec: spec}), store.Nodes.Create
+		if issued.Role == api.NodeRole_MANAGER {
 			n.ManagerEngine = &api.ManagerEngine{}
 		}
 	}

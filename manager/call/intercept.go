@@ -150,7 +150,8 @@ func (i *Interceptor) write(ctx context.Context, e Event, request any, handle gr
 	if ctx, err = withRequest(ctx, &e, request); err == nil {
 		reply, err = handle(ctx, request)
 	}
-	if e.Err = err; err == nil {
+	e.Err = err
+	if err == nil {
 		e.Reply = reply
 	}
 	return reply, err
@@ -171,10 +172,12 @@ func (i *Interceptor) Part(ctx context.Context, method string, request any, hand
 			reply, e.Err = nil, i.panicked(method, p)
 		}
 	}()
-	if e.Err = authorize(e.Caller, method, i.Methods[method].Callers); e.Err != nil {
+	e.Err = authorize(e.Caller, method, i.Methods[method].Callers)
+	if e.Err != nil {
 		return nil, e
 	}
-	if ctx, e.Err = withRequest(ctx, e, request); e.Err == nil {
+	ctx, e.Err = withRequest(ctx, e, request)
+	if e.Err == nil {
 		reply, e.Err = handle(ctx, request)
 	}
 	return reply, e

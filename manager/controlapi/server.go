@@ -217,7 +217,8 @@ func listIn[T kinds.Typed[T]](s *Server, tx store.ReadTx, req paging, l query.Li
 	bytes := 0
 	for i, o := range found {
 		p.objects[i] = query.Redact(o.(T)) //nolint:errcheck // the table's type
-		if bytes += p.objects[i].Size(); bytes > maxReplyBytes {
+		bytes += p.objects[i].Size()
+		if bytes > maxReplyBytes {
 			return page[T]{}, &errkind.Error{
 				Kind: errkind.Limit, Field: "limit", Max: "64 MiB",
 				Msg:  fmt.Sprintf("the reply would hold %d %ss and be larger than 64 MiB", len(found), l.Table.Noun()),

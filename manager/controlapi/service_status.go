@@ -180,7 +180,8 @@ func (c *counter) note(s *api.Service) (string, error) {
 			if n > manyTasks && task.Live(t) && !task.Running(t) {
 				return progress.InState(n, t.Status.State) + ", for example: " + progress.Reason(s, t, nil, c.down), nil
 			}
-			if c.notes--; c.notes < 0 {
+			c.notes--
+			if c.notes < 0 {
 				return "", nil
 			}
 			missing = append(missing, t)

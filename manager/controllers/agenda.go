@@ -36,20 +36,24 @@ func newAgenda() *agenda {
 
 // next takes the service whose turn it is.
 func (a *agenda) next() (id string, ok bool) {
-	if a.sweepsNext = !a.sweepsNext; a.changed.empty() || a.sweepsNext && !a.sweep.empty() {
+	a.sweepsNext = !a.sweepsNext
+	if a.changed.empty() || a.sweepsNext && !a.sweep.empty() {
 		return a.sweep.take()
 	}
 	return a.changed.take()
 }
 
 func (a *agenda) reconciled(id string, tasks int, r reconcile.Result, now time.Time) {
-	if delete(a.due, id); !r.Next.IsZero() {
+	delete(a.due, id)
+	if !r.Next.IsZero() {
 		a.due[id] = r.Next
 	}
-	if delete(a.watchNodes, id); r.WatchesNodes {
+	delete(a.watchNodes, id)
+	if r.WatchesNodes {
 		a.watchNodes[id] = true
 	}
-	if delete(a.restsUntil, id); tasks > largeService {
+	delete(a.restsUntil, id)
+	if tasks > largeService {
 		a.restsUntil[id] = now.Add(time.Duration(tasks) * restPerTask)
 	}
 }

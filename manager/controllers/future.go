@@ -52,7 +52,8 @@ func (*FutureTimes) Signal() <-chan struct{} { return nil }
 func (f *FutureTimes) Run(ctx context.Context, changes leader.Changes) (time.Duration, error) {
 	// All times become the same one, because the verdict on a task names its update by the time at which that began.
 	root, c := f.Store.Root(), correction{now: f.Clock().Round(0)}
-	if c.cautious = f.Doubts != nil && f.Doubts(c.now); f.postponed && !c.cautious {
+	c.cautious = f.Doubts != nil && f.Doubts(c.now)
+	if f.postponed && !c.cautious {
 		changes.All = true
 	}
 	mayHaveWrongTasks := f.postponed
@@ -197,7 +198,8 @@ func eventTimes(o state.Object) (fields []**types.Timestamp) {
 	case *api.Cluster:
 		return append(fields, &o.NetworkKeysAt)
 	case *api.Node:
-		if fields = append(fields, &o.Status.Since); o.Spec.Drain != nil {
+		fields = append(fields, &o.Status.Since)
+		if o.Spec.Drain != nil {
 			fields = append(fields, &o.Spec.Drain.Since)
 		}
 	case *api.Service:
@@ -205,7 +207,8 @@ func eventTimes(o state.Object) (fields []**types.Timestamp) {
 	case *api.Task:
 		fields = append(fields, &o.AssignedAt, &o.RunningAt, &o.EndedAt)
 		if s := o.SlotState; s != nil {
-			if fields = append(fields, &s.StopRequestedAt); s.Verdict != nil {
+			fields = append(fields, &s.StopRequestedAt)
+			if s.Verdict != nil {
 				fields = append(fields, &s.Verdict.Update, &s.Verdict.At)
 			}
 			for i := range s.Restarts {
@@ -218,7 +221,8 @@ func eventTimes(o state.Object) (fields []**types.Timestamp) {
 
 func eventTimesOfService(s *api.Service) (fields []**types.Timestamp) {
 	if u := s.UpdateStatus; u != nil {
-		if fields = append(fields, &u.StartedAt, &u.FirstStartedAt, &u.CompletedAt); u.Progress != nil {
+		fields = append(fields, &u.StartedAt, &u.FirstStartedAt, &u.CompletedAt)
+		if u.Progress != nil {
 			fields = append(fields, &u.Progress.ReleasedAt)
 		}
 		if u.Canary != nil {

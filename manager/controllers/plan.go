@@ -43,7 +43,8 @@ func (p *plan) take(n int) (steps []step) {
 		steps = append(steps, step{plan: p, slot: change})
 	}
 	clear(p.Slots[:n])
-	if p.Slots = p.Slots[n:]; len(p.Slots) == 0 && p.Service != nil {
+	p.Slots = p.Slots[n:]
+	if len(p.Slots) == 0 && p.Service != nil {
 		steps, p.Service = append(steps, step{plan: p, service: p.Service}), nil
 	}
 	return steps

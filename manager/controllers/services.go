@@ -157,7 +157,8 @@ func (s *Services) write(ctx context.Context) error {
 	}
 	for _, id := range ids {
 		if p := s.plans[id]; p.done() {
-			if delete(s.plans, id); p.again || p.skipped {
+			delete(s.plans, id)
+			if p.again || p.skipped {
 				s.agenda.changed.add(id)
 			}
 		}

@@ -89,7 +89,8 @@ func (p *plan) writeTask(tx *store.Tx, c reconcile.TaskChange, rest *unstored) e
 		slot = slot.Copy()
 		slot.StopRequestedAt = store.Timestamp(tx.Now()) // the grace period begins now, however old the plan is
 	}
-	if t.SlotState = slot; p.view.format < store.FormatSlots {
+	t.SlotState = slot
+	if p.view.format < store.FormatSlots {
 		t.SlotState = nil
 	}
 	stored, err := write(tx, &t)

@@ -29,7 +29,8 @@ func (a *announced) set(revision uint64, n *api.Node) {
 	if !slices.EqualFunc(a.attachments, n.Attachments, func(x, y *api.NetworkAttachment) bool { return x.Equal(y) }) {
 		a.attachments, a.attachedAt = n.Attachments, time.Now()
 	}
-	if a.revision = revision; a.next != nil {
+	a.revision = revision
+	if a.next != nil {
 		close(a.next)
 		a.next = nil
 	}

@@ -265,7 +265,8 @@ func (a *assigned) addProvided(t *api.Task, secrets []*api.Secret, s *sentTask) 
 		return fmt.Errorf("secret %s has a driver, which this manager cannot call", secrets[0].Spec.Annotations.Name)
 	}
 	request := a.providers.of(t, secrets)
-	if s.awaitsDriver = !request.isDone(); s.awaitsDriver {
+	s.awaitsDriver = !request.isDone()
+	if s.awaitsDriver {
 		if why := request.waitsFor.Load(); why != nil && *why != t.Status.Message {
 			status := t.Status
 			status.Message = *why

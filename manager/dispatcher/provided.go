@@ -74,7 +74,8 @@ func (p *providers) ask(ctx context.Context, t *api.Task, secrets []*api.Secret,
 			p.wake()
 		})
 		value, err := p.retry(ctx, s, t)
-		if slow.Stop(); err != nil {
+		slow.Stop()
+		if err != nil {
 			return nil, fmt.Errorf("cannot get %s: %w", subject, err)
 		}
 		own := *s

@@ -75,7 +75,8 @@ func (r *reports) task(t *holdfast.TaskReport) {
 	r.mu.Lock()
 	r.add(t)
 	r.mu.Unlock()
-	if r.hurry(); t.Status.GetState() >= api.TaskState_RUNNING {
+	r.hurry()
+	if t.Status.GetState() >= api.TaskState_RUNNING {
 		signal(r.awaited)
 	}
 }
@@ -129,7 +130,8 @@ func (r *reports) run(ctx context.Context, collect func()) {
 	for ctx.Err() == nil {
 		select {
 		case <-r.wake:
-			if r.gather(ctx, pause); ctx.Err() != nil {
+			r.gather(ctx, pause)
+			if ctx.Err() != nil {
 				return
 			}
 		case <-ticker.C:
@@ -138,7 +140,8 @@ func (r *reports) run(ctx context.Context, collect func()) {
 		}
 		collect()
 		report, waiting := r.take()
-		if pause = gatherReports; len(report.Tasks) > many {
+		pause = gatherReports
+		if len(report.Tasks) > many {
 			pause = gatherMany
 		}
 		if len(report.Nodes)+len(report.Tasks)+len(report.Volumes) == 0 {
@@ -159,7 +162,8 @@ func (r *reports) sendParts(ctx context.Context, all *holdfast.WorkersReport) er
 	const most = 1 << 20
 	part, size := &holdfast.WorkersReport{Volumes: all.Volumes}, 0
 	next := func(n int) (err error) {
-		if size += n; size > most {
+		size += n
+		if size > most {
 			err = r.send(ctx, part)
 			part, size = &holdfast.WorkersReport{}, n
 		}

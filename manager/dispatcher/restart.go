@@ -44,7 +44,8 @@ type restart struct {
 func findRestart(tx store.ReadTx, node, previous string) (*restart, error) {
 	r := &restart{at: time.Now(), suspects: map[string]time.Time{}}
 	if previous != "" {
-		if r.at = restartIn(previous); time.Since(r.at) > restartMemory {
+		r.at = restartIn(previous)
+		if time.Since(r.at) > restartMemory {
 			return r, nil
 		}
 	}

@@ -236,7 +236,8 @@ func (s *Server) wait(ctx context.Context, own *session, woken, also <-chan stru
 		case <-also:
 			return nil
 		case <-ticker.C:
-			if alone += check; s.cfg.HasLeader() {
+			alone += check
+			if s.cfg.HasLeader() {
 				alone = 0
 			} else if alone > s.period() {
 				return errkind.New(errkind.NoLeader, "this manager has no leader: use another manager")

@@ -70,7 +70,8 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 		return err
 	}
 	if r.SessionID == "" { // the engine has just started
-		if s.cfg.Starts(own.ctx, caller.Addr); own.ctx.Err() != nil { // its port may not be free, so it must not get the keys
+		s.cfg.Starts(own.ctx, caller.Addr)
+		if own.ctx.Err() != nil { // its port may not be free, so it must not get the keys
 			return context.Cause(own.ctx)
 		}
 	}

@@ -100,7 +100,8 @@ func (q *request) get(ctx context.Context, path string) (*http.Response, error) 
 		if errors.Join(json.NewDecoder(reply.Body).Decode(refusal), reply.Body.Close()) != nil {
 			refusal.Message = "the Docker Engine responded with " + reply.Status
 		}
-		if refusal.status = reply.StatusCode; refusal.status != http.StatusBadRequest {
+		refusal.status = reply.StatusCode
+		if refusal.status != http.StatusBadRequest {
 			break
 		}
 	}

@@ -159,7 +159,8 @@ func (s *Server) startExec(ctx context.Context, q *request, e *exec) error {
 	}
 	options, again := e.options, false
 	s.execs.locked(func() {
-		if again = e.started; !again {
+		again = e.started
+		if !again {
 			e.started, e.expires, options.Terminal = true, time.Time{}, cmp.Or(terminalSize(r.ConsoleSize), e.size)
 		}
 	})
@@ -242,7 +243,8 @@ func (q *request) upgrade(isTerminal bool) (net.Conn, io.Reader, error) {
 	if multiplexed, _ := convert.ParseVersion("1.42"); !isTerminal && q.version >= multiplexed {
 		contentType = "application/vnd.docker.multiplexed-stream"
 	}
-	if q.status = http.StatusSwitchingProtocols; q.Header.Get("Upgrade") == "" {
+	q.status = http.StatusSwitchingProtocols
+	if q.Header.Get("Upgrade") == "" {
 		q.status, headers = http.StatusOK, ""
 	}
 	_, err = fmt.Fprintf(conn, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n%s\r\n", q.status, http.StatusText(q.status), contentType, headers)
@@ -278,7 +280,8 @@ func (s *Server) resizeExec(_ context.Context, q *request, e *exec) error {
 	}
 	size := &holdfast.TerminalSize{Rows: uint32(rows), Columns: uint32(columns)}
 	var stream *containers.Stream
-	if s.execs.locked(func() { e.size, stream = size, e.stream }); stream != nil {
+	s.execs.locked(func() { e.size, stream = size, e.stream })
+	if stream != nil {
 		stream.Resize(size)
 	}
 	return q.done(http.StatusOK, nil)
@@ -291,7 +294,8 @@ func (s *Server) inspectExec(_ context.Context, q *request, e *exec) error {
 		ProcessConfig: &container.ExecProcessConfig{Tty: o.TTY, Entrypoint: o.Command[0], Arguments: o.Command[1:], User: o.User},
 	}
 	s.execs.locked(func() {
-		if found.Running = e.started && (e.exit == nil || e.exit.Detached); e.started && !found.Running {
+		found.Running = e.started && (e.exit == nil || e.exit.Detached)
+		if e.started && !found.Running {
 			found.ExitCode = new(int(e.exit.Code))
 		}
 	})

@@ -76,7 +76,8 @@ func (c *listedCache) age() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.before, c.now, c.bytes = c.now, nil, 0
-	if c.aging = c.before != nil; c.aging {
+	c.aging = c.before != nil
+	if c.aging {
 		time.AfterFunc(listedPeriod, c.age)
 	}
 }
@@ -97,7 +98,8 @@ func (q *request) replyListed(all []*listed, more func(i int) []byte) error {
 		if i > 0 {
 			part = append(part, ',')
 		}
-		if part = append(part, l.json[:len(l.json)-len("}")]...); more != nil {
+		part = append(part, l.json[:len(l.json)-len("}")]...)
+		if more != nil {
 			part = append(part, more(i)...)
 		}
 		if _, err := w.Write(append(part, '}')); err != nil {

@@ -102,7 +102,8 @@ func (s *Server) convert(objects []*received, l listing, version convert.Version
 	show := l.shower()
 	for _, o := range objects {
 		key := listedKey{l.form, version, sha256.Sum256(o.encoded)}
-		if o.shown = s.listed.get(key); o.shown == nil {
+		o.shown = s.listed.get(key)
+		if o.shown == nil {
 			if o.shown, err = show(o.encoded); err != nil {
 				return err
 			}

@@ -49,7 +49,8 @@ func (s *Server) create(ctx context.Context, o kinds.Object) error {
 func (s *Server) write(ctx context.Context, operations ...*holdfast.Operation) error {
 	_, err := s.client.Objects().Txn(ctx, &holdfast.TxnRequest{KeysOnly: true, Operations: operations})
 	if e, ok := errors.AsType[*errkind.Error](err); ok {
-		if _, e.Field, ok = strings.Cut(e.Field, "spec."); ok {
+		_, e.Field, ok = strings.Cut(e.Field, "spec.")
+		if ok {
 			e.Field = "spec." + e.Field
 		}
 	}

@@ -61,7 +61,8 @@ func credentials(header string) (auth string, empty bool) {
 	}
 	strict := json.NewDecoder(bytes.NewReader(data))
 	strict.DisallowUnknownFields()
-	if empty = c.Password+c.Auth+c.IdentityToken+c.RegistryToken == ""; empty && strict.Decode(&c) != nil {
+	empty = c.Password+c.Auth+c.IdentityToken+c.RegistryToken == ""
+	if empty && strict.Decode(&c) != nil {
 		return "", false
 	}
 	return base64.URLEncoding.EncodeToString(data), empty

@@ -105,7 +105,8 @@ func (s *Server) swarmInfo(ctx context.Context, q *request) (info swarm.Info, ho
 	info.LocalNodeState, info.ControlAvailable, info.Cluster = swarm.LocalNodeStateActive, true, new(convert.Swarm(c).ClusterInfo)
 	info.Nodes, info.Managers = int(nodes.Remaining), len(members.Members)
 	for _, m := range members.Members {
-		if info.RemoteManagers = append(info.RemoteManagers, swarm.Peer{NodeID: m.NodeID, Addr: m.Addr}); m.NodeID == info.NodeID {
+		info.RemoteManagers = append(info.RemoteManagers, swarm.Peer{NodeID: m.NodeID, Addr: m.Addr})
+		if m.NodeID == info.NodeID {
 			hostname = m.Hostname
 		}
 	}

@@ -82,7 +82,8 @@ func volumeFilter(f filter.Args) (func(*api.Volume) bool, error) {
 	dangling := false
 	for i, text := range f["dangling"] {
 		var err error
-		if dangling, err = strconv.ParseBool(text); err != nil || i > 0 {
+		dangling, err = strconv.ParseBool(text)
+		if err != nil || i > 0 {
 			return nil, failure(http.StatusBadRequest, "invalid filter 'dangling': must be either true or false")
 		}
 	}

@@ -231,7 +231,8 @@ func (g *Gossip) missing(tx store.ReadTx) ([]string, error) {
 			continue
 		}
 		if n.ManagerStatus == nil {
-			if engines++; engines > maxEngines {
+			engines++
+			if engines > maxEngines {
 				continue
 			}
 		}

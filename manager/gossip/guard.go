@@ -121,7 +121,8 @@ func (g *guard) admit(conn net.Conn) *stream {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.open--
-		if g.peers[host]--; g.peers[host] == 0 {
+		g.peers[host]--
+		if g.peers[host] == 0 {
 			delete(g.peers, host)
 		}
 		return conn.Close()

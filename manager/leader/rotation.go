@@ -85,7 +85,8 @@ func (r Rotation) step(tx *store.Tx) (again time.Duration, err error) {
 				continue
 			}
 		}
-		if told++; told > renewalBatch {
+		told++
+		if told > renewalBatch {
 			return renewalPause, nil
 		}
 		n = n.Copy()

@@ -29,7 +29,8 @@ func (b *Broker) PublishLogs(stream api.LogBroker_PublishLogsServer) error {
 		if err = b.forward(stream.Context(), s, m); err != nil {
 			break
 		}
-		if m, err = stream.Recv(); err == nil && m.SubscriptionID != s.id() {
+		m, err = stream.Recv()
+		if err == nil && m.SubscriptionID != s.id() {
 			err = errkind.Field("subscription_id", "differs from the ID in the first message")
 		}
 	}

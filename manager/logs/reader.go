@@ -229,7 +229,8 @@ func (r *reader) judge(p *part) error {
 	case len(r.at[p.node]) == 0:
 		problem = "it is not connected to any manager" + r.unreachable()
 	}
-	if p.missing++; p.missing < limit {
+	p.missing++
+	if p.missing < limit {
 		return nil
 	}
 	if r.options.Follow {

@@ -112,7 +112,8 @@ func newest(versions map[string]uint64, n int) []string {
 // count counts the tasks of a service without decoding them. The wanted and the running tasks are exact only in the replicated mode.
 func (s *survey) count(service *api.Service) (r progress.Replicas, err error) {
 	r = progress.ReplicasOf(service, slices.Values([]*api.Task{}), nil)
-	if r.Running, err = s.in(service, api.TaskState_RUNNING); err != nil || isReplicated(service) {
+	r.Running, err = s.in(service, api.TaskState_RUNNING)
+	if err != nil || isReplicated(service) {
 		return r, err
 	}
 	// In the other modes, the tasks that have not ended stand for the wanted ones.

@@ -183,7 +183,8 @@ func (d *diff) add(ctx context.Context, n netChange) error {
 	if config, ok := n.after.(*api.Config); ok && d.from != 0 {
 		described.Fields = append(described.Fields, replacedData(ctx, d.log, config, d.from)...)
 	}
-	if d.bytes += described.Size(); d.bytes > d.server.pageBytes && len(d.resp.Objects) > 0 {
+	d.bytes += described.Size()
+	if d.bytes > d.server.pageBytes && len(d.resp.Objects) > 0 {
 		d.countRemaining(1)
 		return nil
 	}
@@ -193,7 +194,8 @@ func (d *diff) add(ctx context.Context, n netChange) error {
 
 // countRemaining counts n objects that do not fit into the page, and sets the token for the next one.
 func (d *diff) countRemaining(n uint64) {
-	if d.resp.Remaining += n; d.resp.Remaining > 0 && d.resp.Continue == "" {
+	d.resp.Remaining += n
+	if d.resp.Remaining > 0 && d.resp.Continue == "" {
 		last := d.resp.Objects[len(d.resp.Objects)-1]
 		d.resp.Continue = diffToken{from: d.from, to: d.to, kind: last.Kind, id: last.ID}.encode()
 	}

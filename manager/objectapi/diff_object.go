@@ -66,7 +66,8 @@ func (d *diff) fromBeforeLastChange(k *store.AnyTable, id string, r *holdfast.Di
 		d.from = last - 1
 		return nil
 	}
-	if last = d.lastSpec(k, id); last > 0 { // the log has forgotten the last change, but not what the spec was before
+	last = d.lastSpec(k, id)
+	if last > 0 { // the log has forgotten the last change, but not what the spec was before
 		d.from = last - 1
 		return nil
 	}

@@ -307,7 +307,8 @@ func (s *Server) changedFields(ctx context.Context, k *store.AnyTable, before, a
 
 // shownTo returns an object without what the caller may not see.
 func shownTo(ctx context.Context, o state.Object) (state.Object, error) {
-	if o = query.Redact(o); call.CallerFrom(ctx).Role != ca.Viewer {
+	o = query.Redact(o)
+	if call.CallerFrom(ctx).Role != ca.Viewer {
 		return o, nil
 	}
 	redacted, err := viewer.Redact(o)

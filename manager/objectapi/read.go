@@ -33,7 +33,8 @@ func (s *Server) Read(ctx context.Context, r *holdfast.ReadRequest) (*holdfast.R
 		if err != nil {
 			return nil, errkind.Within(err, readPath(i, operation))
 		}
-		if bytes += size; bytes > s.pageBytes && i > 0 {
+		bytes += size
+		if bytes > s.pageBytes && i > 0 {
 			return nil, &errkind.Error{
 				Kind: errkind.Limit, Field: readPath(i, operation), Max: "32 MiB",
 				Msg:  "the results up to this operation exceed the reply size limit of 32 MiB",

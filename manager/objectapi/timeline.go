@@ -103,7 +103,8 @@ func (s *Server) timelinePage(
 		if config := described.Object.GetConfig(); config != nil && r.Fields && described.Action != holdfast.Action_ACTION_REMOVE {
 			described.Fields = append(described.Fields, replacedData(ctx, log, config, c.Revision-1)...)
 		}
-		if bytes += described.Size(); i == pageLimit(r.Limit, maxPage) || i > 0 && bytes > s.pageBytes {
+		bytes += described.Size()
+		if i == pageLimit(r.Limit, maxPage) || i > 0 && bytes > s.pageBytes {
 			last := placeOf(all[i-1])
 			resp.Continue = encodeToken(tokenTimeline, last.id, last.revision, last.kind)
 			break

@@ -51,7 +51,8 @@ func decodeHistoryToken(s string) (t historyToken, err error) {
 func decodeDiffToken(s string) (t diffToken, err error) {
 	var kind uint64
 	t.id, err = decodeToken(tokenDiff, s, &t.from, &t.to, &kind)
-	if t.kind = holdfast.Kind(kind); err == nil && uint64(t.kind) != kind { //nolint:gosec // that is what is tested
+	t.kind = holdfast.Kind(kind)
+	if err == nil && uint64(t.kind) != kind { //nolint:gosec // that is what is tested
 		return diffToken{}, query.ErrToken()
 	}
 	return t, err
@@ -74,12 +75,14 @@ func decodeToken(form byte, s string, numbers ...*uint64) (id string, err error)
 	values := make([]uint64, len(numbers))
 	for i, n := range numbers {
 		size := 0
-		if *n, size = binary.Uvarint(b); size <= 0 {
+		*n, size = binary.Uvarint(b)
+		if size <= 0 {
 			return "", query.ErrToken()
 		}
 		values[i], b = *n, b[size:]
 	}
-	if id = string(b); id == "" || encodeToken(form, id, values...) != s { // not the canonical encoding
+	id = string(b)
+	if id == "" || encodeToken(form, id, values...) != s { // not the canonical encoding
 		return "", query.ErrToken()
 	}
 	return id, nil

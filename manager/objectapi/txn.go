@@ -37,7 +37,8 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return err
 		}
 		var err error
-		if results, err = run(tx, r, restored.objects(tx, r.Operations)); err == nil && isDryRun {
+		results, err = run(tx, r, restored.objects(tx, r.Operations))
+		if err == nil && isDryRun {
 			return errDryRun
 		}
 		return err
@@ -174,7 +175,8 @@ func run(tx *store.Tx, r *holdfast.TxnRequest, restored map[int]state.Object) ([
 			results[i] = query.Public(o)
 		}
 		// The limit of a transaction is not enough: operations that change nothing count only towards the reply.
-		if bytes += results[i].Size(); bytes > maxPageBytes {
+		bytes += results[i].Size()
+		if bytes > maxPageBytes {
 			return nil, &errkind.Error{
 				Kind: errkind.Limit, Field: "operations", Max: "32 MiB",
 				Msg:  "the resulting objects exceed the reply size limit of 32 MiB",

@@ -38,7 +38,8 @@ type changedList struct {
 
 func (c *changedList) err(now uint64) error {
 	e := errkind.New(errkind.OutOfSequence, "%s", c.why).WithHint("read the list again and repeat the change")
-	if e.Seen, e.Now = c.since, now; c.id != "" {
+	e.Seen, e.Now = c.since, now
+	if c.id != "" {
 		return e.On(c.filter.Table.Noun(), c.id)
 	}
 	return e

@@ -60,7 +60,8 @@ func Select(t *store.AnyTable, path string, s *holdfast.Selector) (Filter, error
 	if byPrefixOnly := len(all) == len(s.NamePrefixes) && len(all) <= 1; byPrefixOnly && w.resourceKind != "" && len(w.by) == 1 {
 		f.names = store.NameRange{Kind: w.resourceKind, Prefix: strings.Join(s.NamePrefixes, "")}
 	}
-	if all = append(all, w.by...); len(all) == 1 {
+	all = append(all, w.by...)
+	if len(all) == 1 {
 		f.By = all[0]
 	} else if len(all) > 1 {
 		f.By = store.And(all...)

@@ -250,7 +250,8 @@ func (l *List) decode(all iter.Seq[store.Encoded]) iter.Seq[state.Object] {
 // take returns the first limit objects, or all if limit is 0.
 func take(all iter.Seq[state.Object], limit int) (page []state.Object) {
 	for o := range all {
-		if page = append(page, o); len(page) == limit {
+		page = append(page, o)
+		if len(page) == limit {
 			break
 		}
 	}
@@ -296,7 +297,8 @@ func first[T any](all iter.Seq[T], limit int, compare func(a, b T) int) (page []
 		if last != nil && compare(one, *last) > 0 {
 			continue
 		}
-		if page = append(page, one); len(page) == 2*limit {
+		page = append(page, one)
+		if len(page) == 2*limit {
 			sort()
 			page = page[:limit]
 			last = &page[limit-1]

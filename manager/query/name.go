@@ -83,7 +83,8 @@ func (n Name) CheckOneKind(objects []state.Object) error {
 		all = append(all, strings.ToLower(kinds.ResourceKind(o)))
 	}
 	slices.Sort(all)
-	if all = slices.Compact(all); len(all) <= 1 {
+	all = slices.Compact(all)
+	if len(all) <= 1 {
 		return nil
 	}
 	var names Names

@@ -162,7 +162,8 @@ func (s *Strangers) enter(c *connections, from netip.Prefix) (leave func(), err 
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		c.all--
-		if c.from[from]--; c.from[from] == 0 {
+		c.from[from]--
+		if c.from[from] == 0 {
 			delete(c.from, from)
 		}
 	}), nil

@@ -101,7 +101,8 @@ func UpdateCluster(
 		return nil, errkind.Naming(err, noun, name)
 	}
 	// Clients that send only a part of the settings have 0 here.
-	if c.Spec.CAConfig.ForceRotate = max(spec.CAConfig.ForceRotate, c.RootCA.LastForcedRotation); c.Spec.CAConfig.ForceRotate > c.RootCA.LastForcedRotation {
+	c.Spec.CAConfig.ForceRotate = max(spec.CAConfig.ForceRotate, c.RootCA.LastForcedRotation)
+	if c.Spec.CAConfig.ForceRotate > c.RootCA.LastForcedRotation {
 		if err := certificates.BeginRotation(tx, &c); err != nil {
 			return nil, errkind.Naming(err, noun, name)
 		}

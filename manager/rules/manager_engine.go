@@ -33,7 +33,8 @@ func checkRole(tx *store.Tx, old *api.Node, spec *api.NodeSpec) error {
 		e = errkind.New(errkind.Refused, "cannot be changed: this node is not a Docker Engine").
 			WithHint("to remove a manager: ctl member rm %s; to add one: ctl cluster token manager", name)
 	default:
-		if e = checkListenPort(tx, old, spec); e == nil {
+		e = checkListenPort(tx, old, spec)
+		if e == nil {
 			return NeedsManagerEngines(tx)
 		}
 	}

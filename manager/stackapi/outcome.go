@@ -134,7 +134,8 @@ func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v finding
 			}
 		}
 		r := t.release.Copy()
-		switch r.Failure = plainText(v.failure); {
+		r.Failure = plainText(v.failure)
+		switch {
 		case v.succeeded:
 			r.SucceededAt = store.Timestamp(tx.Now())
 		case r.Atomic && all.succeeded() == nil:

@@ -126,7 +126,8 @@ func (t *trial) judge() finding {
 			why = s.UpdateStatus.Message
 		case stuck != nil:
 			since := latest(t.begins, store.Time(cmp.Or(stuck.EndedAt, stuck.Meta.CreatedAt)))
-			if settled = false; t.over(since.Add(restartTime)) {
+			settled = false
+			if t.over(since.Add(restartTime)) {
 				why = fmt.Sprintf("a task is stuck in the state %s: %s", display.Word(stuck.Status.State),
 					cmp.Or(stuck.Status.Err, stuck.Status.Message))
 			}
@@ -193,7 +194,8 @@ func (t *trial) isSettled(s *subject) bool {
 func (t *trial) giveUp(late []*subject) (failures []string) {
 	others, last := t.begins, t.begins // when something came up last: of the services that run as wanted, and of all
 	for _, s := range t.services {
-		if last = latest(last, s.up); !slices.Contains(late, s) {
+		last = latest(last, s.up)
+		if !slices.Contains(late, s) {
 			others = latest(others, s.up)
 		}
 	}

@@ -66,7 +66,8 @@ func (g *group) setInterest() {
 func (m *members) values(kind holdfast.Kind) (all []store.Value) {
 	for index, byValue := range m.exact {
 		for value := range byValue {
-			if all = append(all, store.Value{Kind: kind, Index: index, Value: value}); len(all) > maxValues {
+			all = append(all, store.Value{Kind: kind, Index: index, Value: value})
+			if len(all) > maxValues {
 				return all
 			}
 		}
@@ -95,7 +96,8 @@ func (g *group) remove(w *watcher) {
 	g.members--
 	for _, t := range w.tables {
 		m := g.tables[t.Table.Kind()]
-		if m.remove(member{w, t}); len(m.any) == 0 && len(m.exact) == 0 {
+		m.remove(member{w, t})
+		if len(m.any) == 0 && len(m.exact) == 0 {
 			delete(g.tables, t.Table.Kind())
 		}
 	}
@@ -140,7 +142,8 @@ func (g *group) dispatch(e store.Entry) []*watcher {
 			}
 			one.w.change = g.changes
 			had := len(one.w.events)
-			if one.w.see(c, one.t); had == 0 && len(one.w.events) > 0 {
+			one.w.see(c, one.t)
+			if had == 0 && len(one.w.events) > 0 {
 				touched = append(touched, one.w)
 			}
 		})

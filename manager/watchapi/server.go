@@ -148,7 +148,8 @@ func (l *leaderCheck) tick() error {
 		l.since = 0
 		return nil
 	}
-	if l.since += l.cfg.Interval; l.since <= l.cfg.LeaderTimeout {
+	l.since += l.cfg.Interval
+	if l.since <= l.cfg.LeaderTimeout {
 		return nil
 	}
 	return errkind.New(errkind.NoLeader, "this manager has had no leader for %v, and may miss changes", l.cfg.LeaderTimeout).

@@ -105,7 +105,8 @@ func (w *swarmStream) run(local bool) error {
 		case <-w.conn.Context().Done():
 			err = w.conn.Context().Err()
 		}
-		if w.at = max(w.at, waker.Wake()); err != nil {
+		w.at = max(w.at, waker.Wake())
+		if err != nil {
 			return err
 		}
 	}

@@ -231,7 +231,8 @@ func (w *watcher) take(cfg *Config, e store.Entry) ([]*holdfast.WatchResponse, e
 func fitting(events []*holdfast.Event, most int) int {
 	bytes := 0
 	for i, e := range events {
-		if bytes += e.Size(); bytes > most && i > 0 {
+		bytes += e.Size()
+		if bytes > most && i > 0 {
 			return i
 		}
 	}

@@ -150,7 +150,8 @@ func (m *machine) checkStart(p *process) {
 		first, err := log.FirstIndex()
 		if err == nil && a.index >= first {
 			var term uint64
-			if term, err = log.Term(a.index); err != nil || term != a.term {
+			term, err = log.Term(a.index)
+			if err != nil || term != a.term {
 				m.fail("what was acknowledged is on disk", "n%d acknowledged entry %d of term %d, but has one of term %d there: %v",
 					m.id, a.index, a.term, term, err)
 			}

@@ -135,7 +135,8 @@ func (h *history) check(made func(callSeen) (revision uint64)) string {
 		var calls []porcupine.Operation
 		for _, o := range h.calls[about] {
 			if c, ok := o.Input.(callSeen); ok && c.out == unknown {
-				if c.version = made(c); c.version == 0 {
+				c.version = made(c)
+				if c.version == 0 {
 					continue
 				}
 				o.Input = c

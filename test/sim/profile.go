@@ -75,7 +75,8 @@ func newProfile(w *world) profile {
 	}
 	if w.chance(3) { // keep hardly any log, so that many snapshots are sent
 		p.raft = raft.Settings{SnapshotInterval: uint64(w.between(2, 6)), KeepEntries: 1}
-		if p.strandEvery = pick(0, 8*time.Second); p.strandEvery > 0 {
+		p.strandEvery = pick(0, 8*time.Second)
+		if p.strandEvery > 0 {
 			p.raft.SnapshotInterval, p.store.MaxEntryBytes = 2, 300
 			p.clients, p.think, p.crashAtSnapshot = 8, 150*ms, 2
 			p.patience = pick(3*time.Second, 15*time.Second)

@@ -32,7 +32,8 @@ func Run(m *testing.M) int { return RunWith(m) }
 
 // RunWith is like Run, for tests that need more of the binaries of scripts/test-binaries.
 func RunWith(m interface{ Run() int }, more ...string) int {
-	if programs = os.Getenv(binVariable); programs != "" {
+	programs = os.Getenv(binVariable)
+	if programs != "" {
 		return m.Run()
 	}
 	dir, err := build(more)

@@ -169,7 +169,8 @@ func (c *Cluster) Leader() *Member {
 				errs = append(errs, err)
 				continue
 			}
-			if lead = c.leaderOf(st); lead != nil {
+			lead = c.leaderOf(st)
+			if lead != nil {
 				return nil
 			}
 		}

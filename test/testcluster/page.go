@@ -32,7 +32,8 @@ func OpenPage(t testing.TB, flags ...string) *Page {
 	p := &Page{t: t, Process: StartProgram(t, program(t, "ctl"), "ctl ui", append(flags, "ui", "--no-browser")...)}
 	Wait(t, "the address of the page", func(context.Context) error {
 		var ended bool
-		if p.URL, _, ended = strings.Cut(p.Stdout(), "\n"); !ended {
+		p.URL, _, ended = strings.Cut(p.Stdout(), "\n")
+		if !ended {
 			return fmt.Errorf("ctl ui says %q", p.Stderr())
 		}
 		return nil

@@ -40,7 +40,8 @@ func (m managers) choose() (chosen string) {
 	sum := 0.0
 	for addr, weight := range m {
 		w := max(float64(weight), 0) + least
-		if sum += w; rand.Float64()*sum < w {
+		sum += w
+		if rand.Float64()*sum < w {
 			chosen = addr
 		}
 	}

@@ -124,7 +124,8 @@ func (p *copier) held(msg *generator.Descriptor) (fields []*descriptor.FieldDesc
 		if !ok {
 			return nil, nil
 		}
-		if meta = metaOf(p, object); meta == nil {
+		meta = metaOf(p, object)
+		if meta == nil {
 			return nil, nil
 		}
 		fields = append(fields, field)

@@ -41,7 +41,8 @@ func parseQuota(text string) (func(*api.ClusterSpec), error) {
 		default:
 			q.KindBytes[kind] = bytes
 		}
-		if s.ResourceQuota = q; q.Size() == 0 {
+		s.ResourceQuota = q
+		if q.Size() == 0 {
 			s.ResourceQuota = nil
 		}
 	}, nil

@@ -97,7 +97,8 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 	var addrs []string
 	var through string
 	for _, m := range r.Members {
-		if addrs = append(addrs, m.Addr); m.Leader {
+		addrs = append(addrs, m.Addr)
+		if m.Leader {
 			through = m.Addr
 		}
 	}

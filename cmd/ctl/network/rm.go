@@ -22,7 +22,8 @@ func newRm(env *command.Env) *cobra.Command {
 		if !ok || !*force {
 			return err
 		}
-		if all = slices.DeleteFunc(all, func(err error) bool { return errkind.Is(err, errkind.NotFound) }); len(all) > 0 {
+		all = slices.DeleteFunc(all, func(err error) bool { return errkind.Is(err, errkind.NotFound) })
+		if len(all) > 0 {
 			return all
 		}
 		return nil

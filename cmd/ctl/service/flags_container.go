@@ -100,7 +100,8 @@ func (e *edits) capabilities() {
 
 func capabilityNames(list []string) (names []string) {
 	for _, name := range list {
-		if name = strings.ToUpper(strings.TrimSpace(name)); name != allCapabilities && name != resetCapabilities {
+		name = strings.ToUpper(strings.TrimSpace(name))
+		if name != allCapabilities && name != resetCapabilities {
 			name = "CAP_" + strings.TrimPrefix(name, "CAP_")
 		}
 		names = append(names, name)

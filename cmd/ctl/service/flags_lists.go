@@ -291,7 +291,8 @@ func addPorts(s *api.ServiceSpec, list []string) error {
 		if err != nil {
 			return err
 		}
-		if all = append(all, ports...); len(all) > kinds.MaxPorts {
+		all = append(all, ports...)
+		if len(all) > kinds.MaxPorts {
 			return fmt.Errorf("a service can publish at most %d ports; if you need more, use the host network", kinds.MaxPorts)
 		}
 	}

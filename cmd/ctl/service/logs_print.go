@@ -82,7 +82,8 @@ func (p *logPrinter) text(ctx context.Context, s *logStream, m *api.LogMessage) 
 		}
 	}
 	line, ended := bytes.CutSuffix(m.Data, []byte("\n"))
-	if s.open = m.Context.TaskID; ended {
+	s.open = m.Context.TaskID
+	if ended {
 		s.open = ""
 	}
 	if !s.clean {

@@ -57,7 +57,8 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 		}
 	}
 	addUpdates(notes, services)
-	if addRuns(notes, services); len(notes) > 0 {
+	addRuns(notes, services)
+	if len(notes) > 0 {
 		view.Columns = append(view.Columns, cli.Column[kinds.Object]{
 			Title: "NOTE", Value: func(o kinds.Object) string { return notes[o.GetID()] },
 		})

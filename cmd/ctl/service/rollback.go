@@ -92,7 +92,8 @@ type target struct {
 // Set implements pflag.Value.
 func (t *target) Set(text string) error {
 	number, err := strconv.ParseUint(text, 0, 64)
-	if *t = (target{number: number, stable: text == "stable"}); err != nil && !t.stable {
+	*t = (target{number: number, stable: text == "stable"})
+	if err != nil && !t.stable {
 		return errors.New(`must be the number of a version, or "stable"`)
 	}
 	return nil

@@ -36,7 +36,8 @@ func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse) {
 			continue
 		}
 		noun := command.KindOf(ch.Kind).Noun
-		if removed = append(removed, noun+" "+ch.Name); ch.Kind == holdfast.Kind_KIND_SERVICE {
+		removed = append(removed, noun+" "+ch.Name)
+		if ch.Kind == holdfast.Kind_KIND_SERVICE {
 			restores = append(restores, "ctl service restore "+shell.Quote(ch.Name))
 		}
 	}

@@ -53,7 +53,8 @@ func Next(old Head, version uint64, r Record, now time.Time) (Head, error) {
 	}
 	h := old
 	h.Status, h.Labels = r.Status, cloned(r.Labels)
-	if h.Modified = stamp(now); h.Modified.Before(old.Modified) { // a clock that was set back
+	h.Modified = stamp(now)
+	if h.Modified.Before(old.Modified) { // a clock that was set back
 		h.Modified = old.Modified
 	}
 	h.Version = 0

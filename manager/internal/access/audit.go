@@ -134,7 +134,8 @@ func (a *Audit) refuse(now time.Time) (dropped int, ok bool) {
 	if second := now.Unix(); second != a.second {
 		a.second, a.refusals = second, 0
 	}
-	if a.refusals++; a.refusals > maxRefusals {
+	a.refusals++
+	if a.refusals > maxRefusals {
 		a.dropped++
 		return 0, false
 	}

@@ -123,7 +123,8 @@ func (w *Watch) Check(voters int, peers []Peer) (v Verdict, changed bool) {
 	v.Trusted = v.Difference == 0 && (v.Step == 0 || isWitnessed)
 	v.Confirmed = v.Trusted && (isWitnessed || time.Since(w.began) >= Probation)
 	w.last.Store(&reading{v, now, time.Now()})
-	if changed = step.Abs() > smallStep || v.Trusted != last.Trusted || (v.Difference == 0) != (last.Difference == 0); changed {
+	changed = step.Abs() > smallStep || v.Trusted != last.Trusted || (v.Difference == 0) != (last.Difference == 0)
+	if changed {
 		close(w.changed)
 		w.changed = make(chan struct{})
 	}

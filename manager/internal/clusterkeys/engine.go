@@ -102,7 +102,8 @@ func EngineKeySteps(c *api.Cluster) (steps [][]*api.EncryptionKey) {
 			secret := sha256.Sum256(binary.BigEndian.AppendUint64(slices.Clone(c.RootCA.CAKey), number)) // the same on all managers
 			keys = append(keys, &api.EncryptionKey{Subsystem: kind, Key: secret[:engineKeySize], LamportTime: number})
 		}
-		if keys = append(keys, keysOf(c, kind)...); len(keys) != leadInKeys+engineKeys {
+		keys = append(keys, keysOf(c, kind)...)
+		if len(keys) != leadInKeys+engineKeys {
 			return nil
 		}
 		for i := range steps {

@@ -61,8 +61,11 @@ func (e engine) exec(ctx context.Context, o *holdfast.ContainerExec, peer *strea
 		if err = e.call(start, configOf(o), nil); err == nil {
 			err = peer.begin(nil)
 		}
-	} else if err = e.attach(ctx, start, path, o, peer, keys); err == nil && !keys.found.Load() {
-		exit, err = e.awaitExit(ctx, path, o.TTY && o.Stdin)
+	} else {
+		err = e.attach(ctx, start, path, o, peer, keys)
+		if err == nil && !keys.found.Load() {
+			exit, err = e.awaitExit(ctx, path, o.TTY && o.Stdin)
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -117,7 +120,8 @@ func (e engine) passInput(ctx context.Context, path string, o *holdfast.Containe
 			conn.CloseWrite() //nolint:errcheck,gosec // see above
 		}
 		var err error
-		if request, err = peer.receive(); errors.Is(err, io.EOF) && isOpen {
+		request, err = peer.receive()
+		if errors.Is(err, io.EOF) && isOpen {
 			request = &holdfast.ContainerRequest{EndOfInput: true}
 		} else if err != nil {
 			return

@@ -98,7 +98,8 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 		return err
 	}
 	go s.supervise(ctx, peer)
-	if err = s.route(ctx, peer, entry); err != nil && ctx.Err() != nil {
+	err = s.route(ctx, peer, entry)
+	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return err
@@ -129,7 +130,8 @@ func (s *Server) throughRelay(ctx context.Context, peer *stream, e *entry) error
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.Context(), cancel)()
-	if err = (engine{r, containerOf(e.task)}).perform(ctx, peer, e); err != nil && r.Context().Err() != nil {
+	err = (engine{r, containerOf(e.task)}).perform(ctx, peer, e)
+	if err != nil && r.Context().Err() != nil {
 		return errkind.Naming(context.Cause(r.Context()), store.Nodes.Noun(), e.node)
 	}
 	return err

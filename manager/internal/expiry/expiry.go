@@ -59,7 +59,8 @@ func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*ho
 		if err != nil {
 			return err
 		}
-		if r, _ = o.(*api.Resource); r.TTL == nil {
+		r, _ = o.(*api.Resource)
+		if r.TTL == nil {
 			return errkind.New(errkind.Refused, "has no time to live").On(store.Resources.Noun(), kinds.QualifiedName(r.Kind, r.Annotations.Name))
 		}
 		s.mu.Lock()

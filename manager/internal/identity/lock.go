@@ -89,7 +89,8 @@ func (k *Keeper) wantedLock() (lock statedir.Lock, others []string, ok bool) {
 			c = &swarm.Cluster
 		}
 	}
-	if lock.Key, lock.Former = clusterkeys.Locks(c); lock.Key != nil {
+	lock.Key, lock.Former = clusterkeys.Locks(c)
+	if lock.Key != nil {
 		others = k.Member.Peers()
 	}
 	return lock, others, true

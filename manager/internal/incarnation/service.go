@@ -89,7 +89,8 @@ func (s *service) run(ctx context.Context) {
 	for recorded := time.Now(); ; {
 		changed := s.member.Node.Changed()
 		extend := s.check(ctx) && (len(s.member.SilentPeers()) > 0 || time.Since(recorded) >= quietRecord)
-		if s.save(extend); extend {
+		s.save(extend)
+		if extend {
 			recorded = time.Now()
 		}
 		select {

@@ -101,7 +101,8 @@ func (c *Connections) Sweep(check func(ca.Identity, ca.Proof) error) (reasons []
 	for conn := range c.open {
 		err := check(conn.who, conn.proof)
 		if err != nil && conn.closeAt.IsZero() {
-			if conn.closeAt = time.Now().Add(lastWords); conn.who.Role == ca.Manager {
+			conn.closeAt = time.Now().Add(lastWords)
+			if conn.who.Role == ca.Manager {
 				conn.closeAt = time.Now().Add(managersLastWords)
 			}
 		}

@@ -57,14 +57,16 @@ func AdvertisedIn(stateDir, listen, join string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if host = stored[settings.DetectedHost]; host != "" && hostaddr.IsOwn(host) {
+	host = stored[settings.DetectedHost]
+	if host != "" && hostaddr.IsOwn(host) {
 		return net.JoinHostPort(host, port), nil
 	}
 	if join == "" {
 		return Advertised(listen)
 	}
 	// A loopback address is of no use to the other machines.
-	if host, err = HostTowards(join); err != nil || net.ParseIP(host).IsLoopback() {
+	host, err = HostTowards(join)
+	if err != nil || net.ParseIP(host).IsLoopback() {
 		return Advertised(listen)
 	}
 	addr := net.JoinHostPort(host, port)

@@ -50,7 +50,8 @@ func (l *Listeners) Starting(nodeID, clusterID string, keys *statedir.Vault) (st
 	for i, l := range s.listeners {
 		server := both[i].server(grpc.UnknownServiceHandler(s.refuse))
 		services := receive.New(receive.Limits{}).Registrar(server)
-		if services.RegisterService(helloOnly(), s); i == 0 { // the control socket
+		services.RegisterService(helloOnly(), s)
+		if i == 0 { // the control socket
 			services.RegisterService(unlockOnly(), s)
 		}
 		s.servers = append(s.servers, server)

@@ -61,7 +61,8 @@ func (s *Self) persist(ctx context.Context, try func() error) (last error) {
 		if last != nil && err != nil && isOver(ctx) { // this attempt was cut short, and the one before knows what is wrong
 			return nil, backoff.Permanent(last)
 		}
-		if last = err; last == nil || !errkind.Is(last, errkind.NoLeader) && !errkind.Is(last, errkind.UnknownOutcome) {
+		last = err
+		if last == nil || !errkind.Is(last, errkind.NoLeader) && !errkind.Is(last, errkind.UnknownOutcome) {
 			return nil, backoff.Permanent(last)
 		}
 		s.Logger.Debug("joining failed, will retry", "err", last)

@@ -148,11 +148,13 @@ func (d *Dialer) describe(ctx context.Context, name string) (p description, _ er
 // words returns the error of a plugin as it may be stored and shown: on one line, not too long, and without the secrets that it got.
 func words(text string, secrets map[string]string) string {
 	for _, value := range secrets {
-		if value = strings.TrimSpace(value); value != "" {
+		value = strings.TrimSpace(value)
+		if value != "" {
 			text = strings.ReplaceAll(text, value, "(secret)")
 		}
 	}
-	if text = strings.Join(strings.Fields(text), " "); len(text) > maxWords {
+	text = strings.Join(strings.Fields(text), " ")
+	if len(text) > maxWords {
 		text = text[:maxWords] + "…"
 	}
 	return strings.ToValidUTF8(text, "")

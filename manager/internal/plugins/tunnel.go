@@ -103,7 +103,8 @@ func (d *Dialer) dialElsewhere(ctx context.Context, name string, c Capability) (
 		case conn := <-first:
 			return conn, nil
 		case err := <-failures:
-			if err = errkind.FromStatus(err); errkind.Is(err, errkind.Refused) { // that manager has found the plugin
+			err = errkind.FromStatus(err)
+			if errkind.Is(err, errkind.Refused) { // that manager has found the plugin
 				why = fmt.Errorf("on another manager's machine: %w", err)
 			}
 		}
@@ -121,7 +122,8 @@ func (d *Dialer) dialThrough(ctx context.Context, addr string, r *holdfast.Plugi
 	keep := context.AfterFunc(ctx, end)
 	stream, err := holdfast.NewPluginsClient(manager).Dial(lasting)
 	if err == nil {
-		if err = stream.Send(r); err == nil || errors.Is(err, io.EOF) { // the reason for an EOF comes with the response
+		err = stream.Send(r)
+		if err == nil || errors.Is(err, io.EOF) { // the reason for an EOF comes with the response
 			_, err = stream.Recv()
 		}
 	}

@@ -41,7 +41,8 @@ func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Optio
 			return err
 		}
 		defer func() { kept = r.Kept }()
-		if r.At, r.Addr = at, addr; addr == "" {
+		r.At, r.Addr = at, addr
+		if addr == "" {
 			if r.Addr, err = chooseAddr(r.Others, o.Trial); err != nil {
 				return err
 			}

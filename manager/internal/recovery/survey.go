@@ -35,7 +35,8 @@ func survey(clusterID string, addrs []string) (serving []string, newest uint64) 
 			serves, revision := ask(ctx, clusterID, addr)
 			mu.Lock()
 			defer mu.Unlock()
-			if newest = max(newest, revision); serves {
+			newest = max(newest, revision)
+			if serves {
 				serving = append(serving, addr)
 			}
 		})

@@ -137,7 +137,8 @@ func (p *Pool) evict() bool {
 func (p *Pool) release(r *Relay) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r.users--; r.users > 0 {
+	r.users--
+	if r.users > 0 {
 		return
 	}
 	r.idleSince = time.Now()
@@ -186,7 +187,8 @@ func isNotStarted(err error) bool {
 func (p *Pool) prepare(ctx context.Context, target *api.Task) (l launch, err error) {
 	tx := p.cfg.Root()
 	l.root = store.Clusters.Get(tx, p.cfg.ClusterID).GetRootCA().CACert
-	if l.node = store.Nodes.Get(tx, target.NodeID); l.node == nil {
+	l.node = store.Nodes.Get(tx, target.NodeID)
+	if l.node == nil {
 		return l, errkind.New(errkind.NotFound, "was removed")
 	}
 	architecture, err := architectureOf(l.node)

@@ -20,7 +20,8 @@ func (w Writer[T]) All(items []T) error {
 	for most := w.Most; len(items) > 0; {
 		n, weight := 0, 0
 		for ; n < len(items) && weight < most; n++ {
-			if weight++; w.Weight != nil {
+			weight++
+			if w.Weight != nil {
 				weight += max(0, w.Weight(items[n])-1)
 			}
 		}

@@ -70,7 +70,8 @@ func (w *Workers) insist(ctx context.Context, peer string, r *holdfast.LeavePort
 		_, err := connection.Call[holdfast.LeavePortResponse](try, peer, w.member.Keys.Client(), holdfast.Workers_LeavePort_FullMethodName, r)
 		deadline, _ := try.Deadline()
 		isSilent := err != nil && !time.Now().Before(deadline)
-		if cancel(); !isSilent || !accepts(ctx, peer) {
+		cancel()
+		if !isSilent || !accepts(ctx, peer) {
 			return err
 		}
 		w.member.Logger.Warn("an engine is waiting for the manager on its machine to release the gossip port", "manager", peer)

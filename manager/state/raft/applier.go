@@ -165,7 +165,8 @@ func (w *restingWriter) Record(b []byte) error {
 	if err := w.SnapshotWriter.Record(b); err != nil {
 		return err
 	}
-	if w.bytes += len(b); w.bytes < part {
+	w.bytes += len(b)
+	if w.bytes < part {
 		return nil
 	}
 	if err := w.Sync(); err != nil {

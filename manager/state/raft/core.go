@@ -275,7 +275,8 @@ func (c *core) noLeader() error {
 		if p.Learner {
 			continue
 		}
-		if voters++; !c.reachable(p.RaftID) {
+		voters++
+		if !c.reachable(p.RaftID) {
 			away = append(away, fmt.Sprintf("%s (%s)", p.Hostname, p.Addr))
 		}
 	}

@@ -141,7 +141,8 @@ func (l *entryLog) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 // endWithin returns the end, at most hi, of the entries from lo on that fit into a size. The first entry always fits.
 func (l *entryLog) endWithin(lo, hi, maxSize uint64) uint64 {
 	for i, size := lo, uint64(0); i < hi; i++ {
-		if size += l.at(i).data + entryOverhead; size > maxSize && i > lo {
+		size += l.at(i).data + entryOverhead
+		if size > maxSize && i > lo {
 			return i
 		}
 	}

@@ -150,7 +150,8 @@ func (n *Node) turn() error {
 			n.memory.release(n.core.applied, n.cfg.Settings().MemoryBytes)
 		}
 		wasReplayed := n.Replayed()
-		if n.applied.Store(n.core.applied); !wasReplayed && n.Replayed() {
+		n.applied.Store(n.core.applied)
+		if !wasReplayed && n.Replayed() {
 			n.watchers.notify() // the applier has woken them before this, and on a quiet cluster nothing else would
 		}
 		n.setPeers()

@@ -85,7 +85,8 @@ func (l *entryLog) readAhead(ctx context.Context) {
 func (l *entryLog) readPieces() {
 	for _, p := range l.unread.take() {
 		entries, err := l.read(p.lo, p.hi)
-		if l.finishPiece(p, entries, err); err != nil && !errors.Is(err, storage.ErrCompacted) {
+		l.finishPiece(p, entries, err)
+		if err != nil && !errors.Is(err, storage.ErrCompacted) {
 			l.failed(err)
 		}
 	}

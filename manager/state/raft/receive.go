@@ -56,7 +56,8 @@ func (c *core) receive(m *pb.Message) error {
 		return nil
 	case pb.MsgReadIndex:
 		// A follower drops the request. raft would forward it with the peer as its sender, which the leader's transport does not accept.
-		if c.updateLeadership(); !c.leading || !c.canReadIndex() {
+		c.updateLeadership()
+		if !c.leading || !c.canReadIndex() {
 			if c.leading && len(c.earlyReads) < maxEarlyReads { // otherwise the peer asks again later
 				c.earlyReads = append(c.earlyReads, m)
 			}

@@ -9,7 +9,8 @@ import (
 // from it for an election timeout. It forgets the leader, so that it votes for another one, and soon campaigns itself. One member
 // that is wrong about the leader does no harm: the others still hear from it, and do not vote for another.
 func (c *core) gone(id uint64) {
-	if c.updateLeadership(); id == 0 || c.leader != id || c.leading {
+	c.updateLeadership()
+	if id == 0 || c.leader != id || c.leading {
 		return
 	}
 	if err := c.raw.ForgetLeader(); err != nil {

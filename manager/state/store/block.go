@@ -85,7 +85,8 @@ func (p *packer) pack(entries []*logEntry) *block {
 	slices.Sort(b.ids)
 	b.ids = slices.Compact(b.ids)
 	b.entries = slices.Clone(p.compress())
-	if b.objects = slices.Clone(p.compressObjects()); b.objects == nil {
+	b.objects = slices.Clone(p.compressObjects())
+	if b.objects == nil {
 		b.shared = slices.Clone(p.objects)
 	}
 	return b
@@ -120,7 +121,8 @@ func (p *packer) compressObjects() []byte {
 func (p *packer) shrink() {
 	const usual = 1 << 20
 	clear(p.objects)
-	if p.objects = p.objects[:0]; cap(p.plain) > usual {
+	p.objects = p.objects[:0]
+	if cap(p.plain) > usual {
 		*p = packer{}
 	}
 }

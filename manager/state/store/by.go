@@ -37,7 +37,8 @@ func (b By) Exact() (index string, values []string, ok bool) {
 		return b.index, []string{b.value}, !b.prefix
 	case opAnd:
 		for _, part := range b.of {
-			if index, values, ok = part.Exact(); ok {
+			index, values, ok = part.Exact()
+			if ok {
 				return index, values, true
 			}
 		}
@@ -158,7 +159,8 @@ func distinct(operands []By) (needed []By) {
 		for n := 0; b.prefix && n < min(len(b.value), maxCoveringPrefix) && !isCovered; n++ {
 			_, isCovered = isUsed[search{b.index, b.value[:n], true}]
 		}
-		if isUsed[own] = true; b.op != opValue || !isCovered {
+		isUsed[own] = true
+		if b.op != opValue || !isCovered {
 			needed = append(needed, b)
 		}
 	}

@@ -17,7 +17,8 @@ func IsFuture(stored, now time.Time) bool { return stored.Sub(now) > MaxSkew }
 // not make the time go back. A large one does, so that one wrong time does not outlast the fault.
 func (s *MemoryStore) stamp(h *head) (now time.Time, distrusted bool) {
 	now = s.opts.Clock().Round(0) // drop the monotonic time, which would hide a step back
-	if distrusted = s.opts.Distrusts != nil && s.opts.Distrusts(now); distrusted {
+	distrusted = s.opts.Distrusts != nil && s.opts.Distrusts(now)
+	if distrusted {
 		s.distrusted.Store(h.revision + 1)
 	}
 	if now.Before(h.at) && !IsFuture(h.at, now) {

@@ -62,7 +62,8 @@ func (l Log) IsSmallAfter(revision uint64, bytes int) bool {
 		return false
 	}
 	for e := range l.entries(revision, allBlocks) {
-		if bytes -= e.weight(); bytes < 0 {
+		bytes -= e.weight()
+		if bytes < 0 {
 			return false
 		}
 	}

@@ -52,7 +52,8 @@ func (u *usage) count(kind string, content int, expires bool, sign int) {
 
 func (u *usage) add(kind string, s size) {
 	u.total += s.all
-	if s = s.plus(u.byKind[kind]); s == (size{}) {
+	s = s.plus(u.byKind[kind])
+	if s == (size{}) {
 		delete(u.byKind, kind)
 		return
 	}
@@ -96,7 +97,8 @@ func (b *batch) count(c change) {
 // checkQuota fails with errkind.Limit if a transaction's changes grow the resources beyond a quota. used is the usage before them.
 func (tx *Tx) checkQuota(used usage, changes []state.Change) error {
 	var growth usage
-	if growth.follow(changes); len(growth.byKind) == 0 || tx.request.GoesBack {
+	growth.follow(changes)
+	if len(growth.byKind) == 0 || tx.request.GoesBack {
 		return nil
 	}
 	cluster := ClusterOf(tx)

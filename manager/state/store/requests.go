@@ -84,7 +84,8 @@ func (t *requestTable) push(r *holdfast.RequestRecord, bound int) {
 	for t.count++; t.count > bound; t.count-- {
 		oldest, _ := t.chunk(0)
 		t.floor = oldest.revisions[t.dropped]
-		if t.dropped++; len(t.full) > 0 && t.dropped == len(oldest.ends) {
+		t.dropped++
+		if len(t.full) > 0 && t.dropped == len(oldest.ends) {
 			t.full, t.dropped = slices.Clone(t.full[1:]), 0 // cloned, so that the chunk can be freed
 		}
 	}

@@ -116,7 +116,8 @@ func (m *image) saveKeys(emit func(marshaler) error) error {
 				continue
 			}
 			group.Keys = append(group.Keys, string(key))
-			if bytes += len(key); bytes < enough {
+			bytes += len(key)
+			if bytes < enough {
 				continue
 			}
 			if err := emit(&group); err != nil {
@@ -141,7 +142,8 @@ func (m *image) saveLog(emit func(marshaler) error) error {
 		l := &holdfast.LogRecord{Transaction: e.header(), Hash: e.hash, SizeBytes: uint64(e.size)} //nolint:gosec // a length
 		bytes := 0
 		for _, c := range e.changes {
-			if bytes += len(c.old.data); bytes > enough && len(l.Before) > 0 {
+			bytes += len(c.old.data)
+			if bytes > enough && len(l.Before) > 0 {
 				if err := emit(l); err != nil {
 					return err
 				}

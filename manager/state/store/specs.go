@@ -124,7 +124,8 @@ func (l Log) OnceNamed(t *AnyTable, name string) iter.Seq[string] {
 			if v.ID == last || v.Until > l.revision || !strings.EqualFold(string(t.name(v.Object)), name) {
 				continue
 			}
-			if last = v.ID; !yield(v.ID) {
+			last = v.ID
+			if !yield(v.ID) {
 				return
 			}
 		}

@@ -51,7 +51,8 @@ func (q question) follow(counts tally, c state.Change) {
 	}
 	if c.Old != nil {
 		class := q.by.Class(c.Old)
-		if counts[class]--; counts[class] == 0 {
+		counts[class]--
+		if counts[class] == 0 {
 			delete(counts, class)
 		}
 	}

@@ -129,7 +129,8 @@ func (p *page) with(changed []record) []record {
 	for _, r := range changed {
 		at, found := search(old, r.id)
 		merged = append(merged, old[:at]...)
-		if old = old[at:]; found {
+		old = old[at:]
+		if found {
 			old = old[1:]
 		}
 		if r.exists() {

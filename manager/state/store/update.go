@@ -154,7 +154,8 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 		if err != nil {
 			return run{}, err
 		}
-		if r.err = newer; newer != nil {
+		r.err = newer
+		if newer != nil {
 			return r, nil // wrong if this member no longer leads: confirm checks that
 		}
 	}
@@ -172,7 +173,8 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 			tx.discard()
 		}
 	}()
-	if r.transaction, r.err = transact(tx); errors.Is(r.err, errLost) {
+	r.transaction, r.err = transact(tx)
+	if errors.Is(r.err, errLost) {
 		return run{}, errNotLeading(errLost.Error())
 	}
 	r.recorded = tx.recorded

@@ -84,7 +84,8 @@ func (s *versions) drop(v *holdfast.StoredVersion) {
 		s.byKey.Delete(key)
 	}
 	s.count, s.bytes = s.count-1, s.bytes-size
-	if s.used[b] -= size; s.used[b] == 0 {
+	s.used[b] -= size
+	if s.used[b] == 0 {
 		delete(s.used, b)
 	}
 }

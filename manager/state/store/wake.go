@@ -149,13 +149,15 @@ func with[K comparable, V any](m map[K]V, key K, value V) map[K]V {
 func (s *sleepers) remove(w *Waker) {
 	w.asleep = false
 	if set := s.byKinds[w.interest.Kinds]; set != nil {
-		if delete(set, w); len(set) == 0 {
+		delete(set, w)
+		if len(set) == 0 {
 			delete(s.byKinds, w.interest.Kinds)
 		}
 	}
 	for _, v := range w.interest.Values {
 		byValue := s.byValue[v.Kind][v.Index]
-		if delete(byValue[v.Value], w); len(byValue[v.Value]) == 0 {
+		delete(byValue[v.Value], w)
+		if len(byValue[v.Value]) == 0 {
 			delete(byValue, v.Value)
 		}
 		if len(byValue) == 0 {

@@ -77,7 +77,8 @@ func (e *engine) tick() error {
 
 func (e *engine) receive() {
 	var tasks []Task
-	if tasks, e.connected = e.world.managers.Assignments(e.join.Name); !e.connected {
+	tasks, e.connected = e.world.managers.Assignments(e.join.Name)
+	if !e.connected {
 		e.world.managers.Connect(e.join, e.restarted)
 		for _, c := range e.containers {
 			c.reported = New
@@ -141,7 +142,8 @@ func (e *engine) advance(c *container) {
 		c.State, c.pulledAt = Preparing, now+c.image.Pull
 	}
 	if c.State == Preparing && now >= c.pulledAt {
-		if c.State = Ready; c.image.Missing {
+		c.State = Ready
+		if c.image.Missing {
 			c.State = Rejected
 		}
 	}

@@ -136,7 +136,8 @@ func (w *world) pick(s Step) error {
 	count := map[string]int{}
 	best := ""
 	for _, c := range w.containers(s.Name) {
-		if count[c.Node]++; count[c.Node] > count[best] {
+		count[c.Node]++
+		if count[c.Node] > count[best] {
 			best = c.Node
 		}
 	}

@@ -84,7 +84,8 @@ func resourceNames(ctx context.Context, c *client.Client, prefix string) (found 
 	}
 	read := 0
 	for o, err := range Find(ctx, c, k, r) {
-		if read++; err != nil || read > maxNames {
+		read++
+		if err != nil || read > maxNames {
 			return found, err
 		}
 		if name := FullName(k, o); strings.HasPrefix(name, prefix) {

@@ -46,7 +46,8 @@ func Of(lookup func(name string) (string, bool)) Folder {
 	if !ok || config == "" {
 		home, _ := lookup("HOME")
 		profile, _ := lookup("USERPROFILE") // on Windows
-		if home = cmp.Or(home, profile); home == "" {
+		home = cmp.Or(home, profile)
+		if home == "" {
 			return ""
 		}
 		config = filepath.Join(home, ".config")

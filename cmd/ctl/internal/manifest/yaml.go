@@ -45,7 +45,8 @@ func readYAML(text string) (all []document, _ error) {
 }
 
 func (r *yamlReader) value(n *yaml.Node, depth int) (any, error) {
-	if r.budget -= 1 + len(n.Value); r.budget < 0 {
+	r.budget -= 1 + len(n.Value)
+	if r.budget < 0 {
 		return nil, errorAt(n.Line, "the YAML aliases expand to more data than a transaction can hold")
 	}
 	switch {
@@ -74,7 +75,8 @@ func (r *yamlReader) object(n *yaml.Node, depth int) (map[string]any, error) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
 		_, seen := object[key.Value]
-		switch r.budget -= len(key.Value); {
+		r.budget -= len(key.Value)
+		switch {
 		case key.Kind != yaml.ScalarNode:
 			return nil, errorAt(key.Line, "a key must be a string")
 		case key.ShortTag() == "!!merge":

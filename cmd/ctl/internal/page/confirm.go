@@ -60,7 +60,8 @@ func perform(ctx context.Context, q *request) (confirmView, error) {
 		if err != nil {
 			return v, err
 		}
-		if v.Changed = v.Seen != q.form.Get("seen"); v.Changed || len(v.Diffs) == 0 || v.Warning != "" && !q.form.Has("anyway") {
+		v.Changed = v.Seen != q.form.Get("seen")
+		if v.Changed || len(v.Diffs) == 0 || v.Warning != "" && !q.form.Has("anyway") {
 			q.status = http.StatusConflict
 			return v, nil
 		}

@@ -50,7 +50,8 @@ func readDrains(ctx context.Context, q *request, nodes iter.Seq[*api.Node]) (dra
 		before := len(unseen)
 		all.add(tasks)
 		// If the reply was cut off, a node that it does not mention may still have tasks.
-		if unseen = slices.DeleteFunc(unseen, func(id string) bool { return all[id] != nil }); !more || len(unseen) == before {
+		unseen = slices.DeleteFunc(unseen, func(id string) bool { return all[id] != nil })
+		if !more || len(unseen) == before {
 			break
 		}
 	}
@@ -88,7 +89,8 @@ func (all drains) readObstacles(ctx context.Context, q *request, nodes map[strin
 			services = append(services, t.ServiceID)
 		}
 	}
-	if slices.Sort(services); len(services) == 0 { // an empty selector would select the tasks of all services
+	slices.Sort(services)
+	if len(services) == 0 { // an empty selector would select the tasks of all services
 		return nil
 	}
 	services = slices.Compact(services)

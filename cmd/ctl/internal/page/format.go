@@ -87,7 +87,8 @@ func timed(pattern *regexp.Regexp, line string, now time.Time) sentence {
 		return sentence{Before: line}
 	}
 	// A restart is often only seconds away, which relative would take for a difference between clocks.
-	if s.Relative = relative(timestamp(at), now); strings.HasSuffix(s.Before, " is ") || strings.HasSuffix(s.Before, " due ") {
+	s.Relative = relative(timestamp(at), now)
+	if strings.HasSuffix(s.Before, " is ") || strings.HasSuffix(s.Before, " due ") {
 		s.Relative = "in " + display.Age(timestamp(now), at)
 	}
 	return s
@@ -99,7 +100,8 @@ func shortID(id string) string { return id[:min(len(id), cli.ShortID)] }
 // excerpt returns the first n characters of a text, with an ellipsis if there are more.
 func excerpt(text string, n int) string {
 	for i := range text {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			return text[:i] + "…"
 		}
 	}

@@ -25,7 +25,8 @@ func (c *changes) watch(ctx context.Context, cluster *client.Client) {
 	options := client.WatchOptions{OnConnect: func(string) { c.note() }, OnBreak: func(error) { c.note() }}
 	for {
 		for _, err := range cluster.Watch(ctx, options) {
-			if c.note(); err != nil { // the views report it, since their reads get the same one
+			c.note()
+			if err != nil { // the views report it, since their reads get the same one
 				break
 			}
 		}
@@ -40,7 +41,8 @@ func (c *changes) watch(ctx context.Context, cluster *client.Client) {
 func (c *changes) note() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.count++; c.next != nil {
+	c.count++
+	if c.next != nil {
 		close(c.next)
 		c.next = nil
 	}

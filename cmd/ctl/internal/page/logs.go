@@ -58,7 +58,8 @@ func logs(ctx context.Context, q *request) (v logsView, _ error) {
 		return v, err
 	}
 	v = logsView{Service: s.Spec.Annotations.Name, Task: q.form.Get("task"), Text: q.form.Get("text"), Depths: logDepths()}
-	if v.Tail, err = strconv.Atoi(cmp.Or(q.form.Get("lines"), strconv.Itoa(logLines))); err != nil || !slices.Contains(v.Depths, v.Tail) {
+	v.Tail, err = strconv.Atoi(cmp.Or(q.form.Get("lines"), strconv.Itoa(logLines)))
+	if err != nil || !slices.Contains(v.Depths, v.Tail) {
 		return v, errkind.Field("lines", "%q is not one of %v", q.form.Get("lines"), v.Depths)
 	}
 	q.Still = v.Tail > logLines // the engines would send all those lines again for each refresh
@@ -69,10 +70,12 @@ func logs(ctx context.Context, q *request) (v logsView, _ error) {
 	}
 	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !mayHaveLogs(t) || v.Task != "" && t.ID != v.Task })
 	slices.SortStableFunc(tasks, func(a, b *api.Task) int { return b.Meta.CreatedAt.Compare(a.Meta.CreatedAt) })
-	if tasks = first(tasks, logTasks).First; len(tasks) > 0 {
+	tasks = first(tasks, logTasks).First
+	if len(tasks) > 0 {
 		v.read(ctx, q, tasks)
 	}
-	if v.search(); q.form.Has("download") {
+	v.search()
+	if q.form.Has("download") {
 		q.download = &download{v.Service + ".log", v.file()}
 	}
 	v.Hidden = max(0, len(v.Lines)-logShown)
@@ -117,7 +120,8 @@ func (v *logsView) read(ctx context.Context, q *request, tasks []*api.Task) {
 		}
 		for _, line := range m.Messages {
 			text := strings.TrimRight(string(line.Data[:min(len(line.Data), logLineBytes)]), "\r\n")
-			if text = strings.ReplaceAll(colours.ReplaceAllString(text, ""), "\t", "    "); len(line.Data) > logLineBytes {
+			text = strings.ReplaceAll(colours.ReplaceAllString(text, ""), "\t", "    ")
+			if len(line.Data) > logLineBytes {
 				text += "…"
 			}
 			size += len(text)

@@ -49,7 +49,8 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 		row := managerRow{member.Hostname, member.Addr, member.Version, memberState(member)}
 		m.Rows = append(m.Rows, row)
 		if member.Role == "voter" {
-			if voters++; member.Reachable {
+			voters++
+			if member.Reachable {
 				reachable++
 			}
 		}

@@ -111,7 +111,8 @@ func nodes(ctx context.Context, q *request) (v nodesView, _ error) {
 	all = matchingNodes(all, v.Text, draining)
 	shown := first(all[min(skip, uint64(len(all))):], size)
 	v.All, v.To = len(all), len(all)-shown.More
-	if v.From = v.To - len(shown.First) + 1; shown.More > 0 {
+	v.From = v.To - len(shown.First) + 1
+	if shown.More > 0 {
 		v.Next = address("nodes", "text", v.Text, "skip", fmt.Sprint(v.To))
 	}
 	if skip > 0 {

@@ -55,7 +55,8 @@ func objects(k *kinds.Kind, title string, columns ...string) func(context.Contex
 			return v, err
 		}
 		var services []*api.Service
-		if v.More = found.Remaining; v.HasUsers && len(found.Objects) > 0 {
+		v.More = found.Remaining
+		if v.HasUsers && len(found.Objects) > 0 {
 			services, err = command.FindAs[*api.Service](ctx, q.client, kinds.Service(), holdfast.Selector{})
 		}
 		users := usersOf(services, k.Number)

@@ -123,7 +123,8 @@ func (v *overviewView) countNodes(nodes map[string]*api.Node) []problem {
 		if !kinds.IsWorker(n) {
 			continue
 		}
-		if v.Nodes++; n.Status.State == api.NodeStatus_READY {
+		v.Nodes++
+		if n.Status.State == api.NodeStatus_READY {
 			v.Ready++
 		}
 		if nodeState(n).IsProblem() {

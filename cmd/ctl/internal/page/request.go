@@ -63,7 +63,8 @@ func show[T any](s *Server, name string, read func(context.Context, *request) (T
 		if err == nil {
 			data, err = read(ctx, q)
 		}
-		if q.Still = q.Still || r.Method == http.MethodPost; err != nil {
+		q.Still = q.Still || r.Method == http.MethodPost
+		if err != nil {
 			q.Title, q.status = "Error", statusOf(err)
 			q.render(w, "error", failure{Text: err.Error(), Hint: errkind.Hint(err), NotFound: q.status == http.StatusNotFound})
 			return
@@ -94,7 +95,8 @@ func (q *request) readCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()
 	found, err := command.FindAs[*api.Cluster](ctx, q.client, kinds.Cluster(), holdfast.Selector{})
-	if q.cluster = new(api.Cluster); len(found) > 0 {
+	q.cluster = new(api.Cluster)
+	if len(found) > 0 {
 		q.cluster = found[0]
 	}
 	q.Follows = q.cluster.Follows != ""

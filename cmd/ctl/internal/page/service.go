@@ -67,7 +67,8 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 		return v, err
 	}
 	history := &holdfast.HistoryResponse{}
-	if v.TooOld = !q.hasTimeline(ctx); !v.TooOld {
+	v.TooOld = !q.hasTimeline(ctx)
+	if !v.TooOld {
 		if history, err = q.client.Objects().History(ctx, &holdfast.HistoryRequest{
 			Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Timeline: &holdfast.Timeline{}, Fields: true, Limit: shownVersions,
 		}); err != nil {
@@ -80,7 +81,8 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	v.MoreVersions = history.Continue != ""
 	for _, one := range history.Versions {
 		e := entryOf(one)
-		if e.Present = one.Number == v.Version && one.Action != holdfast.Action_ACTION_REMOVE; !e.Present && q.mayGoBack() {
+		e.Present = one.Number == v.Version && one.Action != holdfast.Action_ACTION_REMOVE
+		if !e.Present && q.mayGoBack() {
 			e.Action = new(rollbackLink(s.ID, one.Number))
 		}
 		v.Versions = append(v.Versions, e)

@@ -76,7 +76,8 @@ func serviceRows(ctx context.Context, q *request, selector holdfast.Selector) ([
 	for i, s := range all {
 		row, status := rowOf(s), statuses[s.ID]
 		row.Replicas = progress.Replicas{Running: status.RunningTasks, Desired: status.DesiredTasks, Completed: status.CompletedTasks}
-		if row.State, rows[i] = stateOf(verdict.OfCounts(s, row.Replicas)), row; status.Note != "" {
+		row.State, rows[i] = stateOf(verdict.OfCounts(s, row.Replicas)), row
+		if status.Note != "" {
 			row.Why = []string{status.Note}
 		}
 	}

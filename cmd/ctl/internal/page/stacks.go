@@ -100,7 +100,8 @@ func driftOf(ctx context.Context, q *request, stack string, releases []*holdfast
 		d.Unknown = "only the leader can compare them"
 	default:
 		r, err := q.client.Stacks().Compare(ctx, &holdfast.CompareStackRequest{Name: stack, From: d.Release})
-		if d.Diffs = diffsOf(r.GetObjects()); err != nil {
+		d.Diffs = diffsOf(r.GetObjects())
+		if err != nil {
 			d.Unknown = err.Error()
 		}
 	}
@@ -159,7 +160,8 @@ const uninstalled = "uninstalled"
 
 func (row *releaseRow) compare(ctx context.Context, q *request, stack string, before uint64) {
 	r, err := q.client.Stacks().Compare(ctx, &holdfast.CompareStackRequest{Name: stack, From: before, To: row.Number})
-	if row.Compared, row.Diffs = before, diffsOf(r.GetObjects()); err != nil {
+	row.Compared, row.Diffs = before, diffsOf(r.GetObjects())
+	if err != nil {
 		row.NoDiffs = err.Error()
 	}
 }

@@ -111,7 +111,8 @@ func versions(
 		if !shown(v) {
 			continue
 		}
-		if found = append(found, v); uint64(len(found)) == newest {
+		found = append(found, v)
+		if uint64(len(found)) == newest {
 			break
 		}
 	}

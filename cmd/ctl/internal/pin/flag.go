@@ -69,7 +69,8 @@ func (f *Flag) Check(env *command.Env) error {
 	source, value := "--"+FlagName, f.value
 	if !f.flags.Changed(FlagName) {
 		source = "$" + variable
-		if value, _ = env.Lookup(variable); value == "" || f.verbatim {
+		value, _ = env.Lookup(variable)
+		if value == "" || f.verbatim {
 			source, value = "", string(never)
 		}
 	}
@@ -78,7 +79,8 @@ func (f *Flag) Check(env *command.Env) error {
 	if err != nil {
 		return cli.Usagef("%s: %v", source, err)
 	}
-	switch f.mode = mode(choices[n]); {
+	f.mode = mode(choices[n])
+	switch {
 	case f.verbatim && f.mode != never:
 		return cli.Usagef("--no-resolve-image and --%s %s cannot be used together", FlagName, f.mode)
 	case f.verbatim:

@@ -66,7 +66,8 @@ func Load(environ []string, lookup func(name string) (string, bool)) (*Config, e
 	dir, _ := lookup("DOCKER_CONFIG")
 	home, _ := lookup("HOME")
 	profile, _ := lookup("USERPROFILE") // on Windows
-	if home = cmp.Or(home, profile); dir == "" && home != "" {
+	home = cmp.Or(home, profile)
+	if dir == "" && home != "" {
 		dir = filepath.Join(home, ".docker")
 	}
 	c := &Config{path: filepath.Join(dir, "config.json"), environment: environ}
@@ -105,7 +106,8 @@ func (c *Config) Auth(ctx context.Context, image string) (auth string, found boo
 	if err != nil {
 		return "", false, err
 	}
-	if found = stored != (credentials{}); found {
+	found = stored != (credentials{})
+	if found {
 		stored.ServerAddress = server
 	}
 	data, err := json.Marshal(stored)

@@ -71,7 +71,8 @@ func (c *Config) resolveAt(ctx context.Context, transport http.RoundTripper, dom
 	for _, l := range lookups {
 		group.Go(func() error {
 			answer, err := inspect(ctx, l.image, options)
-			if *l.answer = answer; err != nil {
+			*l.answer = answer
+			if err != nil {
 				l.answer.Err = failure(ctx, domain, err, credentialsErr)
 			}
 			silence.Reset(patience)

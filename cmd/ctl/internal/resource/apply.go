@@ -150,7 +150,8 @@ func (p *plan) located(err error) error {
 		if !strings.HasPrefix(e.Field, fmt.Sprintf("operations[%d]", i)) {
 			continue
 		}
-		if at.Field = kinds.ResourceField(e.Field); kinds.ResourceKind(s.after) == "" {
+		at.Field = kinds.ResourceField(e.Field)
+		if kinds.ResourceKind(s.after) == "" {
 			at.Field = "kind" // the extension has its name from there
 		}
 		at.Object, at.ID = s.source.Position+":", s.source.FullName()

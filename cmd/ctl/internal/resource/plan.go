@@ -76,7 +76,8 @@ func (p *plan) addResource(ctx context.Context, c *client.Client, w manifest.Res
 
 // require adds the precondition that an object has a version or, if that is 0, does not exist.
 func (p *plan) require(object *holdfast.Precondition, version uint64) {
-	if object.Test = (&holdfast.Precondition_Version{Version: version}); version == 0 {
+	object.Test = (&holdfast.Precondition_Version{Version: version})
+	if version == 0 {
 		object.Test = &holdfast.Precondition_Exists{Exists: false}
 	}
 	p.preconditions = append(p.preconditions, object)

@@ -77,7 +77,8 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	if c.Reached() && s.awaitsCanaryStage() {
 		return time.Time{}
 	}
-	if s.rebalancing = s.rebalancing || s.now.Rebalancing; !c.Reached() || s.now.Rebalancing {
+	s.rebalancing = s.rebalancing || s.now.Rebalancing
+	if !c.Reached() || s.now.Rebalancing {
 		return s.judgeDelay(now, nodes, timeout)
 	}
 	if why := progress.Unmoved(s.sorted()); s.rebalancing && len(why) > 0 {

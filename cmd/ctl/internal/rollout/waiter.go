@@ -161,7 +161,8 @@ func (w *waiter) apply(u update, now time.Time) {
 		w.lostAt = now
 		w.screen.note("the connection was lost; retrying: " + u.lost.Error())
 	}
-	if w.lost[u.kind] = u.lost; u.lost == nil {
+	w.lost[u.kind] = u.lost
+	if u.lost == nil {
 		delete(w.lost, u.kind)
 	}
 	o := u.event.Object.Value()
@@ -200,11 +201,13 @@ func (w *waiter) forget(kind holdfast.Kind) {
 func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 	switch o := o.(type) {
 	case *api.Node:
-		if w.nodes[o.ID] = o; removed {
+		w.nodes[o.ID] = o
+		if removed {
 			delete(w.nodes, o.ID)
 		}
 	case *api.Release:
-		if w.release.all[o.ID] = o; removed {
+		w.release.all[o.ID] = o
+		if removed {
 			delete(w.release.all, o.ID)
 		}
 	case *api.Service:
@@ -212,7 +215,8 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 		if s == nil {
 			return
 		}
-		if s.moved = now; removed {
+		s.moved = now
+		if removed {
 			s.now = nil
 			return
 		}
@@ -269,7 +273,8 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 			w.screen.note(news)
 		}
 		over = over || w.isAtCanaryStage()
-		if w.screen.show(now, w.sorted(), w.nodes, over); over {
+		w.screen.show(now, w.sorted(), w.nodes, over)
+		if over {
 			return 0, err
 		}
 		return rarely, nil
@@ -298,7 +303,8 @@ func (w *waiter) followDependencies(s *service) {
 			if !strings.EqualFold(o.name, d.Service) {
 				continue
 			}
-			if s.waits = s.waits || !o.over; o.moved.After(s.needs) {
+			s.waits = s.waits || !o.over
+			if o.moved.After(s.needs) {
 				s.needs = o.moved
 			}
 		}

@@ -39,7 +39,8 @@ func each(ctx context.Context, targets []target, parallel int, fn func(i int, t 
 	if err := group.Wait(); err != nil {
 		errs = append(errs, fmt.Errorf("stopped before all tasks were reached: %w", err))
 	}
-	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > 0 {
+	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	if len(errs) > 0 {
 		return errs
 	}
 	return nil
@@ -90,7 +91,8 @@ type lineWriter struct {
 // Write implements io.Writer.
 func (w *lineWriter) Write(data []byte) (int, error) {
 	for line := range bytes.Lines(data) {
-		if w.pending = append(w.pending, line...); bytes.HasSuffix(line, []byte("\n")) || len(w.pending) >= maxLine {
+		w.pending = append(w.pending, line...)
+		if bytes.HasSuffix(line, []byte("\n")) || len(w.pending) >= maxLine {
 			if err := w.flush(); err != nil {
 				return 0, err
 			}
@@ -104,7 +106,8 @@ func (w *lineWriter) flush() error {
 		return nil
 	}
 	line := string(bytes.TrimSuffix(w.pending, []byte("\n")))
-	if w.pending = w.pending[:0]; cli.IsTerminal(w.out) { // one task must not overwrite the lines of the others
+	w.pending = w.pending[:0]
+	if cli.IsTerminal(w.out) { // one task must not overwrite the lines of the others
 		line = cli.CleanKeepingColours(strings.TrimSuffix(line, "\r"))
 	}
 	w.lock.Lock()

@@ -126,7 +126,8 @@ func tasksOfService(ctx context.Context, c *client.Client, arg string, nodes map
 	if err != nil {
 		return nil, err
 	}
-	if tasks = choose(tasks, slot, hasSlot, nodes); len(tasks) > 0 {
+	tasks = choose(tasks, slot, hasSlot, nodes)
+	if len(tasks) > 0 {
 		return tasks, nil
 	}
 	e := errkind.New(errkind.Refused, "has no running task")

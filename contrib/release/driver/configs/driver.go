@@ -124,7 +124,8 @@ func (d *Driver) change(ctx context.Context, key driver.Key, try func(c config, 
 		}
 		if errkind.Is(err, errkind.NotFound) {
 			var findErr error
-			if missing, findErr = d.missing(ctx, c); findErr != nil {
+			missing, findErr = d.missing(ctx, c)
+			if findErr != nil {
 				return wrap(findErr, key)
 			}
 		}

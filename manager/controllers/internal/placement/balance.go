@@ -145,7 +145,8 @@ func (m *mover) next() (from, to *candidate) {
 		m.suppose(from, -1)
 		to := m.best()
 		gains := to != nil && to.refusal == accepted && bySpread(to, from) < 0
-		if m.suppose(from, 1); gains {
+		m.suppose(from, 1)
+		if gains {
 			return from, to
 		}
 	}

@@ -138,11 +138,13 @@ func (c *cluster) count(cl claim, n int) {
 		return
 	}
 	h.kept.add(cl.amounts, n)
-	if h.services[cl.service] += n; h.services[cl.service] == 0 {
+	h.services[cl.service] += n
+	if h.services[cl.service] == 0 {
 		delete(h.services, cl.service)
 	}
 	c.engines.Delete(h)
-	if h.tasks += n; h.isEngine() {
+	h.tasks += n
+	if h.isEngine() {
 		c.engines.Set(h)
 	}
 }

@@ -112,7 +112,8 @@ func (f failures) avoid(h *host, d *demand, now time.Time) bool {
 		if !one.counts(now) {
 			continue
 		}
-		if sum += one.weight; sum >= tooMany {
+		sum += one.weight
+		if sum >= tooMany {
 			return true
 		}
 	}
@@ -122,7 +123,8 @@ func (f failures) avoid(h *host, d *demand, now time.Time) bool {
 // expire forgets the failures that no longer count.
 func (f failures) expire(now time.Time) {
 	for at, all := range f {
-		if maps.DeleteFunc(all, func(_ string, one failure) bool { return !one.counts(now) }); len(all) == 0 {
+		maps.DeleteFunc(all, func(_ string, one failure) bool { return !one.counts(now) })
+		if len(all) == 0 {
 			delete(f, at)
 		}
 	}

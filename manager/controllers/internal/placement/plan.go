@@ -41,7 +41,8 @@ type planner struct {
 func (s *summary) plan(v *view) []decision {
 	p := planner{summary: s, now: v.now, volumes: newVolumeUse(v.tx), refused: map[string]wait{}}
 	for g := s.queue.next(); g != nil; g = s.queue.next() {
-		if p.turnEnds = min(len(s.decided)+turnTasks, batchTasks); !p.goesOn() || p.looked >= batchNodes {
+		p.turnEnds = min(len(s.decided)+turnTasks, batchTasks)
+		if !p.goesOn() || p.looked >= batchNodes {
 			break
 		}
 		s.queue.move(g, p.turn(g))
@@ -136,7 +137,8 @@ func (p *planner) toBest(g *group) lane {
 		if h == nil {
 			refused := c.refusals()
 			w := noNode(refused)
-			if w.forAnyNode = true; refused[inLeftover] == 0 && !g.hasVolumes {
+			w.forAnyNode = true
+			if refused[inLeftover] == 0 && !g.hasVolumes {
 				p.refused[g.demand.shape] = w
 			}
 			return p.explain(g, w)
@@ -175,7 +177,8 @@ func (p *planner) explain(g *group, w wait) lane {
 			return g.lane
 		}
 		t := valueOf[pending](g.untold)
-		if g.untold = g.untold.Next(); t.says.Value() != w.Err {
+		g.untold = g.untold.Next()
+		if t.says.Value() != w.Err {
 			p.decide(decision{task: t, wait: w})
 		}
 	}

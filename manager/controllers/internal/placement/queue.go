@@ -124,7 +124,8 @@ func (q *queue) remove(p *pending) {
 		g.untold = p.place.Next()
 	}
 	delete(q.tasks, p.id)
-	if g.tasks.Remove(p.place); g.tasks.Len() == 0 {
+	g.tasks.Remove(p.place)
+	if g.tasks.Len() == 0 {
 		q.shrunk = append(q.shrunk, g)
 	}
 }
@@ -167,7 +168,8 @@ func (q *queue) wake(g *group) {
 func (q *queue) wakeIf(concerned func(*group) bool) {
 	for e := q.lanes[blocked].Front(); e != nil; {
 		g := valueOf[group](e)
-		if e = e.Next(); concerned(g) {
+		e = e.Next()
+		if concerned(g) {
 			q.wake(g)
 		}
 	}

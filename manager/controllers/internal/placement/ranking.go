@@ -167,7 +167,8 @@ func (c *chooser) next() *host {
 	} else if c.last != nil {
 		c.ranking.update(c.last)
 	}
-	if c.last = c.ranking.best(); c.last == nil {
+	c.last = c.ranking.best()
+	if c.last == nil {
 		return nil
 	}
 	return c.last.host

@@ -73,7 +73,8 @@ type ledger map[resource]int64
 
 func (l ledger) add(amounts []amount, times int) {
 	for _, a := range amounts {
-		if l[a.resource] += a.n * int64(times); l[a.resource] == 0 {
+		l[a.resource] += a.n * int64(times)
+		if l[a.resource] == 0 {
 			delete(l, a.resource)
 		}
 	}

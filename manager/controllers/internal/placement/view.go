@@ -96,7 +96,8 @@ type networkStamp struct{ version, held uint64 }
 func (v *view) stampOf(id string) networkStamp {
 	if id == ingress {
 		var err error
-		if id, err = allocator.Ingress(v.tx); err != nil || id == "" {
+		id, err = allocator.Ingress(v.tx)
+		if err != nil || id == "" {
 			return networkStamp{}
 		}
 	}

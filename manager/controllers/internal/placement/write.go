@@ -98,7 +98,8 @@ func (w *writer) assign(t *api.Task, s *api.Service, d decision) error {
 	if w.head.format >= store.FormatSlots {
 		t.AssignedAt = store.Timestamp(w.tx.Now())
 	}
-	if t.Volumes = d.volumes; len(d.volumes) > 0 {
+	t.Volumes = d.volumes
+	if len(d.volumes) > 0 {
 		t.VolumeWait = api.VolumeWait_VOLUME_WAIT_ATTACHMENT
 	}
 	return w.addresses.Task(t, s)

@@ -120,7 +120,8 @@ func (c call) record(tx *store.Tx, a answer) error {
 	if a.err != nil {
 		failure = a.err.Error()
 	}
-	if v.Failure = failure; status != nil {
+	v.Failure = failure
+	if status != nil {
 		v.Failure, status.Message = "", failure
 	}
 	switch {

@@ -108,7 +108,8 @@ func (c *Controller) Run(ctx context.Context, changes leader.Changes) (again tim
 		if at := c.startCall(ctx, id, now); !at.IsZero() {
 			next = earliest(next, at)
 		}
-		if delete(c.due, id); !next.IsZero() {
+		delete(c.due, id)
+		if !next.IsZero() {
 			c.due[id] = next
 		}
 	}
@@ -180,7 +181,8 @@ func (c *Controller) settle(ctx context.Context, id string, now time.Time) (next
 			if _, err := store.Tasks.Update(tx, t); err != nil {
 				return err
 			}
-			if size += t.Size(); size > store.MaxObjectBytes { // the others follow in the next step
+			size += t.Size()
+			if size > store.MaxObjectBytes { // the others follow in the next step
 				break
 			}
 		}

@@ -151,7 +151,8 @@ func (c Calls) nodeView() (func(*api.Node) *api.Node, machines.View, error) {
 	managers, err := store.Nodes.FindAll(tx, store.ByRole(api.NodeRole_MANAGER))
 	view, root := machines.Of(managers), store.Clusters.Get(tx, c.ClusterID).GetRootCA()
 	return func(n *api.Node) *api.Node {
-		if n = view.Show(n); kinds.IsWorker(n) {
+		n = view.Show(n)
+		if kinds.IsWorker(n) {
 			return n
 		}
 		n = n.Copy()

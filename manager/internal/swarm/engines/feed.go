@@ -140,7 +140,8 @@ func (f *feed) sendDifference(ctx context.Context, tx store.ReadTx) error {
 	if err := f.renewMark(ctx); err != nil {
 		return err
 	}
-	if has, err = f.applied(ctx); err != nil || len(difference(has, tx)) == 0 {
+	has, err = f.applied(ctx)
+	if err != nil || len(difference(has, tx)) == 0 {
 		return err
 	}
 	f.Logger.Warn("a manager engine has not applied the changes that it had missed, so a snapshot is sent to it",

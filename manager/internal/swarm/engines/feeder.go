@@ -133,7 +133,8 @@ func (f *Feeder) follow(ctx context.Context, id string, n *api.Node) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if delete(f.running, id); !needed {
+	delete(f.running, id)
+	if !needed {
 		return
 	}
 	ctx, stop := context.WithCancel(ctx)
@@ -208,7 +209,8 @@ func (f *Feeder) keepFeeding(ctx context.Context, isFed *atomic.Bool, one *feed)
 	warned := false
 	one.takes = func() {
 		isFed.Store(true)
-		if takes(true); warned {
+		takes(true)
+		if warned {
 			log.Info("a manager engine is accepting its feed again")
 		}
 		failingSince, warned = time.Time{}, false
@@ -216,7 +218,8 @@ func (f *Feeder) keepFeeding(ctx context.Context, isFed *atomic.Bool, one *feed)
 	for {
 		err := one.run(ctx)
 		isFed.Store(false)
-		if takes(false); errors.Is(err, watch.ErrSlow) {
+		takes(false)
+		if errors.Is(err, watch.ErrSlow) {
 			overflowed()
 		}
 		if failingSince.IsZero() {

@@ -112,7 +112,8 @@ func (g Group) each(f func(i int, e *Engine) error) error {
 func (g Group) Look(ctx context.Context) error {
 	return g.each(func(_ int, e *Engine) error {
 		var c *api.Cluster
-		if c, e.Unreachable = e.link.cluster(ctx); e.Unreachable == nil && c == nil {
+		c, e.Unreachable = e.link.cluster(ctx)
+		if e.Unreachable == nil && c == nil {
 			e.Unreachable = errors.New("the engine has no swarm state yet")
 		}
 		if e.Unreachable == nil {

@@ -49,7 +49,8 @@ func leanObjects(tx store.ReadTx) iter.Seq[state.Object] {
 	return func(yield func(state.Object) bool) {
 		for _, kind := range fedKinds() {
 			for o := range store.TableOf(kind).After(tx, "") {
-				if o = lean(o); o != nil && !yield(o) {
+				o = lean(o)
+				if o != nil && !yield(o) {
 					return
 				}
 			}

@@ -38,7 +38,8 @@ func (n names) take(o state.Object) (former state.Object) {
 		return nil
 	}
 	name := uniqueName{key.kind, strings.ToLower(o.Annotated().Name)}
-	if former = n.holders[name]; former != nil {
+	former = n.holders[name]
+	if former != nil {
 		delete(n.of, keyOf(former))
 	}
 	n.holders[name], n.of[key] = o, name

@@ -101,7 +101,8 @@ func (l *raftLog) begin(ctx context.Context, after uint64) (err error) {
 	const attempts = 3 // one to learn the engine's term, one to exceed it, and one in case an election has raised it meanwhile
 	for range attempts {
 		l.term = max(after, l.box.term.Load()) + 1
-		if l.index, err = l.exchange(ctx, &pb.Message{Type: pb.MsgApp.Enum()}, 0); !errors.Is(err, errRejected) {
+		l.index, err = l.exchange(ctx, &pb.Message{Type: pb.MsgApp.Enum()}, 0)
+		if !errors.Is(err, errRejected) {
 			break
 		}
 	}
@@ -137,7 +138,8 @@ func (l *raftLog) apply(ctx context.Context, actions []api.StoreAction) error {
 		if err == nil {
 			err = l.append(ctx, e)
 		}
-		if actions = actions[n:]; err != nil {
+		actions = actions[n:]
+		if err != nil {
 			return err
 		}
 	}

@@ -39,7 +39,8 @@ func (g Group) Freeze(ctx context.Context, all Group) (f *Frozen, err error) {
 		if err = g.tell(ctx, pb.MsgHeartbeat, f.from, f.Term); err != nil {
 			break
 		}
-		if err = g.each(func(_ int, e *Engine) error { return e.awaitNoLeader(ctx, all) }); !errors.Is(err, errLeads) {
+		err = g.each(func(_ int, e *Engine) error { return e.awaitNoLeader(ctx, all) })
+		if !errors.Is(err, errLeads) {
 			break
 		}
 	}

@@ -53,7 +53,8 @@ func (f *Follower) Run(ctx context.Context) error {
 	if f.Store.Followed() > 0 { // the history is of use also while the swarm does not answer
 		ready()
 	}
-	if cfg.Swarm = m.Cluster().GetFollows(); f.join != "" {
+	cfg.Swarm = m.Cluster().GetFollows()
+	if f.join != "" {
 		// With a certificate from earlier, it does not matter whether that manager answers.
 		if _, err := member.Observe(cfg); err != nil {
 			if _, err := member.Enroll(ctx, cfg.Dir, f.join, f.token); err != nil {
@@ -78,7 +79,8 @@ func (f *Follower) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return swarm.Run(ctx) })
 	(&mirror.Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger, ready)
-	if err = group.Wait(); errors.Is(err, member.ErrRemoved) {
+	err = group.Wait()
+	if errors.Is(err, member.ErrRemoved) {
 		m.Logger.Warn("this follower no longer follows the swarm, but still serves the recorded history", "err", err)
 		ready()
 		return os.RemoveAll(cfg.Dir)

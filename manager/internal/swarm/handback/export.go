@@ -24,7 +24,8 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 			switch o := o.(type) {
 			case *api.Cluster:
 				key := clusterkeys.KeyInForce(o)
-				if o.UnlockKeys, o.Spec.EncryptionConfig.AutoLockManagers = nil, key != nil; key != nil {
+				o.UnlockKeys, o.Spec.EncryptionConfig.AutoLockManagers = nil, key != nil
+				if key != nil {
 					o.UnlockKeys = []*api.EncryptionKey{{Subsystem: string(ca.Manager), Key: key}}
 				}
 			case *api.Node:

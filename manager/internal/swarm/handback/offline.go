@@ -68,20 +68,25 @@ func (o Offline) load() (p Planned, err error) {
 		if p.state, p.Addr, err = read(p.Dir, o.UnlockKey); err != nil {
 			return p, err
 		}
-		if p.begun = handedback.Is(clusterOf(p.state)); p.begun {
+		p.begun = handedback.Is(clusterOf(p.state))
+		if p.begun {
 			p.UnlockKey = clusterkeys.KeyInForce(clusterOf(p.state))
 			return p, nil
 		}
 	}
 	if o.Backup == "" {
 		p.state, p.Addr, err = read(o.StateDir, o.UnlockKey)
-	} else if p.state, _, err = recovery.ReadBackup(o.Backup, o.Identities); err == nil && len(p.state.Applied().Peers) > 0 {
-		p.Addr = p.state.Applied().Peers[0].Addr
+	} else {
+		p.state, _, err = recovery.ReadBackup(o.Backup, o.Identities)
+		if err == nil && len(p.state.Applied().Peers) > 0 {
+			p.Addr = p.state.Applied().Peers[0].Addr
+		}
 	}
 	if err != nil {
 		return p, err
 	}
-	if p.ofTakeOver = o.Backup != "" && rules.Follows(p.state.Root()) != ""; p.ofTakeOver {
+	p.ofTakeOver = o.Backup != "" && rules.Follows(p.state.Root()) != ""
+	if p.ofTakeOver {
 		p.Addr = "" // a follower's, at which no worker looks
 		if p.state, err = takeover.FromBackup(p.state); err != nil {
 			return p, err

@@ -79,7 +79,8 @@ func (s *Server) set(ctx context.Context, why string, change func(*api.Cluster))
 	_, err := s.Store.Update(state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: why}), func(tx *store.Tx) error {
 		old := store.Clusters.Get(tx, s.ClusterID)
 		c := old.Copy()
-		if change(c); c.Equal(old) {
+		change(c)
+		if c.Equal(old) {
 			return nil
 		}
 		_, err := store.Clusters.Update(tx, c)

@@ -28,7 +28,8 @@ func Of(managers []*api.Node) View {
 	v.engineOf, v.lost = map[string]*api.Node{}, map[string]bool{}
 	for _, n := range managers {
 		if e := v.beside(n.Description.GetHostname(), n.ManagerStatus.GetAddr()); e != nil && n.ManagerStatus != nil {
-			if v.engineOf[n.ID] = e; n.ManagerStatus.Leader {
+			v.engineOf[n.ID] = e
+			if n.ManagerStatus.Leader {
 				v.leads = e.ID
 			}
 			if n.ManagerStatus.Reachability == api.RaftMemberStatus_UNREACHABLE {

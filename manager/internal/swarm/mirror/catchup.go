@@ -49,10 +49,14 @@ func (c *Copy) catchUpWith(ctx context.Context, conn grpc.ClientConnInterface) e
 		if watchCtx.Err() != nil {
 			err = ctx.Err()
 		}
-		if cancel(); c.position() > before {
+		cancel()
+		if c.position() > before {
 			idle = 0
-		} else if idle++; err == nil { // the last entries may change no object
-			has, err = c.equals(ctx, conn)
+		} else {
+			idle++
+			if err == nil { // the last entries may change no object
+				has, err = c.equals(ctx, conn)
+			}
 		}
 	}
 	return err

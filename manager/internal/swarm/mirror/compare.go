@@ -37,7 +37,8 @@ func (c *Copy) resume(ctx context.Context, conn grpc.ClientConnInterface) error 
 	present := map[string]bool{}
 	for o := range swarmdir.Objects(listed) {
 		// An object that has not changed since the copy's last entry must be in the copy. Its version is the index before its own entry.
-		if present[o.GetID()] = true; o.GetMeta().Version.Index < at && !has(before, o) {
+		present[o.GetID()] = true
+		if o.GetMeta().Version.Index < at && !has(before, o) {
 			return errDiffers
 		}
 	}

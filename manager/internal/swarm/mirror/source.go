@@ -96,7 +96,8 @@ func (e Engine) openWhileIn(dir string) (*Source, error) {
 		for _, err := os.Stat(dir); err == nil && ctx.Err() == nil; _, err = os.Stat(dir) {
 			time.Sleep(quiet)
 		}
-		if cancel(); outer.Err() == nil {
+		cancel()
+		if outer.Err() == nil {
 			return errors.Join(member.ErrRemoved, run(ctx))
 		}
 		return run(ctx)

@@ -126,7 +126,8 @@ func (c *Copy) watch(ctx context.Context, conn grpc.ClientConnInterface, more fu
 	stream, err := open(streamCtx, conn, &api.Version{Index: c.position()})
 	for err == nil && more() {
 		var m *api.WatchMessage
-		if m, err = stream.Recv(); err != nil || m.Version.GetIndex() <= c.position() {
+		m, err = stream.Recv()
+		if err != nil || m.Version.GetIndex() <= c.position() {
 			break
 		}
 		actions, err := actionsOf(m)

@@ -97,7 +97,8 @@ func convertNode(n *api.Node, members []*api.Node) {
 	if i < 0 && n.Role != api.NodeRole_MANAGER && n.Certificate.Role != api.NodeRole_MANAGER {
 		return
 	}
-	if n.ManagerEngine = (&api.ManagerEngine{}); i >= 0 {
+	n.ManagerEngine = (&api.ManagerEngine{})
+	if i >= 0 {
 		n.Role, n.Spec.DesiredRole = api.NodeRole_MANAGER, api.NodeRole_MANAGER
 		n.ManagerEngine.RaftID, n.ManagerEngine.Addr = members[i].ManagerStatus.RaftID, members[i].ManagerStatus.Addr
 	}

@@ -66,7 +66,8 @@ func history(dir *statedir.Dir, unlockKey func() ([]byte, error)) (s *store.Memo
 	if err := dir.Unlock(unlockKey); err != nil {
 		return nil, err
 	}
-	if s, _, err = recovery.Replay(dir.Raft()); err != nil || rules.Follows(s.Root()) != "" {
+	s, _, err = recovery.Replay(dir.Raft())
+	if err != nil || rules.Follows(s.Root()) != "" {
 		return s, err
 	}
 	what := "is not a follower's state directory"

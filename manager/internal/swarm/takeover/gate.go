@@ -63,7 +63,8 @@ func unreachable(ctx context.Context, tx store.ReadTx, dial plugins.DialFunc) (a
 		plugin := plugins.Need{Plugin: need.Plugin, Capability: need.Capability}
 		if _, known := tried[plugin]; !known {
 			conn, err := dial(ctx, need.Plugin, need.Capability)
-			if tried[plugin] = err; err == nil {
+			tried[plugin] = err
+			if err == nil {
 				tried[plugin] = conn.Close()
 			}
 		}

@@ -16,7 +16,8 @@ func dataSync(f *os.File) error {
 	var serr error
 	err = conn.Control(func(fd uintptr) {
 		for {
-			if serr = syscall.Fdatasync(int(fd)); serr != syscall.EINTR {
+			serr = syscall.Fdatasync(int(fd))
+			if serr != syscall.EINTR {
 				return
 			}
 		}

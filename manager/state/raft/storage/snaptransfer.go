@@ -34,10 +34,12 @@ func (f *SnapshotFile) Read(p []byte) (int, error) {
 			return 0, f.in.err
 		}
 		var h chunkHeader
-		if h, f.in.err = f.in.in.next(); f.in.err != nil {
+		h, f.in.err = f.in.in.next()
+		if f.in.err != nil {
 			return 0, f.in.err
 		}
-		if f.rest = f.in.in.buf; h.kind == chunkTrailer {
+		f.rest = f.in.in.buf
+		if h.kind == chunkTrailer {
 			f.in.err = io.EOF
 		}
 	}

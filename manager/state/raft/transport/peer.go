@@ -172,7 +172,8 @@ func (p *peer) run() {
 			wait.Reset()
 			looks = 0
 		}
-		if looks++; looks <= maxLooks && p.transport.cfg.Refuses(p.ctx, p.addr) {
+		looks++
+		if looks <= maxLooks && p.transport.cfg.Refuses(p.ctx, p.addr) {
 			p.transport.node.ReportGone(p.id)
 		}
 		select {

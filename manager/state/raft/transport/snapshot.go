@@ -156,7 +156,8 @@ func (r *chunkReader) next() error {
 	r.chunk = nil
 	if c == nil {
 		var err error
-		if c, err = r.recv(); errors.Is(err, io.EOF) {
+		c, err = r.recv()
+		if errors.Is(err, io.EOF) {
 			if r.offset != r.size {
 				return fmt.Errorf("snapshot ended after %d of %d bytes: %w", r.offset, r.size, io.ErrUnexpectedEOF)
 			}

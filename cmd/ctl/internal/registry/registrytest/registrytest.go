@@ -64,7 +64,8 @@ func (r *Registry) Push(tagged string, format types.MediaType, platforms ...stri
 			return "", err
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: platform}})
-		if result = index; !format.IsIndex() {
+		result = index
+		if !format.IsIndex() {
 			result = mutate.MediaType(image, format)
 		}
 	}

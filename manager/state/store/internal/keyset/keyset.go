@@ -47,7 +47,8 @@ func (s Set) From(first string) iter.Seq[[]byte] {
 		begun := false
 		for _, l := range s.leavesFrom(first) {
 			for c.reset(l.data); c.next(); {
-				if begun = begun || string(c.key) >= first; begun && !yield(c.key) {
+				begun = begun || string(c.key) >= first
+				if begun && !yield(c.key) {
 					return
 				}
 			}

@@ -125,7 +125,8 @@ func (e *editor) split(yield func(string, leaf) bool) {
 	size := len(e.out.data) / (len(e.out.data)/maxLeaf + 1)
 	e.part.reset()
 	for e.in.reset(e.out.data); e.in.next(); {
-		if write(&e.part, e.in.key); len(e.part.data) < size && len(e.in.rest) > 0 {
+		write(&e.part, e.in.key)
+		if len(e.part.data) < size && len(e.in.rest) > 0 {
 			continue
 		}
 		if !yield(string(e.part.last), e.part.leaf()) {
