@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gogo/protobuf/types"
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -268,6 +269,32 @@ func BenchmarkGet(b *testing.B) {
 		_, err := conns[client%len(conns)].GetService(b.Context(), &api.GetServiceRequest{ServiceID: ids[i%len(ids)]})
 		return err
 	})
+}
+
+// BenchmarkList lists 10,000 services over gRPC, for one client.
+func BenchmarkList(b *testing.B) {
+	const services = 10_000
+	conn := startThree(b, manager.Config{})[0].remote(b)
+	control, objects := api.NewControlClient(conn), holdfast.NewObjectsClient(conn)
+	asTheGoClient := []grpc.CallOption{grpc.MaxCallRecvMsgSize(64 << 20), grpc.ForceCodecV2(codec.New())}
+	var creating errgroup.Group
+	creating.SetLimit(64)
+	for i := range services {
+		creating.Go(func() error {
+			_, err := control.CreateService(b.Context(), &api.CreateServiceRequest{Spec: benchSpec(fmt.Sprint("s", i))})
+			return err
+		})
+	}
+	if err := creating.Wait(); err != nil {
+		b.Fatal(err)
+	}
+	for b.Loop() {
+		request := &holdfast.ListRequest{Kind: holdfast.Kind_KIND_SERVICE, Limit: services}
+		r, err := objects.List(b.Context(), request, asTheGoClient...)
+		if err != nil || len(r.Objects) != services {
+			b.Fatal(len(r.GetObjects()), err)
+		}
+	}
 }
 
 // processorTime returns the CPU time that this process has used.

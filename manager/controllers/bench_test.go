@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/manager/controllers"
 	"holdfast/manager/leader"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )
@@ -48,22 +49,45 @@ func BenchmarkMany(b *testing.B) {
 			})
 		}
 		b.StartTimer()
-		keeper, scheduler := &controllers.Services{Store: s, ClusterID: "c", Clock: time.Now}, &controllers.Scheduler{Store: s, ClusterID: "c", Clock: time.Now}
+		var ahead time.Duration
+		keeper := &controllers.Services{Store: s, ClusterID: "c", Clock: func() time.Time { return time.Now().Add(ahead) }}
+		scheduler := &controllers.Scheduler{Store: s, ClusterID: "c", Clock: time.Now}
 		run := func(what string, t leader.Task, c leader.Changes) {
 			began := time.Now()
-			if _, err := t.Run(b.Context(), c); err != nil {
-				b.Fatal(err)
-			}
+			runUntilIdle(b, t, c)
 			b.ReportMetric(float64(time.Since(began).Milliseconds()), what+"-ms")
 		}
 		all := leader.Changes{All: true}
 		run("create", keeper, all)
 		run("place", scheduler, all)
 		run("look", keeper, all)
+		// Each of these passes is for one service, as after a report of an engine, or a change of the service.
+		for what, changed := range map[string]state.Object{"task": &api.Task{ServiceID: "s0"}, "service": store.Services.Get(s.Root(), "s0")} {
+			const passes = 100
+			began := time.Now()
+			for range passes {
+				ahead += time.Second // the agenda lets a large service rest between two passes
+				runUntilIdle(b, keeper, leader.Changes{Objects: []state.Change{{New: changed}}})
+			}
+			b.ReportMetric(time.Since(began).Seconds()*1000/passes, "after-"+what+"-ms")
+		}
 		update(func(tx *store.Tx) error {
 			_, err := store.Tasks.Create(tx, &api.Task{ServiceID: "s0", Slot: each + 1, DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: api.TaskState_PENDING}})
 			return err
 		})
 		run("place-one", scheduler, all)
+	}
+}
+
+// runUntilIdle repeats a task for as long as it asks to go on at once. One run does only a part of much work.
+func runUntilIdle(b *testing.B, t leader.Task, c leader.Changes) {
+	for ; ; c = (leader.Changes{}) {
+		again, err := t.Run(b.Context(), c)
+		if err != nil {
+			b.Fatal(err)
+		}
+		if again == 0 || again > 10*time.Millisecond {
+			return
+		}
 	}
 }
