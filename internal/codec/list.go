@@ -19,6 +19,7 @@ const (
 )
 
 // unmarshalList decodes a list into an empty message. Decoding takes most of the time of a large list, so several processors share it.
+// BenchmarkList in package manager measures the gain.
 func unmarshalList(data []byte, list *holdfast.ListResponse) error {
 	parts, rest := leadingObjects(data)
 	decoded := make([][]*holdfast.Object, len(parts)+1)

@@ -138,10 +138,10 @@ func concernedBy(tx store.ReadTx, c leader.Changes) concerned {
 		}
 	}
 	for name := range found.names {
-		dependents := findIDs(tx, store.Services, store.ByDependency(name))
-		namesakes := findIDs(tx, store.Services, store.ByName(name)) // such a service may wait for the tasks of a removed one
-		for _, id := range append(dependents, namesakes...) {
-			found.ofTasks[id] = true
+		dependents := find(tx, store.Services, store.ByDependency(name))
+		namesakes := find(tx, store.Services, store.ByName(name)) // such a service may wait for the tasks of a removed one
+		for _, s := range append(dependents, namesakes...) {
+			found.ofTasks[s.ID] = true
 		}
 	}
 	return found

@@ -33,7 +33,6 @@ type Services struct {
 	agenda   *agenda
 	plans    map[string]*plan // results that are not written completely, by service
 	backlog  backlog
-	nodes    nodeCache
 	unstored *unstored
 	detached detached
 }
@@ -60,12 +59,10 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	}
 	if s.agenda == nil {
 		s.since, s.agenda, s.plans, s.unstored = now, newAgenda(), map[string]*plan{}, newUnstored()
-		s.nodes = nodeCache{}
 		s.detached = detached{orphanedAt: map[string]time.Time{}}
 		c.All = true
 	}
 	s.unstored.observe(tx, c)
-	s.nodes.observe(c)
 	s.agenda.observe(tx, c, now)
 	distrusted := s.Distrusts != nil && s.Distrusts(now)
 	if err := s.reconcile(tx, now, distrusted); err != nil {
@@ -91,7 +88,6 @@ func (s *Services) reconcile(tx store.ReadTx, now time.Time, distrusted bool) er
 	if err != nil {
 		return err
 	}
-	v.decoded = s.nodes
 	history := quota.History(tx)
 	planFor := func(id string) (p *plan, reads int) {
 		in := v.input(id, now)

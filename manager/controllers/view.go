@@ -25,7 +25,6 @@ type view struct {
 	format   uint32
 	unstored *unstored
 	balance  *placement.Balance
-	decoded  nodeCache // may be nil
 
 	nodes        map[string]*api.Node
 	workers      []*api.Node
@@ -88,7 +87,7 @@ func (v *view) unmet(s *api.Service) (all reconcile.Unmet) {
 func (v *view) Node(id string) *api.Node {
 	n, known := v.nodes[id]
 	if !known {
-		n = v.unstored.withSince(v.decoded.get(v.tx, id))
+		n = v.unstored.withSince(store.Nodes.Get(v.tx, id))
 		v.nodes[id] = n
 	}
 	return n
@@ -155,20 +154,6 @@ func (v *view) CanStillRun(serviceID string, spec *api.TaskSpec, endpoint *api.E
 		return p.GetPublishedPort() != 0 && p.PublishMode == api.PortConfig_INGRESS && slices.ContainsFunc(publishers, isOther)
 	})
 	return !lacksSecret && !lacksConfig && !lacksNetwork && !lacksPort
-}
-
-// findIDs is like find for one exact value, but decodes no object of a committed revision.
-func findIDs[T kinds.Typed[T]](tx store.ReadTx, table *store.Table[T], by store.By) (ids []string) {
-	if all, ok := table.Encoded(tx, by, ""); ok {
-		for o := range all {
-			ids = append(ids, o.ID)
-		}
-		return ids
-	}
-	for _, o := range find(tx, table, by) {
-		ids = append(ids, o.GetID())
-	}
-	return ids
 }
 
 // find is FindAll for an index that the table has.

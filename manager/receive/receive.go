@@ -118,26 +118,9 @@ func (r *Receiver) Unknown(handle grpc.StreamHandler) grpc.StreamHandler {
 
 func (r *Receiver) unary(handle grpc.MethodHandler) grpc.MethodHandler {
 	return func(srv any, ctx context.Context, own func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-		growStack(false)
 		return handle(srv, ctx, r.newCall(ctx, true, own).receive, intercept)
 	}
 }
-
-// growStack makes the runtime enlarge the goroutine's stack to the size that a usual call needs. Otherwise, the stack would grow in
-// several steps deep inside the handler, and each step takes longer the more frames there are to move. Pass false: the function needs only
-// its large frame, and never has to use it.
-//
-//go:noinline
-func growStack(use bool) byte {
-	if !use {
-		return 0
-	}
-	var frame [8 << 10]byte
-	return lastByte(frame[:])
-}
-
-//go:noinline
-func lastByte(b []byte) byte { return b[len(b)-1] }
 
 func (r *Receiver) stream(handle grpc.StreamHandler, many bool) grpc.StreamHandler {
 	return func(srv any, stream grpc.ServerStream) error {

@@ -80,12 +80,11 @@ func (b *Balance) load(now time.Time) (err error) {
 	if b.cluster, err = b.view.nodes(); err != nil {
 		return err
 	}
-	hasNode := func(t *api.Task) bool { return isPending(t) && t.NodeID != "" }
-	for t := range b.view.tasks(hasNode) {
+	for t := range Tasks(b.view.tx) {
 		b.cluster.setClaim(t.ID, b.cluster.claimOf(t))
 		b.cluster.failures.see(b.view, t)
 		switch {
-		case hasNode(t) && t.Slot != 0:
+		case isPending(t) && t.NodeID != "" && t.Slot != 0:
 			b.arrive(t, t.NodeID)
 		case t.Moves:
 			slot, err := store.Tasks.FindAll(b.tx, store.BySlot(t.ServiceID, t.Slot))

@@ -38,7 +38,7 @@ type failure struct {
 
 func (f failure) counts(now time.Time) bool { return f.weight > 0 && now.Sub(f.at) < failureWindow }
 
-// suspect reports whether a task may speak against its node. It needs only a brief task.
+// suspect reports whether a task may speak against its node.
 func suspect(t *api.Task) bool {
 	return task.Failed(t) || t.NodeID != "" && task.Assigned(t) && t.DesiredState == api.TaskState_SHUTDOWN && !hasRun(t)
 }

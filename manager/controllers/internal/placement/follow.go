@@ -72,7 +72,7 @@ func load(v *view) (*summary, error) {
 		queue:       queue{tasks: map[string]*pending{}, groups: map[groupKey]*group{}},
 		unaddressed: map[*group]error{}, networks: map[string]networkStamp{},
 	}
-	for t := range v.tasks(isPending) {
+	for t := range Tasks(v.tx) {
 		if err := s.see(v, t.ID, t); err != nil {
 			return nil, err
 		}
