@@ -34,8 +34,8 @@ func TestError(t *testing.T) {
 			invalid, "ContainerSpec: duplicate mount point: /a",
 		},
 		{
-			errkind.Field("spec.annotations.name", "cannot be changed").On("service", "x"),
-			codes.Unimplemented, "renaming services is not supported: service x: spec.annotations.name: cannot be changed",
+			errkind.Field("spec.annotations.name", "cannot be changed from x to y").On("service", "x"),
+			codes.Unimplemented, "renaming services is not supported: service x: spec.annotations.name: cannot be changed from x to y",
 		},
 	} {
 		if code, text := Error(c.err); code != c.code || text != c.text {

@@ -47,7 +47,7 @@ func TestGenericResources(t *testing.T) {
 	gets("s.1", "y")
 	w.task("s.2")
 	change(w, store.Tasks, "s.1", stopping)
-	w.want("s.2", string(full))
+	w.want("s.2", full.String())
 	w.task("s.3")
 	change(w, store.Tasks, "s.1", stopped)
 	remove(w, store.Tasks, "s.nameless")
@@ -158,7 +158,7 @@ func TestHomeKeepsFreeRoom(t *testing.T) {
 	w.task("web.old", runsOn("a"), stopping)
 	w.task("web.1")
 	w.task("db.1", home("a"))
-	w.want("web.1", string(full))
+	w.want("web.1", full.String())
 	remove(w, store.Tasks, "db.1")
 	w.want("web.1", "on a")
 }

@@ -83,7 +83,7 @@ func TestVolumeNeed(t *testing.T) {
 		for _, a := range chosen {
 			ids = append(ids, a.ID)
 		}
-		if got := cmp.Or(reason, string(refused), fmt.Sprint(ids)); got != c.want {
+		if got := cmp.Or(reason, refused.String(), fmt.Sprint(ids)); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
