@@ -5,10 +5,9 @@ package api
 
 import (
 	bytes "bytes"
+	types "github.com/gogo/protobuf/types"
 	maps "maps"
 	slices "slices"
-
-	types "github.com/gogo/protobuf/types"
 )
 
 // Copy returns a deep copy of m, or nil if m is nil.

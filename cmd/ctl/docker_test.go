@@ -11,6 +11,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/root"
 )
 
 // lacking has the commands and flags of docker that ctl does not have, and why.
@@ -30,7 +31,7 @@ func TestDockerFlags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root, missing := newRoot(&command.Env{}), map[string]bool{}
+	root, missing := root.New(&command.Env{}), map[string]bool{}
 	for line := range strings.Lines(string(list)) {
 		words := strings.Fields(line)
 		if words[0] == "#" {

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/complete"
+	"holdfast/cmd/ctl/internal/root"
 	"holdfast/internal/cli"
 )
 
@@ -27,15 +28,15 @@ func run(args []string, streams cli.Streams, environ []string, clock func() time
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	env := &command.Env{Streams: streams, Environ: environ, Clock: clock}
-	root := newRoot(env)
-	root.SetArgs(args)
+	ctl := root.New(env)
+	ctl.SetArgs(args)
 	var err error
 	if complete.Asked(args) { // other commands start faster without it
-		root.SetErr(io.Discard)
-		err = complete.Register(env, root)
+		ctl.SetErr(io.Discard)
+		err = complete.Register(env, ctl)
 	}
 	if err == nil {
-		err = root.ExecuteContext(ctx)
+		err = ctl.ExecuteContext(ctx)
 	}
 	cli.Report(streams.Err, err)
 	return cli.ExitCode(err)

@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/root"
 	"holdfast/internal/reference"
 )
 
 func TestReference(t *testing.T) {
-	root := newRoot(&command.Env{Clock: clock})
-	root.Long += "\n" + exitCodes
-	reference.Check(t, root, "../../docs/reference/ctl.md")
+	ctl := root.New(&command.Env{Clock: clock})
+	ctl.Long += "\n" + root.ExitCodes
+	reference.Check(t, ctl, "../../docs/reference/ctl.md")
 }

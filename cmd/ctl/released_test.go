@@ -12,17 +12,18 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/root"
 	"holdfast/internal/cli"
 	"holdfast/internal/compat"
 	"holdfast/manager"
 )
 
 func TestReleasedCommands(t *testing.T) {
-	compat.Check(t, "ctl", compat.Commands(newRoot(&command.Env{Clock: time.Now})))
+	compat.Check(t, "ctl", compat.Commands(root.New(&command.Env{Clock: time.Now})))
 }
 
 func TestHelpListsAllFlags(t *testing.T) {
-	compat.CheckHelp(t, newRoot(&command.Env{Clock: time.Now}), func(args ...string) string {
+	compat.CheckHelp(t, root.New(&command.Env{Clock: time.Now}), func(args ...string) string {
 		var stdout, stderr strings.Builder
 		if code := run(args, cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr}, nil, time.Now); code != 0 {
 			t.Errorf("ctl %s: exit code %d: %s", strings.Join(args, " "), code, &stderr)

@@ -187,12 +187,12 @@ var storeMutants = []mutant{
 		wrong: "a request ID that is newer than HEAD is refused without checking that this member is still the leader",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/update.go",
-			Old:  "		if r.err = newer; newer != nil {\n",
+			Old:  "		r.err = newer\n",
 			New: `
 			if newer != nil && planted.Has("unconfirmed-id") {
 				return run{}, newer
 			}
-			if r.err = newer; newer != nil {
+			r.err = newer
 `,
 		}},
 	},

@@ -18,6 +18,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -44,6 +45,8 @@ type Env struct {
 	Streams cli.Streams
 	Environ []string // KEY=VALUE
 	Clock   func() time.Time
+	// Dial replaces the way to connect to a manager, as client.Options.Dial does. It is nil outside of tests.
+	Dial func(ctx context.Context, endpoint string) (net.Conn, error)
 
 	sockets      string
 	addrs        string
@@ -206,7 +209,9 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 	if err := checkSocketAccess(ctx, endpoints); err != nil {
 		return err
 	}
-	c, err := client.New(client.Options{Endpoints: endpoints, Certificate: certificate, OnWait: e.onWait(ctx, cmd), OnWrite: e.onWrite})
+	c, err := client.New(client.Options{
+		Endpoints: endpoints, Certificate: certificate, Dial: e.Dial, OnWait: e.onWait(ctx, cmd), OnWrite: e.onWrite,
+	})
 	if err != nil {
 		return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
 	}

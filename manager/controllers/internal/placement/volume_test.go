@@ -34,11 +34,11 @@ func TestVolumeNeed(t *testing.T) {
 		"it fits":                {nil, "[data]"},
 		"two volumes":            {[]func(*setup){second("other")}, "[data other]"},
 		"a second one is absent": {[]func(*setup){second("none")}, "volume none does not exist; to create it: ctl volume create"},
-		"a group has too few":    {[]func(*setup){second("group:g")}, string(tooFewVolumes)},
+		"a group has too few":    {[]func(*setup){second("group:g")}, tooFewVolumes.String()},
 		"an empty group":         {[]func(*setup){second("group:x")}, "the group x has no volumes"},
 		"no plugin":              {[]func(*setup){func(s *setup) { s.node.Description.CSIInfo = nil }}, "without the CSI plugin csi:latest"},
 		"the node's limit": {
-			[]func(*setup){second("other"), func(s *setup) { s.node.Description.CSIInfo[0].MaxVolumesPerNode = 1 }}, string(tooManyVolumes),
+			[]func(*setup){second("other"), func(s *setup) { s.node.Description.CSIInfo[0].MaxVolumesPerNode = 1 }}, tooManyVolumes.String(),
 		},
 		"no node has the label": {[]func(*setup){inZone}, "[data]"},
 		"in its zone":           {[]func(*setup){inZone, labelled("a")}, "[data]"},

@@ -1,4 +1,5 @@
-package main
+// Package root assembles ctl from its commands.
+package root
 
 import (
 	"fmt"
@@ -31,8 +32,8 @@ import (
 	"holdfast/internal/kinds"
 )
 
-// exitCodes is the end of the help of ctl.
-const exitCodes = `
+// ExitCodes is the end of the help of ctl.
+const ExitCodes = `
 Exit codes:
   0  success, including a watch that is interrupted or reaches its --timeout
   1  any failure that is not listed below
@@ -44,8 +45,8 @@ Exit codes:
 diff commands exit with 0 for no differences, 1 for differences, 2 for wrong usage and 8 for any other error.
 `
 
-// newRoot returns ctl with all its commands. Kinds of object without a package of their own get the common verbs.
-func newRoot(env *command.Env) *cobra.Command {
+// New returns ctl with all its commands. Kinds of object without a package of their own get the common verbs.
+func New(env *command.Env) *cobra.Command {
 	root := usage.Group("ctl", "Manage a Holdfast cluster",
 		cluster.New(env),
 		node.New(env),
@@ -118,7 +119,7 @@ func printUsage(env *command.Env, cmd *cobra.Command) error {
 		fmt.Fprintf(&b, "\nGlobal flags:\n%s", cmd.Root().PersistentFlags().FlagUsagesWrapped(width))
 	}
 	if !cmd.HasParent() {
-		b.WriteString(exitCodes)
+		b.WriteString(ExitCodes)
 	}
 	if group {
 		fmt.Fprintf(&b, "\nRun \"%s COMMAND --help\" for more information about a command.\n", cmd.CommandPath())
