@@ -171,6 +171,13 @@ func (m *Service) CopyInto(c *Service) {
 			c.VersionRecords[i] = m.VersionRecords[i].Copy()
 		}
 	}
+	c.FailedCanary = bytes.Clone(m.FailedCanary)
+	if m.Rotations != nil {
+		c.Rotations = make([]*DataRotation, len(m.Rotations))
+		for i := range m.Rotations {
+			c.Rotations[i] = m.Rotations[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -194,6 +201,22 @@ func (m *Service) TakeSpec(from any) {
 	if o, ok := from.(*Service); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *DataRotation) Copy() *DataRotation {
+	if m == nil {
+		return nil
+	}
+	c := new(DataRotation)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *DataRotation) CopyInto(c *DataRotation) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.
@@ -908,6 +931,7 @@ func (m *Release) CopyInto(c *Release) {
 	if m.SucceededAt != nil {
 		c.SucceededAt = &types.Timestamp{Seconds: m.SucceededAt.Seconds, Nanos: m.SucceededAt.Nanos, XXX_unrecognized: bytes.Clone(m.SucceededAt.XXX_unrecognized)}
 	}
+	c.RollbackWait = m.RollbackWait.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -953,6 +977,26 @@ func (m *Release_Object) Copy() *Release_Object {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *Release_Object) CopyInto(c *Release_Object) {
 	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *RollbackWait) Copy() *RollbackWait {
+	if m == nil {
+		return nil
+	}
+	c := new(RollbackWait)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *RollbackWait) CopyInto(c *RollbackWait) {
+	*c = *m
+	c.Jobs = slices.Clone(m.Jobs)
+	if m.Since != nil {
+		c.Since = &types.Timestamp{Seconds: m.Since.Seconds, Nanos: m.Since.Nanos, XXX_unrecognized: bytes.Clone(m.Since.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

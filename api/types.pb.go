@@ -7,22 +7,19 @@ import (
 	bytes "bytes"
 	encoding_binary "encoding/binary"
 	fmt "fmt"
-	io "io"
-	math "math"
-	math_bits "math/bits"
-
 	_ "github.com/gogo/protobuf/gogoproto"
 	proto "github.com/gogo/protobuf/proto"
 	github_com_gogo_protobuf_sortkeys "github.com/gogo/protobuf/sortkeys"
 	types "github.com/gogo/protobuf/types"
+	io "io"
+	math "math"
+	math_bits "math/bits"
 )
 
 // Reference imports to suppress errors if they are not otherwise used.
-var (
-	_ = proto.Marshal
-	_ = fmt.Errorf
-	_ = math.Inf
-)
+var _ = proto.Marshal
+var _ = fmt.Errorf
+var _ = math.Inf
 
 // This is a compile-time assertion to ensure that this generated file
 // is compatible with the proto package it is being compiled against.
@@ -725,7 +722,7 @@ const (
 	JobRun_RUNNING  JobRun_Outcome = 0
 	JobRun_COMPLETE JobRun_Outcome = 1
 	JobRun_FAILED   JobRun_Outcome = 2
-	// It was due while the run before it went on.
+	// It was due while the run before it went on, or it had no tasks.
 	JobRun_SKIPPED JobRun_Outcome = 3
 	// The next run, or a change of the service, has ended it.
 	JobRun_REPLACED JobRun_Outcome = 4
@@ -854,11 +851,9 @@ func (*Version) ProtoMessage()    {}
 func (*Version) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{0}
 }
-
 func (m *Version) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Version) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -867,15 +862,12 @@ func (m *Version) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Version) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Version.Merge(m, src)
 }
-
 func (m *Version) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Version) XXX_DiscardUnknown() {
 	xxx_messageInfo_Version.DiscardUnknown(m)
 }
@@ -902,11 +894,9 @@ func (*IndexEntry) ProtoMessage()    {}
 func (*IndexEntry) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{1}
 }
-
 func (m *IndexEntry) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *IndexEntry) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -915,15 +905,12 @@ func (m *IndexEntry) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *IndexEntry) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_IndexEntry.Merge(m, src)
 }
-
 func (m *IndexEntry) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *IndexEntry) XXX_DiscardUnknown() {
 	xxx_messageInfo_IndexEntry.DiscardUnknown(m)
 }
@@ -958,11 +945,9 @@ func (*Annotations) ProtoMessage()    {}
 func (*Annotations) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{2}
 }
-
 func (m *Annotations) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Annotations) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -971,15 +956,12 @@ func (m *Annotations) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) 
 	}
 	return b[:n], nil
 }
-
 func (m *Annotations) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Annotations.Merge(m, src)
 }
-
 func (m *Annotations) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Annotations) XXX_DiscardUnknown() {
 	xxx_messageInfo_Annotations.DiscardUnknown(m)
 }
@@ -1020,11 +1002,9 @@ func (*NamedGenericResource) ProtoMessage()    {}
 func (*NamedGenericResource) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{3}
 }
-
 func (m *NamedGenericResource) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *NamedGenericResource) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1033,15 +1013,12 @@ func (m *NamedGenericResource) XXX_Marshal(b []byte, deterministic bool) ([]byte
 	}
 	return b[:n], nil
 }
-
 func (m *NamedGenericResource) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_NamedGenericResource.Merge(m, src)
 }
-
 func (m *NamedGenericResource) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *NamedGenericResource) XXX_DiscardUnknown() {
 	xxx_messageInfo_NamedGenericResource.DiscardUnknown(m)
 }
@@ -1075,11 +1052,9 @@ func (*DiscreteGenericResource) ProtoMessage()    {}
 func (*DiscreteGenericResource) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{4}
 }
-
 func (m *DiscreteGenericResource) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *DiscreteGenericResource) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1088,15 +1063,12 @@ func (m *DiscreteGenericResource) XXX_Marshal(b []byte, deterministic bool) ([]b
 	}
 	return b[:n], nil
 }
-
 func (m *DiscreteGenericResource) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_DiscreteGenericResource.Merge(m, src)
 }
-
 func (m *DiscreteGenericResource) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *DiscreteGenericResource) XXX_DiscardUnknown() {
 	xxx_messageInfo_DiscreteGenericResource.DiscardUnknown(m)
 }
@@ -1133,11 +1105,9 @@ func (*GenericResource) ProtoMessage()    {}
 func (*GenericResource) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{5}
 }
-
 func (m *GenericResource) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *GenericResource) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1146,15 +1116,12 @@ func (m *GenericResource) XXX_Marshal(b []byte, deterministic bool) ([]byte, err
 	}
 	return b[:n], nil
 }
-
 func (m *GenericResource) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_GenericResource.Merge(m, src)
 }
-
 func (m *GenericResource) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *GenericResource) XXX_DiscardUnknown() {
 	xxx_messageInfo_GenericResource.DiscardUnknown(m)
 }
@@ -1222,11 +1189,9 @@ func (*Resources) ProtoMessage()    {}
 func (*Resources) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{6}
 }
-
 func (m *Resources) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Resources) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1235,15 +1200,12 @@ func (m *Resources) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Resources) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Resources.Merge(m, src)
 }
-
 func (m *Resources) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Resources) XXX_DiscardUnknown() {
 	xxx_messageInfo_Resources.DiscardUnknown(m)
 }
@@ -1286,11 +1248,9 @@ func (*ResourceRequirements) ProtoMessage()    {}
 func (*ResourceRequirements) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{7}
 }
-
 func (m *ResourceRequirements) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *ResourceRequirements) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1299,15 +1259,12 @@ func (m *ResourceRequirements) XXX_Marshal(b []byte, deterministic bool) ([]byte
 	}
 	return b[:n], nil
 }
-
 func (m *ResourceRequirements) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_ResourceRequirements.Merge(m, src)
 }
-
 func (m *ResourceRequirements) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *ResourceRequirements) XXX_DiscardUnknown() {
 	xxx_messageInfo_ResourceRequirements.DiscardUnknown(m)
 }
@@ -1355,11 +1312,9 @@ func (*Platform) ProtoMessage()    {}
 func (*Platform) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{8}
 }
-
 func (m *Platform) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Platform) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1368,15 +1323,12 @@ func (m *Platform) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Platform) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Platform.Merge(m, src)
 }
-
 func (m *Platform) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Platform) XXX_DiscardUnknown() {
 	xxx_messageInfo_Platform.DiscardUnknown(m)
 }
@@ -1410,11 +1362,9 @@ func (*PluginDescription) ProtoMessage()    {}
 func (*PluginDescription) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{9}
 }
-
 func (m *PluginDescription) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *PluginDescription) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1423,15 +1373,12 @@ func (m *PluginDescription) XXX_Marshal(b []byte, deterministic bool) ([]byte, e
 	}
 	return b[:n], nil
 }
-
 func (m *PluginDescription) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_PluginDescription.Merge(m, src)
 }
-
 func (m *PluginDescription) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *PluginDescription) XXX_DiscardUnknown() {
 	xxx_messageInfo_PluginDescription.DiscardUnknown(m)
 }
@@ -1466,11 +1413,9 @@ func (*EngineDescription) ProtoMessage()    {}
 func (*EngineDescription) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{10}
 }
-
 func (m *EngineDescription) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *EngineDescription) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1479,15 +1424,12 @@ func (m *EngineDescription) XXX_Marshal(b []byte, deterministic bool) ([]byte, e
 	}
 	return b[:n], nil
 }
-
 func (m *EngineDescription) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_EngineDescription.Merge(m, src)
 }
-
 func (m *EngineDescription) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *EngineDescription) XXX_DiscardUnknown() {
 	xxx_messageInfo_EngineDescription.DiscardUnknown(m)
 }
@@ -1533,11 +1475,9 @@ func (*NodeDescription) ProtoMessage()    {}
 func (*NodeDescription) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{11}
 }
-
 func (m *NodeDescription) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *NodeDescription) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1546,15 +1486,12 @@ func (m *NodeDescription) XXX_Marshal(b []byte, deterministic bool) ([]byte, err
 	}
 	return b[:n], nil
 }
-
 func (m *NodeDescription) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_NodeDescription.Merge(m, src)
 }
-
 func (m *NodeDescription) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *NodeDescription) XXX_DiscardUnknown() {
 	xxx_messageInfo_NodeDescription.DiscardUnknown(m)
 }
@@ -1624,11 +1561,9 @@ func (*NodeTLSInfo) ProtoMessage()    {}
 func (*NodeTLSInfo) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{12}
 }
-
 func (m *NodeTLSInfo) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *NodeTLSInfo) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1637,15 +1572,12 @@ func (m *NodeTLSInfo) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) 
 	}
 	return b[:n], nil
 }
-
 func (m *NodeTLSInfo) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_NodeTLSInfo.Merge(m, src)
 }
-
 func (m *NodeTLSInfo) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *NodeTLSInfo) XXX_DiscardUnknown() {
 	xxx_messageInfo_NodeTLSInfo.DiscardUnknown(m)
 }
@@ -1688,11 +1620,9 @@ func (*NodeCSIInfo) ProtoMessage()    {}
 func (*NodeCSIInfo) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{13}
 }
-
 func (m *NodeCSIInfo) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *NodeCSIInfo) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1701,15 +1631,12 @@ func (m *NodeCSIInfo) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) 
 	}
 	return b[:n], nil
 }
-
 func (m *NodeCSIInfo) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_NodeCSIInfo.Merge(m, src)
 }
-
 func (m *NodeCSIInfo) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *NodeCSIInfo) XXX_DiscardUnknown() {
 	xxx_messageInfo_NodeCSIInfo.DiscardUnknown(m)
 }
@@ -1758,11 +1685,9 @@ func (*RaftMemberStatus) ProtoMessage()    {}
 func (*RaftMemberStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{14}
 }
-
 func (m *RaftMemberStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *RaftMemberStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1771,15 +1696,12 @@ func (m *RaftMemberStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, er
 	}
 	return b[:n], nil
 }
-
 func (m *RaftMemberStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_RaftMemberStatus.Merge(m, src)
 }
-
 func (m *RaftMemberStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *RaftMemberStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_RaftMemberStatus.DiscardUnknown(m)
 }
@@ -1827,11 +1749,9 @@ func (*NodeStatus) ProtoMessage()    {}
 func (*NodeStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{15}
 }
-
 func (m *NodeStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *NodeStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1840,15 +1760,12 @@ func (m *NodeStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *NodeStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_NodeStatus.Merge(m, src)
 }
-
 func (m *NodeStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *NodeStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_NodeStatus.DiscardUnknown(m)
 }
@@ -1916,11 +1833,9 @@ func (*Mount) ProtoMessage()    {}
 func (*Mount) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{16}
 }
-
 func (m *Mount) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Mount) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -1929,15 +1844,12 @@ func (m *Mount) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Mount) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Mount.Merge(m, src)
 }
-
 func (m *Mount) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Mount) XXX_DiscardUnknown() {
 	xxx_messageInfo_Mount.DiscardUnknown(m)
 }
@@ -2015,11 +1927,9 @@ func (*Mount_BindOptions) ProtoMessage()    {}
 func (*Mount_BindOptions) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{16, 0}
 }
-
 func (m *Mount_BindOptions) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Mount_BindOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2028,15 +1938,12 @@ func (m *Mount_BindOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte, e
 	}
 	return b[:n], nil
 }
-
 func (m *Mount_BindOptions) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Mount_BindOptions.Merge(m, src)
 }
-
 func (m *Mount_BindOptions) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Mount_BindOptions) XXX_DiscardUnknown() {
 	xxx_messageInfo_Mount_BindOptions.DiscardUnknown(m)
 }
@@ -2092,11 +1999,9 @@ func (*Mount_VolumeOptions) ProtoMessage()    {}
 func (*Mount_VolumeOptions) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{16, 1}
 }
-
 func (m *Mount_VolumeOptions) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Mount_VolumeOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2105,15 +2010,12 @@ func (m *Mount_VolumeOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte,
 	}
 	return b[:n], nil
 }
-
 func (m *Mount_VolumeOptions) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Mount_VolumeOptions.Merge(m, src)
 }
-
 func (m *Mount_VolumeOptions) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Mount_VolumeOptions) XXX_DiscardUnknown() {
 	xxx_messageInfo_Mount_VolumeOptions.DiscardUnknown(m)
 }
@@ -2161,11 +2063,9 @@ func (*Mount_TmpfsOptions) ProtoMessage()    {}
 func (*Mount_TmpfsOptions) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{16, 2}
 }
-
 func (m *Mount_TmpfsOptions) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Mount_TmpfsOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2174,15 +2074,12 @@ func (m *Mount_TmpfsOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte, 
 	}
 	return b[:n], nil
 }
-
 func (m *Mount_TmpfsOptions) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Mount_TmpfsOptions.Merge(m, src)
 }
-
 func (m *Mount_TmpfsOptions) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Mount_TmpfsOptions) XXX_DiscardUnknown() {
 	xxx_messageInfo_Mount_TmpfsOptions.DiscardUnknown(m)
 }
@@ -2226,11 +2123,9 @@ func (*RestartPolicy) ProtoMessage()    {}
 func (*RestartPolicy) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{17}
 }
-
 func (m *RestartPolicy) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *RestartPolicy) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2239,15 +2134,12 @@ func (m *RestartPolicy) XXX_Marshal(b []byte, deterministic bool) ([]byte, error
 	}
 	return b[:n], nil
 }
-
 func (m *RestartPolicy) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_RestartPolicy.Merge(m, src)
 }
-
 func (m *RestartPolicy) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *RestartPolicy) XXX_DiscardUnknown() {
 	xxx_messageInfo_RestartPolicy.DiscardUnknown(m)
 }
@@ -2305,11 +2197,9 @@ func (*UpdateConfig) ProtoMessage()    {}
 func (*UpdateConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{18}
 }
-
 func (m *UpdateConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *UpdateConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2318,15 +2208,12 @@ func (m *UpdateConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *UpdateConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_UpdateConfig.Merge(m, src)
 }
-
 func (m *UpdateConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *UpdateConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_UpdateConfig.DiscardUnknown(m)
 }
@@ -2421,11 +2308,9 @@ func (*UpdateStatus) ProtoMessage()    {}
 func (*UpdateStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{19}
 }
-
 func (m *UpdateStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *UpdateStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2434,15 +2319,12 @@ func (m *UpdateStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *UpdateStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_UpdateStatus.Merge(m, src)
 }
-
 func (m *UpdateStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *UpdateStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_UpdateStatus.DiscardUnknown(m)
 }
@@ -2527,11 +2409,9 @@ func (*CanaryStatus) ProtoMessage()    {}
 func (*CanaryStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{20}
 }
-
 func (m *CanaryStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *CanaryStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2540,15 +2420,12 @@ func (m *CanaryStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *CanaryStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_CanaryStatus.Merge(m, src)
 }
-
 func (m *CanaryStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *CanaryStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_CanaryStatus.DiscardUnknown(m)
 }
@@ -2590,11 +2467,9 @@ func (*UpdateProgress) ProtoMessage()    {}
 func (*UpdateProgress) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{21}
 }
-
 func (m *UpdateProgress) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *UpdateProgress) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2603,15 +2478,12 @@ func (m *UpdateProgress) XXX_Marshal(b []byte, deterministic bool) ([]byte, erro
 	}
 	return b[:n], nil
 }
-
 func (m *UpdateProgress) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_UpdateProgress.Merge(m, src)
 }
-
 func (m *UpdateProgress) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *UpdateProgress) XXX_DiscardUnknown() {
 	xxx_messageInfo_UpdateProgress.DiscardUnknown(m)
 }
@@ -2667,11 +2539,9 @@ func (*ContainerStatus) ProtoMessage()    {}
 func (*ContainerStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{22}
 }
-
 func (m *ContainerStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *ContainerStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2680,15 +2550,12 @@ func (m *ContainerStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, err
 	}
 	return b[:n], nil
 }
-
 func (m *ContainerStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_ContainerStatus.Merge(m, src)
 }
-
 func (m *ContainerStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *ContainerStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_ContainerStatus.DiscardUnknown(m)
 }
@@ -2728,11 +2595,9 @@ func (*PortStatus) ProtoMessage()    {}
 func (*PortStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{23}
 }
-
 func (m *PortStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *PortStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2741,15 +2606,12 @@ func (m *PortStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *PortStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_PortStatus.Merge(m, src)
 }
-
 func (m *PortStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *PortStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_PortStatus.DiscardUnknown(m)
 }
@@ -2787,11 +2649,9 @@ func (*TaskStatus) ProtoMessage()    {}
 func (*TaskStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{24}
 }
-
 func (m *TaskStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *TaskStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2800,15 +2660,12 @@ func (m *TaskStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *TaskStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_TaskStatus.Merge(m, src)
 }
-
 func (m *TaskStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *TaskStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_TaskStatus.DiscardUnknown(m)
 }
@@ -2920,11 +2777,9 @@ func (*TaskReason) ProtoMessage()    {}
 func (*TaskReason) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{25}
 }
-
 func (m *TaskReason) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *TaskReason) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2933,15 +2788,12 @@ func (m *TaskReason) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *TaskReason) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_TaskReason.Merge(m, src)
 }
-
 func (m *TaskReason) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *TaskReason) XXX_DiscardUnknown() {
 	xxx_messageInfo_TaskReason.DiscardUnknown(m)
 }
@@ -2979,11 +2831,9 @@ func (*NodeRefusal) ProtoMessage()    {}
 func (*NodeRefusal) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{26}
 }
-
 func (m *NodeRefusal) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *NodeRefusal) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -2992,15 +2842,12 @@ func (m *NodeRefusal) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) 
 	}
 	return b[:n], nil
 }
-
 func (m *NodeRefusal) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_NodeRefusal.Merge(m, src)
 }
-
 func (m *NodeRefusal) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *NodeRefusal) XXX_DiscardUnknown() {
 	xxx_messageInfo_NodeRefusal.DiscardUnknown(m)
 }
@@ -3043,11 +2890,9 @@ func (*NetworkAttachmentConfig) ProtoMessage()    {}
 func (*NetworkAttachmentConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{27}
 }
-
 func (m *NetworkAttachmentConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *NetworkAttachmentConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3056,15 +2901,12 @@ func (m *NetworkAttachmentConfig) XXX_Marshal(b []byte, deterministic bool) ([]b
 	}
 	return b[:n], nil
 }
-
 func (m *NetworkAttachmentConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_NetworkAttachmentConfig.Merge(m, src)
 }
-
 func (m *NetworkAttachmentConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *NetworkAttachmentConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_NetworkAttachmentConfig.DiscardUnknown(m)
 }
@@ -3115,11 +2957,9 @@ func (*IPAMConfig) ProtoMessage()    {}
 func (*IPAMConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{28}
 }
-
 func (m *IPAMConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *IPAMConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3128,15 +2968,12 @@ func (m *IPAMConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *IPAMConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_IPAMConfig.Merge(m, src)
 }
-
 func (m *IPAMConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *IPAMConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_IPAMConfig.DiscardUnknown(m)
 }
@@ -3195,11 +3032,9 @@ func (*PortConfig) ProtoMessage()    {}
 func (*PortConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{29}
 }
-
 func (m *PortConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *PortConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3208,15 +3043,12 @@ func (m *PortConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *PortConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_PortConfig.Merge(m, src)
 }
-
 func (m *PortConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *PortConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_PortConfig.DiscardUnknown(m)
 }
@@ -3271,11 +3103,9 @@ func (*Driver) ProtoMessage()    {}
 func (*Driver) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{30}
 }
-
 func (m *Driver) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Driver) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3284,15 +3114,12 @@ func (m *Driver) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Driver) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Driver.Merge(m, src)
 }
-
 func (m *Driver) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Driver) XXX_DiscardUnknown() {
 	xxx_messageInfo_Driver.DiscardUnknown(m)
 }
@@ -3326,11 +3153,9 @@ func (*IPAMOptions) ProtoMessage()    {}
 func (*IPAMOptions) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{31}
 }
-
 func (m *IPAMOptions) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *IPAMOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3339,15 +3164,12 @@ func (m *IPAMOptions) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) 
 	}
 	return b[:n], nil
 }
-
 func (m *IPAMOptions) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_IPAMOptions.Merge(m, src)
 }
-
 func (m *IPAMOptions) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *IPAMOptions) XXX_DiscardUnknown() {
 	xxx_messageInfo_IPAMOptions.DiscardUnknown(m)
 }
@@ -3381,11 +3203,9 @@ func (*IssuanceStatus) ProtoMessage()    {}
 func (*IssuanceStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{32}
 }
-
 func (m *IssuanceStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *IssuanceStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3394,15 +3214,12 @@ func (m *IssuanceStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, erro
 	}
 	return b[:n], nil
 }
-
 func (m *IssuanceStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_IssuanceStatus.Merge(m, src)
 }
-
 func (m *IssuanceStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *IssuanceStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_IssuanceStatus.DiscardUnknown(m)
 }
@@ -3435,11 +3252,9 @@ func (*AcceptancePolicy) ProtoMessage()    {}
 func (*AcceptancePolicy) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{33}
 }
-
 func (m *AcceptancePolicy) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *AcceptancePolicy) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3448,15 +3263,12 @@ func (m *AcceptancePolicy) XXX_Marshal(b []byte, deterministic bool) ([]byte, er
 	}
 	return b[:n], nil
 }
-
 func (m *AcceptancePolicy) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_AcceptancePolicy.Merge(m, src)
 }
-
 func (m *AcceptancePolicy) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *AcceptancePolicy) XXX_DiscardUnknown() {
 	xxx_messageInfo_AcceptancePolicy.DiscardUnknown(m)
 }
@@ -3483,11 +3295,9 @@ func (*AcceptancePolicy_RoleAdmissionPolicy) ProtoMessage()    {}
 func (*AcceptancePolicy_RoleAdmissionPolicy) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{33, 0}
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3496,15 +3306,12 @@ func (m *AcceptancePolicy_RoleAdmissionPolicy) XXX_Marshal(b []byte, determinist
 	}
 	return b[:n], nil
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_AcceptancePolicy_RoleAdmissionPolicy.Merge(m, src)
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy) XXX_DiscardUnknown() {
 	xxx_messageInfo_AcceptancePolicy_RoleAdmissionPolicy.DiscardUnknown(m)
 }
@@ -3541,7 +3348,6 @@ type AcceptancePolicy_RoleAdmissionPolicy_Secret struct {
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) Reset() {
 	*m = AcceptancePolicy_RoleAdmissionPolicy_Secret{}
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) String() string {
 	return proto.CompactTextString(m)
 }
@@ -3549,11 +3355,9 @@ func (*AcceptancePolicy_RoleAdmissionPolicy_Secret) ProtoMessage() {}
 func (*AcceptancePolicy_RoleAdmissionPolicy_Secret) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{33, 0, 0}
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3562,15 +3366,12 @@ func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) XXX_Marshal(b []byte, dete
 	}
 	return b[:n], nil
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_AcceptancePolicy_RoleAdmissionPolicy_Secret.Merge(m, src)
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) XXX_DiscardUnknown() {
 	xxx_messageInfo_AcceptancePolicy_RoleAdmissionPolicy_Secret.DiscardUnknown(m)
 }
@@ -3606,11 +3407,9 @@ func (*ExternalCA) ProtoMessage()    {}
 func (*ExternalCA) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{34}
 }
-
 func (m *ExternalCA) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *ExternalCA) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3619,15 +3418,12 @@ func (m *ExternalCA) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *ExternalCA) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_ExternalCA.Merge(m, src)
 }
-
 func (m *ExternalCA) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *ExternalCA) XXX_DiscardUnknown() {
 	xxx_messageInfo_ExternalCA.DiscardUnknown(m)
 }
@@ -3678,11 +3474,9 @@ func (*CAConfig) ProtoMessage()    {}
 func (*CAConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{35}
 }
-
 func (m *CAConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *CAConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3691,15 +3485,12 @@ func (m *CAConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *CAConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_CAConfig.Merge(m, src)
 }
-
 func (m *CAConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *CAConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_CAConfig.DiscardUnknown(m)
 }
@@ -3755,11 +3546,9 @@ func (*OrchestrationConfig) ProtoMessage()    {}
 func (*OrchestrationConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{36}
 }
-
 func (m *OrchestrationConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *OrchestrationConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3768,15 +3557,12 @@ func (m *OrchestrationConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte,
 	}
 	return b[:n], nil
 }
-
 func (m *OrchestrationConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_OrchestrationConfig.Merge(m, src)
 }
-
 func (m *OrchestrationConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *OrchestrationConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_OrchestrationConfig.DiscardUnknown(m)
 }
@@ -3809,11 +3595,9 @@ func (*TaskDefaults) ProtoMessage()    {}
 func (*TaskDefaults) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{37}
 }
-
 func (m *TaskDefaults) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *TaskDefaults) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3822,15 +3606,12 @@ func (m *TaskDefaults) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *TaskDefaults) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_TaskDefaults.Merge(m, src)
 }
-
 func (m *TaskDefaults) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *TaskDefaults) XXX_DiscardUnknown() {
 	xxx_messageInfo_TaskDefaults.DiscardUnknown(m)
 }
@@ -3856,11 +3637,9 @@ func (*DispatcherConfig) ProtoMessage()    {}
 func (*DispatcherConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{38}
 }
-
 func (m *DispatcherConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *DispatcherConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3869,15 +3648,12 @@ func (m *DispatcherConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, er
 	}
 	return b[:n], nil
 }
-
 func (m *DispatcherConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_DispatcherConfig.Merge(m, src)
 }
-
 func (m *DispatcherConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *DispatcherConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_DispatcherConfig.DiscardUnknown(m)
 }
@@ -3909,11 +3685,9 @@ func (*RaftConfig) ProtoMessage()    {}
 func (*RaftConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{39}
 }
-
 func (m *RaftConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *RaftConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -3922,15 +3696,12 @@ func (m *RaftConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *RaftConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_RaftConfig.Merge(m, src)
 }
-
 func (m *RaftConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *RaftConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_RaftConfig.DiscardUnknown(m)
 }
@@ -3995,11 +3766,9 @@ func (*HistoryConfig) ProtoMessage()    {}
 func (*HistoryConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{40}
 }
-
 func (m *HistoryConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *HistoryConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4008,15 +3777,12 @@ func (m *HistoryConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error
 	}
 	return b[:n], nil
 }
-
 func (m *HistoryConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_HistoryConfig.Merge(m, src)
 }
-
 func (m *HistoryConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *HistoryConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_HistoryConfig.DiscardUnknown(m)
 }
@@ -4084,11 +3850,9 @@ func (*EncryptionConfig) ProtoMessage()    {}
 func (*EncryptionConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{41}
 }
-
 func (m *EncryptionConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *EncryptionConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4097,15 +3861,12 @@ func (m *EncryptionConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, er
 	}
 	return b[:n], nil
 }
-
 func (m *EncryptionConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_EncryptionConfig.Merge(m, src)
 }
-
 func (m *EncryptionConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *EncryptionConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_EncryptionConfig.DiscardUnknown(m)
 }
@@ -4131,11 +3892,9 @@ func (*SpreadOver) ProtoMessage()    {}
 func (*SpreadOver) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{42}
 }
-
 func (m *SpreadOver) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *SpreadOver) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4144,15 +3903,12 @@ func (m *SpreadOver) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *SpreadOver) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_SpreadOver.Merge(m, src)
 }
-
 func (m *SpreadOver) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *SpreadOver) XXX_DiscardUnknown() {
 	xxx_messageInfo_SpreadOver.DiscardUnknown(m)
 }
@@ -4181,11 +3937,9 @@ func (*PlacementPreference) ProtoMessage()    {}
 func (*PlacementPreference) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{43}
 }
-
 func (m *PlacementPreference) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *PlacementPreference) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4194,15 +3948,12 @@ func (m *PlacementPreference) XXX_Marshal(b []byte, deterministic bool) ([]byte,
 	}
 	return b[:n], nil
 }
-
 func (m *PlacementPreference) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_PlacementPreference.Merge(m, src)
 }
-
 func (m *PlacementPreference) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *PlacementPreference) XXX_DiscardUnknown() {
 	xxx_messageInfo_PlacementPreference.DiscardUnknown(m)
 }
@@ -4258,11 +4009,9 @@ func (*Placement) ProtoMessage()    {}
 func (*Placement) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{44}
 }
-
 func (m *Placement) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Placement) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4271,15 +4020,12 @@ func (m *Placement) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Placement) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Placement.Merge(m, src)
 }
-
 func (m *Placement) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Placement) XXX_DiscardUnknown() {
 	xxx_messageInfo_Placement.DiscardUnknown(m)
 }
@@ -4327,11 +4073,9 @@ func (*JoinTokens) ProtoMessage()    {}
 func (*JoinTokens) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{45}
 }
-
 func (m *JoinTokens) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *JoinTokens) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4340,15 +4084,12 @@ func (m *JoinTokens) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *JoinTokens) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_JoinTokens.Merge(m, src)
 }
-
 func (m *JoinTokens) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *JoinTokens) XXX_DiscardUnknown() {
 	xxx_messageInfo_JoinTokens.DiscardUnknown(m)
 }
@@ -4394,11 +4135,9 @@ func (*RootCA) ProtoMessage()    {}
 func (*RootCA) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{46}
 }
-
 func (m *RootCA) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *RootCA) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4407,15 +4146,12 @@ func (m *RootCA) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *RootCA) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_RootCA.Merge(m, src)
 }
-
 func (m *RootCA) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *RootCA) XXX_DiscardUnknown() {
 	xxx_messageInfo_RootCA.DiscardUnknown(m)
 }
@@ -4508,11 +4244,9 @@ func (*Certificate) ProtoMessage()    {}
 func (*Certificate) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{47}
 }
-
 func (m *Certificate) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Certificate) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4521,15 +4255,12 @@ func (m *Certificate) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) 
 	}
 	return b[:n], nil
 }
-
 func (m *Certificate) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Certificate.Merge(m, src)
 }
-
 func (m *Certificate) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Certificate) XXX_DiscardUnknown() {
 	xxx_messageInfo_Certificate.DiscardUnknown(m)
 }
@@ -4586,11 +4317,9 @@ func (*EncryptionKey) ProtoMessage()    {}
 func (*EncryptionKey) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{48}
 }
-
 func (m *EncryptionKey) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *EncryptionKey) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4599,15 +4328,12 @@ func (m *EncryptionKey) XXX_Marshal(b []byte, deterministic bool) ([]byte, error
 	}
 	return b[:n], nil
 }
-
 func (m *EncryptionKey) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_EncryptionKey.Merge(m, src)
 }
-
 func (m *EncryptionKey) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *EncryptionKey) XXX_DiscardUnknown() {
 	xxx_messageInfo_EncryptionKey.DiscardUnknown(m)
 }
@@ -4655,11 +4381,9 @@ func (*Peer) ProtoMessage()    {}
 func (*Peer) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{49}
 }
-
 func (m *Peer) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Peer) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4668,15 +4392,12 @@ func (m *Peer) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Peer) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Peer.Merge(m, src)
 }
-
 func (m *Peer) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Peer) XXX_DiscardUnknown() {
 	xxx_messageInfo_Peer.DiscardUnknown(m)
 }
@@ -4710,11 +4431,9 @@ func (*WeightedPeer) ProtoMessage()    {}
 func (*WeightedPeer) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{50}
 }
-
 func (m *WeightedPeer) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *WeightedPeer) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4723,15 +4442,12 @@ func (m *WeightedPeer) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *WeightedPeer) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_WeightedPeer.Merge(m, src)
 }
-
 func (m *WeightedPeer) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *WeightedPeer) XXX_DiscardUnknown() {
 	xxx_messageInfo_WeightedPeer.DiscardUnknown(m)
 }
@@ -4767,11 +4483,9 @@ func (*ManagerStatus) ProtoMessage()    {}
 func (*ManagerStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{51}
 }
-
 func (m *ManagerStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *ManagerStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4780,15 +4494,12 @@ func (m *ManagerStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error
 	}
 	return b[:n], nil
 }
-
 func (m *ManagerStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_ManagerStatus.Merge(m, src)
 }
-
 func (m *ManagerStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *ManagerStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_ManagerStatus.DiscardUnknown(m)
 }
@@ -4839,11 +4550,9 @@ func (*FileTarget) ProtoMessage()    {}
 func (*FileTarget) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{52}
 }
-
 func (m *FileTarget) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *FileTarget) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4852,15 +4561,12 @@ func (m *FileTarget) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *FileTarget) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_FileTarget.Merge(m, src)
 }
-
 func (m *FileTarget) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *FileTarget) XXX_DiscardUnknown() {
 	xxx_messageInfo_FileTarget.DiscardUnknown(m)
 }
@@ -4906,11 +4612,9 @@ func (*RuntimeTarget) ProtoMessage()    {}
 func (*RuntimeTarget) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{53}
 }
-
 func (m *RuntimeTarget) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *RuntimeTarget) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4919,15 +4623,12 @@ func (m *RuntimeTarget) XXX_Marshal(b []byte, deterministic bool) ([]byte, error
 	}
 	return b[:n], nil
 }
-
 func (m *RuntimeTarget) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_RuntimeTarget.Merge(m, src)
 }
-
 func (m *RuntimeTarget) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *RuntimeTarget) XXX_DiscardUnknown() {
 	xxx_messageInfo_RuntimeTarget.DiscardUnknown(m)
 }
@@ -4951,11 +4652,9 @@ func (*SecretReference) ProtoMessage()    {}
 func (*SecretReference) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{54}
 }
-
 func (m *SecretReference) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *SecretReference) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -4964,15 +4663,12 @@ func (m *SecretReference) XXX_Marshal(b []byte, deterministic bool) ([]byte, err
 	}
 	return b[:n], nil
 }
-
 func (m *SecretReference) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_SecretReference.Merge(m, src)
 }
-
 func (m *SecretReference) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *SecretReference) XXX_DiscardUnknown() {
 	xxx_messageInfo_SecretReference.DiscardUnknown(m)
 }
@@ -5045,11 +4741,9 @@ func (*ConfigReference) ProtoMessage()    {}
 func (*ConfigReference) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{55}
 }
-
 func (m *ConfigReference) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *ConfigReference) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5058,15 +4752,12 @@ func (m *ConfigReference) XXX_Marshal(b []byte, deterministic bool) ([]byte, err
 	}
 	return b[:n], nil
 }
-
 func (m *ConfigReference) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_ConfigReference.Merge(m, src)
 }
-
 func (m *ConfigReference) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *ConfigReference) XXX_DiscardUnknown() {
 	xxx_messageInfo_ConfigReference.DiscardUnknown(m)
 }
@@ -5145,11 +4836,9 @@ func (*BlacklistedCertificate) ProtoMessage()    {}
 func (*BlacklistedCertificate) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{56}
 }
-
 func (m *BlacklistedCertificate) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *BlacklistedCertificate) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5158,15 +4847,12 @@ func (m *BlacklistedCertificate) XXX_Marshal(b []byte, deterministic bool) ([]by
 	}
 	return b[:n], nil
 }
-
 func (m *BlacklistedCertificate) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_BlacklistedCertificate.Merge(m, src)
 }
-
 func (m *BlacklistedCertificate) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *BlacklistedCertificate) XXX_DiscardUnknown() {
 	xxx_messageInfo_BlacklistedCertificate.DiscardUnknown(m)
 }
@@ -5197,11 +4883,9 @@ func (*HealthConfig) ProtoMessage()    {}
 func (*HealthConfig) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{57}
 }
-
 func (m *HealthConfig) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *HealthConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5210,15 +4894,12 @@ func (m *HealthConfig) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *HealthConfig) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_HealthConfig.Merge(m, src)
 }
-
 func (m *HealthConfig) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *HealthConfig) XXX_DiscardUnknown() {
 	xxx_messageInfo_HealthConfig.DiscardUnknown(m)
 }
@@ -5283,11 +4964,9 @@ func (*RootRotation) ProtoMessage()    {}
 func (*RootRotation) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{58}
 }
-
 func (m *RootRotation) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *RootRotation) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5296,15 +4975,12 @@ func (m *RootRotation) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *RootRotation) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_RootRotation.Merge(m, src)
 }
-
 func (m *RootRotation) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *RootRotation) XXX_DiscardUnknown() {
 	xxx_messageInfo_RootRotation.DiscardUnknown(m)
 }
@@ -5355,11 +5031,9 @@ func (*Privileges) ProtoMessage()    {}
 func (*Privileges) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{59}
 }
-
 func (m *Privileges) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Privileges) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5368,15 +5042,12 @@ func (m *Privileges) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Privileges) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Privileges.Merge(m, src)
 }
-
 func (m *Privileges) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Privileges) XXX_DiscardUnknown() {
 	xxx_messageInfo_Privileges.DiscardUnknown(m)
 }
@@ -5434,11 +5105,9 @@ func (*Privileges_CredentialSpec) ProtoMessage()    {}
 func (*Privileges_CredentialSpec) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{59, 0}
 }
-
 func (m *Privileges_CredentialSpec) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Privileges_CredentialSpec) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5447,15 +5116,12 @@ func (m *Privileges_CredentialSpec) XXX_Marshal(b []byte, deterministic bool) ([
 	}
 	return b[:n], nil
 }
-
 func (m *Privileges_CredentialSpec) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Privileges_CredentialSpec.Merge(m, src)
 }
-
 func (m *Privileges_CredentialSpec) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Privileges_CredentialSpec) XXX_DiscardUnknown() {
 	xxx_messageInfo_Privileges_CredentialSpec.DiscardUnknown(m)
 }
@@ -5535,11 +5201,9 @@ func (*Privileges_SELinuxContext) ProtoMessage()    {}
 func (*Privileges_SELinuxContext) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{59, 1}
 }
-
 func (m *Privileges_SELinuxContext) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Privileges_SELinuxContext) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5548,15 +5212,12 @@ func (m *Privileges_SELinuxContext) XXX_Marshal(b []byte, deterministic bool) ([
 	}
 	return b[:n], nil
 }
-
 func (m *Privileges_SELinuxContext) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Privileges_SELinuxContext.Merge(m, src)
 }
-
 func (m *Privileges_SELinuxContext) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Privileges_SELinuxContext) XXX_DiscardUnknown() {
 	xxx_messageInfo_Privileges_SELinuxContext.DiscardUnknown(m)
 }
@@ -5610,11 +5271,9 @@ func (*Privileges_SeccompOpts) ProtoMessage()    {}
 func (*Privileges_SeccompOpts) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{59, 2}
 }
-
 func (m *Privileges_SeccompOpts) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Privileges_SeccompOpts) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5623,15 +5282,12 @@ func (m *Privileges_SeccompOpts) XXX_Marshal(b []byte, deterministic bool) ([]by
 	}
 	return b[:n], nil
 }
-
 func (m *Privileges_SeccompOpts) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Privileges_SeccompOpts.Merge(m, src)
 }
-
 func (m *Privileges_SeccompOpts) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Privileges_SeccompOpts) XXX_DiscardUnknown() {
 	xxx_messageInfo_Privileges_SeccompOpts.DiscardUnknown(m)
 }
@@ -5663,11 +5319,9 @@ func (*Privileges_AppArmorOpts) ProtoMessage()    {}
 func (*Privileges_AppArmorOpts) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{59, 3}
 }
-
 func (m *Privileges_AppArmorOpts) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Privileges_AppArmorOpts) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5676,15 +5330,12 @@ func (m *Privileges_AppArmorOpts) XXX_Marshal(b []byte, deterministic bool) ([]b
 	}
 	return b[:n], nil
 }
-
 func (m *Privileges_AppArmorOpts) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Privileges_AppArmorOpts.Merge(m, src)
 }
-
 func (m *Privileges_AppArmorOpts) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Privileges_AppArmorOpts) XXX_DiscardUnknown() {
 	xxx_messageInfo_Privileges_AppArmorOpts.DiscardUnknown(m)
 }
@@ -5711,11 +5362,9 @@ func (*JobStatus) ProtoMessage()    {}
 func (*JobStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{60}
 }
-
 func (m *JobStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *JobStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5724,15 +5373,12 @@ func (m *JobStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *JobStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_JobStatus.Merge(m, src)
 }
-
 func (m *JobStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *JobStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_JobStatus.DiscardUnknown(m)
 }
@@ -5773,11 +5419,9 @@ func (*JobRun) ProtoMessage()    {}
 func (*JobRun) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{61}
 }
-
 func (m *JobRun) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *JobRun) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5786,15 +5430,12 @@ func (m *JobRun) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *JobRun) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_JobRun.Merge(m, src)
 }
-
 func (m *JobRun) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *JobRun) XXX_DiscardUnknown() {
 	xxx_messageInfo_JobRun.DiscardUnknown(m)
 }
@@ -5864,11 +5505,9 @@ func (*VolumeAttachment) ProtoMessage()    {}
 func (*VolumeAttachment) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{62}
 }
-
 func (m *VolumeAttachment) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumeAttachment) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5877,15 +5516,12 @@ func (m *VolumeAttachment) XXX_Marshal(b []byte, deterministic bool) ([]byte, er
 	}
 	return b[:n], nil
 }
-
 func (m *VolumeAttachment) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumeAttachment.Merge(m, src)
 }
-
 func (m *VolumeAttachment) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumeAttachment) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumeAttachment.DiscardUnknown(m)
 }
@@ -5925,11 +5561,9 @@ func (*Topology) ProtoMessage()    {}
 func (*Topology) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{63}
 }
-
 func (m *Topology) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *Topology) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5938,15 +5572,12 @@ func (m *Topology) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *Topology) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_Topology.Merge(m, src)
 }
-
 func (m *Topology) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *Topology) XXX_DiscardUnknown() {
 	xxx_messageInfo_Topology.DiscardUnknown(m)
 }
@@ -5978,11 +5609,9 @@ func (*VolumeAccessMode) ProtoMessage()    {}
 func (*VolumeAccessMode) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{64}
 }
-
 func (m *VolumeAccessMode) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumeAccessMode) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -5991,15 +5620,12 @@ func (m *VolumeAccessMode) XXX_Marshal(b []byte, deterministic bool) ([]byte, er
 	}
 	return b[:n], nil
 }
-
 func (m *VolumeAccessMode) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumeAccessMode.Merge(m, src)
 }
-
 func (m *VolumeAccessMode) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumeAccessMode) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumeAccessMode.DiscardUnknown(m)
 }
@@ -6076,11 +5702,9 @@ func (*VolumeAccessMode_BlockVolume) ProtoMessage()    {}
 func (*VolumeAccessMode_BlockVolume) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{64, 0}
 }
-
 func (m *VolumeAccessMode_BlockVolume) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumeAccessMode_BlockVolume) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6089,15 +5713,12 @@ func (m *VolumeAccessMode_BlockVolume) XXX_Marshal(b []byte, deterministic bool)
 	}
 	return b[:n], nil
 }
-
 func (m *VolumeAccessMode_BlockVolume) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumeAccessMode_BlockVolume.Merge(m, src)
 }
-
 func (m *VolumeAccessMode_BlockVolume) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumeAccessMode_BlockVolume) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumeAccessMode_BlockVolume.DiscardUnknown(m)
 }
@@ -6116,11 +5737,9 @@ func (*VolumeAccessMode_MountVolume) ProtoMessage()    {}
 func (*VolumeAccessMode_MountVolume) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{64, 1}
 }
-
 func (m *VolumeAccessMode_MountVolume) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumeAccessMode_MountVolume) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6129,15 +5748,12 @@ func (m *VolumeAccessMode_MountVolume) XXX_Marshal(b []byte, deterministic bool)
 	}
 	return b[:n], nil
 }
-
 func (m *VolumeAccessMode_MountVolume) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumeAccessMode_MountVolume.Merge(m, src)
 }
-
 func (m *VolumeAccessMode_MountVolume) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumeAccessMode_MountVolume) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumeAccessMode_MountVolume.DiscardUnknown(m)
 }
@@ -6172,11 +5788,9 @@ func (*VolumeSecret) ProtoMessage()    {}
 func (*VolumeSecret) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{65}
 }
-
 func (m *VolumeSecret) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumeSecret) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6185,15 +5799,12 @@ func (m *VolumeSecret) XXX_Marshal(b []byte, deterministic bool) ([]byte, error)
 	}
 	return b[:n], nil
 }
-
 func (m *VolumeSecret) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumeSecret.Merge(m, src)
 }
-
 func (m *VolumeSecret) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumeSecret) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumeSecret.DiscardUnknown(m)
 }
@@ -6234,11 +5845,9 @@ func (*VolumePublishStatus) ProtoMessage()    {}
 func (*VolumePublishStatus) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{66}
 }
-
 func (m *VolumePublishStatus) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumePublishStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6247,15 +5856,12 @@ func (m *VolumePublishStatus) XXX_Marshal(b []byte, deterministic bool) ([]byte,
 	}
 	return b[:n], nil
 }
-
 func (m *VolumePublishStatus) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumePublishStatus.Merge(m, src)
 }
-
 func (m *VolumePublishStatus) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumePublishStatus) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumePublishStatus.DiscardUnknown(m)
 }
@@ -6319,11 +5925,9 @@ func (*VolumeInfo) ProtoMessage()    {}
 func (*VolumeInfo) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{67}
 }
-
 func (m *VolumeInfo) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumeInfo) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6332,15 +5936,12 @@ func (m *VolumeInfo) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	}
 	return b[:n], nil
 }
-
 func (m *VolumeInfo) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumeInfo.Merge(m, src)
 }
-
 func (m *VolumeInfo) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumeInfo) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumeInfo.DiscardUnknown(m)
 }
@@ -6388,11 +5989,9 @@ func (*CapacityRange) ProtoMessage()    {}
 func (*CapacityRange) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{68}
 }
-
 func (m *CapacityRange) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *CapacityRange) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6401,15 +6000,12 @@ func (m *CapacityRange) XXX_Marshal(b []byte, deterministic bool) ([]byte, error
 	}
 	return b[:n], nil
 }
-
 func (m *CapacityRange) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_CapacityRange.Merge(m, src)
 }
-
 func (m *CapacityRange) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *CapacityRange) XXX_DiscardUnknown() {
 	xxx_messageInfo_CapacityRange.DiscardUnknown(m)
 }
@@ -6443,11 +6039,9 @@ func (*TopologyRequirement) ProtoMessage()    {}
 func (*TopologyRequirement) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{69}
 }
-
 func (m *TopologyRequirement) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *TopologyRequirement) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6456,15 +6050,12 @@ func (m *TopologyRequirement) XXX_Marshal(b []byte, deterministic bool) ([]byte,
 	}
 	return b[:n], nil
 }
-
 func (m *TopologyRequirement) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_TopologyRequirement.Merge(m, src)
 }
-
 func (m *TopologyRequirement) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *TopologyRequirement) XXX_DiscardUnknown() {
 	xxx_messageInfo_TopologyRequirement.DiscardUnknown(m)
 }
@@ -6503,11 +6094,9 @@ func (*VolumeAssignment) ProtoMessage()    {}
 func (*VolumeAssignment) Descriptor() ([]byte, []int) {
 	return fileDescriptor_54e5b28e346b0701, []int{70}
 }
-
 func (m *VolumeAssignment) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
 }
-
 func (m *VolumeAssignment) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
 	b = b[:cap(b)]
 	n, err := m.MarshalToSizedBuffer(b)
@@ -6516,15 +6105,12 @@ func (m *VolumeAssignment) XXX_Marshal(b []byte, deterministic bool) ([]byte, er
 	}
 	return b[:n], nil
 }
-
 func (m *VolumeAssignment) XXX_Merge(src proto.Message) {
 	xxx_messageInfo_VolumeAssignment.Merge(m, src)
 }
-
 func (m *VolumeAssignment) XXX_Size() int {
 	return m.Size()
 }
-
 func (m *VolumeAssignment) XXX_DiscardUnknown() {
 	xxx_messageInfo_VolumeAssignment.DiscardUnknown(m)
 }
@@ -7143,7 +6729,6 @@ func (this *Version) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *IndexEntry) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7174,7 +6759,6 @@ func (this *IndexEntry) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Annotations) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7218,7 +6802,6 @@ func (this *Annotations) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *NamedGenericResource) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7249,7 +6832,6 @@ func (this *NamedGenericResource) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *DiscreteGenericResource) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7280,7 +6862,6 @@ func (this *DiscreteGenericResource) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *GenericResource) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7314,7 +6895,6 @@ func (this *GenericResource) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *GenericResource_NamedResourceSpec) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7339,7 +6919,6 @@ func (this *GenericResource_NamedResourceSpec) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *GenericResource_DiscreteResourceSpec) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7364,7 +6943,6 @@ func (this *GenericResource_DiscreteResourceSpec) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Resources) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7403,7 +6981,6 @@ func (this *Resources) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *ResourceRequirements) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7440,7 +7017,6 @@ func (this *ResourceRequirements) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Platform) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7471,7 +7047,6 @@ func (this *Platform) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *PluginDescription) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7502,7 +7077,6 @@ func (this *PluginDescription) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *EngineDescription) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7546,7 +7120,6 @@ func (this *EngineDescription) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *NodeDescription) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7597,7 +7170,6 @@ func (this *NodeDescription) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *NodeTLSInfo) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7631,7 +7203,6 @@ func (this *NodeTLSInfo) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *NodeCSIInfo) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7668,7 +7239,6 @@ func (this *NodeCSIInfo) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *RaftMemberStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7702,7 +7272,6 @@ func (this *RaftMemberStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *NodeStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7745,7 +7314,6 @@ func (this *NodeStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Mount) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7794,7 +7362,6 @@ func (this *Mount) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Mount_BindOptions) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7834,7 +7401,6 @@ func (this *Mount_BindOptions) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Mount_VolumeOptions) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7876,7 +7442,6 @@ func (this *Mount_VolumeOptions) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Mount_TmpfsOptions) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7910,7 +7475,6 @@ func (this *Mount_TmpfsOptions) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *RestartPolicy) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7947,7 +7511,6 @@ func (this *RestartPolicy) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *UpdateConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -7999,7 +7562,6 @@ func (this *UpdateConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *UpdateStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8051,7 +7613,6 @@ func (this *UpdateStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *CanaryStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8082,7 +7643,6 @@ func (this *CanaryStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *UpdateProgress) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8122,7 +7682,6 @@ func (this *UpdateProgress) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *ContainerStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8156,7 +7715,6 @@ func (this *ContainerStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *PortStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8189,7 +7747,6 @@ func (this *PortStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *TaskStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8247,7 +7804,6 @@ func (this *TaskStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *TaskStatus_Container) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8272,7 +7828,6 @@ func (this *TaskStatus_Container) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *TaskReason) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8308,7 +7863,6 @@ func (this *TaskReason) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *NodeRefusal) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8342,7 +7896,6 @@ func (this *NodeRefusal) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *NetworkAttachmentConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8394,7 +7947,6 @@ func (this *NetworkAttachmentConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *IPAMConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8439,7 +7991,6 @@ func (this *IPAMConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *PortConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8479,7 +8030,6 @@ func (this *PortConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Driver) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8515,7 +8065,6 @@ func (this *Driver) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *IPAMOptions) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8551,7 +8100,6 @@ func (this *IPAMOptions) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *IssuanceStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8582,7 +8130,6 @@ func (this *IssuanceStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *AcceptancePolicy) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8615,7 +8162,6 @@ func (this *AcceptancePolicy) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *AcceptancePolicy_RoleAdmissionPolicy) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8649,7 +8195,6 @@ func (this *AcceptancePolicy_RoleAdmissionPolicy) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *AcceptancePolicy_RoleAdmissionPolicy_Secret) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8680,7 +8225,6 @@ func (this *AcceptancePolicy_RoleAdmissionPolicy_Secret) Equal(that interface{})
 	}
 	return true
 }
-
 func (this *ExternalCA) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8722,7 +8266,6 @@ func (this *ExternalCA) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *CAConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8767,7 +8310,6 @@ func (this *CAConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *OrchestrationConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8798,7 +8340,6 @@ func (this *OrchestrationConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *TaskDefaults) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8826,7 +8367,6 @@ func (this *TaskDefaults) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *DispatcherConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8854,7 +8394,6 @@ func (this *DispatcherConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *RaftConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8894,7 +8433,6 @@ func (this *RaftConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *HistoryConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8940,7 +8478,6 @@ func (this *HistoryConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *EncryptionConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8968,7 +8505,6 @@ func (this *EncryptionConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *SpreadOver) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -8996,7 +8532,6 @@ func (this *SpreadOver) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *PlacementPreference) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9030,7 +8565,6 @@ func (this *PlacementPreference) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *PlacementPreference_Spread) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9055,7 +8589,6 @@ func (this *PlacementPreference_Spread) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Placement) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9107,7 +8640,6 @@ func (this *Placement) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *JoinTokens) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9138,7 +8670,6 @@ func (this *JoinTokens) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *RootCA) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9198,7 +8729,6 @@ func (this *RootCA) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Certificate) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9238,7 +8768,6 @@ func (this *Certificate) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *EncryptionKey) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9275,7 +8804,6 @@ func (this *EncryptionKey) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Peer) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9306,7 +8834,6 @@ func (this *Peer) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *WeightedPeer) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9337,7 +8864,6 @@ func (this *WeightedPeer) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *ManagerStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9374,7 +8900,6 @@ func (this *ManagerStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *FileTarget) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9411,7 +8936,6 @@ func (this *FileTarget) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *RuntimeTarget) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9436,7 +8960,6 @@ func (this *RuntimeTarget) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *SecretReference) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9476,7 +8999,6 @@ func (this *SecretReference) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *SecretReference_File) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9501,7 +9023,6 @@ func (this *SecretReference_File) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *ConfigReference) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9541,7 +9062,6 @@ func (this *ConfigReference) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *ConfigReference_File) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9566,7 +9086,6 @@ func (this *ConfigReference_File) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *ConfigReference_Runtime) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9591,7 +9110,6 @@ func (this *ConfigReference_Runtime) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *BlacklistedCertificate) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9619,7 +9137,6 @@ func (this *BlacklistedCertificate) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *HealthConfig) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9667,7 +9184,6 @@ func (this *HealthConfig) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *RootRotation) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9704,7 +9220,6 @@ func (this *RootRotation) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9744,7 +9259,6 @@ func (this *Privileges) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges_CredentialSpec) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9778,7 +9292,6 @@ func (this *Privileges_CredentialSpec) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges_CredentialSpec_File) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9803,7 +9316,6 @@ func (this *Privileges_CredentialSpec_File) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges_CredentialSpec_Registry) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9828,7 +9340,6 @@ func (this *Privileges_CredentialSpec_Registry) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges_CredentialSpec_Config) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9853,7 +9364,6 @@ func (this *Privileges_CredentialSpec_Config) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges_SELinuxContext) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9893,7 +9403,6 @@ func (this *Privileges_SELinuxContext) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges_SeccompOpts) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9924,7 +9433,6 @@ func (this *Privileges_SeccompOpts) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Privileges_AppArmorOpts) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9952,7 +9460,6 @@ func (this *Privileges_AppArmorOpts) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *JobStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -9983,7 +9490,6 @@ func (this *JobStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *JobRun) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10029,7 +9535,6 @@ func (this *JobRun) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeAttachment) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10063,7 +9568,6 @@ func (this *VolumeAttachment) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *Topology) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10096,7 +9600,6 @@ func (this *Topology) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeAccessMode) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10136,7 +9639,6 @@ func (this *VolumeAccessMode) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeAccessMode_Block) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10161,7 +9663,6 @@ func (this *VolumeAccessMode_Block) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeAccessMode_Mount) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10186,7 +9687,6 @@ func (this *VolumeAccessMode_Mount) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeAccessMode_BlockVolume) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10211,7 +9711,6 @@ func (this *VolumeAccessMode_BlockVolume) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeAccessMode_MountVolume) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10247,7 +9746,6 @@ func (this *VolumeAccessMode_MountVolume) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeSecret) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10278,7 +9776,6 @@ func (this *VolumeSecret) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumePublishStatus) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10326,7 +9823,6 @@ func (this *VolumePublishStatus) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeInfo) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10373,7 +9869,6 @@ func (this *VolumeInfo) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *CapacityRange) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10404,7 +9899,6 @@ func (this *CapacityRange) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *TopologyRequirement) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10445,7 +9939,6 @@ func (this *TopologyRequirement) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (this *VolumeAssignment) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -10506,7 +9999,6 @@ func (this *VolumeAssignment) Equal(that interface{}) bool {
 	}
 	return true
 }
-
 func (m *Version) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -10789,7 +10281,6 @@ func (m *GenericResource_NamedResourceSpec) MarshalToSizedBuffer(dAtA []byte) (i
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *GenericResource_DiscreteResourceSpec) MarshalTo(dAtA []byte) (int, error) {
 	size := m.Size()
 	return m.MarshalToSizedBuffer(dAtA[:size])
@@ -10811,7 +10302,6 @@ func (m *GenericResource_DiscreteResourceSpec) MarshalToSizedBuffer(dAtA []byte)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Resources) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -12374,7 +11864,6 @@ func (m *TaskStatus_Container) MarshalToSizedBuffer(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *TaskReason) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -13508,7 +12997,6 @@ func (m *PlacementPreference_Spread) MarshalToSizedBuffer(dAtA []byte) (int, err
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Placement) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -14141,7 +13629,6 @@ func (m *SecretReference_File) MarshalToSizedBuffer(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *ConfigReference) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -14213,7 +13700,6 @@ func (m *ConfigReference_File) MarshalToSizedBuffer(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *ConfigReference_Runtime) MarshalTo(dAtA []byte) (int, error) {
 	size := m.Size()
 	return m.MarshalToSizedBuffer(dAtA[:size])
@@ -14235,7 +13721,6 @@ func (m *ConfigReference_Runtime) MarshalToSizedBuffer(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *BlacklistedCertificate) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -14559,7 +14044,6 @@ func (m *Privileges_CredentialSpec_File) MarshalToSizedBuffer(dAtA []byte) (int,
 	dAtA[i] = 0xa
 	return len(dAtA) - i, nil
 }
-
 func (m *Privileges_CredentialSpec_Registry) MarshalTo(dAtA []byte) (int, error) {
 	size := m.Size()
 	return m.MarshalToSizedBuffer(dAtA[:size])
@@ -14574,7 +14058,6 @@ func (m *Privileges_CredentialSpec_Registry) MarshalToSizedBuffer(dAtA []byte) (
 	dAtA[i] = 0x12
 	return len(dAtA) - i, nil
 }
-
 func (m *Privileges_CredentialSpec_Config) MarshalTo(dAtA []byte) (int, error) {
 	size := m.Size()
 	return m.MarshalToSizedBuffer(dAtA[:size])
@@ -14589,7 +14072,6 @@ func (m *Privileges_CredentialSpec_Config) MarshalToSizedBuffer(dAtA []byte) (in
 	dAtA[i] = 0x1a
 	return len(dAtA) - i, nil
 }
-
 func (m *Privileges_SELinuxContext) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -15037,7 +14519,6 @@ func (m *VolumeAccessMode_Block) MarshalToSizedBuffer(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *VolumeAccessMode_Mount) MarshalTo(dAtA []byte) (int, error) {
 	size := m.Size()
 	return m.MarshalToSizedBuffer(dAtA[:size])
@@ -15059,7 +14540,6 @@ func (m *VolumeAccessMode_Mount) MarshalToSizedBuffer(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *VolumeAccessMode_BlockVolume) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -15564,7 +15044,6 @@ func encodeVarintTypes(dAtA []byte, offset int, v uint64) int {
 	dAtA[offset] = uint8(v)
 	return base
 }
-
 func (m *Version) Size() (n int) {
 	if m == nil {
 		return 0
@@ -15696,7 +15175,6 @@ func (m *GenericResource_NamedResourceSpec) Size() (n int) {
 	}
 	return n
 }
-
 func (m *GenericResource_DiscreteResourceSpec) Size() (n int) {
 	if m == nil {
 		return 0
@@ -15709,7 +15187,6 @@ func (m *GenericResource_DiscreteResourceSpec) Size() (n int) {
 	}
 	return n
 }
-
 func (m *Resources) Size() (n int) {
 	if m == nil {
 		return 0
@@ -16360,7 +15837,6 @@ func (m *TaskStatus_Container) Size() (n int) {
 	}
 	return n
 }
-
 func (m *TaskReason) Size() (n int) {
 	if m == nil {
 		return 0
@@ -16865,7 +16341,6 @@ func (m *PlacementPreference_Spread) Size() (n int) {
 	}
 	return n
 }
-
 func (m *Placement) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17163,7 +16638,6 @@ func (m *SecretReference_File) Size() (n int) {
 	}
 	return n
 }
-
 func (m *ConfigReference) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17199,7 +16673,6 @@ func (m *ConfigReference_File) Size() (n int) {
 	}
 	return n
 }
-
 func (m *ConfigReference_Runtime) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17212,7 +16685,6 @@ func (m *ConfigReference_Runtime) Size() (n int) {
 	}
 	return n
 }
-
 func (m *BlacklistedCertificate) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17349,7 +16821,6 @@ func (m *Privileges_CredentialSpec_File) Size() (n int) {
 	n += 1 + l + sovTypes(uint64(l))
 	return n
 }
-
 func (m *Privileges_CredentialSpec_Registry) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17360,7 +16831,6 @@ func (m *Privileges_CredentialSpec_Registry) Size() (n int) {
 	n += 1 + l + sovTypes(uint64(l))
 	return n
 }
-
 func (m *Privileges_CredentialSpec_Config) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17371,7 +16841,6 @@ func (m *Privileges_CredentialSpec_Config) Size() (n int) {
 	n += 1 + l + sovTypes(uint64(l))
 	return n
 }
-
 func (m *Privileges_SELinuxContext) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17573,7 +17042,6 @@ func (m *VolumeAccessMode_Block) Size() (n int) {
 	}
 	return n
 }
-
 func (m *VolumeAccessMode_Mount) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17586,7 +17054,6 @@ func (m *VolumeAccessMode_Mount) Size() (n int) {
 	}
 	return n
 }
-
 func (m *VolumeAccessMode_BlockVolume) Size() (n int) {
 	if m == nil {
 		return 0
@@ -17807,11 +17274,9 @@ func (m *VolumeAssignment) Size() (n int) {
 func sovTypes(x uint64) (n int) {
 	return (math_bits.Len64(x|1) + 6) / 7
 }
-
 func sozTypes(x uint64) (n int) {
 	return sovTypes(uint64((x << 1) ^ uint64((int64(x) >> 63))))
 }
-
 func (m *Version) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -17882,7 +17347,6 @@ func (m *Version) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *IndexEntry) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -17998,7 +17462,6 @@ func (m *IndexEntry) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Annotations) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18243,7 +17706,6 @@ func (m *Annotations) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NamedGenericResource) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18359,7 +17821,6 @@ func (m *NamedGenericResource) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DiscreteGenericResource) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18462,7 +17923,6 @@ func (m *DiscreteGenericResource) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *GenericResource) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18584,7 +18044,6 @@ func (m *GenericResource) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Resources) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18708,7 +18167,6 @@ func (m *Resources) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ResourceRequirements) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18904,7 +18362,6 @@ func (m *ResourceRequirements) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Platform) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19020,7 +18477,6 @@ func (m *Platform) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PluginDescription) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19136,7 +18592,6 @@ func (m *PluginDescription) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *EngineDescription) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19381,7 +18836,6 @@ func (m *EngineDescription) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NodeDescription) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19663,7 +19117,6 @@ func (m *NodeDescription) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NodeTLSInfo) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19817,7 +19270,6 @@ func (m *NodeTLSInfo) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NodeCSIInfo) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19988,7 +19440,6 @@ func (m *NodeCSIInfo) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RaftMemberStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20111,7 +19562,6 @@ func (m *RaftMemberStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NodeStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20338,7 +19788,6 @@ func (m *NodeStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Mount) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20620,7 +20069,6 @@ func (m *Mount) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Mount_BindOptions) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20771,7 +20219,6 @@ func (m *Mount_BindOptions) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Mount_VolumeOptions) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21038,7 +20485,6 @@ func (m *Mount_VolumeOptions) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Mount_TmpfsOptions) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21160,7 +20606,6 @@ func (m *Mount_TmpfsOptions) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RestartPolicy) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21322,7 +20767,6 @@ func (m *RestartPolicy) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *UpdateConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21605,7 +21049,6 @@ func (m *UpdateConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *UpdateStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21928,7 +21371,6 @@ func (m *UpdateStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CanaryStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22036,7 +21478,6 @@ func (m *CanaryStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *UpdateProgress) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22201,7 +21642,6 @@ func (m *UpdateProgress) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ContainerStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22323,7 +21763,6 @@ func (m *ContainerStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PortStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22409,7 +21848,6 @@ func (m *PortStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *TaskStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22755,7 +22193,6 @@ func (m *TaskStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *TaskReason) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22873,7 +22310,6 @@ func (m *TaskReason) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NodeRefusal) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23008,7 +22444,6 @@ func (m *NodeRefusal) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NetworkAttachmentConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23283,7 +22718,6 @@ func (m *NetworkAttachmentConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *IPAMConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23577,7 +23011,6 @@ func (m *IPAMConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PortConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23737,7 +23170,6 @@ func (m *PortConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Driver) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23948,7 +23380,6 @@ func (m *Driver) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *IPAMOptions) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24070,7 +23501,6 @@ func (m *IPAMOptions) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *IssuanceStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24173,7 +23603,6 @@ func (m *IssuanceStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *AcceptancePolicy) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24259,7 +23688,6 @@ func (m *AcceptancePolicy) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24386,7 +23814,6 @@ func (m *AcceptancePolicy_RoleAdmissionPolicy) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24504,7 +23931,6 @@ func (m *AcceptancePolicy_RoleAdmissionPolicy_Secret) Unmarshal(dAtA []byte) err
 	}
 	return nil
 }
-
 func (m *ExternalCA) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24768,7 +24194,6 @@ func (m *ExternalCA) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CAConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24977,7 +24402,6 @@ func (m *CAConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *OrchestrationConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25067,7 +24491,6 @@ func (m *OrchestrationConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *TaskDefaults) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25155,7 +24578,6 @@ func (m *TaskDefaults) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DispatcherConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25243,7 +24665,6 @@ func (m *DispatcherConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RaftConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25390,7 +24811,6 @@ func (m *RaftConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *HistoryConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25626,7 +25046,6 @@ func (m *HistoryConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *EncryptionConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25698,7 +25117,6 @@ func (m *EncryptionConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SpreadOver) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25782,7 +25200,6 @@ func (m *SpreadOver) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PlacementPreference) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25869,7 +25286,6 @@ func (m *PlacementPreference) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Placement) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26040,7 +25456,6 @@ func (m *Placement) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *JoinTokens) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26156,7 +25571,6 @@ func (m *JoinTokens) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RootCA) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26532,7 +25946,6 @@ func (m *RootCA) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Certificate) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26736,7 +26149,6 @@ func (m *Certificate) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *EncryptionKey) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26892,7 +26304,6 @@ func (m *EncryptionKey) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Peer) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27008,7 +26419,6 @@ func (m *Peer) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *WeightedPeer) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27115,7 +26525,6 @@ func (m *WeightedPeer) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ManagerStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27257,7 +26666,6 @@ func (m *ManagerStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *FileTarget) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27424,7 +26832,6 @@ func (m *FileTarget) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RuntimeTarget) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27476,7 +26883,6 @@ func (m *RuntimeTarget) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SecretReference) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27627,7 +27033,6 @@ func (m *SecretReference) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ConfigReference) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27813,7 +27218,6 @@ func (m *ConfigReference) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *BlacklistedCertificate) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27901,7 +27305,6 @@ func (m *BlacklistedCertificate) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *HealthConfig) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28148,7 +27551,6 @@ func (m *HealthConfig) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RootRotation) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28322,7 +27724,6 @@ func (m *RootRotation) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Privileges) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28538,7 +27939,6 @@ func (m *Privileges) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Privileges_CredentialSpec) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28686,7 +28086,6 @@ func (m *Privileges_CredentialSpec) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Privileges_SELinuxContext) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28886,7 +28285,6 @@ func (m *Privileges_SELinuxContext) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Privileges_SeccompOpts) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28991,7 +28389,6 @@ func (m *Privileges_SeccompOpts) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Privileges_AppArmorOpts) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29062,7 +28459,6 @@ func (m *Privileges_AppArmorOpts) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *JobStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29186,7 +28582,6 @@ func (m *JobStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *JobRun) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29467,7 +28862,6 @@ func (m *JobRun) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumeAttachment) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29615,7 +29009,6 @@ func (m *VolumeAttachment) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Topology) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29794,7 +29187,6 @@ func (m *Topology) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumeAccessMode) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29954,7 +29346,6 @@ func (m *VolumeAccessMode) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumeAccessMode_BlockVolume) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30006,7 +29397,6 @@ func (m *VolumeAccessMode_BlockVolume) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumeAccessMode_MountVolume) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30122,7 +29512,6 @@ func (m *VolumeAccessMode_MountVolume) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumeSecret) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30238,7 +29627,6 @@ func (m *VolumeSecret) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumePublishStatus) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30551,7 +29939,6 @@ func (m *VolumePublishStatus) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumeInfo) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30815,7 +30202,6 @@ func (m *VolumeInfo) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CapacityRange) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30905,7 +30291,6 @@ func (m *CapacityRange) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *TopologyRequirement) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31025,7 +30410,6 @@ func (m *TopologyRequirement) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *VolumeAssignment) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31501,7 +30885,6 @@ func (m *VolumeAssignment) Unmarshal(dAtA []byte) error {
 	}
 	return nil
 }
-
 func skipTypes(dAtA []byte) (n int, err error) {
 	l := len(dAtA)
 	iNdEx := 0

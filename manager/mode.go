@@ -166,7 +166,7 @@ func (s *services) leaderTasks() []leader.Task {
 		s.feeder,
 		s.handBack,
 		s.expiry,
-		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts},
+		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts, Confirmed: s.workers.Confirmed},
 		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
 		&controllers.Volumes{

@@ -20,6 +20,7 @@ func all() Fields {
 		slotState     = "the newer fields of slot_state"
 		resourceState = "resources with a status or a time to live"
 		volumeState   = "the fields failure, publish_status.csi_node_id and publish_status.revision"
+		promotions    = "the records of promotions"
 		drains        = "drains with a deadline or eviction"
 		updateState   = "the fields homes, update_status.progress and update_status.paused_by_user"
 		taskState     = "the fields assigned_at and slot_state"
@@ -29,6 +30,17 @@ func all() Fields {
 		field[api.Cluster](4, "LegacyDefaultsUntil", legacy),
 		field[api.UpdateServiceRequest](4, "ClearLegacyDefaults", legacy),
 		field[api.NodeStatus](4, "Awaited", "the nodes that a takeover waits for"),
+		field[api.Service](4, "PreviousSpecAborted", promotions),
+		field[api.Service](4, "CanaryDroppedAt", promotions),
+		field[api.Service](4, "FailedCanary", promotions),
+		field[api.Service](4, "Rotations", promotions),
+		field[api.VersionRecord](4, "NeverPromoted", promotions),
+		field[api.VersionRecord](4, "Aborted", promotions),
+		field[api.Release](4, "NeverPromoted", promotions),
+		field[api.Release](4, "Aborted", promotions),
+		field[api.Release](4, "Recorded", "the states of releases"),
+		field[api.Release](4, "RollbackWait", "the states of releases"),
+		field[api.Service](4, "SuspendedByDeployment", "the states of schedules"),
 		field[api.TaskStatus](4, "Reason", "the reasons of tasks"),
 		field[api.ClusterSpec](4, "ResourceQuota", "resource quotas"),
 		field[api.UpdateNodeRequest](4, "ManagerEngineAddr", "changes of the address of a manager engine"),

@@ -79,6 +79,8 @@ func TestNewFieldsHaveARow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// ctl sets these by itself, so a row would make it fail on an earlier format. A manager that ignores them does what it always did.
+	optional := []protoreflect.Name{"keep_replicas", "expect_ignores_recorded"}
 	seen := map[protoreflect.FullName]bool{}
 	var check func(protoreflect.MessageDescriptor)
 	check = func(m protoreflect.MessageDescriptor) {
@@ -90,6 +92,7 @@ func TestNewFieldsHaveARow(t *testing.T) {
 			f := m.Fields().Get(i)
 			isReleased := strings.Contains(string(baseline), "message "+string(m.FullName())+": "+string(f.Name())+" = ")
 			switch {
+			case slices.Contains(optional, f.Name()):
 			case !isReleased && formatOf(f) != clusterformat.Newest:
 				t.Errorf("%s is new, and the table does not give it format %d", f.FullName(), clusterformat.Newest)
 			case isReleased && f.Message() != nil:

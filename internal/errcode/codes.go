@@ -37,6 +37,7 @@ const (
 	IPv4Disabled        Code = "IPV4_DISABLED"
 	NoPreviousSpec      Code = "NO_PREVIOUS_SPEC"
 	AlreadyRolledBack   Code = "ALREADY_ROLLED_BACK"
+	AlreadyAborted      Code = "ALREADY_ABORTED"
 	JobWithUpdateConfig Code = "JOB_WITH_UPDATE_CONFIG"
 	InvalidConstraint   Code = "INVALID_CONSTRAINT"
 	TooLittleCPU        Code = "TOO_LITTLE_CPU"
@@ -99,6 +100,7 @@ func definitions() []definition {
 		{IPv4Disabled, invalid, "IPv4 cannot be disabled in a network of the cluster"},
 		{NoPreviousSpec, refused, "does not have a previous spec to roll back to"},
 		{AlreadyRolledBack, refused, "does not have a previous spec: its failed update was already rolled back"},
+		{AlreadyAborted, refused, "does not have a previous spec: its canaries were already aborted"},
 		{JobWithUpdateConfig, invalid, "a job cannot have an update config"},
 		{InvalidConstraint, invalid, "{1q} is not a valid constraint"},
 		{TooLittleCPU, invalid, "is {1} CPUs, must be 0 or at least 0.001"},

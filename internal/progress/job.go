@@ -1,11 +1,23 @@
 package progress
 
 import (
+	"fmt"
+	"strings"
+	"time"
+
 	"holdfast/api"
 	"holdfast/internal/display"
 	"holdfast/internal/jobs"
 	"holdfast/internal/task"
 )
+
+// RollbackPatience is how long the automatic rollback of a stack waits for the runs of jobs.
+const RollbackPatience = 10 * time.Minute
+
+// RollbackWaits says what the automatic rollback of a release waits for.
+func RollbackWaits(w *api.RollbackWait) string {
+	return fmt.Sprintf("the rest of the rollback waits up to %v for these jobs to end: %s", RollbackPatience, strings.Join(w.Jobs, ", "))
+}
 
 // Runs says how the last run of a job has ended, and when the next one is due.
 func Runs(s *api.Service) (lines []string) {

@@ -118,6 +118,12 @@ const RolledBack = "update rolled back"
 // WasRolledBack reports whether the last change of a service's spec was an automatic rollback. That removes the failed spec, as SwarmKit
 // does, and leaves its version.
 func WasRolledBack(s *api.Service) bool {
+	return WasTakenBack(s) && !s.PreviousSpecAborted
+}
+
+// WasTakenBack reports whether the last change of a service's spec was an automatic rollback, or the abort of canaries. Another rollback
+// would deploy what that has taken back, so the service has no previous spec.
+func WasTakenBack(s *api.Service) bool {
 	return s.GetPreviousSpec() == nil && s.GetPreviousSpecVersion() != nil
 }
 

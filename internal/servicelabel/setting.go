@@ -37,6 +37,7 @@ const (
 	Schedule         = "holdfast.schedule"
 	TimeZone         = "holdfast.schedule.time-zone"
 	Overlap          = "holdfast.schedule.overlap"
+	Suspended        = "holdfast.schedule.suspended"
 )
 
 // setting is a field of a spec that both a label and a flag of ctl can set.
@@ -62,6 +63,7 @@ func settings() []setting {
 		{Schedule, "schedule", func(s *api.ServiceSpec) string { return s.Schedule.GetCron() }, setCron},
 		{TimeZone, "time-zone", func(s *api.ServiceSpec) string { return s.Schedule.GetTimeZone() }, setTimeZone},
 		{Overlap, "schedule-overlap", overlap, setOverlap},
+		{Suspended, "schedule-suspend", suspended, setSuspended},
 	}
 }
 
@@ -70,7 +72,7 @@ func (o setting) unfit(s *api.ServiceSpec) string {
 	switch {
 	case strings.HasPrefix(o.label, Schedule) && !jobs.IsJob(s):
 		return "only jobs have a schedule; use the mode replicated-job or global-job"
-	case (o.label == TimeZone || o.label == Overlap) && s.Schedule == nil:
+	case strings.HasPrefix(o.label, Schedule+".") && s.Schedule == nil:
 		return "the label " + Schedule + " is missing"
 	case slices.Contains([]string{ProgressDeadline, Canary, PromoteAfter}, o.label) && jobs.IsJob(s):
 		return "a job has no rolling updates"
@@ -189,6 +191,22 @@ func setOverlap(s *api.ServiceSpec, text string) error {
 		return fmt.Errorf("%q is not one of replace, skip, wait", text)
 	}
 	ownSchedule(s).Overlap = api.Schedule_Overlap(n)
+	return nil
+}
+
+func suspended(s *api.ServiceSpec) string {
+	if s.Schedule.GetSuspended() {
+		return "true"
+	}
+	return ""
+}
+
+func setSuspended(s *api.ServiceSpec, text string) error {
+	value, err := strconv.ParseBool(cmp.Or(text, "false"))
+	if err != nil {
+		return fmt.Errorf("%q is neither true nor false", text)
+	}
+	ownSchedule(s).Suspended = value
 	return nil
 }
 

@@ -52,9 +52,32 @@ func WorkDigest(spec *api.TaskSpec) ([]byte, error) {
 
 // OnlyScales reports whether two specs of a replicated service differ in the number of replicas, and mean the same otherwise.
 func OnlyScales(a, b *api.ServiceSpec) bool {
+	return a.GetReplicated().GetReplicas() != b.GetReplicated().GetReplicas() && SameButForReplicas(a, b)
+}
+
+// TaskDigest identifies the tasks of a service. It leaves out what a forced update or new credentials change.
+func TaskDigest(spec *api.TaskSpec) []byte {
+	work := meaning(WithoutCredentials(spec))
+	work.ForceUpdate = 0
+	encoded, _ := work.Marshal() // it was decoded from the store, so it can be encoded
+	sum := sha256.Sum256(encoded)
+	return sum[:16]
+}
+
+// SameButForReplicas reports whether two specs mean the same, apart from the number of replicas.
+func SameButForReplicas(a, b *api.ServiceSpec) bool {
 	rest := func(s api.ServiceSpec) *api.ServiceSpec {
-		s.Mode, s.Task, s.Endpoint = nil, api.TaskSpec{}, nil
+		s.Task, s.Endpoint = api.TaskSpec{}, nil
+		if s.GetReplicated() != nil {
+			s.Mode = nil
+		}
 		return &s
 	}
-	return a.GetReplicated().GetReplicas() != b.GetReplicated().GetReplicas() && SameTasksAndPorts(a, b) && rest(*a).Equal(rest(*b))
+	return SameTasksAndPorts(a, b) && rest(*a).Equal(rest(*b))
+}
+
+// AsksForRolledOut reports whether a service asks for the spec from before its unfinished update again.
+func AsksForRolledOut(s *api.Service) bool {
+	before := s.RolledOut
+	return before.GetTask() != nil && SameTasksAndPorts(&api.ServiceSpec{Task: *before.Task, Endpoint: before.Endpoint}, &s.Spec)
 }

@@ -239,7 +239,7 @@ func TestEndpointOfALiveTaskIsNotGivenOut(t *testing.T) {
 					w.t.Fatalf("in the full network, a service gets %v, %v", w.get(id).GetEndpoint(), err)
 				}
 				w.lingers = false
-				w.settle()
+				w.wait(time.Minute) // an update keeps its first old task for a while
 				got := w.get(w.create("three", replicas(0), attachedTo(n), publishes("0:80"))).Endpoint
 				if got.Ports[0].PublishedPort != 30000 || got.VirtualIPs[1].Addr != "10.9.0.2/29" {
 					w.t.Errorf("after the task has ended, a service gets %v", got)

@@ -202,6 +202,10 @@ func eventTimes(o state.Object) (fields []**types.Timestamp) {
 		if o.Spec.Drain != nil {
 			fields = append(fields, &o.Spec.Drain.Since)
 		}
+	case *api.Release:
+		if o.RollbackWait != nil {
+			fields = append(fields, &o.RollbackWait.Since)
+		}
 	case *api.Service:
 		return eventTimesOfService(o)
 	case *api.Task:

@@ -28,6 +28,9 @@ type Services struct {
 	// Distrusts reports whether a time from Clock may be wrong. No task is orphaned then, and no scheduled job runs. It may be nil.
 	// Replace the task with a new one when its answer changes.
 	Distrusts func(time.Time) bool
+	// Confirmed is dispatcher.Leader.Confirmed. Canaries are promoted automatically only as far as it goes. If it is nil, the stored states
+	// of tasks count as confirmed.
+	Confirmed func(nodeID string) time.Time
 
 	since    time.Time // the first run
 	agenda   *agenda
@@ -54,7 +57,7 @@ func (*Services) Signal() <-chan struct{} { return nil }
 func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, error) {
 	tx, now := s.Store.Root(), s.Clock()
 	if _, on := enabled(tx, s.ClusterID); !on {
-		*s = Services{Store: s.Store, ClusterID: s.ClusterID, Clock: s.Clock, Distrusts: s.Distrusts}
+		*s = Services{Store: s.Store, ClusterID: s.ClusterID, Clock: s.Clock, Distrusts: s.Distrusts, Confirmed: s.Confirmed}
 		return 0, nil
 	}
 	if s.agenda == nil {
@@ -91,7 +94,7 @@ func (s *Services) reconcile(tx store.ReadTx, now time.Time, distrusted bool) er
 	history := quota.History(tx)
 	planFor := func(id string) (p *plan, reads int) {
 		in := v.input(id, now)
-		in.HistoryLimit, in.LeaderSince, in.ClockDistrusted = history, s.since, distrusted
+		in.HistoryLimit, in.LeaderSince, in.ClockDistrusted, in.Confirmed = history, s.since, distrusted, s.Confirmed
 		result := reconcile.Service(in)
 		s.agenda.reconciled(id, len(in.Tasks), result, now)
 		p = &plan{Result: result, id: id, view: v, service: in.Service, large: len(result.Slots) > largePlan}

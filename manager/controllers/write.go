@@ -10,7 +10,6 @@ import (
 	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/internal/split"
-	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -108,13 +107,13 @@ func (p *plan) writeService(tx *store.Tx, s api.Service, rest *unstored) error {
 		p.again = true // the store may see no change, and then reports none
 	}
 	if p.RollBack != "" {
-		if back, err := rules.RollbackService(tx, s.ID, &s.Meta.Version); err != nil { // such as for a secret that was removed
+		back, err := rules.RollbackFailedUpdate(tx, s.ID, &s.Meta.Version, p.RollBack)
+		if err != nil { // such as for a secret that was removed
 			s.UpdateStatus.Message += fmt.Sprintf("; it cannot be rolled back: %s", err)
 		} else {
-			failed := s.Meta.SpecVersion.Index
+			failedCanary := s.FailedCanary
 			s = *back.Copy()
-			versionrecord.RecordFailure(tx, &s, failed, p.RollBack)
-			s.UpdateStatus.Message, s.PreviousSpec = p.RollBack, nil // see progress.WasRolledBack
+			s.FailedCanary = failedCanary
 		}
 	}
 	_, err := store.Services.Update(tx, &s)

@@ -39,7 +39,8 @@ type Leader struct {
 func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfast.WorkersReported, error) {
 	root := l.Store.Root()
 	cluster := store.Clusters.Get(root, l.ClusterID)
-	l.liveness.hear(r.Nodes, Period(cluster), l.Clock())
+	heard := l.Clock()
+	l.liveness.hear(r.Nodes, Period(cluster), heard)
 	var changes []change
 	for _, n := range r.Nodes {
 		old := store.Nodes.Get(root, n.NodeID)
@@ -63,6 +64,7 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 	if err := l.write(ctx, "task status updates from workers", changes); err != nil {
 		return nil, err
 	}
+	l.liveness.stored(r.Nodes, heard)
 	for _, t := range started {
 		if l.Started != nil {
 			l.Started(l.Clock().Sub(store.Time(t.Meta.CreatedAt)))
@@ -70,6 +72,10 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 	}
 	return &holdfast.WorkersReported{}, nil
 }
+
+// Confirmed returns until when the stored states of a node's tasks are known to have been true: the time of its last heartbeat in this
+// term. It is zero until the engine has had the time to report what has happened before.
+func (l *Leader) Confirmed(nodeID string) time.Time { return l.liveness.confirmed(nodeID) }
 
 // change is a change of one object, with the largest size that the object can have then.
 type change struct {

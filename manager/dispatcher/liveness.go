@@ -16,6 +16,8 @@ const (
 	longestGap    = 2 * time.Second
 	// reconnectTime covers the longest backoff of an engine that has found no manager, which is 8 seconds.
 	reconnectTime = 10 * time.Second
+	// catchUpTime is how long an engine may take to report what has become of its tasks, once it has a session.
+	catchUpTime = 3 * time.Second
 )
 
 // liveness is what the leader knows of the heartbeats of READY workers.
@@ -29,6 +31,8 @@ type liveness struct {
 type silence struct {
 	since  time.Time     // in the future during a grace period
 	period time.Duration // that the worker was told
+	// first and last are when the leader has heard the worker's session in this term, and has stored what came with that. They may be zero.
+	first, last time.Time
 }
 
 // hear notes the heartbeats in a report. period is that of the cluster.
@@ -39,8 +43,41 @@ func (l *liveness) hear(reports []*holdfast.NodeReport, period time.Duration, no
 		l.workers = map[string]silence{}
 	}
 	for _, r := range reports {
-		l.workers[r.NodeID] = silence{since: now, period: periodOr(r.Period, period)}
+		s := l.workers[r.NodeID]
+		s.since, s.period = now, periodOr(r.Period, period)
+		if r.Description != nil { // a session begins
+			s.first, s.last = time.Time{}, time.Time{}
+		}
+		l.workers[r.NodeID] = s
 	}
+}
+
+// stored notes that a report which was heard at some time is in the store.
+func (l *liveness) stored(reports []*holdfast.NodeReport, heard time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range reports {
+		s, known := l.workers[r.NodeID]
+		if !known {
+			continue
+		}
+		if s.first.IsZero() {
+			s.first = heard
+		}
+		s.last = heard
+		l.workers[r.NodeID] = s
+	}
+}
+
+// confirmed implements Leader.Confirmed.
+func (l *liveness) confirmed(id string) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.workers[id]
+	if s.last.Sub(s.first) < catchUpTime {
+		return time.Time{}
+	}
+	return s.last
 }
 
 // interrupted notes a check, and reports whether the one before was too long ago.
@@ -71,6 +108,7 @@ func (l *liveness) track(tx store.ReadTx, period time.Duration, now time.Time, a
 		if !heard || afresh {
 			s.period = max(period, periodOr(n.Status.HeartbeatPeriod, s.period))
 			s.since = now.Add(max(missedBeats*s.period, reconnectTime))
+			s.first, s.last = time.Time{}, time.Time{}
 		}
 		workers[n.ID] = s
 	}

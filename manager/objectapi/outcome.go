@@ -1,6 +1,8 @@
 package objectapi
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -24,7 +26,7 @@ func addOutcomes(log store.Log, versions []*holdfast.Version) error {
 			continue
 		}
 		if byService[s.ID] == nil {
-			if byService[s.ID], err = outcomesOf(tx, log, s.ID); err != nil {
+			if byService[s.ID], err = outcomesOf(tx, s.ID, keptVersions(log, s.ID)); err != nil {
 				return err
 			}
 		}
@@ -33,30 +35,55 @@ func addOutcomes(log store.Log, versions []*holdfast.Version) error {
 	return nil
 }
 
-// outcomesOf returns the outcomes of a service's versions, by the revisions that made them.
-func outcomesOf(tx store.ReadTx, log store.Log, id string) (map[uint64]*holdfast.VersionOutcome, error) {
+// keptVersions returns the versions of a service that are kept, the oldest first.
+func keptVersions(log store.Log, id string) (kept []*api.Service) {
+	for v := range log.Versions(store.Services.AnyTable, id) {
+		if one, ok := v.Object.(*api.Service); ok {
+			kept = append(kept, one)
+		}
+	}
+	return kept
+}
+
+// outcomesOf returns the outcomes of a service's versions, by the revisions that made them. kept is the result of keptVersions.
+func outcomesOf(tx store.ReadTx, id string, kept []*api.Service) (map[uint64]*holdfast.VersionOutcome, error) {
 	all := map[uint64]*holdfast.VersionOutcome{}
 	s := store.Services.Get(tx, id)
 	if s == nil {
 		return all, nil
 	}
-	var kept []*api.Service // the oldest first
-	if slices.ContainsFunc(s.VersionRecords, (*api.VersionRecord).GetRollback) {
-		for v := range log.Versions(store.Services.AnyTable, id) {
-			if one, ok := v.Object.(*api.Service); ok {
-				kept = append(kept, one)
-			}
+	for _, r := range s.VersionRecords {
+		all[r.Revision] = &holdfast.VersionOutcome{
+			Result: r.Outcome, Reason: r.Reason, Rollback: r.Rollback, RollbackTo: restoredBy(r, kept),
+			NeverPromoted: r.NeverPromoted, Aborted: r.Aborted,
 		}
 	}
-	for _, r := range s.VersionRecords {
-		all[r.Revision] = &holdfast.VersionOutcome{Result: r.Outcome, Reason: r.Reason, Rollback: r.Rollback, RollbackTo: restoredBy(r, kept)}
-	}
+	current := cmp.Or(all[s.Meta.SpecVersion.Index], &holdfast.VersionOutcome{})
 	result, reason, err := versionrecord.OutcomeOf(tx, s, time.Now())
-	if current := s.Meta.SpecVersion.Index; result != api.VersionRecord_UNKNOWN {
-		was := all[current]
-		all[current] = &holdfast.VersionOutcome{Result: result, Reason: reason, Rollback: was.GetRollback(), RollbackTo: was.GetRollbackTo()}
-	}
+	current.Result, current.Reason, current.AwaitsPromotion = result, reason, versionrecord.AwaitsPromotion(tx, s)
+	all[s.Meta.SpecVersion.Index] = current
+
+	shareOutcomes(all, kept)
+	maps.DeleteFunc(all, func(_ uint64, o *holdfast.VersionOutcome) bool { return o.Size() == 0 })
 	return all, err
+}
+
+// shareOutcomes gives each version what is known about the next one, if that has the same tasks. An outcome belongs to the tasks, and
+// scaling makes a new version without changing them.
+func shareOutcomes(all map[uint64]*holdfast.VersionOutcome, kept []*api.Service) {
+	for i := len(kept) - 2; i >= 0; i-- {
+		s, next := kept[i], kept[i+1]
+		later := all[next.Meta.SpecVersion.Index]
+		if later == nil || !servicespec.SameTasksAndPorts(&s.Spec, &next.Spec) {
+			continue
+		}
+		o := cmp.Or(all[s.Meta.SpecVersion.Index], &holdfast.VersionOutcome{})
+		if later.Result != api.VersionRecord_UNKNOWN {
+			o.Result, o.Reason = later.Result, later.Reason
+		}
+		o.NeverPromoted, o.Aborted, o.AwaitsPromotion = later.NeverPromoted, later.Aborted, later.AwaitsPromotion
+		all[s.Meta.SpecVersion.Index] = o
+	}
 }
 
 // restoredBy returns the number of the version that a rollback has restored, or 0. A stack's rollback does not know which version of each

@@ -1,6 +1,7 @@
 package objectapi
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -8,8 +9,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -19,12 +18,13 @@ import (
 type restores struct {
 	versions map[int]state.Object
 	tx       store.ReadTx
+	ways     map[int]wayBack // for the rollbacks that name no version
 	log      store.Log
 }
 
 // readRestores reads the versions before the transaction, which does not see them.
 func (s *Server) readRestores(ctx context.Context, operations []*holdfast.Operation) (found restores, err error) {
-	found.versions = map[int]state.Object{}
+	found.versions, found.ways = map[int]state.Object{}, map[int]wayBack{}
 	for i, operation := range operations {
 		r := operation.GetRestore()
 		if r == nil {
@@ -41,50 +41,55 @@ func (s *Server) readRestores(ctx context.Context, operations []*holdfast.Operat
 		if found.versions[i], err = versionOf(found.log, r); err != nil {
 			return found, err
 		}
+		if r.Kind == holdfast.Kind_KIND_SERVICE && r.Number == 0 {
+			found.ways[i] = findWayBack(found.tx, found.log, r)
+		}
 	}
 	return found, nil
 }
 
 // objects returns what a transaction restores.
-func (r restores) objects(tx *store.Tx, operations []*holdfast.Operation) map[int]state.Object {
+func (r restores) objects(tx *store.Tx) map[int]state.Object {
 	objects := maps.Clone(r.versions)
 	for i, version := range r.versions {
-		asked := operations[i].GetRestore()
-		switch service, ok := version.(*api.Service); {
+		service, ok := version.(*api.Service)
+		way, chosen := r.ways[i]
+		switch {
 		case !ok:
 		case store.Verbatim(tx):
 			objects[i] = relink(r.tx, r.log, service)
-		case asked.Rollback && asked.Number == 0:
-			objects[i] = beforeUpdate(store.Services.Get(r.tx, asked.ID), service)
+		case chosen && way.none:
+			objects[i] = nil
+		case chosen && way.to != nil:
+			objects[i] = way.to
 		}
 	}
 	return objects
 }
 
-// restore gives an object the version that an operation asks for.
+// restore gives an object the version that an operation asks for. That is nil if a service has no version to return to.
 func restore(tx *store.Tx, t *store.AnyTable, r *holdfast.Restore, version state.Object) (state.Object, error) {
+	now, _ := t.Get(tx, r.ID).(*api.Service)
 	if r.Rollback && r.Number == 0 {
-		if err := rules.CheckPlainRollback(store.Services.Get(tx, r.ID)); err != nil {
+		if err := rules.CheckPlainRollback(now); err != nil {
 			return nil, err
 		}
 	}
+	if version == nil {
+		name := cmp.Or(now.GetSpec().Annotations.Name, r.ID)
+		return nil, errkind.New(errkind.NotFound, "has no other spec that has not failed, and whose canaries were promoted").On(t.Noun(), name).
+			WithHint("to deploy a particular version, find it with ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
+	}
+	// A user who names no version wants other tasks, and neither another number of them nor an earlier password.
+	if earlier, ok := version.(*api.Service); ok && now != nil && r.Rollback && (r.Number == 0 || r.KeepReplicas) && !store.Verbatim(tx) {
+		adapted := *earlier
+		adapted.Spec = rules.KeepRotations(now, earlier.Spec)
+		if now.Spec.GetReplicated() != nil {
+			adapted.Spec.Mode = now.Spec.Mode
+		}
+		version = &adapted
+	}
 	return rules.Restore(tx, t, version, r.Rollback)
-}
-
-// beforeUpdate returns what a service is rolled back to by default. That is its last version, unless it was changed during an update: then
-// the last version has the spec that the user wants to get rid of. now is nil if the service was removed.
-func beforeUpdate(now, last *api.Service) *api.Service {
-	previous := now.GetPreviousSpec()
-	if previous == nil || previous.Equal(&now.Spec) {
-		return last
-	}
-	keptBehindLast := progress.IsUnfinished(now.UpdateStatus) && now.PreviousSpecVersion.GetIndex() < last.Meta.SpecVersion.Index
-	if !keptBehindLast && !servicespec.OnlyScales(&last.Spec, &now.Spec) {
-		return last
-	}
-	before := *last
-	before.Spec, before.Meta.SpecVersion.Index = *previous, now.PreviousSpecVersion.GetIndex()
-	return &before
 }
 
 // relink returns a service with references to the present networks, secrets and configs, in place of removed ones with the same names. In a
@@ -123,7 +128,9 @@ func versionOf(log store.Log, r *holdfast.Restore) (state.Object, error) {
 		return nil, errkind.New(errkind.Invalid, "%ss have no versions", t.Noun()).On(t.Noun(), r.ID)
 	}
 	var all []store.Version
+	name := r.ID
 	for v := range log.Versions(t, r.ID) {
+		name = t.Describe().Name(v.Object)
 		if v.Until != 0 && (r.Number == 0 || v.Number() == r.Number) {
 			all = append(all, v)
 		}
@@ -135,13 +142,13 @@ func versionOf(log store.Log, r *holdfast.Restore) (state.Object, error) {
 	if len(all) > 0 {
 		return all[len(all)-1].Object, nil
 	}
-	return nil, noVersion(t, r.ID, r.Number)
+	return nil, noVersion(t, r.ID, r.Number).WithHint("to list the versions that are kept: ctl %s history %s", t.Noun(), name)
 }
 
-func noVersion(t *store.AnyTable, id string, number uint64) error {
+func noVersion(t *store.AnyTable, id string, number uint64) *errkind.Error {
 	e := errkind.New(errkind.NotFound, "has no earlier version")
 	if number != 0 {
 		e = errkind.New(errkind.NotFound, "has no version %d, or it is no longer kept", number)
 	}
-	return e.On(t.Noun(), id).WithHint("ctl %s history shows the versions that are kept", t.Noun())
+	return e.On(t.Noun(), id).WithHint("to list the versions that are kept: ctl %s history %s", t.Noun(), id)
 }

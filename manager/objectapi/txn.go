@@ -37,7 +37,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return err
 		}
 		var err error
-		results, err = run(tx, r, restored.objects(tx, r.Operations))
+		results, err = run(tx, r, restored.objects(tx))
 		if err == nil && isDryRun {
 			return errDryRun
 		}

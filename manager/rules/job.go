@@ -98,9 +98,13 @@ func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
 		return err
 	}
 	completedBefore := slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return bytes.Equal(r.SpecDigest, digest) })
+	why := "not repeated: the job was rolled back to a spec that had completed"
+	if jobs.Runs(old) {
+		why += "; the run with the later spec was stopped"
+	}
 	jobrun.Begin(s, nil, tx.Now()) // it ends the last run, and makes its tasks history
 	if from == Earlier && completedBefore {
-		jobrun.End(s, api.JobRun_COMPLETE, "not repeated: the job was rolled back to a spec that had completed", tx.Now())
+		jobrun.End(s, api.JobRun_COMPLETE, why, tx.Now())
 	}
 	return nil
 }
@@ -123,7 +127,8 @@ func repeatsWithDocker(old, s *api.Service) bool {
 	_, inStack := s.Spec.Annotations.Labels[store.StackLabel]
 	hasBegun := !s.JobStatus.GetJobIteration().Equal(old.JobStatus.GetJobIteration())
 	scaled := completions(&s.Spec) != completions(&old.Spec)
-	return jobs.IsJob(&s.Spec) && s.Spec.Schedule == nil && !inStack && !hasBegun && !scaled
+	scheduled := s.Spec.Schedule != nil || old.Spec.Schedule != nil // removing a schedule asks for fewer runs, not for one more
+	return jobs.IsJob(&s.Spec) && !scheduled && !inStack && !hasBegun && !scaled
 }
 
 // changesWork reports whether a job must run with a new spec for its tasks. Deploying with another tool never starts it again. Fresh

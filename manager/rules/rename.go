@@ -56,10 +56,13 @@ func (k dataKind[T]) rename(tx *store.Tx, id, name string) (T, error) {
 	return k.table.Update(tx, o)
 }
 
+// spareSuffix is the length of what a spare name adds.
+const spareSuffix = 13
+
 // SpareName returns a free name for the secret or config with an ID that cannot have its actual name: that name, and the
 // end of the ID. An object usually gets the same spare name each time, so that it does not collect former names.
 func SpareName[T kinds.Typed[T]](tx *store.Tx, t *store.Table[T], name, id string) string {
-	const length = 12
+	const length = spareSuffix - len("-")
 	for {
 		suffix := "-" + id[max(0, len(id)-length):]
 		spare := name[:min(len(name), validate.DataName().Max-len(suffix))] + suffix

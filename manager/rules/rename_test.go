@@ -138,14 +138,19 @@ func TestRotate(t *testing.T) {
 	}
 	w.must(func(tx *store.Tx) error { _, err := rules.RollbackService(tx, web.ID, &now.Meta.Version); return err })
 
-	revision := w.Root().Revision()
-	w.must(func(tx *store.Tx) error {
+	repeat := func(tx *store.Tx) error {
 		same, err := rules.RotateSecret(tx, secret.ID, []byte("new"))
 		if same.GetID() != secret.ID {
 			t.Errorf("equal data made another secret")
 		}
 		return err
-	})
+	}
+	w.must(repeat)
+	if got := store.Services.Get(w.Root(), web.ID).Spec.Task.GetContainer().Secrets[0]; got.SecretID != secret.ID {
+		t.Errorf("after a rollback and another rotation, the service still uses %v", got)
+	}
+	revision := w.Root().Revision()
+	w.must(repeat)
 	if now := w.Root().Revision(); now != revision {
 		t.Errorf("equal data moved the revision from %d to %d", revision, now)
 	}

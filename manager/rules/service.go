@@ -51,8 +51,9 @@ func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
 	}
 	version := next(tx)
 	s.SpecVersion = &version
-	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut, s.VersionRecords = nil, nil, nil, nil
-	s.LegacyDefaults = false
+	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut = nil, nil, nil
+	keepRecords(&api.Service{}, &s)
+	from.keepSuspension(tx, nil, &s)
 	if err := checkServiceFormat(tx, &s); err != nil {
 		return nil, err
 	}

@@ -6,13 +6,40 @@ import (
 	"holdfast/internal/errcode"
 	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
 
 // RollbackService swaps the current spec and the previous one. The current spec must not have changed since version. A job runs again, as
-// in Swarm.
+// in Swarm. If the current spec awaits its promotion, this aborts it, and it does not become the previous one.
 func RollbackService(tx *store.Tx, id string, version *api.Version) (*api.Service, error) {
+	old, err := withPreviousSpec(tx, id, version)
+	if err != nil {
+		return nil, err
+	}
+	return Edited.rollBack(tx, old, KeepRotations(old, *old.PreviousSpec), old.PreviousSpecVersion)
+}
+
+// RollbackFailedUpdate is the automatic rollback of a service. The message says why there is one. It returns to exactly what has worked
+// before, since a rotated secret may be the cause of the failure.
+func RollbackFailedUpdate(tx *store.Tx, id string, version *api.Version, message string) (*api.Service, error) {
+	old, err := withPreviousSpec(tx, id, version)
+	if err != nil {
+		return nil, err
+	}
+	back, err := Edited.rollBack(tx, old, *old.PreviousSpec, old.PreviousSpecVersion)
+	if err != nil {
+		return nil, err
+	}
+	s := back.Copy()
+	versionrecord.RecordFailure(tx, s, old.Meta.SpecVersion.Index, message)
+	s.UpdateStatus.Message, s.PreviousSpec, s.PreviousSpecAborted = message, nil, false // see progress.WasRolledBack
+	return store.Services.Update(tx, s)
+}
+
+// withPreviousSpec returns a service that can be rolled back to its previous spec.
+func withPreviousSpec(tx *store.Tx, id string, version *api.Version) (*api.Service, error) {
 	old, err := typed[*api.Service](forUpdate(tx, store.Services.AnyTable, id, version))
 	if err != nil {
 		return nil, err
@@ -21,21 +48,22 @@ func RollbackService(tx *store.Tx, id string, version *api.Version) (*api.Servic
 		return nil, err
 	}
 	if old.PreviousSpec == nil {
-		return nil, errcode.NoPreviousSpec.New().
-			On(store.Services.Noun(), old.Spec.Annotations.Name)
+		return nil, errcode.NoPreviousSpec.New().On(store.Services.Noun(), old.Spec.Annotations.Name)
 	}
-	return Edited.rollBack(tx, old, *old.PreviousSpec, old.PreviousSpecVersion)
+	return old, nil
 }
 
-// CheckPlainRollback refuses a rollback that names no version if that would deploy the spec which an automatic rollback has taken back.
-// Scripts run "update || rollback". s may be nil.
+// CheckPlainRollback refuses a rollback that names no version after an automatic rollback or an abort. Scripts run "update || rollback",
+// and people repeat commands. s may be nil.
 func CheckPlainRollback(s *api.Service) error {
-	if !progress.WasRolledBack(s) {
+	if !progress.WasTakenBack(s) {
 		return nil
 	}
-	name := s.Spec.Annotations.Name
-	return errcode.AlreadyRolledBack.New().
-		On(store.Services.Noun(), name).
+	code, name := errcode.AlreadyRolledBack, s.Spec.Annotations.Name
+	if s.PreviousSpecAborted {
+		code = errcode.AlreadyAborted
+	}
+	return code.New().On(store.Services.Noun(), name).
 		WithHint("to deploy a particular version, find it with ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
 }
 
@@ -50,8 +78,12 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
 		return nil, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
 	}
-	s.PreviousSpec = &old.Spec
+	s.PreviousSpec, s.PreviousSpecAborted = &old.Spec, false
 	s.SpecVersion, s.PreviousSpecVersion = version, old.SpecVersion
+	if versionrecord.AwaitsPromotion(tx, old) && !servicespec.SameTasksAndPorts(&old.Spec, &s.Spec) {
+		abort(tx, old, &s)
+	}
+	s.Rotations = nil
 	if err := from.changeRuns(tx, old, &s, false); err != nil {
 		return nil, err
 	}
@@ -66,4 +98,12 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	}
 	versionrecord.RecordRollback(tx, old, &s, version.GetIndex())
 	return storeService(tx, old, &s)
+}
+
+// abort notes in s that it takes back the canaries of old. The service has no previous spec then, so that no client can spread them with
+// another rollback.
+func abort(tx *store.Tx, old, s *api.Service) {
+	s.PreviousSpec, s.PreviousSpecVersion, s.PreviousSpecAborted = nil, old.SpecVersion, versionrecord.KeepsPromotions(tx)
+	s.Rotations = nil
+	versionrecord.RecordDrop(tx, old, s, versionrecord.Aborted)
 }

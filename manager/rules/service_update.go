@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicelabel"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
@@ -42,6 +43,7 @@ func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, 
 	if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
 		return old, err
 	}
+	from.keepSuspension(tx, old, &s)
 	changed, err := from.changeSpec(tx, old, &s)
 	if err != nil {
 		return old, err
@@ -147,19 +149,7 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 			On(store.Services.Noun(), old.Spec.Annotations.Name).WithHint("make this change with --update-canary 0")
 	}
 	version := next(tx)
-	continues := from.effectOn(tx, old, &s.Spec) != supersedes
-	// A rollback takes back the whole unfinished update. It must never roll out a spec whose canaries nobody has promoted.
-	unpromoted := hasCanaries(old) && !old.UpdateStatus.Canary.GetPromoted() && !isRollback(old.UpdateStatus)
-	switch {
-	case continues || unpromoted:
-		if old.PreviousSpec != nil {
-			previous := *old.PreviousSpec
-			previous.Mode = s.Spec.Mode // it does not take back the scaling
-			s.PreviousSpec = &previous
-		}
-	case !version.Equal(old.SpecVersion): // otherwise this transaction has already changed the spec
-		s.PreviousSpec, s.PreviousSpecVersion = &old.Spec, old.SpecVersion
-	}
+	from.setPreviousSpec(tx, old, s)
 	s.SpecVersion = &version
 	if s.JobStatus.Equal(old.JobStatus) {
 		if err := from.changeRuns(tx, old, s, s.Spec.Task.ForceUpdate > old.Spec.Task.ForceUpdate); err != nil {
@@ -167,6 +157,58 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 		}
 	}
 	return true, allocate(tx, s)
+}
+
+// setPreviousSpec decides what a rollback of s returns to, and records it if canaries are dropped. s replaces old, and has another spec.
+func (from Source) setPreviousSpec(tx *store.Tx, old, s *api.Service) {
+	continues := from.effectOn(tx, old, &s.Spec) != supersedes
+	awaitsPromotion := versionrecord.AwaitsPromotion(tx, old)
+	if !awaitsPromotion {
+		s.Rotations = nil
+	}
+	dropsCanaries := awaitsPromotion && !servicespec.SameTasksAndPorts(&old.Spec, &s.Spec)
+	switch {
+	case dropsCanaries && from == Earlier:
+		abort(tx, old, s)
+		return
+	case dropsCanaries && from == rotated:
+		versionrecord.RecordDrop(tx, old, s, versionrecord.Rotated)
+	case dropsCanaries:
+		versionrecord.RecordDrop(tx, old, s, versionrecord.Superseded)
+	}
+	// A rollback takes back the whole unfinished update. It must never roll out a spec whose canaries nobody has promoted.
+	unpromoted := awaitsPromotion || hasCanaries(old) && !old.UpdateStatus.Canary.GetPromoted() && !isRollback(old.UpdateStatus)
+	switch {
+	case continues || unpromoted:
+		if old.PreviousSpec != nil {
+			previous := *old.PreviousSpec
+			previous.Mode = s.Spec.Mode // it does not take back the scaling
+			s.PreviousSpec = &previous
+		}
+	case old.SpecVersion.GetIndex() != next(tx).Index: // otherwise this transaction has already changed the spec
+		s.PreviousSpec, s.PreviousSpecVersion, s.PreviousSpecAborted = &old.Spec, old.SpecVersion, false
+	}
+}
+
+// keepSuspension keeps a schedule suspended through a deployment, unless a deployment has suspended it. s replaces old, which may be nil.
+func (from Source) keepSuspension(tx *store.Tx, old, s *api.Service) {
+	if !versionrecord.KeepsPromotions(tx) {
+		return
+	}
+	schedule, was := s.Spec.Schedule, old.GetSpec()
+	_, hadLabel := was.Annotations.Labels[servicelabel.Suspended]
+	_, hasLabel := s.Spec.Annotations.Labels[servicelabel.Suspended]
+	byHand := was.Schedule.GetSuspended() && !old.SuspendedByDeployment && !hadLabel && !hasLabel
+	switch {
+	case from != Declared && from != Earlier:
+		s.SuspendedByDeployment = s.SuspendedByDeployment && schedule.GetSuspended()
+	case byHand && schedule != nil:
+		s.Spec.Schedule = schedule.Copy()
+		s.Spec.Schedule.Suspended = true
+	default:
+		// A single service that is created suspended was suspended by hand.
+		s.SuspendedByDeployment = schedule.GetSuspended() && s.Spec.Annotations.Labels[store.StackLabel] != ""
+	}
 }
 
 // mixesEndpointModes reports whether the canaries of a new spec would run beside tasks with another endpoint mode.
@@ -179,11 +221,11 @@ func isRollback(u *api.UpdateStatus) bool {
 }
 
 // RepeatSpec makes the spec of a service its previous one, too. It does nothing if this transaction has changed the spec, if the
-// previous one may still be needed to take an update back, or after an automatic rollback.
+// previous one may still be needed to take an update back, or after an automatic rollback or an abort.
 func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 	justChanged := old.SpecVersion.GetIndex() == next(tx).Index
 	unfinished := old.UpdateStatus != nil && old.UpdateStatus.CompletedAt == nil
-	if justChanged || unfinished || progress.WasRolledBack(old) {
+	if justChanged || unfinished || progress.WasTakenBack(old) {
 		return old, nil
 	}
 	if done, err := rolledOut(tx, old); err != nil || !done {
@@ -233,7 +275,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 		return nil, err
 	}
 	s := *given
-	s.VersionRecords, s.LegacyDefaults = old.VersionRecords, old.LegacyDefaults
+	keepRecords(old, &s)
 	keepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if s.RolledOut != nil { // it is the reconciler's, and clients get it without its credentials
 		s.RolledOut = old.RolledOut
@@ -263,4 +305,11 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 		return nil, err
 	}
 	return storeService(tx, old, &s)
+}
+
+// keepRecords gives s the fields of old that only the managers write.
+func keepRecords(old, s *api.Service) {
+	s.VersionRecords, s.LegacyDefaults = old.VersionRecords, old.LegacyDefaults
+	s.PreviousSpecAborted, s.CanaryDroppedAt = old.PreviousSpecAborted, old.CanaryDroppedAt
+	s.FailedCanary, s.Rotations, s.SuspendedByDeployment = old.FailedCanary, old.Rotations, old.SuspendedByDeployment
 }

@@ -29,6 +29,10 @@ type deployment struct {
 	releases    releases
 	released    map[string]bool // IDs of the secrets and configs that a release uses
 	ownServices map[string]bool // IDs of the stack's services
+	unpromoted  bool            // the deployed release is pending, and a spec of it has not been promoted
+
+	// keepsRotations is set for an abort. A secret or config that was rotated since the release then stays in use.
+	keepsRotations bool
 
 	// refs holds the objects that services may refer to, by the noun of their kind, then by their name in lower case.
 	refs map[string]map[string]ref
@@ -64,6 +68,7 @@ func newDeployment(tx *store.Tx, stack string) *deployment {
 	d.released = usedBy(d.releases)
 	for o := range find(tx, store.Services, store.ByStack(stack)) {
 		d.ownServices[o.ID] = true
+		d.unpromoted = d.unpromoted || isUnpromoted(tx, d.releases.deployed(), o)
 	}
 	return d
 }
@@ -77,7 +82,9 @@ func (d *deployment) apply(p *plan) error {
 		source = rules.Earlier
 	}
 	for _, step := range []func() error{
-		func() error { return d.releases.checkExpected(d.stack, p.expect) },
+		func() error {
+			return d.releases.checkExpected(d.stack, d.releases.expectation(p.expect, p.ignoresRecorded))
+		},
 		func() error { return d.checkAtomic(&r) },
 		func() error { return d.findExternal(p) },
 		func() error { return services().removeOthers(d, p.services, p.keepOthers) },

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
@@ -104,7 +106,7 @@ func (o *Outcomes) look(ctx context.Context, tx store.ReadTx, stack string, now 
 	r := all.deployed()
 	switch {
 	case r != nil && r.Failure != "" && r.Atomic:
-		return o.goBack(ctx, stack, r, all.succeeded())
+		return o.goBack(ctx, tx, stack, all, now)
 	case r == nil || r.Failure != "" || r.SucceededAt != nil:
 		delete(o.open, stack)
 		return nil
@@ -138,6 +140,8 @@ func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v finding
 		switch {
 		case v.succeeded:
 			r.SucceededAt = store.Timestamp(tx.Now())
+			// The services run, but not with the specs of this release.
+			r.NeverPromoted = slices.ContainsFunc(t.services, func(s *subject) bool { return hasDroppedCanaries(r, s.Service) })
 		case r.Atomic && all.succeeded() == nil:
 			stay(r, "the stack was not rolled back, because no earlier release has succeeded")
 		}
@@ -148,29 +152,67 @@ func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v finding
 }
 
 // goBack deploys a release that has succeeded in place of a later one that has failed. If that is not possible, the failed one says why.
-func (o *Outcomes) goBack(ctx context.Context, stack string, failed, good *api.Release) error {
+func (o *Outcomes) goBack(ctx context.Context, tx store.ReadTx, stack string, all releases, now time.Time) error {
+	failed, good := all.deployed(), all.succeeded()
 	if good == nil {
 		return o.keep(ctx, failed, "the release to roll back to was removed")
 	}
-	_, err := o.Stacks.Rollback(state.WithRequest(ctx, state.Request{
-		Caller: leader.Caller, Message: fmt.Sprintf("release %d has failed: %s", failed.Number, failed.Failure),
-	}), &holdfast.RollbackRequest{
-		Name: stack, Number: good.Number, Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: failed.Number},
-	})
+	message := fmt.Sprintf("release %d has failed: %s", failed.Number, failed.Failure)
+	rollBack := func(apply func(*deployment, *plan) error) error {
+		_, err := o.Stacks.rollBack(state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: message}), &holdfast.RollbackRequest{
+			Name: stack, Number: good.Number, Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: failed.Number},
+		}, apply)
+		return err
+	}
+
+	apply, running := (*deployment).applyUnlessJobsRun, begunJobs(tx, stack)
+	giveUpAt := store.Time(failed.RollbackWait.GetSince()).Add(progress.RollbackPatience)
+	switch {
+	case store.FormatOf(tx) < store.FormatPromotions: // the wait could not be stored
+		apply = (*deployment).apply
+	case len(running) == 0:
+	case failed.RollbackWait == nil:
+		// If this part is refused, the whole rollback may still succeed later, and otherwise says why not.
+		if err := rollBack((*deployment).applyAroundJobs); err != nil && !wouldFailAgain(err) && !errkind.Is(err, errkind.OutOfSequence) {
+			return err
+		}
+		return o.edit(ctx, failed, func(r *api.Release) { r.RollbackWait = &api.RollbackWait{Jobs: running, Since: store.Timestamp(now)} })
+	case now.Before(giveUpAt):
+		o.open[stack] = giveUpAt
+		return nil
+	default:
+		apply = (*deployment).apply
+		message = fmt.Sprintf("these jobs had not ended after %v: %s; %s", progress.RollbackPatience, strings.Join(running, ", "), message)
+	}
+
+	err := rollBack(apply)
+	if errors.Is(err, errRunHasBegun) { // the change of its task makes this task run again
+		return nil
+	}
 	if err == nil || ctx.Err() != nil { // the next leader continues
 		return err
 	}
-	switch errkind.Of(err) {
-	case errkind.OutOfSequence: // somebody has deployed another release meanwhile
+	switch {
+	case errkind.Is(err, errkind.OutOfSequence): // somebody has deployed another release meanwhile
 		return nil
-	case errkind.Internal, errkind.Invalid, errkind.NotFound, errkind.Exists, errkind.Refused, errkind.Limit: // it would fail again
+	case wouldFailAgain(err):
 		return o.keep(ctx, failed, fmt.Sprintf("the stack cannot be rolled back to release %d: %v", good.Number, err))
 	}
 	return err
 }
 
+func wouldFailAgain(err error) bool {
+	lasting := []errkind.Kind{errkind.Internal, errkind.Invalid, errkind.NotFound, errkind.Exists, errkind.Refused, errkind.Limit}
+	return slices.Contains(lasting, errkind.Of(err))
+}
+
 // keep notes that the managers do not go back from a failed release, and why.
 func (o *Outcomes) keep(ctx context.Context, failed *api.Release, why string) error {
+	return o.edit(ctx, failed, func(r *api.Release) { stay(r, why) })
+}
+
+// edit changes a failed release that is still to be rolled back.
+func (o *Outcomes) edit(ctx context.Context, failed *api.Release, change func(*api.Release)) error {
 	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: "record the outcome of the release"})
 	_, err := o.Store.Update(ctx, func(tx *store.Tx) error {
 		r := store.Releases.Get(tx, failed.ID)
@@ -178,7 +220,7 @@ func (o *Outcomes) keep(ctx context.Context, failed *api.Release, why string) er
 			return nil
 		}
 		r = r.Copy()
-		stay(r, why)
+		change(r)
 		_, err := store.Releases.Update(tx, r)
 		return err
 	})

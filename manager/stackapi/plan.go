@@ -26,16 +26,17 @@ const (
 type plan struct {
 	recorded bool // docker has deployed the stack, and only its release is written
 
-	stack      string
-	services   wanted[api.ServiceSpec]
-	networks   wanted[api.NetworkSpec]
-	secrets    wanted[api.SecretSpec]
-	configs    wanted[api.ConfigSpec]
-	volumes    wanted[api.VolumeSpec]
-	keepOthers bool
-	expect     *uint64 // number of the release that must be deployed now; nil for any
-	maxHistory int
-	release    api.Release // the new release, with all that is known before the transaction
+	stack           string
+	services        wanted[api.ServiceSpec]
+	networks        wanted[api.NetworkSpec]
+	secrets         wanted[api.SecretSpec]
+	configs         wanted[api.ConfigSpec]
+	volumes         wanted[api.VolumeSpec]
+	keepOthers      bool
+	expect          *uint64 // number of the release that must be deployed now; nil for any
+	ignoresRecorded bool    // see DeployRequest.expect_ignores_recorded
+	maxHistory      int
+	release         api.Release // the new release, with all that is known before the transaction
 }
 
 // wanted lists the requested objects of one kind.

@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -66,6 +67,7 @@ func Record(ctx context.Context, s Recorded, stack string, changed uint64) error
 		}
 		d.request, d.changes = state.Request{Caller: rec.newest.SpecActor, Message: rec.newest.SpecMessage}, changes
 		r := release
+		r.Recorded = versionrecord.KeepsPromotions(tx)
 		return d.writeRelease(&plan{stack: stack, maxHistory: defaultMaxHistory, recorded: true}, &r)
 	})
 	return err

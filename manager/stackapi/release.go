@@ -14,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
@@ -91,6 +92,7 @@ func (d *deployment) writeRelease(p *plan, r *api.Release) error {
 		return err
 	}
 	d.written++ // the new release
+	marked := d.markUnpromoted(r)
 	// Releases that do not fit into the transaction are removed by the next deployment.
 	gone, kept := d.releases.surplus(min(len(d.releases)+1-p.maxHistory, store.MaxOperations-d.written))
 	d.written += len(gone)
@@ -99,6 +101,11 @@ func (d *deployment) writeRelease(p *plan, r *api.Release) error {
 	}
 	if err := d.createRelease(r); err != nil {
 		return err
+	}
+	if marked != nil {
+		if _, err := store.Releases.Update(d.tx, marked); err != nil {
+			return err
+		}
 	}
 	for _, old := range gone { // last, because replay relies on it
 		if _, err := store.Releases.Delete(d.tx, old.ID); err != nil {
@@ -210,7 +217,7 @@ func (rs releases) succeeded() *api.Release {
 		if r.Uninstalled {
 			return nil
 		}
-		if r.SucceededAt != nil {
+		if r.SucceededAt != nil && !r.NeverPromoted {
 			return r
 		}
 	}
@@ -247,11 +254,28 @@ func (rs releases) status(r *api.Release, judged bool) string {
 
 // describe returns a release in the form of the API. judged is as for status.
 func (rs releases) describe(r *api.Release, judged bool) *holdfast.Release {
+	failure := r.Failure
+	if r.RollbackWait != nil && r.Atomic && r == rs.deployed() {
+		failure += "; " + progress.RollbackWaits(r.RollbackWait)
+	}
 	return &holdfast.Release{
 		Number: r.Number, Status: rs.status(r, judged), At: r.Meta.CreatedAt, Actor: r.Actor, Message: r.Message,
 		Revision: r.Meta.CreatedVersion.Index, RollbackOf: r.RollbackOf,
-		Created: r.Created, Updated: r.Updated, Removed: r.Removed, Failure: r.Failure,
+		Created: r.Created, Updated: r.Updated, Removed: r.Removed, Failure: failure, NeverPromoted: r.NeverPromoted, Aborted: r.Aborted,
 	}
+}
+
+// expectation returns the value for checkExpected. With ignoresRecorded, it is the deployed release if that and all others since the
+// expected one only record what docker has deployed. The managers write those some seconds after docker has returned.
+func (rs releases) expectation(expect *uint64, ignoresRecorded bool) *uint64 {
+	if expect == nil || !ignoresRecorded {
+		return expect
+	}
+	isConflict := func(r *api.Release) bool { return r.Number > *expect && !r.Recorded && !r.Uninstalled }
+	if now := rs.deployed(); now.GetNumber() > *expect && !slices.ContainsFunc(rs, isConflict) {
+		return &now.Number
+	}
+	return expect
 }
 
 // checkExpected fails if another release is deployed than the caller expects. expect is nil if the caller accepts

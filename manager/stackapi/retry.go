@@ -59,6 +59,8 @@ func (d *deployment) isDown(s *api.Service) (bool, error) {
 		return false, nil
 	case jobs.Waits(s):
 		return jobs.AwaitsRetry(s), nil
+	case jobs.Runs(s) && hasBegun(d.tx, s): // it may take any time, and must not start over
+		return false, nil
 	case d.releases.deployed().GetFailure() == "", s.Spec.Schedule != nil, progress.IsRollback(s.UpdateStatus):
 		return false, nil
 	}

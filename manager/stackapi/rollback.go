@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/manager/leader"
+	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -23,6 +26,46 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 	if r.Name == "" {
 		return nil, errcode.Empty.At("name").On("stack", "")
 	}
+	if r.Number == 0 && r.ExpectIgnoresRecorded && !r.DryRun {
+		if err := s.recordNow(ctx, r.Name); err != nil {
+			return nil, err
+		}
+	}
+	return s.rollBack(ctx, r, (*deployment).apply)
+}
+
+// recordNow records what docker has just deployed, without waiting for more. Otherwise a rollback would take back the release before that.
+func (s *Server) recordNow(ctx context.Context, stack string) error {
+	tx, err := s.reader.Read(ctx)
+	if err != nil {
+		return err
+	}
+	log, ok := store.LogOf(tx)
+	if !ok || store.FormatOf(tx) < store.FormatPromotions || rules.Follows(tx) != "" {
+		return nil
+	}
+	concerns := func(c state.Change) bool { return slices.Contains(changed(c), stack) }
+	for revision := range log.ThroughDocker(readReleases(tx, stack).deployed().GetMeta().CreatedVersion.Index) {
+		if slices.ContainsFunc(revision.Changes, concerns) {
+			// The caller's request ID belongs to the rollback.
+			return Record(state.WithRequest(ctx, state.Request{Caller: leader.Caller}), viewed{s.store, tx}, stack, revision.Revision)
+		}
+	}
+	return nil
+}
+
+// viewed implements Recorded with one view of a store.
+type viewed struct {
+	Store
+	tx store.ReadTx
+}
+
+func (v viewed) Root() store.ReadTx { return v.tx }
+
+// rollBack calls apply in a transaction, with the plan of the release that a request asks for.
+func (s *Server) rollBack(
+	ctx context.Context, r *holdfast.RollbackRequest, apply func(*deployment, *plan) error,
+) (*holdfast.DeployResponse, error) {
 	var expect *uint64
 	if e, ok := r.Expect.(*holdfast.RollbackRequest_ExpectRelease); ok {
 		expect = &e.ExpectRelease
@@ -34,7 +77,7 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 		var target *api.Release
 		var recall bool
 		resp, err := s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) error {
-			if err := d.releases.checkExpected(d.stack, expect); err != nil {
+			if err := d.releases.checkExpected(d.stack, d.releases.expectation(expect, r.ExpectIgnoresRecorded)); err != nil {
 				return err
 			}
 			var err error
@@ -45,7 +88,8 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 				recall = store.Verbatim(d.tx)
 				return errDecode
 			}
-			return explainRollback(d.apply(p), source.Number)
+			d.keepsRotations = r.Number == 0 && d.hasCanaries() || d.followsAbort()
+			return explainRollback(apply(d, p), source.Number)
 		})
 		if !errors.Is(err, errDecode) {
 			return resp, err
@@ -103,7 +147,7 @@ func (k kind[T, S]) recall(tx store.ReadTx, specs []S, staged map[string]string)
 }
 
 // rollbackTarget returns the release with a number. For 0, it returns the last release that was deployed before the
-// current one and has not failed.
+// current one, has not failed, and whose canaries were promoted.
 func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 	if len(d.releases) == 0 && size(d.tx, d.stack, nil) == 0 {
 		return nil, notFound(d.stack)
@@ -116,9 +160,13 @@ func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 		return nil, errkind.New(errkind.Refused, "no release is deployed, so there is no previous one").On("stack", d.stack).
 			WithHint("name the release to deploy by its number")
 	}
+	if n := len(d.releases); n > 1 && d.releases[n-2].Aborted {
+		return nil, errkind.New(errkind.Refused, "release %d was already aborted", d.releases[n-2].Number).On("stack", d.stack).
+			WithHint("to deploy a particular release, find it with ctl stack history %s, and run ctl stack rollback %[1]s --to NUMBER", d.stack)
+	}
 	var found *api.Release
 	for _, r := range d.releases {
-		if r != now && !r.Uninstalled && r.Failure == "" {
+		if r != now && !r.Uninstalled && r.Failure == "" && !r.NeverPromoted {
 			found = r
 		}
 	}

@@ -80,6 +80,7 @@ func (s *Server) Deploy(ctx context.Context, r *holdfast.DeployRequest) (*holdfa
 	if err != nil {
 		return nil, err
 	}
+	p.ignoresRecorded = r.ExpectIgnoresRecorded
 	if p.release, err = newRelease(r); err != nil {
 		return nil, err
 	}

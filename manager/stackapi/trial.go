@@ -199,12 +199,16 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 			others = latest(others, s.up)
 		}
 	}
+	mayStillHelp := false
 	for _, s := range late {
-		if s.keepsExiting(others) {
+		switch {
+		case s.keepsExiting(others):
 			failures = append(failures, s.says("its tasks keep exiting"+t.cause(s)))
+		case !s.waitsFor(late): // otherwise it comes up only after one of the others
+			mayStillHelp = true
 		}
 	}
-	if len(failures) == len(late) {
+	if len(failures) > 0 && !mayStillHelp {
 		return failures
 	}
 	failures = nil
@@ -222,6 +226,15 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 		}
 	}
 	return failures
+}
+
+// waitsFor reports whether a service cannot go on because it depends on one of some others.
+func (s *subject) waitsFor(others []*subject) bool {
+	isHeldBack := s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY ||
+		slices.ContainsFunc(s.tasks, func(t *api.Task) bool { return task.Wanted(t) && t.SlotState.GetWait() == api.SlotState_DEPENDENCY })
+	return isHeldBack && slices.ContainsFunc(s.Spec.DependsOn, func(need *api.Dependency) bool {
+		return slices.ContainsFunc(others, func(other *subject) bool { return strings.EqualFold(other.Spec.Annotations.Name, need.Service) })
+	})
 }
 
 func (t *trial) isUp(one *api.Task) bool { return task.Up(one, t.nodes[one.NodeID]) }

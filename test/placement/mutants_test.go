@@ -53,7 +53,7 @@ func mutants() []mutant {
 		never("a restart spreads a held update", r+"template.go", `t.outdated && ts.rollout.withholdsSpec`),
 		never("scaling spreads a held update", r+"template.go", `ts.rollout.withholdsSpec && ts.rolledOut() != nil`),
 		never("an old task waits for a failed dependency", r+"start.go", `t.outdated || g.rollout.rollback || g.hasStarted()`),
-		never("an update has too many canaries", r+"rollout.go", `awaitsPromotion && !asksFor(s, r.before)`),
+		never("an update has too many canaries", r+"rollout.go", `awaitsPromotion && !servicespec.AsksForRolledOut(s)`),
 		always("an update is never completed", r+"judge.go", `!found.done()`),
 		always("an update is completed with nothing running", r+"survey.go", `s.steps[stepWorking] > 0`),
 		always("nothing is evened out", r+"rebalance.go", `!r.clock.passed(settled)`),

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,8 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
+	"holdfast/internal/verdict"
 )
 
 type rollbackOptions struct {
@@ -30,7 +31,8 @@ func newRollback(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME|ID",
 		Short: "Roll a service back to an earlier version",
-		Long: "Roll a service back to an earlier version, by default the previous one.\n" +
+		Long: "Roll a service back to an earlier version. The default is the newest one that has not failed, and whose canaries\n" +
+			"were promoted. The number of replicas changes only if you name a version by its number.\n" +
 			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
 		Example: "  ctl service rollback web\n  ctl service rollback web --to 3\n  ctl service rollback web --to stable",
 		Args:    usage.ExactArgs(1),
@@ -50,12 +52,12 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 			return err
 		}
 		// A script may run this after an automatic rollback, or twice.
-		if stable.Object.GetService().Spec.Equal(&s.Spec) {
+		if servicespec.SameButForReplicas(&stable.Object.GetService().Spec, &s.Spec) {
 			env.Notef("%s already has the spec of version %d, which is its last stable version", s.Spec.Annotations.Name, stable.Number)
 			o.wait.For(s.ID)
 			return command.PrintCreated(env, kinds.Service(), s)
 		}
-		r.Number = stable.Number
+		r.Number, r.KeepReplicas = stable.Number, true
 	}
 	if err := past.RunRestore(ctx, env, c, kinds.Service(), r, &o.confirm, name); err != nil {
 		return err
@@ -75,12 +77,13 @@ func lastStable(ctx context.Context, c *client.Client, name string) (*api.Servic
 	if err != nil {
 		return nil, nil, err
 	}
-	i := slices.IndexFunc(versions, func(v *holdfast.Version) bool { return v.Outcome.GetResult() == api.VersionRecord_STABLE })
-	if i < 0 {
-		return nil, nil, errkind.New(errkind.NotFound, "has no version that is known to have run stably").On("service", name).
-			WithHint("choose a version from ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
+	for v := range verdict.Earlier(versions) {
+		if v.Outcome.GetResult() == api.VersionRecord_STABLE {
+			return s, v, nil
+		}
 	}
-	return s, versions[i], nil
+	return nil, nil, errkind.New(errkind.NotFound, "has no version that is known to have run stably").On("service", name).
+		WithHint("choose a version from ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
 }
 
 // target is the value of --to.

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -196,7 +197,8 @@ func changeSpec(
 
 // warn prints what has no effect in a stored spec. old is the spec that it has replaced, or nil.
 func warn(ctx context.Context, env *command.Env, c *client.Client, old, spec *api.ServiceSpec) {
-	for _, warning := range append(specwarn.Service(old, spec), specwarn.Socket(spec, c.Nodes(ctx, nil))...) {
+	nodes := c.Nodes(ctx, nil)
+	for _, warning := range slices.Concat(specwarn.Service(old, spec), specwarn.Socket(spec, nodes), specwarn.Constraints(spec, nodes)) {
 		env.Notef("warning: service %s: %s", spec.Annotations.Name, warning)
 	}
 }

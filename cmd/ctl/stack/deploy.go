@@ -71,7 +71,8 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	var containers []*api.ContainerSpec
 	for i := range r.Services {
 		containers = append(containers, r.Services[i].Task.GetContainer())
-		for _, warning := range specwarn.Socket(&r.Services[i], c.Nodes(ctx, nil)) {
+		nodes := c.Nodes(ctx, nil)
+		for _, warning := range append(specwarn.Socket(&r.Services[i], nodes), specwarn.Constraints(&r.Services[i], nodes)...) {
 			env.Notef("warning: service %s: %s", r.Services[i].Annotations.Name, warning)
 		}
 	}
@@ -87,6 +88,7 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	}
 	r.DryRun, r.MaxHistory, r.Atomic = o.dryRun, o.history, o.atomic
 	r.Expect = &holdfast.DeployRequest_ExpectRelease{ExpectRelease: expect}
+	r.ExpectIgnoresRecorded = !o.flags.Changed(expectFlag)
 	if err := stage(ctx, env, c, r); err != nil {
 		return err
 	}

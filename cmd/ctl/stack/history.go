@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
+	"holdfast/internal/verdict"
 )
 
 type historyOptions struct {
@@ -56,7 +57,7 @@ func historyView(shown []*holdfast.Release) cli.View[*holdfast.Release] {
 			{Title: "RELEASE", Value: releaseNumber},
 			{Title: "WHEN", Value: releaseTime},
 			{Title: "WHO", Value: (*holdfast.Release).GetActor},
-			{Title: "STATUS", Value: (*holdfast.Release).GetStatus},
+			{Title: "STATUS", Value: releaseStatus},
 			{Title: "CHANGED", Value: past.ReleaseChanges},
 			{Title: "MESSAGE", Value: (*holdfast.Release).GetMessage},
 		},
@@ -68,3 +69,11 @@ func historyView(shown []*holdfast.Release) cli.View[*holdfast.Release] {
 }
 
 func hasFailed(r *holdfast.Release) bool { return r.GetFailure() != "" }
+
+// releaseStatus returns the status of a release, and says if its canaries were never promoted.
+func releaseStatus(r *holdfast.Release) string {
+	if promotion := verdict.Promotion(r.NeverPromoted, r.Aborted); promotion != "" {
+		return r.Status + " (" + promotion + ")"
+	}
+	return r.Status
+}

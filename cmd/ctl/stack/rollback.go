@@ -23,7 +23,8 @@ func newRollback(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME",
 		Short: "Roll a stack back to an earlier release",
-		Long: "Roll a stack back to an earlier release. The default is the most recent earlier release that did not fail.\n" +
+		Long: "Roll a stack back to an earlier release. The default is the most recent earlier release that did not fail,\n" +
+			"and whose canaries were promoted.\n" +
 			"The rollback is one transaction, and creates a new release.\n\n" + rollout.HelpRelease,
 		Example: "  ctl stack rollback shop\n  ctl stack rollback shop --to 3",
 		Args:    o.checkArgs,
@@ -47,7 +48,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 	rollback := func(ctx context.Context, dryRun bool) (*holdfast.DeployResponse, error) {
 		return c.Stacks().Rollback(ctx, &holdfast.RollbackRequest{
 			Name: name, Number: o.to, DryRun: dryRun, MaxHistory: o.history,
-			Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: expect},
+			Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: expect}, ExpectIgnoresRecorded: !o.flags.Changed(expectFlag),
 		})
 	}
 	change := func(ctx context.Context) error {
@@ -84,6 +85,8 @@ func warnOfFailedRelease(ctx context.Context, env *command.Env, c *client.Client
 	for _, r := range history.Releases {
 		if r.Number == number && hasFailed(r) {
 			env.Notef("warning: release %d of %s failed when it was deployed: %s", number, name, r.Failure)
+		} else if r.Number == number && r.NeverPromoted {
+			env.Notef("warning: the canaries of release %d of %s were never promoted; all tasks get its specs now", number, name)
 		}
 	}
 }

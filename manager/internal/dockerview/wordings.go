@@ -99,6 +99,7 @@ func serviceWordings() []wording {
 		{"service", "spec.mode", errcode.Immutable, codes.Unimplemented, "service mode change is not allowed"},
 		{"service", "", errcode.NoPreviousSpec, refused, noPrevious + " to roll back to"},
 		{"service", "", errcode.AlreadyRolledBack, refused, noPrevious + ": its failed update was already rolled back"},
+		{"service", "", errcode.AlreadyAborted, refused, noPrevious + ": its canaries were already aborted"},
 		{"service", "", errcode.JobWithUpdateConfig, invalid, "Jobs may not have an update config"},
 		{"service", "update.delay", errcode.Negative, invalid, "TaskSpec: update-delay cannot be negative"},
 		{"service", "update.monitor", errcode.Negative, invalid, "TaskSpec: update-monitor cannot be negative"},

@@ -36,6 +36,9 @@ func RecordOutcome(tx *store.Tx, old, s *api.Service) error {
 		return nil
 	}
 	outcome, reason, err := OutcomeOf(tx, old, tx.Now())
+	if outcome == api.VersionRecord_FAILED && failsWithItsStack(tx, old) {
+		outcome, reason = api.VersionRecord_STABLE, ""
+	}
 	if outcome != api.VersionRecord_UNKNOWN {
 		editRecord(s, old.Meta.SpecVersion.Index, func(r *api.VersionRecord) { r.Outcome, r.Reason = outcome, shortReason(reason) })
 	}
@@ -52,7 +55,9 @@ func RecordRollback(tx *store.Tx, old, s *api.Service, to uint64) {
 // RecordFailure notes in s, which may be a shallow copy, that the version which a revision made has failed.
 func RecordFailure(tx *store.Tx, s *api.Service, revision uint64, reason string) {
 	if keepsRecords(tx) {
-		editRecord(s, revision, func(r *api.VersionRecord) { r.Outcome, r.Reason = api.VersionRecord_FAILED, shortReason(reason) })
+		editRecord(s, revision, func(r *api.VersionRecord) {
+			r.Outcome, r.Reason, r.Aborted = api.VersionRecord_FAILED, shortReason(reason), false
+		})
 	}
 }
 

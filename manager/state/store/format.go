@@ -55,6 +55,10 @@ const FormatQuota = 4
 // FormatTimeLeft is the format that replicates how much of a resource's time to live remains.
 const FormatTimeLeft = 4
 
+// FormatPromotions is the format that records which specs and releases were never promoted, failed canaries, rotations during a canary
+// stage, what an automatic rollback waits for, and who has suspended a schedule.
+const FormatPromotions = 4
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

@@ -52,6 +52,8 @@ func planRestore(ctx context.Context, q *request, action string) (*plan, error) 
 	}
 	if version.Outcome.GetResult() == api.VersionRecord_FAILED {
 		p.Warning = fmt.Sprintf("Version %s failed when it was last deployed: %s", number, version.Outcome.Reason)
+	} else if version.Outcome.GetNeverPromoted() || version.Outcome.GetAwaitsPromotion() {
+		p.Warning = fmt.Sprintf("The canaries of version %s were never promoted. All tasks will get it.", number)
 	}
 	if k.Noun == "service" {
 		p.Back = address("service", "name", k.Name(then))
@@ -126,6 +128,8 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 	for _, r := range history.Releases {
 		if r.Number == number && r.Failure != "" {
 			p.Warning = fmt.Sprintf("Release %d failed when it was deployed: %s", number, r.Failure)
+		} else if r.Number == number && r.NeverPromoted {
+			p.Warning = fmt.Sprintf("The canaries of release %d were never promoted. All tasks will get its specs.", number)
 		}
 	}
 	// A service of the stack can change without a new release, so the changes themselves are compared.

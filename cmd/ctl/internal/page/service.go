@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
+	"holdfast/internal/verdict"
 )
 
 // shownVersions is the number of versions on the page of a service. The timeline has the others.
@@ -119,13 +120,13 @@ func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 
 // wayBack returns the version that a service's first button leads to, or nil. That is the last stable version whose tasks differ from the
 // present ones, because a version that was only scaled or restarted has the same fault. If no such version is stable, it is the last one
-// that has not failed.
+// that has not failed, and whose canaries were promoted.
 func wayBack(s *api.Service, history []*holdfast.Version) *holdfast.Version {
-	if progress.WasRolledBack(s) { // the way back has been taken
+	if progress.WasTakenBack(s) { // the way back has been taken
 		return nil
 	}
 	var untried *holdfast.Version
-	for _, earlier := range history {
+	for earlier := range verdict.Earlier(history) {
 		spec := earlier.Object.GetService().Spec.Copy()
 		spec.Task.ForceUpdate = s.Spec.Task.ForceUpdate
 		switch result := earlier.Outcome.GetResult(); {

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/verdict"
 )
 
 type stackRow struct {
@@ -55,6 +56,8 @@ func outcomeOf(r *holdfast.Release, hurts bool) state {
 	switch status := r.GetStatus(); {
 	case status == "failed" && hurts:
 		return state{bad, status}
+	case r.GetNeverPromoted() && status == "superseded":
+		return state{idle, verdict.Promotion(true, r.Aborted)}
 	case status == "pending":
 		return state{busy, status}
 	case status == "deployed":

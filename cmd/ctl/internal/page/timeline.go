@@ -63,6 +63,9 @@ func entryOf(v *holdfast.Version) entry {
 	case api.VersionRecord_FAILED:
 		e.Outcome, e.Failure = &state{bad, "failed"}, v.Outcome.Reason
 	}
+	if promotion := past.PromotionText(v.Outcome); promotion != "" && e.Outcome == nil {
+		e.Outcome = &state{idle, promotion}
+	}
 	if v.Outcome.GetRollback() {
 		e.Rollback = past.RollbackText(v.Outcome.RollbackTo)
 	}

@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/display"
+	"holdfast/internal/verdict"
 )
 
 // outcome is the outcome of a version of a service, as -o json prints it.
@@ -18,6 +19,7 @@ type outcome struct {
 	Reason     string `json:"reason,omitempty"`
 	Rollback   bool   `json:"rollback,omitempty"`
 	RollbackTo uint64 `json:"rollbackTo,string,omitempty"`
+	Promotion  string `json:"promotion,omitempty"` // awaits promotion, never promoted or aborted
 }
 
 func outcomeOf(v *holdfast.Version) *outcome {
@@ -25,7 +27,7 @@ func outcomeOf(v *holdfast.Version) *outcome {
 	if o == nil {
 		return nil
 	}
-	shown := &outcome{Reason: o.Reason, Rollback: o.Rollback, RollbackTo: o.RollbackTo}
+	shown := &outcome{Reason: o.Reason, Rollback: o.Rollback, RollbackTo: o.RollbackTo, Promotion: PromotionText(o)}
 	if o.Result != api.VersionRecord_UNKNOWN {
 		shown.Result = display.Word(o.Result)
 	}
@@ -41,12 +43,23 @@ func (o *outcome) text() string {
 	if o.Rollback {
 		parts = append(parts, RollbackText(o.RollbackTo))
 	}
+	if o.Promotion != "" {
+		parts = append(parts, o.Promotion)
+	}
 	if o.Reason != "" {
 		parts = append(parts, o.Result+": "+o.Reason)
 	} else if o.Result != "" {
 		parts = append(parts, o.Result)
 	}
 	return strings.Join(parts, ", ")
+}
+
+// PromotionText says that the canaries of a version were not promoted, or returns "". o may be nil.
+func PromotionText(o *holdfast.VersionOutcome) string {
+	if o.GetAwaitsPromotion() {
+		return "awaits promotion"
+	}
+	return verdict.Promotion(o.GetNeverPromoted(), o.GetAborted())
 }
 
 // RollbackText describes a rollback to a version. The number is 0 if that version is not known.
@@ -75,6 +88,8 @@ func warnOfFailedVersion(ctx context.Context, env *command.Env, c *client.Client
 		}
 		if v.Number == asked && v.Outcome.GetResult() == api.VersionRecord_FAILED {
 			env.Notef("warning: version %d of %s failed when it was last deployed: %s", asked, s.Spec.Annotations.Name, v.Outcome.Reason)
+		} else if v.Number == asked && v.Outcome.GetNeverPromoted() {
+			env.Notef("warning: the canaries of version %d of %s were never promoted; all tasks get it now", asked, s.Spec.Annotations.Name)
 		}
 	}
 }

@@ -2,17 +2,21 @@ package rollout
 
 import (
 	"fmt"
+	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/progress"
 )
 
 // release is the release of a stack that is being waited for. The managers decide what becomes of it, also if nobody waits.
 type release struct {
-	stack  string
-	number uint64
-	failed *api.Release            // the release before, if this one is the way back from it
-	all    map[string]*api.Release // the stack's releases, by ID
+	stack    string
+	number   uint64
+	failed   *api.Release            // the release before, if this one is the way back from it
+	all      map[string]*api.Release // the stack's releases, by ID
+	saidWait bool                    // the user knows that the rollback waits for jobs
 }
 
 // judge reports whether waiting is over, and returns an error unless the release has succeeded. If the managers go back from a failed release,
@@ -30,9 +34,13 @@ func (r *release) judge() (over bool, news string, err error) {
 		return true, "", r.error("has failed: "+r.failed.Failure+"; the rollback has failed too: "+now.Failure,
 			"the services were left as they are; for details: ctl stack ps %s", r.stack)
 	case now.Failure != "" && now.Atomic && next == nil: // the managers are about to go back
+		if now.RollbackWait != nil && !r.saidWait {
+			r.saidWait = true
+			return false, fmt.Sprintf("release %d has failed; %s", now.Number, progress.RollbackWaits(now.RollbackWait)), nil
+		}
 	case now.Failure != "" && now.Atomic && next.RollbackOf != 0:
 		r.failed, r.number = now, next.Number
-		return false, fmt.Sprintf("release %d has failed; rolling back to release %d", now.Number, next.RollbackOf), nil
+		return false, rollbackNews(now, next), nil
 	case now.Failure != "":
 		return true, "", r.error("has failed: "+now.Failure, "%s", r.advice(next))
 	case next != nil:
@@ -46,13 +54,23 @@ func (r *release) judge() (over bool, news string, err error) {
 	return false, "", nil
 }
 
+// rollbackNews says that the managers go back from a failed release, and if they have given up waiting for jobs.
+func rollbackNews(failed, back *api.Release) string {
+	news := fmt.Sprintf("release %d has failed; rolling back to release %d", failed.Number, back.RollbackOf)
+	waited := time.Duration(back.Meta.CreatedAt.GetSeconds()-failed.RollbackWait.GetSince().GetSeconds()) * time.Second
+	if failed.RollbackWait != nil && waited >= progress.RollbackPatience {
+		news += ", though these jobs have not ended: " + strings.Join(failed.RollbackWait.Jobs, ", ")
+	}
+	return news
+}
+
 // advice returns what to do after a failure. next is the release that somebody has deployed since, or nil.
 func (r *release) advice(next *api.Release) string {
 	if next != nil {
 		return fmt.Sprintf("release %d has replaced it: ctl stack history %s", next.Number, r.stack)
 	}
 	for _, one := range r.all {
-		if one.Number < r.number && one.Failure == "" {
+		if one.Number < r.number && one.Failure == "" && !one.NeverPromoted {
 			return "the services were left as they are; to roll back: ctl stack rollback " + r.stack
 		}
 	}

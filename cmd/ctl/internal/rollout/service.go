@@ -90,12 +90,20 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	if stable := s.moved.Add(progress.Stay(s.now, c)); now.Before(stable) && !updating {
 		return stable
 	}
-	if u := s.now.UpdateStatus; !s.rollingBack && !s.scaled && progress.IsRollback(u) {
+	if s.wasRolledBack() {
 		s.fail(nodes, "its update was rolled back")
 		return now
 	}
 	s.end(nil)
 	return now
+}
+
+// wasRolledBack reports whether the change that is waited for was taken back. The rollback of a stack looks like any other update, except
+// in the records of the service's versions.
+func (s *service) wasRolledBack() bool {
+	isLaterRollback := func(r *api.VersionRecord) bool { return r.Rollback && r.Revision > s.since }
+	byItsStatus := !s.rollingBack && progress.IsRollback(s.now.UpdateStatus)
+	return !s.scaled && (byItsStatus || slices.ContainsFunc(s.now.VersionRecords, isLaterRollback))
 }
 
 func (s *service) awaitsPromotion() bool { return progress.AwaitsPromotion(s.now.GetUpdateStatus()) }

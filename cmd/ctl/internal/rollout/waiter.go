@@ -272,10 +272,14 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 		if news != "" {
 			w.screen.note(news)
 		}
-		over = over || w.isAtCanaryStage()
+		canaryStage := w.reachesCanaryStage()
+		over = over || !canaryStage.IsZero() && !now.Before(canaryStage)
 		w.screen.show(now, w.sorted(), w.nodes, over)
 		if over {
 			return 0, err
+		}
+		if !canaryStage.IsZero() {
+			return min(canaryStage.Sub(now), rarely), nil
 		}
 		return rarely, nil
 	}

@@ -3,7 +3,9 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -28,11 +30,43 @@ func Why(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Tas
 			lines = append(lines, note)
 		}
 	}
+	earlier, err := earlierData(ctx, c, s)
+	if err != nil {
+		return nil, err
+	}
+	lines = append(lines, earlier...)
 	if len(kinds.NetworksOf(&s.Spec)) == 0 {
 		return lines, nil
 	}
 	networks, err := command.FindAs[*api.Network](ctx, c, kinds.Network(), holdfast.Selector{})
 	return append(lines, progress.Collisions(s, networks)...), err
+}
+
+// earlierData names the secrets and configs of a service that were replaced since. Such an object has given its name to its successor.
+func earlierData(ctx context.Context, c *client.Client, s *api.Service) (lines []string, _ error) {
+	secrets, configs := map[string]string{}, map[string]string{} // the names by which the service refers to them, by ID
+	for _, r := range s.Spec.Task.GetContainer().GetSecrets() {
+		secrets[r.SecretID] = r.SecretName
+	}
+	for _, r := range s.Spec.Task.GetContainer().GetConfigs() {
+		configs[r.ConfigID] = r.ConfigName
+	}
+	for k, usedAs := range map[*kinds.Kind]map[string]string{kinds.Secret(): secrets, kinds.Config(): configs} {
+		if len(usedAs) == 0 {
+			continue
+		}
+		selector := holdfast.Selector{IDs: slices.Sorted(maps.Keys(usedAs))}
+		for o, err := range command.Find(ctx, c, k, &holdfast.ListRequest{Selector: selector}) {
+			if err != nil {
+				return nil, err
+			}
+			if name := usedAs[o.GetID()]; !strings.EqualFold(k.Name(o), name) {
+				lines = append(lines, fmt.Sprintf("it uses an earlier version of the %s %s, which is now called %s", k.Noun, name, k.Name(o)))
+			}
+		}
+	}
+	slices.Sort(lines)
+	return lines, nil
 }
 
 // NodesByID returns all nodes.

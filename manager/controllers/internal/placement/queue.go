@@ -6,6 +6,7 @@ import (
 	"unique"
 
 	"holdfast/api"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/internal/taskreason"
 )
@@ -25,6 +26,7 @@ const (
 	returning lane = iota // it has a home
 	pinned                // the reconciler has chosen its node
 	free
+	earlier // it keeps an earlier spec, so the canary of its service comes first if there is room for only one
 	blocked // each task says why it waits, and nothing has happened since that may help
 )
 
@@ -45,6 +47,7 @@ type group struct {
 	groupKey
 	demand *demand
 	sticky bool
+	yields bool          // its lane is earlier, and not free
 	tasks  list.List     // of *pending
 	untold *list.Element // the tasks before this one say why the group waits
 
@@ -107,6 +110,7 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 	if g == nil {
 		g = &group{groupKey: key, demand: v.demandOf(s, t), sticky: s.Spec.Sticky, lane: blocked}
 		g.demand.shuns = key.shuns
+		g.yields = s.Spec.Update.GetCanary() > 0 && !servicespec.SameTasks(&t.Spec, &s.Spec.Task)
 		q.groups[key] = g
 	}
 	p := &pending{id: t.ID, version: t.Meta.Version.Index, size: t.Size(), says: unique.Make(t.Status.Err), group: g}
@@ -159,6 +163,8 @@ func (q *queue) wake(g *group) {
 		q.move(g, returning)
 	case g.node != "":
 		q.move(g, pinned)
+	case g.yields:
+		q.move(g, earlier)
 	default:
 		q.move(g, free)
 	}
@@ -177,5 +183,5 @@ func (q *queue) wakeIf(concerned func(*group) bool) {
 
 // next returns the group whose turn it is, or nil if all are blocked.
 func (q *queue) next() *group {
-	return valueOf[group](cmp.Or(q.lanes[returning].Front(), q.lanes[pinned].Front(), q.lanes[free].Front()))
+	return valueOf[group](cmp.Or(q.lanes[returning].Front(), q.lanes[pinned].Front(), q.lanes[free].Front(), q.lanes[earlier].Front()))
 }

@@ -1,19 +1,26 @@
 package reconcile
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/display"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
 // An update with canaries replaces that many slots, and is then held until somebody promotes it. Its state is PAUSED meanwhile, which is
 // what Docker's clients understand. Unlike in other pauses, the reconciler goes on watching the new tasks.
 
+// evidencePoll is how often a rollout whose promotion is due looks for the heartbeats of its canaries. Heartbeats cause no pass.
+const evidencePoll = time.Second
+
 // missingCanaries returns how many more slots may get the new spec before the rollout is held.
 func (r *rollout) missingCanaries(found *survey) int {
-	canaries := found.updated
+	canaries := len(found.updated)
 	if r.held { // a canary whose node is away for a while is not replaced by another one
 		canaries += found.updatedFrozen
 	}
@@ -25,14 +32,16 @@ func (j judge) holdsAfterCanaries(found *survey) bool {
 	if !j.rollout.canariesOnly {
 		return false
 	}
-	// The service may have fewer slots than it should have canaries.
-	allCreated := j.rollout.missingCanaries(found) == 0 || found.updated == found.slots
+	// The service may have fewer slots that can be canaries than it should have.
+	canaries := len(found.updated)
+	allCreated := j.rollout.missingCanaries(found) == 0 || canaries+found.spared == found.slots
 	if j.rollout.held {
 		// It stays held while a canary moves or restarts, and also if scaling leaves no other slot: that is no promotion.
 		return allCreated
 	}
-	// The hold begins once each canary has outlasted its monitor period, or has failed.
-	return allCreated && found.updated > 0 && found.decided() == found.updated
+	// The hold begins once each canary has outlasted its monitor period, or has failed. If a new constraint excludes all nodes of a global
+	// service, it begins without any.
+	return allCreated && canaries+found.spared > 0 && found.decided() == canaries
 }
 
 // holdCanaries keeps the rollout held, or promotes it once its canaries have run for long enough. It changes the status that it is given.
@@ -42,25 +51,53 @@ func (j judge) holdCanaries(status *api.UpdateStatus, found *survey) ruling {
 	}
 	// watchProgress restarts the progress deadline when this hold ends.
 	status.Progress.Hold, status.Progress.Stalled = api.UpdateProgress_CANARY, false
-	status.Message = fmt.Sprintf("update held at the canary stage, with %d of %d tasks updated", found.updated, found.slots)
+	status.Message = fmt.Sprintf("update held at the canary stage, with %d of %d tasks updated", len(found.updated), found.slots)
 
 	result := ruling{status: status}
 	promoteAfter := duration(j.rollout.config.PromoteAfter)
-	promoteAt := store.Time(status.Canary.HeldAt).Add(promoteAfter)
-	allWork := found.updated > 0 && found.steps[stepWorking] == found.updated
+	promoteAt := runningSince(found.updated, store.Time(status.Canary.HeldAt)).Add(promoteAfter)
 	switch {
-	case len(found.failedTasks) > 0: // the failure action is to continue, so the rollout has not failed, but only a person promotes it
+	case len(found.failedTasks) > 0 || isFailedCanary(j.service): // only a person promotes it
 		status.Message += "; a canary has failed"
-	case promoteAfter == 0: // only a person promotes it
-	case j.clock.passed(promoteAt) && allWork:
+	case promoteAfter == 0, len(found.updated) == 0: // the same goes here
+	case j.clock.passed(promoteAt) && j.hasEvidence(found, promoteAt):
 		// The next pass gives the other slots their turns.
 		status.State, status.Message, status.Canary = api.UpdateStatus_UPDATING, inProgress, &api.CanaryStatus{Promoted: true}
 		return result
 	default:
 		result.wakeAt = promoteAt
+		if j.clock.passed(promoteAt) {
+			result.wakeAt = j.clock.now.Add(evidencePoll)
+		}
 		status.Message += "; it continues at " + display.Time(store.Timestamp(promoteAt)) + " unless a canary fails"
 	}
 	name := j.service.Spec.Annotations.Name
 	status.Message += fmt.Sprintf("; to continue: ctl service promote %s; to abort: ctl service rollback %[1]s", name)
 	return result
+}
+
+// runningSince returns the later of a time and the last start among some tasks. A canary that was moved must prove itself again.
+func runningSince(canaries []*draft, since time.Time) time.Time {
+	for _, t := range canaries {
+		since = latest(since, store.Time(t.RunningAt))
+	}
+	return since
+}
+
+// hasEvidence reports whether all canaries work, and their nodes have confirmed that for a time. That no failure was reported is not enough:
+// the managers may have been away, or a node may have just died.
+func (j judge) hasEvidence(found *survey, at time.Time) bool {
+	isUnconfirmed := func(t *draft) bool { return t.runs() && j.confirmed != nil && j.confirmed(t.NodeID).Before(at) }
+	allWork := found.steps[stepWorking] == len(found.updated) && found.updatedFrozen == 0
+	return allWork && !slices.ContainsFunc(found.updated, isUnconfirmed)
+}
+
+// isFailedCanary reports whether a canary with a service's spec has failed, perhaps before the rollout was resumed or deployed again.
+func isFailedCanary(s *api.Service) bool {
+	return len(s.FailedCanary) > 0 && bytes.Equal(s.FailedCanary, servicespec.TaskDigest(&s.Spec.Task))
+}
+
+// hasFailedCanary reports whether a canary has just failed. That counts while the rollout is paused, too.
+func (r *rollout) hasFailedCanary(slots []*slot) bool {
+	return r.unpromoted && slices.ContainsFunc(slots, func(s *slot) bool { return !s.current.outdated && s.current.exitedUnexpectedly() })
 }

@@ -64,6 +64,12 @@ func (t *draft) restartCondition() api.RestartPolicy_RestartCondition {
 	return t.Spec.Restart.Condition
 }
 
+// exitedUnexpectedly reports whether a task has failed, or has exited though it was to keep running. Exit 0 is what a task is for that is
+// not restarted afterwards.
+func (t *draft) exitedUnexpectedly() bool {
+	return task.Failed(t.Task) || task.Complete(t.Task) && t.restartCondition() == api.RestartPolicy_ANY
+}
+
 // stop tells a task to stop, and makes it history. Users see the reason only if the task has no engine yet.
 func (t *draft) stop(why string, c clock) {
 	t.SlotState.Final, t.SlotState.Wait = false, api.SlotState_NOTHING

@@ -60,6 +60,15 @@ func (e *editor) takeTurn(turn turn) {
 	e.replace(s, e.templates.present(), whyUpdated)
 }
 
+// withdrawCanary gives a slot the spec from before the rollout.
+func (e *editor) withdrawCanary(s *slot) {
+	const why = "another slot becomes the canary"
+	var state api.SlotState
+	e.homes.set(&state, e.homes.of(s.current))
+	s.stopAllBut(nil, why, e.clock) // if its lost node returns, it must not be one more canary
+	e.create(s, s.NodeID, e.templates.forAddedSlot(), state)
+}
+
 // fill gives a first task to each of some vacant slots, and adds those to the table that are not in it.
 func (e *editor) fill(table *slotTable, vacant []task.Slot) {
 	if len(vacant) == 0 {

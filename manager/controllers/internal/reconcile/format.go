@@ -12,3 +12,6 @@ func (f format) storesSlotState() bool { return uint32(f) >= store.FormatSlots }
 
 // storesFormat3 reports whether the fields of format 3 may be written. The rules that need them are off until then.
 func (f format) storesFormat3() bool { return uint32(f) >= store.FormatCanaries }
+
+// storesFailedCanary reports whether Service.FailedCanary may be written.
+func (f format) storesFailedCanary() bool { return uint32(f) >= store.FormatPromotions }

@@ -14,6 +14,7 @@ const leftNode = "the node is no longer eligible for the service"
 // global is stage 3 for a service or job that has one slot on each node that fits.
 type global struct {
 	spec      *serviceSpec
+	rollout   *rollout
 	templates *templates
 	evictions *evictions
 	runBegan  time.Time // for a job
@@ -26,11 +27,15 @@ type global struct {
 func (g global) leaveNodes(slots []*slot, e *editor) {
 	for _, s := range slots {
 		n := g.cluster.Node(s.NodeID)
+		s.outgoing = g.awaitsPromotion(s)
 		s.frozen = !g.fits(n)
+		if s.outgoing { // it is restarted with the spec that it has
+			s.frozen = !takesTasks(n)
+		}
 		switch {
 		case n == nil && !g.spec.isJob(): // a job keeps the slot of a removed node, since it counts for the outcome of the run
 			s.vacate(g.clock)
-		case s.current != nil && g.mustLeave(s.current):
+		case s.current != nil && g.mustLeave(s):
 			g.leave(s, e)
 		}
 	}
@@ -41,13 +46,25 @@ func (g global) fits(n *api.Node) bool {
 	return takesTasks(n) && g.cluster.Matches(n, g.spec.Task.Placement)
 }
 
+// awaitsPromotion reports whether a new constraint excludes the node of a slot, but has canaries that are not promoted yet. A mistyped
+// constraint would otherwise stop all tasks at once.
+func (g global) awaitsPromotion(s *slot) bool {
+	t := s.current
+	aboutToBegin := g.rollout.status == nil && g.rollout.config.GetCanary() > 0 // stage 4 comes after this one
+	if t == nil || !t.outdated || t.node == nil || !aboutToBegin && !g.rollout.unpromoted {
+		return false
+	}
+	return g.cluster.Evicts(t.node, g.spec.Task.Placement)
+}
+
 // mustLeave reports whether a task's node no longer belongs to the service.
-func (g global) mustLeave(t *draft) bool {
+func (g global) mustLeave(s *slot) bool {
+	t := s.current
 	if g.evictions.reason(t) != "" {
 		return true
 	}
 	// A new placement evicts the task, too. A job that must not run twice finishes its work.
-	return !g.spec.mustNotRepeat(t) && g.cluster.Evicts(t.node, g.spec.Task.Placement)
+	return !s.outgoing && !g.spec.mustNotRepeat(t) && g.cluster.Evicts(t.node, g.spec.Task.Placement)
 }
 
 // leave stops the tasks of a slot.

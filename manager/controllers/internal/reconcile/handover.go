@@ -36,6 +36,8 @@ type handovers struct {
 	outages   *outages
 	evictions *evictions
 	clock     clock
+	// pastFirstBatch reports whether any new task of the rollout has stayed up.
+	pastFirstBatch func() bool
 }
 
 // settle gives each incumbent its fate.
@@ -133,6 +135,8 @@ func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 	switch {
 	case rolledBack, leavesData:
 		return reinstated
+	case updating && h.isOnProbation(successor):
+		return stays
 	case tookOver(successor):
 		// If the incumbent's node was away, only the successor is known to run: a restarted engine first repeats what it had stored.
 		return stops
@@ -140,6 +144,21 @@ func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 		return stays
 	}
 	return reinstated // the reason for the handover has gone away
+}
+
+// isOnProbation reports whether a successor belongs to the first batch of an update, and has not stayed up yet. The update waits for that
+// anyway. Without a health check a task counts as running at once, so its incumbent would be lost to a version that exits at once.
+func (h handovers) isOnProbation(successor *draft) bool {
+	r := h.rollout
+	switch {
+	case r.idle(), r.rollback: // a rollback wants to be rid of the incumbent
+		return false
+	case task.Ended(successor.Task):
+		return successor.exitedUnexpectedly()
+	case h.clock.outlasted(successor, r.firstTasksPeriod()):
+		return false
+	}
+	return r.paused || !h.pastFirstBatch()
 }
 
 // moveGoesOn reports whether the successor of a task that is rebalanced may still take over. There is no second try: the incumbent works.

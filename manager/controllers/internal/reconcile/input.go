@@ -26,6 +26,8 @@ type Input struct {
 	LegacyDefaults bool
 	// ClockDistrusted is set if Now may be wrong. Then no task is given up, and no scheduled run begins.
 	ClockDistrusted bool
+	// Confirmed returns until when the states of a node's tasks are known to have been true. If it is nil, that is now.
+	Confirmed func(nodeID string) time.Time
 }
 
 // Cluster is an immutable view of what lies outside of the service. Its nodes have Status.Since.

@@ -88,6 +88,9 @@ func (j job) outcome(slots []*slot) (outcome api.JobRun_Outcome, why string) {
 		return api.JobRun_FAILED, fmt.Sprintf("%s; %d more failed", describeFailure(failed[0].current), len(failed)-1)
 	case len(failed) == 1:
 		return api.JobRun_FAILED, describeFailure(failed[0].current)
+	case j.spec.Schedule != nil && len(slots) == 0 && j.spec.GetReplicatedJob().GetTotalCompletions() == 0:
+		// A success would hide that nothing was done, and a failure would alarm somebody who has scaled the job to 0.
+		return api.JobRun_SKIPPED, "it had no tasks"
 	case j.spec.isGlobal() && len(slots) == 0: // its dependents must not take it for done
 		return api.JobRun_FAILED, "there was no node for it"
 	case len(slots) < count(j.spec.GetReplicatedJob().GetTotalCompletions()): // the cluster's task limit holds the others back
@@ -108,7 +111,11 @@ func (j job) mayComplete(s *slot) bool {
 		return true
 	}
 	// The run gives up on a task that cannot leave a lost node, or a schedule would be stuck.
-	return !j.clock.downFor(t.node, j.outages.jobLossDelay())
+	patience := j.outages.jobLossDelay()
+	if isDue(j.service, j.clock) { // the next run can use another node
+		patience = j.outages.shortJobLossDelay()
+	}
+	return !j.clock.downFor(t.node, patience)
 }
 
 // describeFailure says why the slot of a task has failed its run.

@@ -32,12 +32,13 @@ type ruling struct {
 
 // judge is the part of stage 6 that decides the state of a rollout from its survey. It changes nothing.
 type judge struct {
-	service *api.Service
-	tasks   []*api.Task // to describe one that has failed
-	rollout *rollout
-	clock   clock
-	format  format
-	nodes   nodes
+	service   *api.Service
+	tasks     []*api.Task // to describe one that has failed
+	rollout   *rollout
+	clock     clock
+	format    format
+	nodes     nodes
+	confirmed func(nodeID string) time.Time // see Input.Confirmed
 }
 
 // review decides whether a rollout has failed, is held after its canaries, or may give more slots their turn.

@@ -79,10 +79,13 @@ func (o *outages) lossDelay() time.Duration {
 // jobLossDelay returns how long a run waits for a task that is bound to a node which is down.
 func (o *outages) jobLossDelay() time.Duration {
 	if o.spec.isGlobal() || o.spec.NodeLoss.GetDelay() != nil {
-		return max(o.lossDelay(), massOutageDelay)
+		return o.shortJobLossDelay()
 	}
 	return OrphanDelay
 }
+
+// shortJobLossDelay returns how long a run waits for such a task at least.
+func (o *outages) shortJobLossDelay() time.Duration { return max(o.lossDelay(), massOutageDelay) }
 
 // expectsNodesBack reports whether the service waits longer than usual for nodes. Otherwise successors are prepared while it waits.
 func (o *outages) expectsNodesBack() bool { return o.spec.NodeLoss.GetDelay() != nil || o.massOutage() }

@@ -75,6 +75,9 @@ func (p *pass) follow(r ruling) {
 	p.service.UpdateStatus = r.status
 	if r.completed {
 		p.service.RolledOut = nil
+		if isFailedCanary(&p.service) { // a person has promoted it nevertheless
+			p.service.FailedCanary = nil
+		}
 	}
 	p.wakeAt(r.wakeAt)
 	p.readRollout()

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/jobrun"
 )
 
@@ -25,7 +26,9 @@ func Service(in Input) Result {
 	default:
 		if t := p.runService(); t != nil {
 			// What happens to the tasks depends on the state of the rollout. So the drafts are dropped, and the next pass begins from there.
-			return t.result(in.Service)
+			result := t.result(in.Service)
+			result.Service.FailedCanary = p.service.FailedCanary
+			return result
 		}
 	}
 
@@ -47,6 +50,10 @@ func (p *pass) runService() *transition {
 	}
 	if p.rollout.idle() {
 		p.service.RolledOut = nil // only an unfinished rollout needs the earlier spec
+	}
+	// This must be seen before stage 5 restarts the task.
+	if p.format.storesFailedCanary() && p.rollout.hasFailedCanary(slots) {
+		p.service.FailedCanary = servicespec.TaskDigest(&p.service.Spec.Task)
 	}
 
 	// Stage 5: let each slot do what it can do alone.
@@ -131,6 +138,9 @@ func (p *pass) continueRollout(slots []*slot) (failed *transition) {
 	for _, turn := range p.turns().repeatStopFirst(slots) {
 		p.editor().takeTurn(turn)
 		stoppedFirst = cmp.Or(turn.stoppedFirst, stoppedFirst)
+	}
+	for _, s := range p.turns().strandedCanaries(slots) {
+		p.editor().withdrawCanary(s)
 	}
 
 	// The judge looks at the new tasks before more slots get one.

@@ -37,8 +37,8 @@ type rollout struct {
 	// started is when it began or was last resumed, and firstStarted when it began.
 	started, firstStarted time.Time
 
-	// canariesOnly means that it has not been promoted, and may give its spec only to the canaries.
-	canariesOnly bool
+	// unpromoted means that it has canaries, and has not been promoted. canariesOnly means that it is active, too.
+	unpromoted, canariesOnly bool
 	// withholdsSpec means that it gives no turns for now, so that only the slots which have had theirs get its spec.
 	withholdsSpec bool
 	// startsFirst means that a successor starts while the incumbent runs. That goes for drains and rebalancing, too.
@@ -76,17 +76,13 @@ func newRollout(s *api.Service, spec *serviceSpec, dependency Unmet, c clock) *r
 	if r.before == nil || r.rollback {
 		return r
 	}
-	awaitsPromotion := r.active && r.config.GetCanary() > 0 && !r.status.Canary.GetPromoted()
+	awaitsPromotion := r.config.GetCanary() > 0 && !r.status.Canary.GetPromoted()
 	// Deploying the earlier spec again is a way to abort the canaries.
-	r.canariesOnly = awaitsPromotion && !asksFor(s, r.before)
+	r.unpromoted = awaitsPromotion && !servicespec.AsksForRolledOut(s)
+	r.canariesOnly = r.unpromoted && r.active
 	waitsForDependency := dependency.Why != ""
 	r.withholdsSpec = r.paused || waitsForDependency || r.retrying || r.canariesOnly
 	return r
-}
-
-// asksFor reports whether a service asks for the spec from before its unfinished rollout again.
-func asksFor(s *api.Service, before *api.RolledOut) bool {
-	return before.GetTask() != nil && servicespec.SameTasksAndPorts(&api.ServiceSpec{Task: *before.Task, Endpoint: before.Endpoint}, &s.Spec)
 }
 
 // idle reports whether no rollout has begun, or the last one has completed.
@@ -134,11 +130,21 @@ func (r *rollout) verdict(t *draft) *api.UpdateVerdict {
 		return nil
 	}
 	verdict := &api.UpdateVerdict{Update: id, At: cmp.Or(t.RunningAt, store.Timestamp(t.endedAt()))}
-	// Exit 0 is what a task is for that is not restarted afterwards.
-	unexpected := task.Failed(t.Task) || t.restartCondition() == api.RestartPolicy_ANY
 	wasMonitored := r.canariesOnly || t.ranFor() <= r.failureWindow()
-	if unexpected && wasMonitored {
+	if t.exitedUnexpectedly() && wasMonitored {
 		verdict.FailedTask = t.ID
 	}
 	return verdict
+}
+
+// hasStayedUp reports whether a task shows that the new spec does not fail at once. Until one does, the rollout is in its first batch.
+func (r *rollout) hasStayedUp(t *draft) bool {
+	if t.outdated {
+		return false
+	}
+	if verdict := r.verdict(t); verdict != nil {
+		// A slot that was added has a verdict without a time.
+		return verdict.FailedTask == "" && !store.Time(verdict.At).Before(r.firstStarted)
+	}
+	return t.runs() && !store.Time(t.RunningAt).Before(r.firstStarted) && r.clock.outlasted(t, r.firstTasksPeriod())
 }

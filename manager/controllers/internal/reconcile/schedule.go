@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"time"
 
 	"holdfast/api"
@@ -21,6 +22,8 @@ func followSchedule(s *api.Service, c clock) (wakeAt time.Time) {
 	}
 	switch {
 	case due == nil: // only the time of the next run is missing
+	case slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return due.Equal(r.DueAt) }):
+		// It has had its run, under a clock that was ahead.
 	case !jobs.Runs(s) || schedule.Overlap == api.Schedule_REPLACE:
 		jobrun.Begin(s, due, c.now)
 	case schedule.Overlap == api.Schedule_WAIT: // it stays due until the run that goes on has ended
@@ -31,4 +34,10 @@ func followSchedule(s *api.Service, c clock) (wakeAt time.Time) {
 	// Writing this causes another pass, which sets the timer.
 	s.NextRun = jobrun.Next(&s.Spec, c.now)
 	return time.Time{}
+}
+
+// isDue reports whether the schedule of a job asks for a run now.
+func isDue(s *api.Service, c clock) bool {
+	active := s.Spec.Schedule != nil && !s.Spec.Schedule.Suspended && !c.distrusted
+	return active && s.NextRun != nil && c.passed(store.Time(s.NextRun))
 }

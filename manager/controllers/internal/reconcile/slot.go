@@ -37,6 +37,8 @@ type slot struct {
 	current *draft
 	// frozen means that the slot is a global service's on a node that is paused or down. It keeps its task, and gets no other.
 	frozen bool
+	// outgoing means that the slot is a global service's on a node that only the earlier spec allows. It stays until the promotion.
+	outgoing bool
 }
 
 // needsUpdate reports whether an occupied slot has an outdated task, and can get another.

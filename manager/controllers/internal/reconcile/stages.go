@@ -1,6 +1,9 @@
 package reconcile
 
 import (
+	"slices"
+	"sync"
+
 	"holdfast/manager/state/store"
 )
 
@@ -14,8 +17,10 @@ func (p *pass) classifier() classifier {
 }
 
 func (p *pass) handovers() handovers {
+	pastFirstBatch := sync.OnceValue(func() bool { return slices.ContainsFunc(currentTasks(p.slots.occupied()), p.rollout.hasStayedUp) })
 	return handovers{
 		spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, outages: p.outages, evictions: p.evictions, clock: p.clock,
+		pastFirstBatch: pastFirstBatch,
 	}
 }
 
@@ -26,7 +31,10 @@ func (p *pass) replicated() replicated {
 
 func (p *pass) global() global {
 	runBegan := store.Time(p.service.JobStatus.GetLastExecution())
-	return global{spec: p.spec, templates: p.templates, evictions: p.evictions, runBegan: runBegan, clock: p.clock, cluster: p.in.Cluster}
+	return global{
+		spec: p.spec, rollout: p.rollout, templates: p.templates, evictions: p.evictions, runBegan: runBegan,
+		clock: p.clock, cluster: p.in.Cluster,
+	}
 }
 
 func (p *pass) job() job {
@@ -50,7 +58,10 @@ func (p *pass) surveyor() surveyor {
 }
 
 func (p *pass) judge() judge {
-	return judge{service: p.in.Service, tasks: p.in.Tasks, rollout: p.rollout, clock: p.clock, format: p.format, nodes: p.in.Cluster}
+	return judge{
+		service: &p.service, tasks: p.in.Tasks, rollout: p.rollout, clock: p.clock, format: p.format, nodes: p.in.Cluster,
+		confirmed: p.in.Confirmed,
+	}
 }
 
 func (p *pass) turns() turns {
@@ -59,6 +70,7 @@ func (p *pass) turns() turns {
 	}
 	return turns{
 		spec: p.spec, rollout: p.rollout, dependency: p.in.Dependency, hasHomes: p.homes.enabled, fitsInstead: fitsInstead, format: p.format,
+		templates: p.templates, nodes: p.in.Cluster,
 	}
 }
 

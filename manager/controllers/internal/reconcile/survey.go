@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/servicespec"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -18,9 +19,11 @@ type survey struct {
 	slots int
 	steps [numberOfSteps]int // how many slots are at each step
 
-	updated, updatedFrozen int // the slots that have the new spec, whether it works or not
+	updated       []*draft // the current tasks that have the new spec, whether it works or not
+	updatedFrozen int
 
 	waiting     []*slot  // the slots at stepOutdated, in the order of their turns
+	spared      int      // how many more are at that step, but cannot be canaries
 	busy        int      // how many slots count against the parallelism
 	failedTasks []string // the IDs of the first new tasks that have failed
 
@@ -45,6 +48,18 @@ func (s *survey) done() bool {
 }
 
 func (s *survey) progressedAt(at time.Time) { s.lastProgress = latest(s.lastProgress, at) }
+
+// spareFromCanaries takes those slots off the waiting list where a canary could not run.
+func (s *survey) spareFromCanaries() {
+	outdated := len(s.waiting)
+	s.waiting = slices.DeleteFunc(s.waiting, func(one *slot) bool { return one.outgoing })
+	hasNoNode := func(one *slot) bool { return !task.Assigned(one.current.Task) && one.serving() == nil }
+	// If no slot has a node, the new spec may be the remedy.
+	if len(s.updated) > 0 || slices.ContainsFunc(s.waiting, func(one *slot) bool { return !hasNoNode(one) }) {
+		s.waiting = slices.DeleteFunc(s.waiting, hasNoNode)
+	}
+	s.spared = outdated - len(s.waiting)
+}
 
 // surveyor is the part of stage 6 that looks at all slots of a rollout. It changes nothing.
 type surveyor struct {
@@ -78,6 +93,9 @@ func (v surveyor) survey(slots []*slot) *survey {
 		v.countStep(found, s)
 	}
 	slices.SortStableFunc(found.waiting, func(a, b *slot) int { return cmp.Compare(v.rank(a), v.rank(b)) })
+	if v.rollout.canariesOnly {
+		found.spareFromCanaries()
+	}
 	v.countFirstTasks(found, standings)
 	unplaced := v.countUnplaced(found, standings)
 	found.hold, found.holdReason = v.hold(found, standings, unplaced)
@@ -90,7 +108,7 @@ func (v surveyor) countStep(found *survey, s standing) {
 	found.slots++
 	found.steps[s.step]++
 	if !t.outdated {
-		found.updated++
+		found.updated = append(found.updated, t)
 	}
 	switch s.step {
 	case stepOutdated:
@@ -151,12 +169,11 @@ func (v surveyor) countFirstTasks(found *survey, standings []standing) {
 		if t.outdated || startedAt.Before(v.rollout.firstStarted) {
 			continue
 		}
-		stayedUp := t.runs() && v.clock.outlasted(t, v.rollout.firstTasksPeriod())
 		if failed := s.verdict.GetFailedTask(); failed != "" {
 			found.failedTasks = append(found.failedTasks, failed)
-		} else if s.verdict != nil || stayedUp {
-			oneHasStayedUp = true
 		}
+		stayedUp := v.rollout.hasStayedUp(t)
+		oneHasStayedUp = oneHasStayedUp || stayedUp
 
 		// A slot stays busy for the update delay.
 		delayEnds := startedAt.Add(v.rollout.delay())
@@ -191,7 +208,7 @@ func (v surveyor) countUnplaced(found *survey, standings []standing) (unplaced u
 			continue
 		}
 		unplaced.reason = s.current.Status.Err
-		if v.lostItsNode(s.slot) {
+		if s.lostItsNode(v.nodes) {
 			afterNodeLoss++
 		}
 	}
@@ -211,8 +228,8 @@ func (v surveyor) countUnplaced(found *survey, standings []standing) (unplaced u
 }
 
 // lostItsNode reports whether the node is down or drained where a slot was to run last, or must run.
-func (v surveyor) lostItsNode(s *slot) bool {
-	last := v.nodes.Node(s.current.SlotState.Home)
+func (s *slot) lostItsNode(n nodes) bool {
+	last := n.Node(s.current.SlotState.Home)
 	if i := slices.IndexFunc(s.tasks, func(t *draft) bool { return t.NodeID != "" }); i >= 0 {
 		last = s.tasks[i].node
 	}
@@ -241,7 +258,7 @@ func (v surveyor) hold(found *survey, standings []standing, unplaced unplacedSlo
 
 // awaitedNode says which node a slot waits for, or returns "".
 func (v surveyor) awaitedNode(s standing) string {
-	if s.step == stepUnplaced && v.lostItsNode(s.slot) {
+	if s.step == stepUnplaced && s.lostItsNode(v.nodes) {
 		return "waiting for a node: " + s.current.Status.Err
 	}
 	if s.step != stepNodeDown {

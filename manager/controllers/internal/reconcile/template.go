@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"holdfast/api"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -77,7 +78,7 @@ func (ts *templates) findRolledOut(tasks []*api.Task) *template {
 		}
 		spec = &tasks[i].Spec
 	}
-	if asksFor(ts.service, before) || !ts.cluster.CanStillRun(ts.service.ID, spec, before.Endpoint) {
+	if servicespec.AsksForRolledOut(ts.service) || !ts.cluster.CanStillRun(ts.service.ID, spec, before.Endpoint) {
 		return nil
 	}
 	return &template{spec: *spec, version: before.SpecVersion, endpoint: &api.Endpoint{Spec: before.Endpoint}, earlier: true}

@@ -76,7 +76,7 @@ func (ts timers) addNodeTimers(w *wakeUp, t *draft) {
 	}
 	w.at(since.Add(ts.outages.lossDelay()))
 	if ts.spec.isJob() {
-		w.at(since.Add(ts.outages.jobLossDelay()))
+		w.at(since.Add(ts.outages.jobLossDelay()), since.Add(ts.outages.shortJobLossDelay()))
 	}
 	// Any node that comes back can end a mass outage, and any that joins can take the place of a home.
 	w.onAnyNode = w.onAnyNode || ts.outages.massOutage() || ts.spec.Sticky
@@ -105,6 +105,9 @@ func (ts timers) addRunTimers(w *wakeUp, t *draft) {
 	running, r := store.Time(t.RunningAt), ts.rollout
 	if ts.homes.isSettling(t) {
 		w.at(running.Add(ts.homes.settlingTime()))
+	}
+	if r.paused && r.startsFirst && t.runs() { // see handovers.isOnProbation
+		w.at(running.Add(r.firstTasksPeriod()))
 	}
 	isSurveyed := r.config != nil && (r.active || ts.catchesUp)
 	if !isSurveyed || t.outdated {

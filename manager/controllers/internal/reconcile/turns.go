@@ -1,7 +1,10 @@
 package reconcile
 
 import (
+	"slices"
+
 	"holdfast/api"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -21,7 +24,9 @@ type turns struct {
 	dependency  Unmet
 	hasHomes    bool
 	fitsInstead func(t, other *draft) bool // see Balancer.FitsInstead
+	templates   *templates
 	format      format
+	nodes       nodes
 }
 
 // next returns the turns that begin now.
@@ -82,4 +87,30 @@ func (ts turns) repeatStopFirst(slots []*slot) (repeated []turn) {
 		repeated = append(repeated, again)
 	}
 	return repeated
+}
+
+// strandedCanaries returns the slots that have no node and should get the earlier spec back, so that a slot which runs becomes the canary.
+// These are the canaries of an earlier rollout, and those whose node is gone. A canary that merely finds no node stays: the new spec may
+// be the cause, and would cost one running task after another.
+func (ts turns) strandedCanaries(slots []*slot) (stranded []*slot) {
+	canTakeOver := func(s *slot) bool { return s.needsUpdate() && !s.outgoing && s.current.runs() }
+	if !ts.rollout.canariesOnly || ts.spec.isGlobal() || !slices.ContainsFunc(slots, canTakeOver) {
+		return nil
+	}
+	for _, s := range slots {
+		t := s.current
+		isStranded := task.Unplaced(t.Task) && s.serving() == nil && (t.outdated || s.lostItsNode(ts.nodes))
+		if isStranded && !hasSpecAndPlacement(t, ts.rollout.before) && ts.templates.forAddedSlot().earlier {
+			stranded = append(stranded, s)
+		}
+	}
+	return stranded
+}
+
+// hasSpecAndPlacement reports whether a task without a node has the spec that was last rolled out.
+func hasSpecAndPlacement(t *draft, before *api.RolledOut) bool {
+	if before.Task == nil {
+		return hasSpec(t, before)
+	}
+	return servicespec.SameTasks(&t.Spec, before.Task)
 }

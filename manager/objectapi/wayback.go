@@ -1,0 +1,53 @@
+package objectapi
+
+import (
+	"slices"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/servicespec"
+	"holdfast/internal/verdict"
+	"holdfast/manager/state/store"
+)
+
+// wayBack is where a service goes if a request names no version. The zero value means its last version.
+type wayBack struct {
+	to   *api.Service
+	none bool // no version is a place to return to
+}
+
+// findWayBack returns the newest earlier spec of a service that has not failed, and whose canaries were promoted.
+func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
+	now, kept := store.Services.Get(tx, r.ID), keptVersions(log, r.ID)
+	outcomes, err := outcomesOf(tx, r.ID, kept)
+	if now == nil || err != nil || len(kept) < 2 {
+		return wayBack{}
+	}
+	// A restore is the way to undo any change, but it must not spread canaries either.
+	if last := outcomes[kept[len(kept)-2].Meta.SpecVersion.Index]; !r.Rollback && !last.GetNeverPromoted() && !last.GetAwaitsPromotion() {
+		return wayBack{}
+	}
+	var versions []*holdfast.Version
+	add := func(s *api.Service, o *holdfast.VersionOutcome) {
+		versions = append(versions, &holdfast.Version{Object: &holdfast.Object{Target: &holdfast.Object_Service{Service: s}}, Outcome: o})
+	}
+	for _, s := range slices.Backward(kept) {
+		add(s, outcomes[s.Meta.SpecVersion.Index])
+	}
+	// A rollback takes back the whole unfinished update, with the changes that were made during it.
+	updating := now.UpdateStatus.GetState() == api.UpdateStatus_UPDATING || now.UpdateStatus.GetState() == api.UpdateStatus_PAUSED
+	isPartOfUpdate := func(s *api.Service) bool {
+		return updating && s.Meta.SpecVersion.Index > now.PreviousSpecVersion.GetIndex()
+	}
+	if updating && now.PreviousSpec != nil { // the history may no longer have that spec
+		before := *now
+		before.Spec, before.Meta.SpecVersion.Index = *now.PreviousSpec, now.PreviousSpecVersion.GetIndex()
+		add(&before, outcomes[before.Meta.SpecVersion.Index])
+	}
+	for v := range verdict.Earlier(versions) {
+		if s := v.Object.GetService(); !isPartOfUpdate(s) && !servicespec.SameButForReplicas(&s.Spec, &now.Spec) {
+			return wayBack{to: s}
+		}
+	}
+	return wayBack{none: true}
+}
