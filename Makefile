@@ -166,7 +166,7 @@ sim: ## Run the simulator for about six minutes.
 
 .PHONY: mutants
 mutants: ## Check that the simulators catch each of the known faults.
-	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -run TestMutants -v ./test/sim $(if $(HOLDFAST_MUTANTS),,./test/placement) | grep -v '^=== \|^ *--- PASS\|^PASS\|^ok'
+	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -run TestMutants -v ./test/sim $(if $(HOLDFAST_MUTANTS),,./test/placement ./cmd/ctl/internal/week) | grep -v '^=== \|^ *--- PASS\|^PASS\|^ok'
 
 .PHONY: demo
 demo: build ## Start a cluster, serve a web page from a container, and kill the leader.

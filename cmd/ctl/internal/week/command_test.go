@@ -1,0 +1,229 @@
+package week
+
+import (
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// action is a command that the operator runs, with what the model has seen around it.
+type action struct {
+	line  string
+	image string // that it deploys to the main service, if it does
+	outcome
+
+	before, after spec
+	healthy       bool // before it, all nodes worked, and only good containers ran, in all slots
+	unpromoted    bool // before it, the spec was one that had never been promoted
+	failing       bool // before it, history said that the spec has failed
+}
+
+func (a *action) has(words string) bool { return strings.Contains(a.line+" ", " "+words+" ") }
+
+func (a *action) isRollback() bool { return a.has("rollback") }
+
+func (a *action) isPlainRollback() bool { return a.isRollback() && !a.has("--to") }
+
+func (a *action) isDocker() bool { return strings.HasPrefix(a.line, "docker") }
+
+// waited reports whether the command has said that the tasks are as it wanted them.
+func (a *action) waited() bool { return a.code == 0 && !a.isDocker() && !a.has("-d") }
+
+func (a *action) isHeld() bool { return strings.Contains(a.output, "canary stage") }
+
+// run runs a command of ctl, and checks it.
+func (w *world) run(line string) outcome { return w.runWith(line, "", "") }
+
+func (w *world) runWith(line, stdin, image string) outcome {
+	return w.act(&action{line: "ctl " + line, image: image}, func() outcome { return w.ctl(line, stdin) })
+}
+
+func (w *world) act(a *action, do func() outcome) outcome {
+	if w.kind == scheduled {
+		w.locked(func() { w.note("%s", a.line) })
+		a.outcome = do()
+		w.locked(func() { w.record(a) })
+		return a.outcome
+	}
+	a.before = w.inspect(w.main())
+	named := w.namedImage(a)
+	if a.has("stable") {
+		a.failing = strings.Contains(w.ctl("service history -n 1 "+w.main(), "").output, "failed:")
+	}
+	w.locked(func() { w.expect(a, named) })
+	a.outcome = do()
+	a.after = w.inspect(w.main())
+	w.locked(func() {
+		w.record(a)
+		w.checkReplicas(a)
+		w.checkRollback(a)
+		w.checkPromise(a)
+	})
+	return a.outcome
+}
+
+// namedImage returns the image of the version or release that a command names with --to, or "".
+func (w *world) namedImage(a *action) string {
+	number := find(a.line, `--to (\d+)`)
+	switch {
+	case number == "":
+		return ""
+	case a.has("stack"):
+		planned := w.ctl("stack rollback shop --dry-run --to "+number, "").output
+		return cmp.Or(find(planned, `container.image .* → "(web:[\w-]+)`), a.before.image)
+	}
+	var versions []struct {
+		Version string
+		Object  struct{ Spec json.RawMessage }
+	}
+	if err := json.Unmarshal([]byte(w.ctl("service history -o json "+w.main(), "").output), &versions); err != nil {
+		w.t.Fatal(err)
+	}
+	for _, v := range versions {
+		if v.Version == number {
+			return find(string(v.Object.Spec), `(web:[\w-]+)`)
+		}
+	}
+	return ""
+}
+
+// expect notes what a command allows, before it runs.
+func (w *world) expect(a *action, named string) {
+	w.note("%s", a.line)
+	if !slices.Contains(w.replicas, a.before.replicas) {
+		w.fail("the service has %d replicas, though nobody has scaled it", a.before.replicas)
+	}
+	a.unpromoted = !w.mayRunEverywhere(a.before.image)
+	a.healthy = w.calm(time.Minute) && w.count(isGood) == w.room(a.before) && len(w.running(w.main())) == w.room(a.before) &&
+		is(a.before.image, good)
+	if !a.unpromoted {
+		w.rotated = ""
+	}
+	w.approved[named] = true
+	if a.image != "" && len(w.running(w.main())) == 0 && is(a.before.image, impossible) && !a.unpromoted {
+		w.approved[a.image] = true // a service that has been rolled out to no task has nothing to protect
+	}
+	if a.has("promote") {
+		w.approved[a.before.image] = true
+	}
+	if _, known := w.deployedAt[a.image]; !known {
+		w.deployedAt[a.image] = time.Now()
+	}
+	if a.isRollback() && a.has("stack") {
+		w.actedAt = time.Now()
+	}
+	if changes := a.image != "" || a.isRollback() || a.has("scale") || a.has("rotate") || a.has("promote") || a.has("resume"); changes {
+		w.claims = nil
+	}
+}
+
+// record adds the output of a command to the transcript, and collects its advice.
+func (w *world) record(a *action) {
+	for line := range strings.Lines(a.output) {
+		w.note("    %s", strings.TrimSpace(line))
+	}
+	w.note("    exit code %d", a.code)
+	w.advice = nil
+	for _, found := range regexp.MustCompile(`\bctl ((?:service|stack|node|secret) [^;,"\n)]+)`).FindAllStringSubmatch(a.output, -1) {
+		w.advice = append(w.advice, found[1])
+	}
+	if a.has("promote") && a.unpromoted && !strings.Contains(a.output, " promoted") {
+		w.approved[a.before.image] = false
+	}
+	if a.code == 2 {
+		w.fail("ctl does not understand: %s", a.line)
+	}
+}
+
+func (w *world) checkReplicas(a *action) {
+	toNumber := a.isRollback() && a.has("--to") && !a.has("stable")
+	mayScale := a.has("scale") || a.has("deploy") || toNumber || a.isRollback() && (a.has("stack") || a.isDocker())
+	w.atomic = w.atomic || a.has("--atomic")
+	switch {
+	case w.atomic: // the managers may roll the stack back at any time from now on
+		w.replicas = []int{2, 3, 4}
+	case a.has("deploy") && w.failureAction == "rollback": // as in Swarm, the automatic rollback takes back the whole update
+		w.replicas = append(w.replicas, 3)
+	case mayScale && w.kind == stack && w.failureAction == "rollback" && a.isRollback():
+		w.replicas = append(w.replicas, a.after.replicas)
+	case mayScale:
+		w.replicas = []int{a.after.replicas}
+	case !slices.Contains(w.replicas, a.after.replicas):
+		w.fail("the command has changed the replicas from %d to %d", a.before.replicas, a.after.replicas)
+	}
+}
+
+func (w *world) checkRollback(a *action) {
+	changed := a.after != a.before
+	// The rollback of a stack is no abort if the canary is not its release's.
+	aborts := a.isPlainRollback() && a.unpromoted && changed && w.mayRunEverywhere(a.after.image)
+	switch {
+	case a.isPlainRollback() && w.aborted && (a.code == 0 || changed) && w.kind != stack:
+		w.fail("a second rollback after an abort is not refused")
+	case a.isRollback() && !a.has("stack") && changed && a.after.image != a.before.image && !w.mayRunEverywhere(a.after.image):
+		w.fail("the rollback goes to %s, which was never promoted", a.after.image)
+	case aborts && w.rotated != "" && a.after.secretID != w.rotated:
+		w.fail("the abort has undone a rotation")
+	case a.has("stable") && a.code == 0 && a.failing && a.after.image == a.before.image && !is(a.before.image, good):
+		w.fail("--to stable has chosen the failing %s", a.after.image)
+	}
+	if aborts {
+		w.aborted = true
+	} else if changed || a.image != "" {
+		w.aborted = false
+	}
+	if a.after.secretID != a.before.secretID {
+		w.rotated = ""
+	}
+}
+
+// checkPromise checks a command that deploys or rolls back.
+func (w *world) checkPromise(a *action) {
+	if a.has("deploy") && a.code == 6 && !strings.Contains(a.output, "by manager") { // an automatic rollback is a conflict
+		w.fail("the deployment conflicts, though nobody else deploys")
+	}
+	rollsOut := a.image != "" || a.isRollback() || a.has("promote") || a.has("resume")
+	if !rollsOut || !w.calm(a.took+time.Minute) {
+		return
+	}
+	image, canaries := a.after.image, w.canary
+	switch {
+	case a.waited() && a.image != "" && image != a.image:
+		w.fail("the command succeeds, but the service has %s", image)
+	case a.waited() && is(image, crashes):
+		w.fail("the command succeeds, but %s crashes at once", image)
+	case a.waited() && is(image, good) && !a.isHeld():
+		w.claim(func() {
+			if n := w.count(func(c *container) bool { return c.image == image }); n != w.room(a.after) || n != len(w.running(w.main())) {
+				w.fail("the command has succeeded, but %d of %d containers have %s", n, len(w.running(w.main())), image)
+			}
+		})
+	}
+	if a.image == "" || !a.healthy || a.before.replicas != a.after.replicas || w.kind == stack {
+		return
+	}
+	// These are the promises of the update's settings, to a service that was healthy.
+	switch {
+	case is(a.image, good):
+		w.claim(func() {
+			if w.count(func(c *container) bool { return c.image == a.image }) == 0 {
+				w.fail("no container has %s", a.image)
+			}
+		})
+	case is(a.image, crashes) && w.startFirst && !a.unpromoted:
+		w.claimGood(w.room(a.before), "start-first")
+	case canaries > 0 && !is(a.image, crashLate) && !a.unpromoted:
+		w.claimGood(w.room(a.before)-canaries, "the canary")
+	}
+}
+
+func (w *world) claimGood(least int, protection string) {
+	w.claim(func() {
+		if n := w.count(isGood); n < least {
+			w.fail("despite %s, only %d good containers are left", protection, n)
+		}
+	})
+}

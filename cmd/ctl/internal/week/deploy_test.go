@@ -1,0 +1,129 @@
+package week
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// file has the images of the stack's Compose file. A lone service has only web.
+type file struct{ web, db, migrate, worker string }
+
+const nowhere = "node.labels.none==true"
+
+func (w *world) compose() string {
+	constraints := ""
+	if is(w.file.web, impossible) {
+		constraints = nowhere
+	}
+	return fmt.Sprintf(`
+services:
+  db: {image: %q, network_mode: none}
+  worker: {image: %q, network_mode: none}
+  migrate:
+    image: %q
+    network_mode: none
+    depends_on: [db]
+    deploy: {mode: replicated-job, restart_policy: {condition: none}}
+  web:
+    image: %q
+    network_mode: none
+    secrets: [key]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+    deploy:
+      replicas: 3
+      labels: {holdfast.canary: "%d", holdfast.promote-after: %v}
+      placement: {constraints: [%s]}
+      update_config: {failure_action: %s, order: %s}
+secrets:
+  key: {environment: KEY}
+`, w.file.db, w.file.worker, w.file.migrate, w.file.web, w.canary, w.promoteAfter, constraints, w.failureAction, w.order())
+}
+
+// deployNew changes some images, and deploys them.
+func (w *world) deployNew(s *step) {
+	w.file.web = w.build("web", choose(s, good, good, good, good, crashes, crashLate, crashLate, impossible))
+	if w.kind == stack {
+		for name, image := range map[string]*string{"db": &w.file.db, "worker": &w.file.worker} {
+			if is(*image, crashes) {
+				*image = name + ":fixed-" + good
+			}
+		}
+		switch choose(s, "", "", "db", "worker") {
+		case "db":
+			w.file.db = w.build("db", crashes)
+		case "worker":
+			w.file.worker = w.build("worker", crashes)
+		}
+		if choose(s, false, true) {
+			w.file.migrate = w.build("migrate", works)
+		}
+	}
+	w.deploy(s)
+}
+
+// deploy deploys the present images.
+func (w *world) deploy(s *step) {
+	image, detach := w.file.web, choose(s, "", "", " -d")
+	constraint, flag := []string{}, "--constraint-rm"
+	if is(image, impossible) {
+		constraint, flag = []string{nowhere}, "--constraint-add"
+	}
+	withDocker := choose(s, false, false, false, true)
+	if withDocker {
+		w.act(&action{line: "docker service update --image " + image + " " + w.main(), image: image}, func() outcome {
+			return w.updateWithDocker(w.main(), "", func(spec map[string]any) {
+				object(spec, "TaskTemplate", "ContainerSpec")["Image"] = image
+				object(spec, "TaskTemplate")["Placement"] = map[string]any{"Constraints": constraint, "MaxReplicas": w.maxPerNode()}
+			})
+		})
+	}
+	switch {
+	case w.kind != stack && !withDocker:
+		w.runWith(fmt.Sprintf("service update --image %s %s %s web%s", image, flag, nowhere, detach), "", image)
+	case w.kind == stack && !withDocker:
+		w.deployStack(choose(s, "", " --atomic") + detach)
+	case w.kind == stack && choose(s, false, true):
+		// Docker's change becomes a release after five seconds, while ctl is between its read and its write.
+		time.Sleep(4500 * time.Millisecond)
+		w.deployStackSlowly()
+	}
+}
+
+func (w *world) maxPerNode() int {
+	if w.onePerNode {
+		return 1
+	}
+	return 0
+}
+
+func (w *world) deployStack(flags string) {
+	w.expectMigration()
+	o := w.runWith("stack deploy -c - shop"+flags, w.compose(), w.file.web)
+	w.locked(func() {
+		w.note("    the file has %+v", w.file)
+		hasCrash := is(w.file.db, crashes) || is(w.file.worker, crashes)
+		switch waited := !strings.Contains(flags, "-d") && w.calm(o.took+time.Minute); {
+		case waited && hasCrash && o.code == 0:
+			w.fail("the deployment succeeds, though a service crashes at once")
+		case waited && is(w.file.db, crashes) && !strings.Contains(flags, "atomic") && o.took > 3*time.Minute && !is(w.file.web, impossible):
+			w.fail("the release fails only after %v, though its database crashes at once", o.took)
+		}
+	})
+}
+
+func (w *world) deployStackSlowly() {
+	w.expectMigration()
+	w.act(&action{line: "ctl stack deploy -c - shop -d", image: w.file.web}, func() outcome {
+		w.manager.Latency.Store(int64(300 * time.Millisecond))
+		defer w.manager.Latency.Store(0)
+		return w.ctl("stack deploy -c - shop -d", w.compose())
+	})
+}
+
+// expectMigration notes it if a deployment is about to change the migration. That stops its run, and begins another.
+func (w *world) expectMigration() {
+	if w.inspect(migration).image != w.file.migrate {
+		w.locked(func() { w.mayRerun, w.actedAt = true, time.Now() })
+	}
+}

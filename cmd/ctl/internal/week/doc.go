@@ -1,0 +1,20 @@
+// Package week has only tests. They simulate an operator's week: random commands of ctl and calls of Docker's API, between lost nodes,
+// elections and outages. The commands and the manager's services and controllers are the real ones. The engines, the clock and raft are not.
+//
+//	go test ./cmd/ctl/internal/week                                   # a few seeds
+//	HOLDFAST_WEEK=0-1999 go test -timeout 0 ./cmd/ctl/internal/week   # a range of seeds, or one
+//
+// A seed draws a setting (a service, a stack or a scheduled job) and some steps. One kind of step runs a command that the product has just
+// printed as advice. A failure is shrunk to the fewest steps that still fail, and printed with the commands and their output.
+//
+// The model knows only what a user can see: the commands, their output, and the containers of the engines. It checks these rules:
+//
+//   - An image that was never promoted runs in no more slots than its canaries, unless the user has named it with --to.
+//   - A command that exits with 0 has done what it said, once the cluster has settled.
+//   - Only scaling, a deployment, a rollback to a numbered version and the rollback of a stack change the number of replicas. So does
+//     Docker's rollback, and the automatic rollback of an update that has changed them, as in Swarm.
+//   - A run of a job is repeated or stopped only where docs/orchestration.md says so.
+//   - ls, why, history, the web UI and the metrics agree with each other and with the engines.
+//
+// Goroutines race as they do in a manager, so a seed may fail in only some of its runs.
+package week

@@ -1,0 +1,154 @@
+package week
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/api"
+)
+
+// model is what an operator expects after the commands so far.
+type model struct {
+	setting
+	images int  // how many were built
+	file   file // the last one that was deployed
+
+	approved   map[string]bool      // the images that may run in all slots
+	deployedAt map[string]time.Time // when an image was first deployed
+	replicas   []int                // the numbers that the main service may have
+
+	atomic   bool   // a deployment has had --atomic
+	aborted  bool   // the last change of the main service was an abort
+	rotated  string // the ID of the secret that was rotated while the present canary waited, or ""
+	advice   []string
+	claims   []func()  // what the last command has promised, for when the cluster has settled
+	actedAt  time.Time // when the operator last changed the migration, or rolled the stack back
+	upsetAt  time.Time // when a node or the managers last went away or came back
+	mayRerun bool      // the migration may run though it has completed with the same image
+	silent   bool      // the schedule is suspended or removed
+	silentAt time.Time // when that has last changed
+}
+
+func newModel(s setting) model {
+	return model{setting: s, approved: map[string]bool{}, deployedAt: map[string]time.Time{}}
+}
+
+// calm reports whether all nodes work, and have for some time.
+func (w *world) calm(d time.Duration) bool {
+	return time.Since(w.upsetAt) > d && !slices.ContainsFunc(w.engines, func(e *engine) bool { return e.cutOff || e.drained })
+}
+
+// mayRunEverywhere reports whether an image of the main service needs no promotion, or has got one.
+func (w *world) mayRunEverywhere(image string) bool {
+	return w.canary == 0 || w.approved[image] || w.hasEarnedPromotion(image)
+}
+
+// hasEarnedPromotion reports whether a container with an image has run for the time of promote-after before any has crashed.
+func (w *world) hasEarnedPromotion(image string) bool {
+	firstCrash := time.Now()
+	for _, c := range w.containers {
+		// The managers cannot know of a crash on a node that they have lost.
+		if c.image == image && c.state == api.TaskState_FAILED && c.ended.Before(firstCrash) && w.engine(c.node).lostAt.Before(c.started) {
+			firstCrash = c.ended
+		}
+	}
+	return w.promoteAfter > 0 && slices.ContainsFunc(w.containers, func(c *container) bool {
+		earned := c.started.Add(w.promoteAfter)
+		return c.image == image && !earned.After(firstCrash) && (c.runs() || !earned.After(c.ended))
+	})
+}
+
+// started checks a container that has just started.
+func (w *world) started(c *container) {
+	switch c.service {
+	case w.main():
+		w.checkCanaries(c.image)
+	case migration:
+		completed := func(o *container) bool {
+			return o.image == c.image && o.state == api.TaskState_COMPLETE && w.engine(o.node).lostAt.Before(o.started)
+		}
+		if slices.ContainsFunc(w.containers, completed) && !w.mayRerun {
+			w.fail("the migration %s runs again, though it has completed", c.image)
+		}
+		w.mayRerun = false
+	case report:
+		w.checkScheduledRun(c)
+	}
+}
+
+func (w *world) checkCanaries(image string) {
+	slots := map[string]bool{}
+	for _, c := range w.running(w.main()) {
+		// A canary that was lost with its node may have been replaced by another.
+		if c.image == image && c.desired == api.TaskState_RUNNING && w.engine(c.node).lostAt.Before(w.deployedAt[image]) {
+			slots[c.slot] = true
+		}
+	}
+	if len(slots) > w.canary && !w.mayRunEverywhere(image) {
+		w.fail("%s was never promoted, and runs in %d slots", image, len(slots))
+	}
+}
+
+func (w *world) checkScheduledRun(c *container) {
+	if w.silent && time.Since(w.silentAt) > 5*time.Second {
+		w.fail("the job runs, though it has no active schedule")
+	}
+	// After an outage or a suspension, the run that catches up can be close to the next one.
+	if !w.calm(2*time.Minute) || time.Since(w.silentAt) < 2*time.Minute && !w.silent {
+		return
+	}
+	for _, o := range w.containers {
+		if o != c && o.service == report && time.Since(o.started) < 30*time.Second {
+			w.fail("the job runs twice for one due time")
+		}
+	}
+}
+
+// ended checks a container that has just ended.
+func (w *world) ended(c *container) {
+	if c.service != migration || c.state != api.TaskState_SHUTDOWN {
+		return
+	}
+	// The engine starts a container a moment after it was told to.
+	since := c.started.Add(-2 * time.Second)
+	if w.actedAt.Before(since) && w.upsetAt.Before(since) {
+		w.fail("the migration %s was stopped halfway, and nobody had asked for that", c.image)
+	}
+}
+
+// claim adds a check for when the cluster has settled. It runs under the lock, and only if no node and no manager was away meanwhile.
+func (w *world) claim(check func()) { w.claims = append(w.claims, check) }
+
+// settle lets time pass, and checks what the last command has promised.
+func (w *world) settle() {
+	const wait = 30 * time.Second
+	time.Sleep(wait + 123*time.Millisecond) // between two steps of the engines
+	heard := false
+	w.locked(func() {
+		for _, check := range w.claims {
+			check()
+		}
+		w.claims, heard = nil, time.Since(w.upsetAt) > wait+5*time.Second
+	})
+	if heard && w.kind != scheduled {
+		w.checkViews(w.main())
+	}
+}
+
+// count returns how many containers of the main service run that meet a condition.
+func (w *world) count(meets func(*container) bool) int {
+	return len(slices.DeleteFunc(w.running(w.main()), func(c *container) bool { return !meets(c) }))
+}
+
+func isGood(c *container) bool { return is(c.image, good) }
+
+// room returns how many containers the main service has when all is well.
+func (w *world) room(s spec) int {
+	switch {
+	case w.kind == global:
+		return len(w.engines)
+	case w.onePerNode:
+		return min(s.replicas, len(w.engines))
+	}
+	return s.replicas
+}

@@ -1,0 +1,175 @@
+// Package managertest runs a manager's services and controllers without sockets, files or raft, so that they work in a bubble of
+// testing/synctest. It is for Holdfast's own tests of ctl, which cannot import the manager's internal packages,
+// and it may change at any time.
+//
+//	m := managertest.New(t, "node1")
+//	c, err := client.New(client.Options{Endpoints: []string{"unix:///m"}, Dial: m.Dial})
+package managertest
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+	"google.golang.org/grpc/test/bufconn"
+
+	"holdfast/api"
+	"holdfast/ca"
+	"holdfast/internal/descriptors"
+	"holdfast/manager/controllers"
+	"holdfast/manager/dispatcher"
+	"holdfast/manager/leader"
+	"holdfast/manager/metrics"
+	"holdfast/manager/rules"
+	"holdfast/manager/stackapi"
+	"holdfast/manager/state/raft"
+	"holdfast/manager/state/raft/storage"
+	"holdfast/manager/state/store"
+	"holdfast/manager/state/store/storetest"
+)
+
+// ClusterID is the ID of the cluster.
+const ClusterID = "cluster"
+
+// Manager is a cluster of one manager. Its methods may be called concurrently, except Start, Stop and Elect.
+type Manager struct {
+	// Ahead is how far the manager's clock is ahead, and Latency how long each call takes to arrive. Both are in nanoseconds.
+	Ahead, Latency atomic.Int64
+
+	t       testing.TB
+	store   *store.MemoryStore
+	files   *descriptors.Files
+	logger  *slog.Logger
+	metrics *metrics.Metrics
+	user    *os.File // a real socket, by which the servers identify the local user
+
+	process atomic.Pointer[process] // nil while the manager is stopped
+}
+
+// process is what runs between Start and Stop.
+type process struct {
+	ctx             context.Context //nolint:containedctx // it ends with the process
+	stop            context.CancelFunc
+	running         sync.WaitGroup
+	control, docker *bufconn.Listener
+	stacks          *stackapi.Server
+	dispatcher      *dispatcher.Server
+	workers         atomic.Pointer[dispatcher.Leader]
+	resign          func()
+}
+
+// New founds a cluster with some engines that have joined, and starts its manager. The manager stops when the test ends.
+func New(t testing.TB, engines ...string) *Manager {
+	t.Helper()
+	m := &Manager{t: t, metrics: metrics.New(), logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
+	m.store = storetest.NewLeader(t, "m", store.Options{ClusterID: ClusterID, Clock: m.now}).Auto(true).Store
+	_, err := m.store.Update(t.Context(), func(tx *store.Tx) error { return found(tx, engines) })
+	m.check(err)
+	m.files, err = descriptors.New()
+	m.check(err)
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	m.check(err)
+	m.user = os.NewFile(uintptr(pair[0]), "user") //nolint:gosec // a file descriptor
+	m.metrics.Watch(metrics.Sources{
+		Store: m.store, Node: leading{}, ClusterID: ClusterID, Clock: m.now, StateDir: os.TempDir(),
+		Watches: func() (int64, int64) { return 0, 0 }, Certificate: func() ca.Period { return ca.Period{} },
+	})
+	t.Cleanup(func() {
+		m.Stop()
+		m.check(errors.Join(m.user.Close(), unix.Close(pair[1])))
+	})
+	m.Start()
+	return m
+}
+
+func found(tx *store.Tx, engines []string) error {
+	spec := rules.DefaultClusterSpec()
+	spec.Controllers = true
+	_, err := store.Clusters.Create(tx, &api.Cluster{ID: ClusterID, Format: store.Format, Spec: spec})
+	self := leader.NewMember("manager", "manager")
+	self.ManagerStatus = &api.ManagerStatus{Addr: "192.0.2.1:2377"}
+	nodes := []*api.Node{self}
+	for _, name := range engines {
+		nodes = append(nodes, &api.Node{ID: name, Spec: api.NodeSpec{Membership: api.NodeSpec_ACCEPTED}})
+	}
+	for _, n := range nodes {
+		if err == nil {
+			_, err = store.Nodes.Create(tx, n)
+		}
+	}
+	return err
+}
+
+func (m *Manager) check(err error) {
+	m.t.Helper()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *Manager) now() time.Time { return time.Now().Add(time.Duration(m.Ahead.Load())) }
+
+// Start starts the manager, unless it runs. Only the store is left from before.
+func (m *Manager) Start() {
+	if m.process.Load() != nil {
+		return
+	}
+	const buffer = 16 << 10
+	p := &process{control: bufconn.Listen(buffer), docker: bufconn.Listen(buffer), resign: func() {}}
+	p.ctx, p.stop = context.WithCancel(context.Background())
+	m.serve(p)
+	m.process.Store(p)
+	m.Elect()
+}
+
+// Stop stops the manager, unless it is stopped. That is an outage of all managers.
+func (m *Manager) Stop() {
+	if p := m.process.Swap(nil); p != nil {
+		p.stop()
+		p.resign()
+		p.running.Wait()
+	}
+}
+
+// Elect replaces all that runs on the leader, as an election does. Clients and engines keep their connections.
+func (m *Manager) Elect() {
+	p := m.process.Load()
+	if p == nil {
+		return
+	}
+	p.resign()
+	workers := &dispatcher.Leader{Store: m.store, ClusterID: ClusterID, Clock: m.now}
+	p.workers.Store(workers)
+	tasks := []leader.Task{
+		workers,
+		&stackapi.Recorder{Store: m.store, Clock: m.now},
+		&controllers.FutureTimes{Store: m.store, Clock: m.now},
+		&controllers.Services{Store: m.store, ClusterID: ClusterID, Clock: m.now, Confirmed: workers.Confirmed},
+		&controllers.Scheduler{Store: m.store, ClusterID: ClusterID, Clock: m.now},
+		&stackapi.Outcomes{Stacks: p.stacks, Store: m.store, Clock: m.now},
+	}
+	term, end := context.WithCancel(p.ctx)
+	var leading sync.WaitGroup
+	leading.Go(func() { leader.Run(term, m.store, m.logger, tasks...) })
+	p.resign = func() {
+		end()
+		leading.Wait()
+	}
+}
+
+// WriteMetrics writes what Prometheus gets.
+func (m *Manager) WriteMetrics(w io.Writer) error { return m.metrics.WriteMetrics(w) }
+
+// leading stands in for the raft node of a leader.
+type leading struct{}
+
+func (leading) Status(context.Context) (raft.Status, error) { return raft.Status{Leading: true}, nil }
+
+func (leading) Log() storage.Metrics { return storage.Metrics{} }
