@@ -5408,7 +5408,7 @@ type JobRun struct {
 	EndedAt   *types.Timestamp `protobuf:"bytes,5,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
 	// Why it has failed, or was skipped.
 	Message string `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
-	// From cluster format 3 on: a digest of the spec with which the run completed. It is set when that spec is replaced.
+	// From cluster format 3 on: a digest of the spec of the run. It is set when that spec is replaced. In format 3, only completed runs have it.
 	SpecDigest       []byte `protobuf:"bytes,7,opt,name=spec_digest,json=specDigest,proto3" json:"spec_digest,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

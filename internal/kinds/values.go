@@ -9,6 +9,9 @@ import (
 // StackLabel is the label whose value is the name of the stack that an object belongs to.
 const StackLabel = "com.docker.stack.namespace"
 
+// ImageLabel is the label in which both docker and ctl record the image of a service as the Compose file names it.
+const ImageLabel = "com.docker.stack.image"
+
 // stack is the field of all kinds that can belong to a stack.
 func stack[T Typed[T]]() Field[T] {
 	return Field[T]{Name: "stack", Values: func(o T) []string { return one(o.Annotated().Labels[StackLabel]) }}

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"bytes"
-	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -12,6 +11,7 @@ import (
 	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -85,19 +85,26 @@ func (from Source) changeRuns(tx *store.Tx, old, s *api.Service, forced bool) er
 // complete, such as a migration.
 func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
 	complete := jobs.LastRun(old).GetOutcome() == api.JobRun_COMPLETE
-	if complete {
+	// A manager of format 3 takes any run with a digest for a completed one.
+	if complete || from != rotated && jobs.LastRun(old) != nil && versionrecord.KeepsPromotions(tx) {
 		if err := recordSpecDigest(tx, old, s); err != nil {
 			return err
 		}
-	}
-	if from == rotated || from == Earlier && complete {
-		return nil
 	}
 	digest, err := servicespec.WorkDigest(&s.Spec.Task)
 	if err != nil {
 		return err
 	}
-	completedBefore := slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return bytes.Equal(r.SpecDigest, digest) })
+	var tried, completedBefore bool
+	for _, r := range s.JobRuns {
+		if bytes.Equal(r.SpecDigest, digest) {
+			tried, completedBefore = true, completedBefore || r.Outcome == api.JobRun_COMPLETE
+		}
+	}
+	leftUndone := tried && !completedBefore
+	if from == rotated || from == Earlier && complete && !leftUndone {
+		return nil
+	}
 	why := "not repeated: the job was rolled back to a spec that had completed"
 	if jobs.Runs(old) {
 		why += "; the run with the later spec was stopped"
@@ -109,7 +116,7 @@ func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
 	return nil
 }
 
-// recordSpecDigest notes in the completed last run of a job with which spec it ran, before that spec is replaced.
+// recordSpecDigest notes in the last run of a job with which spec it ran, before that spec is replaced.
 func recordSpecDigest(tx *store.Tx, old, s *api.Service) (err error) {
 	run := jobs.LastRun(s)
 	if store.FormatOf(tx) < store.FormatCanaries || len(run.SpecDigest) > 0 {

@@ -33,6 +33,8 @@ type deployment struct {
 
 	// keepsRotations is set for an abort. A secret or config that was rotated since the release then stays in use.
 	keepsRotations bool
+	// undoesRelease is set for a rollback that only takes back the deployed release. The rotations before that are no part of it.
+	undoesRelease bool
 
 	// refs holds the objects that services may refer to, by the noun of their kind, then by their name in lower case.
 	refs map[string]map[string]ref

@@ -11,9 +11,10 @@ import (
 
 // isUnpromoted reports whether a release is pending, and nobody has promoted its spec for a service. r may be nil.
 func isUnpromoted(tx store.ReadTx, r *api.Release, s *api.Service) bool {
-	isPending := r != nil && r.SucceededAt == nil && r.Failure == ""
-	return isPending && (hasDroppedCanaries(r, s) || versionrecord.AwaitsPromotion(tx, s))
+	return isPending(r) && (hasDroppedCanaries(r, s) || versionrecord.AwaitsPromotion(tx, s))
 }
+
+func isPending(r *api.Release) bool { return r != nil && r.SucceededAt == nil && r.Failure == "" }
 
 // hasDroppedCanaries reports whether a service has got other tasks since a release, while it waited for a promotion.
 func hasDroppedCanaries(r *api.Release, s *api.Service) bool {
@@ -21,14 +22,15 @@ func hasDroppedCanaries(r *api.Release, s *api.Service) bool {
 }
 
 // markUnpromoted returns the deployed release as it is to be stored once next replaces it, or nil if it stays as it is. No rollback may
-// choose it later, since that would give its canaries' spec to all tasks.
+// choose it later, since that would give its canaries' spec to all tasks, or deploy what a user has just stopped.
 func (d *deployment) markUnpromoted(next *api.Release) *api.Release {
-	if !d.unpromoted || !versionrecord.KeepsPromotions(d.tx) {
+	aborted := next.RollbackOf != 0 && isPending(d.releases.deployed())
+	if !d.unpromoted && !aborted || !versionrecord.KeepsPromotions(d.tx) {
 		return nil
 	}
 	d.written++
 	marked := d.releases.deployed().Copy()
-	marked.NeverPromoted, marked.Aborted = true, next.RollbackOf != 0
+	marked.NeverPromoted, marked.Aborted = d.unpromoted, aborted
 	return marked
 }
 
@@ -45,14 +47,31 @@ func (d *deployment) followsAbort() bool {
 	return d.request.Caller == leader.Caller && failed != nil && slices.ContainsFunc(services().ofStack(d.tx, d.stack), wasAborted)
 }
 
+// predatesRelease reports whether a secret or config is older than the deployed release, and no deployment has created or named it.
+func (d *deployment) predatesRelease(m api.Meta) bool {
+	hasWrittenIt := func(r *api.Release) bool {
+		return r.Meta.CreatedVersion.Index == m.CreatedVersion.Index || r.Meta.CreatedVersion.Index == m.SpecVersion.Index
+	}
+	deployed := d.releases.deployed()
+	// The first release that is kept may be long after the deployment that has created the object.
+	isBetween := deployed != nil && !deployed.Recorded && d.releases[0].Meta.CreatedVersion.Index < m.CreatedVersion.Index &&
+		m.SpecVersion.Index < deployed.Meta.CreatedVersion.Index
+	return isBetween && !store.Verbatim(d.tx) && !slices.ContainsFunc(d.releases, hasWrittenIt)
+}
+
 // rotatedFor returns the object that has the name of an item if a rotation has put it there and the deployment keeps that. Otherwise it
 // returns the zero T.
 func (k kind[T, S]) rotatedFor(d *deployment, it *item[S]) (rotated T) {
-	if !d.keepsRotations {
+	if !d.undoesRelease {
 		return rotated
 	}
 	o := k.named(d.tx, objectName(it.name))
-	if o == rotated || k.labels(o)[store.StackLabel] != d.stack {
+	switch {
+	case o == rotated || k.labels(o)[store.StackLabel] != d.stack:
+		return rotated
+	case d.predatesRelease(o.GetMeta()):
+		return o
+	case !d.keepsRotations:
 		return rotated
 	}
 	// What a deployment has created is in its release. A release that records docker's changes can have rotated objects, too.

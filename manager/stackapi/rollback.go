@@ -89,6 +89,7 @@ func (s *Server) rollBack(
 				return errDecode
 			}
 			d.keepsRotations = r.Number == 0 && d.hasCanaries() || d.followsAbort()
+			d.undoesRelease = r.Number == 0 || d.request.Caller == leader.Caller
 			return explainRollback(apply(d, p), source.Number)
 		})
 		if !errors.Is(err, errDecode) {
@@ -166,7 +167,7 @@ func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 	}
 	var found *api.Release
 	for _, r := range d.releases {
-		if r != now && !r.Uninstalled && r.Failure == "" && !r.NeverPromoted {
+		if r != now && !r.Uninstalled && r.Failure == "" && !r.NeverPromoted && !r.Aborted {
 			found = r
 		}
 	}

@@ -154,6 +154,10 @@ func (s *subject) says(why string) string {
 
 // isUndone reports whether the service was rolled back since the deployment, or its update was paused: retry lets paused ones begin anew.
 func (t *trial) isUndone(s *subject) bool {
+	if jobs.IsJob(&s.Spec) { // a job has no update status
+		isLaterRollback := func(r *api.VersionRecord) bool { return r.Rollback && r.Revision > t.release.Meta.CreatedVersion.Index }
+		return slices.ContainsFunc(s.VersionRecords, isLaterRollback)
+	}
 	return progress.IsPaused(s.UpdateStatus) ||
 		progress.IsRollback(s.UpdateStatus) && s.Meta.SpecVersion.Index > t.release.Meta.CreatedVersion.Index
 }
@@ -162,7 +166,7 @@ func (t *trial) isUndone(s *subject) bool {
 func (t *trial) undone(s *subject) string {
 	cause := t.cause(s)
 	switch {
-	case cause == "":
+	case cause == "" && s.UpdateStatus != nil:
 		return s.UpdateStatus.Message
 	case progress.IsPaused(s.UpdateStatus):
 		return "its update was paused" + cause

@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/shell"
 )
 
-// printDeployed prints what a deployment changed, or would change in a dry run.
-func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, dryRun bool) error {
+// printDeployed prints what a deployment changed, or would change in a dry run. canRollBack says whether a rollback would undo it.
+func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, dryRun, canRollBack bool) error {
 	if dryRun {
 		return printDryRun(env, stack, r)
 	}
@@ -21,7 +21,7 @@ func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, d
 	if err := printChanges(env, r.Changes); err != nil || !env.HumanOutput() {
 		return err
 	}
-	noteRemoved(env, stack, r)
+	noteRemoved(env, stack, r, canRollBack)
 	if err := env.Printf("release %d", r.Release); err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, d
 }
 
 // noteRemoved names what a deployment has pruned, which docker would have left, and says how to get it back.
-func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse) {
+func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse, canRollBack bool) {
 	var removed, restores []string
 	for _, ch := range r.Changes {
 		if ch.Action != holdfast.StackChange_REMOVED {
@@ -45,11 +45,11 @@ func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse) {
 		return
 	}
 	env.Notef("removed objects that are not part of this release: %s", strings.Join(removed, ", "))
-	if r.Release > 1 {
+	if canRollBack {
 		env.Notef("to roll back to the previous release: ctl stack rollback %s", shell.Quote(stack))
 		return
 	}
-	for _, restore := range restores { // the stack was deployed by another tool, so there is no release to go back to
+	for _, restore := range restores {
 		env.Notef("to restore a removed service: %s", restore)
 	}
 }

@@ -99,7 +99,8 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if !o.dryRun {
 		o.wait.ForRelease(name, done.Release)
 	}
-	return printDeployed(env, name, done, o.dryRun)
+	// Before the first release, the stack may have been deployed by another tool.
+	return printDeployed(env, name, done, o.dryRun, done.Release > 1)
 }
 
 // releaseFlags are the flags that deploy and rollback share.

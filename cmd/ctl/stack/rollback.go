@@ -59,7 +59,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		if !o.dryRun {
 			o.wait.ForRelease(name, done.Release)
 		}
-		return printDeployed(env, name, done, o.dryRun)
+		return printDeployed(env, name, done, o.dryRun, false) // another rollback skips a failed release, and is refused after an abort
 	}
 	if o.dryRun {
 		return change(ctx)

@@ -7,10 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/registry"
+	"holdfast/internal/kinds"
 )
-
-// imageLabel is the label in which both docker and ctl record the image as the Compose file names it.
-const imageLabel = "com.docker.stack.image"
 
 // Service is a service whose image may be pinned.
 type Service struct {
@@ -85,7 +83,7 @@ func (s Service) unchanged(image, stored reference.Named) bool {
 		return false
 	case hasDigest(image):
 		return image.String() == stored.String()
-	case s.FromFile && hasDigest(parse(s.Stored.Annotations.Labels[imageLabel])): // the user has removed the digest from the file
+	case s.FromFile && hasDigest(parse(s.Stored.Annotations.Labels[kinds.ImageLabel])): // the user has removed the digest from the file
 		return false
 	}
 	tagged, ok := stored.(reference.Tagged)

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/registry"
+	"holdfast/internal/kinds"
 )
 
 // expand replaces OLD and NEW with digests.
@@ -86,7 +87,7 @@ func TestPin(t *testing.T) {
 			s := Service{Spec: specOf(tt.image), FromFile: true}
 			if tt.stored != "" {
 				s.Stored = specOf(tt.stored)
-				s.Stored.Annotations.Labels = map[string]string{imageLabel: expand(tt.label)}
+				s.Stored.Annotations.Labels = map[string]string{kinds.ImageLabel: expand(tt.label)}
 				s.Stored.Task.Placement = &api.Placement{Platforms: []*api.Platform{{Os: "old"}}}
 			}
 			var asked []string

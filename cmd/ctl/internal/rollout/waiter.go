@@ -99,9 +99,12 @@ func (w *waiter) run(ctx context.Context, c watcher) error {
 			}
 		case <-look.C:
 			again, err := w.look(time.Now())
-			if err != nil || again == 0 {
+			if err != nil {
+				return err
+			}
+			if again == 0 {
 				w.noteCanaries()
-				return cmp.Or(err, w.errors())
+				return w.errors()
 			}
 			soon = false
 			look.Reset(again)

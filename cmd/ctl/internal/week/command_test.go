@@ -113,7 +113,7 @@ func (w *world) expect(a *action, named string) {
 		w.deployedAt[a.image] = time.Now()
 	}
 	if a.isRollback() && a.has("stack") {
-		w.actedAt = time.Now()
+		w.rolledBackAt = time.Now()
 	}
 	if changes := a.image != "" || a.isRollback() || a.has("scale") || a.has("rotate") || a.has("promote") || a.has("resume"); changes {
 		w.claims = nil

@@ -1,13 +1,14 @@
 package week
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 )
 
 // file has the images of the stack's Compose file. A lone service has only web.
-type file struct{ web, db, migrate, worker string }
+type file struct{ web, db, migrate, worker, added string }
 
 const nowhere = "node.labels.none==true"
 
@@ -16,10 +17,13 @@ func (w *world) compose() string {
 	if is(w.file.web, impossible) {
 		constraints = nowhere
 	}
-	return fmt.Sprintf(`
-services:
-  db: {image: %q, network_mode: none}
-  worker: {image: %q, network_mode: none}
+	services := "services:"
+	if w.file.added != "" {
+		services += fmt.Sprintf("\n  added: {image: %q, network_mode: none}", w.file.added)
+	}
+	return services + fmt.Sprintf(`
+  db: {image: %q, network_mode: none, deploy: &others {update_config: {failure_action: %s}}}
+  worker: {image: %q, network_mode: none, deploy: *others}
   migrate:
     image: %q
     network_mode: none
@@ -37,25 +41,29 @@ services:
       update_config: {failure_action: %s, order: %s}
 secrets:
   key: {environment: KEY}
-`, w.file.db, w.file.worker, w.file.migrate, w.file.web, w.canary, w.promoteAfter, constraints, w.failureAction, w.order())
+`, w.file.db, cmp.Or(w.othersAction, "pause"), w.file.worker, w.file.migrate, w.file.web,
+		w.canary, w.promoteAfter, constraints, w.failureAction, w.order())
 }
 
 // deployNew changes some images, and deploys them.
 func (w *world) deployNew(s *step) {
-	w.file.web = w.build("web", choose(s, good, good, good, good, crashes, crashLate, crashLate, impossible))
+	w.file.web = w.build("web", choose(s, good, good, good, good, crashes, crashLate, crashLate, crashOnce, impossible))
 	if w.kind == stack {
 		for name, image := range map[string]*string{"db": &w.file.db, "worker": &w.file.worker} {
 			if is(*image, crashes) {
 				*image = name + ":fixed-" + good
 			}
 		}
-		switch choose(s, "", "", "db", "worker") {
+		w.file.added = ""
+		switch choose(s, "", "", "", "db", "worker", "added") {
 		case "db":
-			w.file.db = w.build("db", crashes)
+			w.file.db = w.build("db", choose(s, crashes, unhealthy))
+		case "added":
+			w.file.added = w.build("added", crashes)
 		case "worker":
 			w.file.worker = w.build("worker", crashes)
 		}
-		if choose(s, false, true) {
+		if choose(s, "", "migrate") != "" {
 			w.file.migrate = w.build("migrate", works)
 		}
 	}
@@ -69,7 +77,7 @@ func (w *world) deploy(s *step) {
 	if is(image, impossible) {
 		constraint, flag = []string{nowhere}, "--constraint-add"
 	}
-	withDocker := choose(s, false, false, false, true)
+	withDocker := choose(s, "", "", "", "docker") != ""
 	if withDocker {
 		w.act(&action{line: "docker service update --image " + image + " " + w.main(), image: image}, func() outcome {
 			return w.updateWithDocker(w.main(), "", func(spec map[string]any) {
@@ -83,7 +91,7 @@ func (w *world) deploy(s *step) {
 		w.runWith(fmt.Sprintf("service update --image %s %s %s web%s", image, flag, nowhere, detach), "", image)
 	case w.kind == stack && !withDocker:
 		w.deployStack(choose(s, "", " --atomic") + detach)
-	case w.kind == stack && choose(s, false, true):
+	case w.kind == stack && choose(s, "", "slowly") != "":
 		// Docker's change becomes a release after five seconds, while ctl is between its read and its write.
 		time.Sleep(4500 * time.Millisecond)
 		w.deployStackSlowly()
@@ -102,7 +110,7 @@ func (w *world) deployStack(flags string) {
 	o := w.runWith("stack deploy -c - shop"+flags, w.compose(), w.file.web)
 	w.locked(func() {
 		w.note("    the file has %+v", w.file)
-		hasCrash := is(w.file.db, crashes) || is(w.file.worker, crashes)
+		hasCrash := is(w.file.db, crashes) || is(w.file.worker, crashes) || is(w.file.added, crashes)
 		switch waited := !strings.Contains(flags, "-d") && w.calm(o.took+time.Minute); {
 		case waited && hasCrash && o.code == 0:
 			w.fail("the deployment succeeds, though a service crashes at once")
@@ -124,6 +132,6 @@ func (w *world) deployStackSlowly() {
 // expectMigration notes it if a deployment is about to change the migration. That stops its run, and begins another.
 func (w *world) expectMigration() {
 	if w.inspect(migration).image != w.file.migrate {
-		w.locked(func() { w.mayRerun, w.actedAt = true, time.Now() })
+		w.locked(func() { w.mayRerun, w.changedAt = true, time.Now() })
 	}
 }

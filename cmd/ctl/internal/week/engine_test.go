@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,10 +20,12 @@ const (
 // The tag of an image ends with its behavior.
 const (
 	good       = "good"
-	crashes    = "crash"   // after two seconds
-	crashLate  = "late"    // after 40 seconds
-	impossible = "nowhere" // it is deployed with a constraint that no node meets
-	works      = "work"    // it completes after 20 seconds
+	crashes    = "crash"           // after two seconds
+	unhealthy  = "unhealthy-crash" // without ever running
+	crashLate  = "late"            // after 40 seconds
+	crashOnce  = "once"            // only its first container, after twelve seconds
+	impossible = "nowhere"         // it is deployed with a constraint that no node meets
+	works      = "work"            // it completes after 20 seconds
 )
 
 func is(image, behavior string) bool { return strings.HasSuffix(image, behavior) }
@@ -132,12 +135,16 @@ func (w *world) work(e *engine) (cutOff bool) {
 		case c.state > api.TaskState_RUNNING:
 		case c.desired > api.TaskState_COMPLETE:
 			c.state = api.TaskState_SHUTDOWN
+		case c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING && is(c.image, unhealthy):
+			c.state = api.TaskState_FAILED
 		case c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING:
 			c.state, c.started = api.TaskState_RUNNING, now
 			w.containers = append(w.containers, c)
 			w.started(c)
 		case !c.runs():
 		case is(c.image, crashes) && age >= 2*time.Second, is(c.image, crashLate) && age >= 40*time.Second:
+			c.state = api.TaskState_FAILED
+		case is(c.image, crashOnce) && age >= 12*time.Second && w.firstWith(c.image) == c:
 			c.state = api.TaskState_FAILED
 		case is(c.image, works) && age >= 20*time.Second:
 			c.state = api.TaskState_COMPLETE
@@ -148,6 +155,10 @@ func (w *world) work(e *engine) (cutOff bool) {
 		}
 	}
 	return e.cutOff
+}
+
+func (w *world) firstWith(image string) *container {
+	return w.containers[slices.IndexFunc(w.containers, func(c *container) bool { return c.image == image })]
 }
 
 // reports returns the statuses that have changed, by the IDs of their tasks.

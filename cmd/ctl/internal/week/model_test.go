@@ -17,16 +17,17 @@ type model struct {
 	deployedAt map[string]time.Time // when an image was first deployed
 	replicas   []int                // the numbers that the main service may have
 
-	atomic   bool   // a deployment has had --atomic
-	aborted  bool   // the last change of the main service was an abort
-	rotated  string // the ID of the secret that was rotated while the present canary waited, or ""
-	advice   []string
-	claims   []func()  // what the last command has promised, for when the cluster has settled
-	actedAt  time.Time // when the operator last changed the migration, or rolled the stack back
-	upsetAt  time.Time // when a node or the managers last went away or came back
-	mayRerun bool      // the migration may run though it has completed with the same image
-	silent   bool      // the schedule is suspended or removed
-	silentAt time.Time // when that has last changed
+	atomic       bool   // a deployment has had --atomic
+	aborted      bool   // the last change of the main service was an abort
+	rotated      string // the ID of the secret that was rotated while the present canary waited, or ""
+	advice       []string
+	claims       []func()  // what the last command has promised, for when the cluster has settled
+	changedAt    time.Time // when the operator last changed the migration
+	rolledBackAt time.Time // when the operator last rolled the stack back
+	upsetAt      time.Time // when a node or the managers last went away or came back
+	mayRerun     bool      // the migration may run though it has completed with the same image
+	silent       bool      // the schedule is suspended or removed
+	silentAt     time.Time // when that has last changed
 }
 
 func newModel(s setting) model {
@@ -111,7 +112,8 @@ func (w *world) ended(c *container) {
 	}
 	// The engine starts a container a moment after it was told to.
 	since := c.started.Add(-2 * time.Second)
-	if w.actedAt.Before(since) && w.upsetAt.Before(since) {
+	wasReplaced := c.image != w.file.migrate && !w.changedAt.Before(since)
+	if !wasReplaced && w.rolledBackAt.Before(since) && w.upsetAt.Before(since) {
 		w.fail("the migration %s was stopped halfway, and nobody had asked for that", c.image)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"holdfast/internal/prereq"
 	"holdfast/test/sim/planted"
@@ -15,41 +16,124 @@ import (
 // mutant is a fault that the product once had: a condition is forced to be true or false. The simulation must find it.
 type mutant struct {
 	name            string
-	kind            kind // of the runs that can show it
+	setting         setting
+	script          string // that shows it
 	file, condition string
 	value           bool
 }
 
+//nolint:funlen // a table
 func mutants() []mutant {
 	const r, s, rules = "manager/controllers/internal/reconcile/", "manager/stackapi/", "manager/rules/"
+	var (
+		plain       = setting{kind: replicated, failureAction: "pause"}
+		canary      = setting{kind: replicated, failureAction: "pause", canary: 1}
+		timer       = setting{kind: replicated, failureAction: "pause", canary: 1, promoteAfter: time.Minute}
+		crowded     = setting{kind: replicated, failureAction: "pause", canary: 1, onePerNode: true}
+		startFirst  = setting{kind: replicated, failureAction: "pause", startFirst: true}
+		everywhere  = setting{kind: global, failureAction: "pause", canary: 1}
+		stacks      = setting{kind: stack, failureAction: "pause"}
+		stackCanary = setting{kind: stack, failureAction: "pause", canary: 1}
+		tolerant    = setting{kind: stack, failureAction: "pause", canary: 1, othersAction: "continue"}
+		schedule    = setting{kind: scheduled}
+	)
 	return []mutant{
-		{"the abort of a release goes to an unpromoted one", stack, s + "rollback.go", `!r.NeverPromoted`, true},
-		{"a rollback goes to an unpromoted version", replicated, "internal/verdict/wayback.go", `o.GetNeverPromoted()`, false},
-		{"a second rollback spreads the aborted canary", replicated, rules + "service_rollback.go", `versionrecord.AwaitsPromotion(tx, old)`, false},
-		{"a rollback takes scaling back", replicated, "manager/objectapi/restore.go", `now.Spec.GetReplicated() != nil`, false},
-		{"stable has the failing tasks", replicated, "internal/verdict/wayback.go", `servicespec.SameTasksAndPorts(&other, spec)`, false},
-		{"a promotion needs no evidence", replicated, r + "canary.go", `j.confirmed != nil`, false},
-		{"a failed canary is forgotten", replicated, r + "canary.go", `len(s.FailedCanary) > 0`, false},
-		{"a slot without a node is the canary", replicated, r + "survey.go", `!task.Assigned(one.current.Task)`, false},
-		{"a constraint evicts all global tasks", global, r + "global.go", `t == nil || !t.outdated`, true},
-		{"a rotation skips a service that was rolled back", replicated, rules + "rotate.go", `!hadTheName(k.table.Name(o))`, false},
-		{"an abort undoes a rotation", replicated, rules + "rotate.go", `len(s.Rotations) == 0`, true},
-		{"the abort of a release undoes a rotation", stack, s + "promotion.go", `!d.keepsRotations`, true},
-		{"a release waits for those that wait for its database", stack, s + "trial.go", `!s.waitsFor(late)`, true},
-		{"the canary stage hides a crashing service", stack, "cmd/ctl/internal/rollout/waiter.go", `!now.Before(canaryStage)`, true},
-		{"a recorded release is a conflict", stack, s + "release.go", `!ignoresRecorded`, true},
-		{"an automatic rollback stops a migration", stack, s + "runs.go", `jobs.Runs(s)`, false},
-		{"a retry starts a migration over", stack, s + "retry.go", `jobs.Runs(s)`, false},
-		{"start-first loses the good task", replicated, r + "handover.go", `h.isOnProbation(successor)`, false},
-		{"a due time runs twice", scheduled, r + "schedule.go", `due.Equal(r.DueAt)`, false},
-		{"removing a schedule runs the job", scheduled, rules + "job.go", `old.Spec.Schedule != nil`, false},
-		{"a deployment resumes a schedule", scheduled, rules + "service_update.go", `byHand && schedule != nil`, false},
-		{"a run without tasks succeeds", scheduled, r + "job.go", `j.spec.Schedule != nil`, false},
-		{"a lost node stops a schedule", scheduled, r + "job.go", `isDue(j.service, j.clock)`, false},
+		{
+			"the abort of a release goes to an unpromoted one", stackCanary, "deploy deploy rollback",
+			s + "rollback.go", `!r.NeverPromoted`, true,
+		},
+		{
+			"a rollback goes to an unpromoted version", canary, "deploy deploy promote rollback",
+			"internal/verdict/wayback.go", `o.GetNeverPromoted()`, false,
+		},
+		{
+			"a second rollback spreads the aborted canary", canary, "deploy rollback rollback:docker",
+			rules + "service_rollback.go", `versionrecord.AwaitsPromotion(tx, old)`, false,
+		},
+		{
+			"a rollback takes scaling back", plain, "deploy scale:4 rollback",
+			"manager/objectapi/restore.go", `now.Spec.GetReplicated() != nil`, false,
+		},
+		{
+			"stable has the failing tasks", plain, "deploy:late wait:3s wait:3s deploy:crash rollback wait:2m30s rollback:stable",
+			"internal/verdict/wayback.go", `servicespec.SameTasksAndPorts(&other, spec)`, false,
+		},
+		{
+			"a promotion needs no evidence", timer, "deploy:late outage:1m30s",
+			r + "canary.go", `j.confirmed != nil`, false,
+		},
+		{
+			"a failed canary is forgotten", timer, "deploy:once wait:20s again wait:2m30s",
+			r + "canary.go", `len(s.FailedCanary) > 0`, false,
+		},
+		{
+			"a slot without a node is the canary", crowded, "deploy:-d",
+			r + "survey.go", `!task.Assigned(one.current.Task)`, false,
+		},
+		{
+			"a constraint evicts all global tasks", everywhere, "deploy:nowhere:-d",
+			r + "global.go", `t == nil || !t.outdated`, true,
+		},
+		{
+			"a rotation skips a service that was rolled back", plain, "rotate rollback rotate",
+			rules + "rotate.go", `!hadTheName(k.table.Name(o))`, false,
+		},
+		{
+			"an abort undoes a rotation", canary, "deploy rotate rollback",
+			rules + "rotate.go", `len(s.Rotations) == 0`, true,
+		},
+		{
+			"the abort of a release undoes a rotation", stackCanary, "deploy rotate rollback",
+			s + "promotion.go", `!d.undoesRelease`, true,
+		},
+		{
+			"a release waits for those that wait for its database", tolerant, "deploy:db:unhealthy-crash:migrate",
+			s + "trial.go", `!s.waitsFor(late)`, true,
+		},
+		{
+			"the canary stage hides a crashing service", stackCanary, "deploy:added",
+			"cmd/ctl/internal/rollout/waiter.go", `!now.Before(canaryStage)`, true,
+		},
+		{
+			"a recorded release is a conflict", stacks, "deploy:docker:slowly",
+			s + "release.go", `!ignoresRecorded`, true,
+		},
+		{
+			"an automatic rollback stops a migration", stacks, "deploy:worker:migrate:--atomic",
+			s + "runs.go", `jobs.Runs(s)`, false,
+		},
+		{
+			"a retry starts a migration over", stacks, "deploy:worker:migrate again",
+			s + "retry.go", `jobs.Runs(s)`, false,
+		},
+		{
+			"start-first loses the good task", startFirst, "deploy:crash",
+			r + "handover.go", `h.isOnProbation(successor)`, false,
+		},
+		{
+			"a due time runs twice", schedule, "wait:2m30s clock",
+			r + "schedule.go", `due.Equal(r.DueAt)`, false,
+		},
+		{
+			"removing a schedule runs the job", schedule, "schedule:remove",
+			rules + "job.go", `old.Spec.Schedule != nil`, false,
+		},
+		{
+			"a deployment resumes a schedule", schedule, "schedule:suspend schedule:deploy wait:2m30s",
+			rules + "service_update.go", `byHand && schedule != nil`, false,
+		},
+		{
+			"a run without tasks succeeds", schedule, "schedule:empty",
+			r + "job.go", `j.spec.Schedule != nil`, false,
+		},
+		{
+			"a lost node stops a schedule", schedule, "wait:20s wait:20s wait:3s wait:3s wait:3s wait:3s lose:n1:4m0s",
+			r + "job.go", `isDue(j.service, j.clock)`, false,
+		},
 	}
 }
 
-// TestMutants builds this test with all mutants in the product, and there looks for seeds that catch each of them. Except in a soak,
+// TestMutants builds this test with all mutants in the product, and there plays the script of each. Except in a soak,
 // it only checks that the mutants still fit the source.
 func TestMutants(t *testing.T) {
 	if planted.InProduct {
@@ -86,25 +170,25 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// run looks for a seed that fails with the mutant, and not without it.
+// run checks that the model notices the mutant.
 func (m mutant) run(t *testing.T) {
-	const most = 1000
-	for seed := range uint64(most) {
-		s, steps := draw(seed)
-		if s.kind != m.kind {
-			continue
-		}
-		planted.Plant(m.name)
-		failure, _ := play(t, s, steps)
-		planted.Plant("")
-		if failure == "" {
-			continue
-		}
-		if sound, _ := play(t, s, steps); sound != "" {
-			t.Fatalf("seed %d fails without a mutant: %s", seed, sound)
-		}
-		t.Logf("%s: caught with seed %d: %s", m.name, seed, failure)
-		return
+	planted.Plant(m.name)
+	defer planted.Plant("")
+	failure, transcript := play(t, m.setting, script(m.script))
+	if failure == "" {
+		t.Fatalf("not caught:\n%s", transcript)
 	}
-	t.Errorf("not caught by %d seeds", most)
+	t.Logf("%s: %s", m.name, failure)
+}
+
+// The scripts pass without their mutants.
+func TestScripts(t *testing.T) {
+	for _, m := range mutants() {
+		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
+			if failure, transcript := play(t, m.setting, script(m.script)); failure != "" {
+				t.Errorf("%s\n%s", failure, transcript)
+			}
+		})
+	}
 }

@@ -7,9 +7,13 @@ import (
 	"time"
 )
 
-// deploySchedule deploys a job that runs every minute.
 func (w *world) deploySchedule(replicas int) outcome {
-	return w.ctl("stack deploy -d -c - "+reports, fmt.Sprintf(`
+	return w.ctl("stack deploy -d -c - "+reports, scheduleFile(replicas))
+}
+
+// scheduleFile returns a Compose file with a job that runs every minute.
+func scheduleFile(replicas int) string {
+	return fmt.Sprintf(`
 services:
   job:
     image: report:1-%s
@@ -19,7 +23,7 @@ services:
       replicas: %d
       restart_policy: {condition: none}
       labels: {holdfast.schedule: "* * * * *"}
-`, works, replicas))
+`, works, replicas)
 }
 
 func (w *world) changeSchedule(s *step) {

@@ -31,6 +31,7 @@ type setting struct {
 	canary        int
 	promoteAfter  time.Duration
 	failureAction string
+	othersAction  string // the failure action of the stack's other services
 	startFirst    bool
 	onePerNode    bool
 }
@@ -52,12 +53,27 @@ func (s setting) order() string {
 
 // step is one thing that happens. Its number chooses among the variants, whatever the steps before it were.
 type step struct {
-	what string
-	n    int
+	what  string
+	n     int
+	picks []string // the variants that a script has named
 }
 
-// choose takes the next choice from a step's number.
+// script parses steps such as "deploy:crash:-d rollback". A step takes the first of the variants that are not named.
+func script(text string) (steps []step) {
+	for word := range strings.FieldsSeq(text + " settle") {
+		parts := strings.Split(word, ":")
+		steps = append(steps, step{what: parts[0], picks: parts[1:]})
+	}
+	return steps
+}
+
+// choose takes the next choice from a step.
 func choose[T any](s *step, choices ...T) T {
+	for _, choice := range choices {
+		if slices.Contains(s.picks, strings.TrimSpace(fmt.Sprint(choice))) {
+			return choice
+		}
+	}
 	chosen := choices[s.n%len(choices)]
 	s.n /= len(choices)
 	return chosen
@@ -71,13 +87,14 @@ func draw(seed uint64) (s setting, steps []step) {
 	s.promoteAfter = choose(all, 0, 0, 20*time.Second, time.Minute)
 	s.startFirst = choose(all, false, false, true)
 	s.onePerNode = s.kind == replicated && !s.startFirst && choose(all, false, false, true)
+	s.othersAction = choose(all, "pause", "pause", "continue")
 	menu := "deploy deploy deploy deploy again promote rollback rollback rollback advice advice rotate scale wait lose drain elect outage"
 	if s.kind == scheduled {
 		menu = "schedule schedule schedule wait wait clock clock lose elect outage"
 	}
 	choices := strings.Fields(menu)
 	for range 12 {
-		steps = append(steps, step{choices[r.IntN(len(choices))], r.IntN(1 << 30)})
+		steps = append(steps, step{what: choices[r.IntN(len(choices))], n: r.IntN(1 << 30)})
 		if r.IntN(3) == 0 {
 			steps = append(steps, step{what: "settle"})
 		}
@@ -217,7 +234,7 @@ func (w *world) rotate(s *step) {
 
 // upset takes a node or the managers away, or brings a node back.
 func (w *world) upset(s *step) {
-	e := choose(s, w.engines...)
+	e := w.engine(choose(s, "n1", "n2", "n3"))
 	mark := func(what string) {
 		w.locked(func() {
 			w.note("%s", what)

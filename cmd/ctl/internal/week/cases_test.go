@@ -1,0 +1,155 @@
+package week
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/api"
+)
+
+// These tests cover what the model does not check: the words that the user gets, and cases that no seed draws.
+
+// after runs a check once a script has been played.
+func after(t *testing.T, s setting, text string, check func(w *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, s)
+		w.begin()
+		for _, one := range script(text) {
+			w.take(one)
+		}
+		check(w)
+	})
+}
+
+// wantOutput runs a command, and checks that it prints some words.
+func (w *world) wantOutput(line, stdin, words string) {
+	w.t.Helper()
+	if o := w.ctl(line, stdin); !strings.Contains(o.output, words) {
+		w.t.Errorf("ctl %s does not say %q:\n%s", line, words, o.output)
+	}
+}
+
+func (w *world) wantImage(service, want string) {
+	w.t.Helper()
+	if got := w.inspect(service).image; got != want {
+		w.t.Errorf("%s has %s, want %s", service, got, want)
+	}
+}
+
+func TestRollbackWaitsTenMinutesForAJob(t *testing.T) {
+	after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
+		before := w.file
+		w.file.worker, w.file.migrate, w.file.db = w.build("worker", crashes), w.build("migrate", good), w.build("db", good)
+		w.ctl("stack deploy -d --atomic -c - shop", w.compose())
+		time.Sleep(9 * time.Minute)
+		w.wantOutput("stack history shop", "", "the rest of the rollback waits")
+		w.wantImage("shop_worker", before.worker)
+		w.wantImage("shop_db", w.file.db)
+		w.wantImage(migration, w.file.migrate)
+
+		time.Sleep(2 * time.Minute)
+		w.wantOutput("stack history shop", "", "these jobs had not ended after 10m0s: "+migration)
+		w.wantImage("shop_db", before.db)
+		w.wantImage(migration, before.migrate)
+		w.wantOutput("service runs "+migration, "", "was stopped")
+	})
+}
+
+func TestWhyNamesAnEarlierSecret(t *testing.T) {
+	after(t, setting{kind: replicated, failureAction: "pause"}, "rotate rollback", func(w *world) {
+		w.wantOutput("service why web", "", "it uses an earlier version of the secret key")
+	})
+}
+
+func TestHistoryNamesDroppedCanaries(t *testing.T) {
+	after(t, setting{kind: stack, failureAction: "pause", canary: 1}, "deploy deploy rollback", func(w *world) {
+		for _, line := range []string{"stack history shop", "service history shop_web"} {
+			w.wantOutput(line, "", "never promoted")
+			w.wantOutput(line, "", "aborted")
+		}
+	})
+}
+
+func TestUnmetConstraintsCauseAWarning(t *testing.T) {
+	const warning = "no node meets the constraints " + nowhere
+	after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
+		w.wantOutput("service update -d --constraint-add "+nowhere+" shop_db", "", warning)
+		w.wantOutput("service create -d --constraint "+nowhere+" app:"+good, "", warning)
+		w.file.web = w.build("web", impossible)
+		w.wantOutput("stack deploy -d -c - shop", w.compose(), warning)
+	})
+}
+
+func TestLabelSuspendsASchedule(t *testing.T) {
+	after(t, setting{kind: scheduled}, "", func(w *world) {
+		for _, c := range []struct {
+			label string
+			runs  bool
+		}{{`, holdfast.schedule.suspended: "true"`, false}, {"", true}} {
+			w.ctl("stack deploy -d -c - "+reports, strings.Replace(scheduleFile(1), `* *"`, `* *"`+c.label, 1))
+			var before int
+			w.locked(func() { before = len(w.containers) })
+			time.Sleep(2 * time.Minute)
+			w.locked(func() {
+				if ran := len(w.containers) > before; ran != c.runs {
+					w.t.Errorf("with the label %q, the job has run: %v", c.label, ran)
+				}
+			})
+		}
+	})
+}
+
+func TestAutomaticRollbackSkipsAnUnfinishedUpdate(t *testing.T) {
+	after(t, setting{kind: replicated, failureAction: "rollback"}, "deploy:nowhere:-d wait:20s deploy:crash", func(w *world) {
+		w.wantImage("web", "web:1-"+good)
+		w.wantOutput("service ls", "", "3/3")
+	})
+}
+
+func TestRollbackToAnUnfinishedMigrationRunsIt(t *testing.T) {
+	after(t, setting{kind: stack, failureAction: "pause"}, "deploy:migrate:-d wait:3s rollback", func(w *world) {
+		w.wantOutput("stack rollback shop", "", "release 2 was already aborted")
+		w.wantOutput("stack rollback shop --to 2", "", "release 4")
+		w.locked(func() {
+			if !slices.ContainsFunc(w.containers, func(c *container) bool { return c.image == w.file.migrate && c.state == api.TaskState_COMPLETE }) {
+				w.t.Error("the migration has never completed")
+			}
+		})
+	})
+}
+
+func TestRollbackOfItsMigrationFailsARelease(t *testing.T) {
+	after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
+		w.file.migrate = w.build("migrate", works)
+		w.ctl("stack deploy -d -c - shop", w.compose())
+		time.Sleep(5 * time.Second)
+		w.ctl("service rollback "+migration, "")
+		time.Sleep(time.Minute)
+		w.wantOutput("stack history shop", "", "service "+migration+": it was rolled back")
+	})
+}
+
+// A rotation before a release is no part of that release.
+func TestRollbackOfAReleaseKeepsAnEarlierRotation(t *testing.T) {
+	for name, lines := range map[string][]string{
+		"automatic": {"stack deploy --atomic -c - shop"},
+		"twice":     {"stack deploy -c - shop", "stack rollback shop", "stack rollback shop"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
+				w.ctl("secret rotate shop_key -", "second")
+				before := w.inspect("shop_web")
+				w.file.web = w.build("web", crashes)
+				for _, line := range lines {
+					w.ctl(line, strings.Replace(w.compose(), "environment: KEY", "environment: NEW_KEY", 1))
+				}
+				if now := w.inspect("shop_web"); now != before {
+					w.t.Errorf("got %v, want %v", now, before)
+				}
+			})
+		})
+	}
+}
