@@ -153,3 +153,18 @@ func TestRollbackOfAReleaseKeepsAnEarlierRotation(t *testing.T) {
 		})
 	}
 }
+
+func TestVersionDoesNotFailWithAnotherService(t *testing.T) {
+	after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
+		w.file.worker = w.build("worker", needsDB)
+		w.ctl("stack deploy -c - shop", w.compose())
+		w.file.db = w.build("db", crashes)
+		w.ctl("stack deploy -c - shop", w.compose())
+		time.Sleep(time.Minute)
+		w.wantOutput("service history shop_worker", "", "keep exiting")
+		w.ctl("service update --image worker:other-"+good+" shop_worker", "")
+		if history := w.ctl("service history shop_worker", "").output; strings.Contains(history, "failed") {
+			w.t.Errorf("the failure of the database is recorded for the worker:\n%s", history)
+		}
+	})
+}

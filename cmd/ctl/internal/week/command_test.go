@@ -51,7 +51,7 @@ func (w *world) act(a *action, do func() outcome) outcome {
 	a.before = w.inspect(w.main())
 	named := w.namedImage(a)
 	if a.has("stable") {
-		a.failing = strings.Contains(w.ctl("service history -n 1 "+w.main(), "").output, "failed:")
+		a.failing = strings.Contains(w.ctl("service history -n 1 -o json "+w.main(), "").output, `"FAILED"`)
 	}
 	w.locked(func() { w.expect(a, named) })
 	a.outcome = do()

@@ -24,6 +24,7 @@ const (
 	unhealthy  = "unhealthy-crash" // without ever running
 	crashLate  = "late"            // after 40 seconds
 	crashOnce  = "once"            // only its first container, after twelve seconds
+	needsDB    = "needs-db"        // it crashes after two seconds while no good database runs
 	impossible = "nowhere"         // it is deployed with a constraint that no node meets
 	works      = "work"            // it completes after 20 seconds
 )
@@ -145,6 +146,8 @@ func (w *world) work(e *engine) (cutOff bool) {
 		case is(c.image, crashes) && age >= 2*time.Second, is(c.image, crashLate) && age >= 40*time.Second:
 			c.state = api.TaskState_FAILED
 		case is(c.image, crashOnce) && age >= 12*time.Second && w.firstWith(c.image) == c:
+			c.state = api.TaskState_FAILED
+		case is(c.image, needsDB) && age >= 2*time.Second && !slices.ContainsFunc(w.running("shop_db"), isGood):
 			c.state = api.TaskState_FAILED
 		case is(c.image, works) && age >= 20*time.Second:
 			c.state = api.TaskState_COMPLETE

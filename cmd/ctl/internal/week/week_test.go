@@ -48,9 +48,6 @@ func TestWeek(t *testing.T) {
 			t.Parallel()
 			s, steps := draw(seed)
 			if failure, transcript := play(t, s, steps); failure != "" {
-				if os.Getenv("NOSHRINK") != "" {
-					t.Fatal("F: " + failure)
-				}
 				t.Error(shrink(t, s, steps, failure, transcript))
 			}
 		})
