@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/internal/access"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/access"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )

@@ -16,10 +16,10 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/access"
 	"holdfast/internal/shell"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi"
-	"holdfast/manager/internal/access"
 	"holdfast/manager/internal/dockerserver"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"

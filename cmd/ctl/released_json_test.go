@@ -9,10 +9,10 @@ import (
 	"io/fs"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"regexp"
 
 	"holdfast/internal/compat"
 )

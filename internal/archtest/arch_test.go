@@ -31,7 +31,7 @@ func layers() [][]string {
 		{"manager/internal/containerapi"},
 		{"manager/internal/identity", "manager/internal/listen", "manager/internal/incarnation", "manager/internal/relay"},
 		{"manager/internal/peers", "manager/internal/statedir"},
-		{"manager/internal/access", "manager/internal/swarm/mirror"},
+		{"internal/access", "manager/internal/swarm/mirror"},
 		{"manager/follow", "manager/dockerapi", "manager/internal/migrate"},
 		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
 		{"manager/internal/expiry", "manager/internal/plugins"},

@@ -118,7 +118,8 @@ func (m *mounts) secrets() (ids []string) {
 func assignmentOf(tx store.ReadTx, v *api.Volume, status *api.VolumePublishStatus) *api.VolumeAssignment {
 	a := &api.VolumeAssignment{
 		ID: v.ID, VolumeID: v.VolumeInfo.VolumeID, VolumeContext: v.VolumeInfo.VolumeContext, PublishContext: status.PublishContext,
-		Driver: &api.Driver{Name: clustervolume.PluginName(v.Spec.Driver.GetName()), Options: v.Spec.Driver.GetOptions()}, AccessMode: v.Spec.AccessMode,
+		Driver:     &api.Driver{Name: clustervolume.PluginName(v.Spec.Driver.GetName()), Options: v.Spec.Driver.GetOptions()},
+		AccessMode: v.Spec.AccessMode,
 	}
 	for _, ref := range v.Spec.Secrets {
 		if s := rules.VolumeSecret(tx, ref); s != nil { // engines know secrets only by their IDs

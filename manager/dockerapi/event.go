@@ -65,7 +65,9 @@ func tracked(o kinds.Object) map[string]string {
 		}
 		return values
 	case *api.Node:
-		values := map[string]string{"availability": display.Word(o.Spec.Availability), "role": display.Word(o.Role), "state": display.Word(o.Status.State)}
+		values := map[string]string{
+			"availability": display.Word(o.Spec.Availability), "role": display.Word(o.Role), "state": display.Word(o.Status.State),
+		}
 		if m := o.ManagerStatus; m != nil {
 			values["leader"], values["reachability"] = fmt.Sprint(m.Leader), display.Word(m.Reachability)
 		}

@@ -13,10 +13,10 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/access"
 	"holdfast/internal/id"
 	"holdfast/internal/wire"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/access"
 	"holdfast/manager/leader"
 	"holdfast/manager/proxy"
 )

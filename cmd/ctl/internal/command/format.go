@@ -97,6 +97,7 @@ func PrintList(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, o
 	return docker.Nodes(cluster, hostname).PrintObjects(p, format, objects)
 }
 
+// PrintInspected prints objects as inspect does: as JSON, or in the shapes of docker if there is a --format.
 func PrintInspected(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, objects []kinds.Object) (err error) {
 	if env.template == "" {
 		return cli.PrintObjects(env.Printer(), ViewOf(k), objects)

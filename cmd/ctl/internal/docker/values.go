@@ -98,7 +98,8 @@ func portRange(first, last *api.PortConfig) string {
 		}
 		return fmt.Sprintf("%d-%d", from, to)
 	}
-	return "*:" + span(first.PublishedPort, last.PublishedPort) + "->" + span(first.TargetPort, last.TargetPort) + "/" + display.Word(first.Protocol)
+	published, target := span(first.PublishedPort, last.PublishedPort), span(first.TargetPort, last.TargetPort)
+	return "*:" + published + "->" + target + "/" + display.Word(first.Protocol)
 }
 
 // TaskPorts returns the ports that a task publishes on its own node.

@@ -172,7 +172,8 @@ func PrintObjectDiffs(env *command.Env, objects []*holdfast.ObjectDiff, document
 	all := make([]ObjectDiff, len(objects))
 	for i, o := range objects {
 		all[i] = ObjectDiff{
-			Kind: command.KindOf(o.Kind).Noun, ID: o.ID, Name: o.Name, ResourceKind: o.ResourceKind, Action: DiffWord(o.Action), Fields: fields(o.Fields),
+			Kind: command.KindOf(o.Kind).Noun, ID: o.ID, Name: o.Name, ResourceKind: o.ResourceKind,
+			Action: DiffWord(o.Action), Fields: fields(o.Fields),
 		}
 	}
 	p := env.Printer()

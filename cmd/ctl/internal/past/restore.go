@@ -40,7 +40,9 @@ func NewRestore(env *command.Env, k *kinds.Kind) *cobra.Command {
 }
 
 // RunRestore restores the object that has or had a name or ID.
-func RunRestore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, confirm *command.Confirm, arg string) error {
+func RunRestore(
+	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, confirm *command.Confirm, arg string,
+) error {
 	var err error
 	if r.ID, err = findPast(ctx, c, k, []string{arg}); err != nil {
 		return err

@@ -114,7 +114,8 @@ func TestRollbackToAnUnfinishedMigrationRunsIt(t *testing.T) {
 		w.wantOutput("stack rollback shop", "", "release 2 was already aborted")
 		w.wantOutput("stack rollback shop --to 2", "", "release 4")
 		w.locked(func() {
-			if !slices.ContainsFunc(w.containers, func(c *container) bool { return c.image == w.file.migrate && c.state == api.TaskState_COMPLETE }) {
+			hasCompleted := func(c *container) bool { return c.image == w.file.migrate && c.state == api.TaskState_COMPLETE }
+			if !slices.ContainsFunc(w.containers, hasCompleted) {
 				w.t.Error("the migration has never completed")
 			}
 		})

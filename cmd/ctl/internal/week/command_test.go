@@ -34,6 +34,14 @@ func (a *action) waited() bool { return a.code == 0 && !a.isDocker() && !a.has("
 
 func (a *action) isHeld() bool { return strings.Contains(a.output, "canary stage") }
 
+func (a *action) keepsFailingImage() bool {
+	return a.code == 0 && a.failing && a.after.image == a.before.image && !is(a.before.image, good)
+}
+
+func (a *action) rollsOut() bool {
+	return a.image != "" || a.isRollback() || a.has("promote") || a.has("resume")
+}
+
 // run runs a command of ctl, and checks it.
 func (w *world) run(line string) outcome { return w.runWith(line, "", "") }
 
@@ -51,7 +59,7 @@ func (w *world) act(a *action, do func() outcome) outcome {
 	a.before = w.inspect(w.main())
 	named := w.namedImage(a)
 	if a.has("stable") {
-		a.failing = strings.Contains(w.ctl("service history -n 1 -o json "+w.main(), "").output, `"FAILED"`)
+		a.failing = find(w.ctl("service history -n 1 -o json "+w.main(), "").output, `"result": "(\w+)"`) == "failed"
 	}
 	w.locked(func() { w.expect(a, named) })
 	a.outcome = do()
@@ -115,7 +123,7 @@ func (w *world) expect(a *action, named string) {
 	if a.isRollback() && a.has("stack") {
 		w.rolledBackAt = time.Now()
 	}
-	if changes := a.image != "" || a.isRollback() || a.has("scale") || a.has("rotate") || a.has("promote") || a.has("resume"); changes {
+	if a.rollsOut() || a.has("scale") || a.has("rotate") {
 		w.claims = nil
 	}
 }
@@ -167,12 +175,17 @@ func (w *world) checkRollback(a *action) {
 		w.fail("the rollback goes to %s, which was never promoted", a.after.image)
 	case aborts && w.rotated != "" && a.after.secretID != w.rotated:
 		w.fail("the abort has undone a rotation")
-	case a.has("stable") && a.code == 0 && a.failing && a.after.image == a.before.image && !is(a.before.image, good):
+	case a.has("stable") && a.keepsFailingImage():
 		w.fail("--to stable has chosen the failing %s", a.after.image)
 	}
+	w.remember(a, aborts)
+}
+
+// remember notes what later commands must respect: an abort, and a rotation.
+func (w *world) remember(a *action, aborts bool) {
 	if aborts {
 		w.aborted = true
-	} else if changed || a.image != "" {
+	} else if a.after != a.before || a.image != "" {
 		w.aborted = false
 	}
 	if a.after.secretID != a.before.secretID {
@@ -185,11 +198,10 @@ func (w *world) checkPromise(a *action) {
 	if a.has("deploy") && a.code == 6 && !strings.Contains(a.output, "by manager") { // an automatic rollback is a conflict
 		w.fail("the deployment conflicts, though nobody else deploys")
 	}
-	rollsOut := a.image != "" || a.isRollback() || a.has("promote") || a.has("resume")
-	if !rollsOut || !w.calm(a.took+time.Minute) {
+	if !a.rollsOut() || !w.calm(a.took+time.Minute) {
 		return
 	}
-	image, canaries := a.after.image, w.canary
+	image := a.after.image
 	switch {
 	case a.waited() && a.image != "" && image != a.image:
 		w.fail("the command succeeds, but the service has %s", image)
@@ -202,10 +214,14 @@ func (w *world) checkPromise(a *action) {
 			}
 		})
 	}
+	w.checkProtection(a)
+}
+
+// checkProtection checks what the settings of an update promise to a service that was healthy.
+func (w *world) checkProtection(a *action) {
 	if a.image == "" || !a.healthy || a.before.replicas != a.after.replicas || w.kind == stack {
 		return
 	}
-	// These are the promises of the update's settings, to a service that was healthy.
 	switch {
 	case is(a.image, good):
 		w.claim(func() {
@@ -215,8 +231,8 @@ func (w *world) checkPromise(a *action) {
 		})
 	case is(a.image, crashes) && w.startFirst && !a.unpromoted:
 		w.claimGood(w.room(a.before), "start-first")
-	case canaries > 0 && !is(a.image, crashLate) && !a.unpromoted:
-		w.claimGood(w.room(a.before)-canaries, "the canary")
+	case w.canary > 0 && !is(a.image, crashLate) && !a.unpromoted:
+		w.claimGood(w.room(a.before)-w.canary, "the canary")
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package week has only tests. They simulate an operator's week: random commands of ctl and calls of Docker's API, between lost nodes,
-// elections and outages. The commands and the manager's services and controllers are the real ones. The engines, the clock and raft are not.
+// elections and outages. The commands, the manager's services and its controllers are real. The engines, the clock and Raft are not.
 //
 //	go test ./cmd/ctl/internal/week                                   # a few seeds
 //	HOLDFAST_WEEK=0-1999 go test -timeout 0 ./cmd/ctl/internal/week   # a range of seeds, or one
@@ -15,6 +15,8 @@
 //     Docker's rollback, and the automatic rollback of an update that has changed them, as in Swarm.
 //   - A run of a job is repeated or stopped only where docs/orchestration.md says so.
 //   - ls, why, history, the web UI and the metrics agree with each other and with the engines.
+//
+// Each mutant is a fault that the product once had, with a script of steps that shows it.
 //
 // Goroutines race as they do in a manager, so a seed may fail in only some of its runs.
 package week

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/manager/managertest"
+	"holdfast/test/managertest"
 )
 
 const (
@@ -143,11 +143,7 @@ func (w *world) work(e *engine) (cutOff bool) {
 			w.containers = append(w.containers, c)
 			w.started(c)
 		case !c.runs():
-		case is(c.image, crashes) && age >= 2*time.Second, is(c.image, crashLate) && age >= 40*time.Second:
-			c.state = api.TaskState_FAILED
-		case is(c.image, crashOnce) && age >= 12*time.Second && w.firstWith(c.image) == c:
-			c.state = api.TaskState_FAILED
-		case is(c.image, needsDB) && age >= 2*time.Second && !slices.ContainsFunc(w.running("shop_db"), isGood):
+		case w.crashesAt(c, age):
 			c.state = api.TaskState_FAILED
 		case is(c.image, works) && age >= 20*time.Second:
 			c.state = api.TaskState_COMPLETE
@@ -158,6 +154,19 @@ func (w *world) work(e *engine) (cutOff bool) {
 		}
 	}
 	return e.cutOff
+}
+
+// crashesAt reports whether a container crashes once it has run for some time.
+func (w *world) crashesAt(c *container, age time.Duration) bool {
+	switch {
+	case is(c.image, crashLate):
+		return age >= 40*time.Second
+	case is(c.image, crashOnce):
+		return age >= 12*time.Second && w.firstWith(c.image) == c
+	case is(c.image, needsDB):
+		return age >= 2*time.Second && !slices.ContainsFunc(w.running("shop_db"), isGood)
+	}
+	return age >= 2*time.Second && is(c.image, crashes)
 }
 
 func (w *world) firstWith(image string) *container {

@@ -22,7 +22,6 @@ type mutant struct {
 	value           bool
 }
 
-//nolint:funlen // a table
 func mutants() []mutant {
 	const r, s, rules = "manager/controllers/internal/reconcile/", "manager/stackapi/", "manager/rules/"
 	var (

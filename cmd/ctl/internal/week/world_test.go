@@ -16,7 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
 	"holdfast/internal/cli"
-	"holdfast/manager/managertest"
+	"holdfast/test/managertest"
 )
 
 // world is a cluster with three engines, and what the model knows about it.
@@ -197,7 +197,7 @@ func (w *world) updateWithDocker(name, query string, edit func(spec map[string]a
 // object returns a part of a JSON object.
 func object(in map[string]any, path ...string) map[string]any {
 	for _, key := range path {
-		in = in[key].(map[string]any)
+		in, _ = in[key].(map[string]any)
 	}
 	return in
 }

@@ -84,7 +84,7 @@ func runningSince(canaries []*draft, since time.Time) time.Time {
 	return since
 }
 
-// hasEvidence reports whether all canaries work, and their nodes have confirmed that for a time. That no failure was reported is not enough:
+// hasEvidence reports whether all canaries work, and their nodes have confirmed that for a time. The lack of a failure is not enough:
 // the managers may have been away, or a node may have just died.
 func (j judge) hasEvidence(found *survey, at time.Time) bool {
 	isUnconfirmed := func(t *draft) bool { return t.runs() && j.confirmed != nil && j.confirmed(t.NodeID).Before(at) }
