@@ -74,7 +74,8 @@ func storedFieldsOf(format uint32) (fields clusterformat.Fields) {
 			continue
 		}
 		for nested := range message.Fields() {
-			if nested.Tag.Get("protobuf") != "" {
+			isNewer := func(later clusterformat.Field) bool { return later.Message == message && later.Name == nested.Name }
+			if nested.Tag.Get("protobuf") != "" && !slices.ContainsFunc(clusterformat.NewerThan(format), isNewer) {
 				fields = append(fields, clusterformat.Field{Message: message, Name: nested.Name})
 			}
 		}

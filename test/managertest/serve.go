@@ -33,6 +33,16 @@ type reader struct{ store *store.MemoryStore }
 
 func (r reader) Read(context.Context) (store.ReadTx, error) { return r.store.Root(), nil }
 
+// cluster has only what ctl needs to choose its requests.
+type cluster struct {
+	holdfast.UnimplementedClusterServer
+	store *store.MemoryStore
+}
+
+func (c cluster) Status(context.Context, *holdfast.StatusRequest) (*holdfast.StatusResponse, error) {
+	return &holdfast.StatusResponse{ClusterID: ClusterID, Format: c.store.ClusterFormat()}, nil
+}
+
 // serve starts the servers of a process.
 func (m *Manager) serve(p *process) {
 	yes, reads := func() bool { return true }, reader{m.store}
@@ -52,6 +62,7 @@ func (m *Manager) serve(p *process) {
 	p.stacks = stackapi.New(stackapi.Config{Store: m.store, Reader: reads, Files: m.files, Key: []byte("key")})
 	api.RegisterControlServer(server, controlapi.New(m.store, reads))
 	holdfast.RegisterObjectsServer(server, objectapi.New(m.store, reads, m.files))
+	holdfast.RegisterClusterServer(server, cluster{store: m.store})
 	holdfast.RegisterStacksServer(server, p.stacks)
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{Store: m.store, Reader: reads, HasLeader: yes}))
 

@@ -52,6 +52,7 @@ type release struct {
 	Number, RollbackOf        uint64
 	Status, Message           string
 	Created, Updated, Removed uint32
+	Aborted                   bool
 }
 
 // newLifecycle creates the files and the external objects that an application needs.
@@ -151,7 +152,7 @@ func (l *lifecycle) wantReleases() {
 		for _, one := range r.GetReleases() {
 			have = append(have, release{
 				Number: one.Number, RollbackOf: one.RollbackOf, Status: one.Status, Message: one.Message,
-				Created: one.Created, Updated: one.Updated, Removed: one.Removed,
+				Created: one.Created, Updated: one.Updated, Removed: one.Removed, Aborted: one.Aborted,
 			})
 		}
 		if diff := gocmp.Diff(l.releases, have); diff != "" {
@@ -167,7 +168,7 @@ func (l *lifecycle) addRelease(d stepResult, rollbackOf uint64) {
 	r := release{Number: 1, Status: "pending", RollbackOf: rollbackOf, Message: d.message}
 	if len(l.releases) > 0 {
 		if r.Number = l.last().Number + 1; l.last().Status == "pending" {
-			l.last().Status = "superseded"
+			l.last().Status, l.last().Aborted = "superseded", rollbackOf != 0
 		}
 	}
 	for _, what := range d.changes {
@@ -229,6 +230,10 @@ func (r release) row() *regexp.Regexp {
 	if r.RollbackOf != 0 {
 		text += fmt.Sprintf(" (rollback to %d)", r.RollbackOf)
 	}
+	status := r.Status
+	if r.Aborted {
+		status += ` \(aborted\)`
+	}
 	return regexp.MustCompile(fmt.Sprintf(`(?m)^%d +%s +.* %s +%s +%s *$`,
-		r.Number, timePattern, r.Status, regexp.QuoteMeta(text), regexp.QuoteMeta(r.Message)))
+		r.Number, timePattern, status, regexp.QuoteMeta(text), regexp.QuoteMeta(r.Message)))
 }

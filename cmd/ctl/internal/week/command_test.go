@@ -136,13 +136,15 @@ func (w *world) record(a *action) {
 	w.note("    exit code %d", a.code)
 	w.advice = nil
 	for _, found := range regexp.MustCompile(`\bctl ((?:service|stack|node|secret) [^;,"\n)]+)`).FindAllStringSubmatch(a.output, -1) {
-		w.advice = append(w.advice, found[1])
+		if !strings.HasPrefix(found[1], "node rm") { // it is meant for a node that is gone for good, and these always return
+			w.advice = append(w.advice, found[1])
+		}
 	}
 	if a.has("promote") && a.unpromoted && !strings.Contains(a.output, " promoted") {
 		w.approved[a.before.image] = false
 	}
-	if a.code == 2 {
-		w.fail("ctl does not understand: %s", a.line)
+	if a.code == 2 || strings.Contains(a.output, "not implemented") {
+		w.fail("the command is not understood: %s", a.line)
 	}
 }
 

@@ -257,7 +257,9 @@ func (w *world) upset(s *step) {
 			e.drained = !e.drained
 		})
 		mark("the operator maintains " + e.name)
-		w.run("node " + verb + e.name)
+		if o := w.run("node " + verb + e.name); o.code != 0 {
+			w.locked(func() { w.fail("the node cannot be maintained") })
+		}
 	case "elect":
 		w.locked(func() { w.note("another manager becomes the leader") })
 		w.manager.Elect()
