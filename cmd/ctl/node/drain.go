@@ -36,7 +36,7 @@ func newDrain(env *command.Env) *cobra.Command {
 
 A task stops only when another node is ready to take over. Services with --update-order start-first keep their full
 capacity during the drain. For other services, --update-parallelism sets how many tasks are replaced at a time.
-Tasks of global services stop without being replaced.
+Tasks of global services stop without being replaced. The command also waits until all cluster volumes are detached.
 
 If there is no progress for twice the --timeout, the command reports what is blocking the tasks, and fails. While an
 engine is working on a task, the limit is 10 times the --timeout. The nodes stay drained even if the command fails.

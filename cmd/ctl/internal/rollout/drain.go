@@ -21,9 +21,16 @@ import (
 	"holdfast/internal/task"
 )
 
-// UntilEmpty waits until the tasks of services have left the nodes with these IDs, and shows what holds them up. It returns an error if
-// nothing changes for long.
+// UntilEmpty waits until the tasks of services and the cluster volumes have left the nodes with these IDs, and shows what holds them up.
+// It returns an error if nothing changes for long.
 func UntilEmpty(ctx context.Context, env *command.Env, c *client.Client, nodes []string) error {
+	if err := untilTasksLeft(ctx, env, c, nodes); err != nil {
+		return err
+	}
+	return untilDetached(ctx, env, c, nodes)
+}
+
+func untilTasksLeft(ctx context.Context, env *command.Env, c *client.Client, nodes []string) error {
 	tasks, err := TasksOf(ctx, c, holdfast.Selector{NodeIDs: nodes})
 	if err != nil {
 		return unknown(err)
