@@ -51,7 +51,7 @@ func TestManagerScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
-			"assigned": assigned, "joined": joined, "lost": lost, "newest": newest, "registry": cmdRegistry,
+			"assigned": assigned, "attached": attached, "joined": joined, "lost": lost, "newest": newest, "registry": cmdRegistry,
 		},
 	})
 }
@@ -157,6 +157,28 @@ func lost(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 }
 
+// attached implements "attached VOLUME [HOSTNAME]", which records a cluster volume as attached to that node, or to none.
+func attached(ts *testscript.TestScript, _ bool, args []string) {
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		volumes, err := store.Volumes.FindAll(tx, store.ByName(args[0]))
+		if err != nil {
+			return err
+		}
+		v := volumes[0].Copy()
+		v.PublishStatus = nil
+		for _, hostname := range args[1:] {
+			nodes, err := store.Nodes.FindAll(tx, store.ByName(hostname))
+			if err != nil {
+				return err
+			}
+			v.PublishStatus = append(v.PublishStatus, &api.VolumePublishStatus{NodeID: nodes[0].ID, State: api.VolumePublishStatus_PUBLISHED})
+		}
+		_, err = store.Volumes.Update(tx, v)
+		return err
+	})
+	ts.Check(err)
+}
+
 // released implements "released RELEASE", which waits for a release such as shop.1.
 func released(ts *testscript.TestScript, _ bool, args []string) { findRelease(ts, args[0]) }
 
@@ -198,10 +220,15 @@ func (c committed) Read(ctx context.Context) (store.ReadTx, error) {
 
 func (c committed) Newest(context.Context) (store.ReadTx, error) { return c.Root(), nil }
 
-// clusterServer has only backups, and no members.
+// clusterServer has only backups and the format, and no members.
 type clusterServer struct {
 	unimplemented
 	*backup.Sender
+	store *follow.Store
+}
+
+func (c clusterServer) Status(context.Context, *holdfast.StatusRequest) (*holdfast.StatusResponse, error) {
+	return &holdfast.StatusResponse{Format: c.store.ClusterFormat()}, nil
 }
 
 func (clusterServer) Members(context.Context, *holdfast.MembersRequest) (*holdfast.MembersResponse, error) {
@@ -250,7 +277,7 @@ func serve(s *follow.Store, socket string) (stop func(), err error) {
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{
 		Store: s, Reader: committed{s.MemoryStore}, HasLeader: func() bool { return true },
 	}))
-	holdfast.RegisterClusterServer(server, clusterServer{Sender: &backup.Sender{
+	holdfast.RegisterClusterServer(server, clusterServer{store: s, Sender: &backup.Sender{
 		Store: s, ClusterID: "test", Version: "v1", Clock: clock, Wait: func(context.Context) error { return nil },
 	}})
 	var wg sync.WaitGroup

@@ -70,6 +70,9 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	for _, name := range []string{"CTL_SOCKET", "CTL_CERT", "CTL_CONTEXT", "XDG_CONFIG_HOME", "DOCKER_CONFIG", "CTL_RESOLVE_IMAGE"} {
 		environ = append(environ, name+"="+ts.Getenv(name))
 	}
+	if project := ts.Getenv("COMPOSE_PROJECT_NAME"); project != "" { // an empty value is not the same as none
+		environ = append(environ, "COMPOSE_PROJECT_NAME="+project)
+	}
 	code := run(args[1:], streams, environ, clock)
 	if strconv.Itoa(code) != args[0] {
 		ts.Fatalf("exit code %d, want %s", code, args[0])

@@ -22,7 +22,7 @@ type layers []layer
 
 // loadLayers loads each file alone. It returns nil for a single file. A file that cannot be loaded gives an empty layer; the error is
 // reported when the files are merged.
-func loadLayers(ctx context.Context, d types.ConfigDetails, stack string) layers {
+func loadLayers(ctx context.Context, d types.ConfigDetails, project *projectName) layers {
 	if len(d.ConfigFiles) < 2 {
 		return nil
 	}
@@ -33,7 +33,7 @@ func loadLayers(ctx context.Context, d types.ConfigDetails, stack string) layers
 		all[i] = layer{name: f.Filename, root: &yaml.Node{}}
 		var model map[string]any
 		err := guard(alone.ConfigFiles, func() (err error) {
-			model, err = loader.LoadModelWithContext(ctx, alone, loaderOptions(d, stack, &report{}), func(o *loader.Options) {
+			model, err = loader.LoadModelWithContext(ctx, alone, loaderOptions(d, project, &report{}), func(o *loader.Options) {
 				o.SkipValidation, o.SkipInclude, o.SkipExtends = true, true, true // an override file is incomplete
 			})
 			return err

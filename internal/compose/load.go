@@ -68,6 +68,9 @@ type Result struct {
 	Ignored []string
 	// Rewritten has the paths of the unquoted values that YAML changes, such as 1.10 to 1.1.
 	Rewritten []string
+	// WithStackAsProject is the result with the stack's name for COMPOSE_PROJECT_NAME, whatever the environment
+	// and the files say. Earlier releases have deployed that. It is nil if it is the same.
+	WithStackAsProject *Result
 }
 
 // Strict returns an error that lists all ignored keys and rewritten values, or nil if there are none.
@@ -105,12 +108,27 @@ func Load(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	name, earlierReport := newProjectName(o.Stack, details.Environment), rep.clone()
+	result, err := o.load(ctx, details, name, rep)
+	if err != nil || !name.used {
+		return result, err
+	}
+	// Files that are invalid with that name were never deployed with it.
+	earlier, err := o.load(ctx, details, &projectName{stack: o.Stack, fromStack: true}, earlierReport)
+	if err == nil && earlier.Request.Compose != result.Request.Compose {
+		result.WithStackAsProject = earlier
+	}
+	return result, nil
+}
+
+// load converts files that have been read.
+func (o Options) load(ctx context.Context, details types.ConfigDetails, name *projectName, rep *report) (*Result, error) {
 	written, err := readSources(details)
 	if err != nil {
 		return nil, err
 	}
-	files := loadLayers(ctx, details, o.Stack)
-	model, err := merge(ctx, details, files, o.Stack, rep)
+	files := loadLayers(ctx, details, name)
+	model, err := merge(ctx, details, files, name, rep)
 	if err != nil {
 		return nil, written.explainMerge(err)
 	}

@@ -17,12 +17,12 @@ import (
 // merge loads the files into one tree: interpolated, merged, validated against the schema, in
 // the long form of each key, and with absolute paths. The tree has only what is in the files,
 // with one exception: a bind mount in short form has create_host_path. See prune.
-func merge(ctx context.Context, d types.ConfigDetails, files layers, stack string, rep *report) (map[string]any, error) {
+func merge(ctx context.Context, d types.ConfigDetails, files layers, project *projectName, rep *report) (map[string]any, error) {
 	extended := d
 	var model map[string]any
 	err := guard(d.ConfigFiles, func() (err error) {
 		if extended.ConfigFiles, err = files.withResets(d.ConfigFiles); err == nil {
-			model, err = loader.LoadModelWithContext(ctx, extended, loaderOptions(d, stack, rep))
+			model, err = loader.LoadModelWithContext(ctx, extended, loaderOptions(d, project, rep))
 		}
 		return err
 	})
@@ -31,15 +31,15 @@ func merge(ctx context.Context, d types.ConfigDetails, files layers, stack strin
 }
 
 // loaderOptions returns the options with which compose-go loads files.
-func loaderOptions(d types.ConfigDetails, stack string, rep *report) func(*loader.Options) {
+func loaderOptions(d types.ConfigDetails, project *projectName, rep *report) func(*loader.Options) {
 	return func(o *loader.Options) {
 		// The converter sets names, the default network and default values. Compose has
 		// other rules for these, and would add keys that are in none of the files.
 		o.SkipNormalization = true
 		o.SkipDefaultValues = true
-		o.SetProjectName(loader.NormalizeProjectName(stack), true)
+		o.SetProjectName(project.normalized(), true)
 		o.Interpolate = &interpolation.Options{
-			Substitute:      (&substitution{report: rep}).substitute,
+			Substitute:      (&substitution{report: rep, project: project}).substitute,
 			LookupValue:     d.LookupEnv,
 			TypeCastMapping: o.Interpolate.TypeCastMapping,
 		}

@@ -13,6 +13,10 @@ type report struct {
 	rewrites []string // paths of values that YAML has changed
 }
 
+func (r *report) clone() *report {
+	return &report{lines: slices.Clone(r.lines), keys: slices.Clone(r.keys), rewrites: slices.Clone(r.rewrites)}
+}
+
 // ignored reports a key that stacks do not support.
 func (r *report) ignored(path string) {
 	r.warn(path + ": not supported, ignored")

@@ -16,7 +16,8 @@ var (
 // substitution replaces $VAR, ${VAR} and Compose's forms with a default value. Like `docker
 // stack deploy`, it does not replace variables in the default value itself.
 type substitution struct {
-	report *report
+	report  *report
+	project *projectName // may be nil
 }
 
 func (s *substitution) substitute(text string, get template.Mapping) (string, error) {
@@ -67,7 +68,10 @@ func (s *substitution) braced(body string, get template.Mapping) (string, error)
 		return "", errBadName
 	}
 	operator, word := rest[0], rest[1:]
-	value, present := get(name)
+	value, present := s.project.lookUp(name, get)
+	if !present && operator == '?' {
+		value, present = get(name) // the project's name is never missing
+	}
 	present = present && (value != "" || !notEmpty)
 	switch {
 	case operator == '+' && !present:
@@ -84,7 +88,10 @@ func (s *substitution) braced(body string, get template.Mapping) (string, error)
 }
 
 func (s *substitution) value(name string, get template.Mapping) string {
-	value, ok := get(name)
+	value, ok := s.project.lookUp(name, get)
+	if !ok {
+		value, ok = get(name) // without a default, the project's name is the stack's
+	}
 	if !ok {
 		s.report.unset(name)
 	}

@@ -64,7 +64,7 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := o.resolve.Check(env); err != nil {
 		return err
 	}
-	r, err := o.load(ctx, env, name)
+	r, stored, err := o.loadFor(ctx, env, c, name)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err != nil {
 		return err
 	}
-	if err := pinImages(ctx, env, c, &o.resolve, r); err != nil {
+	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
 		return err
 	}
 	r.DryRun, r.MaxHistory, r.Atomic = o.dryRun, o.history, o.atomic

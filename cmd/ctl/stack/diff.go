@@ -81,11 +81,11 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 	if err := o.resolve.Check(env); err != nil {
 		return nil, err
 	}
-	r, err := o.load(ctx, env, name)
+	r, stored, err := o.loadFor(ctx, env, c, name)
 	if err != nil {
 		return nil, err
 	}
-	if err := pinImages(ctx, env, c, &o.resolve, r); err != nil {
+	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
 		return nil, err
 	}
 	r.DryRun = true

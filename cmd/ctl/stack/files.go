@@ -28,7 +28,8 @@ func (f *files) addFlags(fs *pflag.FlagSet) {
 			"later files override earlier ones, and the environment overrides all")
 	fs.StringArrayVar(&f.profiles, "profile", nil, "also deploy the services of the profile `NAME`; * for all profiles")
 	fs.BoolVar(&f.strict, "strict", false,
-		"fail instead of printing a warning if a key in the files has no effect, or if YAML changes an unquoted value")
+		"fail instead of printing a warning if a key in the files has no effect, if YAML changes an unquoted value, "+
+			"or if a service would get another volume")
 }
 
 // addPrune adds --prune. For a command without it, load returns a request that removes nothing.
@@ -38,15 +39,24 @@ func (f *files) addPrune(fs *pflag.FlagSet) {
 
 // load reads the files and returns the request that deploys them. It prints warnings about keys that have no effect.
 func (f *files) load(ctx context.Context, env *command.Env, stack string) (*holdfast.DeployRequest, error) {
-	if len(f.names) == 0 {
-		return nil, cli.Usagef("a Compose file is required: -c FILE")
-	}
-	loaded, err := compose.Load(ctx, compose.Options{
-		Files: f.names, Stdin: env.Streams.In, Env: env.Environ, EnvFiles: f.envFiles, Profiles: f.profiles, Stack: stack,
-	})
+	loaded, err := f.read(ctx, env, stack)
 	if err != nil {
 		return nil, err
 	}
+	return f.accept(env, loaded)
+}
+
+func (f *files) read(ctx context.Context, env *command.Env, stack string) (*compose.Result, error) {
+	if len(f.names) == 0 {
+		return nil, cli.Usagef("a Compose file is required: -c FILE")
+	}
+	return compose.Load(ctx, compose.Options{
+		Files: f.names, Stdin: env.Streams.In, Env: env.Environ, EnvFiles: f.envFiles, Profiles: f.profiles, Stack: stack,
+	})
+}
+
+// accept prints the warnings about the files, and returns their request.
+func (f *files) accept(env *command.Env, loaded *compose.Result) (*holdfast.DeployRequest, error) {
 	for _, w := range loaded.Warnings {
 		env.Notef("warning: %s", w)
 	}

@@ -1,0 +1,142 @@
+package stack
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/compose"
+)
+
+// A service that gets another volume starts without its data, and looks healthy. This file keeps a deployment from doing that unnoticed.
+
+// loadFor is load for a stack that may exist already. It also returns the stack's present services.
+func (f *files) loadFor(ctx context.Context, env *command.Env, c *client.Client, stack string) (*holdfast.DeployRequest, specs, error) {
+	loaded, err := f.read(ctx, env, stack)
+	if err != nil {
+		return nil, nil, err
+	}
+	stored, err := storedSpecs(ctx, c, stack)
+	if err != nil {
+		return nil, nil, err
+	}
+	if earlier := loaded.WithStackAsProject; earlier != nil && len(stored) > 0 {
+		networks, err := networkNames(ctx, c)
+		if err != nil {
+			return nil, nil, err
+		}
+		if stored.fitBetter(earlier, loaded, networks) {
+			env.Notef("warning: this stack was deployed with its own name as COMPOSE_PROJECT_NAME, and keeps that name; " +
+				"docker stack deploy would use another value, which can rename volumes")
+			loaded = earlier
+		}
+	}
+	r, err := f.accept(env, loaded)
+	if err != nil {
+		return nil, nil, err
+	}
+	changes := stored.changedVolumes(r)
+	if f.strict && len(changes) > 0 {
+		return nil, nil, errkind.New(errkind.Invalid, "%s", strings.Join(changes, "; ")).
+			WithHint("to keep the data, give the volume its present name with the key \"name\"; to change the volume, omit --strict")
+	}
+	for _, change := range changes {
+		env.Notef("warning: %s", change)
+	}
+	return r, stored, nil
+}
+
+// changedVolumes describes each mount path at which a request replaces a named volume with another one.
+func (stored specs) changedVolumes(r *holdfast.DeployRequest) (changes []string) {
+	for i := range r.Services {
+		spec := &r.Services[i]
+		before := containerOf(stored.named(spec)).GetMounts()
+		for _, m := range spec.Task.GetContainer().GetMounts() {
+			i := slices.IndexFunc(before, func(old *api.Mount) bool { return path.Clean(old.Target) == path.Clean(m.Target) })
+			if i >= 0 && isNamedVolume(before[i]) && isNamedVolume(m) && before[i].Source != m.Source {
+				changes = append(changes, fmt.Sprintf("service %s: the volume at %s changes from %s to %s, and the data is not copied",
+					spec.Annotations.Name, m.Target, before[i].Source, m.Source))
+			}
+		}
+	}
+	return changes
+}
+
+// containerOf returns the container of a spec. Both may be nil.
+func containerOf(spec *api.ServiceSpec) *api.ContainerSpec {
+	if spec == nil {
+		return nil
+	}
+	return spec.Task.GetContainer()
+}
+
+func isNamedVolume(m *api.Mount) bool {
+	return (m.Type == api.Mount_VOLUME || m.Type == api.Mount_CLUSTER) && m.Source != ""
+}
+
+// fitBetter reports whether the stored services are closer to one reading of the files than to another. Their volumes count first.
+// networks has the names of networks by their IDs.
+func (stored specs) fitBetter(one, other *compose.Result, networks map[string]string) bool {
+	if a, b := len(stored.changedVolumes(one.Request)), len(stored.changedVolumes(other.Request)); a != b {
+		return a < b
+	}
+	shared := func(r *holdfast.DeployRequest) (n int) {
+		for i := range r.Services {
+			before := namesIn(stored.named(&r.Services[i]), networks)
+			for _, name := range namesIn(&r.Services[i], nil) {
+				if slices.Contains(before, name) {
+					n++
+				}
+			}
+		}
+		return n
+	}
+	return shared(one.Request) > shared(other.Request)
+}
+
+// namesIn returns the texts of a spec in which a project's name is usually found. The spec may be nil.
+func namesIn(spec *api.ServiceSpec, networks map[string]string) []string {
+	c := containerOf(spec)
+	if c == nil {
+		return nil
+	}
+	image, _, _ := strings.Cut(c.Image, "@")
+	names := slices.Concat([]string{image, c.Hostname}, c.Env, c.Command, c.Args)
+	for _, labels := range []map[string]string{spec.Annotations.Labels, c.Labels} {
+		for key, value := range labels {
+			names = append(names, key+"="+value)
+		}
+	}
+	for _, m := range c.Mounts {
+		names = append(names, m.Source)
+	}
+	for _, n := range spec.Task.Networks {
+		names = append(append(names, cmp.Or(networks[n.Target], n.Target)), n.Aliases...)
+	}
+	for _, s := range c.Secrets {
+		names = append(names, s.SecretName)
+	}
+	for _, config := range c.Configs {
+		names = append(names, config.ConfigName)
+	}
+	return names
+}
+
+func networkNames(ctx context.Context, c *client.Client) (map[string]string, error) {
+	names := map[string]string{}
+	for n, err := range c.Networks(ctx, nil) {
+		if err != nil {
+			return nil, err
+		}
+		names[n.ID] = n.Spec.Annotations.Name
+	}
+	return names, nil
+}
