@@ -150,3 +150,11 @@ func moreRuns(n int) bounds {
 func keepsRunning(n int) bounds {
 	return bounds{world.Available: more(n), world.Containers: longer(n), world.Tasks: added(n, "running/running")}
 }
+
+// moreRunning allows at most n more running tasks, also in the place of those that Swarm is about to restart.
+func moreRunning(n int) bound {
+	return func(ours, swarm []string) bool {
+		started := slices.DeleteFunc(slices.Clone(swarm), func(word string) bool { return word == "ready/ready" })
+		return added(n, "running/running")(ours, swarm) || added(n, "running/running")(ours, started)
+	}
+}

@@ -125,6 +125,16 @@ func inUpdates() []difference {
 			}
 			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && c.has("elect", "exit"), b
 		}},
+		{"start-first-keeps-the-first-batch", func(c *situation) (bool, bounds) {
+			if !c.updates() || c.spec.Update.GetOrder() != api.UpdateConfig_START_FIRST {
+				return false, nil
+			}
+			b := bounds{world.EndedAt: later(min(c.monitor(), 30))}
+			if c.failsSoon() { // Swarm loses old tasks, and creates others in their place
+				b = b.and(keepsRunning(c.slots())).and(bounds{world.Created: less(3 * c.slots()), world.Tasks: moreRunning(c.slots())})
+			}
+			return true, b
+		}},
 		{"host-port-stops-first", func(c *situation) (bool, bounds) {
 			n := c.slots()
 			swarmWaits := len(c.spec.Endpoint.GetPorts()) > 0 && c.swarm[world.Starts] == ""
