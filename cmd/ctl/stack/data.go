@@ -18,13 +18,11 @@ import (
 
 // A service that gets another volume starts without its data, and looks healthy. This file keeps a deployment from doing that unnoticed.
 
-// loadFor is load for a stack that may exist already. It also returns the stack's present services.
-func (f *files) loadFor(ctx context.Context, env *command.Env, c *client.Client, stack string) (*holdfast.DeployRequest, specs, error) {
-	loaded, err := f.read(ctx, env, stack)
-	if err != nil {
-		return nil, nil, err
-	}
-	stored, err := storedSpecs(ctx, c, stack)
+// acceptFor is accept for a stack that may exist already. It also returns the stack's present services.
+func (f *files) acceptFor(
+	ctx context.Context, env *command.Env, c *client.Client, loaded *compose.Result,
+) (*holdfast.DeployRequest, specs, error) {
+	stored, err := storedSpecs(ctx, c, loaded.Request.Name)
 	if err != nil {
 		return nil, nil, err
 	}

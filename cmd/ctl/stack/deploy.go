@@ -64,7 +64,16 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := o.resolve.Check(env); err != nil {
 		return err
 	}
-	r, stored, err := o.loadFor(ctx, env, c, name)
+	loaded, err := o.read(ctx, env, name)
+	if err != nil {
+		return err
+	}
+	// This comes first, so that the deployment fails if another one changes the services after they were read.
+	expect, err := o.expect(ctx, c, name)
+	if err != nil {
+		return err
+	}
+	r, stored, err := o.acceptFor(ctx, env, c, loaded)
 	if err != nil {
 		return err
 	}
@@ -77,10 +86,6 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		}
 	}
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {
-		return err
-	}
-	expect, err := o.expect(ctx, c, name)
-	if err != nil {
 		return err
 	}
 	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {

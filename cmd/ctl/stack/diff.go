@@ -81,7 +81,11 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 	if err := o.resolve.Check(env); err != nil {
 		return nil, err
 	}
-	r, stored, err := o.loadFor(ctx, env, c, name)
+	loaded, err := o.read(ctx, env, name)
+	if err != nil {
+		return nil, err
+	}
+	r, stored, err := o.acceptFor(ctx, env, c, loaded)
 	if err != nil {
 		return nil, err
 	}
