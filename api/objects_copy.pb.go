@@ -178,6 +178,12 @@ func (m *Service) CopyInto(c *Service) {
 			c.Rotations[i] = m.Rotations[i].Copy()
 		}
 	}
+	if m.LeftData != nil {
+		c.LeftData = make([]*LeftData, len(m.LeftData))
+		for i := range m.LeftData {
+			c.LeftData[i] = m.LeftData[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -201,6 +207,50 @@ func (m *Service) TakeSpec(from any) {
 	if o, ok := from.(*Service); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *LeftData) Copy() *LeftData {
+	if m == nil {
+		return nil
+	}
+	c := new(LeftData)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *LeftData) CopyInto(c *LeftData) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ServiceHomes) Copy() *ServiceHomes {
+	if m == nil {
+		return nil
+	}
+	c := new(ServiceHomes)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ServiceHomes) CopyInto(c *ServiceHomes) {
+	*c = *m
+	if m.Homes != nil {
+		c.Homes = make([]*SlotHome, len(m.Homes))
+		for i := range m.Homes {
+			c.Homes[i] = m.Homes[i].Copy()
+		}
+	}
+	if m.LeftData != nil {
+		c.LeftData = make([]*LeftData, len(m.LeftData))
+		for i := range m.LeftData {
+			c.LeftData[i] = m.LeftData[i].Copy()
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.
@@ -419,6 +469,7 @@ func (m *SlotState) CopyInto(c *SlotState) {
 	}
 	c.Placement = m.Placement.Copy()
 	c.Verdict = m.Verdict.Copy()
+	c.FormerHome = m.FormerHome.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -874,6 +925,18 @@ func (m *Volume) CopyInto(c *Volume) {
 		}
 	}
 	c.VolumeInfo = m.VolumeInfo.Copy()
+	if m.StaleMounts != nil {
+		c.StaleMounts = make([]*StaleMount, len(m.StaleMounts))
+		for i := range m.StaleMounts {
+			c.StaleMounts[i] = m.StaleMounts[i].Copy()
+		}
+	}
+	if m.Refusals != nil {
+		c.Refusals = make([]*AttachRefusal, len(m.Refusals))
+		for i := range m.Refusals {
+			c.Refusals[i] = m.Refusals[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -897,6 +960,41 @@ func (m *Volume) TakeSpec(from any) {
 	if o, ok := from.(*Volume); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *StaleMount) Copy() *StaleMount {
+	if m == nil {
+		return nil
+	}
+	c := new(StaleMount)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *StaleMount) CopyInto(c *StaleMount) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *AttachRefusal) Copy() *AttachRefusal {
+	if m == nil {
+		return nil
+	}
+	c := new(AttachRefusal)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *AttachRefusal) CopyInto(c *AttachRefusal) {
+	*c = *m
+	if m.At != nil {
+		c.At = &types.Timestamp{Seconds: m.At.Seconds, Nanos: m.At.Nanos, XXX_unrecognized: bytes.Clone(m.At.XXX_unrecognized)}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.
@@ -932,6 +1030,12 @@ func (m *Release) CopyInto(c *Release) {
 		c.SucceededAt = &types.Timestamp{Seconds: m.SucceededAt.Seconds, Nanos: m.SucceededAt.Nanos, XXX_unrecognized: bytes.Clone(m.SucceededAt.XXX_unrecognized)}
 	}
 	c.RollbackWait = m.RollbackWait.Copy()
+	if m.Homes != nil {
+		c.Homes = make([]*ServiceHomes, len(m.Homes))
+		for i := range m.Homes {
+			c.Homes[i] = m.Homes[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -5834,7 +5834,9 @@ type VolumePublishStatus struct {
 	Message string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	// Holdfast's own fields, from cluster format 3 on. The ID by which the driver knows the node. It is needed after the node is removed.
 	CSINodeID string `protobuf:"bytes,1000,opt,name=csi_node_id,json=csiNodeId,proto3" json:"csi_node_id,omitempty"`
-	// The revision that added this status. It is 0 if Docker's managers added it, until the driver has confirmed the attachment.
+	// The revision that added this status, or at which the driver has last confirmed it. It is 0 until the driver has confirmed an
+	// attachment that is in doubt, such as one by Docker's managers. After a restore, it is the largest number until the node has
+	// reconnected. The state PENDING_PUBLISH then only means that the node may have got the volume after the backup.
 	Revision         uint64 `protobuf:"varint,1001,opt,name=revision,proto3" json:"revision,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

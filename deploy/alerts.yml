@@ -107,6 +107,14 @@ groups:
         annotations:
           summary: A task of service {{ $labels.service }} keeps failing, and has been restarted {{ $value }} times.
           description: To see its output, run "ctl service logs {{ $labels.service }}".
+      - alert: HoldfastServiceLeftItsData
+        expr: max by (job, stack, service) (max_over_time(holdfast_service_slots_without_data[2m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A task of service {{ $labels.service }} has left its local volumes on another node, and runs without that data.
+          description: >-
+            To go back to the data, run "ctl service home --back {{ $labels.service }}".
+            To go on without it, run "ctl service home --accept {{ $labels.service }}".
       - alert: HoldfastUpdateFailed
         expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state=~"update failed|rollback failed"}[2m]))
         labels: {severity: critical}

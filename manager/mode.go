@@ -171,7 +171,7 @@ func (s *services) leaderTasks() []leader.Task {
 		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
 		&controllers.Volumes{
 			Store: m.Store, Driver: plugins.CSI{Dial: s.dialCSI}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
-			Go: s.driverCalls.Go,
+			ConnectedFor: s.workers.ConnectedFor, Go: s.driverCalls.Go,
 		},
 		&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock},
 	)

@@ -16,6 +16,8 @@ type (
 	Kept = recovery.Kept
 	// KeptService is a service, with the containers that engines keep.
 	KeptService = recovery.KeptService
+	// KeptVolume is a cluster volume, whose attachments may have changed in the time that is lost.
+	KeptVolume = recovery.KeptVolume
 	// Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed.
 	Agree = recovery.Agree
 	// Refounding says how a new incarnation stands towards the earlier ones.

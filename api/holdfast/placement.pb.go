@@ -242,11 +242,123 @@ func (m *TaskMove) GetToNodeID() string {
 	return ""
 }
 
+type ChooseHomeRequest struct {
+	ServiceID string `protobuf:"bytes,1,opt,name=service_id,json=serviceId,proto3" json:"service_id,omitempty"`
+	// The slot to decide about, or 0 for all slots that have left their data.
+	Slot uint64 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
+	// Send the slots back. Otherwise their new nodes are accepted.
+	GoBack bool `protobuf:"varint,3,opt,name=go_back,json=goBack,proto3" json:"go_back,omitempty"`
+	// The hostname or the ID of the node to go back to. It is needed if a slot has left data on several nodes.
+	Node             string `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
+	XXX_unrecognized []byte `json:"-"`
+}
+
+func (m *ChooseHomeRequest) Reset()         { *m = ChooseHomeRequest{} }
+func (m *ChooseHomeRequest) String() string { return proto.CompactTextString(m) }
+func (*ChooseHomeRequest) ProtoMessage()    {}
+func (*ChooseHomeRequest) Descriptor() ([]byte, []int) {
+	return fileDescriptor_a9290b2c3f8a6b75, []int{4}
+}
+func (m *ChooseHomeRequest) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *ChooseHomeRequest) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *ChooseHomeRequest) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_ChooseHomeRequest.Merge(m, src)
+}
+func (m *ChooseHomeRequest) XXX_Size() int {
+	return m.Size()
+}
+func (m *ChooseHomeRequest) XXX_DiscardUnknown() {
+	xxx_messageInfo_ChooseHomeRequest.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_ChooseHomeRequest proto.InternalMessageInfo
+
+func (m *ChooseHomeRequest) GetServiceID() string {
+	if m != nil {
+		return m.ServiceID
+	}
+	return ""
+}
+
+func (m *ChooseHomeRequest) GetSlot() uint64 {
+	if m != nil {
+		return m.Slot
+	}
+	return 0
+}
+
+func (m *ChooseHomeRequest) GetGoBack() bool {
+	if m != nil {
+		return m.GoBack
+	}
+	return false
+}
+
+func (m *ChooseHomeRequest) GetNode() string {
+	if m != nil {
+		return m.Node
+	}
+	return ""
+}
+
+type ChooseHomeResponse struct {
+	// The numbers of the slots that the decision applies to.
+	Slots            []uint64 `protobuf:"varint,1,rep,packed,name=slots,proto3" json:"slots,omitempty"`
+	XXX_unrecognized []byte   `json:"-"`
+}
+
+func (m *ChooseHomeResponse) Reset()         { *m = ChooseHomeResponse{} }
+func (m *ChooseHomeResponse) String() string { return proto.CompactTextString(m) }
+func (*ChooseHomeResponse) ProtoMessage()    {}
+func (*ChooseHomeResponse) Descriptor() ([]byte, []int) {
+	return fileDescriptor_a9290b2c3f8a6b75, []int{5}
+}
+func (m *ChooseHomeResponse) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *ChooseHomeResponse) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *ChooseHomeResponse) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_ChooseHomeResponse.Merge(m, src)
+}
+func (m *ChooseHomeResponse) XXX_Size() int {
+	return m.Size()
+}
+func (m *ChooseHomeResponse) XXX_DiscardUnknown() {
+	xxx_messageInfo_ChooseHomeResponse.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_ChooseHomeResponse proto.InternalMessageInfo
+
+func (m *ChooseHomeResponse) GetSlots() []uint64 {
+	if m != nil {
+		return m.Slots
+	}
+	return nil
+}
+
 func init() {
 	proto.RegisterType((*RebalanceRequest)(nil), "holdfast.v1.RebalanceRequest")
 	proto.RegisterType((*RebalanceResponse)(nil), "holdfast.v1.RebalanceResponse")
 	proto.RegisterType((*ServiceBalance)(nil), "holdfast.v1.ServiceBalance")
 	proto.RegisterType((*TaskMove)(nil), "holdfast.v1.TaskMove")
+	proto.RegisterType((*ChooseHomeRequest)(nil), "holdfast.v1.ChooseHomeRequest")
+	proto.RegisterType((*ChooseHomeResponse)(nil), "holdfast.v1.ChooseHomeResponse")
 }
 
 func init() {
@@ -254,34 +366,40 @@ func init() {
 }
 
 var fileDescriptor_a9290b2c3f8a6b75 = []byte{
-	// 427 bytes of a gzipped FileDescriptorProto
-	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0x74, 0x52, 0xd1, 0x6a, 0x13, 0x41,
-	0x14, 0xed, 0xd8, 0x74, 0xbb, 0xb9, 0x29, 0x45, 0x87, 0xaa, 0xa1, 0xe2, 0xa4, 0x44, 0x84, 0xa2,
-	0x90, 0x68, 0x7d, 0xf0, 0xc1, 0x17, 0x09, 0x41, 0x58, 0x51, 0x91, 0xb1, 0x20, 0x88, 0x10, 0xa6,
-	0x99, 0x49, 0x5d, 0x92, 0xdd, 0xbb, 0xce, 0x4c, 0x56, 0xfa, 0x17, 0xfe, 0x82, 0x6f, 0x7e, 0x8a,
-	0x8f, 0x7d, 0xec, 0x53, 0x90, 0xc9, 0x8f, 0xc8, 0xee, 0xec, 0x2e, 0x8d, 0xe8, 0xdb, 0xb9, 0x73,
-	0xce, 0x3d, 0x73, 0x39, 0xf7, 0xc2, 0xc3, 0x2f, 0xb8, 0x90, 0x33, 0x61, 0xec, 0x50, 0x64, 0xf1,
-	0xb0, 0x29, 0xb2, 0x85, 0x98, 0xaa, 0x44, 0xa5, 0x76, 0x90, 0x69, 0xb4, 0x48, 0x3b, 0x35, 0x33,
-	0xc8, 0x9f, 0x1e, 0x1e, 0x9c, 0xe3, 0x39, 0x96, 0xef, 0xc3, 0x02, 0x79, 0x49, 0xff, 0x33, 0xdc,
-	0xe4, 0xea, 0x4c, 0x2c, 0x44, 0x3a, 0x55, 0x5c, 0x7d, 0x5d, 0x2a, 0x63, 0xe9, 0x10, 0x3a, 0x46,
-	0xe9, 0x3c, 0x9e, 0xaa, 0x49, 0x2c, 0x4d, 0x97, 0x1c, 0x6d, 0x1f, 0xb7, 0x47, 0xfb, 0x6e, 0xd5,
-	0x83, 0x0f, 0xfe, 0x39, 0x1a, 0x1b, 0x0e, 0x95, 0x24, 0x92, 0x86, 0xde, 0x85, 0x5d, 0xa9, 0x2f,
-	0x26, 0x7a, 0x99, 0x76, 0x6f, 0x1c, 0x91, 0xe3, 0x90, 0x07, 0x52, 0x5f, 0xf0, 0x65, 0xda, 0x7f,
-	0x03, 0xb7, 0xae, 0xb9, 0x9b, 0x0c, 0x53, 0xa3, 0xe8, 0x73, 0x08, 0xab, 0x5e, 0xef, 0xdd, 0x39,
-	0xb9, 0x37, 0xb8, 0x36, 0xe8, 0xa0, 0xfa, 0x64, 0x54, 0xb5, 0x35, 0xe2, 0xfe, 0x1c, 0xf6, 0x37,
-	0x39, 0xfa, 0x18, 0x76, 0x12, 0xcc, 0x1b, 0x9f, 0xdb, 0x1b, 0x3e, 0xa7, 0xc2, 0xcc, 0xdf, 0x62,
-	0xae, 0xb8, 0xd7, 0xd0, 0x3b, 0x10, 0x68, 0x25, 0x0c, 0xfa, 0x21, 0xdb, 0xbc, 0xaa, 0xe8, 0x01,
-	0xec, 0x7c, 0x13, 0xb1, 0x35, 0xdd, 0xed, 0x72, 0x76, 0x5f, 0xf4, 0x7f, 0x10, 0x08, 0x6b, 0x07,
-	0xfa, 0x00, 0x76, 0xad, 0x30, 0xf3, 0x49, 0x2c, 0xbb, 0xa4, 0xe8, 0x1d, 0x81, 0x5b, 0xf5, 0x82,
-	0x82, 0x8e, 0xc6, 0x3c, 0x28, 0xa8, 0x48, 0x52, 0x0a, 0x2d, 0xb3, 0x40, 0x5b, 0xba, 0xb7, 0x78,
-	0x89, 0xe9, 0x13, 0xd8, 0x9b, 0x69, 0x4c, 0x26, 0x29, 0xca, 0x22, 0xcc, 0xf2, 0x8b, 0x2a, 0xcb,
-	0x57, 0x1a, 0x93, 0x77, 0x28, 0x55, 0x34, 0xe6, 0x30, 0xab, 0xb1, 0xa4, 0x8f, 0x00, 0x2c, 0x36,
-	0xfa, 0x56, 0xa9, 0xdf, 0x73, 0xab, 0x5e, 0x78, 0x8a, 0x95, 0x3a, 0xb4, 0x1e, 0xc9, 0x93, 0x8f,
-	0xd0, 0x7e, 0x5f, 0xaf, 0x9c, 0xbe, 0x86, 0x76, 0x93, 0x35, 0xbd, 0xbf, 0x91, 0xc4, 0xdf, 0x1b,
-	0x3e, 0x64, 0xff, 0xa3, 0xfd, 0x8a, 0x46, 0x2f, 0x7f, 0x3a, 0x46, 0x7e, 0x39, 0x46, 0x2e, 0x1d,
-	0x23, 0x57, 0x8e, 0x91, 0xdf, 0x8e, 0x91, 0xef, 0x6b, 0x46, 0x2e, 0xd7, 0x6c, 0xeb, 0x6a, 0xcd,
-	0xb6, 0x3e, 0xb1, 0x7f, 0x5e, 0xe0, 0x8b, 0x1a, 0x9c, 0x05, 0xe5, 0x79, 0x3d, 0xfb, 0x13, 0x00,
-	0x00, 0xff, 0xff, 0x90, 0xba, 0x5a, 0x72, 0xaa, 0x02, 0x00, 0x00,
+	// 519 bytes of a gzipped FileDescriptorProto
+	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0x74, 0x53, 0x41, 0x6f, 0x13, 0x3d,
+	0x10, 0xad, 0xbf, 0x26, 0x9b, 0xec, 0xa4, 0x5f, 0x45, 0xad, 0x40, 0xa3, 0x20, 0x9c, 0x6a, 0x11,
+	0x52, 0x55, 0x50, 0x02, 0xe5, 0xc0, 0x81, 0x0b, 0x0a, 0x11, 0x22, 0x88, 0x22, 0x64, 0x7a, 0x42,
+	0x48, 0x91, 0x13, 0x3b, 0x69, 0x94, 0xec, 0x4e, 0x58, 0x6f, 0x82, 0x7a, 0xe5, 0x17, 0xf0, 0x17,
+	0xb8, 0x20, 0x7e, 0x0a, 0xc7, 0x1e, 0x7b, 0x8a, 0xd0, 0xe6, 0x8f, 0xa0, 0x5d, 0x7b, 0xb7, 0x09,
+	0xb4, 0xb7, 0x19, 0xbf, 0xe7, 0xe7, 0xa7, 0x79, 0x63, 0x78, 0x70, 0x86, 0x53, 0x39, 0x14, 0x3a,
+	0x6a, 0x89, 0xd9, 0xb8, 0x95, 0x37, 0xb3, 0xa9, 0x18, 0x28, 0x5f, 0x05, 0x51, 0x73, 0x16, 0x62,
+	0x84, 0xb4, 0x92, 0x21, 0xcd, 0xc5, 0x93, 0x7a, 0x75, 0x84, 0x23, 0x4c, 0xcf, 0x5b, 0x49, 0x65,
+	0x28, 0xde, 0x27, 0xb8, 0xc5, 0x55, 0x5f, 0x4c, 0x45, 0x30, 0x50, 0x5c, 0x7d, 0x9e, 0x2b, 0x1d,
+	0xd1, 0x16, 0x54, 0xb4, 0x0a, 0x17, 0xe3, 0x81, 0xea, 0x8d, 0xa5, 0xae, 0x91, 0x83, 0xed, 0x43,
+	0xb7, 0xbd, 0x1b, 0x2f, 0x1b, 0xf0, 0xc1, 0x1c, 0x77, 0x3b, 0x9a, 0x83, 0xa5, 0x74, 0xa5, 0xa6,
+	0xfb, 0x50, 0x92, 0xe1, 0x79, 0x2f, 0x9c, 0x07, 0xb5, 0xff, 0x0e, 0xc8, 0x61, 0x99, 0x3b, 0x32,
+	0x3c, 0xe7, 0xf3, 0xc0, 0x7b, 0x0b, 0x7b, 0x6b, 0xea, 0x7a, 0x86, 0x81, 0x56, 0xf4, 0x19, 0x94,
+	0xed, 0x5d, 0xa3, 0x5d, 0x39, 0xbe, 0xdb, 0x5c, 0x33, 0xda, 0xb4, 0x8f, 0xb4, 0xed, 0xb5, 0x9c,
+	0xec, 0x4d, 0x60, 0x77, 0x13, 0xa3, 0x0f, 0xa1, 0xe8, 0xe3, 0x22, 0xd7, 0xb9, 0xbd, 0xa1, 0x73,
+	0x2a, 0xf4, 0xe4, 0x04, 0x17, 0x8a, 0x1b, 0x0e, 0xbd, 0x03, 0x4e, 0xa8, 0x84, 0x46, 0x63, 0xd2,
+	0xe5, 0xb6, 0xa3, 0x55, 0x28, 0x7e, 0x11, 0xe3, 0x48, 0xd7, 0xb6, 0x53, 0xef, 0xa6, 0xf1, 0xbe,
+	0x13, 0x28, 0x67, 0x0a, 0xf4, 0x3e, 0x94, 0x22, 0xa1, 0x27, 0xbd, 0xb1, 0xac, 0x91, 0xe4, 0x6e,
+	0x1b, 0xe2, 0x65, 0xc3, 0x49, 0xe0, 0x6e, 0x87, 0x3b, 0x09, 0xd4, 0x95, 0x94, 0x42, 0x41, 0x4f,
+	0x31, 0x4a, 0xd5, 0x0b, 0x3c, 0xad, 0xe9, 0x63, 0xd8, 0x19, 0x86, 0xe8, 0xf7, 0x02, 0x94, 0xc9,
+	0x30, 0xd3, 0x27, 0xec, 0x2c, 0x5f, 0x85, 0xe8, 0xbf, 0x43, 0xa9, 0xba, 0x1d, 0x0e, 0xc3, 0xac,
+	0x96, 0xf4, 0x08, 0x20, 0xc2, 0x9c, 0x5f, 0x48, 0xf9, 0x3b, 0xf1, 0xb2, 0x51, 0x3e, 0x45, 0xcb,
+	0x2e, 0x47, 0xa6, 0x92, 0xde, 0x57, 0x02, 0x7b, 0x2f, 0xcf, 0x10, 0xb5, 0x7a, 0x8d, 0x7e, 0x1e,
+	0xdf, 0x23, 0x80, 0xab, 0xf8, 0xac, 0xdf, 0xff, 0xe3, 0x65, 0xc3, 0xcd, 0xd3, 0xe3, 0x6e, 0x1e,
+	0xde, 0xb5, 0xae, 0xf7, 0xa1, 0x34, 0xc2, 0x5e, 0x5f, 0x0c, 0x26, 0x76, 0x26, 0xce, 0x08, 0xdb,
+	0x62, 0x30, 0x49, 0xc8, 0x89, 0x33, 0x63, 0x8b, 0xa7, 0xb5, 0x77, 0x04, 0x74, 0xdd, 0x83, 0x0d,
+	0xb9, 0x0a, 0xc5, 0x44, 0xca, 0x24, 0x53, 0xe0, 0xa6, 0x39, 0xfe, 0x41, 0xc0, 0x7d, 0x9f, 0x2d,
+	0x29, 0x7d, 0x03, 0x6e, 0xbe, 0x1d, 0xf4, 0xde, 0x46, 0x76, 0x7f, 0xef, 0x64, 0x9d, 0xdd, 0x04,
+	0xdb, 0xf7, 0x4e, 0x00, 0xae, 0x5c, 0xd0, 0x4d, 0xf6, 0x3f, 0x23, 0xaa, 0x37, 0x6e, 0xc4, 0x8d,
+	0x5c, 0xfb, 0xc5, 0xcf, 0x98, 0x91, 0x5f, 0x31, 0x23, 0x17, 0x31, 0x23, 0x97, 0x31, 0x23, 0xbf,
+	0x63, 0x46, 0xbe, 0xad, 0x18, 0xb9, 0x58, 0xb1, 0xad, 0xcb, 0x15, 0xdb, 0xfa, 0xc8, 0xae, 0xfd,
+	0x82, 0xcf, 0xb3, 0xa2, 0xef, 0xa4, 0xff, 0xeb, 0xe9, 0x9f, 0x00, 0x00, 0x00, 0xff, 0xff, 0x61,
+	0xb5, 0x7b, 0xd0, 0xab, 0x03, 0x00, 0x00,
 }
 
 func (this *RebalanceRequest) Equal(that interface{}) bool {
@@ -419,6 +537,74 @@ func (this *TaskMove) Equal(that interface{}) bool {
 	}
 	if this.ToNodeID != that1.ToNodeID {
 		return false
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
+func (this *ChooseHomeRequest) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*ChooseHomeRequest)
+	if !ok {
+		that2, ok := that.(ChooseHomeRequest)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if this.ServiceID != that1.ServiceID {
+		return false
+	}
+	if this.Slot != that1.Slot {
+		return false
+	}
+	if this.GoBack != that1.GoBack {
+		return false
+	}
+	if this.Node != that1.Node {
+		return false
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
+func (this *ChooseHomeResponse) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*ChooseHomeResponse)
+	if !ok {
+		that2, ok := that.(ChooseHomeResponse)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if len(this.Slots) != len(that1.Slots) {
+		return false
+	}
+	for i := range this.Slots {
+		if this.Slots[i] != that1.Slots[i] {
+			return false
+		}
 	}
 	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
 		return false
@@ -623,6 +809,107 @@ func (m *TaskMove) MarshalToSizedBuffer(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
+func (m *ChooseHomeRequest) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *ChooseHomeRequest) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *ChooseHomeRequest) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if len(m.Node) > 0 {
+		i -= len(m.Node)
+		copy(dAtA[i:], m.Node)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.Node)))
+		i--
+		dAtA[i] = 0x22
+	}
+	if m.GoBack {
+		i--
+		if m.GoBack {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x18
+	}
+	if m.Slot != 0 {
+		i = encodeVarintPlacement(dAtA, i, uint64(m.Slot))
+		i--
+		dAtA[i] = 0x10
+	}
+	if len(m.ServiceID) > 0 {
+		i -= len(m.ServiceID)
+		copy(dAtA[i:], m.ServiceID)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.ServiceID)))
+		i--
+		dAtA[i] = 0xa
+	}
+	return len(dAtA) - i, nil
+}
+
+func (m *ChooseHomeResponse) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *ChooseHomeResponse) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *ChooseHomeResponse) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if len(m.Slots) > 0 {
+		dAtA2 := make([]byte, len(m.Slots)*10)
+		var j1 int
+		for _, num := range m.Slots {
+			for num >= 1<<7 {
+				dAtA2[j1] = uint8(uint64(num)&0x7f | 0x80)
+				num >>= 7
+				j1++
+			}
+			dAtA2[j1] = uint8(num)
+			j1++
+		}
+		i -= j1
+		copy(dAtA[i:], dAtA2[:j1])
+		i = encodeVarintPlacement(dAtA, i, uint64(j1))
+		i--
+		dAtA[i] = 0xa
+	}
+	return len(dAtA) - i, nil
+}
+
 func encodeVarintPlacement(dAtA []byte, offset int, v uint64) int {
 	offset -= sovPlacement(v)
 	base := offset
@@ -718,6 +1005,51 @@ func (m *TaskMove) Size() (n int) {
 	l = len(m.ToNodeID)
 	if l > 0 {
 		n += 1 + l + sovPlacement(uint64(l))
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
+func (m *ChooseHomeRequest) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	l = len(m.ServiceID)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	if m.Slot != 0 {
+		n += 1 + sovPlacement(uint64(m.Slot))
+	}
+	if m.GoBack {
+		n += 2
+	}
+	l = len(m.Node)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
+func (m *ChooseHomeResponse) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	if len(m.Slots) > 0 {
+		l = 0
+		for _, e := range m.Slots {
+			l += sovPlacement(uint64(e))
+		}
+		n += 1 + sovPlacement(uint64(l)) + l
 	}
 	if m.XXX_unrecognized != nil {
 		n += len(m.XXX_unrecognized)
@@ -1200,6 +1532,287 @@ func (m *TaskMove) Unmarshal(dAtA []byte) error {
 			}
 			m.ToNodeID = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		default:
+			iNdEx = preIndex
+			skippy, err := skipPlacement(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+func (m *ChooseHomeRequest) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowPlacement
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: ChooseHomeRequest: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: ChooseHomeRequest: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ServiceID", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.ServiceID = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 2:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Slot", wireType)
+			}
+			m.Slot = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Slot |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 3:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field GoBack", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.GoBack = bool(v != 0)
+		case 4:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Node", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Node = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		default:
+			iNdEx = preIndex
+			skippy, err := skipPlacement(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+func (m *ChooseHomeResponse) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowPlacement
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: ChooseHomeResponse: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: ChooseHomeResponse: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType == 0 {
+				var v uint64
+				for shift := uint(0); ; shift += 7 {
+					if shift >= 64 {
+						return ErrIntOverflowPlacement
+					}
+					if iNdEx >= l {
+						return io.ErrUnexpectedEOF
+					}
+					b := dAtA[iNdEx]
+					iNdEx++
+					v |= uint64(b&0x7F) << shift
+					if b < 0x80 {
+						break
+					}
+				}
+				m.Slots = append(m.Slots, v)
+			} else if wireType == 2 {
+				var packedLen int
+				for shift := uint(0); ; shift += 7 {
+					if shift >= 64 {
+						return ErrIntOverflowPlacement
+					}
+					if iNdEx >= l {
+						return io.ErrUnexpectedEOF
+					}
+					b := dAtA[iNdEx]
+					iNdEx++
+					packedLen |= int(b&0x7F) << shift
+					if b < 0x80 {
+						break
+					}
+				}
+				if packedLen < 0 {
+					return ErrInvalidLengthPlacement
+				}
+				postIndex := iNdEx + packedLen
+				if postIndex < 0 {
+					return ErrInvalidLengthPlacement
+				}
+				if postIndex > l {
+					return io.ErrUnexpectedEOF
+				}
+				var elementCount int
+				var count int
+				for _, integer := range dAtA[iNdEx:postIndex] {
+					if integer < 128 {
+						count++
+					}
+				}
+				elementCount = count
+				if elementCount != 0 && len(m.Slots) == 0 {
+					m.Slots = make([]uint64, 0, elementCount)
+				}
+				for iNdEx < postIndex {
+					var v uint64
+					for shift := uint(0); ; shift += 7 {
+						if shift >= 64 {
+							return ErrIntOverflowPlacement
+						}
+						if iNdEx >= l {
+							return io.ErrUnexpectedEOF
+						}
+						b := dAtA[iNdEx]
+						iNdEx++
+						v |= uint64(b&0x7F) << shift
+						if b < 0x80 {
+							break
+						}
+					}
+					m.Slots = append(m.Slots, v)
+				}
+			} else {
+				return fmt.Errorf("proto: wrong wireType = %d for field Slots", wireType)
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := skipPlacement(dAtA[iNdEx:])

@@ -84,3 +84,36 @@ func (m *TaskMove) CopyInto(c *TaskMove) {
 	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ChooseHomeRequest) Copy() *ChooseHomeRequest {
+	if m == nil {
+		return nil
+	}
+	c := new(ChooseHomeRequest)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ChooseHomeRequest) CopyInto(c *ChooseHomeRequest) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ChooseHomeResponse) Copy() *ChooseHomeResponse {
+	if m == nil {
+		return nil
+	}
+	c := new(ChooseHomeResponse)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ChooseHomeResponse) CopyInto(c *ChooseHomeResponse) {
+	*c = *m
+	c.Slots = slices.Clone(m.Slots)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}

@@ -21,7 +21,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Placement_Rebalance_FullMethodName = "/holdfast.v1.Placement/Rebalance"
+	Placement_Rebalance_FullMethodName  = "/holdfast.v1.Placement/Rebalance"
+	Placement_ChooseHome_FullMethodName = "/holdfast.v1.Placement/ChooseHome"
 )
 
 // PlacementClient is the client API for Placement service.
@@ -31,6 +32,9 @@ type PlacementClient interface {
 	// Rebalance begins to even out the tasks of services between the nodes, one task at a time.
 	// The managers continue until nothing is left to move.
 	Rebalance(ctx context.Context, in *RebalanceRequest, opts ...grpc.CallOption) (*RebalanceResponse, error)
+	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
+	// It needs cluster format 4.
+	ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error)
 }
 
 type placementClient struct {
@@ -51,6 +55,16 @@ func (c *placementClient) Rebalance(ctx context.Context, in *RebalanceRequest, o
 	return out, nil
 }
 
+func (c *placementClient) ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ChooseHomeResponse)
+	err := c.cc.Invoke(ctx, Placement_ChooseHome_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PlacementServer is the server API for Placement service.
 // All implementations must embed UnimplementedPlacementServer
 // for forward compatibility.
@@ -58,6 +72,9 @@ type PlacementServer interface {
 	// Rebalance begins to even out the tasks of services between the nodes, one task at a time.
 	// The managers continue until nothing is left to move.
 	Rebalance(context.Context, *RebalanceRequest) (*RebalanceResponse, error)
+	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
+	// It needs cluster format 4.
+	ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error)
 	mustEmbedUnimplementedPlacementServer()
 }
 
@@ -70,6 +87,9 @@ type UnimplementedPlacementServer struct{}
 
 func (UnimplementedPlacementServer) Rebalance(context.Context, *RebalanceRequest) (*RebalanceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rebalance not implemented")
+}
+func (UnimplementedPlacementServer) ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChooseHome not implemented")
 }
 func (UnimplementedPlacementServer) mustEmbedUnimplementedPlacementServer() {}
 func (UnimplementedPlacementServer) testEmbeddedByValue()                   {}
@@ -110,6 +130,24 @@ func _Placement_Rebalance_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Placement_ChooseHome_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChooseHomeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PlacementServer).ChooseHome(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Placement_ChooseHome_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PlacementServer).ChooseHome(ctx, req.(*ChooseHomeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Placement_ServiceDesc is the grpc.ServiceDesc for Placement service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -120,6 +158,10 @@ var Placement_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Rebalance",
 			Handler:    _Placement_Rebalance_Handler,
+		},
+		{
+			MethodName: "ChooseHome",
+			Handler:    _Placement_ChooseHome_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

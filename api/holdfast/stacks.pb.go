@@ -1151,7 +1151,6 @@ type RollbackRequest struct {
 	Number uint64 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	DryRun bool   `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Types that are valid to be assigned to Expect:
-	//
 	//	*RollbackRequest_ExpectRelease
 	Expect     isRollbackRequest_Expect `protobuf_oneof:"expect"`
 	MaxHistory uint32                   `protobuf:"varint,5,opt,name=max_history,json=maxHistory,proto3" json:"max_history,omitempty"`

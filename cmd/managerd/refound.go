@@ -83,6 +83,7 @@ func (p *program) restoreCommand() *cobra.Command {
 				p.printf("%s contains %s.\n", args[0], describe(k, time.Now()))
 				if !o.Trial {
 					p.printUndone(k)
+					p.printVolumes(k)
 					p.printAddresses(k)
 				}
 				return p.agree(k, "Restore this backup?", o.yes)
@@ -151,6 +152,7 @@ func (p *program) forceCommand() *cobra.Command {
 					p.printf("Writes that reached only those managers will be lost. If you can still start a majority of the managers, " +
 						"do that instead.\n")
 				}
+				p.printVolumes(k)
 				return p.agree(k, "Continue with this manager as the only manager?", o.yes)
 			})
 			if err != nil {
@@ -233,6 +235,19 @@ func (p *program) printUndone(k manager.Kept) {
 			places = append(places, fmt.Sprintf("%d on %s", s.Containers[node], node))
 		}
 		p.printf("%s\n", cli.Clean(fmt.Sprintf("  %s (%s): %s", s.Name, s.Image, cmp.Or(strings.Join(places, ", "), "none"))))
+	}
+	p.printf("\n")
+}
+
+// printVolumes lists the cluster volumes, and the nodes that their new tasks will wait for.
+func (p *program) printVolumes(k manager.Kept) {
+	if len(k.Volumes) == 0 {
+		return
+	}
+	p.printf("These cluster volumes may have moved. Their new tasks wait until the listed nodes have reconnected or were removed:\n\n")
+	for _, v := range k.Volumes {
+		p.printf("%s\n", cli.Clean(fmt.Sprintf("  %s: last attached to %s; waits for %s", v.Name,
+			cmp.Or(strings.Join(v.Attached, ", "), "no node"), cmp.Or(strings.Join(v.Awaited, ", "), "no other node"))))
 	}
 	p.printf("\n")
 }

@@ -21,6 +21,8 @@ func all() Fields {
 		resourceState = "resources with a status or a time to live"
 		volumeState   = "the fields failure, publish_status.csi_node_id and publish_status.revision"
 		promotions    = "the records of promotions"
+		leftData      = "the records of data that slots have left"
+		volumeRecords = "the fields stale_mounts and refusals"
 		drains        = "drains with a deadline or eviction"
 		updateState   = "the fields homes, update_status.progress and update_status.paused_by_user"
 		taskState     = "the fields assigned_at and slot_state"
@@ -29,6 +31,13 @@ func all() Fields {
 		field[api.Service](4, "LegacyDefaults", legacy),
 		field[api.Cluster](4, "LegacyDefaultsUntil", legacy),
 		field[api.UpdateServiceRequest](4, "ClearLegacyDefaults", legacy),
+		field[api.Service](4, "CurrentDefaults", legacy),
+		field[api.Cluster](4, "FirstHomeWinsUntil", legacy),
+		field[api.Service](4, "LeftData", leftData),
+		field[api.SlotState](4, "FormerHome", leftData),
+		field[api.Release](4, "Homes", "the homes in releases"),
+		field[api.Volume](4, "StaleMounts", volumeRecords),
+		field[api.Volume](4, "Refusals", volumeRecords),
 		field[api.NodeStatus](4, "Awaited", "the nodes that a takeover waits for"),
 		field[api.Service](4, "PreviousSpecAborted", promotions),
 		field[api.Service](4, "CanaryDroppedAt", promotions),

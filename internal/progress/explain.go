@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/jobs"
+	"holdfast/internal/localdata"
 	"holdfast/internal/task"
 )
 
@@ -15,11 +16,12 @@ import (
 // what Runs does. The tasks must be sorted as by task.Sort.
 func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
 	replicas := ReplicasOf(s, slices.Values(tasks), nodes)
+	left := localdata.Explain(s, tasks, nodes, maxReasons)
 	switch {
 	case jobs.Waits(s) && replicas.Running > 0:
-		return append(Runs(s), summary(s, tasks, replicas))
+		return slices.Concat(Runs(s), []string{summary(s, tasks, replicas)}, left)
 	case jobs.Waits(s):
-		return Runs(s)
+		return append(Runs(s), left...)
 	}
 	lines := append([]string{summary(s, tasks, replicas)}, Runs(s)...)
 	if n := clearing(s, tasks); n > 0 {
@@ -40,10 +42,13 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	if n := count(tasks, stops); n > 0 {
 		lines = append(lines, subject(n, "is", "are")+" stopping")
 	}
-	return slices.Concat(lines, Unmoved(tasks), leftVolumes(tasks, nodes))
+	if len(left) == 0 && localdata.Matters(&s.Spec) {
+		left = leftVolumes(tasks, nodes)
+	}
+	return slices.Concat(lines, Unmoved(tasks), left)
 }
 
-// leftVolumes names the tasks that run on another node than the one that had their data.
+// leftVolumes names the tasks that run on another node than the one that had their data. It is all that cluster format 3 has recorded.
 func leftVolumes(tasks []*api.Task, nodes map[string]*api.Node) (all []string) {
 	for _, t := range tasks {
 		former := t.SlotState.GetLeftVolumeOn()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"holdfast/api"
@@ -19,6 +20,10 @@ func Ignored(spec *api.ServiceSpec) (all []Finding) {
 		if why := misspelt(label); why != "" {
 			all = append(all, Finding{label, why})
 		}
+	}
+	cache := spec.Annotations.Labels[CacheVolumes]
+	if _, err := strconv.ParseBool(cache); err != nil && cache != "" {
+		all = append(all, Finding{CacheVolumes, fmt.Sprintf("%q is neither true nor false", cache)})
 	}
 	for _, o := range settings() {
 		text, given := o.text(spec)
@@ -78,5 +83,5 @@ func known() (labels []string) {
 	for _, o := range settings() {
 		labels = append(labels, o.label)
 	}
-	return labels
+	return append(labels, CacheVolumes)
 }

@@ -32,6 +32,15 @@ func PredatesDefaults(c *api.Cluster, s *api.Service) bool {
 	return until != 0 && s.GetMeta().CreatedVersion.Index <= until
 }
 
+// FirstHomeWins reports whether a node that returns takes the slots of a service back at any time, as in release 0.4.0. Both arguments
+// may be nil.
+func FirstHomeWins(c *api.Cluster, s *api.Service) bool {
+	const lastFormat = 3
+	until := c.GetFirstHomeWinsUntil()
+	predates := until != 0 && s.GetMeta().CreatedVersion.Index <= until
+	return c.GetFormat() <= lastFormat || predates && !s.GetCurrentDefaults()
+}
+
 // SpecInEffect returns a shallow copy of a service's spec, with the legacy defaults if the service has them. Both arguments may be nil.
 func SpecInEffect(c *api.Cluster, s *api.Service) api.ServiceSpec {
 	if HasLegacyDefaults(c, s) {

@@ -15,6 +15,16 @@ func HasLocalVolume(spec *api.TaskSpec) bool {
 	return slices.ContainsFunc(spec.GetContainer().GetMounts(), isLocalVolume)
 }
 
+// LocalVolumes returns the names of these volumes, which may be templates.
+func LocalVolumes(spec *api.TaskSpec) (names []string) {
+	for _, m := range spec.GetContainer().GetMounts() {
+		if isLocalVolume(m) && !slices.Contains(names, m.Source) {
+			names = append(names, m.Source)
+		}
+	}
+	return names
+}
+
 // SharesVolumes reports whether all tasks with a spec use the same volumes if they run on one node. A template can give each its own.
 func SharesVolumes(spec *api.TaskSpec) bool {
 	return !slices.ContainsFunc(spec.GetContainer().GetMounts(), func(m *api.Mount) bool {

@@ -20,6 +20,7 @@ const (
 	Plugin          = "PLUGIN"           // the argument is the type and the name, such as "log fluentd"
 	Topology        = "TOPOLOGY"         // the argument is the volume's name
 	VolumeElsewhere = "VOLUME_ELSEWHERE" // the argument is the volume's name
+	DriverRefuses   = "DRIVER_REFUSES"   // the argument is the volume's name
 )
 
 // Words returns the text of a refusal. It completes "2 nodes are …".
@@ -57,6 +58,8 @@ func Words(code, argument string) string {
 		return "outside the topology of the volume " + argument
 	case VolumeElsewhere:
 		return "not where the volume " + argument + " is in use"
+	case DriverRefuses:
+		return "refused by the driver of the volume " + argument
 	}
 	return code
 }

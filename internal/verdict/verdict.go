@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/jobs"
+	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
 )
@@ -26,6 +27,7 @@ const (
 	RunFailed      State = "run failed"
 	Down           State = "down"
 	Degraded       State = "degraded"
+	LeftData       State = "data left behind"
 	Canary         State = "canary"
 	Paused         State = "paused"
 	RollingBack    State = "rolling back"
@@ -54,7 +56,7 @@ func (s State) Level() Level {
 	switch s {
 	case UpdateFailed, RollbackFailed, RunFailed, Down:
 		return Failure
-	case Degraded:
+	case Degraded, LeftData:
 		return Warning
 	case Canary, Paused, RollingBack, Updating, Starting:
 		return InProgress
@@ -135,6 +137,8 @@ func stateOf(s *api.Service, r progress.Replicas, short shortfall) State {
 		return Down
 	case short == troubled:
 		return Degraded
+	case len(localdata.Left(s)) > 0:
+		return LeftData
 	case rollout != "":
 		return rollout
 	case short == starting:

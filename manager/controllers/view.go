@@ -47,6 +47,7 @@ func (v *view) input(id string, now time.Time) reconcile.Input {
 	}
 	if in.Service != nil {
 		in.LegacyDefaults = servicespec.HasLegacyDefaults(v.cluster, in.Service)
+		in.FirstHomeWins = servicespec.FirstHomeWins(v.cluster, in.Service)
 		in.Dependency = v.unmet(in.Service)
 		if in.Service.Spec.NodeLoss.GetWait() {
 			in.Namesakes = v.namesakes(in.Service)

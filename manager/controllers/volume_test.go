@@ -48,7 +48,7 @@ func TestSlotLeavesANodeWhereItKeepsFailing(t *testing.T) {
 				w.crash("web", 1)
 				w.pass(10 * time.Minute)
 				w.want("after many failures", "web", c.want)
-				if left := strings.Contains(w.explain(), "task 1 has left its volume on node a"); left != (c.want != "") {
+				if left := strings.Contains(w.explain(), "task 1 has left the volume data on node a"); left != (c.want != "") {
 					t.Errorf("why: %s", w.explain())
 				}
 			})
@@ -181,7 +181,7 @@ func TestHomePassesToTheSameMachine(t *testing.T) {
 						nodes = append(nodes, one.NodeID)
 					}
 				}
-				if !slices.Equal(nodes, c.want) || strings.Contains(w.explain(), "has left its volume") {
+				if !slices.Equal(nodes, c.want) || strings.Contains(w.explain(), "has left") {
 					t.Errorf("it is to run on %v, want %v; why: %s", nodes, c.want, w.explain())
 				}
 			})

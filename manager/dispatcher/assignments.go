@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -36,6 +37,8 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 		store.Value{Kind: holdfast.Kind_KIND_VOLUME, Index: kinds.FieldVolumeNode, Value: own.node},
 	)
 	defer tracker.Stop()
+	timer := time.AfterFunc(time.Hour, a.providers.wake)
+	defer timer.Stop()
 	for {
 		tx, ids, known := tracker.Take(holdfast.Kind_KIND_TASK)
 		messages, err := a.next(tx, s.cluster(tx), changedTasks{ids, known}, s.takeUnpublished(own))
@@ -51,6 +54,10 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 			}
 		}
 		signal(own.told)
+		timer.Stop()
+		if after := a.remounts.next(tx); after > 0 {
+			timer.Reset(after)
+		}
 		if err := s.wait(ctx, own, tracker.C, own.queued); err != nil {
 			return err
 		}
@@ -68,6 +75,7 @@ type assigned struct {
 	unsettled []string
 	holdings
 	mounts    mounts
+	remounts  remounts
 	providers providers
 }
 
@@ -87,18 +95,24 @@ type sentTask struct {
 	provided         []string          // IDs of the secrets that drivers have provided for it
 	running          bool
 	awaitsDriver     bool // it was sent as held, until a driver has answered
+	awaitsMount      bool // it was sent as held, until its volumes are mounted again
+	released         bool // it was allowed to start
 }
 
 // isCurrent reports whether nothing about a task can have changed since it was sent. s may be nil.
 func (s *sentTask) isCurrent(t *api.Task) bool {
-	return s != nil && s.version == t.Meta.Version.Index && !s.awaitsDriver
+	return s != nil && s.version == t.Meta.Version.Index && !s.waits()
 }
 
+func (s *sentTask) waits() bool { return s.awaitsDriver || s.awaitsMount }
+
 func newAssigned(node string, task func(*holdfast.TaskReport), volume func(*holdfast.VolumeReport)) *assigned {
-	return &assigned{
+	a := &assigned{
 		node: node, report: task, tasks: map[string]*sentTask{}, mounts: mounts{node: node, report: volume, all: map[string]*mount{}},
 		providers: providers{open: map[string]*provision{}},
 	}
+	a.remounts = remounts{mounts: &a.mounts, sentAt: map[string]time.Time{}}
+	return a
 }
 
 // changedTasks says which tasks of a node have changed since the last look.
@@ -148,7 +162,7 @@ func (a *assigned) update(tx store.ReadTx, c *api.Cluster, since changedTasks) (
 				return nil, nil, err
 			}
 		}
-		if isHere && (next == nil || next.awaitsDriver) {
+		if isHere && (next == nil || next.waits()) {
 			a.unsettled = append(a.unsettled, id)
 		}
 		if next != nil && (before == nil || before.digest != next.digest) {
@@ -216,7 +230,11 @@ func (a *assigned) look(tx store.ReadTx, t *api.Task, c *api.Cluster) (*api.Task
 	if !task.Assigned(t) || task.AwaitsVolumes(t) && task.Live(t) {
 		return nil, nil, nil
 	}
-	s := &sentTask{version: t.Meta.Version.Index, running: task.Running(t)}
+	cleared := a.remounts.clear(tx, t, a.tasks[t.ID], a.sent == 0)
+	if cleared == mayNotHave {
+		return nil, nil, nil
+	}
+	s := &sentTask{version: t.Meta.Version.Index, running: task.Running(t), awaitsMount: cleared == mayPrepare}
 	out, err := outgoing(t, c)
 	if err == nil && !task.Ended(t) {
 		err = a.addSecrets(tx, t, s)
@@ -228,9 +246,10 @@ func (a *assigned) look(tx store.ReadTx, t *api.Task, c *api.Cluster) (*api.Task
 		a.report(refusal(t, err))
 		return nil, nil, nil
 	}
-	if s.awaitsDriver { // the engine can pull the image meanwhile, and keeps a container that it has
+	if s.waits() { // the engine can pull the image meanwhile, and keeps a container that it has
 		out.DesiredState = api.TaskState_READY
 	}
+	s.released = !task.Held(out)
 	s.digest, err = digest(out)
 	return out, s, err
 }

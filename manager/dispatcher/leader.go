@@ -77,6 +77,9 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 // term. It is zero until the engine has had the time to report what has happened before.
 func (l *Leader) Confirmed(nodeID string) time.Time { return l.liveness.confirmed(nodeID) }
 
+// ConnectedFor returns for how long the engine of a node is known to have had its present session, in this term.
+func (l *Leader) ConnectedFor(nodeID string) time.Duration { return l.liveness.connectedFor(nodeID) }
+
 // change is a change of one object, with the largest size that the object can have then.
 type change struct {
 	size int
@@ -140,6 +143,10 @@ func supersedes(later, earlier *api.TaskStatus) bool {
 func updateStatus(tx *store.Tx, r *holdfast.TaskReport) error {
 	old := store.Tasks.Get(tx, r.TaskID)
 	if old == nil || old.NodeID != r.NodeID || r.Status == nil || !supersedes(r.Status, &old.Status) || r.Status.Equal(&old.Status) {
+		return nil
+	}
+	// After a restore, an engine may run a task that the backup had not sent yet. The engine is about to remove that container.
+	if task.AwaitsVolumes(old) && r.Status.State <= api.TaskState_RUNNING {
 		return nil
 	}
 	t := old.Copy()

@@ -80,6 +80,17 @@ func (l *liveness) confirmed(id string) time.Time {
 	return s.last
 }
 
+// connectedFor implements Leader.ConnectedFor. It is not 0 once the engine was heard.
+func (l *liveness) connectedFor(id string) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.workers[id]
+	if s.first.IsZero() {
+		return 0
+	}
+	return max(s.last.Sub(s.first), time.Nanosecond)
+}
+
 // interrupted notes a check, and reports whether the one before was too long ago.
 func (l *liveness) interrupted(now time.Time) bool {
 	l.mu.Lock()

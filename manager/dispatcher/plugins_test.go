@@ -111,6 +111,8 @@ func TestClusterVolume(t *testing.T) {
 		w.want("once the volume is attached", map[string]string{"volume v": "UPDATE"})
 		f.change("t", func(t *api.Task) { t.VolumeWait = api.VolumeWait_VOLUME_WAIT_NOTHING })
 		w.apply(s)
+		w.want("while the volume is mounted again", map[string]string{"volume v": "UPDATE"})
+		w.apply(s)
 		w.want("once the task may use it", map[string]string{"volume v": "UPDATE", "task t": "RUNNING", "secret s-t": "data of t"})
 
 		confirm("v", api.VolumePublishStatus_PUBLISHED)

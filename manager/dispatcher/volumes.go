@@ -2,7 +2,6 @@ package dispatcher
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -40,6 +39,7 @@ type mounts struct {
 	report   func(*holdfast.VolumeReport)
 	revision uint64 // up to which the volumes are known
 	all      map[string]*mount
+	again    []string // the IDs of the volumes to send again, though they have not changed
 }
 
 // next returns the changes for the engine. unpublished has the IDs that the engine has reported since the last call.
@@ -61,26 +61,47 @@ func (m *mounts) next(tx store.ReadTx, unpublished []string) (changes []*api.Ass
 		}
 	}
 	for _, id := range m.changed(tx) {
-		v := store.Volumes.Get(tx, id)
-		status, old := clustervolume.StatusOn(v, m.node), m.all[id]
-		isPublished := status.GetState() == api.VolumePublishStatus_PUBLISHED
-		concernsEngine := isPublished || status.GetState() == api.VolumePublishStatus_PENDING_NODE_UNPUBLISH
-		if !concernsEngine || v.VolumeInfo == nil || v.Spec.AccessMode == nil {
+		one, old := m.wanted(tx, store.Volumes.Get(tx, id)), m.all[id]
+		if one == nil {
 			delete(m.all, id)
 			continue
 		}
-		one := &mount{revision: status.Revision, assignment: assignmentOf(tx, v, status)}
-		action := api.AssignmentChange_UPDATE
-		if !isPublished {
-			one.state, action = unpublishing, api.AssignmentChange_REMOVE
-		}
-		if old == nil || old.revision != one.revision || (old.state == mounted) != isPublished {
+		isSame := old != nil && old.revision == one.revision && (old.state == mounted) == (one.state == mounted) &&
+			old.assignment.Equal(one.assignment)
+		switch {
+		case one.state == mounted && (!isSame || slices.Contains(m.again, id)):
 			m.all[id] = one
-			tell(action, one.assignment)
+			tell(api.AssignmentChange_UPDATE, one.assignment)
+		case !isSame:
+			m.all[id] = one
+			tell(api.AssignmentChange_REMOVE, one.assignment)
 		}
 	}
-	m.revision = tx.Revision()
+	m.revision, m.again = tx.Revision(), nil
 	return changes
+}
+
+// wanted returns the first step that the engine must take for a volume, or nil if the volume does not concern it. v may be nil.
+func (m *mounts) wanted(tx store.ReadTx, v *api.Volume) *mount {
+	if v.GetVolumeInfo() == nil || v.Spec.AccessMode == nil {
+		return nil
+	}
+	switch status := clustervolume.StatusOn(v, m.node); {
+	case hasStaleMount(v, m.node): // the node was removed, so it gets no more secrets, and nobody waits for its report
+		a := assignmentOf(tx, v, &api.VolumePublishStatus{})
+		a.Secrets = nil
+		return &mount{state: unpublishing, assignment: a}
+	case status.GetState() == api.VolumePublishStatus_PUBLISHED && !clustervolume.IsRestored(status):
+		return &mount{state: mounted, revision: status.Revision, assignment: assignmentOf(tx, v, status)}
+	case status.GetState() == api.VolumePublishStatus_PENDING_NODE_UNPUBLISH:
+		return &mount{state: unpublishing, revision: status.Revision, assignment: assignmentOf(tx, v, status)}
+	}
+	return nil
+}
+
+// hasStaleMount reports whether a node was removed while it had a volume. v may be nil.
+func hasStaleMount(v *api.Volume, nodeID string) bool {
+	return slices.ContainsFunc(v.GetStaleMounts(), func(m *api.StaleMount) bool { return m.NodeID == nodeID })
 }
 
 // changed returns the IDs of the volumes that may have changed since the last call.
@@ -88,14 +109,21 @@ func (m *mounts) changed(tx store.ReadTx) []string {
 	if len(m.all) == 0 && !hasVolumes(tx) { // most clusters have none, and need not look at the change log
 		return nil
 	}
-	if ids, ok := store.Volumes.ChangedSince(tx, m.revision); ok && m.revision != 0 {
-		return ids
+	ids, known := store.Volumes.ChangedSince(tx, m.revision)
+	ids = slices.Concat(ids, m.again)
+	for id, one := range m.all {
+		// A rotation gives the name of a secret to another one, which changes no volume.
+		if !known || len(one.assignment.Secrets) > 0 {
+			ids = append(ids, id)
+		}
 	}
-	ids := slices.Sorted(maps.Keys(m.all))
-	for v := range store.Volumes.After(tx, "") {
-		ids = append(ids, v.GetID())
+	if !known || m.revision == 0 {
+		for v := range store.Volumes.After(tx, "") {
+			ids = append(ids, v.GetID())
+		}
 	}
-	return ids
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 func hasVolumes(tx store.ReadTx) bool {
@@ -140,7 +168,8 @@ func (s *Server) UpdateVolumeStatus(ctx context.Context, r *api.UpdateVolumeStat
 	defer s.mu.Unlock()
 	for _, u := range r.Updates {
 		v := store.Volumes.Get(root, strings.TrimSuffix(u.GetID(), unstageSuffix))
-		if u.GetUnpublished() && clustervolume.StatusOn(v, own.node) != nil && !slices.Contains(own.unpublished, u.ID) {
+		concernsNode := clustervolume.StatusOn(v, own.node) != nil || hasStaleMount(v, own.node)
+		if u.GetUnpublished() && concernsNode && !slices.Contains(own.unpublished, u.ID) {
 			own.unpublished = append(own.unpublished, u.ID)
 			signal(own.queued)
 		}

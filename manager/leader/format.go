@@ -54,6 +54,9 @@ func (f Format) Run(ctx context.Context, _ Changes) (time.Duration, error) {
 		if endsLegacyDefaults(c, to) {
 			c.LegacyDefaultsUntil = tx.Revision()
 		}
+		if c.Format < store.FormatLeftData && to >= store.FormatLeftData {
+			c.FirstHomeWinsUntil = tx.Revision()
+		}
 		// Resources were not limited before, so the cluster must have room to grow.
 		if room := 2 * store.ResourceBytes(tx); c.Format < store.FormatQuota && to >= store.FormatQuota && room > store.DefaultResourceQuota {
 			c.Spec.ResourceQuota = &api.ResourceQuota{Bytes: room}

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/display"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
 	"holdfast/manager/state/store"
 )
@@ -25,6 +26,8 @@ func objectFamilies() []family {
 		perService("holdfast_service_update_state", "Always 1. The label has the state of a service's last update.", updateState, "state"),
 		perService("holdfast_service_restarts", "Highest number of restarts among the slots of a service that have failed recently.",
 			func(h *serviceHealth, emit emit) { emit(float64(h.restarts)) }),
+		perService("holdfast_service_slots_without_data", "Number of a service's slots that have left their data on another node.",
+			func(h *serviceHealth, emit emit) { emit(float64(len(localdata.Slots(localdata.Left(h.Service))))) }),
 		perService("holdfast_service_rollback_timestamp_seconds", "When a service's last update was rolled back automatically, or 0.",
 			func(h *serviceHealth, emit emit) { emit(float64(rolledBackAt(h.Service).GetSeconds())) }),
 

@@ -11,7 +11,7 @@ import (
 func volumeFamilies() []family {
 	return []family{
 		perVolume("holdfast_volume_state", "Always 1. The labels have the state and the availability of a cluster volume.",
-			func(o *api.Volume, emit emit) { emit(1, volumeState(o), display.Word(o.Spec.Availability)) }, "state", "availability"),
+			func(o *api.Volume, emit emit) { emit(1, clustervolume.State(o), display.Word(o.Spec.Availability)) }, "state", "availability"),
 		perVolume("holdfast_volume_attachments", "Number of nodes to which a cluster volume is attached, or is being attached or detached.",
 			func(o *api.Volume, emit emit) { emit(float64(len(o.PublishStatus))) }),
 		perVolume("holdfast_volume_failing", "1 if the last call of a cluster volume's driver has failed, and otherwise 0.",
@@ -35,19 +35,6 @@ func perVolume(name, help string, read func(*api.Volume, emit), more ...string) 
 			})
 		}
 	}, append([]string{"id", "volume", "driver"}, more...)...)
-}
-
-// volumeState leaves out the number of nodes and the failure, so that the label has only four values.
-func volumeState(o *api.Volume) string {
-	switch {
-	case o.PendingDelete:
-		return "pending deletion"
-	case o.VolumeInfo == nil:
-		return "pending creation"
-	case len(o.PublishStatus) > 0:
-		return "in use"
-	}
-	return "created"
 }
 
 func volumeUrgency(o *api.Volume) verdict.Level {

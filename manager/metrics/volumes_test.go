@@ -8,13 +8,13 @@ import (
 )
 
 func TestVolumes(t *testing.T) {
-	statuses := []*api.VolumePublishStatus{{NodeID: "a"}, {NodeID: "b", Message: "busy"}}
+	statuses := []*api.VolumePublishStatus{{NodeID: "a", State: api.VolumePublishStatus_PUBLISHED}, {NodeID: "b", Message: "busy"}}
 	for state, c := range map[string]struct {
 		volume               api.Volume
 		attachments, failing string
 	}{
 		"pending creation": {api.Volume{Failure: "no space"}, "0", "1"},
-		"created":          {api.Volume{VolumeInfo: &api.VolumeInfo{}}, "0", "0"},
+		"created":          {api.Volume{VolumeInfo: &api.VolumeInfo{}, PublishStatus: statuses[1:]}, "1", "1"},
 		"pending deletion": {api.Volume{VolumeInfo: &api.VolumeInfo{}, PendingDelete: true}, "0", "0"},
 		"in use": {
 			api.Volume{VolumeInfo: &api.VolumeInfo{}, PublishStatus: statuses},

@@ -21,10 +21,11 @@ func ClearLegacyDefaults(tx *store.Tx, id string) (*api.Service, error) {
 		return nil, errkind.New(errkind.Refused, "the leader is still recording which services have the legacy defaults").
 			On(noun, name).WithHint("try again in a few seconds")
 	}
-	if !old.LegacyDefaults {
+	firstHomeWins := servicespec.FirstHomeWins(store.ClusterOf(tx), old)
+	if !old.LegacyDefaults && !firstHomeWins {
 		return old, nil
 	}
 	s := *old
-	s.LegacyDefaults = false
+	s.LegacyDefaults, s.CurrentDefaults = false, firstHomeWins
 	return store.Services.Update(tx, &s)
 }

@@ -310,6 +310,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 // keepRecords gives s the fields of old that only the managers write.
 func keepRecords(old, s *api.Service) {
 	s.VersionRecords, s.LegacyDefaults = old.VersionRecords, old.LegacyDefaults
+	s.LeftData, s.CurrentDefaults = old.LeftData, old.CurrentDefaults
 	s.PreviousSpecAborted, s.CanaryDroppedAt = old.PreviousSpecAborted, old.CanaryDroppedAt
 	s.FailedCanary, s.Rotations, s.SuspendedByDeployment = old.FailedCanary, old.Rotations, old.SuspendedByDeployment
 }

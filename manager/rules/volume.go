@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
@@ -23,7 +24,7 @@ func ManagesVolumes(tx store.ReadTx) bool {
 func createVolume(tx *store.Tx, given *api.Volume) (*api.Volume, error) {
 	v := *given
 	if ManagesVolumes(tx) {
-		v.PublishStatus, v.PendingDelete, v.Failure = nil, false, ""
+		v.PublishStatus, v.PendingDelete, v.Failure, v.Refusals = nil, false, "", nil
 	}
 	if err := validate.First(
 		func() error { return checkFormat(tx, &v) },
@@ -39,6 +40,7 @@ func updateVolume(tx *store.Tx, given *api.Volume) (*api.Volume, error) {
 	v := *given
 	if old := store.Volumes.Get(tx, v.ID); old != nil && ManagesVolumes(tx) {
 		v.PublishStatus, v.VolumeInfo, v.PendingDelete, v.Failure = old.PublishStatus, old.VolumeInfo, old.PendingDelete, old.Failure
+		v.StaleMounts, v.Refusals = old.StaleMounts, old.Refusals
 	}
 	if err := validate.First(
 		func() error { return checkFormat(tx, &v) },
@@ -132,4 +134,20 @@ func notUsedByVolumes(tx store.ReadTx, id string) error {
 		}
 	}
 	return err
+}
+
+// VolumesAfterRestore returns the volumes with which a new incarnation of a cluster begins. None of their statuses is confirmed.
+func VolumesAfterRestore(tx store.ReadTx) ([]*api.Volume, error) {
+	if !ManagesVolumes(tx) {
+		return nil, nil
+	}
+	volumes, err := store.Volumes.FindAll(tx, store.All())
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := store.Nodes.FindAll(tx, store.All())
+	for i, v := range volumes {
+		volumes[i] = clustervolume.AfterRestore(v, nodes)
+	}
+	return volumes, err
 }

@@ -41,11 +41,12 @@ type deployment struct {
 
 	// The changes so far.
 	changes []*holdfast.StackChange
-	renamed map[string]renamed // secrets and configs that gave their name to another one, by ID
-	updates []objectUpdate     // for the reply to a dry run
-	written int                // number of objects that the transaction changes
-	bytes   int                // size of the objects that it creates and updates
-	release uint64             // number of the release that is deployed at the end
+	renamed map[string]renamed  // secrets and configs that gave their name to another one, by ID
+	updates []objectUpdate      // for the reply to a dry run
+	homes   []*api.ServiceHomes // of the services that were removed
+	written int                 // number of objects that the transaction changes
+	bytes   int                 // size of the objects that it creates and updates
+	release uint64              // number of the release that is deployed at the end
 }
 
 // ref identifies an object that a service may refer to.
@@ -89,7 +90,7 @@ func (d *deployment) apply(p *plan) error {
 		},
 		func() error { return d.checkAtomic(&r) },
 		func() error { return d.findExternal(p) },
-		func() error { return services().removeOthers(d, p.services, p.keepOthers) },
+		func() error { return d.removeOtherServices(p) },
 		func() error { return d.applyNetworks(p.networks) },
 		func() (err error) { r.Secrets, err = secrets().applyData(d, p.secrets); return err },
 		func() (err error) { r.Configs, err = configs().applyData(d, p.configs); return err },
@@ -148,7 +149,10 @@ func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.So
 		var later []int
 		var refused error
 		for _, i := range waiting {
-			_, err := servicesFrom(source).applyObject(d, want.items[i].path, specs[i])
+			s, err := servicesFrom(source).applyObject(d, want.items[i].path, specs[i])
+			if err == nil {
+				err = d.returnHome(s)
+			}
 			switch {
 			case errkind.Is(err, errkind.Refused):
 				later = append(later, i)

@@ -145,6 +145,7 @@ func (d *deployment) createRelease(r *api.Release) error {
 	r.Created, r.Updated = counts[holdfast.StackChange_CREATED], counts[holdfast.StackChange_UPDATED]
 	r.Removed = counts[holdfast.StackChange_REMOVED]
 	d.release = r.Number
+	keepHomes(r, d.homes)
 	d.bytes += r.Size()
 	if r.Size() > store.MaxObjectBytes-outcomeRoom {
 		return tooLarge(d.stack, "1 MiB", "use a shorter Compose file, or divide it into several stacks",

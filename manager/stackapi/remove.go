@@ -46,6 +46,7 @@ func (d *deployment) removeAll(keepHistory bool) error {
 		return tooLarge(d.stack, fmt.Sprintf("%d objects", store.MaxOperations), hintFewer,
 			"has %d objects, and one transaction can remove at most %d", total, store.MaxOperations)
 	}
+	homes := d.homesOf(services().ofStack(d.tx, d.stack))
 	if err := cmp.Or(
 		services().removeExcept(d, kept), secrets().removeExcept(d, kept),
 		configs().removeExcept(d, kept), d.networks().removeExcept(d, kept),
@@ -60,6 +61,7 @@ func (d *deployment) removeAll(keepHistory bool) error {
 	if r := d.releases.deployed(); r != nil && keepHistory {
 		r = r.Copy()
 		r.Uninstalled = true
+		keepHomes(r, homes)
 		_, err := store.Releases.Update(d.tx, r)
 		return err
 	}

@@ -153,6 +153,7 @@ func (m *Manager) Elect() {
 		&controllers.FutureTimes{Store: m.store, Clock: m.now},
 		&controllers.Services{Store: m.store, ClusterID: ClusterID, Clock: m.now, Confirmed: workers.Confirmed},
 		&controllers.Scheduler{Store: m.store, ClusterID: ClusterID, Clock: m.now},
+		&controllers.Networks{Store: m.store, ClusterID: ClusterID},
 		&stackapi.Outcomes{Stacks: p.stacks, Store: m.store, Clock: m.now},
 	}
 	term, end := context.WithCancel(p.ctx)

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/codec"
 	"holdfast/manager/call"
 	"holdfast/manager/controlapi"
+	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/dockerapi"
 	"holdfast/manager/objectapi"
@@ -63,6 +64,7 @@ func (m *Manager) serve(p *process) {
 	api.RegisterControlServer(server, controlapi.New(m.store, reads))
 	holdfast.RegisterObjectsServer(server, objectapi.New(m.store, reads, m.files))
 	holdfast.RegisterClusterServer(server, cluster{store: m.store})
+	holdfast.RegisterPlacementServer(server, &controllers.Server{Store: m.store})
 	holdfast.RegisterStacksServer(server, p.stacks)
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{Store: m.store, Reader: reads, HasLeader: yes}))
 

@@ -38,6 +38,8 @@ A task stops only when another node is ready to take over. Services with --updat
 capacity during the drain. For other services, --update-parallelism sets how many tasks are replaced at a time.
 Tasks of global services stop without being replaced. The command also waits until all cluster volumes are detached.
 
+Local volumes stay on their nodes. If a task would leave such a volume, the command warns, and asks on a terminal.
+
 If there is no progress for twice the --timeout, the command reports what is blocking the tasks, and fails. While an
 engine is working on a task, the limit is 10 times the --timeout. The nodes stay drained even if the command fails.
 
@@ -52,7 +54,6 @@ already draining, the command replaces its deadline. Without --deadline or --for
 	fs.DurationVar(&o.deadline, "deadline", 0, "stop the remaining tasks after this time, even if they cannot be placed on another node")
 	fs.BoolVar(&o.force, "force", false, "stop all tasks now, like --deadline 0")
 	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
-		o.hasDeadline = fs.Changed("deadline")
 		e, err := o.edit(ctx, c)
 		if err == nil {
 			ids, err = setAvailability(ctx, env, c, e, args)
@@ -64,18 +65,28 @@ already draining, the command replaces its deadline. Without --deadline or --for
 		}
 		return rollout.UntilEmpty(ctx, env, c, ids)
 	})
+	fs.BoolP("yes", "y", false, "do not ask for confirmation before tasks leave their local volumes")
+	confirmDepartures(env, cmd, func() (edit, error) {
+		o.hasDeadline = fs.Changed("deadline")
+		return edit{availability: new(api.NodeSpec_DRAIN)}, o.check()
+	})
 	return cmd
+}
+
+func (o *drainOptions) check() error {
+	switch {
+	case o.force && o.hasDeadline:
+		return cli.Usagef("--force and --deadline cannot be used together")
+	case o.deadline < 0:
+		return cli.Usagef("--deadline: %v is negative", o.deadline)
+	}
+	return nil
 }
 
 // edit returns the change that drains a node in this cluster.
 func (o *drainOptions) edit(ctx context.Context, c *client.Client) (edit, error) {
 	e := edit{availability: new(api.NodeSpec_DRAIN), drain: &api.Drain{}}
-	switch {
-	case o.force && o.hasDeadline:
-		return e, cli.Usagef("--force and --deadline cannot be used together")
-	case o.deadline < 0:
-		return e, cli.Usagef("--deadline: %v is negative", o.deadline)
-	case o.force || o.hasDeadline:
+	if o.force || o.hasDeadline {
 		e.drain.Deadline = types.DurationProto(o.deadline)
 	}
 	// A manager that does not know the field would store it, and not act on it.

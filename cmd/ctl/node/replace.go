@@ -99,7 +99,7 @@ func replace(ctx context.Context, env *command.Env, c *client.Client, former, ne
 	}
 	if len(lost) > 0 {
 		env.Notef("the former node is kept, because these sticky tasks would start without their data: %s", cli.Clean(strings.Join(lost, ", ")))
-	} else if _, err := c.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: former.ID}); err != nil {
+	} else if err := remove(ctx, env, c, former.ID, false); err != nil {
 		return err
 	}
 	if kinds.IsManagerEngine(former) && !kinds.IsManagerEngine(n) {

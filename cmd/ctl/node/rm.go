@@ -17,6 +17,7 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/errkind"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 )
@@ -24,27 +25,64 @@ import (
 func newRm(env *command.Env) *cobra.Command {
 	var force bool
 	cmd := verbs.NewRmBy(env, kinds.Node(), func(ctx context.Context, c *client.Client, id string) error {
-		lost, err := stickySlotsAt(ctx, c, id)
-		if err != nil {
-			return err
-		}
-		if _, err := c.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: id, Force: force}); err != nil {
-			if errkind.Is(err, errkind.Refused) && len(lost) > 0 { // the user is about to try --force
-				env.Notef("warning: removing the node would start these sticky tasks without their data: %s", strings.Join(lost, ", "))
-			}
-			return err
-		}
-		if len(lost) > 0 {
-			env.Notef("warning: these sticky tasks will start on another node, without their data: %s", strings.Join(lost, ", "))
-		}
-		return nil
+		return remove(ctx, env, c, id, force)
 	})
 	cmd.Long = `Remove nodes that are down, and end their unfinished tasks. Sticky tasks then start on another node without their
 data, unless a ready node has the same hostname as the removed node.
 
+The cluster volumes of a removed node are detached without an unmount, so make sure that the machine is switched off or
+has left the swarm. If the node is still connected, run "ctl node drain" first, which stops its tasks and waits until
+its volumes are unmounted. --force does not wait for that.
+
 Before you remove a manager's node, remove the manager from the Raft group with "ctl member rm".`
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "also remove nodes that are not down")
 	return cmd
+}
+
+func remove(ctx context.Context, env *command.Env, c *client.Client, id string, force bool) error {
+	lost, err := stickySlotsAt(ctx, c, id)
+	if err != nil {
+		return err
+	}
+	volumes, err := volumesAt(ctx, c, id)
+	if err != nil {
+		return err
+	}
+	_, err = c.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: id, Force: force})
+	isRefused := errkind.Is(err, errkind.Refused) // the user is about to try --force
+	switch {
+	case len(lost) > 0 && isRefused:
+		env.Notef("warning: removing the node would start these sticky tasks without their data: %s", strings.Join(lost, ", "))
+	case len(lost) > 0 && err == nil:
+		env.Notef("warning: these sticky tasks will start on another node, without their data: %s", strings.Join(lost, ", "))
+	}
+	switch {
+	case len(volumes) > 0 && isRefused:
+		env.Notef("warning: the node has these cluster volumes: %s; to stop its tasks and unmount them first: ctl node drain %s",
+			strings.Join(volumes, ", "), id)
+	case err == nil:
+		warnOfDetachment(env, volumes)
+	}
+	return err
+}
+
+func warnOfDetachment(env *command.Env, volumes []string) {
+	if len(volumes) > 0 {
+		env.Notef("warning: these cluster volumes are detached without waiting for an unmount: %s; "+
+			"if the machine still runs their containers, switch it off now", strings.Join(volumes, ", "))
+	}
+}
+
+// volumesAt returns the names of the cluster volumes that a node may have mounted.
+func volumesAt(ctx context.Context, c *client.Client, id string) (names []string, _ error) {
+	volumes, err := command.FindAs[*api.Volume](ctx, c, kinds.Volume(), holdfast.Selector{})
+	for _, v := range volumes {
+		if status := clustervolume.StatusOn(v, id); clustervolume.IsUsed(status) || clustervolume.IsRestored(status) {
+			names = append(names, v.Spec.Annotations.Name)
+		}
+	}
+	slices.Sort(names)
+	return names, err
 }
 
 // stickySlotsAt returns the slots of sticky services, such as db.1, that lose their data when a node is removed.

@@ -45,7 +45,7 @@ type demoted func(ctx context.Context, c *client.Client, args []string) ([]strin
 func confirmLastDemotion(env *command.Env, cmd *cobra.Command, nodes demoted) {
 	const consequence = "without a manager engine, swarm commands work at no engine's socket, and the cluster cannot be handed back to Docker"
 	var yes, isLast bool
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation before the last manager engine becomes a worker")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	run, look := cmd.RunE, env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		names, err := nodes(ctx, c, args)
 		if err == nil && len(names) > 0 {

@@ -47,8 +47,11 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-		o.hasAvailability = fs.Changed("availability")
 		return runUpdate(ctx, env, c, o, args[0])
+	})
+	confirmDepartures(env, cmd, func() (edit, error) {
+		o.hasAvailability = fs.Changed("availability")
+		return o.parse()
 	})
 	confirmLastDemotion(env, cmd, func(_ context.Context, _ *client.Client, args []string) ([]string, error) {
 		if o.role != "worker" {

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
 	"holdfast/internal/verdict"
 )
@@ -58,6 +59,7 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 	}
 	addUpdates(notes, services)
 	addRuns(notes, services)
+	addLeftData(notes, services)
 	if len(notes) > 0 {
 		view.Columns = append(view.Columns, cli.Column[kinds.Object]{
 			Title: "NOTE", Value: func(o kinds.Object) string { return notes[o.GetID()] },
@@ -105,13 +107,24 @@ func addUpdates(notes map[string]string, services []kinds.Object) {
 	}
 	for _, o := range services {
 		s, _ := o.(*api.Service)
-		text := texts[verdict.OfRollout(s)]
-		switch {
-		case text == "":
-		case notes[s.ID] == "":
-			notes[s.ID] = text
-		default:
-			notes[s.ID] = text + "; " + notes[s.ID]
-		}
+		prependNote(notes, s.ID, texts[verdict.OfRollout(s)])
+	}
+}
+
+// addLeftData adds a note to services that run without their data. These look healthy, too.
+func addLeftData(notes map[string]string, services []kinds.Object) {
+	for _, o := range services {
+		s, _ := o.(*api.Service)
+		prependNote(notes, s.ID, localdata.Note(s))
+	}
+}
+
+func prependNote(notes map[string]string, id, text string) {
+	switch {
+	case text == "":
+	case notes[id] == "":
+		notes[id] = text
+	default:
+		notes[id] = text + "; " + notes[id]
 	}
 }

@@ -2,6 +2,8 @@ package service
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -9,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
@@ -26,7 +29,8 @@ Tasks move to the nodes where they would be scheduled now. Each service moves on
 its successor is prepared on another node. With --update-order start-first, it stops when its successor is running.
 If the successor fails before that point, the task stays where it is.
 
-Services with local volumes or --sticky are not rebalanced.
+If several tasks share their local volumes on one node, all but the first can move, and leave that data behind.
+Other services with local volumes, and services with --sticky, are not rebalanced.
 
 To have the managers rebalance a service automatically, run "ctl service update --rebalance NAME".`,
 		Example: "  ctl service rebalance --dry-run web\n  ctl service rebalance web api",
@@ -64,11 +68,26 @@ func runRebalance(ctx context.Context, env *command.Env, c *client.Client, wait 
 		if (len(found.Moves) > 0 || found.Waits) && !dryRun {
 			wait.For(services[i].ID)
 		}
+		warnOfMoves(env, services[i], found, names)
 		if err := printBalance(env, services[i], found, names, dryRun); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// warnOfMoves names the tasks that leave their local volumes.
+func warnOfMoves(env *command.Env, s *api.Service, found *holdfast.ServiceBalance, names map[string]string) {
+	if !departure.Concerns(&s.Spec) {
+		return
+	}
+	slots := map[string][]uint64{}
+	for _, m := range found.Moves {
+		slots[m.FromNodeID] = append(slots[m.FromNodeID], m.Slot)
+	}
+	for _, id := range slices.Sorted(maps.Keys(slots)) {
+		env.Notef("warning: %s", departure.Warning(&s.Spec, slices.Sorted(slices.Values(slots[id])), names[id], ""))
+	}
 }
 
 // printBalance prints which tasks move from where to where, and what does not.

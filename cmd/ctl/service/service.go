@@ -23,6 +23,7 @@ func New(env *command.Env) *cobra.Command {
 		newUpdate(env),
 		newScale(env),
 		newRebalance(env),
+		newHome(env),
 		newPs(env),
 		newRuns(env),
 		newRollback(env),

@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
@@ -77,7 +78,7 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	o.refs.flags(fs, "network-add", "secret-add", "config-add")
 	fs.BoolVar(&o.rollback, "rollback", false, "roll back to the previous spec")
 	fs.BoolVar(&o.clearLegacy, "clear-legacy-defaults", false,
-		"give a service that was created before release 0.4.0 the current defaults; this replaces no task")
+		"give a service from an earlier release the current defaults; this replaces no task")
 	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
@@ -191,6 +192,9 @@ func changeSpec(
 			return nil, err
 		}
 		warn(ctx, env, c, old, &r.Service.Spec)
+		if !old.Task.Equal(&r.Service.Spec.Task) {
+			departure.Warn(ctx, env, c, s.ID, &r.Service.Spec)
+		}
 		return r.Service, nil
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
 	"holdfast/internal/compose"
 )
@@ -50,6 +51,12 @@ func (f *files) acceptFor(
 		env.Notef("warning: %s", change)
 	}
 	return r, stored, nil
+}
+
+// warnOfDepartures prints the warnings of departure.InDeployment.
+func warnOfDepartures(ctx context.Context, env *command.Env, c *client.Client, done *holdfast.DeployResponse, planned []api.ServiceSpec) {
+	warnings, err := departure.InDeployment(ctx, c, done, planned)
+	departure.Print(env, warnings, err)
 }
 
 // changedVolumes describes each mount path at which a request replaces a named volume with another one.

@@ -101,7 +101,10 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err != nil {
 		return err
 	}
-	if !o.dryRun {
+	if o.dryRun {
+		warnOfDepartures(ctx, env, c, done, r.Services)
+	} else {
+		warnOfDepartures(ctx, env, c, done, nil)
 		o.wait.ForRelease(name, done.Release)
 	}
 	// Before the first release, the stack may have been deployed by another tool.

@@ -57,6 +57,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 			return err
 		}
 		if !o.dryRun {
+			warnOfDepartures(ctx, env, c, done, nil)
 			o.wait.ForRelease(name, done.Release)
 		}
 		return printDeployed(env, name, done, o.dryRun, false) // another rollback skips a failed release, and is refused after an abort

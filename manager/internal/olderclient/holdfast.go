@@ -84,10 +84,14 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 
 // KeptSlotState returns the state of a slot that a client has sent back, with the stored fields that the client does not know.
 func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
-	if sent == nil || stored == nil || tx.CallerKnows(store.FormatCanaries) {
+	if sent == nil || stored == nil || tx.CallerKnows(store.FormatLeftData) {
 		return cmp.Or(sent, stored)
 	}
 	kept := *sent
+	kept.FormerHome = stored.FormerHome
+	if tx.CallerKnows(store.FormatCanaries) {
+		return &kept
+	}
 	kept.HomeHostname, kept.LeftVolumeOn = stored.HomeHostname, stored.LeftVolumeOn
 	kept.DataUntried, kept.LeavesHome = stored.DataUntried, stored.LeavesHome
 	return &kept

@@ -128,8 +128,18 @@ func (c CSI) with(
 		return errors.New("the driver did not answer in time")
 	}
 	failure := status.Convert(err)
-	return fmt.Errorf("%s (%v)", words(failure.Message(), secrets), failure.Code())
+	return driverError{status.New(failure.Code(), words(failure.Message(), secrets))}
 }
+
+// driverError is the answer of a driver, without the values of secrets. status.Code returns its code.
+type driverError struct{ status *status.Status }
+
+func (e driverError) Error() string {
+	return fmt.Sprintf("%s (%v)", e.status.Message(), e.status.Code())
+}
+
+// GRPCStatus is what package status looks for.
+func (e driverError) GRPCStatus() *status.Status { return e.status }
 
 func isCapable(ctx context.Context, driver *grpc.ClientConn, needs csi.ControllerServiceCapability_RPC_Type) (bool, error) {
 	identity := csi.NewIdentityClient(driver)

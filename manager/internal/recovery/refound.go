@@ -7,9 +7,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/rules"
+	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
@@ -23,6 +25,7 @@ type Kept struct {
 	At       time.Time // when the backup was made, or the last revision
 	Objects  map[holdfast.Kind]int
 	Services []KeptService   // by name; only Restore sets it
+	Volumes  []KeptVolume    // the cluster volumes, by name
 	Locked   bool            // managers need the unlock key
 	Others   []holdfast.Peer // the managers that can no longer take part
 	// UnlockKey is set if managers are locked with a key that the operator may not have. It must be shown.
@@ -69,6 +72,35 @@ func keptServices(tx store.ReadTx) ([]KeptService, error) {
 	return all, nil
 }
 
+// KeptVolume is a cluster volume, whose attachments may have changed in the time that is lost.
+type KeptVolume struct {
+	Name     string
+	Attached []string // the names of the nodes that had it
+	// Awaited has the names of the nodes that must reconnect before a new task gets it, or nothing if any number of nodes can use it.
+	Awaited []string
+}
+
+// keptVolumes describes the result of rules.VolumesAfterRestore.
+func keptVolumes(tx store.ReadTx, volumes []*api.Volume) (all []KeptVolume) {
+	for _, v := range volumes {
+		k := KeptVolume{Name: v.Spec.Annotations.Name}
+		for _, status := range v.PublishStatus {
+			name := cmp.Or(store.Nodes.Get(tx, status.NodeID).GetDescription().GetHostname(), status.NodeID)
+			if clustervolume.IsUsed(status) {
+				k.Attached = append(k.Attached, name)
+			}
+			if clustervolume.IsExclusive(v) {
+				k.Awaited = append(k.Awaited, name)
+			}
+		}
+		slices.Sort(k.Attached)
+		slices.Sort(k.Awaited)
+		all = append(all, k)
+	}
+	slices.SortFunc(all, func(a, b KeptVolume) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
 // Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed.
 type Agree func(Kept) error
 
@@ -91,6 +123,7 @@ type refounding struct {
 	Kept
 	store       *store.MemoryStore
 	cluster     *api.Cluster
+	volumes     []*api.Volume
 	how         api.Refounding
 	newest      uint64 // highest revision that is known to be used
 	incarnation uint64 // set by begin
@@ -115,6 +148,11 @@ func plan(s *store.MemoryStore, c *api.Cluster, o Options, self uint64, more ...
 		var heard uint64
 		r.Serving, heard = survey(c.ID, addrs)
 		newest = max(newest, heard)
+		var err error
+		if r.volumes, err = rules.VolumesAfterRestore(s.Root()); err != nil {
+			return nil, err
+		}
+		r.Volumes = keptVolumes(s.Root(), r.volumes)
 	}
 	if len(r.Serving) > 0 && !o.Force {
 		return nil, errServing(r.Serving)
@@ -138,7 +176,11 @@ func (r *refounding) begin() (err error) {
 func (r *refounding) write(dir storage.Dir, addr, hostname string) error {
 	ident := newIdentity(r.Created)
 	member := holdfast.Peer{RaftID: ident.RaftID, NodeID: ident.NodeID, Addr: addr, Hostname: hostname}
-	image, err := r.store.RefoundAs(r.incarnation, member, r.cluster)
+	changed := []state.Object{r.cluster}
+	for _, v := range r.volumes {
+		changed = append(changed, v)
+	}
+	image, err := r.store.RefoundWith(r.incarnation, member, changed...)
 	if err != nil {
 		return err
 	}

@@ -59,6 +59,12 @@ const FormatTimeLeft = 4
 // stage, what an automatic rollback waits for, and who has suspended a schedule.
 const FormatPromotions = 4
 
+// FormatLeftData is the format that records which slots have left their data, and keeps homes in releases.
+const FormatLeftData = 4
+
+// FormatVolumeRecords is the format that records the stale mounts of cluster volumes, and the nodes that their drivers refuse.
+const FormatVolumeRecords = 4
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

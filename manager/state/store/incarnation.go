@@ -37,15 +37,23 @@ func (s *MemoryStore) Refound(member holdfast.Peer) state.Image {
 
 // RefoundAs is like Refound, for an incarnation from NextIncarnation that begins with a changed cluster object. That keeps its version.
 func (s *MemoryStore) RefoundAs(incarnation uint64, member holdfast.Peer, c *api.Cluster) (state.Image, error) {
+	return s.RefoundWith(incarnation, member, c)
+}
+
+// RefoundWith is like RefoundAs, for any changed objects.
+func (s *MemoryStore) RefoundWith(incarnation uint64, member holdfast.Peer, objects ...state.Object) (_ state.Image, err error) {
 	next := s.root.Load().refounded(member, incarnation, incarnation)
-	t, b, version := Clusters.AnyTable, newBatch(next, 1), c.Meta.Version.Index
-	encoded, err := t.newer(c, version)
-	if err != nil {
-		return nil, err
-	}
-	changed := state.Change{Kind: t.Kind(), Old: Clusters.Get(s.Root(), c.ID), New: c}
-	if _, err := b.apply(new(t.storeAction(changed, encoded)), version); err != nil {
-		return nil, err
+	b := newBatch(next, len(objects))
+	for _, o := range objects {
+		t, version := TableOf(KindOf(o).Number), o.GetMeta().Version.Index
+		encoded, err := t.newer(o, version)
+		if err != nil {
+			return nil, err
+		}
+		changed := state.Change{Kind: t.Kind(), Old: t.Get(s.Root(), o.GetID()), New: o}
+		if _, err := b.apply(new(t.storeAction(changed, encoded)), version); err != nil {
+			return nil, err
+		}
 	}
 	next.keys = b.editedKeys()
 	next.db, err = b.commit()

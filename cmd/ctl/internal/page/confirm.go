@@ -2,6 +2,8 @@ package page
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,10 +18,11 @@ import (
 // plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if Seen is the same.
 type plan struct {
 	Title, Note string
-	Warning     string // set if the action deploys something that has failed, which the user must accept separately
-	Diffs       []diff // none if there is nothing to do
-	Seen        string // the state that the diffs start from
-	Back        string // the view of the object
+	Warning     string   // set if the action deploys something that has failed, which the user must accept separately
+	Departures  []string // the tasks that leave their local volumes
+	Diffs       []diff   // none if there is nothing to do
+	Seen        string   // the state that the diffs start from
+	Back        string   // the view of the object
 	args        []string
 	// run fails with errkind.OutOfSequence if anything in the object has changed since the plan was made.
 	run func(context.Context) error
@@ -36,6 +39,9 @@ func preview(ctx context.Context, q *request) (v confirmView, err error) {
 	q.Still = true // what the user confirms must be what the user has read
 	if v.plan, err = planOf(ctx, q); err != nil {
 		return v, err
+	}
+	if len(v.Departures) > 0 { // the user must have read these, also if a task has come to the node after the plan was shown
+		v.Seen += fmt.Sprintf(" %x", sha256.Sum256(fmt.Appendf(nil, "%q", v.Departures)))
 	}
 	q.Title, v.Follows, v.Reason = v.Title, q.Follows, q.form.Get("reason")
 	var pairs []string

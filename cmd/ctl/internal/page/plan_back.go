@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -55,8 +56,11 @@ func planRestore(ctx context.Context, q *request, action string) (*plan, error) 
 	} else if version.Outcome.GetNeverPromoted() || version.Outcome.GetAwaitsPromotion() {
 		p.Warning = fmt.Sprintf("The canaries of version %s were never promoted. All tasks will get it.", number)
 	}
-	if k.Noun == "service" {
+	if s := version.Object.GetService(); s != nil {
 		p.Back = address("service", "name", k.Name(then))
+		if p.Departures, err = departure.WithSpec(ctx, q.client, id, &s.Spec); err != nil {
+			return nil, err
+		}
 	}
 	p.run = func(ctx context.Context) error {
 		r := &holdfast.Restore{Kind: k.Number, ID: id, Number: version.Number, Rollback: action == "rollback"}
@@ -134,5 +138,9 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 	}
 	// A service of the stack can change without a new release, so the changes themselves are compared.
 	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
-	return p, nil
+	release, err := q.client.Stacks().GetRelease(ctx, &holdfast.GetReleaseRequest{Name: name, Number: number})
+	if err == nil {
+		p.Departures, err = departure.InDeployment(ctx, q.client, planned, release.Request.GetServices())
+	}
+	return p, err
 }

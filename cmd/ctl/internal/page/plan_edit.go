@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/change"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
@@ -64,6 +65,9 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 	}
 	next.Spec.Task.ForceUpdate++
 	p, err := editPlan(q, kinds.Service(), s, next)
+	if err == nil {
+		p.Departures, err = departure.WithSpec(ctx, q.client, s.ID, &next.Spec)
+	}
 	p.Title, p.Note = "Restart "+name, "A rolling update replaces all tasks, following the service's update settings."
 	if action == "run" {
 		p.Title, p.Note = "Run "+name+" now", "A new run of the job starts."
@@ -128,6 +132,9 @@ func planAvailability(ctx context.Context, q *request, action string) (*plan, er
 		next.Spec.Availability = api.NodeSpec_DRAIN
 	}
 	p, err := editPlan(q, kinds.Node(), n, next)
+	if action == "drain" && err == nil {
+		p.Departures, err = departure.FromNode(ctx, q.client, next)
+	}
 	if action == "drain" && next.Spec.Drain == nil && q.cluster.Format >= change.DrainFormat {
 		next.Spec.Drain = &api.Drain{}
 	}

@@ -72,6 +72,9 @@ func volumeRowOf(o *api.Volume, nodes map[string]*api.Node, users map[string][]s
 	}
 	var attached []link
 	for _, status := range o.PublishStatus {
+		if !clustervolume.IsUsed(status) {
+			continue
+		}
 		to := link{Text: shortID(status.GetNodeID())}
 		if n := nodes[status.GetNodeID()]; n != nil {
 			to = link{nodeName(n), address("node", "id", n.ID)}

@@ -25,7 +25,7 @@ func folded(fields []field) (shown []field) {
 
 // bookkeeping returns the part of the reconciler's state that a path belongs to, or "".
 func bookkeeping(path string) string {
-	for _, part := range []string{"homes", "slotState", "updateStatus.progress", "versionRecords"} {
+	for _, part := range []string{"homes", "leftData", "slotState", "updateStatus.progress", "versionRecords"} {
 		if strings.HasPrefix(path, part) {
 			return part
 		}

@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -102,6 +103,10 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 	}
 	if s := done.Objects[0].GetService(); s != nil {
 		warnOfFailedVersion(ctx, env, c, s, r.Number)
+		departure.Warn(ctx, env, c, s.ID, &s.Spec)
+	}
+	if v := done.Objects[0].GetVolume(); v != nil && v.VolumeInfo == nil {
+		env.Notef("warning: only the settings of the volume %s are restored; its driver creates a new, empty disk", k.Name(o))
 	}
 	return command.PrintCreated(env, k, o)
 }

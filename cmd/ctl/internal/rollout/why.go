@@ -11,8 +11,10 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 )
 
 // statusPage is the number of services in one request for their status.
@@ -34,12 +36,48 @@ func Why(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Tas
 	if err != nil {
 		return nil, err
 	}
-	lines = append(lines, earlier...)
+	volumes, err := volumeFaults(ctx, c, s, nodes)
+	if err != nil {
+		return nil, err
+	}
+	lines = slices.Concat(lines, earlier, slices.DeleteFunc(volumes, func(fault string) bool {
+		_, why, _ := strings.Cut(fault, ": ")
+		return slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, why) }) // a task waits for that reason
+	}))
 	if len(kinds.NetworksOf(&s.Spec)) == 0 {
 		return lines, nil
 	}
 	networks, err := command.FindAs[*api.Network](ctx, c, kinds.Network(), holdfast.Selector{})
 	return append(lines, progress.Collisions(s, networks)...), err
+}
+
+// volumeFaults says what is wrong with the cluster volumes that a service mounts.
+func volumeFaults(ctx context.Context, c *client.Client, s *api.Service, nodes map[string]*api.Node) (lines []string, _ error) {
+	mounts := task.ClusterMounts(&s.Spec.Task)
+	if len(mounts) == 0 {
+		return nil, nil
+	}
+	volumes, err := command.FindAs[*api.Volume](ctx, c, kinds.Volume(), holdfast.Selector{})
+	for _, v := range volumes {
+		name := v.Spec.Annotations.Name
+		isSource := func(m *api.Mount) bool {
+			return strings.EqualFold(m.Source, name) || m.Source == task.GroupPrefix+v.Spec.Group
+		}
+		if !slices.ContainsFunc(mounts, isSource) {
+			continue
+		}
+		faults := []string{clustervolume.Failure(v), clustervolume.TopologyWarning(v, maps.Values(nodes))}
+		if v.Spec.AccessMode.GetBlock() != nil {
+			faults = append(faults, clustervolume.BlockWarning)
+		}
+		for _, fault := range faults {
+			if fault != "" {
+				lines = append(lines, "volume "+name+": "+fault)
+			}
+		}
+	}
+	slices.Sort(lines)
+	return lines, err
 }
 
 // earlierData names the secrets and configs of a service that were replaced since. Such an object has given its name to its successor.

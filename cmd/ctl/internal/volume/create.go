@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
+	"holdfast/internal/clustervolume"
 	"holdfast/internal/kinds"
 )
 
@@ -30,7 +31,7 @@ func newCreate(env *command.Env) *cobra.Command {
 		Use:   "create [flags] NAME",
 		Short: "Create a cluster volume",
 		Long: `Create a cluster volume with a CSI driver. The command does not wait for the driver: "ctl volume ls" shows its progress.
-As in docker, the default type is block, which gives a task a raw device. For a file system, use --type mount.`,
+As in docker, the default type is block. Docker does not let a container open such a device, so use --type mount.`,
 		Example: `  ctl volume create --driver csi --type mount --required-bytes 10g data
   ctl service create --name db --mount type=cluster,source=data,target=/data postgres`,
 		Args: usage.ExactArgs(1),
@@ -64,6 +65,10 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	if err != nil {
 		return err
 	}
+	if spec.AccessMode.GetBlock() != nil {
+		env.Notef("warning: volume %s: %s", name, clustervolume.BlockWarning)
+	}
+	warnOfTopologies(ctx, env, c, []kinds.Object{r.Volume})
 	return command.PrintCreated(env, kinds.Volume(), r.Volume)
 }
 

@@ -18,7 +18,7 @@ func New(env *command.Env) *cobra.Command {
 	return usage.Group("volume", "Manage cluster volumes",
 		newCreate(env),
 		newUpdate(env),
-		listing.NewLs(env, k),
+		listing.Ls{Kind: k, Print: printVolumes}.New(env),
 		verbs.NewInspect(env, k),
 		past.NewHistory(env, k),
 		past.NewDiff(env, k),

@@ -50,6 +50,24 @@ func (b *Balance) FitsInstead(s *api.Service, t, other *api.Task, now time.Time)
 	return b.cluster.host(other.NodeID).refuses(b.view.demandOf(s, t)) == accepted
 }
 
+// Reserve counts the next task of a slot on a node, in the place of the slot's present tasks. If the node could not have that task, it
+// returns why, in words that complete "the node is …".
+func (b *Balance) Reserve(s *api.Service, slot uint64, nodeID string, now time.Time) (refused string) {
+	if err := b.load(now); err != nil {
+		return err.Error()
+	}
+	present, _ := store.Tasks.FindAll(b.tx, store.BySlot(s.ID, slot)) // the table has this index
+	for _, t := range present {
+		b.cluster.setClaim(t.ID, claim{})
+	}
+	h, d := b.cluster.host(nodeID), b.view.demandOf(s, &api.Task{ServiceID: s.ID, Spec: s.Spec.Task, SpecVersion: s.SpecVersion})
+	if why := h.willRefuse(d); why != accepted {
+		return why.String()
+	}
+	b.cluster.count(d.on(h), 1)
+	return ""
+}
+
 // All returns all moves of a service, one after another, if nothing else changes meanwhile. It counts them as done.
 func (b *Balance) All(s *api.Service, movable []*api.Task, now time.Time) *holdfast.ServiceBalance {
 	const even = "its tasks are spread evenly"

@@ -67,6 +67,8 @@ func (n *volumeNeed) refuses(h *host, o offer, chosen []*api.VolumeAttachment) r
 		return refusal(taskreason.Plugin).with("CSI " + clustervolume.PluginName(o.Spec.Driver.GetName()))
 	case !n.reaches(h, info, o.VolumeInfo.AccessibleTopology):
 		return refusal(taskreason.Topology).with(name)
+	case clustervolume.Refuses(o.Volume, h.id):
+		return refusal(taskreason.DriverRefuses).with(name)
 	case o.node != "" && o.node != h.id:
 		return refusal(taskreason.VolumeElsewhere).with(name)
 	case info.MaxVolumesPerNode > 0 && n.countWith(h, o.Volume, chosen) > info.MaxVolumesPerNode:

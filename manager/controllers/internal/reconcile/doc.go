@@ -27,7 +27,7 @@
 // A pass works on drafts, which are copies of the tasks. Service and pass.runService in reconcile.go call these stages in order:
 //
 //	stage                        input        result      files
-//	1. Classify the slots        classifier   slotTable   classify.go, adopt.go
+//	1. Classify the slots        classifier   slotTable   classify.go, adopt.go, left_data.go
 //	2. End handovers             handovers    fate        handover.go
 //	3. Scale                     replicated   scaling     scale.go
 //	                             global                   global.go
@@ -81,6 +81,7 @@
 //   - Whether a task that has ended is restarted: serviceSpec.mayRestart. What else becomes of one slot: decider.decide.
 //   - When an incumbent stops: handovers.fateOf. In a stop-first slot, startGate.relieveIncumbents stops it before its successor starts.
 //   - Which slots are updated now, and whether they start first: turns.next.
+//   - Which node is the home of a slot: homes.of. When users hear that a slot has left its data: leftData.
 //   - Which spec a new task gets: templates.
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.
 //

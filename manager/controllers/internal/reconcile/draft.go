@@ -38,6 +38,12 @@ func (t *draft) hasRun() bool {
 	return t.RunningAt != nil || task.Running(t.Task) || task.Complete(t.Task)
 }
 
+// inheritedHome returns the home that a task has stored.
+func (t *draft) inheritedHome() home { return home{t.SlotState.Home, t.SlotState.HomeHostname} }
+
+// ownNode returns the node of a task in the form of a home.
+func (t *draft) ownNode() home { return home{t.NodeID, t.node.GetDescription().GetHostname()} }
+
 // endedAt returns when a task has ended. Other controllers do not record that; their tasks hardly change afterwards.
 func (t *draft) endedAt() time.Time { return store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt)) }
 

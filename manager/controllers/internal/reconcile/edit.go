@@ -82,7 +82,7 @@ func (e *editor) fill(table *slotTable, vacant []task.Slot) {
 			table.all = append(table.all, s)
 		}
 		var state api.SlotState
-		e.homes.set(&state, rememberedHome(e.service.Homes, s.Number))
+		e.homes.set(&state, e.homes.ofVacant(e.service.Homes, s.Number))
 		state.DataUntried = state.Home != "" && e.format.storesFormat3() // the spec may have changed since the slot was vacated
 		// A slot that is added takes no part in the rollout. It begins with a verdict, so that it neither delays nor fails it.
 		if e.rollout.active && !next.earlier {
@@ -121,7 +121,19 @@ func (e *editor) retry(s *slot) {
 	t, next := s.current, e.templates.present()
 	inherited := e.inheritance(t, next)
 	t.stop("the update was resumed", e.clock)
-	e.create(s, s.NodeID, next, api.SlotState{Home: inherited.Home, HomeHostname: inherited.HomeHostname, DataUntried: inherited.DataUntried})
+	e.create(s, s.NodeID, next, api.SlotState{
+		Home: inherited.Home, HomeHostname: inherited.HomeHostname, FormerHome: inherited.FormerHome, DataUntried: inherited.DataUntried,
+	})
+}
+
+// sendHome stops the tasks of a slot, and creates a successor with the home that a user has chosen. A crash loop on the wrong data is
+// no reason to wait, so the successor keeps only the verdict.
+func (e *editor) sendHome(s *slot) {
+	t, next := s.current, e.templates.successorOf(s.current)
+	state := api.SlotState{Verdict: e.inheritance(t, next).Verdict, DataUntried: true}
+	e.homes.set(&state, e.homes.of(t))
+	s.stopAllBut(nil, "it goes back to its data", e.clock)
+	e.create(s, "", next, state)
 }
 
 // beginHandover creates a successor for the running task of a slot. Only rebalancing names a target node.
@@ -130,7 +142,7 @@ func (e *editor) beginHandover(s *slot, next *template, target string) {
 	t.Moves, t.SlotState.Wait = target != "", api.SlotState_NOTHING
 	state := e.inheritance(t, next)
 	if t.Moves { // it leaves its home on purpose
-		e.homes.set(&state, home{})
+		e.homes.giveUp(&state)
 	}
 	e.create(s, cmp.Or(target, s.NodeID), next, state)
 }
@@ -168,13 +180,16 @@ func (e *editor) create(s *slot, nodeID string, from *template, state api.SlotSt
 func (e *editor) inheritance(t *draft, next *template) api.SlotState {
 	var state api.SlotState
 	e.homes.set(&state, e.homes.of(t))
+	if !t.hasRun() {
+		state.FormerHome = t.SlotState.FormerHome
+	}
 
 	// A new spec gets a fresh start, on the same data.
 	if t.outdated && !next.earlier {
 		// A forced update lets a slot go to any node if no data is left behind. That is how Swarm's users rebalance a service.
 		forced := e.spec.Task.ForceUpdate > t.Spec.ForceUpdate && !e.rollout.rollback
 		if forced && e.homes.mayBeSpread(t, e.keepers) {
-			e.homes.set(&state, home{})
+			e.homes.giveUp(&state)
 		}
 		state.DataUntried = state.Home != "" && e.format.storesFormat3()
 		return state

@@ -15,3 +15,6 @@ func (f format) storesFormat3() bool { return uint32(f) >= store.FormatCanaries 
 
 // storesFailedCanary reports whether Service.FailedCanary may be written.
 func (f format) storesFailedCanary() bool { return uint32(f) >= store.FormatPromotions }
+
+// storesLeftData reports whether Service.LeftData and SlotState.FormerHome may be written.
+func (f format) storesLeftData() bool { return uint32(f) >= store.FormatLeftData }

@@ -33,6 +33,7 @@ type handovers struct {
 	rollout   *rollout
 	templates *templates
 	homes     *homes
+	leftData  *leftData
 	outages   *outages
 	evictions *evictions
 	clock     clock
@@ -53,6 +54,9 @@ func (h handovers) settle(slots []*slot) {
 			case stops:
 				t.stop(whyReplaced, h.clock)
 			case reinstated:
+				if !t.Moves { // the successor of a move has a home as soon as it runs, however briefly
+					h.leftData.add(t, h.homes.of(s.current))
+				}
 				s.stopAllBut(t, "no longer needed", h.clock)
 				s.current = t
 			}
@@ -66,7 +70,7 @@ func (h handovers) fateOf(incumbent, successor *draft) fate {
 	switch {
 	case task.Ended(incumbent.Task):
 		f = h.fateAfterItsEnd(incumbent, successor)
-	case !task.Running(incumbent.Task), h.evictions.reason(incumbent) != "":
+	case !task.Running(incumbent.Task), h.evictions.reason(incumbent) != "", h.homes.isSuperseded(incumbent, successor):
 		f = stops
 	case isDown(incumbent.node):
 		f = h.fateOnLostNode(incumbent, successor)
@@ -101,8 +105,8 @@ func (h handovers) fateOnLostNode(incumbent, successor *draft) fate {
 		return stops
 	}
 	if tookOver(successor) {
-		// An incumbent that has the slot's data stays, so that it gets the slot back if its node returns. But the successor has the same
-		// data if the machine has joined again as another node.
+		// An incumbent that has the slot's data stays, so that it gets the slot back if its node returns in time. But the successor has the
+		// same data if the machine has joined again as another node.
 		onSameMachine := h.homes.enabled && h.homes.heirOf(h.homes.of(incumbent)).GetID() == successor.NodeID
 		if h.homes.hasTheData(incumbent) && !onSameMachine {
 			return stays

@@ -145,6 +145,7 @@ func TestDrainLimits(t *testing.T) {
 
 func TestFateOfAnIncumbent(t *testing.T) {
 	const hour = time.Hour
+	firstHomeWins := func(f *fixture) { f.FirstHomeWins = true }
 	needsItsVolume := func(f *fixture) { f.task("t2").VolumeWait = api.VolumeWait_VOLUME_WAIT_INCUMBENT }
 	runStage(t, []stageCase[fate]{
 		{"an update is on its way", scene{"1@a running old, 1@b starting", specs{startFirst}, nil}, stays},
@@ -156,7 +157,10 @@ func TestFateOfAnIncumbent(t *testing.T) {
 		{"a move takes too long", scene{tasks: "1@a running moves, 1@b ready held"}, reinstated},
 		{"a drain has nowhere to go", scene{"1@a running, 1 unplaced held", nil, with{aIsDrained}}, stays},
 		{"a lost node's slot runs again", scene{"1@a running, 1@b running", nil, with{aIsDownFor(hour)}}, stops},
-		{"but without its data", scene{"1@a running, 1@b running", specs{volume}, with{aIsDownFor(hour)}}, stays},
+		{"but without its data", scene{"1@a running, 1@b running young home=a", specs{volume}, with{aIsDownFor(hour)}}, stays},
+		{"it has newer data", scene{"1@a running, 1@b running home=a", specs{volume}, with{aIsDownFor(hour)}}, stops},
+		{"the node returns too late", scene{"1@a running, 1@b running home=a", specs{volume}, nil}, stops},
+		{"but the service is old", scene{"1@a running, 1@b running home=a", specs{volume}, with{firstHomeWins}}, reinstated},
 		{"a sticky slot loses its node", scene{"1@a running, 1 new held", specs{sticky}, with{aIsDownFor(hour)}}, reinstated},
 		{"the incumbent has failed", scene{tasks: "1@a failed, 1@b ready held"}, stops},
 		{"it has done its work", scene{"1@a complete, 1@b ready held", specs{noRestart}, nil}, reinstated},

@@ -6,15 +6,12 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/localdata"
 	"holdfast/internal/task"
 )
 
-const (
-	// maxHomes bounds the size of a service: slots with higher numbers forget their home when they are vacated.
-	maxHomes = 1000
-	// crashesAtHome is how many tasks in a row fail at home before one tries another node. It is the number after which Swarm avoids a node.
-	crashesAtHome = 5
-)
+// crashesAtHome is how many tasks in a row fail at home before one tries another node. It is the number after which Swarm avoids a node.
+const crashesAtHome = 5
 
 // home is the node that has the data of a slot. The zero value means that there is none.
 type home struct{ id, hostname string }
@@ -25,18 +22,31 @@ type home struct{ id, hostname string }
 // failing at home tries other nodes, unless its service is sticky or has the legacy defaults. Each task stores the home of its slot, and
 // hands it on to its successor. While a slot is vacant, Service.Homes stores it.
 type homes struct {
-	enabled bool // the service's slots return to the nodes where they ran
-	spec    *serviceSpec
-	rollout *rollout
-	clock   clock
-	format  format
-	nodes   nodes
+	enabled   bool            // the service's slots return to the nodes where they ran
+	firstWins bool            // see Input.FirstHomeWins
+	chosen    map[uint64]home // where users have sent slots back to, by the numbers of the slots
+	spec      *serviceSpec
+	rollout   *rollout
+	clock     clock
+	format    format
+	nodes     nodes
 }
 
-func newHomes(spec *serviceSpec, r *rollout, c clock, f format, n nodes) *homes {
-	// The slots of a global service never change their nodes.
-	enabled := !spec.isGlobal() && (spec.Sticky || task.HasLocalVolume(&spec.Task))
-	return &homes{enabled: enabled, spec: spec, rollout: r, clock: c, format: f, nodes: n}
+func newHomes(in Input, spec *serviceSpec, r *rollout, c clock) *homes {
+	h := &homes{
+		enabled: localdata.HasHomes(&spec.ServiceSpec), firstWins: in.FirstHomeWins,
+		spec: spec, rollout: r, clock: c, format: format(in.Format), nodes: in.Cluster,
+	}
+	for _, d := range in.Service.GetLeftData() {
+		if d.Decision != api.LeftData_GO_BACK || !h.enabled {
+			continue
+		}
+		if h.chosen == nil {
+			h.chosen = map[uint64]home{}
+		}
+		h.chosen[d.Slot] = home{d.NodeID, d.Hostname}
+	}
+	return h
 }
 
 // set stores a home in the state of a task.
@@ -49,9 +59,10 @@ func (h *homes) set(state *api.SlotState, to home) {
 
 // of returns the home of a task's slot: the one that the task has inherited, or the task's own node once that has taken its place.
 func (h *homes) of(t *draft) home {
-	inherited := home{t.SlotState.Home, t.SlotState.HomeHostname}
-	here := home{t.NodeID, t.node.GetDescription().GetHostname()}
+	inherited, here := t.inheritedHome(), t.ownNode()
 	switch {
+	case h.chosen[t.Slot].id != "":
+		return h.chosen[t.Slot]
 	case !h.enabled || !t.hasRun():
 		return inherited
 	case inherited.id == here.id:
@@ -73,8 +84,13 @@ func (h *homes) heirOf(at home) *api.Node {
 
 // isOnHeir reports whether a task is on the heir of the home that it has inherited.
 func (h *homes) isOnHeir(t *draft) bool {
-	heir := h.heirOf(home{t.SlotState.Home, t.SlotState.HomeHostname})
+	heir := h.heirOf(t.inheritedHome())
 	return heir != nil && heir.ID == t.NodeID
+}
+
+// isAt reports whether a node is the machine that has some data.
+func (h *homes) isAt(nodeID string, data home) bool {
+	return nodeID != "" && (nodeID == data.id || h.heirOf(data).GetID() == nodeID)
 }
 
 // settlingTime returns how long a task must run before its node becomes its slot's home: for as long as it could still fail an update.
@@ -105,6 +121,15 @@ func (h *homes) record(t *draft) {
 		state.LeftVolumeOn = cmp.Or(h.nodes.Node(state.Home).GetDescription().GetHostname(), state.HomeHostname, state.Home)
 	}
 	h.set(state, h.of(t))
+	state.FormerHome = nil // leftData has recorded it
+}
+
+// giveUp lets the successor of a task go to any node. next is the successor's state.
+func (h *homes) giveUp(next *api.SlotState) {
+	if h.format.storesLeftData() && next.Home != "" {
+		next.FormerHome = &api.SlotHome{NodeID: next.Home, Hostname: next.HomeHostname}
+	}
+	h.set(next, home{})
 }
 
 // triesAnotherNode reports whether the successor of a task that has failed leaves its home. next is the successor's state.
@@ -127,6 +152,17 @@ func (h *homes) triesAnotherNode(t *draft, next *api.SlotState) bool {
 func (h *homes) hasTheData(incumbent *draft) bool {
 	leavesOnPurpose := incumbent.outdated || incumbent.Moves
 	return h.enabled && !h.spec.isJob() && !leavesOnPurpose
+}
+
+// isSuperseded reports whether such an incumbent has lost its claim, because another node has become the home. If it got the slot back, it
+// would hide all that was written there.
+func (h *homes) isSuperseded(incumbent, successor *draft) bool {
+	if h.firstWins || !h.hasTheData(incumbent) {
+		return false
+	}
+	now := h.of(successor).id
+	successorIsHome := now == successor.NodeID && successor.hasRun()
+	return now != "" && now != incumbent.NodeID && (successorIsHome || now != h.of(incumbent).id)
 }
 
 // keepers has the number of the lowest slot at each home, by the ID of the node. If the slots on a node share their volumes, only that one
@@ -158,7 +194,7 @@ func (h *homes) remember(stored []*api.SlotHome, leaving []*draft) []*api.SlotHo
 		var state api.SlotState
 		h.set(&state, h.of(t))
 		known := rememberedHome(stored, t.Slot) == home{state.Home, state.HomeHostname}
-		if known || state.Home == "" || t.Slot > maxHomes {
+		if known || state.Home == "" || t.Slot > localdata.MaxSlot {
 			continue
 		}
 		stored = slices.Clone(stored) // it belongs to the input
@@ -169,6 +205,11 @@ func (h *homes) remember(stored []*api.SlotHome, leaving []*draft) []*api.SlotHo
 		stored[i] = &api.SlotHome{Slot: t.Slot, NodeID: state.Home, Hostname: state.HomeHostname}
 	}
 	return stored
+}
+
+// ofVacant returns the home of a vacant slot. stored is Service.Homes.
+func (h *homes) ofVacant(stored []*api.SlotHome, slot uint64) home {
+	return cmp.Or(h.chosen[slot], rememberedHome(stored, slot))
 }
 
 // rememberedHome returns the home of a vacant slot from Service.Homes.

@@ -24,6 +24,8 @@ type Input struct {
 	LeaderSince  time.Time // before it, there may have been no leader to hear the engines
 	// LegacyDefaults is set if the service has the defaults of release 0.3.0: see servicespec.HasLegacyDefaults.
 	LegacyDefaults bool
+	// FirstHomeWins is set if a node that returns takes its slots back at any time: see servicespec.FirstHomeWins.
+	FirstHomeWins bool
 	// ClockDistrusted is set if Now may be wrong. Then no task is given up, and no scheduled run begins.
 	ClockDistrusted bool
 	// Confirmed returns until when the states of a node's tasks are known to have been true. If it is nil, that is now.

@@ -24,8 +24,9 @@ type pass struct {
 	evictions *evictions
 
 	// These are the drafts that the stages change. The service is empty if it was removed.
-	service api.Service
-	slots   *slotTable
+	service  api.Service
+	slots    *slotTable
+	leftData *leftData
 
 	// Few passes need these, so they are computed on first use.
 	unsupported func() string
@@ -52,6 +53,7 @@ func newPass(in Input) *pass {
 	}
 	p.readRollout()
 	p.slots = p.classifier().classify(in.Tasks, in.Namesakes)
+	p.leftData = newLeftData(in.Service, p.homes, p.format)
 
 	p.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
 	p.hasStarted = sync.OnceValue(func() bool { return hasStarted(in.Service, in.Tasks) })
@@ -65,7 +67,7 @@ func (p *pass) readRollout() {
 	cluster := p.in.Cluster
 	p.rollout = newRollout(&p.service, p.spec, p.in.Dependency, p.clock)
 	p.templates = newTemplates(p.in.Service, p.in.Tasks, p.rollout, cluster)
-	p.homes = newHomes(p.spec, p.rollout, p.clock, p.format, cluster)
+	p.homes = newHomes(p.in, p.spec, p.rollout, p.clock)
 	p.outages = newOutages(p.spec, p.rollout, p.homes, p.clock, p.in.Tasks, cluster)
 	p.evictions = &evictions{spec: p.spec, rollout: p.rollout, clock: p.clock, format: p.format, cluster: cluster}
 }

@@ -14,6 +14,7 @@ import (
 func Service(in Input) Result {
 	// Stage 1: group the tasks by their slots, and find the current and the outdated ones.
 	p := newPass(in)
+	p.leftData.notice(p.slots.occupied())
 
 	// Stages 2 to 6 change the drafts of the tasks and of the service.
 	switch {
@@ -112,6 +113,9 @@ func (p *pass) scale() []*slot {
 func (p *pass) advance(slots []*slot) {
 	decider, editor := p.decider(), p.editor()
 	for _, s := range slots {
+		if p.leftData.mustGoBack(s) {
+			editor.sendHome(s)
+		}
 		p.homes.record(s.current)
 		if decider.needsRetry(s) {
 			editor.retry(s)

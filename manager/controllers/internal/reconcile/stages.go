@@ -20,7 +20,7 @@ func (p *pass) handovers() handovers {
 	pastFirstBatch := sync.OnceValue(func() bool { return slices.ContainsFunc(currentTasks(p.slots.occupied()), p.rollout.hasStayedUp) })
 	return handovers{
 		spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, outages: p.outages, evictions: p.evictions, clock: p.clock,
-		pastFirstBatch: pastFirstBatch,
+		leftData: p.leftData, pastFirstBatch: pastFirstBatch,
 	}
 }
 
@@ -84,7 +84,7 @@ func (p *pass) rebalancer() rebalancer {
 func (p *pass) collector() collector {
 	removed := p.in.Service == nil
 	return collector{
-		stored: p.in.Service, service: &p.service, wakeTimes: p.wakeTimes, watchesNodes: p.watchesNodes,
+		stored: p.in.Service, service: &p.service, wakeTimes: p.wakeTimes, watchesNodes: p.watchesNodes, leftData: p.leftData,
 		history: history{spec: p.spec, rollout: p.rollout, limit: p.in.HistoryLimit, serviceRemoved: removed, clock: p.clock, format: p.format},
 		timers: timers{
 			spec: p.spec, rollout: p.rollout, homes: p.homes, outages: p.outages, serviceRemoved: removed, catchesUp: p.catchesUp, clock: p.clock,

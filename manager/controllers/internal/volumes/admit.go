@@ -3,6 +3,8 @@ package volumes
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"holdfast/api"
@@ -109,20 +111,36 @@ func (w *world) otherUser(v *api.Volume, t *api.Task) (worst obstacle) {
 // missingAttachment returns the obstacle if a volume is not attached to a node.
 func (w *world) missingAttachment(v *api.Volume, nodeID string) obstacle {
 	name, status := v.Spec.Annotations.Name, clustervolume.StatusOn(v, nodeID)
-	if status.GetState() == attached {
+	inDoubt := clustervolume.InDoubt(v, nodeID)
+	unheard := slices.DeleteFunc(slices.Clone(inDoubt), func(s *api.VolumePublishStatus) bool { return !w.isUnheard(v, s) })
+	switch {
+	case len(unheard) > 0:
+		return w.awaitReconnection(name, unheard)
+	case len(inDoubt) > 0:
+		return w.awaitStatus(v, inDoubt[0], nodeID)
+	case status.GetState() == attached && status.Revision != 0:
 		return obstacle{}
+	case clustervolume.Refuses(v, nodeID):
+		why := clustervolume.RefusalOf(v, nodeID).Message
+		return obstacle{isFinal: true, reason: fmt.Sprintf("the driver does not attach the volume %s to this node: %s", name, why)}
 	}
 	for _, other := range v.PublishStatus {
-		if isInTheWay := task.IsSingleNode(v) && other != status; isInTheWay {
+		if isInTheWay := task.IsSingleNode(v) && other.NodeID != nodeID; isInTheWay {
 			status = other
 		}
 	}
+	return w.awaitStatus(v, status, nodeID)
+}
+
+// awaitStatus returns the obstacle for a task on a node that must wait until a status has changed. status is nil if there is none yet.
+func (w *world) awaitStatus(v *api.Volume, status *api.VolumePublishStatus, nodeID string) obstacle {
+	name := v.Spec.Annotations.Name
 	driver, n := clustervolume.PluginName(v.Spec.Driver.GetName()), w.node(cmp.Or(status.GetNodeID(), nodeID))
 	var found obstacle
 	switch {
 	case status == nil && clustervolume.CSIInfoOf(n, v) == nil:
 		return obstacle{isFinal: true, reason: "its node no longer has the CSI plugin " + driver}
-	case status == nil || status.State == attaching:
+	case status == nil, status.State == attaching, status.State == attached && status.NodeID == nodeID:
 		found = waitFor("waiting for the driver %s to attach the volume %s", driver, name)
 	case status.State == detaching:
 		found = waitFor("waiting for the driver %s to detach the volume %s from its last node", driver, name)
@@ -140,6 +158,24 @@ func (w *world) missingAttachment(v *api.Volume, nodeID string) obstacle {
 func awaitNode(volume string, n *api.Node) obstacle {
 	found := waitFor("the volume %s is attached to node %s, which is down and may still write to it (if it is switched off: ctl node rm %s)",
 		volume, nameOf(n, n.ID), n.ID)
+	found.isFault = true
+	return found
+}
+
+// awaitReconnection returns the obstacle if nodes that might have a volume have not been heard since a restore.
+func (w *world) awaitReconnection(volume string, unheard []*api.VolumePublishStatus) obstacle {
+	const most = 10
+	var names, ids []string
+	for _, status := range unheard {
+		if n := w.node(status.NodeID); (isDown(n) || w.connectedFor(n.ID) == 0) && len(names) < most {
+			names, ids = append(names, nameOf(n, n.ID)), append(ids, n.ID)
+		}
+	}
+	if len(names) == 0 {
+		return waitFor("the cluster was restored; waiting until the nodes have stopped any unknown container with the volume %s", volume)
+	}
+	found := waitFor("the cluster was restored, and these nodes have not reconnected and may be writing to the volume %s: %s "+
+		"(if they are switched off: ctl node rm --force %s)", volume, strings.Join(names, ", "), strings.Join(ids, " "))
 	found.isFault = true
 	return found
 }

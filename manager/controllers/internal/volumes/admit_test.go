@@ -31,7 +31,7 @@ func TestAdmit(t *testing.T) {
 		"a removed volume": {[]change{on("b", attached), isDeleted}, attachment, "orphaned: its volume was removed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(newStore(t, append(c.scene, user(1, "b", waits))...).Root())
+			w := newWorld(newStore(t, append(c.scene, user(1, "b", waits))...).Root(), sightings{})
 			users := w.usersOf("v")
 			got := w.admit(users[len(users)-1], now)
 			says := got.Status.Message

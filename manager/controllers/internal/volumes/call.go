@@ -7,6 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
+
 	"holdfast/api"
 	"holdfast/internal/clustervolume"
 	"holdfast/internal/task"
@@ -56,12 +59,14 @@ func callsFor(v *api.Volume) (all []call) {
 	}
 	for _, status := range v.PublishStatus {
 		// Docker's managers mark volumes as attached without calling the driver, and attach a single-node volume before they detach it.
+		// A step asks for a confirmation in the same way.
 		isUnconfirmed := status.State == attached && status.Revision == 0
 		mayAttach := !task.IsSingleNode(v) || len(v.PublishStatus) == 1
 		switch c := (call{verb: attach, volume: v.ID, node: status.NodeID, revision: status.Revision}); {
 		case status.State == detaching:
 			c.verb = detach
 			all = append(all, c)
+		case clustervolume.IsRestored(status): // its node has not reconnected
 		case (status.State == attaching || isUnconfirmed) && mayAttach && status.CSINodeID != "":
 			all = append(all, c)
 		}
@@ -97,6 +102,10 @@ func (c call) make(ctx context.Context, d Driver, tx store.ReadTx, v *api.Volume
 		a.context, a.err = d.Attach(ctx, v, status.CSINodeID, secrets)
 	case c.verb == detach && !isShared(v, status):
 		a.err = d.Detach(ctx, v, status.CSINodeID, secrets)
+		// Most of these nodes never had the volume. If one does, the driver refuses to attach it elsewhere.
+		if clustervolume.IsRestored(status) && grpcstatus.Code(a.err) == codes.NotFound {
+			a.err = nil
+		}
 	}
 	return a
 }
@@ -123,6 +132,9 @@ func (c call) record(tx *store.Tx, a answer) error {
 	v.Failure = failure
 	if status != nil {
 		v.Failure, status.Message = "", failure
+	}
+	if c.verb == attach {
+		noteRefusal(tx, v, c.node, a.err)
 	}
 	switch {
 	case a.err != nil:

@@ -52,16 +52,19 @@ type Controller struct {
 	Logger *slog.Logger
 	// Confirm fails unless this manager still leads, and returns once the store has all committed changes.
 	Confirm func(context.Context) error
+	// ConnectedFor returns for how long the engine of a node has had its session, as far as this leader has heard it.
+	ConnectedFor func(nodeID string) time.Duration
 	// Go runs a call of a driver in the background.
 	Go func(func())
 
 	due map[string]time.Time // when to step again, by the ID of a volume
 
-	mu      sync.Mutex
-	busy    map[string]string // the driver that is being called, by the ID of a volume
-	queued  map[string]bool   // volumes whose turn may have come when a call has ended
-	retries map[call]retry
-	ended   chan struct{} // closed when a call ends
+	mu         sync.Mutex
+	busy       map[string]string // the driver that is being called, by the ID of a volume
+	queued     map[string]bool   // volumes whose turn may have come when a call has ended
+	retries    map[call]retry
+	attachedAt map[string]time.Time // see sightings, by the ID of a volume
+	ended      chan struct{}        // closed when a call ends
 }
 
 // retry is when a call that has failed is made again.
@@ -93,6 +96,7 @@ func (c *Controller) Run(ctx context.Context, changes leader.Changes) (again tim
 	root, now := c.Store.Root(), c.Clock()
 	if c.due == nil {
 		c.due, c.busy, c.queued, c.retries = map[string]time.Time{}, map[string]string{}, map[string]bool{}, map[call]retry{}
+		c.attachedAt = map[string]time.Time{}
 	}
 	ids := c.concerned(root, changes, now)
 	if len(ids) > 0 && !rules.ManagesVolumes(root) {
@@ -170,12 +174,12 @@ func sameForVolumes(old, n *api.Node) bool {
 
 // settle makes a step for a volume, and returns when the next one is due. Most steps change nothing, and need no transaction.
 func (c *Controller) settle(ctx context.Context, id string, now time.Time) (next time.Time, err error) {
-	r := step(c.Store.Root(), id, now)
+	r := step(c.Store.Root(), id, now, c.sightingsOf(id))
 	if r.isEmpty() {
 		return r.next, nil
 	}
 	_, err = c.Store.Update(ctx, func(tx *store.Tx) error {
-		r = step(tx, id, now)
+		r = step(tx, id, now, c.sightingsOf(id))
 		size := 0
 		for _, t := range r.tasks {
 			if _, err := store.Tasks.Update(tx, t); err != nil {
@@ -195,6 +199,12 @@ func (c *Controller) settle(ctx context.Context, id string, now time.Time) (next
 	return r.next, err
 }
 
+func (c *Controller) sightingsOf(id string) sightings {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return sightings{connectedFor: c.ConnectedFor, attachedAt: c.attachedAt[id]}
+}
+
 // startCall begins a call that a volume needs, unless one is under way. It returns when a failed call is due again, or zero.
 func (c *Controller) startCall(ctx context.Context, id string, now time.Time) (next time.Time) {
 	v := store.Volumes.Get(c.Store.Root(), id)
@@ -202,6 +212,9 @@ func (c *Controller) startCall(ctx context.Context, id string, now time.Time) (n
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.retries, func(old call, _ retry) bool { return old.volume == id && !slices.Contains(needed, old) })
+	if v == nil {
+		delete(c.attachedAt, id)
+	}
 	if c.busy[id] != "" {
 		return next
 	}
@@ -243,6 +256,11 @@ func (c *Controller) call(ctx context.Context, one call) (ok bool) {
 	a := one.make(ctx, c.Driver, tx, v)
 	if ctx.Err() != nil { // the next leader repeats the call
 		return false
+	}
+	if one.verb == attach && a.err == nil { // before a step can see the answer, and ask again
+		c.mu.Lock()
+		c.attachedAt[one.volume] = c.Clock()
+		c.mu.Unlock()
 	}
 	name, isGone := v.Spec.Annotations.Name, false
 	_, err := c.Store.Update(ctx, func(tx *store.Tx) error {

@@ -16,7 +16,8 @@ import (
 //	PENDING_PUBLISH → PUBLISHED → PENDING_NODE_UNPUBLISH → PENDING_UNPUBLISH → (removed)
 //
 // The driver ends the first and the last one, the last task ends the second one, and the engine's report ends the third one. A volume that
-// no engine has got, or whose node was removed, goes straight to PENDING_UNPUBLISH.
+// no engine has got, or whose node was removed, goes straight to PENDING_UNPUBLISH. doubt.go has the rules for a status that may no
+// longer be true.
 const (
 	attaching  = api.VolumePublishStatus_PENDING_PUBLISH
 	attached   = api.VolumePublishStatus_PUBLISHED
@@ -37,8 +38,8 @@ type result struct {
 func (r result) isEmpty() bool { return r.volume == nil && len(r.tasks) == 0 }
 
 // step decides on which nodes a volume must be, and which of its tasks may use their volumes. The volume may have been removed.
-func step(tx store.ReadTx, id string, now time.Time) (r result) {
-	w := newWorld(tx)
+func step(tx store.ReadTx, id string, now time.Time, seen sightings) (r result) {
+	w := newWorld(tx, seen)
 	for _, t := range w.usersOf(id) {
 		if !task.AwaitsVolumes(t) || !task.Live(t) || len(r.tasks) == maxTasks {
 			continue
@@ -53,17 +54,29 @@ func step(tx store.ReadTx, id string, now time.Time) (r result) {
 	}
 	v := old.Copy()
 	holders, waiters := w.nodesOf(v)
+	r.next = forgetRefusals(v, now)
 	for _, status := range v.PublishStatus {
+		if w.isUnheard(v, status) {
+			if !isDown(w.node(status.NodeID)) { // nothing is stored when it has been connected for long enough
+				r.next = earliest(r.next, now.Add(reconnectPoll))
+			}
+			continue
+		}
 		if until := w.release(v, status, holders, waiters); now.Before(until) {
 			r.next = earliest(r.next, until)
 		} else if !until.IsZero() {
 			status.State, status.Message = unmounting, ""
 		}
+		if at := w.confirmAt(v, status, now); now.Before(at) {
+			r.next = earliest(r.next, at)
+		} else if !at.IsZero() {
+			status.Revision = 0
+		}
 	}
 	for _, node := range slices.Concat(holders, waiters) {
 		isElsewhere := task.IsSingleNode(v) && len(v.PublishStatus) > 0
 		if clustervolume.StatusOn(v, node) == nil && !isElsewhere && v.VolumeInfo != nil {
-			v.PublishStatus = append(v.PublishStatus, &api.VolumePublishStatus{NodeID: node, State: attaching, Revision: tx.Revision()})
+			v.PublishStatus = append(v.PublishStatus, w.firstStatus(v, node, slices.Contains(holders, node)))
 		}
 	}
 	for _, status := range v.PublishStatus {
@@ -98,7 +111,14 @@ func (w *world) release(v *api.Volume, status *api.VolumePublishStatus, holders,
 	switch {
 	case status.State == detaching:
 		return from
-	case w.node(status.NodeID) == nil, status.State == attaching && !isNeeded:
+	case w.node(status.NodeID) == nil:
+		w.noteStaleMount(v, status)
+		status.State, status.Message = detaching, ""
+		return from
+	case clustervolume.IsRestored(status) && status.State != attached:
+		w.giveUp(v, status)
+		return from
+	case status.State == attaching && !isNeeded:
 		status.State, status.Message = detaching, ""
 		return from
 	case status.State != attached || isNeeded:
@@ -122,47 +142,4 @@ func earliest(a, b time.Time) time.Time {
 		return b
 	}
 	return a
-}
-
-// world is a view of the store that decodes each object only once.
-type world struct {
-	tx      store.ReadTx
-	volumes map[string]*api.Volume
-	nodes   map[string]*api.Node
-	users   map[string][]*api.Task
-}
-
-func newWorld(tx store.ReadTx) *world {
-	return &world{tx: tx, volumes: map[string]*api.Volume{}, nodes: map[string]*api.Node{}, users: map[string][]*api.Task{}}
-}
-
-func (w *world) volume(id string) *api.Volume {
-	return remember(w.volumes, id, func() *api.Volume { return store.Volumes.Get(w.tx, id) })
-}
-
-func (w *world) node(id string) *api.Node {
-	return remember(w.nodes, id, func() *api.Node { return store.Nodes.Get(w.tx, id) })
-}
-
-// usersOf returns the tasks that have or had a volume, the oldest first.
-func (w *world) usersOf(id string) []*api.Task {
-	return remember(w.users, id, func() []*api.Task {
-		all, err := store.Tasks.FindAll(w.tx, store.ByField("volume", id))
-		if err != nil { // to go on without the tasks would detach volumes that are in use
-			panic("volumes: " + err.Error())
-		}
-		slices.SortFunc(all, byAge)
-		return all
-	})
-}
-
-func byAge(a, b *api.Task) int {
-	return cmp.Or(cmp.Compare(a.Meta.CreatedVersion.Index, b.Meta.CreatedVersion.Index), cmp.Compare(a.ID, b.ID))
-}
-
-func remember[V any](known map[string]V, key string, read func() V) V {
-	if _, ok := known[key]; !ok {
-		known[key] = read()
-	}
-	return known[key]
 }

@@ -132,7 +132,7 @@ func TestStepMovesTheVolume(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tx := newStore(t, c.scene...).Root()
-			r := step(tx, "v", now)
+			r := step(tx, "v", now, sightings{})
 			if got := statuses(cmp.Or(r.volume, store.Volumes.Get(tx, "v"))); got != c.want || max(0, r.next.Sub(now)) != c.next {
 				t.Errorf("got %q until %v, want %q for %v", got, r.next, c.want, c.next)
 			}

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/locktext"
 	"holdfast/internal/progress"
+	"holdfast/internal/shell"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/engines"
@@ -77,7 +78,7 @@ func enginesWithout(tx store.ReadTx, need plugins.Need) (hostnames []string) {
 // warnings returns what SwarmKit cannot hold, and what it would do to containers.
 func warnings(tx store.ReadTx) []string {
 	const staysHalfDone = "; Docker leaves it paused, but gives the new spec to each task that is added or restarted"
-	all := resourceWarnings(tx)
+	all := append(resourceWarnings(tx), volumeWarnings(tx)...)
 	switch locktext.Of(store.ClusterOf(tx)) {
 	case locktext.Unlocked:
 		all = append(all, "autolock is turned off, because nobody has retrieved the unlock key")
@@ -143,6 +144,19 @@ func resourceWarnings(tx store.ReadTx) (all []string) {
 	}
 	for kind, n := range expiring {
 		all = append(all, fmt.Sprintf("resources of the kind %s with a time to live are left out, because they would never expire: %d", kind, n))
+	}
+	return all
+}
+
+// volumeWarnings says how to make Docker's managers call the drivers of the cluster volumes. They connect to a driver only when a volume
+// is created with it, which must happen after the hand-back, and at an engine's socket.
+func volumeWarnings(tx store.ReadTx) (all []string) {
+	for _, need := range plugins.Needs(tx) {
+		if need.Capability == plugins.CSIController {
+			all = append(all, fmt.Sprintf("Docker cannot move the volumes of the driver %s until a volume was created with it; "+
+				"after the hand-back, run: docker volume create -d %s --type mount probe && docker volume rm probe",
+				need.Plugin, shell.Quote(need.Plugin)))
+		}
 	}
 	return all
 }

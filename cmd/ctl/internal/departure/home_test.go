@@ -1,0 +1,35 @@
+package departure
+
+import (
+	"testing"
+
+	"holdfast/api"
+)
+
+func TestRoom(t *testing.T) {
+	other := func(service string, cpus int64, desired api.TaskState) *api.Task {
+		reserved := &api.ResourceRequirements{Reservations: &api.Resources{NanoCPUs: cpus}}
+		return &api.Task{ServiceID: service, DesiredState: desired, Spec: api.TaskSpec{Resources: reserved}}
+	}
+	const runs, stops = api.TaskState_RUNNING, api.TaskState_SHUTDOWN
+	for name, c := range map[string]struct {
+		wanted api.Resources
+		others []*api.Task
+		room   int64
+	}{
+		"an empty node":          {api.Resources{NanoCPUs: 2}, nil, 2},
+		"too little memory":      {api.Resources{NanoCPUs: 1, MemoryBytes: 9}, nil, 0},
+		"another service":        {api.Resources{NanoCPUs: 2}, []*api.Task{other("web", 3, runs)}, 0},
+		"a task that stops":      {api.Resources{NanoCPUs: 2}, []*api.Task{other("web", 3, stops)}, 2},
+		"the task that it frees": {api.Resources{NanoCPUs: 4}, []*api.Task{other("db", 3, runs)}, 1},
+	} {
+		h := home{
+			node:      &api.Node{Description: &api.NodeDescription{Resources: &api.Resources{NanoCPUs: 4, MemoryBytes: 8}}},
+			residents: []*api.Task{{ServiceID: "db"}},
+			spec:      &api.ServiceSpec{Task: api.TaskSpec{Resources: &api.ResourceRequirements{Reservations: &c.wanted}}},
+		}
+		if got := h.roomBeside(c.others); got != c.room {
+			t.Errorf("%s: there is room for %d tasks, want %d", name, got, c.room)
+		}
+	}
+}

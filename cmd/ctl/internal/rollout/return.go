@@ -1,0 +1,78 @@
+package rollout
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/kinds"
+	"holdfast/internal/localdata"
+	"holdfast/internal/progress"
+	"holdfast/internal/task"
+)
+
+// returnPoll is how often a Return looks at its service.
+const returnPoll = 500 * time.Millisecond
+
+// Return is the way of some slots back to the data that they have left.
+type Return struct {
+	ServiceID string
+	Slots     []uint64
+}
+
+// Wait waits until the slots have run with their data. It fails if the scheduler has placed one elsewhere, or if that takes too long.
+func (r *Return) Wait(ctx context.Context, env *command.Env, c *client.Client) error {
+	for began := time.Now(); ; {
+		s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), r.ServiceID)
+		if err != nil {
+			return unknown(err)
+		}
+		tasks, err := TasksOf(ctx, c, holdfast.Selector{ServiceIDs: []string{s.ID}})
+		if err != nil {
+			return unknown(err)
+		}
+		nodes, err := NodesByID(ctx, c)
+		if err != nil {
+			return unknown(err)
+		}
+		onTheWay, astray := r.count(s, tasks, nodes)
+		patience := busyFactor * env.Timeout()
+		if astray > 0 || onTheWay > 0 && patience > 0 && time.Since(began) >= patience {
+			return errkind.New(errkind.Invalid, "is not back at its data: %s", strings.Join(progress.Explain(s, tasks, nodes), "; ")).
+				On(kinds.Service().Noun, s.Spec.Annotations.Name)
+		}
+		if onTheWay == 0 {
+			return nil
+		}
+		select {
+		case <-time.After(returnPoll):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// count returns how many of the slots have not arrived yet, and how many run on another node although they were sent back. A vacant slot
+// goes back when it is filled.
+func (r *Return) count(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (onTheWay, astray int) {
+	for _, t := range localdata.Newest(tasks) {
+		i := slices.IndexFunc(s.LeftData, func(d *api.LeftData) bool { return d.Slot == t.Slot })
+		if i < 0 || !slices.Contains(r.Slots, t.Slot) {
+			continue
+		}
+		d := s.LeftData[i]
+		isThere := t.NodeID == d.NodeID || nodes[t.NodeID].GetDescription().GetHostname() == d.Hostname
+		if d.Decision == api.LeftData_UNDECIDED && task.Running(t) && !isThere {
+			astray++
+		} else {
+			onTheWay++
+		}
+	}
+	return onTheWay, astray
+}
