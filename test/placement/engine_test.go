@@ -24,6 +24,7 @@ const (
 type engine struct {
 	*world
 	id         string
+	machine    string // as a CSI driver knows it; it outlasts the node
 	connected  bool
 	badDisk    bool                  // containers with a volume fail
 	revision   uint64                // of its assignments
@@ -46,9 +47,12 @@ const (
 )
 
 // join adds a node with an engine.
-func (w *world) join() {
+func (w *world) join() { w.joinAs(fmt.Sprint("machine", w.names+1)) }
+
+// joinAs adds a node for a machine, which may have been in the cluster before.
+func (w *world) joinAs(machine string) {
 	w.names++
-	e := &engine{world: w, id: fmt.Sprint("node", w.names), containers: map[string]*container{}}
+	e := &engine{world: w, id: fmt.Sprint("node", w.names), machine: machine, containers: map[string]*container{}}
 	w.engines = append(w.engines, e)
 	w.update(e.id+" joins", func(tx *store.Tx) error {
 		_, err := store.Nodes.Create(tx, &api.Node{ID: e.id})
@@ -63,8 +67,11 @@ func (e *engine) connect() {
 	e.connected = e.report(&holdfast.WorkersReport{Nodes: []*holdfast.NodeReport{{NodeID: e.id, Addr: "10.0.0.1", Description: &api.NodeDescription{
 		Hostname: e.id, Platform: &api.Platform{Os: "linux", Architecture: "x86_64"},
 		Resources: &api.Resources{NanoCPUs: cpus, Generic: gpus("a", "b", "c", "d")},
-		CSIInfo:   []*api.NodeCSIInfo{{PluginName: "csi:latest", NodeID: "machine-" + e.id}},
+		CSIInfo:   []*api.NodeCSIInfo{{PluginName: "csi:latest", NodeID: e.machine}},
 	}}}})
+	if e.connected && e.storage != nil { // each session begins with the assignments, which the wait after a restore relies on
+		e.assignments()
+	}
 	for _, id := range slices.Sorted(maps.Keys(e.containers)) {
 		e.tell(id)
 	}
@@ -106,6 +113,10 @@ func (e *engine) work() {
 func (e *engine) next(c *container) api.TaskState {
 	if e.badDisk && c.state == api.TaskState_RUNNING && len(c.task.Spec.GetContainer().Mounts) > 0 {
 		return api.TaskState_FAILED
+	}
+	waitsForMount := e.storage != nil && c.desired < api.TaskState_SHUTDOWN && !e.storage.hasMounts(e, c.task)
+	if waitsForMount && c.state == api.TaskState_PREPARING {
+		return c.state
 	}
 	return c.next(e.now)
 }
@@ -175,16 +186,32 @@ func (e *engine) assignments() {
 		if t.Status.State < api.TaskState_ASSIGNED || task.AwaitsVolumes(t) && task.Live(t) {
 			continue
 		}
+		if c := e.containers[t.ID]; task.AwaitsVolumes(t) && c != nil && c.state == api.TaskState_RUNNING && !c.dead {
+			e.storage.stopUnknown(e, new(*c)) // it has started after a backup, and ends within its grace period like an unknown one
+			c.dead = true
+		}
 		has[t.ID] = true
 		if e.containers[t.ID] == nil {
 			e.containers[t.ID] = &container{state: t.Status.State, image: t.Spec.GetContainer().GetImage(), task: t}
+			e.containers[t.ID].dead = task.Running(t) // it is from a backup
 		}
 		c := e.containers[t.ID]
 		if c.desired = t.DesiredState; c.desired >= api.TaskState_SHUTDOWN && c.stopsAt.IsZero() {
 			c.stopsAt = e.now.Add(grace(t))
 		}
+		if e.storage != nil && task.Live(t) && e.storage.isInDoubt(t) {
+			c.desired = api.TaskState_READY
+		}
 	}
-	maps.DeleteFunc(e.containers, func(id string, _ *container) bool { return !has[id] })
+	for _, id := range slices.Sorted(maps.Keys(e.containers)) {
+		if has[id] {
+			continue
+		}
+		if e.storage != nil {
+			e.storage.stopUnknown(e, e.containers[id])
+		}
+		delete(e.containers, id)
+	}
 }
 
 // trouble breaks or mends a node.

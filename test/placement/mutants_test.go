@@ -50,6 +50,10 @@ func mutants() []mutant {
 		always("an old task ends before the new one runs", r+"handover.go", `successor.runs()`),
 		always("a slot has no home", r+"home.go", `!t.hasRun()`),
 		never("a slot stays on a node where it fails", r+"home.go", `next.Crashes%crashesAtHome == 0`),
+		never("left data is not reported", r+"left_data.go", `f.storesLeftData()`),
+		always("left data is forgotten when the new node is the home", r+"left_data.go", `l.homes.isAt(t.NodeID, data)`),
+		never("the second copy of a slot that returns is not reported", r+"handover.go", `!t.Moves`),
+		always("a node that returns hides newer data", r+"home.go", `h.firstWins`),
 		never("a restart spreads a held update", r+"template.go", `t.outdated && ts.rollout.withholdsSpec`),
 		never("scaling spreads a held update", r+"template.go", `ts.rollout.withholdsSpec && ts.rolledOut() != nil`),
 		never("an old task waits for a failed dependency", r+"start.go", `t.outdated || g.rollout.rollback || g.hasStarted()`),
@@ -82,17 +86,33 @@ func mutants() []mutant {
 	}
 }
 
+// volumeMutants returns the faults that the simulation with cluster volumes must find.
+func volumeMutants() []mutant {
+	const v = "controllers/internal/volumes/"
+	return []mutant{
+		{"a restore trusts the stored attachments", "manager/rules/volume.go", "	if !ManagesVolumes(tx) {\n		return nil, nil", "	if MUTANT || !ManagesVolumes(tx) {\n		return nil, nil"},
+		{"a restore forgets the nodes without an attachment", "internal/clustervolume/restored.go", `info != nil &&`, `!MUTANT && info != nil &&`},
+		never("a restore does not wait for unknown containers", v+"doubt.go", `w.connectedFor(n.ID) < w.stopTime(v)`),
+		never("a machine that joins again keeps its old mount", v+"doubt.go", `!isInUse`),
+		always("a lost attachment is not repeated", v+"doubt.go", `t.Status.State != api.TaskState_PREPARING`),
+		always("a task waits for a node that the driver refuses", v+"refusal.go", `!isAnswer`),
+	}
+}
+
 // TestMutants builds this test with all mutants in the product, and there looks for seeds that catch each of them. Except in a soak,
 // it only checks that the mutants still fit the source.
 func TestMutants(t *testing.T) {
 	if planted.InProduct {
 		for _, m := range mutants() {
-			m.run(t)
+			m.run(t, simulate)
+		}
+		for _, m := range volumeMutants() {
+			m.run(t, simulateVolumes)
 		}
 		return
 	}
 	source := testcluster.NewOverlay(t)
-	for _, m := range mutants() {
+	for _, m := range append(mutants(), volumeMutants()...) {
 		now := strings.ReplaceAll(m.now, "MUTANT", fmt.Sprintf("planted.Has(%q)", m.name))
 		if err := source.Edit(testcluster.Edit{File: m.file, Old: m.old, New: now}); err != nil {
 			t.Errorf("mutant %q no longer fits the source; adapt it: %v", m.name, err)
@@ -117,7 +137,7 @@ func TestMutants(t *testing.T) {
 }
 
 // run looks for a seed that fails with the mutant, and not without it.
-func (m mutant) run(t *testing.T) {
+func (m mutant) run(t *testing.T, simulate func(*testing.T, uint64) string) {
 	const most = 400
 	for seed := range uint64(most) {
 		planted.Plant(m.name)
@@ -138,4 +158,8 @@ func (m mutant) run(t *testing.T) {
 
 func simulate(t *testing.T, seed uint64) (failed string) {
 	return run(t, steps, rand.New(rand.NewPCG(seed, 0)).IntN) //nolint:gosec // the same numbers each time
+}
+
+func simulateVolumes(t *testing.T, seed uint64) (failed string) {
+	return runVolumes(t, rand.New(rand.NewPCG(seed, 0)).IntN) //nolint:gosec // the same numbers each time
 }

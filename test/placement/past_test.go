@@ -21,6 +21,12 @@ type past struct {
 	starts            map[string]int       // by run of a job and slot
 	worked            map[string]bool      // by version of a service
 	served            map[string]bool      // by slot
+
+	recordsData   bool                 // the cluster began with the format that records left data
+	firstHomeWins bool                 // its services are from before that format
+	data          map[string][]string  // by slot: the nodes with data that no user has given up
+	writers       map[string]*api.Task // by slot: the last task whose data counts
+	chosen        map[string]bool      // by slot: a user has chosen its home
 }
 
 // failures are those of one slot with one version of its service.
@@ -33,7 +39,7 @@ func newPast() past {
 	return past{
 		released: map[string]time.Time{}, stopped: map[string]time.Time{}, down: map[string]time.Time{},
 		homes: map[string][]string{}, failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
-		served: map[string]bool{},
+		served: map[string]bool{}, data: map[string][]string{}, writers: map[string]*api.Task{}, chosen: map[string]bool{},
 	}
 }
 

@@ -83,9 +83,14 @@ func (w *world) started(t *api.Task) {
 // checkAtRest checks what must hold whenever the controllers have nothing left to do for the moment.
 func (w *world) checkAtRest() {
 	soon := func(j *job) bool { return j.all || !j.due.IsZero() && j.due.Sub(w.now) < 100*time.Millisecond }
-	if w.leader.behind > 0 || slices.ContainsFunc(w.leader.tasks, soon) || w.rested == w.store.Root().Revision() {
+	if w.leader.behind > 0 || slices.ContainsFunc(w.leader.tasks, soon) {
 		return
 	}
+	if w.rested == w.store.Root().Revision() {
+		w.write()
+		return
+	}
+	w.checkData()
 	tx, taken := w.store.Root(), map[string]bool{}
 	w.rested = tx.Revision()
 	for _, t := range find(tx, store.All()) {
@@ -103,7 +108,7 @@ func (w *world) returnsHome(before, after store.ReadTx) string {
 	for _, t := range find(after, store.ByTaskState(api.TaskState_ASSIGNED)) {
 		s, homes := store.Services.Get(after, t.ServiceID), w.past.homes[place(t)]
 		isNew := !onNode(store.Tasks.Get(before, t.ID))
-		if !isNew || w.past.upgraded || !s.Spec.Sticky && len(t.Spec.GetContainer().Mounts) == 0 || len(homes) == 0 {
+		if !isNew || w.past.upgraded || w.past.chosen[place(t)] || !s.Spec.Sticky && len(t.Spec.GetContainer().Mounts) == 0 || len(homes) == 0 {
 			continue
 		}
 		if t.SlotState.GetLeavesHome() && t.SlotState.Crashes >= 5 && !s.Spec.Sticky && t.Slot != 0 {
@@ -205,6 +210,12 @@ func startsWithSpec(before, after store.ReadTx) string {
 }
 
 func keepsFormat(_, after store.ReadTx) string {
+	for _, t := range find(after, store.All()) {
+		isNew := t.SlotState.GetFormerHome() != nil || len(store.Services.Get(after, t.ServiceID).GetLeftData()) > 0
+		if isNew && store.FormatOf(after) < store.FormatLeftData {
+			return "a field of format 4, in " + describe(t) + " or its service"
+		}
+	}
 	if store.FormatOf(after) >= store.FormatCanaries {
 		return ""
 	}

@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -15,18 +19,33 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// storage is a CSI driver, with the volumes that the engines have mounted. It refuses nothing: the managers must keep to the rules.
+// storage is a CSI driver, with the volumes that the engines have mounted. It checks no order: the managers must keep to the rules.
 type storage struct {
 	*world
 	attached map[string][]string // the machines, by the name of each volume that exists
-	mounted  map[mountPoint]bool
+	mounted  map[mountPoint]mountState
 	calls    []func()                 // that a leader has begun, which may no longer lead
 	reports  []*holdfast.VolumeReport // that have not arrived
+
+	attaches bool            // otherwise any machine can mount a volume, as with NFS
+	full     string          // a machine that has no room for another disk, or ""
+	tampered map[string]bool // the volumes whose stored attachments may be untrue through no fault of the managers
+	backup   store.ReadTx    // may be nil
+	unknown  []stray
 }
 
 type mountPoint struct{ volume, machine string }
 
-func machineOf(e *engine) string { return "machine-" + e.id }
+type mountState int
+
+const (
+	unmounted mountState = iota
+	working
+	abandoned // its engine has left the swarm
+	stale     // its disk was detached, so it does not show the volume's content any more
+)
+
+func machineOf(e *engine) string { return e.machine }
 
 // termStore is the store of a leader that hears of no more changes once another one leads.
 type termStore struct {
@@ -53,6 +72,7 @@ func (s *storage) controller(l *leadership) *job {
 			l.behind = 0
 			return nil
 		},
+		ConnectedFor: l.reports.ConnectedFor,
 		Go: func(call func()) {
 			s.calls = append(s.calls, func() {
 				call()
@@ -115,6 +135,14 @@ func (s *storage) Delete(_ context.Context, v *api.Volume, _ map[string]string) 
 
 func (s *storage) Attach(_ context.Context, v *api.Volume, machine string, _ map[string]string) (map[string]string, error) {
 	name := v.VolumeInfo.VolumeID
+	switch others := slices.DeleteFunc(slices.Clone(s.attached[name]), func(m string) bool { return m == machine }); {
+	case !s.attaches:
+		return nil, nil
+	case machine == s.full && !slices.Contains(s.attached[name], machine):
+		return nil, status.Error(codes.ResourceExhausted, "there is no room for another disk")
+	case s.tampered[name] && task.IsSingleNode(v) && len(others) > 0:
+		return nil, status.Error(codes.FailedPrecondition, "the disk is attached elsewhere")
+	}
 	return nil, s.do("attach "+name+" to "+machine, func() {
 		if !slices.Contains(s.attached[name], machine) {
 			s.attached[name] = append(s.attached[name], machine)
@@ -129,8 +157,12 @@ func (s *storage) Detach(_ context.Context, v *api.Volume, machine string, _ map
 	name := v.VolumeInfo.VolumeID
 	return s.do("detach "+name+" from "+machine, func() {
 		isInCluster := slices.ContainsFunc(s.engines, func(e *engine) bool { return machineOf(e) == machine })
-		if s.mounted[mountPoint{name, machine}] && isInCluster {
+		at := mountPoint{name, machine}
+		if s.mounted[at] == working && isInCluster {
 			s.fail("a volume is unmounted before it is detached: %s is mounted on %s", name, machine)
+		}
+		if s.mounted[at] != unmounted && s.attaches {
+			s.mounted[at] = stale
 		}
 		s.attached[name] = slices.DeleteFunc(s.attached[name], func(other string) bool { return other == machine })
 	})
@@ -140,18 +172,23 @@ func (s *storage) Detach(_ context.Context, v *api.Volume, machine string, _ map
 func (s *storage) tell(e *engine) {
 	for o := range store.Volumes.After(s.store.Root(), "") {
 		v, _ := o.(*api.Volume)
-		status, at := clustervolume.StatusOn(v, e.id), mountPoint{v.Spec.Annotations.Name, machineOf(e)}
-		switch status.GetState() {
+		own, at := clustervolume.StatusOn(v, e.id), mountPoint{v.Spec.Annotations.Name, machineOf(e)}
+		switch own.GetState() {
 		case api.VolumePublishStatus_PUBLISHED:
-			if s.mounted[at] = true; !slices.Contains(s.attached[at.volume], at.machine) {
+			canMount := !s.attaches || slices.Contains(s.attached[at.volume], at.machine)
+			switch {
+			case clustervolume.IsRestored(own):
+			case !canMount && !s.tampered[at.volume]:
 				s.fail("only an attached volume is mounted: %v", at)
+			case canMount && s.mounted[at] != stale: // a driver takes any mount for a good one
+				s.mounted[at] = working
 			}
 		case api.VolumePublishStatus_PENDING_NODE_UNPUBLISH:
-			if users := usersOn(e, v.ID); len(users) > 0 {
+			if users := s.usersOn(e, v.ID); len(users) > 0 {
 				s.fail("a volume is not unmounted while it is used: %v, by %s", at, describe(users[0]))
 			}
 			delete(s.mounted, at)
-			s.reports = append(s.reports, &holdfast.VolumeReport{VolumeID: v.ID, NodeID: e.id, Revision: status.Revision})
+			s.reports = append(s.reports, &holdfast.VolumeReport{VolumeID: v.ID, NodeID: e.id, Revision: own.Revision})
 		default:
 		}
 	}
@@ -173,14 +210,28 @@ func (s *storage) deliverReport() {
 }
 
 // usersOn returns the tasks whose containers use a volume on an engine.
-func usersOn(e *engine, volumeID string) (all []*api.Task) {
-	for _, c := range e.containers {
+func (s *storage) usersOn(e *engine, volumeID string) (all []*api.Task) {
+	containers := slices.Collect(maps.Values(e.containers))
+	for _, c := range s.unknown {
+		if c.engine == e && s.now.Before(c.stopsAt) {
+			containers = append(containers, c.container)
+		}
+	}
+	for _, c := range containers {
 		uses := slices.ContainsFunc(c.task.Volumes, func(a *api.VolumeAttachment) bool { return a.ID == volumeID })
 		if uses && c.state == api.TaskState_RUNNING && !c.dead {
 			all = append(all, c.task)
 		}
 	}
 	return all
+}
+
+// hasMounts reports whether an engine believes that it has mounted the volumes of a task.
+func (s *storage) hasMounts(e *engine, t *api.Task) bool {
+	return !slices.ContainsFunc(t.Volumes, func(a *api.VolumeAttachment) bool {
+		state := s.mounted[mountPoint{store.Volumes.Get(s.store.Root(), a.ID).GetSpec().Annotations.Name, machineOf(e)}]
+		return state == unmounted || state == abandoned
+	})
 }
 
 // checkStart checks that a container which starts has its volumes, and shares them only as they allow.
@@ -190,12 +241,15 @@ func (s *storage) checkStart(e *engine, t *api.Task) {
 	}
 	for _, a := range t.Volumes {
 		v := store.Volumes.Get(s.store.Root(), a.ID)
-		if v == nil || !s.mounted[mountPoint{v.Spec.Annotations.Name, machineOf(e)}] {
-			s.fail("a task starts only with its volumes: %s", describe(t))
+		if v == nil || s.mounted[mountPoint{v.Spec.Annotations.Name, machineOf(e)}] != working {
+			s.fail("a task starts only with the content of its volumes: %s", describe(t))
 		}
 		users, writers := 0, 0
 		for _, other := range s.engines {
-			for _, user := range usersOn(other, a.ID) {
+			for _, user := range s.usersOn(other, a.ID) {
+				if other != e && task.IsSingleNode(v) {
+					s.fail("a single-node volume never has writers on two nodes: %s\nstarts beside %s", describe(t), describe(user))
+				}
 				if users++; user.ServiceAnnotations.Name != "reader" {
 					writers++
 				}

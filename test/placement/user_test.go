@@ -126,6 +126,9 @@ func (w *world) use() {
 		}
 		w.rewire(s)
 		return
+	case len(s.LeftData) > 0 && w.pick(2) == 1:
+		w.chooseHome(s)
+		return
 	case n < 4 && next.GetReplicated() != nil:
 		next.GetReplicated().Replicas = uint64(w.pick(engines + 1)) //nolint:gosec // small
 		what = fmt.Sprintf("scale %s to %d", name, next.GetReplicated().Replicas)

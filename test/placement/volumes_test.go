@@ -62,7 +62,8 @@ func volumeServices() (all []*api.ServiceSpec) {
 // runVolumes simulates a cluster whose services use cluster volumes. It returns what failed, or "".
 func runVolumes(t testing.TB, pick func(n int) int) (failed string) {
 	w := &world{pick: pick, now: storetest.Start(), past: newPast()}
-	s := &storage{world: w, attached: map[string][]string{}, mounted: map[mountPoint]bool{}}
+	s := &storage{world: w, attached: map[string][]string{}, mounted: map[mountPoint]mountState{}, tampered: map[string]bool{}}
+	s.attaches = w.pick(3) < 2
 	all := volumeServices()
 	first := w.pick(len(all))
 	w.storage, w.specs = s, append(all, all...)[first:first+1+w.pick(3)]
@@ -84,6 +85,9 @@ func runVolumes(t testing.TB, pick func(n int) int) (failed string) {
 	for range engines {
 		w.join()
 	}
+	if w.pick(4) == 3 {
+		s.full = w.engines[1].machine
+	}
 	for range steps {
 		w.happen()
 	}
@@ -93,7 +97,7 @@ func runVolumes(t testing.TB, pick func(n int) int) (failed string) {
 
 // happen lets one thing happen in a run with volumes.
 func (s *storage) happen() {
-	switch n := s.pick(24); {
+	switch n := s.pick(27); {
 	case n < 4:
 		s.leader.work()
 	case n < 6:
@@ -114,6 +118,10 @@ func (s *storage) happen() {
 		s.pass([]time.Duration{time.Second, 5 * time.Second, 20 * time.Second, 70 * time.Second}[s.pick(4)])
 	case n < 23:
 		s.troubleOrUse()
+	case n < 26:
+		if s.depth == 1 {
+			s.mislead()
+		}
 	default:
 		s.elect()
 	}
@@ -188,7 +196,7 @@ func (s *storage) work(d time.Duration) (revisions uint64) {
 		}
 		if s.now = s.now.Add(10 * time.Millisecond); s.store.Root().Revision() == before {
 			s.leader.behind = 0
-			s.pass(2 * time.Second)
+			s.pass(1500 * time.Millisecond) // after a longer gap, the leader would forget what it has heard
 		}
 	}
 	return s.store.Root().Revision() - first

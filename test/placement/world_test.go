@@ -3,6 +3,7 @@ package placement
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -67,9 +68,13 @@ func runWith(t testing.TB, steps int, pick func(n int) int, happen func(*world))
 	w.seen = w.store.Root()
 	w.elect()
 	format, history := []uint32{store.Format, store.Format, store.Format, 2, 1}[w.pick(5)], []int64{3, 0, -1}[w.pick(3)]
-	w.past.upgraded = format == 1
+	w.past.upgraded, w.past.recordsData = format == 1, format >= store.FormatLeftData
+	var firstHomeWinsUntil uint64
+	if w.past.firstHomeWins = w.past.recordsData && w.pick(4) == 3; w.past.firstHomeWins {
+		firstHomeWinsUntil = math.MaxUint64
+	}
 	w.update(fmt.Sprintf("a cluster with format %d and a history of %d", format, history), func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: format, Spec: api.ClusterSpec{
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: format, FirstHomeWinsUntil: firstHomeWinsUntil, Spec: api.ClusterSpec{
 			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: history},
 		}})
 		return err
@@ -247,6 +252,7 @@ func (w *world) recover() {
 	w.suspend()
 	w.resume()
 	w.settle()
+	w.loseHome()
 	w.raiseFormat()
 	w.failMigration()
 	w.breakDisk(w.engines[2])

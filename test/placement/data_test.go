@@ -1,0 +1,109 @@
+package placement
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/localdata"
+	"holdfast/internal/task"
+	"holdfast/manager/controllers"
+	"holdfast/manager/state/store"
+)
+
+// Each local volume has content: a slot has data on every node where it has run for a while. These checks follow that content without the
+// homes that the reconciler stores.
+
+// writeTime is how long a task runs before its data counts. It is longer than the time after which a node becomes the home.
+const writeTime = 2 * time.Minute
+
+// serving returns the tasks that do the work of slots with local data, in a cluster that records what they leave.
+func (w *world) serving() (all []*api.Task) {
+	tx := w.store.Root()
+	if !w.past.recordsData {
+		return nil
+	}
+	for _, s := range w.services() {
+		for _, t := range localdata.Newest(find(tx, store.ByServiceID(s.ID))) {
+			if localdata.HasHomes(&s.Spec) && task.Wanted(t) && task.Up(t, store.Nodes.Get(tx, t.NodeID)) {
+				all = append(all, t)
+			}
+		}
+	}
+	return all
+}
+
+// checkData checks that a task which does not see all data of its slot is reported, and that no older task has taken the slot back from
+// newer data. It must be called when the controllers are at rest.
+func (w *world) checkData() {
+	const mostRecords = 4
+	for _, t := range w.serving() {
+		s, slot := store.Services.Get(w.store.Root(), t.ServiceID), place(t)
+		left := slices.DeleteFunc(slices.Clone(s.LeftData), func(d *api.LeftData) bool { return d.Slot != t.Slot })
+		for _, node := range w.past.data[slot] {
+			isReported := slices.ContainsFunc(left, func(d *api.LeftData) bool { return d.NodeID == node })
+			if node != t.NodeID && !isReported && len(w.past.data[slot]) < mostRecords && len(left) < mostRecords {
+				w.fail("data: a task that does not see its slot's data is reported: it is on %s, and not with %s", node, describe(t))
+			}
+		}
+		if writer := w.past.writers[slot]; writer.GetMeta().CreatedVersion.Index > t.Meta.CreatedVersion.Index && !w.past.firstHomeWins {
+			w.fail("data: newer data wins: %s\nhas taken the slot back from %s", describe(t), describe(writer))
+		}
+	}
+}
+
+// write notes the data of the tasks that have run for long enough.
+func (w *world) write() {
+	for _, t := range w.serving() {
+		if slot := place(t); w.now.Sub(store.Time(t.RunningAt)) > writeTime {
+			w.past.writers[slot] = t
+			if !slices.Contains(w.past.data[slot], t.NodeID) {
+				w.past.data[slot] = append(w.past.data[slot], t.NodeID)
+			}
+		}
+	}
+}
+
+// chooseHome lets a user decide about the data that a service has left.
+func (w *world) chooseHome(s *api.Service) {
+	d := s.LeftData[w.pick(len(s.LeftData))]
+	r := &holdfast.ChooseHomeRequest{ServiceID: s.ID, Slot: d.Slot}
+	if r.GoBack = w.pick(2) == 1; r.GoBack {
+		r.Node = d.NodeID
+	}
+	_, err := (&controllers.Server{Store: w.store}).ChooseHome(context.Background(), r)
+	w.tracef("a user decides %v: %v", r, err)
+	if err != nil && !errkind.Is(err, errkind.Refused) {
+		w.fail("a decision is stored or refused: %v", err)
+	}
+	if err == nil {
+		slot := place(&api.Task{ServiceID: s.ID, Slot: d.Slot})
+		delete(w.past.data, slot)
+		delete(w.past.writers, slot)
+		w.past.chosen[slot] = true
+	}
+	w.byUser = true
+	w.check()
+	w.byUser = false
+}
+
+// loseHome lets the node of a slot with data fall silent for long, and then return.
+func (w *world) loseHome() {
+	serving := w.serving()
+	if len(serving) == 0 {
+		return
+	}
+	i := slices.IndexFunc(w.engines, func(e *engine) bool { return e.id == serving[0].NodeID })
+	if i < 0 {
+		return
+	}
+	w.work(2 * writeTime)
+	w.tracef("%s is cut off for long", w.engines[i].id)
+	w.engines[i].connected = false
+	w.work(2 * writeTime)
+	w.engines[i].connect()
+	w.work(writeTime)
+}
