@@ -270,6 +270,9 @@ func (w *world) raiseFormat() {
 	released, stopped := len(w.past.released), len(w.past.stopped)
 	w.update("the format is raised", func(tx *store.Tx) error {
 		c := store.Clusters.Get(tx, clusterID).Copy()
+		if c.Format < store.FormatLeftData { // as leader.Format does
+			c.FirstHomeWinsUntil = tx.Revision()
+		}
 		c.Format = store.Format
 		_, err := store.Clusters.Update(tx, c)
 		return err
