@@ -3,23 +3,35 @@ groups:
   - name: holdfast
     rules:
       - alert: HoldfastNoLeader
-        expr: max(holdfast_has_leader) == 0 or absent(holdfast_has_leader)
+        # Each cluster is a job. The second line covers a cluster whose managers are all down.
+        expr: >-
+          max by (job) (holdfast_has_leader) == 0
+          or max by (job) (up) == 0 and on (job) max by (job) (max_over_time(holdfast_has_leader[7d]))
+          or absent(holdfast_has_leader)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The cluster has no leader, so nothing can be changed. Containers keep running.
       - alert: HoldfastManagerUnreachable
-        expr: holdfast_member_reachable == 0
+        # Only the leader reports this and the next two metrics. See the comment on the group holdfast-services.
+        expr: min by (job, raft) (min_over_time(holdfast_member_reachable[2m])) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The leader cannot reach manager {{ $labels.raft }}. Until it is back, the cluster tolerates fewer failures.
       - alert: HoldfastManagerBehind
-        expr: holdfast_member_lag_entries > 10000
+        expr: max by (job, raft) (max_over_time(holdfast_member_lag_entries[2m])) > 10000
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: Manager {{ $labels.raft }} is not catching up with the leader.
+      - alert: HoldfastManagerEngineUnfed
+        expr: max by (job) (max_over_time(holdfast_manager_engines_unfed[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A manager engine does not accept the leader's feed, so swarm commands do not work at its socket.
+          description: The leader's log names the engine and the reason.
       - alert: HoldfastDiskStalled
         expr: max_over_time(holdfast_disk_stalled[5m]) > 0
         labels: {severity: warning}
@@ -92,6 +104,17 @@ groups:
         annotations:
           summary: Service {{ $labels.service }} has no running task.
           description: To see the reason, run "ctl service why {{ $labels.service }}".
+      - alert: HoldfastServiceWithoutTasks
+        # In these states, no task has failed. A new one may never become healthy, or never finish its pull.
+        expr: >-
+          max by (job, stack, service) (max_over_time(holdfast_service_tasks_wanted[2m])) > 0
+          and max by (job, stack, service) (max_over_time(holdfast_service_tasks_running[2m])) == 0
+          and max by (job, stack, service) (max_over_time(holdfast_service_state{state=~"updating|rolling back|starting|canary|paused"}[2m]))
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: Service {{ $labels.service }} has had no running task for 10 minutes, and its new tasks do not start.
+          description: To see the reason, run "ctl service why {{ $labels.service }}".
       - alert: HoldfastServiceDegraded
         expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state="degraded"}[2m]))
         for: 10m
@@ -127,6 +150,12 @@ groups:
         annotations:
           summary: The update of service {{ $labels.service }} has failed, and was rolled back automatically.
           description: To see the failed tasks, run "ctl service ps {{ $labels.service }}".
+      - alert: HoldfastReleaseRolledBack
+        expr: time() - max by (job, stack) (max_over_time(holdfast_stack_rollback_timestamp_seconds[2m]) != 0) < 2 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: A release of stack {{ $labels.stack }} has failed, and was rolled back automatically.
+          description: To see the reason, run "ctl stack history {{ $labels.stack }}".
       - alert: HoldfastJobFailed
         expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state="run failed"}[2m]))
         labels: {severity: warning}

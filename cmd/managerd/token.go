@@ -21,7 +21,7 @@ func readToken(flag, given, file string) (token string, err error) {
 		token, err = textfile.Read(file)
 	}
 	if err != nil {
-		return "", errkind.Field(flag+"-file", "cannot read the join token: %v", err)
+		return "", errkind.Field(flag+"-file", "cannot read the join token: %v", textfile.Unnamed(err))
 	}
 	return strings.TrimSpace(token), nil
 }

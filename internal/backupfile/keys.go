@@ -28,7 +28,7 @@ func Recipients(keys, files []string) ([]age.Recipient, error) {
 	for _, name := range files {
 		text, err := textfile.Read(name)
 		if err != nil {
-			return nil, errkind.Field("--recipients-file", "cannot read the public keys: %v", err)
+			return nil, errkind.Field("--recipients-file", "cannot read the public keys: %v", textfile.Unnamed(err))
 		}
 		found, err := age.ParseRecipients(trimmedLines(text))
 		if err != nil {
@@ -61,7 +61,7 @@ func ReadPassphrase(file string) (string, error) {
 func passphrasesIn(file string) ([]string, error) {
 	data, err := textfile.Raw(file)
 	if err != nil {
-		return nil, errkind.Field("--passphrase-file", "cannot read the passphrase: %v", err)
+		return nil, errkind.Field("--passphrase-file", "cannot read the passphrase: %v", textfile.Unnamed(err))
 	}
 	text, err := textfile.Decode(data)
 	if err != nil { // random bytes are a good passphrase
@@ -88,7 +88,7 @@ func (k Keys) Identities() ([]age.Identity, error) {
 	if k.IdentityFile != "" {
 		text, err := textfile.Read(k.IdentityFile)
 		if err != nil {
-			return nil, errkind.Field("--identity-file", "cannot read the private key: %v", err)
+			return nil, errkind.Field("--identity-file", "cannot read the private key: %v", textfile.Unnamed(err))
 		}
 		if all, err = age.ParseIdentities(trimmedLines(text)); err != nil {
 			return nil, errkind.Field("--identity-file", "%s: %v", k.IdentityFile, err)

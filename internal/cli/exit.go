@@ -156,11 +156,11 @@ func Report(w io.Writer, err error) {
 		err, details = detailed.Err, detailed.Lines
 	}
 	// If stderr cannot be written to, there is no other place to report that.
-	fmt.Fprintf(w, "error: %s\n", Clean(err.Error())) //nolint:errcheck // see above
+	fmt.Fprintf(w, "error: %s\n", Clean(withoutKeys(err.Error()))) //nolint:errcheck // see above
 	for _, line := range details {
 		fmt.Fprintf(w, "  %s\n", Clean(line)) //nolint:errcheck // see above
 	}
 	if hint != "" {
-		fmt.Fprintf(w, "hint: %s\n", Clean(hint)) //nolint:errcheck // see above
+		fmt.Fprintf(w, "hint: %s\n", Clean(withoutKeys(hint))) //nolint:errcheck // see above
 	}
 }

@@ -22,8 +22,8 @@ type fitted struct {
 	columns    []fittedColumn
 	width, gap int
 	now        time.Time
-	// explainsBelow says that the last column was left out, and that its cells go below their rows.
-	explainsBelow bool
+	// below has the last columns that were left out, and whose cells go below their rows.
+	below []fittedColumn
 }
 
 type fittedColumn struct {
@@ -52,11 +52,11 @@ func (t *fitted) excess() int {
 
 // shrink makes the table no wider than the terminal. It gives up what matters least first.
 func (t *fitted) shrink() {
-	steps := []func(){t.shortenIDs, t.shortenTimes, t.shortenTitles, t.moveExplanations, func() { t.gap = tightGap }}
+	steps := []func(){t.shortenIDs, t.shortenTimes, t.shortenTitles, t.moveExplanations, func() { t.gap = tightGap }, t.moveExplanations}
 	for range t.columns {
 		steps = append(steps, t.dropOptional)
 	}
-	for _, step := range append(steps, t.cut) {
+	for _, step := range append(steps, t.dropLeastTelling, t.cut) {
 		if t.excess() > 0 {
 			step()
 		}
@@ -64,9 +64,9 @@ func (t *fitted) shrink() {
 }
 
 func (t *fitted) print(out io.Writer) error {
-	explanations := t.columns[len(t.columns)-1].cells
+	height := len(t.columns[0].cells)
 	t.shrink()
-	r, rows := &Rows{out: out, gap: t.gap}, make([][]string, len(explanations))
+	r, rows := &Rows{out: out, gap: t.gap}, make([][]string, height)
 	for i := range rows {
 		for _, c := range t.columns {
 			rows[i] = append(rows[i], c.cells[i])
@@ -77,10 +77,10 @@ func (t *fitted) print(out io.Writer) error {
 		if err := r.Print(row); err != nil {
 			return err
 		}
-		if !t.explainsBelow || i == 0 {
+		if i == 0 {
 			continue
 		}
-		if _, err := io.WriteString(out, wrap(explanations[i], "  ", t.width)); err != nil {
+		if _, err := io.WriteString(out, t.explanation(func(c fittedColumn) string { return c.cells[i] })); err != nil {
 			return err
 		}
 	}
@@ -132,10 +132,18 @@ func (t *fitted) shortenTitles() {
 // moveExplanations saves a last column that explains something from being cut: it is what the user is looking for.
 func (t *fitted) moveExplanations() {
 	last := len(t.columns) - 1
-	t.explainsBelow = slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE"}, t.columns[last].title())
-	if t.explainsBelow {
-		t.columns = t.columns[:last]
+	explains := slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE", "OUTCOME"}, t.columns[last].title())
+	if explains && last > 0 {
+		t.columns, t.below = t.columns[:last], slices.Insert(t.below, 0, t.columns[last])
 	}
+}
+
+// explanation returns the lines below a row.
+func (t *fitted) explanation(cell func(fittedColumn) string) (lines string) {
+	for _, c := range t.below {
+		lines += wrap(cell(c), "  ", t.width)
+	}
+	return lines
 }
 
 // wrap returns indented lines with the words of a text. A word is never split.
@@ -159,6 +167,34 @@ func (t *fitted) dropOptional() {
 			return
 		}
 	}
+}
+
+// dropLeastTelling leaves out columns, from the right, until cutting can make the table fit. The first one stays, and so do those that
+// say what a row is and how it is doing. A table that cannot fit even so keeps all.
+func (t *fitted) dropLeastTelling() {
+	telling := []string{"NAME", "HOSTNAME", "STATUS", "STATE", "CURRENT", "CURRENT STATE", "REPLICAS", "CHANGED", "VERSION"}
+	kept := slices.Clone(t.columns)
+	for i := len(kept) - 1; i > 0 && t.leastWidth(kept) > t.width; i-- {
+		if !slices.Contains(telling, kept[i].title()) {
+			kept = slices.Delete(kept, i, i+1)
+		}
+	}
+	if t.leastWidth(kept) <= t.width {
+		t.columns = kept
+	}
+}
+
+// leastWidth returns how narrow cut can make some columns.
+func (t *fitted) leastWidth(columns []fittedColumn) int {
+	total := t.gap * (len(columns) - 1)
+	for _, c := range columns {
+		if c.Whole || isID(c.title()) {
+			total += widest(c.cells)
+		} else {
+			total += min(widest(c.cells), narrowest)
+		}
+	}
+	return total
 }
 
 // cut makes the widest columns give way. A table that cannot fit is left alone: it wraps anyway.

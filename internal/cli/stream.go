@@ -62,9 +62,9 @@ func (s *Stream) Print(row []string) error {
 		}
 		cells, room = append(cells, cell), room-max(width, widest([]string{cell}))-s.rows.gap
 	}
-	if err := s.rows.Print(cells); err != nil || !s.layout.explainsBelow {
+	if err := s.rows.Print(cells); err != nil {
 		return err
 	}
-	_, err := io.WriteString(s.rows.out, wrap(Clean(row[len(row)-1]), "  ", s.layout.width))
+	_, err := io.WriteString(s.rows.out, s.layout.explanation(func(c fittedColumn) string { return Clean(row[c.index]) }))
 	return err
 }

@@ -43,11 +43,11 @@ func (o Options) readEnvFiles(environment types.Mapping, dir string, rep *report
 // warnOfEncoding reports the lines of an env file that compose-go accepts but misreads.
 func warnOfEncoding(name, text string, rep *report) {
 	if !strings.Contains(text, "\n") && strings.Contains(strings.TrimSpace(text), "\r") {
-		rep.warn(fmt.Sprintf("env file: %s: line 1: the lines end with CR, and are read as one line; save the file with LF", name))
+		rep.misread(name, 1, "the lines end with CR, and are read as one line; save the file with LF")
 	}
 	for i, line := range strings.Split(text, "\n") {
 		if setting, _, _ := strings.Cut(" "+line, " #"); !utf8.ValidString(setting) {
-			rep.warn(fmt.Sprintf("env file: %s: line %d: the text is not valid UTF-8; save the file as UTF-8", name, i+1))
+			rep.misread(name, i+1, "the text is not valid UTF-8; save the file as UTF-8")
 		}
 	}
 }

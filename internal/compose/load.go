@@ -18,6 +18,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/jsonvalue"
 	"holdfast/internal/textfile"
 )
 
@@ -68,12 +70,14 @@ type Result struct {
 	Ignored []string
 	// Rewritten has the paths of the unquoted values that YAML changes, such as 1.10 to 1.1.
 	Rewritten []string
+	// Misread has the names of the env files whose encoding changes their values.
+	Misread []string
 	// WithStackAsProject is the result with the stack's name for COMPOSE_PROJECT_NAME, whatever the environment
 	// and the files say. Earlier releases have deployed that. It is nil if it is the same.
 	WithStackAsProject *Result
 }
 
-// Strict returns an error that lists all ignored keys and rewritten values, or nil if there are none.
+// Strict returns an error that lists all ignored keys, rewritten values and misread env files, or nil if there are none.
 func (r *Result) Strict() error {
 	var faults, fixes []string
 	add := func(paths []string, one, several, fix string) {
@@ -89,6 +93,7 @@ func (r *Result) Strict() error {
 	}
 	add(r.Ignored, "key that would be ignored", "keys that would be ignored", "remove these keys")
 	add(r.Rewritten, "value that YAML would change", "values that YAML would change", "put these values in quotes")
+	add(r.Misread, "env file that would be misread", "env files that would be misread", "save these files as UTF-8 with LF")
 	if len(faults) == 0 {
 		return nil
 	}
@@ -152,7 +157,9 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 	if req.Compose, err = c.effective(); err != nil {
 		return nil, written.explain(err)
 	}
-	return &Result{Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Rewritten: distinct(rep.rewrites)}, nil
+	return &Result{
+		Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Rewritten: distinct(rep.rewrites), Misread: distinct(rep.envFiles),
+	}, nil
 }
 
 // details reads the files and the environment.
@@ -211,7 +218,7 @@ func (o Options) read(name, dir string) ([]byte, error) {
 	if err == nil && text == "" {
 		err = fmt.Errorf("%s: the file is empty", name)
 	}
-	return []byte(text), err
+	return []byte(text), cmp.Or(err, jsonvalue.CheckFile(name, text))
 }
 
 func under(dir, name string) string {

@@ -11,10 +11,13 @@ type report struct {
 	lines    []string
 	keys     []string // paths of ignored keys
 	rewrites []string // paths of values that YAML has changed
+	envFiles []string // names of env files that are misread
 }
 
 func (r *report) clone() *report {
-	return &report{lines: slices.Clone(r.lines), keys: slices.Clone(r.keys), rewrites: slices.Clone(r.rewrites)}
+	return &report{
+		lines: slices.Clone(r.lines), keys: slices.Clone(r.keys), rewrites: slices.Clone(r.rewrites), envFiles: slices.Clone(r.envFiles),
+	}
 }
 
 // ignored reports a key that stacks do not support.
@@ -33,6 +36,12 @@ func (r *report) ignoredBecause(path, why string) {
 func (r *report) rewritten(p position, how string) {
 	r.warn(oneLine(p.String() + ": " + how))
 	r.rewrites = append(r.rewrites, oneLine(p.path))
+}
+
+// misread reports a line of an env file that does not give the value that its author sees.
+func (r *report) misread(name string, line int, why string) {
+	r.warn(fmt.Sprintf("env file: %s: line %d: %s", name, line, why))
+	r.envFiles = append(r.envFiles, name)
 }
 
 // oneLine escapes the line breaks that a quoted key may contain.

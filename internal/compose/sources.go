@@ -9,6 +9,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
+	"holdfast/internal/jsonvalue"
 	"holdfast/internal/textfile"
 )
 
@@ -139,6 +140,9 @@ func (s *sources) read(name, dir string, base bool) error {
 	content, err := textfile.Raw(name)
 	if err != nil {
 		return err
+	}
+	if text, err := textfile.Decode(content); err == nil && jsonvalue.CheckFile(name, text) != nil { // compose-go reports other faults
+		return jsonvalue.CheckFile(name, text)
 	}
 	return s.add(types.ConfigFile{Filename: name, Content: content}, dir, base)
 }

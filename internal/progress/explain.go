@@ -26,6 +26,8 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	lines := append([]string{summary(s, tasks, replicas)}, Runs(s)...)
 	if n := clearing(s, tasks); n > 0 {
 		lines = append(lines, "the run begins when "+subject(n, "of the previous run has", "of the previous run have")+" stopped")
+	} else if turn := AwaitsTurn(s, tasks); turn != "" {
+		lines = append(lines, turn)
 	} else if len(tasks) == 0 && replicas.Desired > 0 {
 		lines = append(lines, "no tasks have been created; to turn orchestration on: ctl cluster update --controllers")
 	}
@@ -93,13 +95,34 @@ func Unmoved(tasks []*api.Task) (all []string) {
 // LacksSlots reports whether a replicated service or a running job has fewer slots than it asks for. Only the managers know whether the
 // cluster's task limit is the reason. The tasks must be sorted as by task.Sort.
 func LacksSlots(s *api.Service, tasks []*api.Task) bool {
-	occupied := uint64(0)
+	return occupiedSlots(tasks) < WantedSlots(s) && !jobs.Waits(s)
+}
+
+// LargeChange is the number of slots above which a change of a service takes turns with other large changes.
+const LargeChange = 200
+
+// AwaitsTurn says that a replicated service has far more or fewer slots than it asks for, or returns "". Only the leader knows whose turn
+// it is. The tasks must be sorted as by task.Sort.
+func AwaitsTurn(s *api.Service, tasks []*api.Task) string {
+	wanted, occupied := WantedSlots(s), occupiedSlots(tasks)
+	verb, n := "created", wanted-occupied
+	if occupied > wanted {
+		verb, n = "removed", occupied-wanted
+	}
+	if s.Spec.GetReplicated() == nil || n <= LargeChange {
+		return ""
+	}
+	return fmt.Sprintf("%d tasks have not been %s yet; a change of more than %d tasks waits for its turn among other large changes",
+		n, verb, LargeChange)
+}
+
+func occupiedSlots(tasks []*api.Task) (n uint64) {
 	for slot := range Slots(tasks) {
 		if slices.ContainsFunc(slot, task.Current) {
-			occupied++
+			n++
 		}
 	}
-	return occupied < WantedSlots(s) && !jobs.Waits(s)
+	return n
 }
 
 // WantedSlots returns the number of slots that a replicated service or job asks for, and 0 in the global modes.

@@ -2,6 +2,7 @@ package progress
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gogo/protobuf/types"
@@ -79,6 +80,21 @@ func TestExplain(t *testing.T) {
 	} {
 		if got := Explain(&c.service, c.tasks, testNodes()); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestExplainNamesWhatNoStatusSays(t *testing.T) {
+	s := &api.Service{Spec: api.ServiceSpec{Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1000}}}}
+	checked := &api.ContainerSpec{Healthcheck: &api.HealthConfig{Test: []string{"CMD", "true"}}}
+	starting := &api.Task{
+		Slot: 1, DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: api.TaskState_STARTING, Message: "starting"},
+		Spec: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: checked}},
+	}
+	said := strings.Join(Explain(s, []*api.Task{starting}, nil), "\n")
+	for _, want := range []string{"999 tasks have not been created yet", "waits for its turn", "waiting for its health check"} {
+		if !strings.Contains(said, want) {
+			t.Errorf("%q is missing in:\n%s", want, said)
 		}
 	}
 }

@@ -29,11 +29,20 @@ type cause struct {
 // Reasons returns why tasks of a service do not run as its spec says: one sentence for each reason, with the number of tasks. The tasks
 // must be sorted as by task.Sort. nodes has at least the nodes that are down, by ID.
 func Reasons(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
+	return reasonsOf(s, tasks, nodes, func(*api.Task) bool { return true })
+}
+
+// Obstacles is Reasons without the tasks that still run the previous version.
+func Obstacles(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
+	return reasonsOf(s, tasks, nodes, func(t *api.Task) bool { return !task.Up(t, nodes[t.NodeID]) })
+}
+
+func reasonsOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, counts func(*api.Task) bool) []string {
 	groups := map[cause][]*api.Task{}
 	var causes []cause
 	for slot := range Slots(tasks) {
 		for i, t := range slot {
-			if !needsReason(s, t, slot[0], nodes) {
+			if !needsReason(s, t, slot[0], nodes) || !counts(t) {
 				continue
 			}
 			c := cause{t.Status.State, task.Lost(t, nodes[t.NodeID]), reason(s, t, slot[i+1:], nodes)}
@@ -145,6 +154,15 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) s
 			}
 		}
 		return cmp.Or(t.Status.Err, "waiting for a node that is down, where an earlier task may still run; see: ctl node ls")
+	}
+	// An engine reports a task as running only once its container is healthy.
+	if t.Status.State == api.TaskState_STARTING && t.Status.Err == "" {
+		switch test := t.Spec.GetContainer().GetHealthcheck().GetTest(); {
+		case len(test) == 0:
+			return "waiting for its container to start, and to pass the image's health check if there is one"
+		case test[0] != "NONE":
+			return "waiting for its health check to pass"
+		}
 	}
 	return reported(t)
 }

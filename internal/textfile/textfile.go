@@ -104,3 +104,12 @@ func byteOrder(data []byte) (order unicode.Endianness, isUTF16 bool) {
 	}
 	return order, false
 }
+
+// Unnamed removes the name from an error about a file that could not be opened. It is for files with secrets: people and CI systems give
+// the secret itself in place of the name.
+func Unnamed(err error) error {
+	if e, ok := errors.AsType[*os.PathError](err); ok && e.Op == "open" {
+		return fmt.Errorf("%w (the name is not shown, in case it is the file's content)", e.Err)
+	}
+	return err
+}

@@ -2,13 +2,14 @@
 // releases and versions all use it, so that they agree.
 //
 //	task.Sort(tasks)
-//	if state := verdict.Of(service, tasks, nodes); state.Level() == verdict.Failure {
+//	if state := verdict.Of(service, tasks, nodes, time.Now()); state.Level() == verdict.Failure {
 //		fmt.Println(service.Spec.Annotations.Name, state)
 //	}
 package verdict
 
 import (
 	"slices"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/jobs"
@@ -27,6 +28,7 @@ const (
 	RunFailed      State = "run failed"
 	Down           State = "down"
 	Degraded       State = "degraded"
+	Crashing       State = "keeps exiting"
 	LeftData       State = "data left behind"
 	Canary         State = "canary"
 	Paused         State = "paused"
@@ -56,7 +58,7 @@ func (s State) Level() Level {
 	switch s {
 	case UpdateFailed, RollbackFailed, RunFailed, Down:
 		return Failure
-	case Degraded, LeftData:
+	case Degraded, Crashing, LeftData:
 		return Warning
 	case Canary, Paused, RollingBack, Updating, Starting:
 		return InProgress
@@ -68,12 +70,17 @@ func (s State) Level() Level {
 }
 
 // Of returns the state of a service. The tasks must be sorted as by task.Sort. nodes has the nodes by ID.
-func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) State {
-	return stateOf(s, progress.ReplicasOf(s, slices.Values(tasks), nodes), shortfallOf(s, tasks, nodes))
+func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, now time.Time) State {
+	short := shortfallOf(s, tasks, nodes)
+	if short != troubled && Crashes(tasks, now) != "" {
+		short = betweenCrashes
+	}
+	return stateOf(s, progress.ReplicasOf(s, slices.Values(tasks), nodes), short)
 }
 
 // OfCounts returns the state of a service from the numbers of its tasks, which is much faster than Of. It treats every missing task as
-// failed, even if that task is only starting. If the result is Down or Degraded, Of may return a better state.
+// failed, even if that task is only starting. If the result is Down or Degraded, Of may return a better state. It does
+// not see tasks that run between two crashes.
 func OfCounts(s *api.Service, r progress.Replicas) State {
 	if r.Running < r.Desired {
 		return stateOf(s, r, troubled)
@@ -86,7 +93,9 @@ type shortfall int
 
 const (
 	none shortfall = iota // no task is missing, or the missing tasks have completed
+	resting
 	starting
+	betweenCrashes // no task is missing at the moment
 	troubled
 )
 
@@ -107,6 +116,10 @@ func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) 
 			}
 			if slices.ContainsFunc(slot[i+1:], func(o *api.Task) bool { return task.Wanted(o) && task.Up(o, nodes[o.NodeID]) }) {
 				continue // it is to take over from a task that still does the slot's work
+			}
+			if i+1 < len(slot) && isResting(t, slot[i+1]) {
+				found = max(found, resting)
+				continue
 			}
 			if t.Status.Err != "" || task.Ended(t) || i+1 < len(slot) && HasLetDown(s, slot[i+1], nodes) {
 				return troubled
@@ -137,12 +150,16 @@ func stateOf(s *api.Service, r progress.Replicas, short shortfall) State {
 		return Down
 	case short == troubled:
 		return Degraded
+	case short == betweenCrashes:
+		return Crashing
 	case len(localdata.Left(s)) > 0:
 		return LeftData
 	case rollout != "":
 		return rollout
 	case short == starting:
 		return Starting
+	case short == resting && r.Running == 0:
+		return Scheduled
 	}
 	return atRest(s, r)
 }

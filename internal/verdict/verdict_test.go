@@ -90,7 +90,34 @@ func TestWaitingSuccessorDoesNotDegrade(t *testing.T) {
 	s, successor := serviceWith(nil), running("new", 0, 0)
 	successor.Status = api.TaskStatus{State: api.TaskState_PENDING, Err: "no suitable node"}
 	tasks := []*api.Task{successor, running("new", 60, 0)}
-	if got, fast := Of(s, tasks, nil), OfCounts(s, progress.ReplicasOf(s, slices.Values(tasks), nil)); got != Running || fast != Running {
+	if got, fast := Of(s, tasks, nil, time.Time{}), OfCounts(s, progress.ReplicasOf(s, slices.Values(tasks), nil)); got != Running || fast != Running {
 		t.Errorf("the service is %q by its tasks, and %q by their numbers", got, fast)
+	}
+}
+
+func TestStateBetweenExits(t *testing.T) {
+	after := func(state api.TaskState, delay int64) []*api.Task {
+		next, last := running("new", 0, 0), running("new", 0, 0)
+		next.Spec.Restart = &api.RestartPolicy{Delay: &types.Duration{Seconds: delay}}
+		next.DesiredState, next.Status.State = api.TaskState_READY, api.TaskState_READY
+		last.DesiredState, last.Status.State = api.TaskState_SHUTDOWN, state
+		return []*api.Task{next, last}
+	}
+	for name, c := range map[string]struct {
+		tasks []*api.Task
+		want  State
+	}{
+		"between two crashes":       {[]*api.Task{running("new", 10, 3)}, Crashing},
+		"it has recovered":          {[]*api.Task{running("new", 60, 3)}, Running},
+		"a single crash":            {[]*api.Task{running("new", 10, 1)}, Running},
+		"periodic work":             {after(api.TaskState_COMPLETE, 3600), Scheduled},
+		"periodic work that fails":  {after(api.TaskState_FAILED, 3600), Down},
+		"a server that exits early": {after(api.TaskState_COMPLETE, 5), Down},
+	} {
+		s, at := serviceWith(nil), time.Unix(now, 0)
+		outcome, _ := OfVersion(s, slices.Values(c.tasks), at)
+		if got := Of(s, c.tasks, nil, at); got != c.want || (got == Crashing) != (outcome == api.VersionRecord_FAILED) {
+			t.Errorf("%s: the state is %q, want %q; the outcome of the version is %v", name, got, c.want, outcome)
+		}
 	}
 }

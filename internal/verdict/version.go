@@ -17,8 +17,6 @@ const (
 	// maxSample is the number of slots by which a version is judged. A version is judged inside the transaction that replaces it, so the
 	// cost must not grow with the service. The tasks come in the order of their random IDs.
 	maxSample = 200
-	// recoveryTime is how long a task must run before earlier crashes in its slot no longer count.
-	recoveryTime = time.Minute
 )
 
 // OfVersion returns how the current version of a service's spec is doing, and the reason if it has failed. A version has failed if its
@@ -91,7 +89,7 @@ func (found *sample) add(s *api.Service, t *api.Task, now time.Time) {
 	crashes := t.SlotState.GetCrashes()
 	found.upToDate++
 	switch {
-	case task.Final(t) && task.Failed(t), crashes >= maxExits && !hasRunFor(recoveryTime):
+	case task.Final(t) && task.Failed(t), InCrashLoop(t, now):
 		found.crashing++
 	case task.Complete(t), hasRunFor(recoveryTime), crashes == 0 && hasRunFor(progress.Monitor(s)):
 		found.steady++

@@ -7,10 +7,12 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
+	"holdfast/internal/verdict"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/store"
 )
@@ -33,7 +35,7 @@ func (s *Server) ListServiceStatuses(
 		return nil, err
 	}
 	if req.Notes {
-		counts.notes = maxNoted
+		counts.notes, counts.crashes = maxNoted, maxNoted
 	}
 	wanted := s.replicas.of(tx, req.Services)
 	for i, id := range req.Services {
@@ -57,10 +59,11 @@ const manyTasks = 100
 // counter counts the tasks of many services. It decodes only those of jobs and global services, those on nodes that are down, and those that do
 // not run, since that takes long.
 type counter struct {
-	tx    store.ReadTx
-	down  map[string]*api.Node // by ID
-	lost  map[string]uint64    // tasks on nodes that are down, which nobody knows to run, by service
-	notes int                  // how many more tasks may be looked at for notes
+	tx      store.ReadTx
+	down    map[string]*api.Node // by ID
+	lost    map[string]uint64    // tasks on nodes that are down, which nobody knows to run, by service
+	notes   int                  // how many more tasks may be looked at for notes
+	crashes int                  // the same for services that lack no task, so that they do not use up the notes of the others
 
 	wanted, limit uint64 // the tasks of the whole cluster, read for the first note
 }
@@ -132,8 +135,21 @@ func (c *counter) tasks(id string, wanted replicaCount, status *api.ListServiceS
 	}
 	if err == nil && status.RunningTasks < status.DesiredTasks && c.notes > 0 {
 		status.Note, err = c.note(store.Services.Get(c.tx, id))
+	} else if err == nil && status.RunningTasks > 0 && c.notes > 0 {
+		status.Note, err = c.crashNote(id, status.RunningTasks)
 	}
 	return err
+}
+
+// crashNote returns a note if a task of a service runs between two crashes. Most services have no failed task, and need no decoding.
+func (c *counter) crashNote(id string, running uint64) (string, error) {
+	failed, err := c.in(id, api.TaskState_FAILED)
+	if err != nil || failed == 0 || running+failed > uint64(c.crashes) { //nolint:gosec // not negative
+		return "", err
+	}
+	tasks, err := store.Tasks.FindAll(c.tx, store.ByServiceID(id))
+	c.crashes = max(0, c.crashes-len(tasks))
+	return verdict.Crashes(tasks, time.Now()), err
 }
 
 // in returns the number of a service's tasks in a state.

@@ -1,11 +1,15 @@
 package controllers
 
-import "slices"
+import (
+	"slices"
+
+	"holdfast/internal/progress"
+)
 
 // A plan holds decoded tasks and the revision that it was made from, until it is written. Plans can be made faster than they are
 // written, so the number of large ones is limited. Small plans never wait: they are written within a few runs.
 const (
-	largePlan     = 200 // changed slots
+	largePlan     = progress.LargeChange // changed slots
 	maxLargePlans = 4
 )
 

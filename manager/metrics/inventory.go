@@ -79,6 +79,8 @@ func releaseUrgency(r *api.Release) verdict.Level {
 	switch {
 	case r.Failure != "":
 		return verdict.Failure
+	case isAutomaticRollback(r):
+		return verdict.Warning
 	case r.SucceededAt == nil:
 		return verdict.InProgress
 	}

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
+	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )
 
@@ -47,6 +48,8 @@ func objectFamilies() []family {
 
 		gauge("holdfast_stack_outcome", "Always 1. The label has the outcome of a stack's newest release."+leaderOnly,
 			stackOutcomes, "stack", "outcome"),
+		gauge("holdfast_stack_rollback_timestamp_seconds", "When a stack's newest release has rolled back a failed one, or 0."+leaderOnly,
+			stackRollbacks, "stack"),
 		gauge("holdfast_node_state", "Always 1. The labels have the state and the availability of a node."+leaderOnly,
 			nodeStates, "id", "node", "kind", "state", "availability"),
 
@@ -139,6 +142,18 @@ func stackOutcomes(v *view, emit emit) {
 		emit(1, stackOf(r.Annotations), outcome)
 	}
 }
+
+func stackRollbacks(v *view, emit emit) {
+	for _, r := range v.objects.releases {
+		var at int64
+		if isAutomaticRollback(r) {
+			at = r.Meta.CreatedAt.GetSeconds()
+		}
+		emit(float64(at), stackOf(r.Annotations))
+	}
+}
+
+func isAutomaticRollback(r *api.Release) bool { return r.RollbackOf != 0 && r.Actor == leader.Caller }
 
 func nodeStates(v *view, emit emit) {
 	for _, n := range v.objects.nodes {

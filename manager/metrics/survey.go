@@ -149,7 +149,7 @@ func (s *survey) in(service *api.Service, state api.TaskState) (uint64, error) {
 // smallest services come first.
 func (s *survey) refine(all []*serviceHealth) (estimated int, err error) {
 	unsure := slices.DeleteFunc(slices.Clone(all), func(h *serviceHealth) bool {
-		return isReplicated(h.Service) && h.state.Level() < verdict.InProgress
+		return isReplicated(h.Service) && h.state.Level() < verdict.InProgress && h.restarts == 0
 	})
 	slices.SortStableFunc(unsure, func(a, b *serviceHealth) int {
 		return cmp.Or(cmp.Compare(b.state.Level(), a.state.Level()), cmp.Compare(a.tasks, b.tasks))
@@ -166,7 +166,7 @@ func (s *survey) refine(all []*serviceHealth) (estimated int, err error) {
 			return 0, err
 		}
 		task.Sort(tasks)
-		h.replicas, h.state = progress.ReplicasOf(h.Service, slices.Values(tasks), s.nodes), verdict.Of(h.Service, tasks, s.nodes)
+		h.replicas, h.state = progress.ReplicasOf(h.Service, slices.Values(tasks), s.nodes), verdict.Of(h.Service, tasks, s.nodes, s.now)
 		for _, t := range tasks {
 			h.restarts = max(h.restarts, s.restarts(t))
 		}

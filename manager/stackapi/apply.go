@@ -186,7 +186,11 @@ func (k kind[T, S]) applyObject(d *deployment, path string, want *S) (T, error) 
 		if err != nil {
 			return zero, within(err, path, k.table.Noun(), name)
 		}
-		d.wrote(k.change(holdfast.StackChange_CREATED, o), o)
+		change := k.change(holdfast.StackChange_CREATED, o)
+		d.wrote(change, o)
+		if d.dryRun && k.data == nil { // a secret or config has no fields but its data
+			d.updates = append(d.updates, objectUpdate{change, &entry{object: k.wrap(new(S))}, k.storedEntry(names{tx: d.tx}, o)})
+		}
 		return o, nil
 	case k.labels(have)[store.StackLabel] != d.stack:
 		return zero, k.nameTaken(path, have)

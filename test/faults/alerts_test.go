@@ -134,3 +134,43 @@ func scrapeSeries(ctx context.Context, instance, addr, values string) (all []ser
 	}
 	return all, nil
 }
+
+// These situations need two clusters, a change of the leader, or hours, so their series are written by hand.
+func TestAlertsOnWrittenSeries(t *testing.T) {
+	prereq.Program(t, "promtool", promtoolRemedy)
+	healthy := []series{{`holdfast_has_leader{job="good"}`, "1x60"}, {`up{job="good"}`, "1x60"}}
+	const db = `{job="good",service="db"`
+	for name, c := range map[string]struct {
+		input []series
+		at    string
+		want  []string
+	}{
+		"no leader beside a healthy cluster": {[]series{{`holdfast_has_leader{job="bad"}`, "0x60"}}, "30m", []string{"NoLeader"}},
+		"all managers of one cluster are down": {
+			[]series{{`holdfast_has_leader{job="bad"}`, "1x5 stale"}, {`up{job="bad"}`, "1x5 0x55"}}, "30m", []string{"NoLeader"},
+		},
+		"another program is down": {[]series{{`up{job="other"}`, "0x60"}}, "30m", nil},
+		"a new leader cannot reach a manager either": {[]series{
+			{`holdfast_member_reachable{job="good",instance="m1",raft="3"}`, "0x20 stale"},
+			{`holdfast_member_reachable{job="good",instance="m2",raft="3"}`, "_x22 0x10"},
+		}, "23m", []string{"ManagerUnreachable"}},
+		"an engine has no feed": {[]series{{`holdfast_manager_engines_unfed{job="good"}`, "1x60"}}, "30m", []string{"ManagerEngineUnfed"}},
+		"an update has stopped the only task": {[]series{
+			{"holdfast_service_tasks_wanted" + db + "}", "1x60"},
+			{"holdfast_service_tasks_running" + db + "}", "0x60"},
+			{"holdfast_service_state" + db + `,state="updating"}`, "1x60"},
+		}, "30m", []string{"ServiceWithoutTasks"}},
+		"a release was rolled back": {
+			[]series{{`holdfast_stack_rollback_timestamp_seconds{job="good",stack="shop"}`, "60x60"}}, "30m", []string{"ReleaseRolledBack"},
+		},
+	} {
+		var firing []string
+		for _, alert := range c.want {
+			firing = append(firing, fmt.Sprintf(`{alertname="Holdfast%s"}`, alert))
+		}
+		check := expect(`group by (alertname) (ALERTS{alertstate="firing"})`, c.at, firing...)
+		if err := promtool(t.Context(), t.TempDir(), slices.Concat(healthy, c.input), check); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -69,7 +69,7 @@ func TestCtlWithoutQuorum(t *testing.T) {
 	r := c.Ctl(ls...)
 	t.Logf("ctl service ls:\n%s", r.Err)
 	for _, text := range []string{
-		"the cluster has no leader: ", "times): connection refused; ", "2 of 3 managers are needed, and ", "still trying for ",
+		"the cluster has no leader: ", "times): connection refused; ", "2 of 3 managers are needed, and ", "still trying",
 		"without a leader, use --local",
 	} {
 		if !strings.Contains(r.Err, text) {

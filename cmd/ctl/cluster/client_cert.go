@@ -74,7 +74,7 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 		return err
 	}
 	b := ca.Bundle{Chain: resp.Certificate, Key: key, Roots: resp.Roots}
-	noteCutShort(env, b, r.TTL)
+	noteExpiry(env, b, r.TTL)
 	if dockerDir != "" {
 		return writeForDocker(env, dockerDir, b)
 	}
@@ -87,13 +87,18 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 	return env.Printf("%s", file)
 }
 
-// noteCutShort says so if a certificate is not valid for as long as was asked for.
-func noteCutShort(env *command.Env, b ca.Bundle, ttl *types.Duration) {
+// noteExpiry says when a certificate expires, and why if that is sooner than was asked for.
+func noteExpiry(env *command.Env, b ca.Bundle, ttl *types.Duration) {
 	const rounding = 2 * time.Second // certificates have whole seconds
 	issued, err := ca.Describe(b.Chain)
-	if err == nil && issued.Valid.Until.Sub(issued.IssuedAt()) < time.Duration(ttl.Seconds)*time.Second-rounding {
-		env.Notef("the certificate expires at %s, earlier than --ttl requests, because it cannot outlive the certificate that issued it",
-			issued.Valid.Until.Format(time.RFC3339))
+	if err != nil {
+		return
+	}
+	switch until := issued.Valid.Until.Format(time.RFC3339); {
+	case issued.Valid.Until.Sub(issued.IssuedAt()) < time.Duration(ttl.Seconds)*time.Second-rounding:
+		env.Notef("the certificate expires at %s, earlier than --ttl requests, because it cannot outlive the certificate that issued it", until)
+	case env.HumanOutput():
+		env.Notef("the certificate expires at %s; for another lifetime, use --ttl", until)
 	}
 }
 

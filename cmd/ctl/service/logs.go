@@ -20,12 +20,12 @@ import (
 type logsOptions struct {
 	follow, timestamps, raw, details bool
 	noTrunc, noTaskIDs, noResolve    bool
+	find                             LogFinder
 	tail, since                      string
 }
 
 func newLogs(env *command.Env) *cobra.Command {
-	o := &logsOptions{}
-	cmd := &cobra.Command{
+	return Logs(env, findLogs, &cobra.Command{
 		Use:   "logs [flags] SERVICE|TASK",
 		Short: "Show the logs of a service or task",
 		Long: `Show the logs of a service or task.
@@ -37,8 +37,16 @@ On a terminal, control characters other than color codes are filtered out. Use -
 		Example: `  ctl service logs --since 10m web
   ctl service logs -f -n 0 web`,
 		Args: usage.ExactArgs(1),
-		RunE: env.RunLong(func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
-	}
+	})
+}
+
+// LogFinder returns the selector for the argument of a command, and how many digits the numbers of the slots have.
+type LogFinder func(ctx context.Context, c *client.Client, arg string) (_ *api.LogSelector, digits int, _ error)
+
+// Logs completes a command that shows logs.
+func Logs(env *command.Env, find LogFinder, cmd *cobra.Command) *cobra.Command {
+	o := &logsOptions{find: find}
+	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) })
 	fs := cmd.Flags()
 	fs.BoolVarP(&o.follow, "follow", "f", false, "follow the log output")
 	fs.StringVarP(&o.tail, "tail", "n", "all", "show the last `N` lines of each task")
@@ -57,7 +65,7 @@ func (o *logsOptions) run(ctx context.Context, env *command.Env, c *client.Clien
 	if err != nil {
 		return err
 	}
-	selector, digits, err := findLogs(ctx, c, arg)
+	selector, digits, err := o.find(ctx, c, arg)
 	if err != nil {
 		return err
 	}

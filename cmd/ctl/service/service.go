@@ -21,6 +21,7 @@ func New(env *command.Env) *cobra.Command {
 		past.NewHistory(env, kinds.Service()),
 		past.NewDiff(env, kinds.Service()),
 		newUpdate(env),
+		newRestart(env),
 		newScale(env),
 		newRebalance(env),
 		newHome(env),
@@ -32,7 +33,7 @@ func New(env *command.Env) *cobra.Command {
 		newPromote(env),
 		newWhy(env),
 		newLogs(env),
-		past.NewRestore(env, kinds.Service()),
+		newRestore(env),
 		verbs.NewRm(env, kinds.Service()),
 	)
 	cmd.AddCommand(taskexec.ForServices(env)...)

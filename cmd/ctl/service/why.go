@@ -2,10 +2,11 @@ package service
 
 import (
 	"context"
-	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
@@ -33,15 +34,21 @@ func runWhy(ctx context.Context, env *command.Env, c *client.Client, name string
 	if err != nil {
 		return err
 	}
+	return PrintWhy(ctx, env, c, s, tasks, nodes, "")
+}
+
+// PrintWhy prints the state of a service, and below it the reasons for that, each after an indent.
+func PrintWhy(
+	ctx context.Context, env *command.Env, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, indent string,
+) error {
 	lines, err := rollout.Why(ctx, c, s, tasks, nodes)
-	if err != nil {
-		return err
+	if err == nil {
+		err = env.Printf("%s: %s", cli.Clean(s.Spec.Annotations.Name), verdict.Of(s, tasks, nodes, time.Now()))
 	}
-	state := fmt.Sprintf("%s: %s", s.Spec.Annotations.Name, verdict.Of(s, tasks, nodes))
-	for _, line := range append([]string{state}, lines...) {
-		if err := env.Printf("%s", cli.Clean(line)); err != nil {
-			return err
+	for _, line := range lines {
+		if err == nil {
+			err = env.Printf("%s%s", indent, cli.Clean(line))
 		}
 	}
-	return nil
+	return err
 }

@@ -88,6 +88,7 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {
 		return err
 	}
+	o.resolve.Strict = o.strict
 	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
 		return err
 	}

@@ -89,6 +89,7 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 	if err != nil {
 		return nil, err
 	}
+	o.resolve.Strict = o.strict
 	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
 		return nil, err
 	}

@@ -22,6 +22,8 @@ func New(env *command.Env) *cobra.Command {
 		newLs(env),
 		newServices(env),
 		newPs(env),
+		newWhy(env),
+		newLogs(env),
 		newHistory(env),
 		newDiff(env),
 		newGet(env),

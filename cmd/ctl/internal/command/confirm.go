@@ -36,10 +36,7 @@ func (f *Confirm) Run(
 	if !follows {
 		return change(ctx)
 	}
-	// Messages go to standard error, so that standard output has only the result.
-	preview := *env
-	preview.Streams.Out, preview.output, preview.quiet = env.Streams.Err, cli.Output{}, false
-	differs, err := show(&preview)
+	differs, err := show(env.OnStandardError())
 	if err != nil || !differs {
 		return err
 	}
@@ -66,6 +63,13 @@ func (f *Confirm) Run(
 		defer cancel()
 	}
 	return change(ctx)
+}
+
+// OnStandardError returns an Env that prints for people, and to standard error, so that standard output has only the result.
+func (e *Env) OnStandardError() *Env {
+	aside := *e
+	aside.Streams.Out, aside.output, aside.quiet = e.Streams.Err, cli.Output{}, false
+	return &aside
 }
 
 func followsSwarm(ctx context.Context, c *client.Client) (bool, error) {

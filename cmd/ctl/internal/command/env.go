@@ -68,8 +68,10 @@ type Env struct {
 func (e *Env) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&e.sockets, "socket", "", "connect to managers at `unix://PATH[,...]` (default: $"+socketVariable+
 		", else the socket of \"managerd dev\", else "+DefaultSocket+")")
-	fs.StringVar(&e.addrs, "addr", "", "connect to managers at `HOST:PORT[,...]`, with --cert, instead of a socket")
-	fs.StringVar(&e.certificate, "cert", "", "`FILE` with your certificate, from \"ctl cluster client-cert\" (default: $"+certificateVariable+")")
+	fs.StringVar(&e.addrs, "addr", "",
+		"connect to managers at `HOST[:PORT][,...]`, with --cert, instead of a socket (default: $"+addrVariable+"; the default port is 2377)")
+	fs.StringVar(&e.certificate, "cert", "",
+		"`FILE` with your certificate, from \"ctl cluster client-cert\" (default: $"+certificateVariable+", which can also hold the PEM text)")
 	fs.StringVar(&e.context, "context", "",
 		"`NAME` of the context to use; see \"ctl context\" (default: $"+contextVariable+", else the current context)")
 	fs.DurationVar(&e.timeout, "timeout", defaultTimeout, "give up after this time; 0 for no limit")
@@ -210,7 +212,7 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 		return err
 	}
 	c, err := client.New(client.Options{
-		Endpoints: endpoints, Certificate: certificate, Dial: e.Dial, OnWait: e.onWait(ctx, cmd), OnWrite: e.onWrite,
+		Endpoints: endpoints, Certificate: certificate, Dial: e.Dial, OnWait: e.onWait(cmd), OnWrite: e.onWrite,
 	})
 	if err != nil {
 		return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
@@ -238,14 +240,11 @@ func both(first, second error) error {
 }
 
 // onWait returns a function that explains to the user, once, why the command is waiting and what can be done.
-func (e *Env) onWait(ctx context.Context, cmd *cobra.Command) func(error) {
+func (e *Env) onWait(cmd *cobra.Command) func(error) {
 	var once sync.Once
 	return func(err error) {
 		once.Do(func() {
-			text := "still trying"
-			if end, ok := ctx.Deadline(); ok && ctx.Err() == nil {
-				text += fmt.Sprintf(" for %v", time.Until(end).Round(time.Second))
-			}
+			text := "still trying" // not for how long: the client gives up before the timeout if it reaches no manager
 			if cmd.Flags().Lookup("local") != nil && !e.local {
 				text += "; to read one manager's state without a leader, use --local"
 			}

@@ -31,10 +31,15 @@ const (
 // Names returns the names of the stacks or the objects of a kind that begin with prefix, for completion. It prints nothing, and returns
 // none if it does not get them soon.
 func (e *Env) Names(cmd *cobra.Command, noun, prefix string) (found []string) {
+	return e.Complete(cmd, func(ctx context.Context, c *client.Client) ([]string, error) { return names(ctx, c, noun, prefix) })
+}
+
+// Complete returns the words that a function finds in the cluster, in the same way as Names.
+func (e *Env) Complete(cmd *cobra.Command, find func(context.Context, *client.Client) ([]string, error)) (found []string) {
 	silent := *e
 	silent.Streams.Err = io.Discard
 	err := silent.run(cmd, namesTimeout, func(ctx context.Context, c *client.Client, _ []string) (err error) {
-		found, err = names(ctx, c, noun, prefix)
+		found, err = find(client.ReadLocal(ctx), c)
 		return err
 	}, nil, nil)
 	if err != nil {

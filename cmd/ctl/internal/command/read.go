@@ -22,14 +22,14 @@ func (e *Env) ReadData(name string) (data []byte, err error) {
 	} else {
 		f, err := os.Open(name)
 		if err != nil {
-			return nil, fmt.Errorf("cannot read the data: %w", err)
+			return nil, err
 		}
 		defer f.Close()
 		in = f
 	}
 	data, err = io.ReadAll(io.LimitReader(in, maxData+1))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the data: %w", err) // err names the file
+		return nil, err
 	}
 	if len(data) > maxData {
 		e := errkind.Field("spec.data", "%s is larger than %d bytes, the size limit of a request", name, maxData)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/devdir"
+	"holdfast/internal/hostaddr"
 	"holdfast/internal/textfile"
 )
 
@@ -19,6 +21,7 @@ const DefaultSocket = "unix:///var/run/holdfast/control.sock"
 // Environment variables that say which cluster to call.
 const (
 	socketVariable      = "CTL_SOCKET"
+	addrVariable        = "CTL_ADDR"
 	certificateVariable = "CTL_CERT"
 	contextVariable     = "CTL_CONTEXT"
 )
@@ -33,6 +36,12 @@ func (e *Env) target() (endpoints []string, certificate []byte, err error) {
 	if sockets == "" && e.context == "" {
 		sockets, _ = e.Lookup(socketVariable)
 		from = socketVariable
+		switch addrs, _ := e.Lookup(addrVariable); {
+		case addrs != "" && sockets != "":
+			return nil, nil, cli.Usagef("%s and %s are both set; unset one, or pass --socket or --addr", socketVariable, addrVariable)
+		case addrs != "":
+			return e.Remote()
+		}
 	}
 	if sockets == "" {
 		c, err := e.currentContext()
@@ -66,33 +75,64 @@ func (e *Env) TargetFlags() (args []string) {
 	return args
 }
 
-// Remote returns what --addr and --cert say, and checks that it can be used.
+// Remote returns what --addr and --cert say, or else their variables, and checks that it can be used.
 func (e *Env) Remote() (addrs []string, certificate []byte, err error) {
-	if e.addrs == "" {
+	list, from := e.addrs, "--addr"
+	if list == "" {
+		list, _ = e.Lookup(addrVariable)
+		from = addrVariable
+	}
+	if list == "" {
 		return nil, nil, cli.Usagef("--addr is required")
 	}
-	path := e.certificate
-	if path == "" {
-		path, _ = e.Lookup(certificateVariable)
+	if certificate, err = e.givenCertificate(); err != nil {
+		return nil, nil, err
 	}
-	if path != "" {
-		text, err := textfile.Read(path)
-		if err != nil {
-			return nil, nil, cli.Usagef("--cert: cannot read the certificate: %v", err)
-		}
-		certificate = []byte(text)
-	}
-	addrs = strings.Split(e.addrs, ",")
-	for _, a := range addrs {
+	for a := range strings.SplitSeq(list, ",") {
 		if strings.Contains(a, "://") {
-			return nil, nil, cli.Usagef("--addr %s: must be HOST:PORT", a)
+			return nil, nil, cli.Usagef("%s %s: must be HOST[:PORT]", from, a)
 		}
+		addrs = append(addrs, withPort(a))
 	}
 	c, err := client.New(client.Options{Endpoints: addrs, Certificate: certificate})
 	if err != nil {
 		return nil, nil, &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
 	}
 	return addrs, certificate, c.Close()
+}
+
+// withPort gives the managers' default port to an address that has none.
+func withPort(addr string) string {
+	if _, _, err := net.SplitHostPort(addr); err == nil || addr == "" {
+		return addr
+	}
+	return net.JoinHostPort(strings.Trim(addr, "[]"), hostaddr.DefaultPort)
+}
+
+// givenCertificate returns the certificate of --cert or its variable, or nil. The variable may also hold the PEM text itself, because CI
+// systems keep secrets in variables. The flag may not, because other users of the machine can read a command line.
+func (e *Env) givenCertificate() ([]byte, error) {
+	given, from := e.certificate, "--cert"
+	if given == "" {
+		given, _ = e.Lookup(certificateVariable)
+		from = certificateVariable
+	}
+	var text string
+	var err error
+	switch isPEM := strings.Contains(given, "-----BEGIN "); {
+	case given == "":
+		return nil, nil
+	case isPEM && from == certificateVariable:
+		text, err = textfile.Decode([]byte(given))
+	case isPEM:
+		return nil, &cli.UsageError{Msg: "--cert: must be the name of a file", Hint: "to pass the text itself, put it in " + certificateVariable}
+	default:
+		text, err = textfile.Read(given)
+	}
+	if err != nil {
+		return nil, cli.Usagef("%s: cannot read the certificate: %v", from, textfile.Unnamed(err))
+	}
+	return []byte(text), nil
 }
 
 // Contexts returns where the user's contexts are stored.

@@ -57,8 +57,8 @@ func Register(env *command.Env, cmd *cobra.Command) error {
 	}
 	var errs []error
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		errs = append(errs, cmd.RegisterFlagCompletionFunc(f.Name, func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-			return request{env, cmd, typed}.flag(f)
+		errs = append(errs, cmd.RegisterFlagCompletionFunc(f.Name, func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+			return request{env, cmd, typed}.flag(f, args)
 		}))
 	})
 	for _, sub := range cmd.Commands() {
@@ -86,6 +86,8 @@ func (r request) argument(before []string) ([]string, cobra.ShellCompDirective) 
 	case r.cmd.Name() == "create" || r.cmd.Name() == "client-cert": // the name is new
 	case strings.Contains(what, "="):
 		words = asKeys(r.names(r.cmd.Parent().Name()))
+	case strings.Contains(what, ".SLOT") && strings.Contains(r.typed, "."):
+		words = append(r.slots(), r.names("service")...) // the name of a service can have a dot, too
 	case strings.Contains(what, "NAME") || strings.Contains(what, "SERVICE"):
 		words = r.names(r.cmd.Parent().Name())
 	}
@@ -96,14 +98,17 @@ func (r request) argument(before []string) ([]string, cobra.ShellCompDirective) 
 func placeholder(use string, n int) string {
 	words := strings.Fields(regexp.MustCompile(` -\S+ \S+| \[flags\]`).ReplaceAllString(use, ""))[1:]
 	for i, w := range words {
-		if i == n || strings.ContainsAny(w, "….") {
+		if i == n || strings.ContainsAny(strings.ReplaceAll(w, ".SLOT", ""), "….") {
 			return strings.Trim(w, "[]….")
 		}
 	}
 	return ""
 }
 
-func (r request) flag(f *pflag.Flag) ([]string, cobra.ShellCompDirective) {
+func (r request) flag(f *pflag.Flag, args []string) ([]string, cobra.ShellCompDirective) {
+	if f.Name == "to" && len(args) > 0 {
+		return r.offer(r.targets(args[0]))
+	}
 	switch v := f.Value.(type) {
 	case *listing.Filter:
 		return r.offer(asKeys(v.Keys()))

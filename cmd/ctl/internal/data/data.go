@@ -19,8 +19,10 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
+	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
+	"holdfast/internal/textfile"
 )
 
 // Spec is the part that the specs of secrets and configs have in common.
@@ -51,7 +53,7 @@ func NewCreate(env *command.Env, noun string, create func(context.Context, *clie
 			}
 			d := Spec{Annotations: api.Annotations{Name: args[0], Labels: parsed}}
 			if len(args) > 1 { // a secret with a driver has no file
-				if d.Bytes, err = env.ReadData(args[1]); err != nil {
+				if d.Bytes, err = read(env, noun, args[1]); err != nil {
 					return err
 				}
 			}
@@ -87,7 +89,7 @@ func NewRotate(env *command.Env, k *kinds.Kind) *cobra.Command {
 				return err
 			}
 			r := &holdfast.Rotate{Kind: k.Number, ID: old.GetID()}
-			if r.Data, err = env.ReadData(args[1]); err != nil {
+			if r.Data, err = read(env, k.Noun, args[1]); err != nil {
 				return err
 			}
 			done, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Rotate{Rotate: r}}}})
@@ -110,4 +112,16 @@ func NewRotate(env *command.Env, k *kinds.Kind) *cobra.Command {
 	}
 	wait.AddFlag(cmd.Flags())
 	return cmd
+}
+
+// read reads the data of a secret or a config.
+func read(env *command.Env, noun, file string) ([]byte, error) {
+	data, err := env.ReadData(file)
+	if noun == "secret" && err != nil {
+		err = textfile.Unnamed(err)
+	}
+	if err != nil && errkind.Of(err) != errkind.Limit {
+		err = fmt.Errorf("cannot read the data: %w", err)
+	}
+	return data, err
 }

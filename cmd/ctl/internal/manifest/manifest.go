@@ -59,6 +59,9 @@ func errTooDeep(line int) error {
 
 // Parse returns the resources in the text of a file. Errors begin with the file's name.
 func Parse(file, text string) ([]Resource, error) {
+	if err := jsonvalue.CheckFile(file, text); err != nil {
+		return nil, err
+	}
 	read := readYAML
 	if isJSON(text) {
 		read = readJSON

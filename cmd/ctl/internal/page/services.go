@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -53,7 +54,7 @@ func (row *serviceRow) explain(ctx context.Context, q *request, nodes map[string
 		return nil, err
 	}
 	row.Replicas, row.Count = progress.ReplicasOf(s, slices.Values(tasks), nodes), progress.Of(s, tasks, nodes)
-	row.State = stateOf(verdict.Of(s, tasks, nodes))
+	row.State = stateOf(verdict.Of(s, tasks, nodes, time.Now()))
 	row.Why, err = rollout.Why(ctx, q.client, s, tasks, nodes)
 	return tasks, err
 }
@@ -79,6 +80,9 @@ func serviceRows(ctx context.Context, q *request, selector holdfast.Selector) ([
 		row.State, rows[i] = stateOf(verdict.OfCounts(s, row.Replicas)), row
 		if status.Note != "" {
 			row.Why = []string{status.Note}
+		}
+		if status.Note != "" && status.RunningTasks >= status.DesiredTasks && !row.State.IsProblem() { // the only note for such a service
+			row.State = stateOf(verdict.Crashing)
 		}
 	}
 	slices.SortFunc(rows, func(a, b *serviceRow) int { return cmp.Or(cmp.Compare(a.Stack, b.Stack), cmp.Compare(a.Name, b.Name)) })

@@ -5,14 +5,17 @@ import (
 	"strings"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
 )
 
 // folded returns the fields of a diff for people: each part of the reconciler's bookkeeping gets one line, without values. Scaling a
-// service down would otherwise print two lines for every slot.
+// service down would otherwise print two lines for every slot. The label in which a stack repeats an image is left out beside it.
 func folded(fields []field) (shown []field) {
 	seen := map[string]bool{}
+	hasImage := slices.ContainsFunc(fields, func(f field) bool { return strings.HasSuffix(f.Path, "container.image") })
 	for _, f := range fields {
 		switch part := bookkeeping(f.Path); {
+		case hasImage && strings.Contains(f.Path, kinds.ImageLabel):
 		case part == "":
 			shown = append(shown, f)
 		case !seen[part]:

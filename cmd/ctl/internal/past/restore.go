@@ -19,6 +19,13 @@ import (
 
 // NewRestore returns the command that brings an object back as it was in an earlier version.
 func NewRestore(env *command.Env, k *kinds.Kind) *cobra.Command {
+	return NewRestoreWith(env, k, env.Run, func(string) {})
+}
+
+// NewRestoreWith is NewRestore for a command that goes on afterwards. run makes its RunE, and restored gets the object's ID.
+func NewRestoreWith(
+	env *command.Env, k *kinds.Kind, run func(command.Func) func(*cobra.Command, []string) error, restored func(id string),
+) *cobra.Command {
 	r, confirm := &holdfast.Restore{Kind: k.Number}, &command.Confirm{}
 	cmd := &cobra.Command{
 		Use:   "restore [flags] NAME|ID",
@@ -28,8 +35,12 @@ func NewRestore(env *command.Env, k *kinds.Kind) *cobra.Command {
 			"To list the versions, run \"ctl " + k.Noun + " history\".",
 		Example: fmt.Sprintf("  ctl %[1]s restore %[2]s\n  ctl %[1]s restore %[2]s --version 3", k.Noun, usage.ExampleOf(k)),
 		Args:    usage.ExactArgs(1),
-		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			return RunRestore(ctx, env, c, k, r, confirm, args[0])
+		RunE: run(func(ctx context.Context, c *client.Client, args []string) error {
+			err := RunRestore(ctx, env, c, k, r, confirm, args[0])
+			if err == nil {
+				restored(r.ID)
+			}
+			return err
 		}),
 	}
 	if k.Number == holdfast.Kind_KIND_EXTENSION { // it cannot be changed, so it has no earlier versions
@@ -48,11 +59,37 @@ func RunRestore(
 	if r.ID, err = findPast(ctx, c, k, []string{arg}); err != nil {
 		return err
 	}
+	explains := env.HumanOutput() && !r.Rollback
 	return confirm.Run(ctx, env, c, func(preview *command.Env) (bool, error) {
+		explains = false
 		return showRestore(ctx, preview, c, k, r, arg)
 	}, func(ctx context.Context) error {
-		return restore(ctx, env, c, k, r, arg)
+		if !explains {
+			return restore(ctx, env, c, k, r, arg)
+		}
+		before, _ := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: r.ID}) // nil if the object was removed
+		if err := restore(ctx, env, c, k, r, arg); err != nil || before == nil {
+			return err
+		}
+		noteChanges(ctx, env, c, k, before.Object.Value())
+		return nil
 	})
+}
+
+// noteChanges says what a restore has changed in an object that existed. The word does not suggest that it replaces anything.
+func noteChanges(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, before kinds.Object) {
+	r := &holdfast.DiffRequest{Kind: k.Number, ID: before.GetID(), From: before.GetMeta().Version.Index}
+	diff, err := c.Diff(ctx, r)
+	if err == nil {
+		DropStatus(r, diff)
+		err = PrintObjectDiffs(env.OnStandardError(), diff.Objects, nil)
+	}
+	switch {
+	case err != nil:
+		env.Notef("the %s has an earlier version now, but the changes cannot be shown: %v", k.Noun, err)
+	case len(diff.Objects) == 0:
+		env.Notef("nothing to change")
+	}
 }
 
 // showRestore prints what a restore changes. It sets the number of the version, so that exactly this is done.

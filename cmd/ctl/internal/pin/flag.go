@@ -12,6 +12,7 @@ package pin
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/distribution/reference"
@@ -21,6 +22,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/values"
+	"holdfast/errkind"
 	"holdfast/internal/cli"
 )
 
@@ -45,6 +47,9 @@ const (
 
 // Flag is the flag --resolve-image, with the environment variable that sets its default.
 type Flag struct {
+	// Strict makes Apply fail if a tag cannot be resolved.
+	Strict bool
+
 	flags    *pflag.FlagSet
 	value    string
 	verbatim bool
@@ -96,8 +101,10 @@ func (f *Flag) Requested() bool {
 	return f.flags.Changed(FlagName) && (f.mode == always || f.mode == changed)
 }
 
-// Apply sets the images and platforms of services. An image that cannot be resolved causes a warning, not an error.
+// Apply sets the images and platforms of services. An image that cannot be resolved causes a warning, and with
+// Strict also an error.
 func (f *Flag) Apply(ctx context.Context, env *command.Env, services ...Service) error {
+	var unresolved []string
 	notes, err := pin(f.mode, services, func(images []reference.Named) ([]registry.Answer, error) {
 		config, err := registry.Load(env.Environ, env.Lookup)
 		if err != nil {
@@ -109,10 +116,20 @@ func (f *Flag) Apply(ctx context.Context, env *command.Env, services ...Service)
 			limited, cancel = context.WithTimeout(ctx, time.Until(end)/2)
 			defer cancel()
 		}
-		return config.Resolve(limited, remote.DefaultTransport, images), ctx.Err()
+		answers := config.Resolve(limited, remote.DefaultTransport, images)
+		for i, answer := range answers {
+			if answer.Err != nil && !hasDigest(images[i]) { // otherwise only the platforms are missing
+				unresolved = append(unresolved, reference.FamiliarString(images[i]))
+			}
+		}
+		return answers, ctx.Err()
 	})
 	for _, note := range notes {
 		env.Notef("%s", note)
+	}
+	if err == nil && f.Strict && len(unresolved) > 0 {
+		return errkind.New(errkind.Invalid, "cannot resolve the digests of %s; nothing was changed", strings.Join(unresolved, ", ")).
+			WithHint("try again when the registry answers, or omit --strict")
 	}
 	return err
 }

@@ -59,3 +59,22 @@ func TestFailureShowsLogsAndNextSteps(t *testing.T) {
 		}
 	}
 }
+
+// The rollback has removed the service by the time that the release's error is known.
+func TestFailedReleaseShowsLogs(t *testing.T) {
+	deployed := &api.Release{Number: 2, Meta: api.Meta{CreatedVersion: api.Version{Index: 10}}}
+	r := &release{stack: "shop", number: 2, all: map[string]*api.Release{"r": deployed}}
+	failedAt := func(name string, revision uint64) *service {
+		s, failed := newService(name, 0), newTask(name, 1, api.TaskState_FAILED)
+		failed.Meta.Version.Index, s.now, s.tasks[name] = revision, web(1), failed
+		return s
+	}
+	logs := &releaseLogs{reader: brokenLogs{}, byService: map[string]*taskLog{}}
+	logs.fetch(t.Context(), r, []*service{failedAt("migrate", 11), failedAt("earlier", 9), failedAt("unnamed", 12)})
+	logs.fetch(t.Context(), r, nil)
+	var out strings.Builder
+	cli.Report(&out, logs.addTo(r.error("has failed: service migrate: exit 1; service earlier: down", "a hint")))
+	if got := out.String(); strings.Count(got, "panic") != 1 || !strings.HasSuffix(got, "panic in migrate\nhint: a hint\n") {
+		t.Errorf("got\n%s", got)
+	}
+}

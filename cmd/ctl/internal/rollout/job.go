@@ -1,8 +1,12 @@
 package rollout
 
 import (
+	"fmt"
+
 	"holdfast/api"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 )
 
 // isScheduled reports whether a job is as it should be as soon as it is stored, since it runs when it is due.
@@ -13,5 +17,24 @@ func (s *service) progress(nodes map[string]*api.Node) string {
 	if lines := progress.Runs(s.now); s.isScheduled() && len(lines) > 0 {
 		return lines[len(lines)-1]
 	}
-	return s.count(nodes).String()
+	c, earlier := s.count(nodes), 0
+	for _, t := range s.tasks {
+		if task.Wanted(t) && progress.Counts(s.now, t, nodes) && task.Up(t, nodes[t.NodeID]) && !task.UpToDate(s.now, t) {
+			earlier++
+		}
+	}
+	if earlier == 0 || s.scaled || jobs.IsJob(&s.now.Spec) {
+		return c.String()
+	}
+	// "0 out of 3 tasks" would read as an outage.
+	return fmt.Sprintf("%d of %d tasks updated, %d running the previous version", c.Good, c.Wanted, earlier)
+}
+
+// reason returns the first reason why tasks of a service do not run, or "".
+func (s *service) reason(nodes map[string]*api.Node) string {
+	tasks := s.sorted()
+	if obstacles := progress.Obstacles(s.now, tasks, nodes); len(obstacles) > 0 {
+		return obstacles[0]
+	}
+	return progress.AwaitsTurn(s.now, tasks)
 }

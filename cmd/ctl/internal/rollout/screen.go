@@ -16,6 +16,15 @@ import (
 // rarely is the time between two lines about the same service if they do not go to a terminal.
 const rarely = 10 * time.Second
 
+// lasting is how long a reason must stay the same before it is printed, if that is not on a terminal.
+const lasting = time.Second
+
+// shownReason is why a service does not run as wanted, and what was last printed about that.
+type shownReason struct {
+	text, printed string
+	since         time.Time
+}
+
 // screen shows how far services are, on standard error. On a terminal it replaces what it has shown before.
 type screen struct {
 	out           io.Writer
@@ -25,10 +34,11 @@ type screen struct {
 	drawn   int // lines on the terminal that are to be replaced
 	last    []string
 	printed time.Time
+	reasons map[string]shownReason // by the name of the service
 }
 
 func newScreen(env *command.Env) *screen {
-	d := &screen{out: env.Streams.Err, quiet: env.Quiet(), printed: time.Now()}
+	d := &screen{out: env.Streams.Err, quiet: env.Quiet(), printed: time.Now(), reasons: map[string]shownReason{}}
 	d.width, d.height = env.Streams.ErrSize(env.Lookup)
 	return d
 }
@@ -49,8 +59,8 @@ func (d *screen) show(now time.Time, services []*service, nodes map[string]*api.
 		var lines []string
 		for _, s := range services {
 			line := fmt.Sprintf("%s: %s", s.name, s.progress(nodes))
-			if reasons := progress.Reasons(s.now, s.sorted(), nodes); len(reasons) > 0 {
-				line += "; " + reasons[0]
+			if reason := s.reason(nodes); reason != "" {
+				line += "; " + reason
 			}
 			lines = append(lines, line)
 		}
@@ -59,9 +69,36 @@ func (d *screen) show(now time.Time, services []*service, nodes map[string]*api.
 		var lines []string
 		for _, s := range services {
 			lines = append(lines, fmt.Sprintf("%s: %s", s.name, s.progress(nodes)))
+			if !last { // an error has the reasons
+				d.explain(now, s.name, s.reason(nodes))
+			}
 		}
 		d.rarely(now, lines, last)
 	}
+}
+
+// explain prints the reason of a service once it has lasted for a moment, unless it was the last one to be printed. A task passes through
+// several states within a second, and a log needs none of those.
+func (d *screen) explain(now time.Time, name, reason string) {
+	r := d.reasons[name]
+	if reason != r.text {
+		r.text, r.since = reason, now
+	}
+	if reason != "" && reason != r.printed && now.Sub(r.since) >= lasting {
+		r.printed = reason
+		d.print([]string{name + ": " + reason})
+	}
+	d.reasons[name] = r
+}
+
+// pause returns the longest time until the next call of show.
+func (d *screen) pause() time.Duration {
+	for _, r := range d.reasons {
+		if r.text != "" && r.text != r.printed {
+			return lasting
+		}
+	}
+	return rarely
 }
 
 // rarely prints the lines if they have changed, and not too soon after the last time.
@@ -78,7 +115,10 @@ func (d *screen) tasks(s *service, nodes map[string]*api.Node, last bool) []stri
 		return []string{s.progress(nodes)}
 	}
 	all := s.count(nodes)
-	lines := []string{fmt.Sprintf("overall progress: %v", all)}
+	lines := []string{"overall progress: " + s.progress(nodes)}
+	if turn := progress.AwaitsTurn(s.now, s.sorted()); turn != "" {
+		lines = append(lines, turn)
+	}
 	if tasks := s.lines(nodes); len(tasks) < d.height-2 {
 		lines = append(lines, tasks...)
 	}

@@ -91,7 +91,11 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 	}, func(ctx context.Context, c *client.Client, _ []string) error {
 		switch {
 		case w.release != 0:
-			return newReleaseWaiter(env, w.stack, w.release).run(ctx, c)
+			waiter := newReleaseWaiter(env, w.stack, w.release)
+			if !env.Quiet() {
+				waiter.logs = &releaseLogs{reader: c, byService: map[string]*taskLog{}}
+			}
+			return waiter.run(ctx, c)
 		case len(w.ids) > 0:
 			waiter := newWaiter(env, w.ids, since)
 			for _, id := range w.scaled {

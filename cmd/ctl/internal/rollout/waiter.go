@@ -34,6 +34,7 @@ type waiter struct {
 	env      *command.Env
 	screen   *screen
 	release  *release            // whose outcome is waited for, or nil to judge the services
+	logs     *releaseLogs        // may be nil
 	services map[string]*service // by ID
 	nodes    map[string]*api.Node
 	synced   map[holdfast.Kind]bool
@@ -98,9 +99,10 @@ func (w *waiter) run(ctx context.Context, c watcher) error {
 				look.Reset(pause)
 			}
 		case <-look.C:
+			w.logs.fetch(ctx, w.release, w.sorted())
 			again, err := w.look(time.Now())
 			if err != nil {
-				return err
+				return w.logs.addTo(err)
 			}
 			if again == 0 {
 				w.noteCanaries()
@@ -282,9 +284,9 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 			return 0, err
 		}
 		if !canaryStage.IsZero() {
-			return min(canaryStage.Sub(now), rarely), nil
+			return min(canaryStage.Sub(now), w.screen.pause()), nil
 		}
-		return rarely, nil
+		return w.screen.pause(), nil
 	}
 	for _, s := range w.services {
 		if s.over {
@@ -299,7 +301,7 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 		}
 	}
 	w.screen.show(now, w.sorted(), w.nodes, again == 0)
-	return min(again, rarely), nil
+	return min(again, w.screen.pause()), nil
 }
 
 // followDependencies notes how far the services are that a service depends on, so that it is not given up before them.

@@ -177,7 +177,7 @@ func TestWait(t *testing.T) {
 				later()
 				c.change(newTask("b", 2, running))
 			},
-			took: 55 * time.Second, says: "web: 1 out of 2 tasks\nweb: 2 out of 2 tasks\n",
+			took: 55 * time.Second, says: "web: 1 task is preparing: no reason was given\nweb: 1 out of 2 tasks\nweb: 2 out of 2 tasks\n",
 		},
 		"no tasks": {play: func(c *cluster) { c.has(web(0)) }, says: "web: 0 out of 0 tasks\n"},
 		"scaled down": {

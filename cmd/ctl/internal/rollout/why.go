@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -15,6 +16,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/task"
+	"holdfast/internal/verdict"
 )
 
 // statusPage is the number of services in one request for their status.
@@ -23,6 +25,9 @@ const statusPage = 10_000
 // Why returns the lines of "ctl service why". The tasks are those of TasksOf.
 func Why(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) ([]string, error) {
 	lines := progress.Explain(s, tasks, nodes)
+	if crashes := verdict.Crashes(tasks, time.Now()); crashes != "" {
+		lines = append(lines, crashes)
+	}
 	if progress.LacksSlots(s, tasks) { // the note of "service ls" says if that is because of the task limit
 		statuses, err := StatusesOf(ctx, c, []kinds.Object{s})
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -27,12 +28,12 @@ func NeedsCommand(cmd *cobra.Command, args []string) error {
 	}
 	var known []string
 	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() {
+		if sub.IsAvailableCommand() && changesNothing(sub) {
 			known = append(append(known, sub.Name()), sub.Aliases...)
 		}
 	}
 	e := usage(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
-	e.Hint = cmp.Or(spelling.DidYouMean(args[0], known), e.Hint)
+	e.Hint = cmp.Or(elsewhere(cmd, args[0]), spelling.DidYouMean(args[0], known), e.Hint)
 	return e
 }
 
@@ -85,7 +86,14 @@ func FlagError(cmd *cobra.Command, err error) error {
 		return NeedsCommand(cmd, args)
 	}
 	e := usage(cmd, "%v", cli.ExplainFlagError(err))
-	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+	unknown, isUnknown := errors.AsType[*pflag.NotExistError](err)
+	_, isMalformed := errors.AsType[*pflag.InvalidSyntaxError](err)
+	// The data of a secret may have been given in place of its file, and may begin with a hyphen.
+	takesSecret := cmd.HasParent() && cmd.Parent().Name() == "secret" && strings.Contains(cmd.Use, "FILE")
+	if takesSecret && (isUnknown || isMalformed) {
+		e.Msg = "an argument is not a known flag; it is not shown, in case it is the secret's data"
+	}
+	if isUnknown {
 		var known []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
 		e.Hint = cmp.Or(spelling.DidYouMean("--"+unknown.GetSpecifiedName(), known), e.Hint)

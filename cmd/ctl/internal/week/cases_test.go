@@ -169,3 +169,27 @@ func TestVersionDoesNotFailWithAnotherService(t *testing.T) {
 		}
 	})
 }
+
+func TestAllViewsShowACrashLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, setting{})
+		w.must("service create -d --name web --restart-delay 1s app:" + crashLate)
+		time.Sleep(150 * time.Second) // its fourth task runs
+		w.wantOutput("service why web", "", "1 of 1 tasks are running")
+		for _, view := range []string{"service why web", "service ls", "service history web"} {
+			w.wantOutput(view, "", "exiting")
+		}
+	})
+}
+
+func TestUpdateSaysWhatItWaitsFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, setting{})
+		w.must("service create --name web --replicas 3 --update-order start-first app:good")
+		said := w.ctl("service update --image app:2-good --constraint-add node.labels.a==b web", "").output
+		const reason, count = "web: 1 task is pending: no suitable node", "web: 0 of 3 tasks updated, 3 running the previous version"
+		if strings.Count(said, reason) != 1 || !strings.Contains(said, count) || strings.Contains(said, "0 out of 3") {
+			t.Errorf("the command says:\n%s", said)
+		}
+	})
+}

@@ -1,0 +1,51 @@
+package service
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/errkind"
+	"holdfast/internal/jobs"
+	"holdfast/internal/kinds"
+	"holdfast/internal/shell"
+)
+
+func newRestart(env *command.Env) *cobra.Command {
+	wait := &rollout.Wait{}
+	cmd := &cobra.Command{
+		Use:   "restart [flags] NAME|ID…",
+		Short: "Replace the tasks of services with a rolling update",
+		Long: "Replace the tasks of services, without changing anything else. This is a rolling update, as with \"ctl service update\n" +
+			"--force\", so it follows the update settings of each service.\n\n" + rollout.Help,
+		Example: "  ctl service restart web",
+		Args:    usage.MinArgs(1),
+		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
+			return verbs.Each(args, func(name string) error {
+				s, err := changeSpec(ctx, env, c, name, &api.UpdateServiceRequest{}, restart)
+				if err != nil {
+					return err
+				}
+				wait.For(s.ID)
+				return command.PrintCreated(env, kinds.Service(), s)
+			})
+		}),
+	}
+	wait.AddFlag(cmd.Flags())
+	return cmd
+}
+
+func restart(spec *api.ServiceSpec) error {
+	if name := spec.Annotations.Name; jobs.IsJob(spec) {
+		return errkind.New(errkind.Refused, "is a job, which can be run but not restarted").On("service", name).
+			WithHint("to run it now: ctl service update --force %s", shell.Quote(name))
+	}
+	spec.Task.ForceUpdate++
+	return nil
+}
