@@ -66,7 +66,10 @@ func extractBesideVictim(t *testing.T, data func(dir string) []byte) error {
 	dir := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(dir, "victim"), []byte("old"), 0o600))
 	before := describe(t, dir)
-	err := Extract(bytes.NewReader(data(dir)), filepath.Join(dir, "target"), func(string) {})
+	archive := data(dir)
+	top, err := tar.NewReader(bytes.NewReader(archive)).Next()
+	isDir := err == nil && top.Typeflag == tar.TypeDir
+	err = Extract(bytes.NewReader(archive), filepath.Join(dir, "target"), isDir, func(string) {})
 	if after := describe(t, dir); after != before {
 		t.Errorf("the files outside the target were %q, and are now %q", before, after)
 	}
@@ -119,12 +122,13 @@ func FuzzExtract(f *testing.F) {
 
 func TestRoundTrip(t *testing.T) {
 	source, copied := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")
-	entries := []string{"./", "./d/", "./d/f", "./h => ./d/f", "./l -> /etc/passwd"}
-	check(t, Extract(bytes.NewReader(archiveOf(t, entries...)), source, nil))
+	entries := []string{"./", "./d/", "./d/f", "./h => ./d/f", "./l -> /etc/passwd", "./\xe9/", "./\xe9/\xff => ./h"}
+	check(t, Extract(bytes.NewReader(archiveOf(t, entries...)), source, true, nil))
 	var b bytes.Buffer
 	check(t, Pack(&b, source, "name", nil))
-	check(t, Extract(&b, copied, nil))
-	const want = "d drwxr-xr-x, d/f -rwxr-xr-x new, h -rwxr-xr-x new, l Lrwxrwxrwx /etc/passwd" // without setuid
+	check(t, Extract(&b, copied, true, nil))
+	const want = "d drwxr-xr-x, d/f -rwxr-xr-x new, h -rwxr-xr-x new, l Lrwxrwxrwx /etc/passwd, " + // without setuid
+		"\xe9 drwxr-xr-x, \xe9/\xff -rwxr-xr-x new" // names need not be UTF-8
 	if first, second := describe(t, source), describe(t, copied); first != want || second != want {
 		t.Errorf("got %q, and then %q", first, second)
 	}
@@ -134,8 +138,27 @@ func TestBrokenCopyKeepsTheOldFile(t *testing.T) {
 	dir := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(dir, "f"), []byte("old"), 0o600))
 	const headerAndOneByte = 513
-	err := Extract(bytes.NewReader(archiveOf(t, "f")[:headerAndOneByte]), filepath.Join(dir, "f"), nil)
+	err := Extract(bytes.NewReader(archiveOf(t, "f")[:headerAndOneByte]), filepath.Join(dir, "f"), false, nil)
 	if got := describe(t, dir); err == nil || got != "f -rw------- old" {
 		t.Errorf("got %q and the error %v", got, err)
+	}
+}
+
+func TestTargetIsNeverFollowed(t *testing.T) {
+	for name, c := range map[string]struct {
+		entries []string
+		isDir   bool
+		refused bool
+	}{
+		"a directory":                     {[]string{"top/", "top/f"}, true, true},
+		"a file":                          {[]string{"top"}, false, false},
+		"a link instead of the directory": {[]string{"top -> other"}, true, true},
+	} {
+		target, outside := filepath.Join(t.TempDir(), "link"), t.TempDir()
+		check(t, os.Symlink(outside, target))
+		err := Extract(bytes.NewReader(archiveOf(t, c.entries...)), target, c.isDir, nil)
+		if written := describe(t, outside); written != "" || (err != nil) != c.refused {
+			t.Errorf("%s: wrote %q outside, with the error %v", name, written, err)
+		}
 	}
 }

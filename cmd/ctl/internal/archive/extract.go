@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,18 +15,21 @@ import (
 )
 
 // Extract writes the file or directory in an archive to target, whatever name it has in the archive. A directory is merged into an existing
-// one. skipped is called for devices and pipes.
+// one. isDir says which of the two the caller has chosen the target for. skipped is called for devices and pipes.
 //
 // The archive comes from a container, so it is not trusted. Nothing outside target is written, not even through links. The files belong to
 // the current user, and lose their setuid and setgid bits.
-func Extract(r io.Reader, target string, skipped func(name string)) error {
+func Extract(r io.Reader, target string, isDir bool, skipped func(name string)) error {
 	in := tar.NewReader(r)
 	top, err := in.Next()
 	if err != nil {
 		return fmt.Errorf("read the archive: %w", err)
 	}
 	x := &extraction{in: in, skipped: skipped}
-	if top.Typeflag != tar.TypeDir {
+	if isDir != (top.Typeflag == tar.TypeDir) {
+		return errors.New("the type of the source has changed during the copy")
+	}
+	if !isDir {
 		return x.single(top, target)
 	}
 	err = os.Mkdir(target, 0o700)
@@ -35,6 +37,13 @@ func Extract(r io.Reader, target string, skipped func(name string)) error {
 		x.created = append(x.created, directory{".", top})
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
+	}
+	info, err := os.Lstat(target)
+	if err != nil {
+		return err
+	}
+	if !info.IsDir() { // OpenRoot would follow a link
+		return fmt.Errorf("%s is not a directory", target)
 	}
 	if x.root, err = os.OpenRoot(target); err != nil {
 		return err
@@ -90,8 +99,8 @@ func (x *extraction) rest() error {
 // belowTop returns the path of an entry relative to the archive's top directory.
 func belowTop(entry string) (string, error) {
 	_, name, _ := strings.Cut(entry, "/")
-	local, err := filepath.Localize(path.Clean(name))
-	if err != nil || local == "." {
+	local := filepath.Clean(filepath.FromSlash(name)) // filepath.Localize would refuse names that are not UTF-8
+	if !filepath.IsLocal(local) || local == "." {
 		return "", fmt.Errorf("the archive contains %q, which is not inside the copied directory", entry)
 	}
 	return local, nil

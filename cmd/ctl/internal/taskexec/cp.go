@@ -3,7 +3,6 @@ package taskexec
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -138,35 +137,11 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	}
 	in := stream.Output()
 	defer in.Close()
-	if err := archive.Extract(in, target, o.skipped); err != nil {
+	if err := archive.Extract(in, target, stat.Mode.IsDir(), o.skipped); err != nil {
 		return fmt.Errorf("could not copy to %s: %w", destination, err)
 	}
 	_, err = io.Copy(io.Discard, in) // the end of the stream says whether the archive is complete
 	return err
-}
-
-// localTarget returns the path that a copied file or directory gets. It never depends on a name that the container has sent.
-func localTarget(destination, name string, isDir bool) (string, error) {
-	switch info, err := os.Stat(destination); {
-	case errors.Is(err, fs.ErrNotExist) && !isDir && os.IsPathSeparator(destination[len(destination)-1]):
-		return "", errkind.New(errkind.NotFound, "the directory %s does not exist", destination)
-	case errors.Is(err, fs.ErrNotExist):
-		return filepath.Clean(destination), nil
-	case err != nil:
-		return "", fmt.Errorf("could not use the destination: %w", err)
-	case info.IsDir():
-		target := filepath.Join(destination, name)
-		// An earlier copy may have left a link here that points anywhere.
-		if inside, err := os.Lstat(target); err == nil && name != "." && inside.Mode()&fs.ModeSymlink != 0 {
-			return "", errkind.New(errkind.Refused, "%s is a symbolic link", target).WithHint("remove it, or choose another destination")
-		}
-		return target, nil
-	case !info.Mode().IsRegular():
-		return "", errkind.New(errkind.Invalid, "%s is neither a directory nor a regular file", destination)
-	case isDir:
-		return "", errkind.New(errkind.Invalid, "a directory cannot be copied onto the file %s", destination)
-	}
-	return filepath.EvalSymlinks(destination)
 }
 
 func (o *cpOptions) skipped(name string) {

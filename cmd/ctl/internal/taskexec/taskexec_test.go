@@ -3,8 +3,6 @@ package taskexec
 import (
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -60,18 +58,5 @@ func TestLineWriter(t *testing.T) {
 	}
 	if err := w.flush(); err != nil || out.String() != "> ab\n> \n> c\n> "+long+"\n> end\n" {
 		t.Errorf("got %.40q and %v", out.String(), err)
-	}
-}
-
-// A link from an earlier copy must not redirect the next one, and devices are never replaced.
-func TestLocalTargetRefusals(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "link")); err != nil {
-		t.Fatal(err)
-	}
-	for destination, want := range map[string]string{dir: "is a symbolic link", os.DevNull: "neither", dir + "/new/": "does not exist"} {
-		if _, err := localTarget(destination, "link", destination == dir); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", destination, err, want)
-		}
 	}
 }

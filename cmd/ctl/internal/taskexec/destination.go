@@ -1,0 +1,79 @@
+package taskexec
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"holdfast/errkind"
+)
+
+// localTarget returns the path that a copied file or directory gets. It never depends on a name that the container has sent.
+//
+// An earlier copy may have left a link that points anywhere, so the target must not be a link. A destination that ends with a separator is
+// followed, because no copy can create a link under such a name.
+func localTarget(destination, name string, isDir bool) (string, error) {
+	switch info, err := os.Lstat(destination); {
+	case errors.Is(err, fs.ErrNotExist):
+		return newTarget(destination, isDir)
+	case err != nil:
+		return "", fmt.Errorf("could not use the destination: %w", err)
+	case info.Mode()&fs.ModeSymlink != 0:
+		return "", errLink(destination).WithHint("remove it, or name its target; to copy into a linked directory, end the path with a slash")
+	case info.IsDir():
+		return targetInside(destination, name)
+	case !info.Mode().IsRegular():
+		return "", errkind.New(errkind.Invalid, "%s is neither a directory nor a regular file", destination)
+	case isDir:
+		return "", errkind.New(errkind.Invalid, "a directory cannot be copied onto the file %s", destination)
+	}
+	return filepath.EvalSymlinks(destination)
+}
+
+// newTarget returns the target for a destination that does not exist.
+func newTarget(destination string, isDir bool) (string, error) {
+	trimmed := destination
+	for namesDirectory(trimmed) {
+		trimmed = trimmed[:len(trimmed)-1]
+	}
+	if trimmed != destination && !isDir {
+		return "", errNoDirectory(destination)
+	}
+	// The parent is resolved instead of cleaned, because cleaning would turn "missing/../link" into a path that exists.
+	parent, name := filepath.Split(trimmed)
+	return targetInside(parent+".", name)
+}
+
+// namesDirectory reports whether a path ends with "/" or "/.".
+func namesDirectory(path string) bool {
+	path = strings.TrimSuffix(path, ".")
+	return path != "" && os.IsPathSeparator(path[len(path)-1])
+}
+
+// targetInside returns the path of a name in a directory.
+func targetInside(dir, name string) (string, error) {
+	resolved, err := filepath.EvalSymlinks(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", errNoDirectory(strings.TrimSuffix(dir, "."))
+	}
+	if err != nil {
+		return "", fmt.Errorf("could not use the destination: %w", err)
+	}
+	target := filepath.Join(resolved, name)
+	info, err := os.Lstat(target)
+	if err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		return "", errLink(target).WithHint("remove it, or choose another destination")
+	}
+	return target, nil
+}
+
+func errLink(path string) *errkind.Error {
+	return errkind.New(errkind.Refused, "%s is a symbolic link", path)
+}
+
+func errNoDirectory(path string) error {
+	return errkind.New(errkind.NotFound, "the directory %s does not exist", path)
+}
