@@ -4,11 +4,13 @@ import (
 	"archive/tar"
 	"bytes"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
 )
 
 func check(t testing.TB, err error) {
@@ -159,6 +161,22 @@ func TestTargetIsNeverFollowed(t *testing.T) {
 		err := Extract(bytes.NewReader(archiveOf(t, c.entries...)), target, c.isDir, nil)
 		if written := describe(t, outside); written != "" || (err != nil) != c.refused {
 			t.Errorf("%s: wrote %q outside, with the error %v", name, written, err)
+		}
+	}
+}
+
+func TestOmit(t *testing.T) {
+	for _, top := range []string{"top/", "./", "/"} {
+		data := archiveOf(t, top, top+"d/", top+"d/f", top+"f", top+"\xff")
+		var filtered bytes.Buffer
+		check(t, Omit(&filtered, bytes.NewReader(data), []string{"d/f"}))
+		dir := t.TempDir()
+		check(t, Extract(&filtered, dir, true, nil))
+		if got := describe(t, dir); got != "d drwxr-xr-x, f -rwxr-xr-x new, \xff -rwxr-xr-x new" {
+			t.Errorf("%s: got %q", top, got)
+		}
+		if Omit(io.Discard, io.MultiReader(bytes.NewReader(data), iotest.ErrReader(io.ErrClosedPipe)), nil) == nil {
+			t.Errorf("%s: an error at the end of the stream was lost", top)
 		}
 	}
 }

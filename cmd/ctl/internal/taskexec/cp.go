@@ -118,13 +118,24 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	if nameInside(source) == "." {
 		source = strings.TrimSuffix(path.Join("/", source), "/") + "/." // so that the archive has a top directory
 	}
+	mounted, err := mountedBelow(mountedFiles(o.target.spec), source, newLinkResolver(func(at string) (string, error) {
+		_, resolved, err := o.stat(ctx, at, true)
+		return resolved, err
+	}))
+	if err != nil {
+		return err
+	}
 	begin := &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_CopyFrom{CopyFrom: &holdfast.ContainerPath{Path: source}}}
 	stream, err := o.open(ctx, o.c, o.target, begin)
 	if err != nil {
 		return err
 	}
+	output := stream.Output()
+	defer output.Close()
+	in := o.without(mounted, output)
+	defer in.Close()
 	if destination == "-" {
-		_, err := stream.Wait(o.env.Streams.Out, io.Discard)
+		_, err := io.Copy(o.env.Streams.Out, in)
 		return err
 	}
 	var stat container.PathStat
@@ -135,13 +146,26 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	if err != nil {
 		return err
 	}
-	in := stream.Output()
-	defer in.Close()
 	if err := archive.Extract(in, target, stat.Mode.IsDir(), o.skipped); err != nil {
 		return fmt.Errorf("could not copy to %s: %w", destination, err)
 	}
 	_, err = io.Copy(io.Discard, in) // the end of the stream says whether the archive is complete
 	return err
+}
+
+// without returns an archive without the mounted files, and tells the user about them.
+func (o *cpOptions) without(mounted []mountedFile, in io.Reader) io.ReadCloser {
+	if len(mounted) == 0 {
+		return io.NopCloser(in)
+	}
+	var names []string
+	for _, f := range mounted {
+		o.env.Notef("skipped %s, which is %s; an engine cannot copy configs or secrets", f.path, f.what)
+		names = append(names, f.path)
+	}
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(archive.Omit(w, in, names)) }()
+	return r
 }
 
 func (o *cpOptions) skipped(name string) {

@@ -54,6 +54,7 @@ type target struct {
 	id   string
 	name string // as SERVICE.SLOT
 	node string
+	spec *api.ContainerSpec
 }
 
 // find returns the tasks that an argument names. --timeout limits this step, but not the operation that follows.
@@ -69,7 +70,7 @@ func (n noun) find(ctx context.Context, c *client.Client, arg string) (all []tar
 	}
 	tasks, err := n.lookUp(ctx, c, arg, nodes)
 	for _, t := range tasks {
-		all = append(all, target{t.ID, t.ServiceAnnotations.Name + "." + slotOf(t, nodes), nodeOf(t, nodes)})
+		all = append(all, target{t.ID, t.ServiceAnnotations.Name + "." + slotOf(t, nodes), nodeOf(t, nodes), t.Spec.GetContainer()})
 	}
 	return all, err
 }
