@@ -38,7 +38,7 @@ func checkBegin(b *holdfast.ContainerBegin) error {
 	return nil
 }
 
-// find returns the running task that a request names.
+// find returns the task that a request names.
 func (s *Server) find(ctx context.Context, b *holdfast.ContainerBegin) (*api.Task, error) {
 	if b.Container != "" && !isIDPrefix(b.Container) && !id.Valid(taskIDIn(b.Container)) {
 		return nil, errNoContainer(b.Container) // docker inspect asks this about the name of any object, also while there is no leader
@@ -53,18 +53,31 @@ func (s *Server) find(ctx context.Context, b *holdfast.ContainerBegin) (*api.Tas
 			return nil, err
 		}
 	}
-	switch {
-	case t == nil:
+	if t == nil {
 		return nil, errcode.NotFound.New().On(store.Tasks.Noun(), b.TaskID)
-	// A task with a health check is STARTING until it is healthy, which is when operators need a shell most.
-	case t.Status.State != api.TaskState_STARTING && !task.Running(t), t.Spec.GetContainer() == nil, containerOf(t) == "":
-		return nil, errkind.New(errkind.Refused, "has no running container; its state is %s", display.Word(t.Status.State)).
-			On(store.Tasks.Noun(), kinds.Task().Name(t))
-	// The ID becomes part of a URL, and an engine has reported it.
-	case !isContainerID(containerOf(t)):
-		return nil, errkind.New(errkind.Refused, "its engine has reported an invalid container ID").On(store.Tasks.Noun(), kinds.Task().Name(t))
 	}
 	return t, nil
+}
+
+// checkContainer fails unless a task has a container that can serve an operation.
+func checkContainer(t *api.Task, b *holdfast.ContainerBegin) error {
+	refuse := func(format string, args ...any) error {
+		return errkind.New(errkind.Refused, format, args...).On(store.Tasks.Noun(), kinds.Task().Name(t))
+	}
+	hasContainer := t.Spec.GetContainer() != nil && containerOf(t) != ""
+	// A task with a health check is STARTING until it is healthy, which is when operators need a shell most.
+	runs := t.Status.State == api.TaskState_STARTING || task.Running(t)
+	// An engine keeps the container of a task that has ended. It never starts that container again, so writing to it would be in vain.
+	readsLeftFiles := task.Ended(t) && (b.GetStat() != nil || b.GetCopyFrom() != nil)
+	switch {
+	case readsLeftFiles && !hasContainer:
+		return refuse("has ended without a container; its state is %s", display.Word(t.Status.State))
+	case !readsLeftFiles && (!runs || !hasContainer):
+		return refuse("has no running container; its state is %s", display.Word(t.Status.State))
+	case !isContainerID(containerOf(t)): // the ID becomes part of a URL, and an engine has reported it
+		return refuse("its engine has reported an invalid container ID")
+	}
+	return nil
 }
 
 // read returns the current state, whichever read mode the caller asks for. It waits for the end of an election.
@@ -96,7 +109,9 @@ func taskOfContainer(tx store.ReadTx, container string) (found *api.Task, err er
 	if !isIDPrefix(container) {
 		return nil, errNoContainer(container)
 	}
-	for _, state := range []api.TaskState{api.TaskState_STARTING, api.TaskState_RUNNING} {
+	for _, state := range []api.TaskState{
+		api.TaskState_STARTING, api.TaskState_RUNNING, api.TaskState_COMPLETE, api.TaskState_SHUTDOWN, api.TaskState_FAILED,
+	} {
 		tasks, err := store.Tasks.Find(tx, store.ByTaskState(state))
 		if err != nil {
 			return nil, err

@@ -7,8 +7,8 @@
 package containerapi
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -93,7 +93,7 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 		return err
 	}
 	entry := s.newEntry(ctx, first.Begin, t)
-	if err := errors.Join(entry.invalid, s.checkAllowed()); err != nil {
+	if err := cmp.Or(entry.invalid, s.checkAllowed(), checkContainer(t, first.Begin)); err != nil {
 		entry.end(err)
 		return err
 	}

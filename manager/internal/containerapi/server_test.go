@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,10 @@ type world struct {
 	task    api.Task
 	begin   *holdfast.ContainerBegin
 	follows bool
+	hasTwin bool // another task has reported the same container ID
+
+	mu      sync.Mutex
+	audited []call.Event
 }
 
 func (w *world) serve(t *testing.T) *Server {
@@ -46,6 +51,9 @@ func (w *world) serve(t *testing.T) *Server {
 	_, err := s.Update(t.Context(), func(tx *store.Tx) error {
 		twin := w.task
 		twin.ID = "twin"
+		if !w.hasTwin {
+			twin.Status.RuntimeStatus = nil
+		}
 		_, a := store.Clusters.Create(tx, &w.cluster)
 		_, b := store.Nodes.Create(tx, &w.node)
 		_, c := store.Tasks.Create(tx, &w.task)
@@ -57,7 +65,12 @@ func (w *world) serve(t *testing.T) *Server {
 	}
 	return New(Config{
 		Root: s.Root, Read: func(context.Context) (store.ReadTx, error) { return s.Root(), nil }, ClusterID: "c", Follows: w.follows,
-		HasSession: func(string) bool { return false }, Audit: func(call.Event) {}, Full: func() {}, Carried: func(string, int) {},
+		HasSession: func(string) bool { return false }, Full: func() {}, Carried: func(string, int) {},
+		Audit: func(e call.Event) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.audited = append(w.audited, e)
+		},
 	})
 }
 
@@ -95,7 +108,7 @@ func TestRefusals(t *testing.T) {
 		"not connected to any manager": byContainer("web.1." + taskID),
 		"container other.1.0123":       byContainer("other.1." + taskID),
 		"container aaaa: not found":    byContainer("aaaa"),
-		"several containers have":      byContainer("aaaaaaaaaaaa"),
+		"several containers have":      func(w *world) { w.hasTwin, w.begin.TaskID, w.begin.Container = true, "", "aaaaaaaaaaaa" },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld()
@@ -104,6 +117,40 @@ func TestRefusals(t *testing.T) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		})
+	}
+}
+
+// No engine is connected, so a call that is accepted fails when it looks for the engine.
+func TestEndedTask(t *testing.T) {
+	const accepted, refused = "not connected to any manager", "has no running container"
+	path := &holdfast.ContainerPath{Path: "/f"}
+	copyFrom := &holdfast.ContainerBegin_CopyFrom{CopyFrom: path}
+	for _, state := range []api.TaskState{api.TaskState_COMPLETE, api.TaskState_SHUTDOWN, api.TaskState_FAILED} {
+		for _, c := range []struct {
+			begin       holdfast.ContainerBegin
+			noContainer bool
+			want        string
+		}{
+			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: copyFrom}, want: accepted},
+			{begin: holdfast.ContainerBegin{Container: "aaaaaaaaaaaa", Operation: copyFrom}, want: accepted},
+			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: &holdfast.ContainerBegin_Stat{Stat: path}}, want: accepted},
+			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: &holdfast.ContainerBegin_CopyTo{}}, want: refused},
+			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: copyFrom}, noContainer: true, want: "ended without a container"},
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld()
+				w.task.Status.State = state
+				if c.noContainer {
+					w.task.Status.RuntimeStatus = nil
+				}
+				if err := w.serve(t).Open(caller{begin: &c.begin}); err == nil || !strings.Contains(err.Error(), c.want) {
+					t.Errorf("%v, %v: got %v, want %q", state, &c.begin, err, c.want)
+				}
+				if len(w.audited) != 1 || w.audited[0].Err == nil {
+					t.Errorf("%v, %v: the audit log has %v", state, &c.begin, w.audited)
+				}
+			})
+		}
 	}
 }
 

@@ -68,7 +68,7 @@ func NewPool(cfg Config) *Pool {
 	return &Pool{cfg: cfg, relays: map[string]*Relay{}, images: map[string]string{}}
 }
 
-// Acquire returns the relay on a running task's node, and starts one if necessary. The relay stays until release is called. If the start
+// Acquire returns the relay on a task's node, and starts one if necessary. The relay stays until release is called. If the start
 // takes long, notice is called with the reason.
 func (p *Pool) Acquire(ctx context.Context, target *api.Task, notice func(string)) (r *Relay, release func(), err error) {
 	if r, err = p.use(target); err != nil {

@@ -51,7 +51,7 @@ type image struct {
 // asksRegistry reports whether an engine contacts the registry before it uses the image. It does so unless it has an ID or a digest.
 func (i image) asksRegistry() bool { return !strings.Contains(i.reference, "sha256:") }
 
-// borrowedImage returns the image of a running task on the target's node, preferably one that needs no registry.
+// borrowedImage returns the image of the target, or of a running task on its node if only that needs no registry.
 func borrowedImage(tx store.ReadTx, target *api.Task) (image, error) {
 	of := func(t *api.Task) image {
 		return image{t.Spec.GetContainer().GetImage(), t.Spec.GetContainer().GetPullOptions()}

@@ -42,7 +42,8 @@ Write the path in the container as ` + n.placeholder + `:PATH. If the destinatio
 copied into it. To copy only the contents of a directory, end the source with "/.". Use "-" as the local path to read or
 write a tar archive.
 
-The copies belong to root in the container, and to you on this machine.`,
+The copies belong to root in the container, and to you on this machine. You can also copy from a task that has ended, as
+long as its node keeps the container. Configs and secrets cannot be copied.`,
 		Example: fmt.Sprintf("  ctl %s cp %s:/etc/nginx/nginx.conf .\n  ctl %[1]s cp ./site %[2]s:/usr/share/nginx", n.name, n.example),
 		Args:    usage.ExactArgs(2),
 		RunE:    n.env.RunLong(o.run),
@@ -72,7 +73,7 @@ func (o *cpOptions) run(ctx context.Context, c *client.Client, args []string) (e
 	case args[1] == "-" && cli.IsTerminal(o.env.Streams.Out):
 		return cli.Usagef("a tar archive is not written to a terminal; redirect the output")
 	}
-	o.c = c
+	o.c, o.orEnded = c, isDownload
 	if o.target, err = o.findOne(ctx, c, name); err != nil {
 		return err
 	}

@@ -40,7 +40,9 @@ type noun struct {
 	env                        *command.Env
 	name, placeholder, example string
 	// lookUp returns at least one task, in the order in which they are preferred.
-	lookUp func(ctx context.Context, c *client.Client, arg string, nodes map[string]*api.Node) ([]*api.Task, error)
+	lookUp func(ctx context.Context, c *client.Client, arg string, nodes map[string]*api.Node, orEnded bool) ([]*api.Task, error)
+	// orEnded lets a task that has ended stand in if none is running.
+	orEnded bool
 }
 
 func (n noun) commands() []*cobra.Command {
@@ -51,10 +53,11 @@ func (n noun) isService() bool { return n.name == "service" }
 
 // target is a task that a command works on.
 type target struct {
-	id   string
-	name string // as SERVICE.SLOT
-	node string
-	spec *api.ContainerSpec
+	id    string
+	name  string // as SERVICE.SLOT
+	node  string
+	spec  *api.ContainerSpec
+	ended bool
 }
 
 // find returns the tasks that an argument names. --timeout limits this step, but not the operation that follows.
@@ -68,20 +71,27 @@ func (n noun) find(ctx context.Context, c *client.Client, arg string) (all []tar
 	if err != nil {
 		return nil, err
 	}
-	tasks, err := n.lookUp(ctx, c, arg, nodes)
+	tasks, err := n.lookUp(ctx, c, arg, nodes, n.orEnded)
 	for _, t := range tasks {
-		all = append(all, target{t.ID, t.ServiceAnnotations.Name + "." + slotOf(t, nodes), nodeOf(t, nodes), t.Spec.GetContainer()})
+		all = append(all, target{
+			id: t.ID, name: t.ServiceAnnotations.Name + "." + slotOf(t, nodes), node: nodeOf(t, nodes),
+			spec: t.Spec.GetContainer(), ended: task.Ended(t),
+		})
 	}
 	return all, err
 }
 
-// findOne returns the preferred task of an argument, and prints its name if the user did not choose a slot.
+// findOne returns the preferred task of an argument, and prints its name if the user did not choose a slot, or if it has ended.
 func (n noun) findOne(ctx context.Context, c *client.Client, arg string) (target, error) {
 	all, err := n.find(ctx, c, arg)
 	if err != nil {
 		return target{}, err
 	}
-	if t := all[0]; n.isService() && t.name != arg && !n.env.Quiet() {
+	switch t := all[0]; {
+	case !n.isService() || n.env.Quiet():
+	case t.ended:
+		n.env.Notef("using task %s.%s on node %s, which has ended", t.name, t.id, t.node)
+	case t.name != arg:
 		n.env.Notef("using task %s on node %s", t.name, t.node)
 	}
 	return all[0], nil
@@ -108,7 +118,7 @@ func slotOf(t *api.Task, nodes map[string]*api.Node) string {
 	return fmt.Sprint(t.Slot)
 }
 
-func oneTask(ctx context.Context, c *client.Client, arg string, _ map[string]*api.Node) ([]*api.Task, error) {
+func oneTask(ctx context.Context, c *client.Client, arg string, _ map[string]*api.Node, _ bool) ([]*api.Task, error) {
 	t, err := command.ResolveAs[*api.Task](ctx, c, kinds.Task(), arg)
 	if err != nil {
 		return nil, err
@@ -117,7 +127,7 @@ func oneTask(ctx context.Context, c *client.Client, arg string, _ map[string]*ap
 }
 
 // tasksOfService returns the tasks of SERVICE or SERVICE.SLOT that have a container. The name of a service cannot contain a dot.
-func tasksOfService(ctx context.Context, c *client.Client, arg string, nodes map[string]*api.Node) ([]*api.Task, error) {
+func tasksOfService(ctx context.Context, c *client.Client, arg string, nodes map[string]*api.Node, orEnded bool) ([]*api.Task, error) {
 	name, slot, hasSlot := strings.Cut(arg, ".")
 	s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name)
 	if err != nil {
@@ -127,9 +137,9 @@ func tasksOfService(ctx context.Context, c *client.Client, arg string, nodes map
 	if err != nil {
 		return nil, err
 	}
-	tasks = choose(tasks, slot, hasSlot, nodes)
-	if len(tasks) > 0 {
-		return tasks, nil
+	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return hasSlot && !inSlot(t, slot, nodes) })
+	if chosen := choose(tasks, nodes, orEnded); len(chosen) > 0 {
+		return chosen, nil
 	}
 	e := errkind.New(errkind.Refused, "has no running task")
 	if hasSlot {
@@ -138,14 +148,19 @@ func tasksOfService(ctx context.Context, c *client.Client, arg string, nodes map
 	return nil, e.On("service", s.Spec.Annotations.Name).WithHint("to see its tasks: ctl service ps %s", shell.Quote(s.Spec.Annotations.Name))
 }
 
-// choose returns the tasks that have a container, lowest slot first. Tasks that are not healthy yet, are stopping, or are on a node that is
-// down come last.
-func choose(tasks []*api.Task, slot string, hasSlot bool, nodes map[string]*api.Node) []*api.Task {
-	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool {
-		hasContainer := task.Running(t) || t.Status.State == api.TaskState_STARTING
-		inSlot := !hasSlot || slot == slotOf(t, nodes) || t.Slot == 0 && slot == t.NodeID
-		return !hasContainer || !inSlot
+func inSlot(t *api.Task, slot string, nodes map[string]*api.Node) bool {
+	return slot == slotOf(t, nodes) || t.Slot == 0 && slot == t.NodeID
+}
+
+// choose returns the tasks whose container runs, lowest slot first. Tasks that are not healthy yet, are stopping, or are on a node that is
+// down come last. With orEnded, it falls back to the last task that has ended.
+func choose(all []*api.Task, nodes map[string]*api.Node, orEnded bool) []*api.Task {
+	tasks := slices.DeleteFunc(slices.Clone(all), func(t *api.Task) bool {
+		return !task.Running(t) && t.Status.State != api.TaskState_STARTING
 	})
+	if len(tasks) == 0 && orEnded {
+		return lastEnded(all)
+	}
 	rank := func(t *api.Task) int {
 		switch {
 		case task.Lost(t, nodes[t.NodeID]):
@@ -163,4 +178,15 @@ func choose(tasks []*api.Task, slot string, hasSlot bool, nodes map[string]*api.
 		tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return rank(t) == 2 && !task.Wanted(t) })
 	}
 	return tasks
+}
+
+// lastEnded returns the newest task that has left a container in the lowest slot, if there is one. It reorders the tasks.
+func lastEnded(tasks []*api.Task) []*api.Task {
+	task.Sort(tasks)
+	for _, t := range tasks {
+		if task.Ended(t) && t.Status.GetContainer().GetContainerID() != "" {
+			return []*api.Task{t}
+		}
+	}
+	return nil
 }
