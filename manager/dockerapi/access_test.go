@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -127,8 +128,15 @@ func TestRights(t *testing.T) {
 	for _, line := range []string{"GET /containers/a/export", "POST /containers/create", "POST /networks/prune", "GET /networks/local"} {
 		viewer.want(line, "", 404, "!engine:")
 	}
-	if !strings.Contains(f.log.String(), `"who":"joe"`) {
-		t.Error("the audit log lacks the refusals")
+	for _, line := range []string{
+		"DELETE /services/web", "POST /containers/a/exec", "POST /exec/a/start", "HEAD /containers/a/archive", "PUT /containers/a/archive",
+		"GET /containers/a/json", "GET /containers/a/top", "POST /containers/create",
+	} {
+		before := len(f.log.String())
+		must(viewer.open(line, "")).Body.Close()
+		if !regexp.MustCompile(`"who":"joe".*"` + line + `","outcome":"PermissionDenied"`).MatchString(f.log.String()[before:]) {
+			t.Errorf("the audit log lacks the refusal of %s: %s", line, f.log.String()[before:])
+		}
 	}
 	node := must(ca.ParseBundle(must(os.ReadFile(filepath.Join(filepath.Dir(f.socket), "state", "certificate.pem")))))
 	f.as(addr, node).want("GET /containers/json", "", 403)

@@ -53,6 +53,9 @@ func (s *Server) passOn(ctx context.Context, q *request) (err error) {
 	switch {
 	case slices.Contains([]string{"swarm", "nodes", "services", "tasks", "secrets", "configs"}, first):
 		return failure(http.StatusNotFound, "page not found")
+	case q.caller.Role == ca.Viewer:
+		s.auditRefusal(q, errViewer(q.caller.Name))
+		return q.noEngine()
 	case q.engine == nil:
 		return q.noEngine()
 	case q.Method != http.MethodGet && q.Method != http.MethodHead:

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"strconv"
 	"sync"
@@ -21,8 +18,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/ca"
+	"holdfast/errkind"
 	"holdfast/internal/containers"
-	"holdfast/manager/dockerapi/convert"
 )
 
 const (
@@ -33,6 +30,8 @@ const (
 	maxExecRequest = 128 << 10
 	// exitLost is the exit code of a command whose real one is not known, because the connection to it was lost.
 	exitLost = 255
+	// exitNotStarted is the exit code that an engine gives a command that it could not start.
+	exitNotStarted = 126
 )
 
 // execs are the commands for containers on other nodes. Docker's API creates, starts, resizes and inspects a command in separate requests,
@@ -109,7 +108,9 @@ func (s *Server) createExec(ctx context.Context, q *request) error {
 	case err != nil:
 		return err
 	case r.Privileged:
-		return failure(http.StatusForbidden, "a privileged exec is possible only at the socket of the container's own engine")
+		refusal := errkind.New(errkind.NotAllowed, "a privileged exec is possible only at the socket of the container's own engine")
+		s.auditRefusal(q, refusal)
+		return refusal
 	case len(r.Cmd) == 0:
 		return failure(http.StatusBadRequest, "No exec command specified")
 	case len(q.body) > maxExecRequest:
@@ -127,7 +128,7 @@ func (s *Server) createExec(ctx context.Context, q *request) error {
 	return q.reply(http.StatusCreated, container.ExecCreateResponse{ID: e.id})
 }
 
-// containerID returns the ID of a task's container. It asks the engine, so that every refusal arrives before the command is started.
+// containerID returns the ID of a task's container. It asks the engine, so that most refusals arrive before the command is started.
 func (s *Server) containerID(ctx context.Context, name string) (string, error) {
 	begin := inspection()
 	begin.Container = name
@@ -179,7 +180,11 @@ func (s *Server) startExec(ctx context.Context, q *request, e *exec) error {
 	options.Detach = r.Detach
 	stream, err := s.open(detached, &holdfast.ContainerBegin{Container: e.name, Operation: &holdfast.ContainerBegin_Exec{Exec: &options}})
 	if err != nil {
-		return err
+		if !errkind.Is(err, errkind.UnknownOutcome) {
+			exit.Code = exitNotStarted
+		}
+		ended() // before the answer, because the client then asks for the exit code
+		return q.refuseStart(r, err)
 	}
 	if r.Detach {
 		exit.Detached = true
@@ -187,7 +192,7 @@ func (s *Server) startExec(ctx context.Context, q *request, e *exec) error {
 		return q.done(http.StatusOK, err)
 	}
 	stopFollowing()
-	conn, in, err := q.upgrade(options.TTY)
+	conn, err := q.upgrade(!r.Tty)
 	if err != nil {
 		return err
 	}
@@ -197,79 +202,17 @@ func (s *Server) startExec(ctx context.Context, q *request, e *exec) error {
 	s.execs.locked(func() { e.stream, size = stream, e.size })
 	go func() {
 		stream.Resize(size) // it may have been set while the command was starting
-		if stream.SendInput(in) != nil {
+		if stream.SendInput(conn.input) != nil {
 			cancel()
 		}
 	}()
-	go e.watchClient(detached, conn, cancel)
-	stdout, stderr := e.outputs(conn)
-	if end, err := stream.Wait(stdout, stderr); err != nil {
-		fmt.Fprintf(stderr, "error: %s\r\n", translate(err).Message) //nolint:errcheck // the client may be gone
+	go conn.watch(detached, cancel)
+	if end, err := stream.Wait(conn.output(stdoutFrame, e.attachStdout), conn.output(stderrFrame, e.attachStderr)); err != nil {
+		conn.report(err)
 	} else if end != nil {
 		exit = end
 	}
 	return nil
-}
-
-// watchClient calls gone when the client has disconnected. The end of its input does not show that, and a command may never print anything.
-// So it writes empty frames. In a terminal there are no frames, and an empty write detects the end only on a Unix socket.
-func (e *exec) watchClient(ctx context.Context, conn io.Writer, gone func()) {
-	const interval = 5 * time.Second
-	var nothing []byte
-	if !e.options.TTY {
-		nothing = []byte{1, 0, 0, 0, 0, 0, 0, 0}
-	}
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		if _, err := conn.Write(nothing); err != nil {
-			gone()
-		}
-	}
-}
-
-// upgrade takes over the connection of a request, and returns it with the client's input.
-func (q *request) upgrade(isTerminal bool) (net.Conn, io.Reader, error) {
-	conn, buffered, err := http.NewResponseController(q.w).Hijack()
-	if err != nil {
-		return nil, nil, err
-	}
-	contentType, headers := "application/vnd.docker.raw-stream", "Connection: Upgrade\r\nUpgrade: tcp\r\n"
-	if multiplexed, _ := convert.ParseVersion("1.42"); !isTerminal && q.version >= multiplexed {
-		contentType = "application/vnd.docker.multiplexed-stream"
-	}
-	q.status = http.StatusSwitchingProtocols
-	if q.Header.Get("Upgrade") == "" {
-		q.status, headers = http.StatusOK, ""
-	}
-	_, err = fmt.Fprintf(conn, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n%s\r\n", q.status, http.StatusText(q.status), contentType, headers)
-	if err != nil {
-		return nil, nil, errors.Join(err, conn.Close())
-	}
-	return conn, buffered.Reader, nil
-}
-
-// outputs returns the writers for a command's output. Without a terminal, each piece has a header with its stream and its length.
-func (e *exec) outputs(conn io.Writer) (stdout, stderr io.Writer) {
-	if e.options.TTY {
-		return conn, conn
-	}
-	framed := func(stream byte, isAttached bool) io.Writer {
-		if !isAttached {
-			return io.Discard
-		}
-		return writerFunc(func(data []byte) error {
-			header := binary.BigEndian.AppendUint32([]byte{stream, 0, 0, 0}, uint32(len(data))) //nolint:gosec // at most a chunk
-			_, err := conn.Write(append(header, data...))
-			return err
-		})
-	}
-	return framed(1, e.attachStdout), framed(2, e.attachStderr)
 }
 
 func (s *Server) resizeExec(_ context.Context, q *request, e *exec) error {

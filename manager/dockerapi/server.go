@@ -234,7 +234,7 @@ func (s *Server) handle(ctx context.Context, r route, q *request) error {
 		err = s.cfg.Outdated(q.caller.Identity, q.caller.Proof)
 	}
 	if err != nil {
-		s.cfg.Audit(call.Event{Caller: q.caller, Method: q.Method + " " + q.path, Err: err})
+		s.auditRefusal(q, err)
 		return err
 	}
 	if q.caller.Role != ca.Viewer { // whoever can read an engine's API can read the secrets in its containers
@@ -272,6 +272,11 @@ func (s *Server) handle(ctx context.Context, r route, q *request) error {
 	age := time.Since(cmp.Or(s.cfg.State().CurrentAt, time.Now()))
 	q.w.Header().Set(ageHeader, strconv.Itoa(int(max(age, 0).Seconds())))
 	return r.handle(client.ReadLocal(ctx), q) // containers run on, so proxies must go on finding them
+}
+
+// auditRefusal records a request that is refused here, and so never reaches the services that write the audit log.
+func (s *Server) auditRefusal(q *request, err error) {
+	s.cfg.Audit(call.Event{Caller: q.caller, Method: q.Method + " " + q.path, Err: err})
 }
 
 // check fails unless this manager can answer from the cluster's state.
