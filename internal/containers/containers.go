@@ -11,6 +11,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -25,12 +26,16 @@ const ChunkSize = 128 << 10
 // PathStatHeader is the header in which Docker's API describes a file, as JSON in base64.
 const PathStatHeader = "X-Docker-Container-Path-Stat"
 
+// askTimeout is how long a manager that has closed a connection may take to say why.
+const askTimeout = 2 * time.Second
+
 // Stream is an operation that has begun. One goroutine may call Wait, while others send. Cancel the context of Open to release it.
 type Stream struct {
 	// PathStat is the JSON that describes the file of a stat or copy_from operation.
 	PathStat []byte
 
 	raw     holdfast.Containers_OpenClient
+	explain func(error) error // describes an error of raw
 	sending sync.Mutex
 }
 
@@ -43,15 +48,16 @@ func Open(ctx context.Context, c holdfast.ContainersClient, begin *holdfast.Cont
 	if err := raw.Send(&holdfast.ContainerRequest{Begin: begin}); err != nil && !errors.Is(err, io.EOF) { // Recv returns the reason for EOF
 		return nil, err
 	}
+	explain := func(err error) error { return explainEnd(ctx, c, err) }
 	for {
 		response, err := raw.Recv()
 		switch {
 		case status.Code(err) == codes.Unimplemented:
 			return nil, errkind.New(errkind.Refused, "this manager is too old for exec, cp, top and stats").WithHint("upgrade all managers")
 		case err != nil:
-			return nil, Lost(err, "the manager")
+			return nil, explain(err)
 		case response.Begun != nil:
-			return &Stream{PathStat: response.Begun.PathStat, raw: raw}, nil
+			return &Stream{PathStat: response.Begun.PathStat, raw: raw, explain: explain}, nil
 		case response.Notice != "":
 			notice(response.Notice)
 		}
@@ -66,7 +72,7 @@ func (s *Stream) Wait(stdout, stderr io.Writer) (exit *holdfast.ContainerExit, _
 			return exit, nil
 		}
 		if err != nil {
-			return nil, Lost(err, "the manager")
+			return nil, s.explain(err)
 		}
 		if err := errors.Join(write(stdout, response.Stdout), write(stderr, response.Stderr)); err != nil {
 			return nil, err
@@ -157,9 +163,33 @@ func (f filler) Read(buffer []byte) (n int, err error) {
 	return n, err
 }
 
+// explainEnd describes the error of a stream. A manager closes the connection of a certificate that it no longer accepts, and its reason
+// does not arrive if unread output is in the way. So after a lost connection, explainEnd makes an empty call to see whether it is refused.
+func explainEnd(ctx context.Context, c holdfast.ContainersClient, err error) error {
+	if !isLost(err) {
+		return errkind.FromStatus(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	raw, answer := c.Open(ctx)
+	if answer == nil {
+		raw.Send(&holdfast.ContainerRequest{}) //nolint:errcheck,gosec // Recv returns the reason
+		_, answer = raw.Recv()
+	}
+	if refusal := errkind.FromStatus(answer); errkind.Is(refusal, errkind.NotAllowed) {
+		return refusal
+	}
+	return Lost(err, "the manager")
+}
+
+func isLost(err error) bool {
+	s, isGRPC := status.FromError(errors.Unwrap(errkind.FromStatus(err)))
+	return isGRPC && s.Code() == codes.Unavailable
+}
+
 // Lost replaces gRPC's text for a broken connection to a manager. It returns the errors that a manager has sent unchanged.
 func Lost(err error, manager string) error {
-	if s, isGRPC := status.FromError(errors.Unwrap(errkind.FromStatus(err))); isGRPC && s.Code() == codes.Unavailable {
+	if isLost(err) {
 		return errkind.New(errkind.UnknownOutcome, "the connection to %s was lost", manager).
 			WithHint("a command that had started may still be running in the container")
 	}

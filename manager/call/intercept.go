@@ -1,7 +1,6 @@
 package call
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -214,9 +213,9 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	if caller.Cluster != "" || caller.via.Cluster != "" {
 		ctx := WithCaller(stream.Context(), caller)
 		if !caller.expires().IsZero() {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithDeadline(ctx, caller.expires())
-			defer cancel()
+			var finish func(error) error
+			ctx, finish = i.guard(ctx, caller, info.FullMethod)
+			defer func() { err = finish(err) }()
 		}
 		stream = &peerStream{stream, ctx, i, caller, info.FullMethod, 0}
 	} else {
@@ -254,8 +253,8 @@ type localStream struct {
 // Context implements grpc.ServerStream.
 func (s localStream) Context() context.Context { return s.ctx }
 
-// peerStream is a stream to somebody with a certificate. It ends when a person's certificate expires, and sends nothing more
-// to or through somebody whose certificate is no longer accepted.
+// peerStream is a stream to somebody with a certificate. It sends nothing more to or through
+// somebody whose certificate is no longer accepted.
 type peerStream struct {
 	grpc.ServerStream
 	ctx    context.Context
@@ -271,8 +270,7 @@ func (s *peerStream) Context() context.Context { return s.ctx }
 // SendMsg implements grpc.ServerStream.
 func (s *peerStream) SendMsg(reply any) (err error) {
 	if _, at := s.i.Position(); at != s.at { // a watch sends many messages for one revision
-		m, now := s.i.Methods[s.method], s.i.withRole(s.caller)
-		if err := cmp.Or(s.i.accept(now, m.Class), authorize(now, s.method, m.Callers)); err != nil {
+		if err := s.i.recheck(s.caller, s.method); err != nil {
 			return err
 		}
 		s.at = at

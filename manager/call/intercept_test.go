@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -164,7 +165,7 @@ func TestCertificateExpires(t *testing.T) {
 				}
 				return nil
 			})
-			if err != nil || ended != c.expires {
+			if errkind.Is(errkind.FromStatus(err), errkind.NotAllowed) != c.expires || ended != c.expires {
 				t.Errorf("%s: the stream has ended: %v, %v", c.role, ended, err)
 			}
 			_, err = i.Unary(ctx, nil, &grpc.UnaryServerInfo{FullMethod: "m"}, func(context.Context, any) (any, error) { return nil, nil })
@@ -173,6 +174,33 @@ func TestCertificateExpires(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A silent stream must report a revocation before the manager closes its connection, which happens after a second.
+func TestRevokedDuringSilentStream(t *testing.T) {
+	for _, role := range []ca.Role{ca.Admin, ca.Viewer} {
+		synctest.Test(t, func(t *testing.T) {
+			var revoked atomic.Bool
+			i := call.Interceptor{
+				Methods: map[string]call.Method{"m": {Class: call.Local, Callers: call.Readers}}, Cluster: "c",
+				Blocked: func(ca.Identity) error { return nil }, Position: func() (uint64, uint64) { return 1, 1 },
+				Outdated: func(ca.Identity, ca.Proof) error {
+					return map[bool]error{true: errkind.New(errkind.NotAllowed, "was revoked")}[revoked.Load()]
+				},
+			}
+			const revokedAfter = time.Minute + time.Millisecond
+			time.AfterFunc(revokedAfter, func() { revoked.Store(true) })
+			start, ctx := time.Now(), with(t.Context(), ca.Identity{Name: "n", Role: role, Cluster: "c"})
+			err := i.Stream(nil, stream{ctx: ctx}, &grpc.StreamServerInfo{FullMethod: "m"}, func(_ any, s grpc.ServerStream) error {
+				<-s.Context().Done()
+				return s.Context().Err()
+			})
+			delay := time.Since(start) - revokedAfter
+			if !errkind.Is(errkind.FromStatus(err), errkind.NotAllowed) || delay < 0 || delay > time.Second/2 {
+				t.Errorf("%s: got %v after %v", role, err, delay)
+			}
+		})
+	}
 }
 
 // stream is a stream with a context.

@@ -158,7 +158,7 @@ func TestExecEnds(t *testing.T) {
 	}
 	v.types("after the elections\r", "heard after the elections")
 	s.eventually("ctl cluster client-cert revoke jane", 0, "")
-	v.ends("error: .*(revoked|connection to the manager was lost)", 4, 5)
+	v.ends("error: .*revoked", 4)
 
 	v = s.converse(0, "--socket", s.sockets[other])
 	s.expect("ctl cluster update --exec=false", 0, "")

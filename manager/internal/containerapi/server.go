@@ -155,8 +155,7 @@ func (s *Server) checkAllowed() error {
 	return nil
 }
 
-// supervise ends a call once it is no longer allowed. Each response that is sent also checks the caller's certificate, so empty responses
-// end a silent stream whose certificate was revoked.
+// supervise ends a call once the cluster no longer allows it. Package call does the same for the caller's certificate.
 func (s *Server) supervise(ctx context.Context, peer *stream) {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
@@ -169,7 +168,6 @@ func (s *Server) supervise(ctx context.Context, peer *stream) {
 		if err := s.checkAllowed(); err != nil {
 			peer.abort(err)
 		}
-		peer.probe()
 	}
 }
 

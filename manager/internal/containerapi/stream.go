@@ -22,10 +22,6 @@ type stream struct {
 func (s *stream) send(r *holdfast.ContainerResponse) error {
 	s.sending.Lock()
 	defer s.sending.Unlock()
-	return s.sendLocked(r)
-}
-
-func (s *stream) sendLocked(r *holdfast.ContainerResponse) error {
 	if s.closed.Load() {
 		return io.ErrClosedPipe
 	}
@@ -35,19 +31,6 @@ func (s *stream) sendLocked(r *holdfast.ContainerResponse) error {
 
 // close stops all further sending. It does not wait for a send that is blocked, because that ends with the call.
 func (s *stream) close() { s.closed.Store(true) }
-
-// probe sends an empty response in the background, unless a response is being sent already. An error ends the call.
-func (s *stream) probe() {
-	if !s.sending.TryLock() {
-		return
-	}
-	go func() {
-		defer s.sending.Unlock()
-		if err := s.sendLocked(&holdfast.ContainerResponse{}); err != nil {
-			s.abort(err)
-		}
-	}()
-}
 
 func (s *stream) notice(text string) {
 	s.send(&holdfast.ContainerResponse{Notice: text}) //nolint:errcheck,gosec // the call ends if the caller is gone
