@@ -40,6 +40,7 @@ type Config struct {
 	given       map[string]entry // in DOCKER_AUTH_CONFIG
 	path        string
 	environment []string
+	certsDirs   []string
 }
 
 // entry is what "docker login" stores for a registry if there is no credential helper.
@@ -70,7 +71,7 @@ func Load(environ []string, lookup func(name string) (string, bool)) (*Config, e
 	if dir == "" && home != "" {
 		dir = filepath.Join(home, ".docker")
 	}
-	c := &Config{path: filepath.Join(dir, "config.json"), environment: environ}
+	c := &Config{path: filepath.Join(dir, "config.json"), environment: environ, certsDirs: certsDirs(home, lookup)}
 	if text, _ := lookup(authVariable); text != "" {
 		var given Config
 		if json.Unmarshal([]byte(text), &given) != nil { // the error would quote a part of the secret

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 	"golang.org/x/sync/errgroup"
 
 	"holdfast/api"
@@ -59,7 +61,10 @@ func (c *Config) resolveAt(ctx context.Context, transport http.RoundTripper, dom
 	// Public images need no credentials, so a broken credential helper matters only if a lookup fails. The helper is not subject to
 	// the registry's time limit, because it may ask the user for a passphrase.
 	stored, credentialsErr := c.find(ctx, serverName(domain))
-	options := remoteOptions(transport, stored)
+	certs, certsErr := readCertificates(c.certsDirs, domain) // this error also matters only if a lookup fails
+	transport, release := certs.apply(transport)
+	defer release()
+	options := remoteOptions(transport, domain, stored)
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -73,7 +78,7 @@ func (c *Config) resolveAt(ctx context.Context, transport http.RoundTripper, dom
 			answer, err := inspect(ctx, l.image, options)
 			*l.answer = answer
 			if err != nil {
-				l.answer.Err = failure(ctx, domain, err, credentialsErr)
+				l.answer.Err = failure(ctx, domain, err, credentialsErr, certsErr)
 			}
 			silence.Reset(patience)
 			return nil
@@ -82,16 +87,18 @@ func (c *Config) resolveAt(ctx context.Context, transport http.RoundTripper, dom
 	group.Wait() //nolint:errcheck // the errors are in the answers
 }
 
-// failure returns the error of a lookup as it is shown to the user.
-func failure(ctx context.Context, domain string, err, credentialsErr error) error {
+// failure returns the error of a lookup as it is shown to the user. causes are the earlier errors that may explain it, or nil.
+func failure(ctx context.Context, domain string, err error, causes ...error) error {
 	text := fmt.Sprintf("registry %s: %s", domain, explain(ctx, err))
-	if credentialsErr != nil {
-		text += fmt.Sprintf(" (%v)", credentialsErr)
+	for _, cause := range causes {
+		if cause != nil {
+			text += fmt.Sprintf(" (%v)", cause)
+		}
 	}
 	return errors.New(text)
 }
 
-func remoteOptions(transport http.RoundTripper, stored credentials) []remote.Option {
+func remoteOptions(transport http.RoundTripper, domain string, stored credentials) []remote.Option {
 	auth := authn.Anonymous
 	if stored != (credentials{}) {
 		transport = encrypted{transport}
@@ -100,7 +107,7 @@ func remoteOptions(transport http.RoundTripper, stored credentials) []remote.Opt
 		})
 	}
 	return []remote.Option{
-		remote.WithAuth(auth), remote.WithTransport(transport), remote.WithUserAgent("holdfast-ctl"),
+		remote.WithAuth(auth), remote.WithTransport(allowOwnRealm(transport, domain)), remote.WithUserAgent("holdfast-ctl"),
 		remote.WithRetryBackoff(remote.Backoff{Duration: 200 * time.Millisecond, Steps: 2}), // the default waits for 4 seconds
 	}
 }
@@ -118,11 +125,18 @@ func inspect(ctx context.Context, image reference.Named, options []remote.Option
 	if err != nil {
 		return Answer{}, err
 	}
+	manifest.MediaType = withoutParameters(manifest.MediaType)
 	platforms, err := platformsOf(manifest)
 	if err != nil {
 		return Answer{}, err
 	}
 	return Answer{Digest: manifest.Digest.String(), Platforms: platforms}, nil
+}
+
+// withoutParameters returns the media type in a Content-Type header, to which some registries and proxies add a charset.
+func withoutParameters(header types.MediaType) types.MediaType {
+	mediaType, _, _ := strings.Cut(string(header), ";")
+	return types.MediaType(strings.ToLower(strings.TrimSpace(mediaType)))
 }
 
 // remoteName converts a reference part by part, because go-containerregistry parses some names differently from Docker.

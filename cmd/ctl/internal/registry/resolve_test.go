@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -262,6 +263,58 @@ func TestResolveOverPlainHTTP(t *testing.T) {
 		transport := withoutTLS{registrytest.Transport{Handler: r}}
 		if got := c.Resolve(t.Context(), transport, parseAll(t, tt.host+"/app:1"))[0]; !strings.HasSuffix(fmt.Sprint(got.Err), tt.want) {
 			t.Errorf("%s, with credentials %v: %v, want %s", tt.host, tt.login, got.Err, tt.want)
+		}
+	}
+}
+
+func TestResolveIgnoresParametersOfContentType(t *testing.T) {
+	for format, platforms := range map[types.MediaType]int{
+		registrytest.Index: 1, registrytest.List: 1, registrytest.Image: 1, registrytest.OCIImage: 0,
+	} {
+		for _, parameters := range []string{"; charset=utf-8", " ;a=b;c"} {
+			r := registrytest.New()
+			digest := push(t, r, "app:1", format, "linux/amd64")
+			got := resolveWith(t.Context(), t, &Config{}, func(w http.ResponseWriter, req *http.Request) {
+				plain := httptest.NewRecorder()
+				r.ServeHTTP(plain, req)
+				w.Header().Set("Content-Type", plain.Header().Get("Content-Type")+parameters)
+				plain.Body.WriteTo(w) //nolint:errcheck // a recorder does not fail
+			}, "r.test/app:1")[0]
+			if got.Digest != digest || len(got.Platforms) != platforms {
+				t.Errorf("%s%s: got %+v", format, parameters, got)
+			}
+		}
+	}
+}
+
+func TestResolveWithTokenServiceAtPrivateAddress(t *testing.T) {
+	r := registrytest.New()
+	digest := push(t, r, "app:1", registrytest.Index, "linux/amd64")
+	for _, tt := range []struct{ registry, realm, wantErr string }{
+		{"127.0.0.1:5000", "https://127.0.0.1:5000/token", ""},
+		{"127.0.0.1:5000", "https://127.0.0.1:5001/token", ""},
+		{"127.0.0.1:5000", "https://127.0.0.1/token", ""},
+		{"127.0.0.1", "https://127.0.0.1:5001/token", ""},
+		{"[::1]:5000", "https://[::1]:5001/token", ""},
+		{"127.0.0.1:5000", "http://127.0.0.1:5001/token", "not allowed for a secure registry"},
+		{"127.0.0.1:5000", "https://127.0.0.10:5001/token", "private or link-local"},
+		{"127.0.0.1:5000", "https://127.0.0.1:5001@127.0.0.2/token", "private or link-local"},
+		{"r.test", "https://127.0.0.1:5001/token", "private or link-local"},
+	} {
+		c := &Config{Auths: map[string]entry{tt.registry: {Username: "u", Password: "p"}}}
+		got := resolveWith(t.Context(), t, c, func(w http.ResponseWriter, req *http.Request) {
+			switch _, password, _ := req.BasicAuth(); {
+			case "https://"+req.Host+req.URL.Path == tt.realm && req.URL.Host == req.Host && password == "p":
+				fmt.Fprint(w, `{"token": "good"}`) //nolint:errcheck // a recorder does not fail
+			case req.Header.Get("Authorization") == "Bearer good":
+				r.ServeHTTP(w, req)
+			default:
+				w.Header().Set("WWW-Authenticate", `Bearer realm="`+tt.realm+`",service="test"`)
+				w.WriteHeader(http.StatusUnauthorized)
+			}
+		}, tt.registry+"/app:1")[0]
+		if (got.Digest == digest) != (tt.wantErr == "") || !strings.Contains(fmt.Sprint(got.Err), tt.wantErr) {
+			t.Errorf("%s with the realm %s: got %q, %v", tt.registry, tt.realm, got.Digest, got.Err)
 		}
 	}
 }
