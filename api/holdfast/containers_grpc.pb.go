@@ -31,7 +31,7 @@ const (
 // Containers runs commands in the containers of running tasks, and copies files to and from them. Only admins may call it.
 type ContainersClient interface {
 	// Open performs one operation on a container. The first request must be "begin". The manager may send notices, then
-	// sends "begun", and then the output. It also sends empty responses, which the caller must ignore.
+	// sends "begun", and then the output. It may also send empty responses, which the caller must ignore.
 	Open(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ContainerRequest, ContainerResponse], error)
 }
 
@@ -63,7 +63,7 @@ type Containers_OpenClient = grpc.BidiStreamingClient[ContainerRequest, Containe
 // Containers runs commands in the containers of running tasks, and copies files to and from them. Only admins may call it.
 type ContainersServer interface {
 	// Open performs one operation on a container. The first request must be "begin". The manager may send notices, then
-	// sends "begun", and then the output. It also sends empty responses, which the caller must ignore.
+	// sends "begun", and then the output. It may also send empty responses, which the caller must ignore.
 	Open(grpc.BidiStreamingServer[ContainerRequest, ContainerResponse]) error
 	mustEmbedUnimplementedContainersServer()
 }
