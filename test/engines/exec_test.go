@@ -135,6 +135,23 @@ func (s *execSite) checkRelay(i int) {
 	s.eventually(events+" | cut -d. -f1 | sort -u", 0, "^web\n$")
 }
 
+// TestCopyFromEndedTask copies from the only task of a node after it has failed. The task has a config and a secret.
+func TestCopyFromEndedTask(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	s := newExecSite(t, 1, defaultEngine())
+	image := s.engines[0].must("images", "--quiet", "--no-trunc")
+	s.expect("ctl service rm web && echo site | ctl config create site - && echo key | ctl secret create key -", 0, "")
+	s.expect("ctl service create -d --name once --restart-condition none --config source=site,target=/conf/site --secret key "+
+		image+" exit", 0, "")
+	s.eventually("ctl service cp once.1:/app copy && cmp copy "+testcluster.Binaries(t)+"/app", 0, "which has ended")
+	s.expect("ctl task cp $(docker service ps -q once):/app by-id && cmp copy by-id", 0, "^$")
+	s.expect("ctl service cp copy once.1:/", 7, "no running task")
+	s.expect("ctl service cp once.1:/run/secrets/key key", 6, "is the secret key")
+	s.expect("ctl service cp once.1:/conf . && find conf", 0, "skipped site, which is the config site.*\nconf\n$")
+	s.expect("ctl service cp once.1:/conf - 2>/dev/null | tar -t", 0, "^conf/\n$")
+}
+
 // TestExecEnds covers the refusals, and each way in which a stream ends before its command.
 func TestExecEnds(t *testing.T) {
 	prereq.Long(t)
