@@ -7,8 +7,8 @@
 package containerapi
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -93,7 +93,7 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 		return err
 	}
 	entry := s.newEntry(ctx, first.Begin, t)
-	if err := errors.Join(entry.invalid, s.checkAllowed()); err != nil {
+	if err := cmp.Or(entry.invalid, s.checkAllowed(), checkContainer(t, first.Begin)); err != nil {
 		entry.end(err)
 		return err
 	}
@@ -155,8 +155,7 @@ func (s *Server) checkAllowed() error {
 	return nil
 }
 
-// supervise ends a call once it is no longer allowed. Each response that is sent also checks the caller's certificate, so empty responses
-// end a silent stream whose certificate was revoked.
+// supervise ends a call once the cluster no longer allows it. Package call does the same for the caller's certificate.
 func (s *Server) supervise(ctx context.Context, peer *stream) {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
@@ -169,7 +168,6 @@ func (s *Server) supervise(ctx context.Context, peer *stream) {
 		if err := s.checkAllowed(); err != nil {
 			peer.abort(err)
 		}
-		peer.probe()
 	}
 }
 

@@ -3,7 +3,6 @@ package taskexec
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -43,7 +42,8 @@ Write the path in the container as ` + n.placeholder + `:PATH. If the destinatio
 copied into it. To copy only the contents of a directory, end the source with "/.". Use "-" as the local path to read or
 write a tar archive.
 
-The copies belong to root in the container, and to you on this machine.`,
+The copies belong to root in the container, and to you on this machine. You can also copy from a task that has ended, as
+long as its node keeps the container. Configs and secrets cannot be copied.`,
 		Example: fmt.Sprintf("  ctl %s cp %s:/etc/nginx/nginx.conf .\n  ctl %[1]s cp ./site %[2]s:/usr/share/nginx", n.name, n.example),
 		Args:    usage.ExactArgs(2),
 		RunE:    n.env.RunLong(o.run),
@@ -73,7 +73,7 @@ func (o *cpOptions) run(ctx context.Context, c *client.Client, args []string) (e
 	case args[1] == "-" && cli.IsTerminal(o.env.Streams.Out):
 		return cli.Usagef("a tar archive is not written to a terminal; redirect the output")
 	}
-	o.c = c
+	o.c, o.orEnded = c, isDownload
 	if o.target, err = o.findOne(ctx, c, name); err != nil {
 		return err
 	}
@@ -119,13 +119,24 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	if nameInside(source) == "." {
 		source = strings.TrimSuffix(path.Join("/", source), "/") + "/." // so that the archive has a top directory
 	}
+	mounted, err := mountedBelow(mountedFiles(o.target.spec), source, newLinkResolver(func(at string) (string, error) {
+		_, resolved, err := o.stat(ctx, at, true)
+		return resolved, err
+	}))
+	if err != nil {
+		return err
+	}
 	begin := &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_CopyFrom{CopyFrom: &holdfast.ContainerPath{Path: source}}}
 	stream, err := o.open(ctx, o.c, o.target, begin)
 	if err != nil {
 		return err
 	}
+	output := stream.Output()
+	defer output.Close()
+	in := o.without(mounted, output)
+	defer in.Close()
 	if destination == "-" {
-		_, err := stream.Wait(o.env.Streams.Out, io.Discard)
+		_, err := io.Copy(o.env.Streams.Out, in)
 		return err
 	}
 	var stat container.PathStat
@@ -136,37 +147,26 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	if err != nil {
 		return err
 	}
-	in := stream.Output()
-	defer in.Close()
-	if err := archive.Extract(in, target, o.skipped); err != nil {
+	if err := archive.Extract(in, target, stat.Mode.IsDir(), o.skipped); err != nil {
 		return fmt.Errorf("could not copy to %s: %w", destination, err)
 	}
 	_, err = io.Copy(io.Discard, in) // the end of the stream says whether the archive is complete
 	return err
 }
 
-// localTarget returns the path that a copied file or directory gets. It never depends on a name that the container has sent.
-func localTarget(destination, name string, isDir bool) (string, error) {
-	switch info, err := os.Stat(destination); {
-	case errors.Is(err, fs.ErrNotExist) && !isDir && os.IsPathSeparator(destination[len(destination)-1]):
-		return "", errkind.New(errkind.NotFound, "the directory %s does not exist", destination)
-	case errors.Is(err, fs.ErrNotExist):
-		return filepath.Clean(destination), nil
-	case err != nil:
-		return "", fmt.Errorf("could not use the destination: %w", err)
-	case info.IsDir():
-		target := filepath.Join(destination, name)
-		// An earlier copy may have left a link here that points anywhere.
-		if inside, err := os.Lstat(target); err == nil && name != "." && inside.Mode()&fs.ModeSymlink != 0 {
-			return "", errkind.New(errkind.Refused, "%s is a symbolic link", target).WithHint("remove it, or choose another destination")
-		}
-		return target, nil
-	case !info.Mode().IsRegular():
-		return "", errkind.New(errkind.Invalid, "%s is neither a directory nor a regular file", destination)
-	case isDir:
-		return "", errkind.New(errkind.Invalid, "a directory cannot be copied onto the file %s", destination)
+// without returns an archive without the mounted files, and tells the user about them.
+func (o *cpOptions) without(mounted []mountedFile, in io.Reader) io.ReadCloser {
+	if len(mounted) == 0 {
+		return io.NopCloser(in)
 	}
-	return filepath.EvalSymlinks(destination)
+	var names []string
+	for _, f := range mounted {
+		o.env.Notef("skipped %s, which is %s; an engine cannot copy configs or secrets", f.path, f.what)
+		names = append(names, f.path)
+	}
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(archive.Omit(w, in, names)) }()
+	return r
 }
 
 func (o *cpOptions) skipped(name string) {
