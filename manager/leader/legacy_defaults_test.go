@@ -73,6 +73,11 @@ func TestLegacyDefaults(t *testing.T) {
 				if got := store.ClusterOf(root); got.Format != c.want || got.LegacyDefaultsUntil != 0 {
 					t.Errorf("the cluster is %v, want format %d and no work left", got, c.want)
 				}
+				for id, want := range map[string]bool{"existing0": true, "later": c.want < store.FormatLeftData} {
+					if got := servicespec.FirstHomeWins(store.ClusterOf(root), store.Services.Get(root, id)); got != want {
+						t.Errorf("the first home wins in the service %s: %t, want %t", id, got, want)
+					}
+				}
 				if s := store.Services.Get(root, "existing0"); s.LegacyDefaults != c.recorded || s.Meta.Generation != 1 {
 					t.Errorf("recorded: %t, want %t; the spec has the generation %d", s.LegacyDefaults, c.recorded, s.Meta.Generation)
 				}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/api"
@@ -119,7 +120,10 @@ func (w *world) shouldServe(s *api.Service, t *api.Task) bool {
 	hasNode := t.Slot != 0 || w.takesTasks(t.NodeID)
 	// The first task of a spec waits for its dependencies. The slot has had its turn while they were still met, or no earlier spec is known.
 	awaitsFirstStart := t.SlotState.GetWait() == api.SlotState_DEPENDENCY && t.Spec.Equal(&s.Spec.Task)
-	return w.past.served[place(t)] && image == server && restarts && hasNode && !awaitsFirstStart
+	// It has taken over a port from another service, whose old tasks keep that port while their update is paused.
+	isOtherPaused := func(o *api.Service) bool { return o.ID != s.ID && paused(o) }
+	awaitsPort := strings.Contains(t.Status.Err, "still publishes port") && slices.ContainsFunc(w.services(), isOtherPaused)
+	return w.past.served[place(t)] && image == server && restarts && hasNode && !awaitsFirstStart && !awaitsPort
 }
 
 func (w *world) breaks(t *api.Task) bool {

@@ -132,7 +132,8 @@ func (w *world) returnsHome(before, after store.ReadTx) string {
 func (w *world) obeysPolicy(before, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
 		old, failed := store.Tasks.Get(before, t.ID), w.past.failures[place(t)]
-		if w.past.upgraded || failed.version != attempt(t) {
+		isRetry := store.Services.Get(after, t.ServiceID).GetUpdateStatus().GetRetrying() // a resumed update tries again at once
+		if w.past.upgraded || failed.version != attempt(t) || isRetry {
 			continue
 		}
 		policy := rules.WithDefaults(&api.Service{Spec: api.ServiceSpec{Task: t.Spec}}).Spec.Task.Restart

@@ -176,13 +176,18 @@ func (r *refounding) begin() (err error) {
 func (r *refounding) write(dir storage.Dir, addr, hostname string) error {
 	ident := newIdentity(r.Created)
 	member := holdfast.Peer{RaftID: ident.RaftID, NodeID: ident.NodeID, Addr: addr, Hostname: hostname}
-	changed := []state.Object{r.cluster}
-	for _, v := range r.volumes {
-		changed = append(changed, v)
-	}
-	image, err := r.store.RefoundWith(r.incarnation, member, changed...)
+	image, err := r.image(member)
 	if err != nil {
 		return err
 	}
 	return raft.Refound(dir, ident, image)
+}
+
+// image returns the state with which the incarnation begins.
+func (r *refounding) image(member holdfast.Peer) (state.Image, error) {
+	changed := []state.Object{r.cluster}
+	for _, v := range r.volumes {
+		changed = append(changed, v)
+	}
+	return r.store.RefoundWith(r.incarnation, member, changed...)
 }
