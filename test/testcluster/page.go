@@ -29,7 +29,18 @@ type View struct {
 // OpenPage starts "ctl ui" with the flags that choose the cluster.
 func OpenPage(t testing.TB, flags ...string) *Page {
 	t.Helper()
-	p := &Page{t: t, Process: StartProgram(t, program(t, "ctl"), "ctl ui", append(flags, "ui", "--no-browser")...)}
+	return awaitPage(t, StartProgram(t, program(t, "ctl"), "ctl ui", append(flags, "ui", "--no-browser")...))
+}
+
+// OpenPageWith is OpenPage for the arguments of env(1): variables, the path of ctl, and its flags.
+func OpenPageWith(t testing.TB, command ...string) *Page {
+	t.Helper()
+	return awaitPage(t, StartProgram(t, "/usr/bin/env", "ctl ui", append(command, "ui", "--no-browser")...))
+}
+
+func awaitPage(t testing.TB, process *Process) *Page {
+	t.Helper()
+	p := &Page{t: t, Process: process}
 	Wait(t, "the address of the page", func(context.Context) error {
 		var ended bool
 		p.URL, _, ended = strings.Cut(p.Stdout(), "\n")

@@ -30,6 +30,7 @@ type plan struct {
 
 type confirmView struct {
 	*plan
+	Target                   target
 	Address, Command, Reason string
 	Changed                  bool // since the user saw an earlier plan
 	Follows                  bool
@@ -43,7 +44,7 @@ func preview(ctx context.Context, q *request) (v confirmView, err error) {
 	if len(v.Departures) > 0 { // the user must have read these, also if a task has come to the node after the plan was shown
 		v.Seen += fmt.Sprintf(" %x", sha256.Sum256(fmt.Appendf(nil, "%q", v.Departures)))
 	}
-	q.Title, v.Follows, v.Reason = v.Title, q.Follows, q.form.Get("reason")
+	q.Title, v.Target, v.Follows, v.Reason = v.Title, q.Target, q.Follows, q.form.Get("reason")
 	var pairs []string
 	for _, name := range []string{"action", "kind", "id", "name", "version", "release", "replicas"} {
 		pairs = append(pairs, name, q.form.Get(name))

@@ -29,6 +29,7 @@ const (
 // request is one request for a view. The exported fields are those of the frame around it.
 type request struct {
 	Title    string
+	Target   target
 	Section  string // the entry of the menu
 	Stale    string // why the view may be out of date
 	Follows  bool   // a Docker swarm
@@ -47,6 +48,12 @@ type request struct {
 	download *download
 }
 
+// target says which cluster the user looks at. All clusters have the same name, so only the ID tells them apart.
+type target struct {
+	Context   string // empty if ctl uses none
+	ClusterID string // empty if the cluster cannot be read
+}
+
 // download is a text file that is sent instead of a view.
 type download struct{ name, text string }
 
@@ -57,6 +64,7 @@ func show[T any](s *Server, name string, read func(context.Context, *request) (T
 		defer cancel()
 		q := &request{server: s, client: s.cfg.Client, At: s.cfg.Clock(), status: http.StatusOK}
 		q.Viewer = s.cfg.User != nil && s.cfg.User.Owner.Role == ca.Viewer
+		q.Target.Context = s.cfg.Context
 		q.Count, _ = s.changes.now()
 		var data T
 		ctx, err := q.begin(ctx, r)
@@ -99,7 +107,7 @@ func (q *request) readCluster(ctx context.Context) error {
 	if len(found) > 0 {
 		q.cluster = found[0]
 	}
-	q.Follows = q.cluster.Follows != ""
+	q.Follows, q.Target.ClusterID = q.cluster.Follows != "", q.cluster.ID
 	return err
 }
 

@@ -36,6 +36,7 @@ type Config struct {
 	Client      *client.Client
 	Clock       func() time.Time
 	User        *ca.Certificate // nil at a manager's socket
+	Context     string          // the name of ctl's context; empty if a socket or an address was given
 	TargetFlags []string        // that make ctl call the same cluster
 }
 

@@ -41,8 +41,11 @@ share the URL.`,
 }
 
 func (o *options) run(ctx context.Context, env *command.Env, c *client.Client) error {
-	cfg := page.Config{Client: c, Clock: env.Clock, TargetFlags: env.TargetFlags()}
-	var err error
+	name, err := contextOf(env)
+	if err != nil {
+		return err
+	}
+	cfg := page.Config{Client: c, Clock: env.Clock, Context: name, TargetFlags: targetFlags(env, name)}
 	if cfg.User, err = userOf(env); err != nil {
 		return err
 	}
