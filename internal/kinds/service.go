@@ -74,6 +74,9 @@ func UsesData(spec *api.TaskSpec, id string) bool {
 	return slices.Contains(secretsOf(spec), id) || slices.Contains(configsOf(spec), id)
 }
 
+// DataOf returns the IDs of the secrets and configs that tasks with a spec get.
+func DataOf(spec *api.TaskSpec) []string { return slices.Concat(secretsOf(spec), configsOf(spec)) }
+
 // NetworksOf returns the networks of a service. If its tasks have none, it uses those of the
 // spec itself, an older form.
 func NetworksOf(s *api.ServiceSpec) []string {

@@ -3,10 +3,12 @@ package rules
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/internal/inuse"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
@@ -108,18 +110,10 @@ func (k dataKind[T]) remove(tx *store.Tx, id string) (T, error) {
 	if err != nil {
 		return o, err
 	}
-	if err := notUsedByServices(tx, k.users(id), func(s *api.Service) bool { return needsData(s, id) }); err != nil {
+	usesIt := func(s *api.Service) bool { return slices.Contains(inuse.Data(s), id) }
+	if err := notUsedByServices(tx, k.users(id), usesIt); err != nil {
 		var zero T
 		return zero, errkind.Naming(err, k.table.Noun(), k.table.Name(o))
 	}
 	return k.table.Delete(tx, id)
-}
-
-// needsData reports whether a service that refers to a secret or config prevents its removal. The spec from before an update does so only
-// while the update is held up, when tasks still start with that spec. Otherwise Swarm's users remove it right after they begin the update.
-func needsData(s *api.Service, id string) bool {
-	status := s.UpdateStatus
-	heldUp := status.GetState() == api.UpdateStatus_PAUSED || status.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY
-	inCanaryPhase := hasCanaries(s) && !status.Canary.GetPromoted()
-	return kinds.UsesData(&s.Spec.Task, id) || heldUp || inCanaryPhase || status.GetRetrying()
 }

@@ -3,12 +3,13 @@ package rules
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/internal/inuse"
 	"holdfast/internal/kinds"
-	"holdfast/internal/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/query"
@@ -129,7 +130,8 @@ func RemoveNetwork(tx *store.Tx, id string) (*api.Network, error) {
 	if IsPredefined(n) {
 		return nil, errkind.New(errkind.Refused, "is predefined and cannot be removed").On(store.Networks.Noun(), name)
 	}
-	if err := notUsedByServices(tx, store.ByNetworkID(id), func(*api.Service) bool { return true }); err != nil {
+	usesIt := func(s *api.Service) bool { return slices.Contains(inuse.Networks(s), id) }
+	if err := notUsedByServices(tx, store.ByNetworkID(id), usesIt); err != nil {
 		return nil, errkind.Naming(err, store.Networks.Noun(), name)
 	}
 	if err := notUsedByTasks(tx, store.ByNetworkID(id)); err != nil {
@@ -172,9 +174,9 @@ func notUsedByTasks(tx store.ReadTx, users store.By) error {
 		return err
 	}
 	var names query.Names
+	hasControllers := allocator.Enabled(tx)
 	for t := range found {
-		// The controllers are about to stop the tasks of a removed service. docker stack rm does not wait for that.
-		if task.Live(t) && (t.ServiceID == "" || store.Services.Version(tx, t.ServiceID) != 0 || !allocator.Enabled(tx)) {
+		if inuse.TaskHoldsNetworks(t, store.Services.Version(tx, t.ServiceID) != 0, hasControllers) {
 			names.Add(kinds.TaskName(t))
 		}
 	}
@@ -193,11 +195,8 @@ func ingressNotNeeded(tx store.ReadTx) error {
 	}
 	var names query.Names
 	for s := range found {
-		for _, p := range s.Spec.Endpoint.GetPorts() {
-			if p.PublishMode == api.PortConfig_INGRESS {
-				names.Add(s.Spec.Annotations.Name)
-				break
-			}
+		if inuse.Ingress(s) {
+			names.Add(s.Spec.Annotations.Name)
 		}
 	}
 	if names.Count() == 0 {

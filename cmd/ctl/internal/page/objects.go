@@ -3,7 +3,6 @@ package page
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/gogo/protobuf/types"
@@ -32,7 +31,7 @@ type objectRow struct {
 	ID, Name string
 	Cells    []string
 	Updated  *types.Timestamp
-	Users    some[string] // the names of services
+	Users    some[link]
 }
 
 // objects returns the view that lists the objects of a kind. The managers search and sort, because there can be very many resources.
@@ -54,12 +53,11 @@ func objects(k *kinds.Kind, title string, columns ...string) func(context.Contex
 		if err != nil {
 			return v, err
 		}
-		var services []*api.Service
 		v.More = found.Remaining
+		var users map[string][]link
 		if v.HasUsers && len(found.Objects) > 0 {
-			services, err = command.FindAs[*api.Service](ctx, q.client, kinds.Service(), holdfast.Selector{})
+			users, err = readUsers(ctx, q, k, found.Objects)
 		}
-		users := usersOf(services, k.Number)
 		for _, wrapped := range found.Objects {
 			if o := wrapped.Value(); o != nil {
 				v.Rows = append(v.Rows, objectRow{
@@ -85,45 +83,4 @@ func cellsOf(o kinds.Object) []string {
 		return []string{excerpt(command.ValueText(o.Payload), maxValueLength), excerpt(command.ValueText(o.Status), maxValueLength)}
 	}
 	return nil
-}
-
-// usersOf returns the sorted names of the services that use objects of a kind, by the IDs of these objects.
-func usersOf(services []*api.Service, kind holdfast.Kind) map[string][]string {
-	users := map[string][]string{}
-	for _, s := range services {
-		for _, id := range usedBy(s, kind) {
-			users[id] = append(users[id], s.Spec.Annotations.Name)
-		}
-	}
-	for id, names := range users {
-		slices.Sort(names)
-		users[id] = slices.Compact(names)
-	}
-	return users
-}
-
-// usedBy returns the IDs of the objects of a kind that a service uses. An ID can occur more than once.
-func usedBy(s *api.Service, kind holdfast.Kind) (ids []string) {
-	switch c := s.Spec.Task.GetContainer(); kind {
-	case holdfast.Kind_KIND_NETWORK:
-		ids = kinds.NetworksOf(&s.Spec)
-		for _, ip := range s.Endpoint.GetVirtualIPs() { // the spec does not name the ingress network
-			ids = append(ids, ip.GetNetworkID())
-		}
-	case holdfast.Kind_KIND_SECRET:
-		for _, r := range c.GetSecrets() {
-			ids = append(ids, r.GetSecretID())
-		}
-	case holdfast.Kind_KIND_VOLUME: // a mount has no ID, so its source stands for one
-		for _, m := range c.GetMounts() {
-			if m.GetType() == api.Mount_CLUSTER {
-				ids = append(ids, strings.ToLower(m.Source))
-			}
-		}
-	case holdfast.Kind_KIND_CONFIG:
-		for _, r := range c.GetConfigs() {
-			ids = append(ids, r.GetConfigID())
-		}
-	}
-	return ids
 }

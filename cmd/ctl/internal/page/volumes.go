@@ -55,12 +55,22 @@ func volumes(ctx context.Context, q *request) (volumesView, error) {
 		return v, err
 	}
 	nodes, err := rollout.NodesByID(ctx, q.client)
-	users, shown := usersOf(services, holdfast.Kind_KIND_VOLUME), first(all, maxObjects)
+	users, shown := usersOf(services, clusterSources), first(all, maxObjects)
 	v.Rows = some[volumeRow]{All: shown.All, More: shown.More}
 	for _, o := range shown.First {
 		v.Rows.First = append(v.Rows.First, volumeRowOf(o, nodes, users))
 	}
 	return v, err
+}
+
+// clusterSources returns the sources of a service's cluster mounts, in lower case. A mount has no ID, so its source stands for one.
+func clusterSources(s *api.Service) (sources []string) {
+	for _, m := range s.Spec.Task.GetContainer().GetMounts() {
+		if m.GetType() == api.Mount_CLUSTER {
+			sources = append(sources, strings.ToLower(m.Source))
+		}
+	}
+	return sources
 }
 
 // volumeRowOf returns the row of a volume. users has the names of services by the sources of their cluster mounts, in lower case.
