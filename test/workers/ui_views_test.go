@@ -45,11 +45,13 @@ func TestPageShowsSettings(t *testing.T) {
 	f.change("resource", "apply", "-f", f.write("all.yml", `[{kind: widget, name: door, value: "<b>"}, {kind: part, name: door, value: 7}]`))
 	f.serve(1, "--env", "LEVEL=<i>chatty", "--constraint", "node.labels.gpu==true", "--reserve-cpu", "0.5", "--limit-memory", "64m",
 		"--mount", "type=volume,source=data,target=/data,readonly", "--network", "name=back,alias=api", "--publish", "80:80",
-		"--secret", "source=key,target=tls.key", "--config", "settings", "--replicas-max-per-node", "2")
+		"--secret", "source=key,target=tls.key", "--config", "settings", "--replicas-max-per-node", "2",
+		"--health-cmd", "probe <b>", "--health-interval", "5s", "--health-retries", "2", "--mount", "type=tmpfs,target=/tmp,tmpfs-size=8m")
 
 	web := says(t, p.Get("service?name=web"), ok, "Environment LEVEL=<i>chatty", "Constraints node.labels.gpu==true",
 		"Placement at most 2 on each node", "Reservations 0.5 CPUs", "Limits 64MiB of memory", "Mounts data → /data volume, read-only",
-		"Networks back as api", "Secrets key as tls.key", "Configs settings")
+		"Networks back as api", "Secrets key as tls.key", "Configs settings",
+		"Health check probe <b> every 5s, unhealthy after 2 failures", "/tmp tmpfs, 8MiB")
 	if strings.Index(web.HTML, `id="tasks"`) > strings.Index(web.HTML, `id="versions"`) {
 		t.Error("the versions come before the tasks")
 	}
@@ -104,16 +106,16 @@ func TestPageShowsVolumes(t *testing.T) {
 	f := &fleet{Cluster: testcluster.New(t, 1), t: t}
 	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
 	says(t, p.Get("volumes"), ok, "There are no cluster volumes")
-	f.change("volume", "create", "--driver", "absent", "--type", "mount", "--group", "<b>fast", "data")
+	f.change("volume", "create", "--driver", "absent", "--type", "mount", "--group", "<b>fast", "--required-bytes", "1g", "data")
 	f.change("volume", "create", "--driver", "absent", "--availability", "pause", "spare")
 	f.serve(0, "--mount", "type=cluster,source=group:<b>fast,target=/data")
 
 	web := says(t, p.Get("service?name=web"), ok, "group:<b>fast → /data cluster")
 	list := says(t, p.Follow(web, "group:&lt;b&gt;fast → /data"), ok,
-		"data absent <b>fast mount, single node, one task active pending creation", "web")
+		"data 1GiB requested absent <b>fast mount, single node, one task active pending creation", "web")
 	if strings.Contains(list.Text(), "spare") {
 		t.Errorf("the search for a group finds another volume: %s", list.Text())
 	}
 	says(t, p.Get("volumes?text=sp"), ok, "block, single node, one task pause", "no service")
-	says(t, p.Follow(p.Await("", "pending creation Volume data"), "Volume data"), ok, "data absent")
+	says(t, p.Follow(p.Await("", "pending creation Volume data"), "Volume data"), ok, "data 1GiB requested absent")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/docker/go-units"
+	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -56,6 +57,7 @@ func settingsOf(spec *api.ServiceSpec, networks map[string]string) (all []settin
 	add("Arguments", plain(commandLine(c.GetArgs())))
 	add("User", plain(c.GetUser()))
 	add("Environment", plain(c.GetEnv()...))
+	add("Health check", healthValues(c.GetHealthcheck()))
 	add("Constraints", plain(spec.Task.Placement.GetConstraints()...))
 	add("Placement", placementValues(spec.Task.Placement))
 	add("Reservations", plain(resourcesText(resources.GetReservations())))
@@ -103,6 +105,43 @@ func scheduleValues(s *api.Schedule) []settingValue {
 	return []settingValue{{link{Text: s.Cron}, note}}
 }
 
+// healthValues shows only what the spec sets. The engine takes the rest from the image.
+func healthValues(h *api.HealthConfig) []settingValue {
+	var options []string
+	for _, option := range []struct {
+		name  string
+		value *types.Duration
+	}{
+		{"every", h.GetInterval()},
+		{"timeout", h.GetTimeout()},
+		{"start period", h.GetStartPeriod()},
+		{"start interval", h.GetStartInterval()},
+	} {
+		if d, err := types.DurationFromProto(option.value); err == nil && d > 0 {
+			options = append(options, option.name+" "+d.String())
+		}
+	}
+	if h.GetRetries() > 0 {
+		options = append(options, "unhealthy after "+count(int(h.Retries), "failure"))
+	}
+	v := settingValue{Note: strings.Join(options, ", ")}
+	switch test := h.GetTest(); {
+	case len(test) == 0 && len(options) == 0:
+		return nil
+	case len(test) == 0:
+		v.Text = "the image's command"
+	case test[0] == "NONE":
+		return plain("disabled")
+	case test[0] == "CMD-SHELL":
+		v.Text = strings.Join(test[1:], " ")
+	case test[0] == "CMD":
+		v.Text = commandLine(test[1:])
+	default:
+		v.Text = commandLine(test)
+	}
+	return []settingValue{v}
+}
+
 func placementValues(p *api.Placement) []settingValue {
 	var texts []string
 	for _, preference := range p.GetPreferences() {
@@ -142,6 +181,9 @@ func mountValues(mounts []*api.Mount) (values []settingValue) {
 		}
 		if m.GetType() == api.Mount_CLUSTER {
 			v.URL = address("volumes", "text", m.Source)
+		}
+		if size := m.GetTmpfsOptions().GetSizeBytes(); size > 0 {
+			v.Note += ", " + units.BytesSize(float64(size))
 		}
 		if m.GetReadonly() {
 			v.Note += ", read-only"

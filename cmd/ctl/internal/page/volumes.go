@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/docker/go-units"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
@@ -25,10 +27,10 @@ type volumesView struct {
 
 // volumeRow leaves out the options of the driver, which can contain passwords.
 type volumeRow struct {
-	ID, Name, Driver, Group, Access, Availability, Failure string
-	State                                                  state
-	Nodes                                                  some[link]
-	Users                                                  some[string] // the names of services
+	ID, Name, Driver, Group, Size, Access, Availability, Failure string
+	State                                                        state
+	Nodes                                                        some[link]
+	Users                                                        some[string] // the names of services
 }
 
 func readVolumes(ctx context.Context, q *request) ([]*api.Volume, error) {
@@ -78,7 +80,7 @@ func volumeRowOf(o *api.Volume, nodes map[string]*api.Node, users map[string][]s
 	row := volumeRow{
 		ID: o.ID, Name: o.Spec.Annotations.Name, Driver: o.Spec.Driver.GetName(), Group: o.Spec.Group,
 		Access: accessText(o.Spec.AccessMode), Availability: display.Word(o.Spec.Availability),
-		State: volumeState(o), Failure: clustervolume.Failure(o),
+		Size: sizeText(o), State: volumeState(o), Failure: clustervolume.Failure(o),
 	}
 	var attached []link
 	for _, status := range o.PublishStatus {
@@ -98,6 +100,23 @@ func volumeRowOf(o *api.Volume, nodes map[string]*api.Node, users map[string][]s
 	slices.Sort(names)
 	row.Nodes, row.Users = first(attached, maxNames), first(slices.Compact(names), maxNames)
 	return row
+}
+
+// sizeText returns the size that the driver has reported. Without one, it returns the size that the spec asks for, or "".
+func sizeText(o *api.Volume) string {
+	size := func(n int64) string { return units.BytesSize(float64(n)) }
+	least, most := o.Spec.CapacityRange.GetRequiredBytes(), o.Spec.CapacityRange.GetLimitBytes()
+	switch actual := o.VolumeInfo.GetCapacityBytes(); {
+	case actual > 0:
+		return size(actual)
+	case least > 0 && most > least:
+		return size(least) + " to " + size(most) + " requested"
+	case least > 0:
+		return size(least) + " requested"
+	case most > 0:
+		return "at most " + size(most) + " requested"
+	}
+	return ""
 }
 
 func accessText(m *api.VolumeAccessMode) string {
