@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/internal/kinds"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -167,7 +168,7 @@ func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 	}
 	var found *api.Release
 	for _, r := range d.releases {
-		if r != now && !r.Uninstalled && r.Failure == "" && !r.NeverPromoted && !r.Aborted {
+		if r != now && !r.Uninstalled && kinds.IsSoundRelease(r) {
 			found = r
 		}
 	}

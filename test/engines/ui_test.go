@@ -148,7 +148,7 @@ func TestPagePromotesCanaries(t *testing.T) {
 	s.open(s.page.URL + "service?name=web")
 	s.sees("main", "canary", "1 of 2 tasks updated")
 	s.follow("Promote…")
-	s.sees("main", "Promote the canaries of")
+	s.sees("main", "Promote the canaries of", "Applies to cluster", `"one" → "two"`)
 	s.until(`document.activeElement.id == "reason"`)
 	s.press("it works\r")
 	s.sees("#slots", "v2 2 running")

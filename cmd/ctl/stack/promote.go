@@ -5,16 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/promotion"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
 )
 
 func newPromote(env *command.Env) *cobra.Command {
@@ -39,11 +35,14 @@ func runPromote(ctx context.Context, env *command.Env, c *client.Client, wait *r
 	if err != nil {
 		return err
 	}
-	promoted, err := promote(ctx, c, name)
+	held, err := promotion.HeldIn(ctx, c, name)
 	if err != nil {
 		return err
 	}
-	for _, s := range promoted {
+	if err := promotion.Run(ctx, c, held); err != nil {
+		return err
+	}
+	for _, s := range held {
 		wait.For(s.ID)
 		if err := env.Printf("%s promoted", s.Spec.Annotations.Name); err != nil {
 			return err
@@ -54,31 +53,4 @@ func runPromote(ctx context.Context, env *command.Env, c *client.Client, wait *r
 		wait.ForRelease(name, history.Releases[n-1].Number)
 	}
 	return nil
-}
-
-// promote promotes the held updates of a stack, and returns their services. It fails if one of them has changed since it was read: its
-// canary may just have failed.
-func promote(ctx context.Context, c *client.Client, name string) (promoted []*api.Service, _ error) {
-	services, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{Labels: map[string]string{namespace: name}})
-	if err != nil {
-		return nil, err
-	}
-	request := &holdfast.TxnRequest{KeysOnly: true}
-	for _, s := range services {
-		if !progress.AwaitsPromotion(s.UpdateStatus) {
-			continue
-		}
-		if err := change.Promote(s); err != nil {
-			return nil, err
-		}
-		update := &holdfast.Update{Object: &holdfast.Object{Target: &holdfast.Object_Service{Service: s}}}
-		request.Operations = append(request.Operations, &holdfast.Operation{Op: &holdfast.Operation_Update{Update: update}})
-		promoted = append(promoted, s)
-	}
-	if len(promoted) == 0 {
-		return nil, errkind.New(errkind.Refused, "no update is held at the canary stage").On("stack", name).
-			WithHint("to see its services: ctl stack services %s", name)
-	}
-	_, err = c.Objects().Txn(ctx, request)
-	return promoted, err
 }

@@ -93,8 +93,14 @@ func planOf(ctx context.Context, q *request) (*plan, error) {
 	switch action := q.form.Get("action"); action {
 	case "scale":
 		return planScale(ctx, q)
-	case "pause", "resume", "promote":
+	case "pause", "resume":
 		return planPause(ctx, q, action)
+	case "promote":
+		return planPromoteService(ctx, q)
+	case "promote-stack":
+		return planPromoteStack(ctx, q)
+	case "abort":
+		return planAbort(ctx, q)
 	case "restart", "run":
 		return planForce(ctx, q, action)
 	case "drain", "activate":

@@ -2,7 +2,6 @@ package page
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -96,51 +95,4 @@ func askedVersion(ctx context.Context, q *request, action string) (*kinds.Kind, 
 		}
 	}
 	return nil, nil, errkind.New(errkind.NotFound, "has no version %d, or it is no longer kept", number).On(noun, id)
-}
-
-// planRelease plans to deploy an earlier release of a stack again.
-func planRelease(ctx context.Context, q *request) (*plan, error) {
-	name, err := q.required("name")
-	if err != nil {
-		return nil, err
-	}
-	number, err := q.number("release")
-	if err != nil || number == 0 {
-		return nil, errkind.Field("release", "must be a positive number")
-	}
-	history, err := q.client.Stacks().History(ctx, &holdfast.StackHistoryRequest{Name: name})
-	if err != nil {
-		return nil, err
-	}
-	expect := &holdfast.RollbackRequest_ExpectRelease{}
-	if n := len(history.Releases); n > 0 && history.Releases[n-1].Status != uninstalled {
-		expect.ExpectRelease = history.Releases[n-1].Number
-	}
-	planned, err := q.client.Stacks().Rollback(ctx, &holdfast.RollbackRequest{Name: name, Number: number, Expect: expect, DryRun: true})
-	if err != nil {
-		return nil, err
-	}
-	p := &plan{
-		Title: fmt.Sprintf("Roll %s back to release %d", name, number), Note: fmt.Sprintf("This becomes release %d.", planned.Release),
-		Diffs: diffsOf(past.PlannedDiffs(planned)), Back: address("stack", "name", name),
-		args: []string{"stack", "rollback", name, "--to", decimal(number)},
-		run: func(ctx context.Context) error {
-			_, err := q.client.Stacks().Rollback(ctx, &holdfast.RollbackRequest{Name: name, Number: number, Expect: expect})
-			return err
-		},
-	}
-	for _, r := range history.Releases {
-		if r.Number == number && r.Failure != "" {
-			p.Warning = fmt.Sprintf("Release %d failed when it was deployed: %s", number, r.Failure)
-		} else if r.Number == number && r.NeverPromoted {
-			p.Warning = fmt.Sprintf("The canaries of release %d were never promoted. All tasks will get its specs.", number)
-		}
-	}
-	// A service of the stack can change without a new release, so the changes themselves are compared.
-	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
-	release, err := q.client.Stacks().GetRelease(ctx, &holdfast.GetReleaseRequest{Name: name, Number: number})
-	if err == nil {
-		p.Departures, err = departure.InDeployment(ctx, q.client, planned, release.Request.GetServices())
-	}
-	return p, err
 }

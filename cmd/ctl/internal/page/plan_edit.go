@@ -97,12 +97,9 @@ func planPause(ctx context.Context, q *request, action string) (*plan, error) {
 	}
 	next, name := s.Copy(), s.Spec.Annotations.Name
 	title, note := "Pause the update of ", "Tasks that were already updated keep running. No further tasks are updated."
-	switch action {
-	case "pause":
+	if action == "pause" {
 		err = change.Pause(next, q.cluster.Format)
-	case "promote":
-		title, note, err = "Promote the canaries of ", "The update replaces all other tasks.", change.Promote(next)
-	default:
+	} else {
 		title, note, err = "Resume the update of ", "Tasks that have failed so far no longer count as failures of the update.",
 			change.Resume(next)
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
 	"holdfast/internal/verdict"
 )
 
@@ -26,8 +27,7 @@ func stackRows(ctx context.Context, q *request, services []*serviceRow) ([]stack
 	}
 	var rows []stackRow
 	for _, s := range r.GetStacks() {
-		now := stackState(of[s.Name])
-		rows = append(rows, stackRow{s, now, outcomeOf(s.Release, now.IsProblem())})
+		rows = append(rows, stackRow{Stack: s, State: stackState(of[s.Name]), Outcome: outcomeOf(s.Release)})
 	}
 	return rows, err
 }
@@ -51,14 +51,14 @@ func stackState(services []*serviceRow) state {
 	return state{idle, "no tasks"}
 }
 
-// outcomeOf sums a release up. Its failure is history unless it still hurts.
-func outcomeOf(r *holdfast.Release, hurts bool) state {
-	switch status := r.GetStatus(); {
-	case status == "failed" && hurts:
+// outcomeOf sums a release up. A release that has failed looks so even if the stack runs now, which the stack's own state says.
+func outcomeOf(r *holdfast.Release) state {
+	switch status, promotion := r.GetStatus(), verdict.Promotion(r.GetNeverPromoted(), r.GetAborted()); {
+	case status == "failed":
 		return state{bad, status}
-	case r.GetNeverPromoted() && status == "superseded":
-		return state{idle, verdict.Promotion(true, r.Aborted)}
-	case status == "pending":
+	case promotion != "" && status == "superseded":
+		return state{idle, promotion}
+	case status == pending:
 		return state{busy, status}
 	case status == "deployed":
 		return state{good, status}
@@ -79,6 +79,8 @@ type stackView struct {
 	Name     string
 	State    state
 	Services []*serviceRow
+	Held     some[string] // the services whose canaries await a promotion
+	Actions  []link
 	Releases []releaseRow // the newest first
 	Drift    *drift       // nil if no release is deployed
 }
@@ -136,13 +138,14 @@ func stack(ctx context.Context, q *request) (v stackView, err error) {
 	}
 	v.State = stackState(v.Services)
 	history, err := q.client.Stacks().History(ctx, &holdfast.StackHistoryRequest{Name: v.Name})
+	v.offer(q, history.GetReleases())
 	if errkind.Is(err, errkind.NotFound) && len(v.Services) > 0 { // another tool has deployed it
 		return v, nil
 	}
 	v.Drift = driftOf(ctx, q, v.Name, history.GetReleases())
 	for i, r := range slices.Backward(history.GetReleases()) {
 		newest := len(v.Releases) == 0
-		row := releaseRow{Release: r, Outcome: outcomeOf(r, newest && v.State.IsProblem())}
+		row := releaseRow{Release: r, Outcome: outcomeOf(r)}
 		if (!newest || r.Status == uninstalled) && q.mayGoBack() {
 			number := decimal(r.Number)
 			row.Action = &link{"Roll back to release " + number + "…", address("do", "action", "release", "name", v.Name, "release", number)}
@@ -158,8 +161,28 @@ func stack(ctx context.Context, q *request) (v stackView, err error) {
 	return v, err
 }
 
-// uninstalled is the status of the last release of a stack that was removed.
-const uninstalled = "uninstalled"
+// offer adds what the user can do with the stack as a whole.
+func (v *stackView) offer(q *request, releases []*holdfast.Release) {
+	var held []string
+	for _, row := range v.Services {
+		if progress.AwaitsPromotion(row.service.UpdateStatus) {
+			held = append(held, row.Name)
+		}
+	}
+	v.Held = first(held, maxNames)
+	if len(held) > 0 && q.mayChange() {
+		v.Actions = append(v.Actions, link{"Promote…", address("do", "action", "promote-stack", "name", v.Name)})
+	}
+	if abortTarget(releases) != nil && q.mayGoBack() {
+		v.Actions = append(v.Actions, link{"Abort…", address("do", "action", "abort", "name", v.Name)})
+	}
+}
+
+// These are statuses of releases.
+const (
+	pending     = "pending"     // it is not known yet whether the services run as they should
+	uninstalled = "uninstalled" // the last release of a stack that was removed
+)
 
 func (row *releaseRow) compare(ctx context.Context, q *request, stack string, before uint64) {
 	r, err := q.client.Stacks().Compare(ctx, &holdfast.CompareStackRequest{Name: stack, From: before, To: row.Number})
