@@ -21,13 +21,17 @@ func TestPageShowsStuckDrain(t *testing.T) {
 	f.change("node", "drain", "--detach", host)
 	overview := p.Await("", "drain stuck Node "+host, "web.1 cannot move: no suitable node",
 		"excluded by the constraint node.labels.disk==ssd", "web running 1/1", "ctl node drain --force")
+	lacks(t, overview, "drained 1 node")
 	says(t, p.Follow(overview, "Node "+host), http.StatusOK, host+" drain stuck", "web.1 cannot move")
 	says(t, p.Get("nodes"), http.StatusOK, host+" drain stuck")
 	says(t, p.Get("nodes?text=drained"), http.StatusOK, "No node matches")
 
 	f.change("node", "update", "--label-add", "disk=ssd", "127.1.0.2")
 	p.Await("nodes", host+" drained")
-	p.Await("", "Nothing is wrong now")
+	overview = p.Await("", "Nothing is wrong now", "2 of 2 nodes ready · 1 drained", "drained 1 node No tasks are scheduled on "+host)
+	says(t, p.Follow(overview, host), http.StatusOK, host+" drained")
+	f.change("node", "activate", host)
+	lacks(t, p.Get(""), "drained")
 }
 
 // The view of a service shows its settings, and the lists of objects show the services that use them.
@@ -73,8 +77,13 @@ func TestPageShowsDrift(t *testing.T) {
 	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
 	f.deployShop("app:1", "a")
 	says(t, p.Get("stack?name=shop"), http.StatusOK, "The stack matches release 1")
+	lacks(t, p.Get(""), "drifted")
 	f.change("service", "update", "--detach", "--env-add", "MANUAL=<b>", "shop_api")
 	says(t, p.Get("stack?name=shop"), http.StatusOK, "drifted", "has changed since release 1", "MANUAL", "<b>")
+	p.Await("", "Nothing is wrong now", "drifted Stack shop changed since release 1: service shop_api")
+	p.Await("stacks", "drifted")
+	f.change("service", "update", "--detach", "--env-rm", "MANUAL", "shop_api")
+	lacks(t, p.Get(""), "drifted")
 }
 
 // A restart replaces the tasks of a service, and a run starts a job. Confirming either twice does it only once.

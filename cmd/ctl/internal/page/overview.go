@@ -32,6 +32,9 @@ type overviewView struct {
 	Problems            some[problem]
 	UnderWay            some[*serviceRow]
 	Draining            some[problem] // the drains that are not stuck
+	Drained             some[link]
+	Drifted             some[stackRow]
+	Uncompared          int // the number of stacks whose drift is not known yet
 	Services            some[*serviceRow]
 	Stacks              some[stackRow]
 	Managers            managers
@@ -60,6 +63,7 @@ func overview(ctx context.Context, q *request) (v overviewView, _ error) {
 	if err != nil {
 		return v, err
 	}
+	v.readDrift(ctx, q, stacks)
 	if v.Managers, err = readManagers(ctx, q); err != nil {
 		return v, err
 	}
@@ -93,15 +97,26 @@ func overview(ctx context.Context, q *request) (v overviewView, _ error) {
 	return v, nil
 }
 
-// readDrains lists the drains that make progress, and returns a problem for each that is stuck.
+// readDrift lists the stacks that have drifted. That is no problem, since a user may have changed them on purpose.
+func (v *overviewView) readDrift(ctx context.Context, q *request, stacks []stackRow) {
+	v.Uncompared = markDrift(ctx, q, stacks)
+	drifted := slices.DeleteFunc(slices.Clone(stacks), func(row stackRow) bool { return row.Drifted.All == 0 })
+	v.Drifted = first(drifted, maxStacks)
+}
+
+// readDrains lists the drained nodes and the drains that make progress, and returns a problem for each that is stuck.
 func (v *overviewView) readDrains(ctx context.Context, q *request, nodes map[string]*api.Node) (stuck []problem, _ error) {
 	draining, err := readDrains(ctx, q, maps.Values(nodes))
 	if err != nil {
 		return nil, err
 	}
 	var moving []problem
+	var drained []link
 	for _, n := range matchingNodes(slices.Collect(maps.Values(nodes)), "", draining) {
 		if draining[n.ID] == nil {
+			if kinds.IsWorker(n) && n.Spec.Availability == api.NodeSpec_DRAIN {
+				drained = append(drained, link{nodeName(n), address("node", "id", n.ID)})
+			}
 			continue
 		}
 		p := problem{draining.state(n), link{"Node " + nodeName(n), address("node", "id", n.ID)}, draining.why(q, n)}
@@ -111,7 +126,7 @@ func (v *overviewView) readDrains(ctx context.Context, q *request, nodes map[str
 			moving = append(moving, p)
 		}
 	}
-	v.Draining = first(moving, maxProblems)
+	v.Draining, v.Drained = first(moving, maxProblems), first(drained, maxNames)
 	return stuck, nil
 }
 

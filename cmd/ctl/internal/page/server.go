@@ -4,9 +4,9 @@
 //	fmt.Println(s.URL(listener.Addr()))
 //	err = s.Serve(ctx, listener)
 //
-// It keeps no copy of the cluster. Each request reads what its view needs, with the user's rights, and renders a template. A watch only
-// tells the script in the browser when to ask again. All views are in one folder, whose name is a secret token, and link to each other
-// with relative addresses.
+// It keeps no copy of the cluster, and remembers only which stacks have drifted. Each request reads what its view needs, with the user's
+// rights, and renders a template. A watch only tells the script in the browser when to ask again. All views are in one folder, whose name
+// is a secret token, and link to each other with relative addresses.
 package page
 
 import (
@@ -47,6 +47,7 @@ type Server struct {
 	templates *template.Template
 	differ    fielddiff.Differ
 	changes   changes
+	drifts    driftSurvey
 }
 
 // New returns a server. It fails if no manager answers, or if the user may not read.

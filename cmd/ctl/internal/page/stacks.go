@@ -14,8 +14,11 @@ import (
 
 type stackRow struct {
 	*holdfast.Stack
-	State   state // of its services now
-	Outcome state // of its newest release
+	State   state        // of its services now
+	Outcome state        // of its newest release
+	Drifted some[string] // the objects that differ from that release; see markDrift
+
+	fingerprint fingerprint
 }
 
 // stackRows returns all stacks. services are those of the whole cluster.
@@ -27,7 +30,9 @@ func stackRows(ctx context.Context, q *request, services []*serviceRow) ([]stack
 	}
 	var rows []stackRow
 	for _, s := range r.GetStacks() {
-		rows = append(rows, stackRow{Stack: s, State: stackState(of[s.Name]), Outcome: outcomeOf(s.Release)})
+		rows = append(rows, stackRow{
+			Stack: s, State: stackState(of[s.Name]), Outcome: outcomeOf(s.Release), fingerprint: fingerprintOf(s, of[s.Name]),
+		})
 	}
 	return rows, err
 }
@@ -66,13 +71,22 @@ func outcomeOf(r *holdfast.Release) state {
 	return state{idle, r.GetStatus()}
 }
 
-func stacks(ctx context.Context, q *request) ([]stackRow, error) {
+type stacksView struct {
+	Rows       []stackRow
+	Uncompared int // the number of stacks whose drift is not known yet
+}
+
+func stacks(ctx context.Context, q *request) (v stacksView, _ error) {
 	q.Title, q.Section = "Stacks", "stacks"
 	services, _, err := serviceRows(ctx, q, holdfast.Selector{})
 	if err != nil {
-		return nil, err
+		return v, err
 	}
-	return stackRows(ctx, q, services)
+	rows, err := stackRows(ctx, q, services)
+	if err != nil {
+		return v, err
+	}
+	return stacksView{Rows: rows, Uncompared: markDrift(ctx, q, rows)}, nil
 }
 
 type stackView struct {
