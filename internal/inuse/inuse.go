@@ -1,4 +1,4 @@
-// Package inuse says which secrets, configs and networks a service or a task uses.
+// Package inuse says which secrets, configs and networks a service, a task or a volume uses.
 //
 //	if slices.Contains(inuse.Data(service), secret.ID) { … }
 //
@@ -7,6 +7,7 @@ package inuse
 
 import (
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
@@ -30,6 +31,13 @@ func needsEarlierSpec(s *api.Service) bool {
 	isHeldUp := status.GetState() == api.UpdateStatus_PAUSED || status.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY
 	isInCanaryPhase := s.Spec.Update.GetCanary() > 0 && progress.IsUnfinished(status) && !status.GetCanary().GetPromoted()
 	return isHeldUp || isInCanaryPhase || status.GetRetrying()
+}
+
+// VolumeUsesSecret reports whether a volume passes a secret to its driver. A volume refers to a secret by its ID or by its name.
+func VolumeUsesSecret(v *api.Volume, secret *api.Secret) bool {
+	return slices.ContainsFunc(v.Spec.Secrets, func(r *api.VolumeSecret) bool {
+		return r.GetSecret() == secret.ID || strings.EqualFold(r.GetSecret(), secret.Spec.Annotations.Name)
+	})
 }
 
 // Networks returns the IDs of the networks that a service uses, without the ingress network.

@@ -2,11 +2,11 @@ package rules
 
 import (
 	"fmt"
-	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/clustervolume"
+	"holdfast/internal/inuse"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
 	"holdfast/manager/allocator"
@@ -123,14 +123,15 @@ func VolumeSecret(tx store.ReadTx, ref *api.VolumeSecret) *api.Secret {
 
 // notUsedByVolumes fails if a volume refers to a secret. Without the secret, its driver could not detach or delete it.
 func notUsedByVolumes(tx store.ReadTx, id string) error {
-	if !ManagesVolumes(tx) {
+	secret := store.Secrets.Get(tx, id)
+	if secret == nil || !ManagesVolumes(tx) {
 		return nil
 	}
 	volumes, err := store.Volumes.FindAll(tx, store.All())
 	for _, v := range volumes {
-		if slices.ContainsFunc(v.Spec.Secrets, func(ref *api.VolumeSecret) bool { return VolumeSecret(tx, ref).GetID() == id }) {
+		if inuse.VolumeUsesSecret(v, secret) {
 			return errkind.New(errkind.Refused, "is in use by the volume %s", v.Spec.Annotations.Name).
-				On(store.Secrets.Noun(), store.Secrets.Name(store.Secrets.Get(tx, id))).WithHint("remove the volume first")
+				On(store.Secrets.Noun(), store.Secrets.Name(secret)).WithHint("remove the volume first")
 		}
 	}
 	return err

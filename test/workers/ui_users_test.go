@@ -53,3 +53,19 @@ func TestPageAgreesWithRemoval(t *testing.T) {
 		})
 	}
 }
+
+func TestPageShowsSecretsOfVolumes(t *testing.T) {
+	t.Parallel()
+	f := &fleet{Cluster: testcluster.New(t, 1), t: t}
+	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
+	id := strings.TrimSpace(f.Ctl("secret", "create", "-q", "by-id", f.write("key", "data")).Out)
+	f.change("secret", "create", "by-name", f.write("key", "data"))
+	f.change("secret", "create", "spare", f.write("key", "data"))
+	f.change("volume", "create", "--driver", "absent", "--secret", "a="+id, "--secret", "b=BY-NAME", "data")
+	for name, user := range map[string]string{"by-id": "volume data", "by-name": "volume data", "spare": "no service"} {
+		says(t, p.Get("secrets?text="+name), http.StatusOK, "ago "+user)
+		if r := f.Ctl("secret", "rm", name); strings.Contains(r.Err, "is in use by the volume data") == (name == "spare") {
+			t.Errorf("the list says %q about %s, and the removal: %+v", user, name, r)
+		}
+	}
+}

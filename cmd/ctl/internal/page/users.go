@@ -12,6 +12,9 @@ import (
 	"holdfast/internal/kinds"
 )
 
+// volumesFormat is the first cluster format in which the managers call the drivers of volumes, and so need their secrets.
+const volumesFormat = 3
+
 // readUsers returns the users of networks, secrets or configs, by the IDs of these objects. The managers refuse to remove an object that
 // has a user.
 func readUsers(ctx context.Context, q *request, k *kinds.Kind, objects []*holdfast.Object) (map[string][]link, error) {
@@ -19,11 +22,33 @@ func readUsers(ctx context.Context, q *request, k *kinds.Kind, objects []*holdfa
 	if err != nil {
 		return nil, err
 	}
-	if k.Number != holdfast.Kind_KIND_NETWORK {
-		return serviceLinks(usersOf(services, inuse.Data)), nil
+	if k.Number == holdfast.Kind_KIND_NETWORK {
+		return networkUsers(ctx, q, objects, services)
 	}
+	users := serviceLinks(usersOf(services, inuse.Data))
+	managesVolumes := q.cluster.Spec.Controllers && q.cluster.Format >= volumesFormat
+	if k.Number == holdfast.Kind_KIND_SECRET && managesVolumes {
+		err = addVolumeUsers(ctx, q, users, objects)
+	}
+	return users, err
+}
+
+// addVolumeUsers adds the volumes that pass secrets to their drivers.
+func addVolumeUsers(ctx context.Context, q *request, users map[string][]link, secrets []*holdfast.Object) error {
+	all, err := readVolumes(ctx, q)
+	for _, v := range all {
+		for _, o := range secrets {
+			if s, name := o.GetSecret(), v.Spec.Annotations.Name; s != nil && inuse.VolumeUsesSecret(v, s) {
+				users[s.ID] = append(users[s.ID], link{"volume " + name, address("volumes", "text", name)})
+			}
+		}
+	}
+	return err
+}
+
+func networkUsers(ctx context.Context, q *request, networks []*holdfast.Object, services []*api.Service) (map[string][]link, error) {
 	var ingress []string
-	for _, o := range objects {
+	for _, o := range networks {
 		if n := o.GetNetwork(); n != nil && n.Spec.Ingress {
 			ingress = append(ingress, n.ID)
 		}
@@ -34,7 +59,7 @@ func readUsers(ctx context.Context, q *request, k *kinds.Kind, objects []*holdfa
 		}
 		return inuse.Networks(s)
 	}))
-	return users, addTaskUsers(ctx, q, users, objects, services)
+	return users, addTaskUsers(ctx, q, users, networks, services)
 }
 
 // addTaskUsers adds the tasks on the networks that no service uses: standalone containers, and tasks that an update has yet to replace.
