@@ -138,22 +138,29 @@ func (e *Env) givenCertificate() ([]byte, error) {
 // Contexts returns where the user's contexts are stored.
 func (e *Env) Contexts() contexts.Folder { return contexts.Of(e.Lookup) }
 
+// ContextName returns the name of the context that commands use, or "" if a socket or an address was given instead.
+func (e *Env) ContextName() (string, error) {
+	socket, _ := e.Lookup(socketVariable)
+	addrs, _ := e.Lookup(addrVariable)
+	name, _ := e.Lookup(contextVariable)
+	switch {
+	case e.context != "":
+		return e.context, nil
+	case e.addrs+e.sockets+socket+addrs != "":
+		return "", nil
+	case name != "":
+		return name, nil
+	}
+	return e.Contexts().Current()
+}
+
 // currentContext returns the context to use, or an empty one for this machine's cluster.
 func (e *Env) currentContext() (contexts.Context, error) {
-	folder, name := e.Contexts(), e.context
-	if name == "" {
-		name, _ = e.Lookup(contextVariable)
+	name, err := e.ContextName()
+	if err != nil || name == contexts.Local {
+		return contexts.Context{}, err
 	}
-	if name == "" {
-		var err error
-		if name, err = folder.Current(); err != nil {
-			return contexts.Context{}, err
-		}
-	}
-	if name == contexts.Local {
-		return contexts.Context{}, nil
-	}
-	return folder.Load(name)
+	return e.Contexts().Load(name)
 }
 
 // defaultSocket returns the socket of the user's own `managerd dev` if there is one, else that of the

@@ -41,7 +41,7 @@ share the URL.`,
 }
 
 func (o *options) run(ctx context.Context, env *command.Env, c *client.Client) error {
-	name, err := contextOf(env)
+	name, err := env.ContextName()
 	if err != nil {
 		return err
 	}
