@@ -23,7 +23,7 @@ func (w *world) steer(s *api.Service) {
 		w.deploy("deploy "+name+" again", s, &s.Spec)
 		return
 	case n == 1 && progress.IsUnfinished(s.UpdateStatus) && s.PreviousSpec != nil:
-		w.update("roll "+name+" back", func(tx *store.Tx) error {
+		w.try("roll "+name+" back", func(tx *store.Tx) error {
 			_, err := rules.RollbackService(tx, s.ID, &s.Meta.Version)
 			return err
 		})

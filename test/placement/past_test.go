@@ -112,7 +112,8 @@ func (w *world) rememberHomes(before, after store.ReadTx) {
 // maySpread reports whether a new task may leave its slot's volume, because a user has asked for that. The lowest slot never does.
 func (w *world) maySpread(tx store.ReadTx, t *api.Task) bool {
 	s := store.Services.Get(tx, t.ServiceID)
-	return !s.Spec.Sticky && t.Slot > 1 && (t.NodeID != "" || t.Spec.ForceUpdate > 0)
+	isMoving := slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool { return o.Moves && onNode(o) })
+	return !s.Spec.Sticky && t.Slot > 1 && (t.NodeID != "" || t.Spec.ForceUpdate > 0 || isMoving)
 }
 
 func (w *world) rememberTask(old, t *api.Task, current bool) {
