@@ -229,12 +229,21 @@ func (p *program) printUndone(k manager.Kept) {
 	}
 	p.printf("Services revert to the images below. Engines keep the listed containers if they are still running, " +
 		"and remove all other service containers:\n\n")
+	var withData []string
 	for _, s := range k.Services {
 		var places []string
 		for _, node := range slices.Sorted(maps.Keys(s.Containers)) {
 			places = append(places, fmt.Sprintf("%d on %s", s.Containers[node], node))
 		}
 		p.printf("%s\n", cli.Clean(fmt.Sprintf("  %s (%s): %s", s.Name, s.Image, cmp.Or(strings.Join(places, ", "), "none"))))
+		if s.HasLocalData {
+			withData = append(withData, s.Name)
+		}
+	}
+	if len(withData) > 0 {
+		p.printf("\nThese services have local volumes: %s. Their tasks return to the nodes that they had at the time of the backup. "+
+			"If one has moved since, it gets its older data, and the managers cannot tell. Note where each runs now, with docker ps, "+
+			"and move it there again with a constraint.\n", cli.Clean(strings.Join(withData, ", ")))
 	}
 	p.printf("\n")
 }

@@ -113,6 +113,10 @@ func (c choice) checkWayBack(places []*api.LeftData) error {
 	if heir := task.Heir(c.view.Node(d.NodeID), d.Hostname, slices.Values(c.view.Workers())); heir != nil {
 		nodeID = heir.ID
 	}
+	if c.view.Node(nodeID) == nil {
+		return errkind.New(errkind.Refused, "task %d cannot go back to node %s, which was removed", d.Slot, localdata.NodeName(d)).
+			WithHint("let that machine join again with the same hostname, and repeat the command")
+	}
 	if why := c.view.balance.Reserve(c.service, d.Slot, nodeID, c.now); why != "" {
 		return errkind.New(errkind.Refused, "task %d cannot go back to node %s, which is %s", d.Slot, localdata.NodeName(d), why).
 			WithHint("make that node eligible for the service, and repeat the command")

@@ -13,6 +13,9 @@ import (
 
 // An engine mounts a cluster volume once, and then trusts its record. If the plugin was restarted since, a container would get an empty
 // directory. So the engine gets the volume again before it prepares a task, and before it starts one.
+//
+// If no other task on the node uses the volume, the engine first gets a removal. It then has no record, and prepares the task only once
+// the mount has succeeded. Otherwise the task can only be sent a little later.
 const (
 	// mountTime is how long the task then waits. Engines do not report a mount.
 	mountTime = 2 * time.Second
@@ -50,21 +53,50 @@ func (r *remounts) clear(tx store.ReadTx, t *api.Task, before *sentTask, isFirst
 	}) {
 		return mayPrepare
 	}
-	sentAt, wasSent := r.sentAt[t.ID]
-	if !wasSent || !task.Held(t) && time.Since(sentAt) > mountFresh {
-		sentAt = time.Now()
-		r.sentAt[t.ID] = sentAt
-		for _, a := range t.Volumes {
-			r.mounts.again = append(r.mounts.again, a.GetID())
-		}
+	engineMayHaveIt := before != nil || isFirstMessage // it would remove a task that is missing from the first message
+	if t.SlotState.GetWait() == api.SlotState_RESTART_DELAY && task.Held(t) && !engineMayHaveIt {
+		return mayNotHave // it could only be prepared, and its volumes may be lost again before it starts
 	}
+	sentAt, wasSent := r.sentAt[t.ID]
+	switch {
+	case r.mounts.isForgetting(t): // the engine gets the volume again with this pass at the earliest
+		sentAt = time.Now()
+	case !wasSent || !task.Held(t) && time.Since(sentAt) > mountFresh:
+		sentAt = time.Now()
+		r.sendAgain(tx, t, !engineMayHaveIt)
+	}
+	r.sentAt[t.ID] = sentAt
 	switch {
 	case time.Since(sentAt) >= mountTime:
 		return mayStart
-	case before != nil, isFirstMessage: // the engine would remove a task that it has, and that is missing from the first message
+	case engineMayHaveIt:
 		return mayPrepare
 	}
 	return mayNotHave
+}
+
+// sendAgain asks for the volumes of a task to be sent again. isNew says that the engine does not have the task.
+func (r *remounts) sendAgain(tx store.ReadTx, t *api.Task, isNew bool) {
+	others, _ := store.Tasks.FindAll(tx, store.ByNodeID(t.NodeID)) // the table has this index
+	for _, a := range t.Volumes {
+		r.mounts.again = append(r.mounts.again, a.GetID())
+		isShared := slices.ContainsFunc(others, func(o *api.Task) bool {
+			isSame := func(other *api.VolumeAttachment) bool { return other.GetID() == a.GetID() }
+			return o.ID != t.ID && task.HoldsVolumes(o) && slices.ContainsFunc(o.Volumes, isSame)
+		})
+		// An engine has no old record of a volume that has just come to its node.
+		if one := r.mounts.all[a.GetID()]; isNew && !isShared && one != nil && time.Since(one.attachedAt) > mountFresh {
+			r.mounts.anew = append(r.mounts.anew, a.GetID())
+		}
+	}
+}
+
+// isForgetting reports whether the engine has not confirmed yet that it has forgotten a volume of a task.
+func (m *mounts) isForgetting(t *api.Task) bool {
+	return slices.ContainsFunc(t.Volumes, func(a *api.VolumeAttachment) bool {
+		one := m.all[a.GetID()]
+		return one != nil && one.state == forgetting
+	})
 }
 
 // next forgets the tasks that are gone, and returns when the stream must look again though nothing has changed, or 0.

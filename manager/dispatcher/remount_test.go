@@ -47,12 +47,17 @@ type pluginEngine struct {
 	started                map[string]bool
 }
 
-func (e *pluginEngine) follow(t *testing.T, stream api.Dispatcher_AssignmentsClient) {
+func (e *pluginEngine) follow(t *testing.T, w *worker, stream api.Dispatcher_AssignmentsClient) {
 	const race = 4*time.Second + 100*time.Millisecond // docs/volumes.md names it
 	for m, err := stream.Recv(); err == nil; m, err = stream.Recv() {
 		e.mu.Lock()
 		for _, c := range m.Changes {
-			if c.Assignment.GetVolume() != nil && e.mountedAt.IsZero() {
+			switch {
+			case c.Assignment.GetVolume() == nil:
+			case c.Action == api.AssignmentChange_REMOVE:
+				e.mountedAt = time.Time{}
+				w.reportUnpublished()
+			case e.mountedAt.IsZero():
 				e.mountedAt = time.Now().Add(time.Second)
 			}
 			one := c.Assignment.GetTask()
@@ -83,7 +88,7 @@ func TestTasksStartOnAMountedVolume(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				go e.follow(t, stream)
+				go e.follow(t, w, stream)
 				return cancel
 			}
 			disconnect := connect()
@@ -117,6 +122,44 @@ func TestTasksStartOnAMountedVolume(t *testing.T) {
 				t.Errorf("seed %d: only these tasks have started: %v", seed, e.started)
 			}
 		})
+	}
+}
+
+// The engine must have no record of an earlier mount when it gets a task, so that a mount that fails keeps the task from starting.
+func TestEngineForgetsTheVolumeBeforeARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		w := f.join("n")
+		w.begin()
+		go w.beat()
+		f.withVolume(func(*api.Volume) {})
+		s := w.assignments()
+		w.apply(s)
+		f.assignWithVolume("t", api.TaskState_RUNNING)
+		w.apply(s)
+		w.want("at first", map[string]string{"volume v": "REMOVE"})
+		time.Sleep(time.Minute) // the plugin is disabled
+		w.reportUnpublished()
+		w.apply(s)
+		w.want("after the report", map[string]string{"volume v": "UPDATE"})
+		w.apply(s)
+		w.want("a little later", map[string]string{"volume v": "UPDATE", "task t": "RUNNING"})
+
+		f.assignWithVolume("second", api.TaskState_RUNNING)
+		for w.has["task second"] == "" {
+			if w.apply(s); w.has["volume v"] != "UPDATE" {
+				t.Fatal("the volume is removed while a task uses it")
+			}
+		}
+	})
+}
+
+func (w *worker) reportUnpublished() {
+	_, err := w.client.UpdateVolumeStatus(w.ctx, &api.UpdateVolumeStatusRequest{
+		SessionID: w.session.SessionID, Updates: []*api.UpdateVolumeStatusRequest_VolumeStatusUpdate{{ID: "v", Unpublished: true}},
+	})
+	if err != nil {
+		w.f.t.Error(err)
 	}
 }
 

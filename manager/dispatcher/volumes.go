@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -21,6 +22,7 @@ type mountState int
 
 const (
 	mounted      mountState = iota // it has got the volume
+	forgetting                     // it has got a removal, and gets the volume again once it has confirmed that
 	unpublishing                   // it has got the first removal
 	unstaging                      // it has got the second removal
 	unmounted                      // it has confirmed both removals
@@ -31,7 +33,11 @@ type mount struct {
 	state      mountState
 	revision   uint64 // of the volume's status on the node
 	assignment *api.VolumeAssignment
+	attachedAt time.Time // when this stream saw the volume come to the node, or zero if it was there before
 }
+
+// stays reports whether the engine is to have the volume.
+func (m *mount) stays() bool { return m.state == mounted || m.state == forgetting }
 
 // mounts sends an engine the cluster volumes to mount and unmount. A new stream sends them all again, which is harmless.
 type mounts struct {
@@ -40,45 +46,69 @@ type mounts struct {
 	revision uint64 // up to which the volumes are known
 	all      map[string]*mount
 	again    []string // the IDs of the volumes to send again, though they have not changed
+	anew     []string // those of them that the engine must forget first
 }
 
 // next returns the changes for the engine. unpublished has the IDs that the engine has reported since the last call.
 func (m *mounts) next(tx store.ReadTx, unpublished []string) (changes []*api.AssignmentChange) {
-	tell := func(action api.AssignmentChange_AssignmentAction, a *api.VolumeAssignment) {
-		changes = append(changes, &api.AssignmentChange{Action: action, Assignment: &api.Assignment{Item: &api.Assignment_Volume{Volume: a}}})
-	}
 	for _, reported := range unpublished {
-		id, isSecond := strings.CutSuffix(reported, unstageSuffix)
-		switch one := m.all[id]; {
-		case one == nil:
-		case one.state == unpublishing && !isSecond:
-			second := *one.assignment
-			second.ID, one.state = id+unstageSuffix, unstaging
-			tell(api.AssignmentChange_REMOVE, &second)
-		case one.state == unstaging && isSecond:
-			one.state = unmounted
-			m.report(&holdfast.VolumeReport{VolumeID: id, NodeID: m.node, Revision: one.revision})
-		}
+		changes = append(changes, m.afterReport(reported)...)
 	}
 	for _, id := range m.changed(tx) {
-		one, old := m.wanted(tx, store.Volumes.Get(tx, id)), m.all[id]
-		if one == nil {
-			delete(m.all, id)
-			continue
-		}
-		isSame := old != nil && old.revision == one.revision && (old.state == mounted) == (one.state == mounted) &&
-			old.assignment.Equal(one.assignment)
-		switch {
-		case one.state == mounted && (!isSame || slices.Contains(m.again, id)):
-			m.all[id] = one
-			tell(api.AssignmentChange_UPDATE, one.assignment)
-		case !isSame:
-			m.all[id] = one
-			tell(api.AssignmentChange_REMOVE, one.assignment)
-		}
+		changes = append(changes, m.afterChange(id, m.wanted(tx, store.Volumes.Get(tx, id)))...)
 	}
-	m.revision, m.again = tx.Revision(), nil
+	m.revision, m.again, m.anew = tx.Revision(), nil, nil
 	return changes
+}
+
+func tell(action api.AssignmentChange_AssignmentAction, a *api.VolumeAssignment) []*api.AssignmentChange {
+	return []*api.AssignmentChange{{Action: action, Assignment: &api.Assignment{Item: &api.Assignment_Volume{Volume: a}}}}
+}
+
+// afterReport takes the step that follows when the engine has confirmed a removal.
+func (m *mounts) afterReport(reported string) []*api.AssignmentChange {
+	id, isSecond := strings.CutSuffix(reported, unstageSuffix)
+	switch one := m.all[id]; {
+	case one == nil:
+	case one.state == forgetting && !isSecond:
+		one.state = mounted
+		return tell(api.AssignmentChange_UPDATE, one.assignment)
+	case one.state == unpublishing && !isSecond:
+		second := *one.assignment
+		second.ID, one.state = id+unstageSuffix, unstaging
+		return tell(api.AssignmentChange_REMOVE, &second)
+	case one.state == unstaging && isSecond:
+		one.state = unmounted
+		m.report(&holdfast.VolumeReport{VolumeID: id, NodeID: m.node, Revision: one.revision})
+	}
+	return nil
+}
+
+// afterChange takes the step that brings the engine closer to what it must have. one is the result of wanted.
+func (m *mounts) afterChange(id string, one *mount) []*api.AssignmentChange {
+	old := m.all[id]
+	if one == nil {
+		delete(m.all, id)
+		return nil
+	}
+	isSame := old != nil && old.revision == one.revision && old.stays() == one.stays() && old.assignment.Equal(one.assignment)
+	if isSame && (!one.stays() || !slices.Contains(m.again, id)) {
+		return nil
+	}
+	m.all[id] = one
+	switch {
+	case !one.stays():
+		return tell(api.AssignmentChange_REMOVE, one.assignment)
+	case old != nil && old.state == forgetting: // its report is still to come
+		one.state = forgetting
+		return nil
+	case slices.Contains(m.anew, id):
+		one.state = forgetting
+		return tell(api.AssignmentChange_REMOVE, one.assignment)
+	case m.revision != 0 && (old == nil || !old.stays()):
+		one.attachedAt = time.Now()
+	}
+	return tell(api.AssignmentChange_UPDATE, one.assignment)
 }
 
 // wanted returns the first step that the engine must take for a volume, or nil if the volume does not concern it. v may be nil.

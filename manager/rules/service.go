@@ -53,6 +53,7 @@ func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
 	s.SpecVersion = &version
 	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut = nil, nil, nil
 	keepRecords(&api.Service{}, &s)
+	findHomes(tx, &s)
 	from.keepSuspension(tx, nil, &s)
 	if err := checkServiceFormat(tx, &s); err != nil {
 		return nil, err
@@ -85,7 +86,11 @@ func storeService(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
 
 // RemoveService removes a service. Its tasks stay: the controllers that created them must remove them.
 func RemoveService(tx *store.Tx, id string) (*api.Service, error) {
-	if _, err := get(tx, store.Services, id); err != nil {
+	s, err := get(tx, store.Services, id)
+	if err == nil {
+		err = leaveHomes(tx, s)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return store.Services.Delete(tx, id)

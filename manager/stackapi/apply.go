@@ -90,7 +90,7 @@ func (d *deployment) apply(p *plan) error {
 		},
 		func() error { return d.checkAtomic(&r) },
 		func() error { return d.findExternal(p) },
-		func() error { return d.removeOtherServices(p) },
+		func() error { return services().removeOthers(d, p.services, p.keepOthers) },
 		func() error { return d.applyNetworks(p.networks) },
 		func() (err error) { r.Secrets, err = secrets().applyData(d, p.secrets); return err },
 		func() (err error) { r.Configs, err = configs().applyData(d, p.configs); return err },
@@ -149,10 +149,7 @@ func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.So
 		var later []int
 		var refused error
 		for _, i := range waiting {
-			s, err := servicesFrom(source).applyObject(d, want.items[i].path, specs[i])
-			if err == nil {
-				err = d.returnHome(s)
-			}
+			_, err := servicesFrom(source).applyObject(d, want.items[i].path, specs[i])
 			switch {
 			case errkind.Is(err, errkind.Refused):
 				later = append(later, i)
@@ -251,6 +248,9 @@ func (k kind[T, S]) removeOthers(d *deployment, want wanted[S], keep bool) error
 func (k kind[T, S]) removeObject(d *deployment, o T) error {
 	if err := d.checkRoom(); err != nil {
 		return err
+	}
+	if s, isService := any(o).(*api.Service); isService {
+		d.homes = append(d.homes, rules.HomesOf(d.tx, s))
 	}
 	if _, err := k.remove(d.tx, o.GetID()); err != nil {
 		return within(err, "", k.table.Noun(), k.table.Name(o))

@@ -51,7 +51,8 @@ func servicesFrom(source rules.Source) kind[*api.Service, api.ServiceSpec] {
 		spec:        func(o *api.Service) *api.ServiceSpec { return &o.Spec },
 		annotations: func(s *api.ServiceSpec) *api.Annotations { return &s.Annotations },
 		wrap:        func(s *api.ServiceSpec) message { return &api.Service{Spec: *s} },
-		create:      source.CreateService, remove: rules.RemoveService,
+		create:      source.CreateService,
+		remove:      store.Services.Delete, // a deployment keeps the homes itself, in the release that it writes
 		update: func(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 			return updateService(tx, source, id, version, spec)
 		},

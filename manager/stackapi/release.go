@@ -16,6 +16,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -145,7 +146,7 @@ func (d *deployment) createRelease(r *api.Release) error {
 	r.Created, r.Updated = counts[holdfast.StackChange_CREATED], counts[holdfast.StackChange_UPDATED]
 	r.Removed = counts[holdfast.StackChange_REMOVED]
 	d.release = r.Number
-	keepHomes(r, d.homes)
+	rules.KeepHomes(r, d.homes...)
 	d.bytes += r.Size()
 	if r.Size() > store.MaxObjectBytes-outcomeRoom {
 		return tooLarge(d.stack, "1 MiB", "use a shorter Compose file, or divide it into several stacks",

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/errcode"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -46,7 +47,6 @@ func (d *deployment) removeAll(keepHistory bool) error {
 		return tooLarge(d.stack, fmt.Sprintf("%d objects", store.MaxOperations), hintFewer,
 			"has %d objects, and one transaction can remove at most %d", total, store.MaxOperations)
 	}
-	homes := d.homesOf(services().ofStack(d.tx, d.stack))
 	if err := cmp.Or(
 		services().removeExcept(d, kept), secrets().removeExcept(d, kept),
 		configs().removeExcept(d, kept), d.networks().removeExcept(d, kept),
@@ -58,10 +58,10 @@ func (d *deployment) removeAll(keepHistory bool) error {
 			return err
 		}
 	}
-	if r := d.releases.deployed(); r != nil && keepHistory {
-		r = r.Copy()
+	if n := len(d.releases); n > 0 && keepHistory { // it is uninstalled already if services were added after the last removal
+		r := d.releases[n-1].Copy()
 		r.Uninstalled = true
-		keepHomes(r, homes)
+		rules.KeepHomes(r, d.homes...)
 		_, err := store.Releases.Update(d.tx, r)
 		return err
 	}

@@ -160,7 +160,7 @@ func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 	now := d.releases.deployed()
 	if now == nil {
 		return nil, errkind.New(errkind.Refused, "no release is deployed, so there is no previous one").On("stack", d.stack).
-			WithHint("name the release to deploy by its number")
+			WithHint("name the release to deploy by its number: ctl stack rollback %s --to NUMBER", d.stack)
 	}
 	if n := len(d.releases); n > 1 && d.releases[n-2].Aborted {
 		return nil, errkind.New(errkind.Refused, "release %d was already aborted", d.releases[n-2].Number).On("stack", d.stack).

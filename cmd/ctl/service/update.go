@@ -193,6 +193,7 @@ func changeSpec(
 		}
 		warn(ctx, env, c, old, &r.Service.Spec)
 		if !old.Task.Equal(&r.Service.Spec.Task) {
+			departure.Print(env, departure.ChangedVolumes(old, &r.Service.Spec), nil)
 			departure.Warn(ctx, env, c, s.ID, &r.Service.Spec)
 		}
 		return r.Service, nil

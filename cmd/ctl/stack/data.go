@@ -3,8 +3,6 @@ package stack
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -15,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
 	"holdfast/internal/compose"
+	"holdfast/internal/servicelabel"
 )
 
 // A service that gets another volume starts without its data, and looks healthy. This file keeps a deployment from doing that unnoticed.
@@ -50,6 +49,7 @@ func (f *files) acceptFor(
 	for _, change := range changes {
 		env.Notef("warning: %s", change)
 	}
+	stored.warnOfUnstuck(env, r)
 	return r, stored, nil
 }
 
@@ -62,17 +62,22 @@ func warnOfDepartures(ctx context.Context, env *command.Env, c *client.Client, d
 // changedVolumes describes each mount path at which a request replaces a named volume with another one.
 func (stored specs) changedVolumes(r *holdfast.DeployRequest) (changes []string) {
 	for i := range r.Services {
-		spec := &r.Services[i]
-		before := containerOf(stored.named(spec)).GetMounts()
-		for _, m := range spec.Task.GetContainer().GetMounts() {
-			i := slices.IndexFunc(before, func(old *api.Mount) bool { return path.Clean(old.Target) == path.Clean(m.Target) })
-			if i >= 0 && isNamedVolume(before[i]) && isNamedVolume(m) && before[i].Source != m.Source {
-				changes = append(changes, fmt.Sprintf("service %s: the volume at %s changes from %s to %s, and the data is not copied",
-					spec.Annotations.Name, m.Target, before[i].Source, m.Source))
-			}
-		}
+		changes = append(changes, departure.ChangedVolumes(stored.named(&r.Services[i]), &r.Services[i])...)
 	}
 	return changes
+}
+
+// warnOfUnstuck names the sticky services whose files do not say so. Somebody has used the flag, and the deployment takes it back.
+func (stored specs) warnOfUnstuck(env *command.Env, r *holdfast.DeployRequest) {
+	for i := range r.Services {
+		spec := &r.Services[i]
+		old := stored.named(spec)
+		_, hasLabel := spec.Annotations.Labels[servicelabel.Sticky]
+		if old != nil && old.Sticky && !spec.Sticky && !hasLabel {
+			env.Notef("warning: service %s will no longer be sticky; to keep its tasks with their data, add %s=true to its deploy.labels",
+				spec.Annotations.Name, servicelabel.Sticky)
+		}
+	}
 }
 
 // containerOf returns the container of a spec. Both may be nil.
@@ -81,10 +86,6 @@ func containerOf(spec *api.ServiceSpec) *api.ContainerSpec {
 		return nil
 	}
 	return spec.Task.GetContainer()
-}
-
-func isNamedVolume(m *api.Mount) bool {
-	return (m.Type == api.Mount_VOLUME || m.Type == api.Mount_CLUSTER) && m.Source != ""
 }
 
 // fitBetter reports whether the stored services are closer to one reading of the files than to another. Their volumes count first.

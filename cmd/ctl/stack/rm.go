@@ -32,7 +32,7 @@ func newRm(env *command.Env) *cobra.Command {
 		Short:   "Remove stacks",
 		Long: `Remove stacks with all their objects and releases. Each stack is removed in one transaction.
 Cluster volumes are never removed, and neither are the secrets that they need.
-With --keep-history, you can restore a removed stack later with "ctl stack rollback".`,
+With --keep-history, you can restore a removed stack later with "ctl stack rollback --to NUMBER".`,
 		Args: usage.MinArgs(1),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 			return verbs.Each(args, func(name string) error { return runRm(ctx, env, c, o, name) })

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/clustervolume"
+	"holdfast/internal/localdata"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/rules"
@@ -44,8 +45,9 @@ type Options struct {
 
 // KeptService is a service, with the containers that engines keep.
 type KeptService struct {
-	Name, Image string
-	Containers  map[string]int // number by the name of the node
+	Name, Image  string
+	Containers   map[string]int // number by the name of the node
+	HasLocalData bool           // its tasks return to the nodes where they had their local volumes then
 }
 
 // keptServices returns the services of a state.
@@ -61,6 +63,7 @@ func keptServices(tx store.ReadTx) ([]KeptService, error) {
 			return nil, err
 		}
 		k := KeptService{Name: s.Spec.Annotations.Name, Image: s.Spec.Task.GetContainer().GetImage(), Containers: map[string]int{}}
+		k.HasLocalData = localdata.Matters(&s.Spec)
 		for t := range tasks {
 			if n := store.Nodes.Get(tx, t.NodeID); n != nil && task.Live(t) {
 				k.Containers[cmp.Or(n.Description.GetHostname(), n.ID)]++

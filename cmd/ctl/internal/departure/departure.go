@@ -21,6 +21,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
+	"holdfast/internal/servicelabel"
 	"holdfast/internal/shell"
 	"holdfast/internal/task"
 )
@@ -37,8 +38,12 @@ func Warning(spec *api.ServiceSpec, slots []uint64, node, why string) string {
 	if why != "" {
 		node += ", which is " + why
 	}
-	return fmt.Sprintf("service %s: %s %s on node %s; the data is not copied. To keep tasks with their data: ctl service update --sticky %s",
-		spec.Annotations.Name, tasks, localdata.Volumes(spec), node, shell.Quote(spec.Annotations.Name))
+	remedy := ": ctl service update --sticky " + shell.Quote(spec.Annotations.Name)
+	if spec.Annotations.Labels[kinds.StackLabel] != "" { // the next deployment would take the flag back
+		remedy = ", as --sticky does, add " + servicelabel.Sticky + "=true to deploy.labels in the Compose file"
+	}
+	return fmt.Sprintf("service %s: %s %s on node %s; the data is not copied. To keep tasks with their data%s",
+		spec.Annotations.Name, tasks, localdata.Volumes(spec), node, remedy)
 }
 
 func numbers(slots []uint64) string {

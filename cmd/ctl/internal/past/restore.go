@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/localdata"
 )
 
 // NewRestore returns the command that brings an object back as it was in an earlier version.
@@ -141,6 +142,10 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 	if s := done.Objects[0].GetService(); s != nil {
 		warnOfFailedVersion(ctx, env, c, s, r.Number)
 		departure.Warn(ctx, env, c, s.ID, &s.Spec)
+		if wasRemoved := s.Meta.CreatedVersion.Index == s.Meta.Version.Index; wasRemoved && localdata.Matters(&s.Spec) && len(s.Homes) == 0 {
+			env.Notef("warning: the managers no longer know which nodes have %s of %s, so its tasks may start without that data; "+
+				"to choose the node, add a constraint", localdata.Volumes(&s.Spec), k.Name(o))
+		}
 	}
 	if v := done.Objects[0].GetVolume(); v != nil && v.VolumeInfo == nil {
 		env.Notef("warning: only the settings of the volume %s are restored; its driver creates a new, empty disk", k.Name(o))

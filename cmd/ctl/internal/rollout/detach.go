@@ -33,6 +33,9 @@ func untilDetached(ctx context.Context, env *command.Env, c *client.Client, ids 
 			return unknown(err)
 		}
 		if len(awaited) == 0 {
+			if len(shown) > 0 && len(overdue) == 0 {
+				env.Notef("all cluster volumes are detached")
+			}
 			for _, line := range overdue {
 				env.Notef("warning: the deadline has passed, and %s", line)
 			}

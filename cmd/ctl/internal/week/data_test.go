@@ -175,6 +175,7 @@ func TestJobGoesBackWithItsNextRun(t *testing.T) {
 	withDatabase(t, "--detach --mode replicated-job", func(w *world) {
 		w.must("node update --availability pause n1")
 		w.must("service update --image db:work db")
+		w.must("service create --name ballast --replicas 4 --constraint node.id==n1 -d app:good") // so that n1 is the fuller node
 		w.must("node activate n1")
 		w.wantReport(true)
 		w.wantOutput("service home --back db", "", "the next run")
@@ -185,11 +186,32 @@ func TestJobGoesBackWithItsNextRun(t *testing.T) {
 	})
 }
 
+func TestJobReturnsToItsHome(t *testing.T) {
+	withDatabase(t, "--detach --mode replicated-job", func(w *world) {
+		w.must("service create --name ballast --replicas 4 --constraint node.id==n1 app:good")
+		w.must("service update -d --force db")
+		time.Sleep(10 * time.Second)
+		w.wantNodes("db", "n1")
+	})
+}
+
+func TestPromptRollbackReturnsToTheData(t *testing.T) {
+	withDatabase(t, "", func(w *world) {
+		w.must("service update --constraint-add node.id==n2 db")
+		w.wantNodes("db", "n2")
+		w.must("service rollback db")
+		time.Sleep(5 * time.Second)
+		w.wantNodes("db", "n1")
+		w.wantReport(false)
+	})
+}
+
 func TestStackHistoryKeepsHomes(t *testing.T) {
 	const web = "services:\n  web: {image: web:good}\n"
 	const both = web + "  db: {image: db:good, volumes: ['data:/data']}\nvolumes: {data: {}}\n"
 	for name, remove := range map[string][2]string{
 		"stack rm": {"stack rm --keep-history shop", ""}, "a deployment": {"stack deploy -c - shop", web},
+		"service rm": {"service rm shop_db", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -203,13 +225,23 @@ func TestStackHistoryKeepsHomes(t *testing.T) {
 				}
 				time.Sleep(time.Minute)
 				w.wantNodes("shop_db", "")
-				w.must("stack rollback shop --to 1")
+				w.must(map[bool]string{false: "stack rollback shop --to 1", true: "service restore --wait shop_db"}[name == "service rm"])
 				w.wantNodes("shop_db", "n3")
 				elsewhere := strings.Replace(both, "db:good,", "db:good, deploy: {placement: {constraints: [node.id==n1]}},", 1)
 				for _, command := range []string{"stack deploy --dry-run -c - shop", "stack deploy -c - shop"} {
 					w.wantOutput(command, elsewhere, "task 1 leaves the volume shop_data on node n3")
 				}
+				w.must("service update --sticky shop_db")
+				w.wantOutput("stack deploy -c - shop", elsewhere, "shop_db will no longer be sticky")
 			})
 		})
 	}
+}
+
+func TestOtherWaysToAnEmptyVolumeAreAnnounced(t *testing.T) {
+	withDatabase(t, "", func(w *world) {
+		w.wantOutput("service update --mount-add type=volume,src=other,dst=/data db", "", "changes from data to other")
+		w.must("service rm db")
+		w.wantOutput("service restore db", "", "no longer know which nodes have the volume other")
+	})
 }

@@ -39,7 +39,7 @@ func mutants() []mutant {
 	return []mutant{
 		{
 			"the abort of a release goes to an unpromoted one", stackCanary, "deploy deploy rollback",
-			s + "rollback.go", `!r.NeverPromoted`, true,
+			"internal/kinds/release.go", `!r.GetNeverPromoted()`, true,
 		},
 		{
 			"a rollback goes to an unpromoted version", canary, "deploy deploy promote rollback",

@@ -70,7 +70,7 @@ type origin struct {
 
 // homeOf returns the home of a pending task. It is empty if the task has none.
 func (v *view) homeOf(s *api.Service, t *api.Task) (found origin, err error) {
-	returns := s.Spec.GetReplicated() != nil && (s.Spec.Sticky || task.HasLocalVolume(&t.Spec))
+	returns := t.Slot != 0 && (s.Spec.Sticky || task.HasLocalVolume(&t.Spec))
 	if !returns || t.NodeID != "" || t.SlotState.GetLeavesHome() {
 		return found, nil
 	}

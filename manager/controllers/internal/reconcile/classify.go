@@ -125,9 +125,20 @@ func (c classifier) acceptPlacement(t *draft, want *api.Placement) bool {
 		return false
 	case t.node == nil: // it is evicted anyway
 		return true
-	case c.cluster.Evicts(t.node, want):
+	case c.cluster.Evicts(t.node, want), c.reopensHome(t, want):
 		return false
 	}
 	t.SlotState.Placement = cmp.Or(want, &api.Placement{})
 	return true
+}
+
+// reopensHome reports whether a new placement lets a slot return to the home from which its task's placement has kept it. A rollback of a
+// wrong constraint must bring the data back, though the task could stay where it is.
+func (c classifier) reopensHome(t *draft, want *api.Placement) bool {
+	n := c.cluster.Node(c.homes.of(t).id)
+	if !c.homes.enabled || n == nil || n.ID == t.NodeID {
+		return false
+	}
+	takesTasks := n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
+	return takesTasks && c.cluster.Matches(n, want) && !c.cluster.Matches(n, t.placement())
 }

@@ -69,7 +69,7 @@ func (w *world) admit(t *api.Task, now time.Time) *api.Task {
 		next.Status.State, next.EndedAt = api.TaskState_ORPHANED, store.Timestamp(now)
 		return &next
 	case worst.reason == "":
-		next.Status.Message = "its volumes are attached"
+		next.Status.Message = "its volumes are attached; waiting for its engine to mount them"
 	case worst.isFault:
 		next.Status.Message, next.Status.Err = "waiting for a volume", worst.reason
 	}

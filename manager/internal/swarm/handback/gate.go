@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/display"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/localdata"
 	"holdfast/internal/locktext"
 	"holdfast/internal/progress"
 	"holdfast/internal/shell"
@@ -90,17 +91,18 @@ func warnings(tx store.ReadTx) []string {
 		s, _ := o.(*api.Service)
 		spec := &s.Spec
 		for text, applies := range map[string]bool{
-			"its schedule is lost":                    spec.Schedule != nil,
-			"it has not run yet, and would run now":   jobs.IsJob(spec) && len(s.JobRuns) == 0,
-			"its dependencies are lost":               len(spec.DependsOn) > 0,
-			"its slots no longer stay on their nodes": spec.Sticky,
-			"its node loss policy is lost":            spec.NodeLoss != nil,
-			"its tasks are no longer rebalanced":      spec.Rebalance,
-			"its deadlines are lost":                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
-			"its updates no longer have canaries":     spec.Update.GetCanary() > 0,
-			"its restart delay no longer grows":       spec.RestartMaxDelay != nil,
-			"its legacy defaults are lost":            s.LegacyDefaults,
-			"Docker continues its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
+			"its schedule is lost":                                    spec.Schedule != nil,
+			"it has not run yet, and would run now":                   jobs.IsJob(spec) && len(s.JobRuns) == 0,
+			"its dependencies are lost":                               len(spec.DependsOn) > 0,
+			"its slots no longer stay on their nodes":                 spec.Sticky,
+			"the record of the data that its tasks have left is lost": len(localdata.Left(s)) > 0,
+			"its node loss policy is lost":                            spec.NodeLoss != nil,
+			"its tasks are no longer rebalanced":                      spec.Rebalance,
+			"its deadlines are lost":                                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
+			"its updates no longer have canaries":                     spec.Update.GetCanary() > 0,
+			"its restart delay no longer grows":                       spec.RestartMaxDelay != nil,
+			"its legacy defaults are lost":                            s.LegacyDefaults,
+			"Docker continues its update":                             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 
 			"its last run has failed, and Docker may run it again":   jobs.LastRun(s).GetOutcome() == api.JobRun_FAILED,
 			"its update is held at the canary stage" + staysHalfDone: progress.AwaitsPromotion(s.UpdateStatus),

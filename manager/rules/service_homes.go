@@ -1,0 +1,81 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/internal/localdata"
+	"holdfast/manager/state/store"
+)
+
+// Engines keep the volumes of a service that is removed. The releases of its stack therefore keep the homes of its slots, so that a
+// service with the same name finds the data if a rollback, a deployment or a restore creates it again.
+
+// releaseRoom is the room that homes leave in a release, for its outcome.
+const releaseRoom = 8 << 10
+
+// HomesOf returns the homes of a service that is being removed, or nil if there are none to keep.
+func HomesOf(tx store.ReadTx, s *api.Service) *api.ServiceHomes {
+	if store.FormatOf(tx) < store.FormatLeftData || !localdata.HasHomes(&s.Spec) {
+		return nil
+	}
+	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
+	return &api.ServiceHomes{Service: s.Spec.Annotations.Name, Homes: localdata.Homes(s, tasks), LeftData: localdata.Left(s)}
+}
+
+// KeepHomes adds homes to a release, as far as it has room for them. They must never keep a stack from being deployed or removed.
+func KeepHomes(r *api.Release, homes ...*api.ServiceHomes) {
+	for _, h := range homes {
+		if h == nil {
+			continue
+		}
+		r.Homes = slices.DeleteFunc(r.Homes, func(old *api.ServiceHomes) bool { return strings.EqualFold(old.Service, h.Service) })
+		if r.Size()+h.Size()+releaseRoom <= store.MaxObjectBytes {
+			r.Homes = append(r.Homes, h)
+		}
+	}
+}
+
+// releasesOf returns the releases of a service's stack, the newest first.
+func releasesOf(tx store.ReadTx, s *api.Service) []*api.Release {
+	stack := s.Spec.Annotations.Labels[store.StackLabel]
+	if stack == "" {
+		return nil
+	}
+	all, _ := store.Releases.FindAll(tx, store.ByStack(stack)) // the table has this index
+	slices.SortFunc(all, func(a, b *api.Release) int { return cmp.Compare(b.Number, a.Number) })
+	return all
+}
+
+// leaveHomes stores the homes of a service that is being removed in the newest release of its stack, if there is one.
+func leaveHomes(tx *store.Tx, s *api.Service) error {
+	homes := HomesOf(tx, s)
+	if homes == nil {
+		return nil
+	}
+	releases := releasesOf(tx, s)
+	if len(releases) == 0 {
+		return nil
+	}
+	r := releases[0].Copy()
+	KeepHomes(r, homes)
+	_, err := store.Releases.Update(tx, r)
+	return err
+}
+
+// findHomes gives a new service the homes of the last one with its name in its stack.
+func findHomes(tx store.ReadTx, s *api.Service) {
+	if !localdata.HasHomes(&s.Spec) {
+		return
+	}
+	for _, r := range releasesOf(tx, s) {
+		for _, kept := range r.Homes {
+			if strings.EqualFold(kept.Service, s.Spec.Annotations.Name) {
+				s.Homes, s.LeftData = kept.Homes, kept.LeftData
+				return
+			}
+		}
+	}
+}
