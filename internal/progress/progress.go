@@ -94,7 +94,8 @@ func IsGood(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 // isDone reports whether a task has done its work, and is not started again.
 func isDone(s *api.Service, t *api.Task) bool {
 	r := s.Spec.Task.Restart
-	return task.Complete(t) && (jobs.IsJob(&s.Spec) || r != nil && r.Condition != api.RestartPolicy_ANY && task.UpToDate(s, t))
+	mayEnd := r != nil && r.Condition != api.RestartPolicy_ANY && !task.StoppedServing(t)
+	return task.Complete(t) && (jobs.IsJob(&s.Spec) || mayEnd && task.UpToDate(s, t))
 }
 
 // IsStuck reports whether a task will never be as its service wants it, unless the controllers replace it at once.

@@ -126,6 +126,8 @@ func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 		return fmt.Sprintf("node %s is down", kinds.Node().Name(node))
 	case task.Running(t):
 		return outdatedReason
+	case task.StoppedServing(t):
+		return "exited with code 0 although it publishes ports; the restart condition on-failure does not restart it"
 	case task.Final(t):
 		return reported(t) + "; " + whyFinal(t)
 	case task.Ended(t):
@@ -159,12 +161,21 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) s
 	if t.Status.State == api.TaskState_STARTING && t.Status.Err == "" {
 		switch test := t.Spec.GetContainer().GetHealthcheck().GetTest(); {
 		case len(test) == 0:
-			return "waiting for its container to start, and to pass the image's health check if there is one"
+			return "waiting for its container to start, and to pass the image's health check if there is one" + afterFailure(t, older)
 		case test[0] != "NONE":
-			return "waiting for its health check to pass"
+			return "waiting for its health check to pass" + afterFailure(t, older)
 		}
 	}
 	return reported(t)
+}
+
+// afterFailure returns the error of a task's predecessor, if that had the same spec. A service that never becomes healthy spends most of
+// its time starting.
+func afterFailure(t *api.Task, older []*api.Task) string {
+	if len(older) == 0 || !task.Failed(older[0]) || older[0].Status.Err == "" || !older[0].Spec.Equal(&t.Spec) {
+		return ""
+	}
+	return "; the previous task ended with: " + older[0].Status.Err
 }
 
 // waitOf returns why a task waits. Cluster format 1 and Docker's managers do not store that, so it is inferred from the predecessor.

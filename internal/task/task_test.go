@@ -87,3 +87,27 @@ func TestSort(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestStoppedServing(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*api.Task)
+		want   bool
+	}{
+		"a server":       {func(*api.Task) {}, true},
+		"it runs":        {func(t *api.Task) { t.Status.State = api.TaskState_RUNNING }, false},
+		"no ports":       {func(t *api.Task) { t.Endpoint = nil }, false},
+		"a job":          {func(t *api.Task) { t.JobIteration = &api.Version{} }, false},
+		"it runs once":   {func(t *api.Task) { t.Spec.Restart.Condition = api.RestartPolicy_NONE }, false},
+		"it will return": {func(t *api.Task) { t.Spec.Restart = nil }, false},
+	} {
+		server := &api.Task{
+			Spec:     api.TaskSpec{Restart: &api.RestartPolicy{Condition: api.RestartPolicy_ON_FAILURE}},
+			Endpoint: &api.Endpoint{Ports: []*api.PortConfig{{TargetPort: 80}}},
+			Status:   api.TaskStatus{State: api.TaskState_COMPLETE},
+		}
+		c.change(server)
+		if got := StoppedServing(server); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

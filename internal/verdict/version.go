@@ -89,7 +89,7 @@ func (found *sample) add(s *api.Service, t *api.Task, now time.Time) {
 	crashes := t.SlotState.GetCrashes()
 	found.upToDate++
 	switch {
-	case task.Final(t) && task.Failed(t), InCrashLoop(t, now):
+	case task.Final(t) && task.Failed(t), task.StoppedServing(t), InCrashLoop(t, now):
 		found.crashing++
 	case task.Complete(t), hasRunFor(recoveryTime), crashes == 0 && hasRunFor(progress.Monitor(s)):
 		found.steady++

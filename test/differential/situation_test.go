@@ -57,7 +57,8 @@ func (c *situation) historyLimit() int {
 // failsSoon reports whether the tasks fail within a minute.
 func (c *situation) failsSoon() bool {
 	i := c.image()
-	return i.Missing || i.Exit != 0 && i.Run < 60
+	stopsServing := i.Run > 0 && c.restarts(api.RestartPolicy_ON_FAILURE) && len(c.spec.Endpoint.GetPorts()) > 0 && !c.isJob()
+	return i.Missing || (i.Exit != 0 || stopsServing) && i.Run < 60
 }
 
 // ranBefore returns the last period before this one whose spec was not rolled back automatically, or nil.

@@ -71,9 +71,9 @@ func (t *draft) restartCondition() api.RestartPolicy_RestartCondition {
 }
 
 // exitedUnexpectedly reports whether a task has failed, or has exited though it was to keep running. Exit 0 is what a task is for that is
-// not restarted afterwards.
+// not restarted afterwards, unless it is a server.
 func (t *draft) exitedUnexpectedly() bool {
-	return task.Failed(t.Task) || task.Complete(t.Task) && t.restartCondition() == api.RestartPolicy_ANY
+	return task.Failed(t.Task) || task.StoppedServing(t.Task) || task.Complete(t.Task) && t.restartCondition() == api.RestartPolicy_ANY
 }
 
 // stop tells a task to stop, and makes it history. Users see the reason only if the task has no engine yet.
