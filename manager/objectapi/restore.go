@@ -58,6 +58,8 @@ func (r restores) objects(tx *store.Tx) map[int]state.Object {
 		case !ok:
 		case store.Verbatim(tx):
 			objects[i] = relink(r.tx, r.log, service)
+		case store.Services.Get(tx, service.ID) == nil:
+			objects[i] = revive(tx, r.log, service, chosen)
 		case chosen && way.none:
 			objects[i] = nil
 		case chosen && way.to != nil:

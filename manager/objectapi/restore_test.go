@@ -138,3 +138,31 @@ func TestRollbackTakesBackTheWholeUpdate(t *testing.T) {
 		t.Errorf("after the rollback, the image is %s", got)
 	}
 }
+
+// A service is removed while its canaries are held. It comes back with the spec that its other tasks had, unless the request names the
+// version, and its history still says that the canaries were never promoted.
+func TestRestoreKeepsWhatIsKnownOfVersions(t *testing.T) {
+	for number, want := range map[uint64]string{0: "busybox:1", 2: "busybox:2"} {
+		f := withKinds(t)
+		web := service("web")
+		web.Spec.Update = &api.UpdateConfig{Canary: 1}
+		web = f.txn(create(web)).Objects[0].GetService()
+		first := web.Spec.Task.Copy()
+		web.Spec.Task.GetContainer().Image = "busybox:2"
+		web = f.txn(updateSpec(web)).Objects[0].GetService()
+		f.write(func(tx *store.Tx) error {
+			held := store.Services.Get(tx, web.ID).Copy()
+			held.RolledOut, held.UpdateStatus = &api.RolledOut{Task: first}, &api.UpdateStatus{State: api.UpdateStatus_PAUSED}
+			_, err := store.Services.Update(tx, held)
+			return err
+		})
+		f.txn(remove(holdfast.Kind_KIND_SERVICE, web.ID))
+		again := f.txn(restore(holdfast.Kind_KIND_SERVICE, web.ID, number)).Objects[0].GetService()
+		if got := again.Spec.Task.GetContainer().Image; got != want {
+			t.Errorf("version %d: the image is %s, want %s", number, got, want)
+		}
+		if records := again.VersionRecords; len(records) == 0 || !records[len(records)-1].NeverPromoted {
+			t.Errorf("version %d: the records are %v", number, records)
+		}
+	}
+}

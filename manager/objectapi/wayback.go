@@ -7,6 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/verdict"
+	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -50,4 +51,30 @@ func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
 		}
 	}
 	return wayBack{none: true}
+}
+
+// revive returns a version of a removed service with the records that the service had last. If the request names no version, it does not
+// return a spec that only canaries had. Versions have no status, so both need the change log from the time of the removal.
+func revive(tx *store.Tx, log store.Log, version *api.Service, namesNoVersion bool) *api.Service {
+	var removedAt uint64
+	for v := range log.Versions(store.Services.AnyTable, version.ID) {
+		removedAt = v.Until
+	}
+	then, err := log.At(removedAt - 1)
+	if err != nil {
+		return version
+	}
+	last, again := store.Services.Get(then, version.ID), *version
+	if last == nil {
+		return version
+	}
+	again.VersionRecords = last.VersionRecords
+	if !versionrecord.AwaitsPromotion(then, last) {
+		return &again
+	}
+	versionrecord.RecordDrop(tx, last, &again, versionrecord.Superseded)
+	if namesNoVersion && last.PreviousSpec != nil {
+		again.Spec = *last.PreviousSpec
+	}
+	return &again
 }

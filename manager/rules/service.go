@@ -52,7 +52,11 @@ func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
 	version := next(tx)
 	s.SpecVersion = &version
 	s.PreviousSpec, s.PreviousSpecVersion, s.RolledOut = nil, nil, nil
-	keepRecords(&api.Service{}, &s)
+	before := &api.Service{}
+	if from == Earlier { // a restored service has its history again, in which a rollback must skip the failed versions
+		before.VersionRecords = s.VersionRecords
+	}
+	keepRecords(before, &s)
 	findHomes(tx, &s)
 	from.keepSuspension(tx, nil, &s)
 	if err := checkServiceFormat(tx, &s); err != nil {

@@ -82,6 +82,9 @@ func warnOfFailedVersion(ctx context.Context, env *command.Env, c *client.Client
 	if err != nil {
 		return
 	}
+	if asked == 0 && wasRestored(s) {
+		noteDroppedCanaries(env, s, versions)
+	}
 	for _, v := range versions {
 		if asked == 0 && v.Number == s.Meta.Generation {
 			asked = v.Outcome.GetRollbackTo()
@@ -90,6 +93,18 @@ func warnOfFailedVersion(ctx context.Context, env *command.Env, c *client.Client
 			env.Notef("warning: version %d of %s failed when it was last deployed: %s", asked, s.Spec.Annotations.Name, v.Outcome.Reason)
 		} else if v.Number == asked && v.Outcome.GetNeverPromoted() {
 			env.Notef("warning: the canaries of version %d of %s were never promoted; all tasks get it now", asked, s.Spec.Annotations.Name)
+		}
+	}
+}
+
+// wasRestored reports whether the last change of a service has created it again.
+func wasRestored(s *api.Service) bool { return s.Meta.CreatedVersion.Index == s.Meta.Version.Index }
+
+// noteDroppedCanaries says so if a service has come back without the last version that it had.
+func noteDroppedCanaries(env *command.Env, s *api.Service, versions []*holdfast.Version) {
+	for _, v := range versions {
+		if v.Number == s.Meta.Generation-1 && v.Outcome.GetNeverPromoted() {
+			env.Notef("the canaries of version %d of %s were never promoted, so it has the spec from before them", v.Number, s.Spec.Annotations.Name)
 		}
 	}
 }

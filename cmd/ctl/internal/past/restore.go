@@ -142,7 +142,7 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 	if s := done.Objects[0].GetService(); s != nil {
 		warnOfFailedVersion(ctx, env, c, s, r.Number)
 		departure.Warn(ctx, env, c, s.ID, &s.Spec)
-		if wasRemoved := s.Meta.CreatedVersion.Index == s.Meta.Version.Index; wasRemoved && localdata.Matters(&s.Spec) && len(s.Homes) == 0 {
+		if wasRestored(s) && localdata.Matters(&s.Spec) && len(s.Homes) == 0 {
 			env.Notef("warning: the managers no longer know which nodes have %s of %s, so its tasks may start without that data; "+
 				"to choose the node, add a constraint", localdata.Volumes(&s.Spec), k.Name(o))
 		}
