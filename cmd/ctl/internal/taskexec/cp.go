@@ -101,6 +101,14 @@ func (o *cpOptions) stat(ctx context.Context, at string, follow bool) (stat cont
 	return stat, at, nil
 }
 
+// links returns a resolver for the paths of the container.
+func (o *cpOptions) links(ctx context.Context) *linkResolver {
+	return newLinkResolver(func(at string) (string, error) {
+		_, resolved, err := o.stat(ctx, at, true)
+		return resolved, err
+	})
+}
+
 // nameInside returns the name that a source gets inside an existing directory. It is "." if only the source's contents are copied.
 func nameInside(source string) string {
 	if name := path.Base(source); name != "/" && name != ".." {
@@ -119,10 +127,7 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	if nameInside(source) == "." {
 		source = strings.TrimSuffix(path.Join("/", source), "/") + "/." // so that the archive has a top directory
 	}
-	mounted, err := mountedBelow(mountedFiles(o.target.spec), source, newLinkResolver(func(at string) (string, error) {
-		_, resolved, err := o.stat(ctx, at, true)
-		return resolved, err
-	}))
+	mounted, err := mountedBelow(mountedFiles(o.target.spec), source, o.links(ctx))
 	if err != nil {
 		return err
 	}
@@ -175,6 +180,9 @@ func (o *cpOptions) skipped(name string) {
 
 func (o *cpOptions) upload(ctx context.Context, source, destination string) (err error) {
 	if source == "-" {
+		if err := checkWritable(o.target.spec, destination, o.links(ctx)); err != nil {
+			return err
+		}
 		return o.send(ctx, destination, o.env.Streams.In, "the standard input")
 	}
 	name := nameInside(filepath.ToSlash(source))
@@ -196,6 +204,9 @@ func (o *cpOptions) upload(ctx context.Context, source, destination string) (err
 		return errkind.New(errkind.Invalid, "a directory cannot be copied onto the file %s", destination)
 	case isNew || !stat.Mode.IsDir():
 		dir, name = path.Split(path.Join("/", dir))
+	}
+	if err := checkWritable(o.target.spec, path.Join(dir, name), o.links(ctx)); err != nil {
+		return err
 	}
 	r, w := io.Pipe()
 	defer r.Close()

@@ -3,6 +3,7 @@ package taskexec
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"holdfast/api"
@@ -63,6 +64,44 @@ func mountedBelow(files []mountedFile, source string, links *linkResolver) (belo
 	}
 	return below, nil
 }
+
+// checkWritable fails if a container would not see what is copied to a path. An engine writes beneath configs, secrets and tmpfs mounts.
+func checkWritable(spec *api.ContainerSpec, destination string, links *linkResolver) error {
+	const sharedMemory = "/dev/shm"
+	covers := mountedFiles(spec)
+	for _, m := range spec.GetMounts() {
+		if m.Type == api.Mount_TMPFS {
+			covers = append(covers, mountedFile{"in the tmpfs mount " + m.Target, m.Target})
+		}
+	}
+	if isWithin(path.Join("/", destination), sharedMemory) { // other destinations need no lookup for it
+		covers = append(covers, mountedFile{"in the tmpfs mount " + sharedMemory, sharedMemory})
+	}
+	for _, cover := range covers {
+		at, err := links.resolve(cover.path)
+		if err != nil {
+			return err
+		}
+		resolved, err := links.resolve(destination)
+		if err != nil {
+			return err
+		}
+		if isWithin(resolved, at) && !isInOtherMount(spec, resolved, at) {
+			return errkind.New(errkind.Refused, "%s is %s, which an engine cannot copy files to", destination, cover.what)
+		}
+	}
+	return nil
+}
+
+// isInOtherMount reports whether a path is in a volume or a bind mount that is mounted at or below a directory.
+func isInOtherMount(spec *api.ContainerSpec, at, dir string) bool {
+	return slices.ContainsFunc(spec.GetMounts(), func(m *api.Mount) bool {
+		target := path.Clean(m.Target)
+		return m.Type != api.Mount_TMPFS && isWithin(target, dir) && isWithin(at, target)
+	})
+}
+
+func isWithin(at, dir string) bool { return at == dir || strings.HasPrefix(at, dir+"/") }
 
 // linkResolver resolves the symbolic links in the paths of a container. A file often has two paths, as in /run and /var/run.
 type linkResolver struct {

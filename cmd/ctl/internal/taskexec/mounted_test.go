@@ -45,3 +45,26 @@ func TestMountedBelow(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckWritable(t *testing.T) {
+	spec := &api.ContainerSpec{
+		Mounts:  []*api.Mount{{Type: api.Mount_TMPFS, Target: "/cache/"}, {Type: api.Mount_VOLUME, Target: "/cache/kept"}},
+		Secrets: []*api.SecretReference{{SecretName: "key", Target: &api.SecretReference_File{File: &api.FileTarget{Name: "key"}}}},
+	}
+	follow := func(at string) (string, error) {
+		return cmp.Or(map[string]string{"/var/run": "/run", "/c": "/cache"}[at], at), nil
+	}
+	for destination, want := range map[string]string{
+		"/cache":               "is in the tmpfs mount /cache",
+		"/c/a/b":               "is in the tmpfs mount /cache",
+		"dev/shm/f":            "is in the tmpfs mount /dev/shm",
+		"/var/run/secrets/key": "is the secret key",
+		"/cache/kept/f":        "<nil>",
+		"/cached":              "<nil>",
+		"/":                    "<nil>",
+	} {
+		if got := fmt.Sprint(checkWritable(spec, destination, newLinkResolver(follow))); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", destination, got, want)
+		}
+	}
+}
