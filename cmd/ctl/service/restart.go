@@ -7,14 +7,12 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/errkind"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
-	"holdfast/internal/shell"
 )
 
 func newRestart(env *command.Env) *cobra.Command {
@@ -28,7 +26,7 @@ func newRestart(env *command.Env) *cobra.Command {
 		Args:    usage.MinArgs(1),
 		RunE: wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return verbs.Each(args, func(name string) error {
-				s, err := changeSpec(ctx, env, c, name, &api.UpdateServiceRequest{}, restart)
+				s, err := changeService(ctx, env, c, name, &api.UpdateServiceRequest{}, change.Restart)
 				if err != nil {
 					return err
 				}
@@ -39,13 +37,4 @@ func newRestart(env *command.Env) *cobra.Command {
 	}
 	wait.AddFlag(cmd.Flags())
 	return cmd
-}
-
-func restart(spec *api.ServiceSpec) error {
-	if name := spec.Annotations.Name; jobs.IsJob(spec) {
-		return errkind.New(errkind.Refused, "is a job, which can be run but not restarted").On("service", name).
-			WithHint("to run it now: ctl service update --force %s", shell.Quote(name))
-	}
-	spec.Task.ForceUpdate++
-	return nil
 }

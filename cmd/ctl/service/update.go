@@ -176,10 +176,17 @@ func (o *updateOptions) checkResolve(env *command.Env) error {
 func changeSpec(
 	ctx context.Context, env *command.Env, c *client.Client, name string, req *api.UpdateServiceRequest, edit edit,
 ) (*api.Service, error) {
+	return changeService(ctx, env, c, name, req, func(s *api.Service) error { return edit(&s.Spec) })
+}
+
+// changeService is changeSpec for an edit that also reads the status of the service.
+func changeService(
+	ctx context.Context, env *command.Env, c *client.Client, name string, req *api.UpdateServiceRequest, edit func(*api.Service) error,
+) (*api.Service, error) {
 	return command.Edit(ctx, c, kinds.Service(), name, func(s *api.Service) (*api.Service, error) {
 		old := s.Spec.Copy()
 		other := s.Spec.Task.Runtime != nil && s.Spec.Task.GetContainer() == nil
-		if err := edit(&s.Spec); err != nil {
+		if err := edit(s); err != nil {
 			return nil, err
 		}
 		if other && s.Spec.Task.GetContainer() != nil {

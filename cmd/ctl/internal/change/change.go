@@ -4,7 +4,9 @@ package change
 import (
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/shell"
 )
 
 // DrainFormat is the first cluster format that has NodeSpec.Drain.
@@ -72,4 +74,19 @@ func Promote(s *api.Service) error {
 func refused(s *api.Service, why string) error {
 	name := s.Spec.Annotations.Name
 	return errkind.New(errkind.Refused, "%s", why).On("service", name).WithHint("to see the service's status: ctl service why %s", name)
+}
+
+// Restart makes a rolling update replace the tasks of a service. All new tasks get the current spec, so it would also finish an update
+// that was stopped.
+func Restart(s *api.Service) error {
+	switch name := s.Spec.Annotations.Name; {
+	case jobs.IsJob(&s.Spec):
+		return errkind.New(errkind.Refused, "is a job, which can be run but not restarted").On("service", name).
+			WithHint("to run it now: ctl service update --force %s", shell.Quote(name))
+	case progress.IsPaused(s.UpdateStatus):
+		return errkind.New(errkind.Refused, "has a paused update, which a restart would continue").On("service", name).
+			WithHint("resume, promote or roll back the update first; to see its state: ctl service why %s", shell.Quote(name))
+	}
+	s.Spec.Task.ForceUpdate++
+	return nil
 }

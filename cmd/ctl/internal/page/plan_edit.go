@@ -57,13 +57,16 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 		return nil, err
 	}
 	next, name := s.Copy(), s.Spec.Annotations.Name
-	switch isJob := jobs.IsJob(&s.Spec); {
-	case isJob && action == "restart":
-		return nil, errkind.New(errkind.Refused, "is a job, which can be run but not restarted").On("service", name)
-	case !isJob && action == "run":
+	switch {
+	case action == "restart":
+		if err := change.Restart(next); err != nil {
+			return nil, err
+		}
+	case jobs.IsJob(&s.Spec):
+		next.Spec.Task.ForceUpdate++
+	default:
 		return nil, errkind.New(errkind.Refused, "is not a job").On("service", name)
 	}
-	next.Spec.Task.ForceUpdate++
 	p, err := editPlan(q, kinds.Service(), s, next)
 	if err == nil {
 		p.Departures, err = departure.WithSpec(ctx, q.client, s.ID, &next.Spec)
