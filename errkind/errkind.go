@@ -35,6 +35,16 @@ const (
 	DeadlineReached             // the deadline passed before anything was done
 )
 
+// String returns the name that the kind has in the details of a gRPC status, such as "NOT_FOUND".
+func (k Kind) String() string {
+	for _, w := range wireKinds() {
+		if w.kind == k {
+			return w.reason
+		}
+	}
+	return fmt.Sprintf("Kind(%d)", int(k))
+}
+
 // Error holds what a person or a program needs to act on an error. All fields but Kind and Msg are optional.
 type Error struct {
 	Kind   Kind

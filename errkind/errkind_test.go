@@ -108,3 +108,11 @@ func TestErrorText(t *testing.T) {
 		}
 	}
 }
+
+func TestKindsPrintTheirNames(t *testing.T) {
+	for kind, want := range map[errkind.Kind]string{errkind.Internal: "INTERNAL", errkind.NotFound: "NOT_FOUND", 99: "Kind(99)"} {
+		if got := kind.String(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
