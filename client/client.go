@@ -21,8 +21,8 @@
 //
 // Watch streams changes, and continues through another manager when the connection is lost.
 //
-// Calls are retried until their context ends, so use a context with a deadline. A Client is
-// safe for concurrent use. It starts goroutines only while calls are in progress.
+// Calls are retried until their context ends, so use a context with a deadline. If no manager can be reached at all, a call gives up
+// earlier, after Options.ConnectWait. A Client is safe for concurrent use. It starts goroutines only while calls are in progress.
 //
 // Writes that are made at the same time are sent together, which costs the managers and the client a fraction of the work. Each
 // still has its own outcome, and is done once.
@@ -151,7 +151,7 @@ func credentialsOf(certificate []byte) (credentials.TransportCredentials, error)
 	return keys.Client(), nil
 }
 
-// Close closes all connections. Calls in progress fail.
+// Close closes all connections. Calls in progress fail. A write that was sent already fails with errkind.UnknownOutcome.
 func (c *Client) Close() error {
 	c.closed.Store(true)
 	var errs []error

@@ -11,7 +11,10 @@ import (
 	"holdfast/errkind"
 )
 
-const hintNewCertificate = "create a new certificate on a manager: ctl cluster client-cert NAME"
+const (
+	hintNewCertificate = "create a new certificate on a manager: ctl cluster client-cert NAME"
+	hintCheckOutcome   = "check whether the change was made before you try again"
+)
 
 // isRefusal reports whether a connection has failed because of a certificate. gRPC keeps nothing of that but the text.
 func isRefusal(err error) bool {
@@ -33,6 +36,12 @@ func (l *call) finalError(ctx context.Context, err error, sent bool) error {
 		return l.retryError(ctx)
 	}
 	if l.c.closed.Load() {
+		if mayBeCommitted := l.write && (sent || l.uncertain); mayBeCommitted {
+			return &errkind.Error{
+				Kind: errkind.UnknownOutcome, Hint: hintCheckOutcome, Err: err,
+				Msg: fmt.Sprintf("the client was closed before the answer came; the outcome is unknown (request ID %s)", l.requestID),
+			}
+		}
 		return &errkind.Error{Kind: errkind.Canceled, Msg: "the client is closed", Err: err}
 	}
 	err = errkind.FromStatus(err)
@@ -65,7 +74,7 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 	case l.write && l.uncertain:
 		e.Kind = errkind.UnknownOutcome
 		e.Msg = fmt.Sprintf("no answer; the outcome is unknown (request ID %s)", l.requestID)
-		e.Hint = "check whether the change was made before you try again"
+		e.Hint = hintCheckOutcome
 	case noLeader != nil:
 		e.Kind, e.Msg, e.Hint = errkind.NoLeader, "the cluster has no leader", noLeader.Hint
 		switch {
