@@ -22,7 +22,7 @@ var _ grpc.ClientConnInterface = conn{}
 
 // Invoke makes one unary call, with retries.
 func (c conn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
-	call := newCall(c.c, isWrite(method), requestIDFrom(ctx))
+	call := newCall(c.c, isWrite(method), RequestID(ctx))
 	if previewsWrite := method == holdfast.Stacks_Compare_FullMethodName; call.write || previewsWrite {
 		if err := c.c.checkFormat(ctx, args); err != nil {
 			return err
@@ -101,7 +101,7 @@ func (c conn) NewStream(
 	ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	var s grpc.ClientStream
-	call := newCall(c.c, isWrite(method), requestIDFrom(ctx))
+	call := newCall(c.c, isWrite(method), RequestID(ctx))
 	err := call.run(ctx, func(ctx context.Context, e *endpoint) error {
 		var err error
 		s, err = e.conn.NewStream(call.withHeaders(ctx), desc, method, opts...)

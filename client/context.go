@@ -17,7 +17,8 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, requestIDKey{}, id)
 }
 
-func requestIDFrom(ctx context.Context) string {
+// RequestID returns the ID that WithRequestID has put into a context, or "".
+func RequestID(ctx context.Context) string {
 	id, ok := ctx.Value(requestIDKey{}).(string)
 	if !ok {
 		return ""

@@ -26,6 +26,9 @@ type WatchOptions struct {
 	Previous bool
 	// Progress adds Progressed events, which show how far the watch is while nothing changes.
 	Progress bool
+	// AskProgress, if set, makes the watch ask its manager for a Progressed event each time that a value is received. It requires Progress.
+	// A manager that is behind answers with its own revision, and a request can be lost with its connection, so ask again if necessary.
+	AskProgress <-chan struct{}
 
 	// OnConnect, if set, is called with the endpoint when the watch starts, and each time that
 	// it continues after a break. OnBreak, if set, is called at each break. Both are called

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -69,6 +70,7 @@ func (w *watcher) run(parent context.Context, e *endpoint) error {
 	}
 	if err == nil {
 		w.c.prefer(e)
+		defer w.forwardAsks(ctx, cancel, s)()
 	}
 	began := time.Now()
 	for err == nil && !w.stopped {
@@ -81,6 +83,32 @@ func (w *watcher) run(parent context.Context, e *endpoint) error {
 		return nil
 	}
 	return err
+}
+
+// forwardAsks sends the requests from WatchOptions.AskProgress. stop ends the stream with cancel, and waits for the sender.
+func (w *watcher) forwardAsks(ctx context.Context, cancel func(), s holdfast.Watch_WatchClient) (stop func()) {
+	asks := w.opts.AskProgress
+	if asks == nil {
+		return cancel
+	}
+	ask := &holdfast.WatchRequest{Request: &holdfast.WatchRequest_Progress{Progress: &holdfast.AskProgress{WatcherID: watcherID}}}
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		for {
+			select {
+			case _, isOpen := <-asks:
+				if !isOpen || s.Send(ask) != nil { // Recv reports why the stream has ended
+					return
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		sending.Wait()
+	}
 }
 
 func (w *watcher) open(ctx context.Context, e *endpoint) (holdfast.Watch_WatchClient, error) {
