@@ -21,6 +21,12 @@ func (m *RenewRequest) Copy() *RenewRequest {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *RenewRequest) CopyInto(c *RenewRequest) {
 	*c = *m
+	if m.Preconditions != nil {
+		c.Preconditions = make([]*Precondition, len(m.Preconditions))
+		for i := range m.Preconditions {
+			c.Preconditions[i] = m.Preconditions[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -52,6 +52,7 @@ func all() Fields {
 		field[api.Service](4, "SuspendedByDeployment", "the states of schedules"),
 		field[api.TaskStatus](4, "Reason", "the reasons of tasks"),
 		field[api.ClusterSpec](4, "ResourceQuota", "resource quotas"),
+		field[api.Resource](4, "SessionID", "resources that belong to a session"),
 		field[api.UpdateNodeRequest](4, "ManagerEngineAddr", "changes of the address of a manager engine"),
 
 		field[api.UpdateConfig](3, "Canary", canaries).withLabel("holdfast.canary"),

@@ -79,8 +79,9 @@ func TestNewFieldsHaveARow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// ctl sets these by itself, so a row would make it fail on an earlier format. A manager that ignores them does what it always did.
-	optional := []protoreflect.Name{"keep_replicas", "expect_ignores_recorded"}
+	// Clients set these by themselves, so a row would make them fail on an earlier format. A manager that ignores them does what it
+	// always did.
+	optional := []protoreflect.Name{"keep_replicas", "expect_ignores_recorded", "start_name", "end_name"}
 	seen := map[protoreflect.FullName]bool{}
 	var check func(protoreflect.MessageDescriptor)
 	check = func(m protoreflect.MessageDescriptor) {

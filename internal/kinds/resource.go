@@ -17,9 +17,11 @@ import (
 const (
 	// FieldResourceKind has the kind of a resource, in lower case.
 	FieldResourceKind = "kind"
-	// FieldExpires has the value "true" for a resource with a time to live. Older cluster formats have no such resources, so they lack
-	// no key of this index.
+	// FieldExpires has the value "true" for a resource with a time to live or a session. Older cluster formats have no such resources, so
+	// they lack no key of this index, or of the next one.
 	FieldExpires = "expires"
+	// FieldSession has the ID of the session that a resource belongs to.
+	FieldSession = "session"
 )
 
 // A resource is an object of a kind that an extension defines.
@@ -28,10 +30,16 @@ func resource() Description[*api.Resource] {
 		Fields: []Field[*api.Resource]{
 			{Name: FieldResourceKind, Values: func(r *api.Resource) []string { return one(strings.ToLower(r.Kind)) }},
 			{Name: FieldExpires, Values: func(r *api.Resource) []string {
-				if r.TTL == nil {
+				if !Expires(r) {
 					return nil
 				}
 				return []string{"true"}
+			}},
+			{Name: FieldSession, Values: func(r *api.Resource) []string {
+				if r.SessionID == "" {
+					return nil
+				}
+				return []string{r.SessionID}
 			}},
 		},
 		Columns: []Column[*api.Resource]{{"KIND", (*api.Resource).GetKind}},
@@ -104,8 +112,11 @@ func ResourceField(path string) string {
 		return path
 	}
 	_, field, _ := strings.Cut(path, ".resource.")
-	if field == "payload" {
+	switch field {
+	case "payload":
 		return "value"
+	case "session_id":
+		return "session"
 	}
 	return strings.TrimPrefix(field, "annotations.")
 }
@@ -121,3 +132,6 @@ func TTL(r *api.Resource) time.Duration {
 	}
 	return ttl
 }
+
+// Expires reports whether the leader removes a resource by itself, after its time to live or with its session. It is false for nil.
+func Expires(r *api.Resource) bool { return r.GetTTL() != nil || r.GetSessionID() != "" }

@@ -86,11 +86,13 @@ func (s *Server) specsThen(ctx context.Context, k *store.AnyTable, compacted err
 // listOf returns the query for a request.
 func (s *Server) listOf(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after string) (query.List, error) {
 	f, err := query.Select(k, "selector", &r.Selector)
-	l := query.List{Filter: f, Sort: r.Sort, Descending: r.Descending, Start: r.StartName, After: after}
+	l := query.List{Filter: f, Sort: r.Sort, Descending: r.Descending, Start: r.StartName, End: r.EndName, After: after}
 	// Below the floor, a view has only the specs that are still kept, so its order may not be that of the revision.
 	if log, ok := store.LogOf(tx); after != "" && ok && tx.Revision() >= log.Floor() {
 		l.Orders = &s.orders
-		l.Selection = &holdfast.ListRequest{Selector: r.Selector, Sort: r.Sort, Descending: r.Descending, StartName: r.StartName}
+		l.Selection = &holdfast.ListRequest{
+			Selector: r.Selector, Sort: r.Sort, Descending: r.Descending, StartName: r.StartName, EndName: r.EndName,
+		}
 	}
 	return l, err
 }

@@ -205,7 +205,8 @@ func expected(tx store.ReadTx, r *holdfast.ListRequest, matches func(*api.Resour
 	for _, o := range all {
 		isStarted := r.StartName == "" || sign*cmp.Compare(key(o), strings.ToLower(r.StartName)) >= 0
 		hasPrefix := strings.HasPrefix(strings.ToLower(o.Annotated().Name), strings.ToLower(strings.Join(r.Selector.NamePrefixes, "")))
-		if isStarted && hasPrefix && matches(o.(*api.Resource)) {
+		isEnded := r.EndName != "" && sign*cmp.Compare(key(o), strings.ToLower(r.EndName)) >= 0
+		if isStarted && !isEnded && hasPrefix && matches(o.(*api.Resource)) {
 			ids = append(ids, o.GetID())
 		}
 	}
@@ -233,6 +234,7 @@ func randomList(t *rapid.T) (*holdfast.ListRequest, func(*api.Resource) bool) {
 	r.Selector.NamePrefixes = rapid.SliceOfN(rapid.StringMatching(`[Ab]/?`), 0, 1).Draw(t, "prefix")
 	if r.Sort == holdfast.Sort_SORT_NAME {
 		r.StartName = rapid.StringMatching(`[aBc]{0,2}`).Draw(t, "start")
+		r.EndName = rapid.StringMatching(`[aBc]{0,2}`).Draw(t, "end")
 	}
 	return r, selectors[r.Selector.Where]
 }
@@ -282,4 +284,6 @@ func TestListsAgainstAScan(t *testing.T) {
 func TestStartNameNeedsItsOrder(t *testing.T) {
 	_, err := newFixture(t).List(t.Context(), &holdfast.ListRequest{Kind: resources, StartName: "a"})
 	wantError(t, err, errkind.Invalid, "start_name", "not sorted by name")
+	_, err = newFixture(t).List(t.Context(), &holdfast.ListRequest{Kind: resources, EndName: "a"})
+	wantError(t, err, errkind.Invalid, "end_name", "not sorted by name")
 }

@@ -97,9 +97,21 @@ func listsIn(preconditions []*holdfast.Precondition) (lists unchangedLists, err 
 		if at < 0 {
 			at, lists.byTable = len(lists.byTable), append(lists.byTable, nil)
 		}
-		lists.byTable[at] = append(lists.byTable[at], unchangedList{i, f, strings.ToLower(f.ResourceKind()), u.Since})
+		lists.byTable[at] = append(lists.byTable[at], unchangedList{i, withinNames(f, u), strings.ToLower(f.ResourceKind()), u.Since})
 	}
 	return lists, nil
+}
+
+// withinNames limits a filter to the names that a precondition protects.
+func withinNames(f query.Filter, u *holdfast.Unchanged) query.Filter {
+	if u.StartName == "" && u.EndName == "" {
+		return f
+	}
+	start, end, nameOf := strings.ToLower(u.StartName), strings.ToLower(u.EndName), f.Table.Describe().Name
+	return f.And(func(o state.Object) bool {
+		name := strings.ToLower(nameOf(o))
+		return name >= start && (end == "" || name < end)
+	})
 }
 
 // checkCommitted returns a list that a revision after l.checked has changed, or nil. It reads the changes of each table once. It gives up,

@@ -20,6 +20,7 @@ type List struct {
 	Sort       holdfast.Sort
 	Descending bool
 	Start      string // name before which the list has no objects; it requires SORT_NAME
+	End        string // name from which on the list has no objects; it requires SORT_NAME
 	After      string // ID of the object after which the list starts, or "" for the whole list
 
 	// Orders remembers the order of the list for its later pages, under the name Selection. It may be nil. Lists of one table with the same
@@ -84,6 +85,9 @@ func (l *List) check() error {
 	if l.Start != "" && l.Sort != holdfast.Sort_SORT_NAME {
 		return errkind.Field("start_name", "is set, but the list is not sorted by name").WithHint("set sort to SORT_NAME")
 	}
+	if l.End != "" && l.Sort != holdfast.Sort_SORT_NAME {
+		return errkind.Field("end_name", "is set, but the list is not sorted by name").WithHint("set sort to SORT_NAME")
+	}
 	return nil
 }
 
@@ -102,12 +106,14 @@ func (l *List) items(tx store.ReadTx) (iter.Seq[item], error) {
 			return nil, err
 		}
 	}
-	start := item{name: strings.ToLower(l.Start)} // without an ID, it comes before all objects with that name
+	// Without an ID, a bound comes before all objects with its name.
+	start, end := item{name: strings.ToLower(l.Start)}, item{name: strings.ToLower(l.End)}
 	return func(yield func(item) bool) {
 		for o := range found {
 			i := l.item(o)
 			isSkipped := l.After != "" && l.compare(i, after) <= 0 || l.Start != "" && l.compare(i, start) < 0
-			if !isSkipped && (l.Keep == nil || l.Keep(o)) && !yield(i) {
+			isBeyond := l.End != "" && l.compare(i, end) >= 0
+			if !isSkipped && !isBeyond && (l.Keep == nil || l.Keep(o)) && !yield(i) {
 				return
 			}
 		}
@@ -117,7 +123,7 @@ func (l *List) items(tx store.ReadTx) (iter.Seq[item], error) {
 // candidates returns the objects that the best index finds. They include all objects of the list.
 func (l *List) candidates(tx store.ReadTx) (iter.Seq[state.Object], error) {
 	// For a whole kind, the index of kinds is faster, since it has the objects in the order in which they are stored.
-	if r := l.nameRange(); r.Kind != "" && r.Prefix+r.From != "" {
+	if r := l.nameRange(); r.Kind != "" && r.Prefix+r.From+r.Before != "" {
 		return r.Objects(tx), nil
 	}
 	if err := l.Table.Check(l.By); err != nil {
@@ -132,14 +138,14 @@ func (l *List) candidates(tx store.ReadTx) (iter.Seq[state.Object], error) {
 func (l *List) nameRange() store.NameRange {
 	r := l.names
 	if !l.Descending {
-		r.From = l.Start
+		r.From, r.Before = l.Start, l.End
 	}
 	return r
 }
 
 // byID reports whether the list is in the order of IDs, and an index or the table itself selects its objects.
 func (l *List) byID() bool {
-	return l.Sort == holdfast.Sort_SORT_ID && !l.Descending && l.Start == "" && l.Keep == nil
+	return l.Sort == holdfast.Sort_SORT_ID && !l.Descending && l.Start == "" && l.End == "" && l.Keep == nil
 }
 
 // plain reports whether the list has all objects of the kind in the order of IDs. The store has them in that order, and counts

@@ -55,6 +55,7 @@ func checkResource(tx *store.Tx, old, r *api.Resource) error {
 		func() error { return checkJSON("status", old.GetStatus(), r.Status) },
 		func() error { return checkTTL(r.TTL) },
 		func() error { return checkResourceFormat(tx, r) },
+		func() error { return checkSession(tx, old, r) },
 	), store.Resources.Noun(), r.Annotations.Name)
 }
 
@@ -89,4 +90,21 @@ func checkTTL(d *types.Duration) error {
 		return errcode.TooShort.At("ttl", ttl, minTTL).WithHint("leave it out for a resource that does not expire")
 	}
 	return err
+}
+
+// checkSession checks the session that a resource joins. A resource whose session has just ended can be changed until it is removed.
+func checkSession(tx *store.Tx, old, r *api.Resource) error {
+	if r.SessionID == "" || r.SessionID == old.GetSessionID() {
+		return nil
+	}
+	switch session := store.Resources.Get(tx, r.SessionID); {
+	case session == nil:
+		return &errkind.Error{
+			Kind: errkind.Refused, Field: "session_id", Msg: fmt.Sprintf("the session %s has ended, or has never existed", r.SessionID),
+			Hint: "start a new session",
+		}
+	case session.TTL == nil:
+		return errkind.Field("session_id", "the resource %s is no session, because it has no time to live", r.SessionID)
+	}
+	return nil
 }

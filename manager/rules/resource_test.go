@@ -83,3 +83,10 @@ func TestOlderClientKeepsStatusAndTTL(t *testing.T) {
 		}
 	}
 }
+
+func TestSessionsNeedFormat4(t *testing.T) {
+	_, err := newWorld(t).widget(func(r *api.Resource) { r.SessionID = "s" })
+	if !errkind.Is(err, errkind.Refused) || !strings.Contains(err.Error(), "need cluster format 4") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -11,6 +11,9 @@
 // Renewals and removals both run as transactions, under the store's write lock. So a renewal either comes before the removal and prevents
 // it, or finds that the resource is gone. A renewal changes nothing, and the store returns from such a transaction only after a quorum has
 // confirmed that this manager still leads.
+//
+// A resource can belong to a session, which is another resource. The leader removes it once the session is gone, so one renewal keeps any
+// number of resources alive.
 package expiry
 
 import (
@@ -41,20 +44,27 @@ type Store interface {
 // Server implements holdfast.ExpiryServer and leader.Task.
 type Server struct {
 	holdfast.UnimplementedExpiryServer
-	store  Store
-	passed uint64 // term of the last full pass; only Run uses it
+	store    Store
+	passed   uint64   // term of the last full pass; only Run uses it
+	sessions sessions // only Run uses it
 
 	mu        sync.Mutex // taken after the store's write lock
 	deadlines deadlines
 }
 
 // New returns a server for the resources in a store.
-func New(s Store) *Server { return &Server{store: s} }
+func New(s Store) *Server { return &Server{store: s, sessions: newSessions()} }
 
 // Renew implements holdfast.ExpiryServer.
 func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*holdfast.RenewResponse, error) {
+	if err := checkFences(request.Preconditions); err != nil {
+		return nil, err
+	}
 	var r *api.Resource
 	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
+		if err := testFences(tx, request.Preconditions); err != nil {
+			return err
+		}
 		o, err := query.ByID(tx, store.Resources.AnyTable, request.ID)
 		if err != nil {
 			return err
@@ -92,6 +102,9 @@ func (s *Server) Run(ctx context.Context, c leader.Changes) (time.Duration, erro
 		if err := s.follow(c); err != nil {
 			return 0, err
 		}
+		if err := s.sessions.clear(ctx, s.store); err != nil {
+			return 0, err // the next run is a full pass
+		}
 		s.mu.Lock()
 		wait, waiting := s.deadlines.next()
 		s.mu.Unlock()
@@ -113,22 +126,25 @@ func (s *Server) follow(c leader.Changes) error {
 	root := s.store.Root() // after the term, so that it has the records of all earlier leaders
 	// A task continues if leadership is lost and won back quickly. What it has read from uncommitted transactions may then be wrong.
 	if c.All || term != s.passed {
-		s.passed = term
+		s.passed, s.sessions = term, newSessions()
 		var err error
 		if changed, err = store.Resources.FindAll(root, store.ByField(kinds.FieldExpires, "true")); err != nil {
 			return err
 		}
 	}
 	for _, change := range c.Objects {
-		if r, _ := change.New.(*api.Resource); r.GetTTL() != nil {
+		if r, _ := change.New.(*api.Resource); kinds.Expires(r) {
 			changed = append(changed, r)
 		}
 	}
+	s.sessions.follow(changed, c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.deadlines.enter(term, root)
 	for _, r := range changed {
-		s.deadlines.see(r, root)
+		if r.TTL != nil {
+			s.deadlines.see(r, root)
+		}
 	}
 	for _, change := range c.Objects {
 		if old, _ := change.Old.(*api.Resource); old.GetTTL() != nil && change.New == nil {
@@ -146,7 +162,7 @@ func (s *Server) handleDue(tx *store.Tx) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.deadlines.enter(tx.Term(), tx)
-	for count, bytes := 0, 0; count < store.MaxOperations && bytes+store.MaxObjectBytes <= store.MaxTransactionBytes; count++ {
+	for count, bytes := 0, 0; hasRoom(count, bytes); count++ {
 		d, ok := s.deadlines.takeDue()
 		if !ok {
 			break

@@ -99,10 +99,14 @@ func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
 
 // KeptResourceFields returns a resource that a client has sent back, with the stored fields that the client does not know.
 func KeptResourceFields(tx *store.Tx, stored, sent *api.Resource) *api.Resource {
-	if tx.CallerKnows(store.FormatResources) {
+	const formatSessions = 4
+	if tx.CallerKnows(formatSessions) {
 		return sent
 	}
 	kept := *sent
-	kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
+	kept.SessionID = cmp.Or(sent.SessionID, stored.SessionID)
+	if !tx.CallerKnows(store.FormatResources) {
+		kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
+	}
 	return &kept
 }

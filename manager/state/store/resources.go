@@ -74,6 +74,7 @@ type NameRange struct {
 	Kind   string
 	Prefix string // of all names in the range
 	From   string // lowest name in the range
+	Before string // lowest name above the range, or "" for no such bound
 }
 
 func (r NameRange) prefix() string { return qualified(r.Kind, r.Prefix) }
@@ -81,13 +82,27 @@ func (r NameRange) prefix() string { return qualified(r.Kind, r.Prefix) }
 func (r NameRange) first() string { return max(r.prefix(), qualified(r.Kind, r.From)) }
 
 func (r NameRange) contains(value string) bool {
-	return strings.HasPrefix(value, r.prefix()) && value >= r.first()
+	return strings.HasPrefix(value, r.prefix()) && value >= r.first() && !r.endsBefore(value)
+}
+
+func (r NameRange) endsBefore(value string) bool {
+	return r.Before != "" && value >= qualified(r.Kind, r.Before)
 }
 
 // records yields the records of the view's root that are in the range.
 func (r NameRange) records(v view) iter.Seq[record] {
 	t := Resources.AnyTable
-	return t.recordsOf(v, v.root.keys.within(t, indexValue(derivedField, r.prefix()), indexValue(derivedField, r.first())))
+	all := t.recordsOf(v, v.root.keys.within(t, indexValue(derivedField, r.prefix()), indexValue(derivedField, r.first())))
+	if r.Before == "" {
+		return all
+	}
+	return func(yield func(record) bool) {
+		for found := range all {
+			if r.endsBefore(t.derivedValue(found)) || !yield(found) {
+				return
+			}
+		}
+	}
 }
 
 // Objects yields the resources in the range.
@@ -95,7 +110,7 @@ func (r NameRange) Objects(tx ReadTx) iter.Seq[state.Object] {
 	v, t := tx.view(), Resources.AnyTable
 	return func(yield func(state.Object) bool) {
 		for o := range t.merge(v, r.records(v), t.derived, r.prefix(), true, "") {
-			// merge also yields the resources before the range that the view has in another version.
+			// merge also yields the resources outside the range that the view has in another version.
 			if (v.over == nil || r.contains(t.derived.Values(o)[0])) && !yield(o) {
 				return
 			}
@@ -124,8 +139,14 @@ func (r NameRange) Count(tx ReadTx) (n int) {
 		}
 		return n
 	}
-	end := indexValue(derivedField, r.prefix()) + afterAll
-	n = v.root.keys.count(t, indexValue(derivedField, r.first()), end)
+	start, end := indexValue(derivedField, r.first()), indexValue(derivedField, r.prefix())+afterAll
+	if r.Before != "" {
+		end = min(end, indexValue(derivedField, qualified(r.Kind, r.Before)))
+	}
+	if start >= end {
+		return 0
+	}
+	n = v.root.keys.count(t, start, end)
 	for c := range (Log{root: v.root, revision: v.root.revision}).changesOf(t, tx.Revision()) { // undo what has happened since
 		if r.contains(t.derivedValue(c.now)) {
 			n--

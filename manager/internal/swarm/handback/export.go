@@ -34,7 +34,7 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 				}
 				o.Status.Message = withoutAdvice(o.Status.Message, "")
 			case *api.Resource:
-				if o.TTL != nil { // it would never expire
+				if kinds.Expires(o) { // it would never expire
 					continue
 				}
 			case *api.Service:

@@ -136,7 +136,7 @@ func resourceWarnings(tx store.ReadTx) (all []string) {
 	expiring := map[string]int{}
 	for o := range store.Resources.After(tx, "") {
 		switch r, _ := o.(*api.Resource); {
-		case r.TTL != nil:
+		case kinds.Expires(r):
 			expiring[strings.ToLower(r.Kind)]++
 		case r.Status != nil:
 			all = append(all, fmt.Sprintf("resources of the kind %s lose their status", strings.ToLower(r.Kind)))

@@ -1,0 +1,46 @@
+package expiry
+
+import (
+	"fmt"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/manager/query"
+	"holdfast/manager/state/store"
+)
+
+// checkFences checks what does not depend on the state. A renewal takes only preconditions that cost one lookup, since it is frequent.
+func checkFences(fences []*holdfast.Precondition) error {
+	if len(fences) > store.MaxOperations {
+		return &errkind.Error{
+			Kind: errkind.Limit, Field: "preconditions", Max: fmt.Sprint(store.MaxOperations),
+			Msg: fmt.Sprintf("has %d entries, at most %d are allowed", len(fences), store.MaxOperations),
+		}
+	}
+	for i, p := range fences {
+		path := fmt.Sprintf("preconditions[%d]", i)
+		if _, err := query.Table(path+".kind", p.GetKind()); err != nil {
+			return err
+		}
+		isByID, isSupported := p.ID != "" && p.Name == "", p.GetVersion() != 0 || p.GetExists()
+		if !isByID || !isSupported {
+			return errkind.Field(path, "cannot be used in a renewal").WithHint("name an object by its ID, and set version or exists: true")
+		}
+	}
+	return nil
+}
+
+// testFences fails with errkind.OutOfSequence if a precondition does not hold.
+func testFences(tx *store.Tx, fences []*holdfast.Precondition) error {
+	for i, p := range fences {
+		table := store.TableOf(p.Kind)
+		now := table.Version(tx, p.ID)
+		if holds := now != 0 && (p.GetExists() || now == p.GetVersion()); !holds {
+			return &errkind.Error{
+				Kind: errkind.OutOfSequence, Object: table.Noun(), ID: p.ID, Field: fmt.Sprintf("preconditions[%d]", i),
+				Seen: p.GetVersion(), Now: now, Msg: "was changed or removed, so nothing was renewed",
+			}
+		}
+	}
+	return nil
+}
