@@ -8,13 +8,11 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
-	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
 )
 
 // After a conflict, a transaction pauses for a random time. Its bound doubles with each attempt, between these values.
@@ -31,6 +29,9 @@ const (
 //
 // A transaction that writes can depend on 511 names and lists, and can change 512 items with 4 MiB. Only errkind.UnknownOutcome leaves it
 // open whether the transaction was committed.
+//
+// The history records the distinct reasons that the writes give with client.WithMessage, joined by semicolons. A read with client.ReadAt,
+// and a write with a request ID other than that of ctx, fail with errkind.Invalid.
 //
 // Inside another transaction, Atomically adds to that one. If fn fails, only its own writes are undone.
 func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) error) error {
@@ -51,13 +52,19 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 
 // attempt runs a transaction once. conflict is true if nothing was written and another attempt may succeed.
 func attempt(ctx context.Context, c *client.Client, fn func(context.Context) error) (conflict bool, err error) {
-	tx := &transaction{c: c, items: map[key]entry{}}
+	tx := &transaction{c: c, requestID: client.RequestID(ctx), items: map[key]entry{}, listed: map[key]*api.Resource{}}
 	err = fn(context.WithValue(ctx, transactionKey{}, tx))
 	preconditions, operations, compacted := tx.end()
-	if compacted || err != nil || len(operations) == 0 {
+	if compacted || err != nil {
 		return compacted, err
 	}
-	_, err = commit(ctx, c, preconditions, operations...)
+	var results []*holdfast.Object
+	if len(operations) > 0 {
+		results, err = commit(tx.withOptions(ctx), c, preconditions, operations...)
+	}
+	if err == nil {
+		tx.noteClaims(results)
+	}
 	return errkind.Is(err, errkind.OutOfSequence), err
 }
 
@@ -65,14 +72,10 @@ func attempt(ctx context.Context, c *client.Client, fn func(context.Context) err
 func commit(
 	ctx context.Context, c *client.Client, preconditions []*holdfast.Precondition, operations ...*holdfast.Operation,
 ) ([]*holdfast.Object, error) {
-	fences := Fences(ctx)
-	request := &holdfast.TxnRequest{Preconditions: slices.Concat(fences, preconditions), Operations: operations, KeysOnly: true}
+	request := &holdfast.TxnRequest{Preconditions: slices.Concat(Fences(ctx), preconditions), Operations: operations, KeysOnly: true}
 	reply, err := c.Objects().Txn(ctx, request)
-	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Kind == errkind.OutOfSequence && isFence(fences, e.ID) {
-		return nil, errDeposed(e.ID)
-	}
 	if err != nil {
-		return nil, withoutRequestPath(err)
+		return nil, withoutRequestPath(fencesIn(ctx).explain(err))
 	}
 	return reply.Objects, nil
 }
@@ -96,16 +99,6 @@ func remove(r *api.Resource) *holdfast.Operation {
 // hasVersion returns the precondition that a resource has not changed.
 func hasVersion(r *api.Resource) *holdfast.Precondition {
 	return &holdfast.Precondition{Kind: resources, ID: r.ID, Test: &holdfast.Precondition_Version{Version: r.Meta.Version.Index}}
-}
-
-// latest returns a context whose reads are linearizable, whatever ctx asks for.
-func latest(ctx context.Context) context.Context {
-	md, _ := metadata.FromOutgoingContext(ctx) // a copy
-	if len(md.Get(wire.Read)) == 0 {
-		return ctx
-	}
-	md.Delete(wire.Read)
-	return metadata.NewOutgoingContext(ctx, md)
 }
 
 // pause waits, and returns false if ctx ends first.

@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -14,17 +15,23 @@ import (
 )
 
 // Cache holds the items of a table in memory, and follows their changes. It always shows a whole revision, which may be a moment behind the
-// cluster. Each read decodes its items anew, so callers may change them.
+// cluster: Sync waits for the client's own writes. Each read decodes its items anew, so callers may change them.
 type Cache[T any] struct {
 	table   *Table[T]
 	indexes []func(T) []string
 	stopped chan struct{} // closed when the cache no longer follows the table
 	err     error         // why it has stopped
+	seen    func() uint64 // returns the newest revision that the client has seen
+	asks    chan struct{} // makes the watch ask for progress
 
 	mu        sync.RWMutex
 	items     map[string]cached          // by name, in lower case
 	byKey     map[string]map[string]bool // the names with each index key
+	misfits   map[string]bool            // names of the items that no index could decode
 	listeners map[*listener]bool
+	revision  uint64
+	advanced  chan struct{} // closed and replaced when revision rises
+	outage    error         // why the watch is interrupted, or nil
 }
 
 type cached struct {
@@ -35,11 +42,18 @@ type cached struct {
 // change is a resource as it was and as it is. One of them may be nil.
 type change struct{ before, after *api.Resource }
 
+// isOfStatus reports whether nothing but the status has changed.
+func (c change) isOfStatus() bool {
+	return c.before != nil && c.before.ID == c.after.GetID() && c.before.Meta.Generation == c.after.Meta.Generation
+}
+
 // listener is told about each change. It runs under the cache's lock.
 type listener struct{ changed func(change) }
 
-// Cache reads the whole table, and returns a cache that follows it until ctx ends. Each index returns keys under which By finds a value.
-// All indexes share their keys, so give those of different indexes a prefix each, such as "owner=".
+// Cache reads the whole table, and returns a cache that follows it until ctx ends. It keeps trying while no manager can be reached.
+//
+// Each index returns keys under which Find finds a value. All indexes share their keys, so give those of different indexes a prefix each,
+// such as "owner=".
 func (t *Table[T]) Cache(ctx context.Context, indexes ...func(T) []string) (*Cache[T], error) {
 	c, filled := newCache(t, indexes), make(chan struct{})
 	go func() {
@@ -57,27 +71,39 @@ func (t *Table[T]) Cache(ctx context.Context, indexes ...func(T) []string) (*Cac
 func newCache[T any](t *Table[T], indexes []func(T) []string) *Cache[T] {
 	return &Cache[T]{
 		table: t, indexes: indexes, stopped: make(chan struct{}),
+		seen: t.c.Revision, asks: make(chan struct{}, 1), advanced: make(chan struct{}), misfits: map[string]bool{},
 		items: map[string]cached{}, byKey: map[string]map[string]bool{}, listeners: map[*listener]bool{},
 	}
 }
 
 // follow watches the table. It reads the table again if it has fallen behind the history.
 func (c *Cache[T]) follow(ctx context.Context, filled func()) (err error) {
-	opts := client.WatchOptions{Kinds: []holdfast.Kind{resources}, Selector: c.table.selector(""), Initial: true}
-	for wasFilled := false; ; {
+	opts := client.WatchOptions{
+		Kinds: []holdfast.Kind{resources}, Selector: c.table.selector(""), Initial: true, Progress: true, AskProgress: c.asks,
+		OnBreak: c.setOutage,
+	}
+	for {
 		var b batch
-		for b, err = range batches(c.table.c.Watch(ctx, opts)) {
+		for b, err = range batches(watchPatiently(ctx, c.table.c, opts)) {
 			if err == nil {
 				c.apply(b)
-				wasFilled = true
 				filled()
 			}
 		}
-		mayRecover := errkind.Is(err, errkind.OutOfRange) || wasFilled && isTemporary(err)
-		if !mayRecover || !pause(ctx, retryPause) {
+		if mayRecover := errkind.Is(err, errkind.OutOfRange) || isTemporary(err); !mayRecover {
 			return err
 		}
+		c.setOutage(err)
+		if !pause(ctx, retryPause) {
+			return ended(ctx, "the cache's context has ended")
+		}
 	}
+}
+
+func (c *Cache[T]) setOutage(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outage = err
 }
 
 // apply adds the changes of a revision to the cache, or replaces its content with a new list.
@@ -100,6 +126,8 @@ func (c *Cache[T]) apply(b batch) {
 	for name := range gone {
 		c.set(name, nil)
 	}
+	c.outage = nil
+	c.advance(b.revision)
 }
 
 // set replaces an item, or removes it if r is nil.
@@ -115,8 +143,13 @@ func (c *Cache[T]) set(name string, r *api.Resource) {
 		}
 	}
 	delete(c.items, name)
+	delete(c.misfits, name)
 	if r != nil {
-		c.items[name] = cached{r, c.keysOf(r)}
+		keys, fits := c.keysOf(r)
+		c.items[name] = cached{r, keys}
+		if !fits {
+			c.misfits[name] = true
+		}
 	}
 	for _, key := range c.items[name].keys {
 		if c.byKey[key] == nil {
@@ -129,18 +162,18 @@ func (c *Cache[T]) set(name string, r *api.Resource) {
 	}
 }
 
-func (c *Cache[T]) keysOf(r *api.Resource) (keys []string) {
+func (c *Cache[T]) keysOf(r *api.Resource) (keys []string, fits bool) {
 	if len(c.indexes) == 0 {
-		return nil
+		return nil, true
 	}
 	item, err := c.table.decode(r)
-	if err != nil { // Get reports it
-		return nil
+	if err != nil { // the reads report it
+		return nil, false
 	}
 	for _, index := range c.indexes {
 		keys = append(keys, index(item.Value)...)
 	}
-	return keys
+	return keys, true
 }
 
 // listen calls changed for each resource in the cache, and then for each change until stop is called.
@@ -159,8 +192,11 @@ func (c *Cache[T]) listen(changed func(change)) (stop func()) {
 	}
 }
 
-// Get returns an item. It fails as Table.Get does.
+// Get returns an item. It fails as Table.Get does, and with Err once the cache has stopped.
 func (c *Cache[T]) Get(name string) (Item[T], error) {
+	if err := c.Err(); err != nil {
+		return Item[T]{}, err
+	}
 	c.mu.RLock()
 	r := c.items[strings.ToLower(name)].resource
 	c.mu.RUnlock()
@@ -170,32 +206,65 @@ func (c *Cache[T]) Get(name string) (Item[T], error) {
 	return c.table.decode(r)
 }
 
-// List returns all items, in the order of their names. It leaves out those whose JSON does not fit T.
+// Items returns all items, in the order of their names. If the JSON of some items does not fit T, it returns the others, and the errors of
+// those items, which are of the kind errkind.Invalid. Once the cache has stopped, it returns only Err.
+func (c *Cache[T]) Items() ([]Item[T], error) {
+	if err := c.Err(); err != nil {
+		return nil, err
+	}
+	return c.table.decodeAll(c.all())
+}
+
+// Find returns the items for which an index has returned a key, in the order of their names. It fails as Items does, since any item that
+// does not fit T might have the key.
+func (c *Cache[T]) Find(key string) ([]Item[T], error) {
+	if err := c.Err(); err != nil {
+		return nil, err
+	}
+	return c.table.decodeAll(c.withKey(key))
+}
+
+// List is Items without an error. It leaves out the items that do not fit T, and still answers when the cache has stopped.
+//
+// Deprecated: Use Items, which reports both.
 func (c *Cache[T]) List() []Item[T] {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.decode(slices.Sorted(maps.Keys(c.items)))
+	items, _ := c.table.decodeAll(c.all())
+	return items
 }
 
-// By returns the items for which an index has returned a key, in the order of their names.
+// By is Find without an error. It leaves out the items that do not fit T, and still answers when the cache has stopped.
+//
+// Deprecated: Use Find, which reports both.
 func (c *Cache[T]) By(key string) []Item[T] {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.decode(slices.Sorted(maps.Keys(c.byKey[key])))
+	items, _ := c.table.decodeAll(c.withKey(key))
+	return items
 }
 
-func (c *Cache[T]) decode(names []string) []Item[T] {
-	all := make([]Item[T], 0, len(names))
-	for _, name := range names {
-		if item, err := c.table.decode(c.items[name].resource); err == nil {
-			all = append(all, item)
-		}
+func (c *Cache[T]) all() []*api.Resource {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.named(slices.Collect(maps.Keys(c.items)))
+}
+
+// withKey returns the resources that have an index key, and those whose keys are unknown.
+func (c *Cache[T]) withKey(key string) []*api.Resource {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.named(slices.AppendSeq(slices.Collect(maps.Keys(c.byKey[key])), maps.Keys(c.misfits)))
+}
+
+// named returns resources in the order of their names. The caller holds the lock.
+func (c *Cache[T]) named(names []string) []*api.Resource {
+	slices.Sort(names)
+	all := make([]*api.Resource, len(names))
+	for i, name := range names {
+		all[i] = c.items[name].resource
 	}
 	return all
 }
 
 // Err returns nil while the cache follows its table, and afterwards the reason why it has stopped: its context has ended, or the cluster
-// no longer accepts the client.
+// no longer accepts the client. A cache does not stop because the managers are unreachable: Stale reports that.
 func (c *Cache[T]) Err() error {
 	select {
 	case <-c.stopped:
@@ -203,4 +272,12 @@ func (c *Cache[T]) Err() error {
 	default:
 		return nil
 	}
+}
+
+// Stale returns nil while the cache receives changes, and otherwise the reason why it does not. While its manager is gone, a cache answers
+// reads from the last revision that it has seen, and keeps trying to reconnect.
+func (c *Cache[T]) Stale() error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return cmp.Or(c.Err(), c.outage)
 }

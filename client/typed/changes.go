@@ -18,6 +18,8 @@ const (
 	Created Action = "created"
 	Updated Action = "updated"
 	Deleted Action = "deleted"
+	// Synced marks the end of the initial items. Only Follow yields it, and it has no item.
+	Synced Action = "synced"
 )
 
 // Change is an item after a change or, if it was deleted, before it.
@@ -28,6 +30,11 @@ type Change[T any] struct {
 	// At, Actor and Message say when the change was made, by whom, and the reason that was given with client.WithMessage.
 	At             time.Time
 	Actor, Message string
+
+	// Watch and Follow set the following fields.
+	Position Position // resumes after this change
+	Initial  bool     // the item existed at the start, and Revision is the revision at which it was read
+	More     bool     // the next change belongs to the same transaction, or is another initial item
 }
 
 func actionOf(a holdfast.Action) Action {
@@ -59,34 +66,6 @@ func (t *Table[T]) History(ctx context.Context, name string) iter.Seq2[Change[T]
 	}
 }
 
-// Watch yields the changes after a revision to the items that match a selector, in order and each exactly once. If after is 0, it first
-// yields the items that exist, as Created, with the revision at which they were read. An item that starts to match is reported as Created,
-// and one that no longer matches as Deleted.
-//
-// The watch continues through another manager when one is lost. It ends with an error when ctx ends, or with errkind.OutOfRange if changes
-// that it has not seen were compacted. An item whose JSON does not fit T comes with an error, and the watch continues.
-func (t *Table[T]) Watch(ctx context.Context, selector string, after uint64) iter.Seq2[Change[T], error] {
-	opts := client.WatchOptions{Kinds: []holdfast.Kind{resources}, Selector: t.selector(selector), Previous: true, Initial: after == 0}
-	if after != 0 {
-		opts.Start = client.After(after)
-	}
-	return func(yield func(Change[T], error) bool) {
-		for b, err := range batches(t.c.Watch(ctx, opts)) {
-			if err != nil {
-				yield(Change[T]{}, err)
-				return
-			}
-			for _, e := range b.events {
-				c := Change[T]{Action: actionOf(e.Action), Revision: e.Revision, At: timeOf(e.At), Actor: e.Actor, Message: e.Message}
-				c.Item, err = t.decode(resourceOf(e))
-				if !yield(c, err) {
-					return
-				}
-			}
-		}
-	}
-}
-
 // resourceOf returns as much of a resource as an event has.
 func resourceOf(e client.Event) *api.Resource {
 	if e.Action == holdfast.Action_ACTION_REMOVE && e.Previous != nil {
@@ -95,10 +74,11 @@ func resourceOf(e client.Event) *api.Resource {
 	return e.Object.GetResource()
 }
 
-// batch has the changes of one revision, or all resources that existed when a watch began.
+// batch has the changes of one revision, or all resources that existed when a watch began. It is empty if it only reports progress.
 type batch struct {
-	events []client.Event
-	synced bool // it is the batch with which the watch has caught up
+	revision uint64 // up to which the watch is complete with this batch
+	events   []client.Event
+	synced   bool // it is the batch with which the watch has caught up
 }
 
 // batches yields the events of a watch in complete batches, so that a list which is interrupted and starts again is seen once.
@@ -115,8 +95,8 @@ func batches(events iter.Seq2[client.Event, error]) iter.Seq2[batch, error] {
 			case e.Type == client.Present, e.Type == client.Changed:
 				pending = append(pending, e)
 			}
-			if isComplete := e.Type == client.Synced || e.Type == client.Changed && !e.More; isComplete {
-				if !yield(batch{pending, e.Type == client.Synced}, nil) {
+			if isComplete := e.Type == client.Synced || e.Type == client.Progressed || e.Type == client.Changed && !e.More; isComplete {
+				if !yield(batch{e.Revision, pending, e.Type == client.Synced}, nil) {
 					return
 				}
 				pending = nil

@@ -13,6 +13,8 @@
 // A Table is an extension, and its items are resources whose values are JSON. So ctl shows them, and compares and restores their
 // versions. The client may be one of a stock managerd, or of a manager that runs in this program.
 //
+// Names of items ignore case: "Door" and "door" are the same item. Do not use case-sensitive keys, such as base64, as names.
+//
 // # Contexts
 //
 // The context of a call says how it reads and writes, so the same methods serve everywhere:
@@ -20,6 +22,10 @@
 //   - A context from client.ReadAt reads a past revision, and one from client.WithMessage gives writes a reason for the history.
 //   - Inside Atomically, all calls belong to one serializable transaction.
 //   - Inside Lead, the cluster refuses writes once another process has become the leader.
+//   - With the context of a Session, the cluster refuses writes once the session has ended.
+//
+// Lead, sessions, caches and watches keep trying until their context ends. Other calls give up after client.Options.ConnectWait if no
+// manager can be reached at all.
 //
 // # Status
 //

@@ -2,33 +2,107 @@ package typed
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"holdfast/api/holdfast"
+	"holdfast/client"
 	"holdfast/errkind"
 )
 
+// Fences returns the preconditions that hold for as long as the sessions and leaderships in a context last. Tables add them to their
+// writes. Add them to a call of Objects.Txn to fence changes of other objects, such as services.
+func Fences(ctx context.Context) []*holdfast.Precondition { return fencesIn(ctx).preconditions() }
+
+// fence is the item that stands for a session or a leadership. As an error, it says that the session or leadership has ended.
+type fence struct {
+	id string
+	// version is the revision that the item of a leadership must keep. It is 0 for a session, whose item may change.
+	version uint64
+}
+
+func (f fence) Error() string {
+	if f.version != 0 {
+		return "this process is no longer the leader"
+	}
+	return "the session has ended"
+}
+
+// Is makes a fence match ErrLost.
+func (fence) Is(target error) bool { return target == ErrLost } //nolint:errorlint // errors.Is unwraps for it
+
+type lostError string
+
+func (e lostError) Error() string { return string(e) }
+
+// ErrLost matches, with errors.Is, the error of a write that a fence has stopped, and the cause of the context of a lost session.
+const ErrLost lostError = "the session or leadership is lost"
+
+func (f fence) refusal() error { return &errkind.Error{Kind: errkind.Refused, Msg: f.Error(), Err: f} }
+
+// admits reports whether the fence holds while its item exists with a version.
+func (f fence) admits(version uint64) bool { return f.version == 0 || f.version == version }
+
+type fences []fence
+
 type fencesKey struct{}
 
-// Fences returns the preconditions that hold for as long as the leadership in a context from Lead lasts. Tables add them to their writes.
-// Add them to a call of Objects.Txn to fence changes of other objects, such as services.
-func Fences(ctx context.Context) []*holdfast.Precondition {
-	fences, _ := ctx.Value(fencesKey{}).([]*holdfast.Precondition)
-	return slices.Clone(fences)
+func fencesIn(ctx context.Context) fences {
+	all, _ := ctx.Value(fencesKey{}).(fences)
+	return all
 }
 
-// deposedError is the cause of the error for a write that a fence has stopped.
-type deposedError struct {
-	id string // of the item that stood for the leadership
+func withFences(ctx context.Context, more ...fence) context.Context {
+	return context.WithValue(ctx, fencesKey{}, fencesIn(ctx).with(more))
 }
 
-func (deposedError) Error() string { return "this process is no longer the leader" }
-
-func errDeposed(id string) error {
-	cause := deposedError{id}
-	return &errkind.Error{Kind: errkind.Refused, Msg: cause.Error(), Err: cause}
+// with returns the union of two sets of fences, and changes neither.
+func (all fences) with(more fences) fences {
+	for _, f := range more {
+		if !slices.Contains(all, f) {
+			all = append(slices.Clip(all), f)
+		}
+	}
+	return all
 }
 
-func isFence(fences []*holdfast.Precondition, id string) bool {
-	return slices.ContainsFunc(fences, func(p *holdfast.Precondition) bool { return p.ID == id })
+func (all fences) preconditions() (preconditions []*holdfast.Precondition) {
+	for _, f := range all {
+		p := &holdfast.Precondition{Kind: resources, ID: f.id, Test: &holdfast.Precondition_Exists{Exists: true}}
+		if f.version != 0 {
+			p.Test = &holdfast.Precondition_Version{Version: f.version}
+		}
+		preconditions = append(preconditions, p)
+	}
+	return preconditions
+}
+
+// explain returns the refusal of a fence if err says that its precondition has failed, and otherwise err. The fences must be the first
+// preconditions of the request. The ID in the error is not enough: a transaction that changes the item of a session can conflict on it.
+func (all fences) explain(err error) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok || e.Kind != errkind.OutOfSequence {
+		return err
+	}
+	for i, f := range all {
+		if e.Field == fmt.Sprintf("preconditions[%d]", i) {
+			return f.refusal()
+		}
+	}
+	return err
+}
+
+// confirm reads the items of the fences, and fails if a fence no longer holds.
+func (all fences) confirm(ctx context.Context, c *client.Client) error {
+	for _, f := range all {
+		found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: resources, ID: f.id})
+		switch {
+		case errkind.Is(err, errkind.NotFound), err == nil && !f.admits(found.Object.GetResource().Meta.Version.Index):
+			return f.refusal()
+		case err != nil:
+			return err
+		}
+	}
+	return nil
 }

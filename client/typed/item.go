@@ -25,6 +25,9 @@ type Item[T any] struct {
 	// passed since the last call of Table.Renew, or since the last change of anything but its status.
 	TTL   time.Duration
 	Value T
+	// Session is the ID of the Session that the item belongs to, or empty. The cluster removes the item soon after the session has ended.
+	// A write that joins a session which has ended fails with errkind.Refused. It needs cluster format 4.
+	Session string
 
 	// The cluster sets the following fields, and writes ignore them. They are empty for an item that the current transaction has created.
 	ID         string
@@ -72,10 +75,9 @@ func (c codec[T]) statusOf(value *T) reflect.Value {
 // decode returns a resource as an item, which shares no memory with it. If the value does not fit the type, the item has all other fields.
 func (c codec[T]) decode(r *api.Resource) (Item[T], error) {
 	item := Item[T]{
-		Name: r.Annotations.Name, Labels: maps.Clone(r.Annotations.Labels), TTL: kinds.TTL(r),
-		ID: r.ID, Revision: r.Meta.Version.Index, Generation: r.Meta.Generation,
-		CreatedAt: timeOf(r.Meta.CreatedAt), UpdatedAt: timeOf(r.Meta.UpdatedAt),
+		Name: r.Annotations.Name, Labels: maps.Clone(r.Annotations.Labels), TTL: kinds.TTL(r), Session: r.SessionID,
 	}
+	item = withMeta(item, r)
 	var value T
 	err := unmarshal("value", r.Payload, &value)
 	if err == nil && c.status != nil {
@@ -85,6 +87,13 @@ func (c codec[T]) decode(r *api.Resource) (Item[T], error) {
 		item.Value = value
 	}
 	return item, errkind.Naming(err, c.kind, item.Name)
+}
+
+// withMeta returns an item with the fields that the cluster has set in a resource.
+func withMeta[T any](item Item[T], r *api.Resource) Item[T] {
+	item.ID, item.Revision, item.Generation = r.ID, r.Meta.Version.Index, r.Meta.Generation
+	item.CreatedAt, item.UpdatedAt = timeOf(r.Meta.CreatedAt), timeOf(r.Meta.UpdatedAt)
+	return item
 }
 
 func unmarshal(path string, a *types.Any, into any) error {
@@ -103,12 +112,13 @@ func unmarshal(path string, a *types.Any, into any) error {
 // encode returns an item as a new resource.
 func (c codec[T]) encode(item Item[T]) (r *api.Resource, err error) {
 	r = &api.Resource{Kind: c.kind, Annotations: api.Annotations{Name: item.Name, Labels: maps.Clone(item.Labels)}}
+	r.SessionID = item.Session
 	if item.TTL != 0 {
 		r.TTL = types.DurationProto(item.TTL)
 	}
 	r.Payload, err = marshal("value", &item.Value)
 	if err == nil && c.status != nil && !c.statusOf(&item.Value).IsZero() {
-		r.Status, err = marshal("status", c.statusOf(&item.Value).Addr().Interface())
+		r.Status, err = c.encodeStatus(&item.Value)
 	}
 	return r, errkind.Naming(err, c.kind, item.Name)
 }
@@ -125,14 +135,17 @@ func marshal(path string, value any) (*types.Any, error) {
 
 // change returns a stored resource after fn has changed it as an item.
 //
-// A value or status that fn leaves alone keeps its stored JSON, which may be spelled differently or have fields that T lacks. Otherwise a
-// change of the status would be a change of the spec, too.
+// Only what fn has changed is applied to the stored JSON, which may have fields that T lacks and numbers that T rounds.
 func (c codec[T]) change(stored *api.Resource, fn func(*Item[T]) error) (*api.Resource, error) {
 	item, err := c.decode(stored)
 	if err != nil {
 		return nil, err
 	}
 	before, err := c.encode(item)
+	if err != nil {
+		return nil, err
+	}
+	statusBefore, err := c.encodeStatus(&item.Value)
 	if err != nil {
 		return nil, err
 	}
@@ -151,14 +164,38 @@ func (c codec[T]) change(stored *api.Resource, fn func(*Item[T]) error) (*api.Re
 			WithHint("delete the item and create another one, in one transaction")
 	}
 	next := *stored
-	next.Annotations.Labels, next.TTL = after.Annotations.Labels, after.TTL
-	if !after.Payload.Equal(before.Payload) {
-		next.Payload = after.Payload
+	next.Annotations.Labels, next.TTL, next.SessionID = after.Annotations.Labels, after.TTL, after.SessionID
+	next.Payload = merge(reflect.TypeFor[T](), stored.Payload, before.Payload, after.Payload)
+	if after.Status.Equal(before.Status) {
+		return &next, nil
 	}
-	if !after.Status.Equal(before.Status) {
-		next.Status = after.Status
+	statusAfter, err := c.encodeStatus(&item.Value)
+	if err != nil {
+		return nil, err
+	}
+	next.Status = merge(c.statusOf(&item.Value).Type(), stored.Status, statusBefore, statusAfter)
+	if isCleared := after.Status == nil && jsonvalue.Same(next.Status, statusAfter); isCleared {
+		next.Status = nil
 	}
 	return &next, nil
+}
+
+// encodeStatus returns the status of a value even if it is zero, or nil if T has no status.
+func (c codec[T]) encodeStatus(value *T) (status *types.Any, err error) {
+	if c.status != nil {
+		status, err = marshal("status", c.statusOf(value).Addr().Interface())
+	}
+	return status, err
+}
+
+// replace returns a stored resource with the content of a new one. If T has no status, the stored status belongs to others, and stays.
+func (c codec[T]) replace(stored, with *api.Resource) *api.Resource {
+	next := *stored
+	next.Annotations.Labels, next.TTL, next.SessionID, next.Payload = with.Annotations.Labels, with.TTL, with.SessionID, with.Payload
+	if c.status != nil {
+		next.Status = with.Status
+	}
+	return &next
 }
 
 func timeOf(t *types.Timestamp) time.Time {

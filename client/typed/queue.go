@@ -22,6 +22,10 @@ func (q *queue[V]) add(v V) {
 		return
 	}
 	q.values, q.has[v] = append(q.values, v), true
+	q.signal()
+}
+
+func (q *queue[V]) signal() {
 	select {
 	case q.filled <- struct{}{}:
 	default:
@@ -38,5 +42,8 @@ func (q *queue[V]) take() (v V, ok bool) {
 	v, q.values[0] = q.values[0], v
 	q.values = q.values[1:]
 	delete(q.has, v)
+	if len(q.values) > 0 { // one signal wakes only one of several takers
+		q.signal()
+	}
 	return v, true
 }

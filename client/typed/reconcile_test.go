@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +20,9 @@ import (
 // offline returns a cache that follows no cluster. Its index has each value.
 func offline() *Cache[string] {
 	byValue := func(v string) []string { return []string{v} }
-	return newCache(&Table[string]{codec: codec[string]{kind: "widget"}}, []func(string) []string{byValue})
+	c := newCache(&Table[string]{codec: codec[string]{kind: "widget"}}, []func(string) []string{byValue})
+	c.seen = func() uint64 { return 0 }
+	return c
 }
 
 // listOf returns the list with which a watch begins, from pairs such as "name=value".
@@ -119,6 +123,37 @@ func FuzzDecode(f *testing.F) {
 		stored := &api.Resource{Payload: jsonvalue.Wrap(payload), Status: jsonvalue.Wrap(status)}
 		if next, err := c.change(stored, func(*Item[value]) error { return nil }); err == nil && !next.Equal(stored) {
 			t.Errorf("%v became %v", stored, next)
+		}
+	})
+}
+
+func TestWorkersNeverShareAName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, start, outside := offline(), time.Now(), make(chan string)
+		c.apply(listOf("a=x", "b=x"))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		go func() {
+			time.Sleep(time.Second)
+			for _, name := range []string{"A", "c", "d"} {
+				outside <- name
+			}
+			close(outside)
+		}()
+		var mu sync.Mutex
+		var calls []string
+		opts := ReconcileOptions{Workers: 3, Sources: []Source{Names(outside)}}
+		err := c.ReconcileWith(ctx, opts, func(_ context.Context, name string) error {
+			mu.Lock()
+			calls = append(calls, fmt.Sprint(name, "@", time.Since(start)))
+			mu.Unlock()
+			time.Sleep(time.Minute)
+			return nil
+		})
+		slices.Sort(calls)
+		const want = "A@1m0s a@0s b@0s c@1s d@1m0s"
+		if got := strings.Join(calls, " "); got != want || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %s and %v, want %s", got, err, want)
 		}
 	})
 }

@@ -13,9 +13,10 @@ import (
 
 const resources = holdfast.Kind_KIND_RESOURCE
 
-// Table holds the items of one type.
+// Table holds the items of one type. Names of items ignore case.
 type Table[T any] struct {
-	c *client.Client
+	c      *client.Client
+	claims *claims
 	codec[T]
 }
 
@@ -40,31 +41,67 @@ func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T],
 	if err != nil && !errkind.Is(err, errkind.Exists) { // another process may have been faster
 		return nil, err
 	}
-	return &Table[T]{c: c, codec: codec}, nil
+	return &Table[T]{c: c, claims: &claims{}, codec: codec}, nil
 }
 
 // Create adds an item. It fails with errkind.Exists if the name is taken.
 func (t *Table[T]) Create(ctx context.Context, item Item[T]) error {
+	_, err := t.Insert(ctx, item)
+	return err
+}
+
+// Insert is Create, and returns the item with the fields that the cluster has set, such as its ID and its revision. In a transaction,
+// those fields are empty.
+func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
+	r, err := t.encode(item)
+	if err != nil {
+		return Item[T]{}, err
+	}
+	if tx := transactionIn(ctx); tx != nil {
+		switch _, err := t.get(ctx, item.Name); {
+		case err == nil:
+			return Item[T]{}, errkind.New(errkind.Exists, "already exists").On(t.kind, item.Name)
+		case !errkind.Is(err, errkind.NotFound):
+			return Item[T]{}, err
+		}
+		return withMeta(item, r), tx.write(ctx, keyFor(r), r, t.claims)
+	}
+	created, err := commit(ctx, t.c, nil, create(r))
+	if err != nil {
+		return Item[T]{}, err
+	}
+	item = withMeta(item, created[0].GetResource())
+	t.claims.note(keyFor(r).name, item.ID, r.TTL != nil)
+	return item, nil
+}
+
+// Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
+// fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
+func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
+	tx := transactionIn(ctx)
+	if tx == nil {
+		return Atomically(ctx, t.c, func(ctx context.Context) error { return t.Put(ctx, item) })
+	}
 	r, err := t.encode(item)
 	if err != nil {
 		return err
 	}
-	tx := transactionIn(ctx)
-	if tx == nil {
-		_, err := commit(ctx, t.c, nil, create(r))
-		return err
-	}
-	switch _, err := t.get(ctx, item.Name); {
+	switch stored, err := t.get(ctx, item.Name); {
 	case err == nil:
-		return errkind.New(errkind.Exists, "already exists").On(t.kind, item.Name)
+		r = t.replace(stored, r)
 	case !errkind.Is(err, errkind.NotFound):
 		return err
 	}
-	return tx.write(keyOf(t.kind, item.Name), r)
+	return tx.write(ctx, keyFor(r), r, t.claims)
 }
 
 // Get returns an item. It fails with errkind.NotFound if there is none, and with errkind.Invalid if its JSON does not fit T.
 func (t *Table[T]) Get(ctx context.Context, name string) (Item[T], error) {
+	if transactionIn(ctx) != nil {
+		if err := refuseReadAt(ctx); err != nil {
+			return Item[T]{}, err
+		}
+	}
 	r, err := t.get(ctx, name)
 	if err != nil {
 		return Item[T]{}, err
@@ -94,7 +131,8 @@ func (t *Table[T]) notFound(name string) error {
 // Update reads an item, lets fn change it, and writes it back. If the item has changed meanwhile, it does all of that again, until ctx
 // ends. If fn fails or changes nothing, nothing is written. Update fails with errkind.NotFound if there is no such item.
 //
-// If fn changes the value, fields of the stored JSON that T lacks are lost.
+// Only what fn has changed is written, in the value and in the status. So fields that T lacks stay, and other numbers keep every digit.
+// An array that has changed is replaced whole, and its elements lose the fields that T lacks.
 func (t *Table[T]) Update(ctx context.Context, name string, fn func(*Item[T]) error) error {
 	return t.modify(ctx, name, func(stored *api.Resource) (*api.Resource, error) { return t.change(stored, fn) })
 }
@@ -102,6 +140,17 @@ func (t *Table[T]) Update(ctx context.Context, name string, fn func(*Item[T]) er
 // Delete removes an item. It fails with errkind.NotFound if there is none.
 func (t *Table[T]) Delete(ctx context.Context, name string) error {
 	return t.modify(ctx, name, func(*api.Resource) (*api.Resource, error) { return nil, nil })
+}
+
+// DeleteItem removes an item that Insert or a read has returned, even if it has changed since. It never removes a later item with the same
+// name, and fails with errkind.NotFound instead.
+func (t *Table[T]) DeleteItem(ctx context.Context, item Item[T]) error {
+	return t.modify(ctx, item.Name, func(stored *api.Resource) (*api.Resource, error) {
+		if stored.ID != item.ID {
+			return nil, t.notFound(item.Name)
+		}
+		return nil, nil
+	})
 }
 
 // modify replaces a resource with what fn returns, or removes it if that is nil.
@@ -117,24 +166,7 @@ func (t *Table[T]) modify(ctx context.Context, name string, fn func(*api.Resourc
 	if err != nil {
 		return err
 	}
-	return transactionIn(ctx).write(keyOf(t.kind, name), next)
-}
-
-// Renew starts the time to live of an item again. That creates no revision, and is no part of a transaction. It fails with errkind.NotFound
-// if the item has expired, and with errkind.Refused if it has no time to live.
-func (t *Table[T]) Renew(ctx context.Context, name string) error {
-	r, _, err := lookUp(latest(ctx), t.c, keyOf(t.kind, name))
-	if err != nil {
-		return err
-	}
-	if r == nil {
-		return t.notFound(name)
-	}
-	_, err = t.c.Expiry().Renew(ctx, &holdfast.RenewRequest{ID: r.ID})
-	if errkind.Is(err, errkind.NotFound) {
-		return t.notFound(name)
-	}
-	return err
+	return transactionIn(ctx).write(ctx, keyOf(t.kind, name), next, nil)
 }
 
 // lookUp returns a resource, or nil if there is none, and the revision that was read.

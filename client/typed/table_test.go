@@ -33,9 +33,10 @@ type item = typed.Item[widget]
 // fixture is a manager with a table of widgets.
 type fixture struct {
 	*typed.Table[widget]
-	t   *testing.T
-	ctx context.Context //nolint:containedctx // the test's own, with a deadline
-	c   *client.Client
+	t      *testing.T
+	ctx    context.Context //nolint:containedctx // the test's own, with a deadline
+	c      *client.Client
+	socket string
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -46,7 +47,7 @@ func newFixture(t *testing.T) *fixture {
 	m, err := manager.Start(ctx, manager.Config{StateDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
 	t.Cleanup(func() { check(t, m.Stop()) })
-	f := &fixture{t: t, ctx: ctx}
+	f := &fixture{t: t, ctx: ctx, socket: m.Control}
 	f.c, err = client.New(client.Options{Endpoints: []string{"unix://" + m.Control}})
 	check(t, err)
 	t.Cleanup(func() { check(t, f.c.Close()) })

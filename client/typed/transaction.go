@@ -26,17 +26,23 @@ func (k key) compare(other key) int {
 }
 
 // entry is what a transaction knows about a name. A nil resource means that the name is absent.
-type entry struct{ read, now *api.Resource }
+type entry struct {
+	read, now *api.Resource
+	messages  []string // the reasons that its writes have given
+	claims    *claims  // of the table that has created or replaced the item, or nil
+}
 
 // transaction is one attempt of Atomically.
 type transaction struct {
-	c *client.Client
+	c         *client.Client
+	requestID string // from client.WithRequestID, or empty
 
 	mu        sync.Mutex
 	revision  uint64 // that all reads show; 0 before the first one
 	items     map[key]entry
-	lists     []holdfast.Selector
+	lists     []*holdfast.Unchanged
 	listed    map[key]*api.Resource // found by lists, which protect them already
+	fences    fences                // of all writes
 	compacted bool                  // a read has failed because the revision is gone
 	ended     bool
 }
@@ -72,7 +78,7 @@ func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.R
 	}
 	r, err := tx.fetch(ctx, k)
 	if err == nil {
-		tx.items[k] = entry{r, r}
+		tx.items[k] = entry{read: r, now: r}
 	}
 	return r, err
 }
@@ -97,50 +103,24 @@ func (tx *transaction) fetch(ctx context.Context, k key) (r *api.Resource, err e
 	return r, err
 }
 
-// list returns a list as the transaction sees it.
-func (tx *transaction) list(ctx context.Context, c *client.Client, request *holdfast.ListRequest) (all []*api.Resource, err error) {
+// write replaces a resource that get has returned, or removes it if r is nil. The options in ctx become options of the commit.
+func (tx *transaction) write(ctx context.Context, k key, r *api.Resource, by *claims) error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
-	belongs, err := listed(request)
-	if err = cmp.Or(tx.check(c), err); err != nil {
-		return nil, err
+	if err := tx.check(tx.c); err != nil {
+		return err
 	}
-	ctx = latest(ctx)
-	if tx.revision != 0 {
-		ctx = client.ReadAt(ctx, tx.revision)
+	if client.RequestID(ctx) != tx.requestID {
+		return errkind.New(errkind.Invalid, "a write in a transaction cannot have a request ID of its own").
+			WithHint("use client.WithRequestID for the context of Atomically")
 	}
-	found := map[key]*api.Resource{}
-	revision, err := list(ctx, c, request, func(r *api.Resource) bool {
-		if _, known := tx.items[keyFor(r)]; !known {
-			all = append(all, r)
-		}
-		found[keyFor(r)] = r
-		return true
-	})
-	if err != nil {
-		tx.compacted = tx.compacted || errkind.Is(err, errkind.OutOfRange)
-		return nil, err
+	e := tx.items[k]
+	e.now, e.claims = r, cmp.Or(by, e.claims)
+	if message := messageIn(ctx); message != "" {
+		e.messages = append(slices.Clip(e.messages), message)
 	}
-	maps.Copy(found, tx.listed)
-	tx.revision, tx.listed = revision, found
-	if !slices.ContainsFunc(tx.lists, func(s holdfast.Selector) bool { return s.Equal(&request.Selector) }) {
-		tx.lists = append(tx.lists, request.Selector)
-	}
-	for _, e := range tx.items {
-		if e.now != nil && belongs(e.now) {
-			all = append(all, e.now)
-		}
-	}
-	slices.SortFunc(all, func(a, b *api.Resource) int { return keyFor(a).compare(keyFor(b)) })
-	return all, nil
-}
-
-// write replaces a resource that get has returned, or removes it if r is nil.
-func (tx *transaction) write(k key, r *api.Resource) error {
-	tx.mu.Lock()
-	defer tx.mu.Unlock()
-	tx.items[k] = entry{tx.items[k].read, r}
-	return tx.check(tx.c)
+	tx.items[k], tx.fences = e, tx.fences.with(fencesIn(ctx))
+	return nil
 }
 
 // nest runs fn inside the transaction, and undoes its writes if it fails. What it has read remains protected.
@@ -157,7 +137,7 @@ func (tx *transaction) nest(ctx context.Context, fn func(context.Context) error)
 	for k, e := range tx.items {
 		was, known := before[k]
 		if !known {
-			was = entry{e.read, e.read}
+			was = entry{read: e.read, now: e.read}
 		}
 		tx.items[k] = was
 	}
@@ -180,11 +160,43 @@ func (tx *transaction) end() (preconditions []*holdfast.Precondition, operations
 			preconditions = append(preconditions, hasVersion(e.read))
 		}
 	}
-	for _, s := range tx.lists {
-		unchanged := &holdfast.Precondition_Unchanged{Unchanged: &holdfast.Unchanged{Selector: s, Since: tx.revision}}
+	for _, u := range tx.lists {
+		unchanged := &holdfast.Precondition_Unchanged{Unchanged: u.Copy()}
 		preconditions = append(preconditions, &holdfast.Precondition{Kind: resources, Test: unchanged})
 	}
 	return preconditions, operations, tx.compacted
+}
+
+// withOptions returns the context for the commit, with the fences and the distinct messages of the writes.
+func (tx *transaction) withOptions(ctx context.Context) context.Context {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	var messages []string
+	for _, e := range tx.items {
+		if len(e.operations()) > 0 {
+			messages = append(messages, e.messages...)
+		}
+	}
+	slices.Sort(messages)
+	if message := strings.Join(slices.Compact(messages), "; "); message != "" && message != messageIn(ctx) {
+		ctx = client.WithMessage(ctx, message)
+	}
+	return withFences(ctx, tx.fences...)
+}
+
+// noteClaims tells the tables the IDs of the items that they have stored. results has the objects of the commit.
+func (tx *transaction) noteClaims(results []*holdfast.Object) {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	ids := map[key]string{}
+	for _, o := range results { // the creation of a name comes after its removal
+		ids[keyFor(o.GetResource())] = o.GetResource().ID
+	}
+	for k, e := range tx.items {
+		if e.claims != nil && e.now != nil {
+			e.claims.note(k.name, cmp.Or(ids[k], e.now.ID), e.now.TTL != nil)
+		}
+	}
 }
 
 // operations returns what turns the resource that was read into the present one.

@@ -1,0 +1,68 @@
+package typed_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"holdfast/client"
+	"holdfast/client/typed"
+	"holdfast/errkind"
+)
+
+// follow returns the next n changes after a position.
+func (f *fixture) follow(from typed.Position, n int) (changes []typed.Change[widget]) {
+	f.t.Helper()
+	for c, err := range f.Follow(f.ctx, "", from) {
+		check(f.t, err)
+		if changes = append(changes, c); len(changes) == n {
+			break
+		}
+	}
+	return changes
+}
+
+func describe(changes []typed.Change[widget]) string {
+	var all []string
+	for _, c := range changes {
+		all = append(all, fmt.Sprint(c.Action, " ", c.Name, map[bool]string{true: "*"}[c.Initial], map[bool]string{true: "+"}[c.More]))
+	}
+	return strings.Join(all, ",")
+}
+
+func TestFollowResumesAfterAnyChange(t *testing.T) {
+	f := newFixture(t)
+	want(t, describe(f.follow("", 1)), "synced ")
+	f.add("z", "Y", "x")
+	all := f.follow("", 1)
+	check(t, typed.Atomically(f.ctx, f.c, func(ctx context.Context) error {
+		return errors.Join(f.Create(ctx, item{Name: "a"}), f.Delete(ctx, "y"), f.Create(ctx, item{Name: "y"}), f.Delete(ctx, "z"))
+	}))
+	f.add("d")
+	all = append(all, f.follow(all[0].Position, 8)...)
+	want(t, describe(all), "created x*+,created Y*+,created z*,synced ,created a+,deleted Y+,created y+,deleted z,created d")
+	for i, c := range all[:len(all)-1] {
+		want(t, describe(f.follow(c.Position, len(all)-i-1)), describe(all[i+1:]))
+	}
+	f.compact()
+	for _, lost := range []typed.Position{all[0].Position, all[4].Position} {
+		_, err := client.Collect(f.Follow(f.ctx, "", lost))
+		wantError(t, err, errkind.OutOfRange, "compacted")
+	}
+	for _, bad := range []typed.Position{"x", "0", "1+0", "1+-1", "1:", "1+1:a"} {
+		_, err := client.Collect(f.Follow(f.ctx, "", bad))
+		wantError(t, err, errkind.Invalid, "is not a position")
+	}
+}
+
+func TestListAndThenWatch(t *testing.T) {
+	f := newFixture(t)
+	f.add("a")
+	f.addJSON("bad", `[]`)
+	items, revision, err := f.Snapshot(f.ctx, "")
+	wantError(t, err, errkind.Invalid, "widget bad")
+	f.add("b")
+	want(t, fmt.Sprint(len(items), " ", describe(f.follow(typed.After(revision), 1))), "1 created b")
+}

@@ -1,0 +1,111 @@
+package typed
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"holdfast/api"
+	"holdfast/internal/jsonvalue"
+)
+
+type part struct {
+	A int `json:"a,omitempty"`
+	B int `json:"b,omitempty"`
+}
+
+type older struct {
+	N      int            `json:"n,omitempty"`
+	Part   part           `json:"part,omitzero"`
+	Ref    *part          `json:"ref,omitempty"`
+	Parts  []part         `json:"parts,omitempty"`
+	Loose  map[string]any `json:"loose,omitempty"`
+	Status part           `json:"-" holdfast:"status"`
+}
+
+// changed returns the value and the status of a stored resource after an update.
+func changed[T any](t *testing.T, value, status string, fn func(*T)) (newValue, newStatus string) {
+	t.Helper()
+	c, err := newCodec[T]("widget")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored := &api.Resource{Payload: jsonvalue.Wrap([]byte(value))}
+	if status != "" {
+		stored.Status = jsonvalue.Wrap([]byte(status))
+	}
+	next, err := c.change(stored, func(i *Item[T]) error { fn(&i.Value); return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(next.Payload.GetValue()), string(next.Status.GetValue())
+}
+
+func TestUpdateChangesOnlyWhatItsFunctionChanged(t *testing.T) {
+	for name, c := range map[string]struct {
+		stored string
+		fn     func(*older)
+		want   string
+	}{
+		"newer field":     {`{"n":1,"x":7}`, func(v *older) { v.N++ }, `{"n":2,"x":7}`},
+		"nested field":    {`{"part":{"a":1,"x":7}}`, func(v *older) { v.Part.B = 2 }, `{"part":{"a":1,"b":2,"x":7}}`},
+		"omitted object":  {`{"part":{"x":7}}`, func(v *older) { v.Part.A = 1 }, `{"part":{"a":1,"x":7}}`},
+		"cleared field":   {`{"n":1,"x":7}`, func(v *older) { v.N = 0 }, `{"x":7}`},
+		"cleared pointer": {`{"ref":{"x":7},"x":7}`, func(v *older) { v.Ref = nil }, `{"x":7}`},
+		"other spelling":  {`{"N":1,"x":7}`, func(v *older) { v.N++ }, `{"N":2,"x":7}`},
+		"cleared spelled": {`{"N":1,"x":7}`, func(v *older) { v.N = 0 }, `{"x":7}`},
+		"same array":      {`{"parts":[{"x":7}]}`, func(v *older) { v.N++ }, `{"n":1,"parts":[{"x":7}]}`},
+		"changed array":   {`{"parts":[{"x":7}],"x":7}`, func(v *older) { v.Parts[0].A = 1 }, `{"parts":[{"a":1}],"x":7}`},
+		"keys of a map":   {`{"loose":{"K":1},"x":7}`, func(v *older) { v.Loose["k"] = nil }, `{"loose":{"K":1,"k":null},"x":7}`},
+		"large number": {
+			`{"loose":{"id":1766838000123456789}}`, func(v *older) { v.Loose["n"] = 1 }, `{"loose":{"id":1766838000123456789,"n":1}}`,
+		},
+	} {
+		if got, _ := changed(t, c.stored, "", c.fn); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestUpdateMergesTheStatus(t *testing.T) {
+	for _, c := range []struct {
+		stored string
+		a      int
+		want   string
+	}{{``, 1, `{"a":1}`}, {`{"x":7}`, 1, `{"a":1,"x":7}`}, {`{"a":1,"x":7}`, 0, `{"x":7}`}, {`{"a":1}`, 0, ``}} {
+		const value = `{ "x": 7 }`
+		if gotValue, got := changed(t, value, c.stored, func(v *older) { v.Status.A = c.a }); got != c.want || gotValue != value {
+			t.Errorf("%s: got %s with the value %s, want %s", c.stored, got, gotValue, c.want)
+		}
+	}
+}
+
+// renamed still reads its number from the key that it once had.
+type renamed struct{ New int }
+
+func (r *renamed) UnmarshalJSON(data []byte) error {
+	var both struct{ Old, New int }
+	err := json.Unmarshal(data, &both)
+	r.New = max(both.Old, both.New)
+	return err
+}
+
+func TestStoredKeyDoesNotHideAChange(t *testing.T) {
+	if got, _ := changed(t, `{"Old":5}`, "", func(v *renamed) { v.New = 1 }); got != `{"New":1}` {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestClaimsAreBounded(t *testing.T) {
+	var c claims
+	c.note("used", "id", true)
+	for i := range 3 * rememberedClaims {
+		c.note(fmt.Sprint(i), "other", true)
+		if i%(rememberedClaims/2) == 0 && c.idOf("used") != "id" {
+			t.Fatalf("the claim is forgotten after %d others", i)
+		}
+	}
+	if n := len(c.recent) + len(c.older); n > 2*rememberedClaims {
+		t.Errorf("%d claims are remembered", n)
+	}
+}

@@ -1,0 +1,129 @@
+package typed
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"holdfast/client"
+	"holdfast/errkind"
+	"holdfast/internal/id"
+	"holdfast/internal/kinds"
+)
+
+// sessionKind is the table of the items that stand for the sessions of NewSession.
+const sessionKind = "session"
+
+// closeTimeout limits how long a session tries to remove its items. If it cannot, they expire.
+const closeTimeout = 3 * time.Second
+
+// process tells operators which process has a session or a leadership.
+type process struct {
+	Host string `json:"host"`
+	PID  int    `json:"pid"`
+}
+
+func thisProcess() process {
+	host, _ := os.Hostname() // it is only for operators
+	return process{host, os.Getpid()}
+}
+
+// Session proves that a process is alive, like a lease in etcd. An item with a time to live stands for it, and the session renews that item
+// in the background. Any number of other items, in any tables, can belong to the session: set their field Session to its ID. The cluster
+// removes them when the session ends.
+//
+// The renewals stop when the session is closed, when the context that it was started with ends, or when it is lost. It is lost if its item
+// was removed, or if no renewal was confirmed for its time to live. A lost session never comes back, so start a new one. Always call Close.
+type Session struct {
+	ctx      context.Context //nolint:containedctx // it is what a session offers
+	end      context.CancelCauseFunc
+	fence    fence
+	revision uint64
+	release  func() error // removes the items, once
+}
+
+// NewSession starts a session whose item is in the table "session". It keeps trying until ctx ends. ttl must be at least one second.
+func NewSession(ctx context.Context, c *client.Client, ttl time.Duration) (*Session, error) {
+	if err := checkSession(ctx, ttl); err != nil {
+		return nil, err
+	}
+	sessions, err := openPatiently[process](ctx, c, sessionKind)
+	if err != nil {
+		return nil, err
+	}
+	return sessions.Hold(ctx, Item[process]{Name: id.New(), TTL: ttl, Value: thisProcess()})
+}
+
+// Hold creates an item, which must have a time to live, and starts a session that this item stands for. So the item can announce a worker,
+// or be a lock. Updates of the item do not end the session. The session's ID is the ID of the item.
+//
+// Hold fails with errkind.Exists if the name is taken. While no manager answers, it keeps trying until ctx ends.
+func (t *Table[T]) Hold(ctx context.Context, item Item[T]) (*Session, error) {
+	if err := checkSession(ctx, item.TTL); err != nil {
+		return nil, err
+	}
+	r, err := t.encode(item)
+	if err != nil {
+		return nil, err
+	}
+	return startSession(ctx, &lease{c: t.c, item: r, ttl: kinds.TTL(r)})
+}
+
+func checkSession(ctx context.Context, ttl time.Duration) error {
+	if ttl < time.Second {
+		return errkind.Field("ttl", "is %v, must be at least 1s", ttl)
+	}
+	if transactionIn(ctx) != nil {
+		return errkind.New(errkind.Invalid, "a session or an election cannot be part of a transaction")
+	}
+	return nil
+}
+
+// startSession acquires a lease, and hands it to a goroutine that renews it. Only Close removes the item: when the context
+// ends, the holder may still be winding down, and no other process must take over yet.
+func startSession(ctx context.Context, l *lease) (*Session, error) {
+	if err := l.acquire(ctx); err != nil {
+		return nil, err
+	}
+	s := &Session{fence: l.fence, revision: l.created}
+	s.ctx, s.end = context.WithCancelCause(withFences(ctx, s.fence))
+	renewing := make(chan struct{})
+	go func() {
+		defer close(renewing)
+		l.keepAlive(s.ctx)
+		s.end(s.fence.refusal())
+	}()
+	s.release = sync.OnceValue(func() error {
+		<-renewing
+		return l.release(ctx)
+	})
+	return s, nil
+}
+
+// ID returns the value for the field Session of the items that belong to the session.
+func (s *Session) ID() string { return s.fence.id }
+
+// Revision returns the revision that created the session's item. It is higher than that of any earlier holder of the name, so systems
+// outside of the cluster can use it as a fencing token.
+func (s *Session) Revision() uint64 { return s.revision }
+
+// Context returns a context that ends with the session, and whose writes are fenced. If the session is lost, context.Cause matches ErrLost.
+func (s *Session) Context() context.Context { return s.ctx }
+
+// Fence returns a context whose writes and renewals the cluster refuses, with errkind.Refused and ErrLost, once the session's item is gone.
+// Inside Atomically, one write with this context fences the whole transaction.
+func (s *Session) Fence(ctx context.Context) context.Context { return withFences(ctx, s.fence) }
+
+// Close ends the session, and waits up to three seconds until its items are removed. If it fails, they expire with the session's time to
+// live. It works even if the session's context has ended, but needs the client to be open.
+func (s *Session) Close() error {
+	s.end(nil)
+	return s.release()
+}
+
+// isLost reports whether the session is lost, as a renewal or an error of a fenced write has shown.
+func (s *Session) isLost(err error) bool {
+	return errors.Is(context.Cause(s.ctx), s.fence) || errors.Is(err, s.fence)
+}
