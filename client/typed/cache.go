@@ -3,6 +3,7 @@ package typed
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -58,13 +59,21 @@ func (t *Table[T]) Cache(ctx context.Context, indexes ...func(T) []string) (*Cac
 	c, filled := newCache(t, indexes), make(chan struct{})
 	go func() {
 		defer close(c.stopped)
-		c.err = c.follow(latest(ctx), sync.OnceFunc(func() { close(filled) }))
+		c.err = errStopped(t.kind, c.follow(latest(ctx), sync.OnceFunc(func() { close(filled) })))
 	}()
 	select {
 	case <-filled:
 		return c, nil
 	case <-c.stopped:
 		return nil, c.err
+	}
+}
+
+// errStopped returns the error of a cache whose watch has ended, since a reader of the cache has never seen that watch.
+func errStopped(kind string, cause error) error {
+	return &errkind.Error{
+		Kind: errkind.Of(cause), Msg: fmt.Sprintf("the cache of the table %s has stopped: %v", kind, cause),
+		Hint: errkind.Hint(cause), Err: cause,
 	}
 }
 

@@ -36,7 +36,7 @@ func TestCacheReportsWhatItCannotShow(t *testing.T) {
 	_, errItems := cache.Items()
 	_, errFind := cache.Find("red")
 	for _, err := range []error{errWait, errGet, errItems, errFind, cache.Err(), cache.Stale()} {
-		wantError(t, err, errkind.Canceled, "canceled")
+		wantError(t, err, errkind.Canceled, "the cache of the table widget has stopped")
 	}
 }
 

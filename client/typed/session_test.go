@@ -9,11 +9,17 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
+	"holdfast/internal/codec"
+	"holdfast/internal/wire"
 )
 
 func (f *fixture) session() *typed.Session {
@@ -28,6 +34,22 @@ func (f *fixture) session() *typed.Session {
 func (f *fixture) removeID(id string) {
 	f.t.Helper()
 	_, err := f.c.Control().RemoveResource(f.ctx, &api.RemoveResourceRequest{ResourceID: id})
+	check(f.t, err)
+}
+
+// updateAsFormat3 sends a resource back as a client that does not know sessions would.
+func (f *fixture) updateAsFormat3(id string) {
+	f.t.Helper()
+	conn, err := grpc.NewClient("unix://"+f.socket, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New())))
+	check(f.t, err)
+	defer conn.Close()
+	found, err := f.c.Objects().Get(f.ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, ID: id})
+	check(f.t, err)
+	found.Object.GetResource().SessionID = ""
+	update := &holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: found.Object}}}
+	ctx := metadata.AppendToOutgoingContext(f.ctx, wire.Format, "3")
+	_, err = holdfast.NewObjectsClient(conn).Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{update}})
 	check(f.t, err)
 }
 
@@ -85,12 +107,7 @@ func TestSessionRemovesItsItems(t *testing.T) {
 		f.Update(f.ctx, "joined", func(w *item) error { w.Session = s.ID(); return nil }),
 		f.Update(f.ctx, "left", func(w *item) error { w.Session = ""; return nil }), f.Update(f.ctx, "own", increment),
 	))
-	// This request has no field for the session, and must not detach the item.
-	_, err := f.c.Control().UpdateResource(f.ctx, &api.UpdateResourceRequest{
-		ResourceID: f.get("own").ID, ResourceVersion: &api.Version{Index: f.get("own").Revision},
-		Annotations: &api.Annotations{Name: "own", Labels: map[string]string{"a": "b"}},
-	})
-	check(t, err)
+	f.updateAsFormat3(f.get("own").ID)
 	want(t, f.get("own").Session, s.ID())
 	check(t, s.Close())
 	want(t, names(f.List(f.ctx, ""))+names(paints.List(f.ctx, "")), "left other plain")
