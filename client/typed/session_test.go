@@ -109,6 +109,7 @@ func TestSessionRemovesItsItems(t *testing.T) {
 	))
 	f.updateAsFormat3(f.get("own").ID)
 	want(t, f.get("own").Session, s.ID())
+	want(t, names(f.List(f.ctx, ".session="+s.ID())), "joined own")
 	check(t, s.Close())
 	want(t, names(f.List(f.ctx, ""))+names(paints.List(f.ctx, "")), "left other plain")
 	want(t, errors.Is(context.Cause(s.Context()), typed.ErrLost), false)
