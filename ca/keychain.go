@@ -147,6 +147,8 @@ type tlsCredentials struct {
 
 	protocol string // an ALPN name that a server offers beside h2; may be empty
 	oldest   uint16 // version of TLS; 0: 1.3
+
+	address *addressed // nil: clients cannot verify this server by its address
 }
 
 func (c tlsCredentials) config() *tls.Config {
@@ -159,7 +161,13 @@ func (c tlsCredentials) config() *tls.Config {
 	if c.protocol != "" {
 		config.NextProtos = append(config.NextProtos, c.protocol)
 	}
-	if h.certificate != nil && !c.anonymous {
+	switch {
+	case h.certificate == nil || c.anonymous:
+	case c.address != nil:
+		config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return c.address.certificate(h, hello.ServerName), nil
+		}
+	default:
 		config.Certificates = []tls.Certificate{*h.certificate}
 	}
 	return config
