@@ -28,6 +28,10 @@ type Config struct {
 	Hostname  string       // default: the machine's hostname
 	Logger    *slog.Logger // default: slog.Default()
 
+	// NoNewCluster forbids Start and Launch to found a cluster, so that a member which has lost its state directory does not found a second
+	// one. Without state and without Join, they then fail with errkind.NotFound. Found the cluster once, with Init.
+	NoNewCluster bool
+
 	Docker Docker
 
 	// PluginEngine is the unix://PATH of the Docker Engine on this machine whose secret drivers and CSI controllers the managers call.
@@ -62,6 +66,7 @@ type Config struct {
 	// Deprecated: Use Start, whose context limits the whole start.
 	ReadyTimeout time.Duration
 
+	embedded  bool             // Start or Launch runs it
 	handsBack bool             // it only serves sessions, so that workers learn where to go
 	clock     func() time.Time // default: time.Now
 }

@@ -7,6 +7,9 @@
 //	defer m.Stop()
 //	c, err := client.New(client.Options{Endpoints: []string{"unix://" + m.Control}})
 //
+// A program whose cluster has several members uses Launch and Config.NoNewCluster, and watches Running.Done. Tests can use the package
+// holdfasttest.
+//
 // managerd calls the steps one by one: Init creates a cluster, once; Open locks and loads the state, or joins a
 // cluster; Run serves until its context ends.
 package manager

@@ -55,3 +55,6 @@ func (m *Manager) TakeSnapshot() { m.member.Node.TakeSnapshot() }
 
 // Cluster returns the cluster object with its secrets.
 func (m *Manager) Cluster() *api.Cluster { return m.member.Cluster() }
+
+// NamingFields is namingFields.
+func NamingFields(err error) error { return namingFields(err) }

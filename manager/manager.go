@@ -57,7 +57,8 @@ type Manager struct {
 }
 
 // Open locks the state folder, listens, joins a cluster if the folder is empty, and loads the state. Until Run is
-// called, calls fail because this manager is starting. If Open fails, it releases everything.
+// called, calls fail because this manager is starting. If Open fails, it releases everything. Its errors name flags of managerd, whereas
+// those of Start and Launch name fields of Config.
 func Open(ctx context.Context, cfg Config) (*Manager, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -146,7 +147,7 @@ func (m *Manager) guard(creds credentials.TransportCredentials) *receive.Strange
 
 func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
 	creds := m.relays.Credentials(self.Keys.ServerWith(tunnel.Protocol))
-	if m.listeners, err = listen.Open(m.cfg.Control, m.cfg.Remote, m.guard(creds)); err != nil {
+	if m.listeners, err = m.openListeners(m.guard(creds)); err != nil {
 		return err
 	}
 	m.onClose(m.listeners.Close)
@@ -187,6 +188,8 @@ func (m *Manager) openLog(ctx context.Context, self *peers.Self) error {
 	switch {
 	case err != nil:
 		return err
+	case !hasLog && !joins && m.cfg.embedded:
+		return errNoEmbeddedState(m.cfg)
 	case !hasLog && !joins:
 		return errkind.Field("--state-dir", "%s contains no manager state", path).
 			WithHint("if this manager has run before, check that its disk is mounted. "+
@@ -240,6 +243,9 @@ func (m *Manager) openMember(ctx context.Context, self *peers.Self) (err error) 
 	}
 	m.onClose(m.member.Close)
 	m.audit.Store = m.member.Store
+	if err := m.storePort(); err != nil {
+		return err
+	}
 	if needed, err := m.dir.HasOtherLogs(); err != nil || needed {
 		return err
 	}

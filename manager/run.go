@@ -166,8 +166,12 @@ func (m *Manager) ready(ctx context.Context, conditions ...<-chan struct{}) erro
 	if err := m.checkHandedBack(); err != nil { // it may have learned that only from the leader
 		return err
 	}
-	m.cfg.Ready(Ready{NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr()})
+	m.cfg.Ready(m.whereServes())
 	return nil
+}
+
+func (m *Manager) whereServes() Ready {
+	return Ready{NodeID: m.member.NodeID, Control: m.cfg.Control, Remote: m.member.Addr()}
 }
 
 // checkOwnLog fails if this manager's own log ends with a hand-back that Config refuses. It needs no leader, since the other managers are

@@ -18,7 +18,7 @@ type (
 	KeptService = recovery.KeptService
 	// KeptVolume is a cluster volume, whose attachments may have changed in the time that is lost.
 	KeptVolume = recovery.KeptVolume
-	// Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed.
+	// Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed. A nil Agree always agrees.
 	Agree = recovery.Agree
 	// Refounding says how a new incarnation stands towards the earlier ones.
 	Refounding = recovery.Options

@@ -21,6 +21,7 @@ func layers() [][]string {
 	return [][]string{
 		{"test", "scripts", "examples"}, // may import all
 		{"cmd/managerd", "cmd/ctl"},
+		{"holdfasttest"},
 		{"manager"},
 		{"manager/internal/swarm/handback"},
 		{"manager/internal/swarm/takeover"},

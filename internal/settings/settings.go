@@ -21,7 +21,7 @@ import (
 	"holdfast/internal/durable"
 )
 
-// The names of the settings. All but DetectedHost are also the names of managerd's flags.
+// The names of the settings. All but DetectedHost and ChosenPort are also the names of managerd's flags.
 const (
 	Advertise = "advertise-remote-api"
 	Listen    = "listen-remote-api"
@@ -31,6 +31,9 @@ const (
 	// DetectedHost is the IP address from which the machine reached its cluster, if that is not the address of the default route. It is
 	// also the host of Advertise, once the machine is known to have had that address.
 	DetectedHost = "detected-host"
+
+	// ChosenPort is the port that an embedded manager has got when it asked for any free port.
+	ChosenPort = "chosen-port"
 )
 
 // File is the name of the file in a state directory that has the settings.
@@ -95,7 +98,7 @@ func Update(stateDir string, changes Values) error {
 // Unknown returns the sorted names that this release does not know. They are no error, since a later release may have written them.
 func (v Values) Unknown() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v)), func(name string) bool {
-		return slices.Contains([]string{Advertise, Listen, Gossip, Hostname, DetectedHost}, name)
+		return slices.Contains([]string{Advertise, Listen, Gossip, Hostname, DetectedHost, ChosenPort}, name)
 	})
 }
 

@@ -22,6 +22,19 @@ func Listen(path string) (net.Listener, error) {
 	return listen("--listen-control-api", path, 0o600, -1)
 }
 
+// CheckPath fails if a path is too long for Listen, or for the clients of the socket.
+func CheckPath(path string) error {
+	const (
+		maxPath = 107                              // the limit of Linux
+		maxDir  = maxPath - len("/.s4294967295/s") // listen first creates the socket in a temporary directory
+	)
+	if len(path) > maxPath || len(filepath.Dir(path)) > maxDir {
+		return errkind.New(errkind.Invalid, "%s is too long for a Unix socket: the path may have %d bytes, and its directory %d",
+			path, maxPath, maxDir)
+	}
+	return nil
+}
+
 // ListenShared is like Listen, but a group can open the socket, too: the one with a name or an ID, or else that of this process. Errors name the flag.
 func ListenShared(flag, path, group string) (net.Listener, error) {
 	if found, err := user.LookupGroup(group); err == nil {

@@ -54,7 +54,7 @@ func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), o 
 	if bytes.Equal(r.UnlockKey, given) {
 		r.UnlockKey = nil
 	}
-	if err := agree(r.Kept); err != nil {
+	if err := agree.ask(r.Kept); err != nil {
 		return r.Kept, err
 	}
 	if err := r.begin(); err != nil {

@@ -101,8 +101,15 @@ func keptVolumes(tx store.ReadTx, volumes []*api.Volume) (all []KeptVolume) {
 	return all
 }
 
-// Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed.
+// Agree decides whether a cluster shall go on from what was found. After an error, nothing has changed. A nil Agree always agrees.
 type Agree func(Kept) error
+
+func (a Agree) ask(k Kept) error {
+	if a == nil {
+		return nil
+	}
+	return a(k)
+}
 
 // keeps describes the state of a store.
 func keeps(s *store.MemoryStore, c *api.Cluster) Kept {

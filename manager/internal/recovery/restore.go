@@ -50,7 +50,7 @@ func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Optio
 		if r.Services, err = keptServices(s.Root()); err != nil {
 			return err
 		}
-		if err := agree(r.Kept); err != nil {
+		if err := agree.ask(r.Kept); err != nil {
 			return err
 		}
 		r.NodeID = id.New()
