@@ -6,8 +6,10 @@ import (
 	"net"
 	"time"
 
+	"holdfast/ca"
 	"holdfast/internal/hostaddr"
 	"holdfast/internal/settings"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/listen"
 )
 
@@ -47,4 +49,17 @@ func (m *Manager) followAddress(ctx context.Context) error {
 			m.member.Advertise(next)
 		}
 	}
+}
+
+// locate returns the advertised host, and the root that signs the certificate for it. The root is nil until the state is loaded.
+func (m *Manager) locate() (host string, signer *ca.Root) {
+	member := m.opened.Load()
+	if member == nil {
+		return "", nil
+	}
+	cluster := member.Cluster()
+	if cluster == nil {
+		return "", nil
+	}
+	return hostaddr.Host(member.Addr()), certificates.Signer(cluster)
 }

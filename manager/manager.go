@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -51,6 +52,8 @@ type Manager struct {
 	docker    *dockerserver.Server
 	member    *peers.Member
 	servers   *listen.Servers // made by Run
+
+	opened atomic.Pointer[peers.Member] // member, for the TLS handshakes that begin before it is set
 
 	started func() error   // stops the server that answers until Run serves
 	closers []func() error // in the order in which their parts were opened
@@ -146,7 +149,7 @@ func (m *Manager) guard(creds credentials.TransportCredentials) *receive.Strange
 }
 
 func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
-	creds := m.relays.Credentials(self.Keys.ServerWith(tunnel.Protocol))
+	creds := m.relays.Credentials(self.Keys.ServerAt(tunnel.Protocol, m.locate))
 	if m.listeners, err = m.openListeners(m.guard(creds)); err != nil {
 		return err
 	}
@@ -243,6 +246,7 @@ func (m *Manager) openMember(ctx context.Context, self *peers.Self) (err error) 
 	}
 	m.onClose(m.member.Close)
 	m.audit.Store = m.member.Store
+	m.opened.Store(m.member)
 	if err := m.storePort(); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func RecordClientCertificate(tx *store.Tx, c *api.Cluster, chain []byte, issuedB
 	if err != nil {
 		return err
 	}
-	root, err := ca.KeyID(signer(c).Certificate)
+	root, err := ca.KeyID(Signer(c).Certificate)
 	if err != nil {
 		return err
 	}

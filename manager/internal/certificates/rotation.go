@@ -90,7 +90,7 @@ func Lineage(c *api.Cluster) []byte {
 
 // FinishRotation replaces the root by the next one, and the join tokens. Call it when no node is outdated.
 func FinishRotation(tx *store.Tx, c *api.Cluster) error {
-	next := authority(signer(c))
+	next := authority(Signer(c))
 	was, errWas := ca.KeyID(c.RootCA.CACert)
 	now, errNow := ca.KeyID(next.CACert)
 	if err := errors.Join(errWas, errNow); err != nil {

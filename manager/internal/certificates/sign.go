@@ -21,7 +21,7 @@ const DefaultCertExpiry = 90 * 24 * time.Hour
 
 // SignNode signs the certificate of a node, with the chain to the cluster's root.
 func SignNode(c *api.Cluster, request []byte, owner ca.Identity, now time.Time) ([]byte, error) {
-	return signer(c).Issue(request, owner, ca.Life(now, certExpiry(c)))
+	return Signer(c).Issue(request, owner, ca.Life(now, certExpiry(c)))
 }
 
 // SignPerson signs the certificate of a person, who may do everything or only read.
@@ -30,7 +30,7 @@ func SignPerson(c *api.Cluster, request []byte, name string, readOnly bool, vali
 	if readOnly {
 		role = ca.Viewer
 	}
-	return signer(c).Issue(request, ca.Identity{Name: name, Role: role, Cluster: c.ID}, valid)
+	return Signer(c).Issue(request, ca.Identity{Name: name, Role: role, Cluster: c.ID}, valid)
 }
 
 // Issued returns what a node object keeps of its certificate.
@@ -44,8 +44,8 @@ func Issued(owner ca.Identity, request, chain []byte) api.Certificate {
 	}
 }
 
-// signer returns the root that signs certificates now: during a rotation the next one.
-func signer(c *api.Cluster) *ca.Root {
+// Signer returns the root that signs certificates now: during a rotation the next one.
+func Signer(c *api.Cluster) *ca.Root {
 	if r := c.RootCA.RootRotation; r != nil {
 		return &ca.Root{Certificate: r.CACert, Key: r.CAKey, Cross: r.CrossSignedCACert}
 	}
@@ -59,7 +59,7 @@ func present(c *api.Cluster) *ca.Root {
 
 // SignedNow reports whether a certificate is signed by the root that signs certificates now.
 func SignedNow(c *api.Cluster, certificate ca.Certificate) bool {
-	return certificate.IssuedBy(signer(c).Certificate)
+	return certificate.IssuedBy(Signer(c).Certificate)
 }
 
 func certExpiry(c *api.Cluster) time.Duration {
