@@ -826,5 +826,6 @@ func (m *TxnResponse) CopyInto(c *TxnResponse) {
 			c.Objects[i] = m.Objects[i].Copy()
 		}
 	}
+	c.Warnings = slices.Clone(m.Warnings)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }

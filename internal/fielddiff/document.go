@@ -41,19 +41,25 @@ func documentIn(v protoreflect.Value) (_ document, ok bool) {
 	if !v.IsValid() {
 		return document{}, true
 	}
-	m := v.Message()
-	fields := m.Descriptor().Fields()
-	if m.Get(fields.ByName("type_url")).String() != jsonvalue.TypeURL {
+	if url := fieldOf(v, "type_url").String(); url != jsonvalue.TypeURL && url != "" {
 		return document{}, false
 	}
-	tree, err := jsonvalue.Decode(m.Get(fields.ByName("value")).Bytes())
+	tree, err := jsonvalue.Decode(fieldOf(v, "value").Bytes())
 	return document{tree, true}, err == nil
+}
+
+func fieldOf(message protoreflect.Value, name protoreflect.Name) protoreflect.Value {
+	m := message.Message()
+	return m.Get(m.Descriptor().Fields().ByName(name))
 }
 
 // documents compares a field by the JSON in it. It returns false, and adds nothing, if the field does not hold JSON on both sides.
 func (w *walk) documents(depth int, fd protoreflect.FieldDescriptor, a, b protoreflect.Value) bool {
 	path := documentPath(fd)
 	if path == "" {
+		return false
+	}
+	if changesType := a.IsValid() && b.IsValid() && !fieldOf(a, "type_url").Equal(fieldOf(b, "type_url")); changesType {
 		return false
 	}
 	before, isJSON := documentIn(a)

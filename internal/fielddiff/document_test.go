@@ -75,3 +75,21 @@ func FuzzJSONValues(f *testing.F) {
 		}
 	})
 }
+
+// JSON without a type URL is compared as JSON, but a change of the type URL must not be hidden by equal values.
+func TestJSONWithoutTypeURL(t *testing.T) {
+	d := fielddiff.New(files(t))
+	unmarked := func(text string) *api.Resource {
+		r := withValue(text)
+		r.Payload.TypeUrl = ""
+		return r
+	}
+	before := unmarked(`{"a":1}`)
+	for want, after := range map[string]*api.Resource{
+		"value.a": unmarked(`{"a":2}`), "payload.typeUrl": withValue(`{"a":1}`), "payload.value": unmarked(`{"a"`),
+	} {
+		if fields, err := d.Diff(before, after, before, after); err != nil || len(fields) != 1 || fields[0].Path != want {
+			t.Errorf("got %v, %v, want %s", fields, err, want)
+		}
+	}
+}

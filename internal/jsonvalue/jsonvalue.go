@@ -34,6 +34,9 @@ func Wrap(data []byte) *types.Any { return &types.Any{TypeUrl: TypeURL, Value: d
 // Is reports whether an Any is marked as JSON. It is false for nil.
 func Is(a *types.Any) bool { return a.GetTypeUrl() == TypeURL }
 
+// IsUnmarked reports whether an Any holds JSON, but has no type URL. Clients in other languages omit the URL by mistake.
+func IsUnmarked(a *types.Any) bool { return a != nil && a.TypeUrl == "" && Check("", a.Value) == nil }
+
 // Check fails with errkind.Invalid unless data is one JSON value in UTF-8, and with errkind.Limit if that is nested too deeply. path is the
 // field that the error names.
 func Check(path string, data []byte) error {

@@ -51,7 +51,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return nil, err
 		}
 	}
-	return &holdfast.TxnResponse{Revision: result.Revision, Objects: results}, nil
+	return &holdfast.TxnResponse{Revision: result.Revision, Objects: results, Warnings: warnings(r.Operations)}, nil
 }
 
 // errDryRun ends a transaction whose operations have succeeded and must be undone.

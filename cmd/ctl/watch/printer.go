@@ -94,7 +94,7 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 		name = strings.TrimSuffix(name, "."+id)
 	}
 	what := changed(k, o, ev)
-	if r := ev.Object.GetResource(); jsonvalue.Is(r.GetPayload()) {
+	if r := ev.Object.GetResource(); jsonvalue.Is(r.GetPayload()) || jsonvalue.IsUnmarked(r.GetPayload()) {
 		var err error
 		if what, err = p.changedValue(r, ev.Previous.GetResource()); err != nil {
 			return err

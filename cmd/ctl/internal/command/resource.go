@@ -58,7 +58,7 @@ func ValueText(a *types.Any) string {
 
 // compactJSON returns the JSON in an Any without spacing. ok is false if it holds something else.
 func compactJSON(a *types.Any) (compact json.RawMessage, ok bool) {
-	if !jsonvalue.Is(a) {
+	if !jsonvalue.Is(a) && !jsonvalue.IsUnmarked(a) {
 		return nil, false
 	}
 	var b bytes.Buffer
@@ -67,17 +67,18 @@ func compactJSON(a *types.Any) (compact json.RawMessage, ok bool) {
 }
 
 // encodeResource returns a resource as JSON in which its own JSON is readable, in the fields value and status. encode would print that in
-// base64.
+// base64. JSON without a type URL also keeps its base64 form, because scripts may read that.
 func encodeResource(r *api.Resource, encode func(*api.Resource) ([]byte, error)) ([]byte, error) {
 	rest := *r
 	var members [][]byte
-	for _, part := range []struct {
-		name  string
-		field **types.Any
-	}{{"value", &rest.Payload}, {"status", &rest.Status}} {
-		if compact, ok := compactJSON(*part.field); ok {
-			members, *part.field = append(members, fmt.Appendf(nil, "%q:%s", part.name, compact)), nil
+	if compact, ok := compactJSON(r.Payload); ok {
+		members = append(members, fmt.Appendf(nil, `"value":%s`, compact))
+		if jsonvalue.Is(r.Payload) {
+			rest.Payload = nil
 		}
+	}
+	if compact, ok := compactJSON(r.Status); ok && jsonvalue.Is(r.Status) { // both forms of a status have the same field name
+		members, rest.Status = append(members, fmt.Appendf(nil, `"status":%s`, compact)), nil
 	}
 	data, err := encode(&rest)
 	if err != nil {

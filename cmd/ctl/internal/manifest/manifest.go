@@ -105,6 +105,9 @@ func resourceOf(tree any) (*api.Resource, error) {
 	}
 	r := &api.Resource{}
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if repeatsValue := key == "payload" && isUnmarkedPayload(fields); repeatsValue {
+			continue
+		}
 		if err := setField(r, key, fields[key]); err != nil {
 			return nil, fmt.Errorf("%s: %w", key, err)
 		}
@@ -120,6 +123,13 @@ func resourceOf(tree any) (*api.Resource, error) {
 		return nil, errors.New("value is missing; use {} for an empty value")
 	}
 	return r, nil
+}
+
+// isUnmarkedPayload reports whether the fields are what inspect prints for JSON without a type URL: the value, and the same in base64.
+func isUnmarkedPayload(fields map[string]any) bool {
+	payload, _ := fields["payload"].(map[string]any)
+	_, hasValue := fields["value"]
+	return hasValue && len(payload) == 1 && payload["value"] != nil
 }
 
 func setField(r *api.Resource, key string, value any) (err error) {
