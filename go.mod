@@ -2,6 +2,9 @@ module holdfast
 
 go 1.26.0
 
+// It has a link to api, of which the go command would warn.
+ignore ./proto
+
 require (
 	filippo.io/age v1.3.2
 	github.com/anishathalye/porcupine v1.3.1

@@ -16,6 +16,7 @@ contents:
   - { src: root/usr/share/zsh/site-functions/*, dst: /usr/share/zsh/site-functions/, packager: rpm }
   - { src: root/usr/share/zsh/site-functions/*, dst: /usr/share/zsh/vendor-completions/, packager: deb }
   - { src: root/usr/share/doc/holdfast, dst: /usr/share/doc/holdfast, type: tree }
+  - { src: root/usr/share/holdfast, dst: /usr/share/holdfast, type: tree }
   # It may hold a join token.
   - { src: root/usr/share/doc/holdfast/holdfast.env, dst: /etc/default/holdfast, type: config|noreplace, file_info: { mode: 0600 } }
   - { src: package/logrotate, dst: /etc/logrotate.d/holdfast, type: config|noreplace, file_info: { mode: 0644 } }
