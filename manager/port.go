@@ -33,7 +33,7 @@ func (m *Manager) openListeners(strangers *receive.Strangers) (*listen.Listeners
 	// Any process may have got the port meanwhile. A manager that moves still finds the members that have not moved.
 	l, err = open(m.cfg.Remote)
 	if err == nil {
-		m.cfg.Logger.Warn("this manager's former port is not available, so it has a new address; set a port in Config.Remote to prevent that",
+		m.cfg.Logger.Warn("this manager's former port is not available, so it has a new address; set a fixed port in Config.Remote",
 			"addr", l.Addr(), "err", namingFields(unavailable))
 	}
 	return l, err
