@@ -30,15 +30,16 @@ func main() {
 	dir := must(os.MkdirTemp("", "painter"))
 	defer func() { check(os.RemoveAll(dir)) }()
 
-	// The first manager creates the cluster, and the others join it.
+	// Init founds the cluster, once. With NoNewCluster, a manager that has lost its directory does not found a second one.
+	token := must(manager.Init(filepath.Join(dir, "a"), "127.0.0.1:0", "a")).Tokens.Manager
 	quiet := slog.New(slog.DiscardHandler)
-	first := must(manager.Start(ctx, manager.Config{StateDir: filepath.Join(dir, "a"), Hostname: "a", Logger: quiet}))
-	managers, endpoints := map[string]*manager.Running{"a": first}, []string{"unix://" + first.Control}
-	setup := must(client.New(client.Options{Endpoints: endpoints}))
-	token := must(client.Collect(setup.Clusters(ctx, nil)))[0].RootCA.JoinTokens.Manager
-	check(setup.Close())
-	for _, name := range []string{"b", "c"} {
-		cfg := manager.Config{StateDir: filepath.Join(dir, name), Hostname: name, Join: first.Remote, Token: token, Logger: quiet}
+	managers := map[string]*manager.Running{}
+	var endpoints []string
+	for _, name := range []string{"a", "b", "c"} {
+		cfg := manager.Config{StateDir: filepath.Join(dir, name), Hostname: name, NoNewCluster: true, Logger: quiet}
+		if name != "a" {
+			cfg.Join, cfg.Token = managers["a"].Remote, token
+		}
 		managers[name] = must(manager.Start(ctx, cfg))
 		endpoints = append(endpoints, "unix://"+managers[name].Control)
 	}
