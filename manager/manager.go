@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -52,12 +53,15 @@ type Manager struct {
 	member    *peers.Member
 	servers   *listen.Servers // made by Run
 
+	opened atomic.Pointer[peers.Member] // member, for the TLS handshakes that begin before it is set
+
 	started func() error   // stops the server that answers until Run serves
 	closers []func() error // in the order in which their parts were opened
 }
 
 // Open locks the state folder, listens, joins a cluster if the folder is empty, and loads the state. Until Run is
-// called, calls fail because this manager is starting. If Open fails, it releases everything.
+// called, calls fail because this manager is starting. If Open fails, it releases everything. Its errors name flags of managerd, whereas
+// those of Start and Launch name fields of Config.
 func Open(ctx context.Context, cfg Config) (*Manager, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -145,8 +149,8 @@ func (m *Manager) guard(creds credentials.TransportCredentials) *receive.Strange
 }
 
 func (m *Manager) listen(_ context.Context, self *peers.Self) (err error) {
-	creds := m.relays.Credentials(self.Keys.ServerWith(tunnel.Protocol))
-	if m.listeners, err = listen.Open(m.cfg.Control, m.cfg.Remote, m.guard(creds)); err != nil {
+	creds := m.relays.Credentials(self.Keys.ServerAt(tunnel.Protocol, m.locate))
+	if m.listeners, err = m.openListeners(m.guard(creds)); err != nil {
 		return err
 	}
 	m.onClose(m.listeners.Close)
@@ -187,6 +191,8 @@ func (m *Manager) openLog(ctx context.Context, self *peers.Self) error {
 	switch {
 	case err != nil:
 		return err
+	case !hasLog && !joins && m.cfg.embedded:
+		return errNoEmbeddedState(m.cfg)
 	case !hasLog && !joins:
 		return errkind.Field("--state-dir", "%s contains no manager state", path).
 			WithHint("if this manager has run before, check that its disk is mounted. "+
@@ -240,6 +246,10 @@ func (m *Manager) openMember(ctx context.Context, self *peers.Self) (err error) 
 	}
 	m.onClose(m.member.Close)
 	m.audit.Store = m.member.Store
+	m.opened.Store(m.member)
+	if err := m.storePort(); err != nil {
+		return err
+	}
 	if needed, err := m.dir.HasOtherLogs(); err != nil || needed {
 		return err
 	}
