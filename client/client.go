@@ -188,6 +188,9 @@ func (c *Client) Stacks() holdfast.StacksClient { return holdfast.NewStacksClien
 // Placement returns the service that moves tasks to other nodes.
 func (c *Client) Placement() holdfast.PlacementClient { return holdfast.NewPlacementClient(conn{c}) }
 
+// Homes returns the API that decides about slots that have left their local volumes.
+func (c *Client) Homes() holdfast.HomesClient { return holdfast.NewHomesClient(conn{c}) }
+
 // Cluster returns the service that shows and changes the managers themselves.
 func (c *Client) Cluster() holdfast.ClusterClient { return holdfast.NewClusterClient(conn{c}) }
 

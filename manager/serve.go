@@ -152,6 +152,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	api.RegisterLogsServer(r, s.workers.Logs)
 	holdfast.RegisterContainersServer(r, s.exec)
 	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
+	holdfast.RegisterHomesServer(r, &controllers.Server{Store: writes})
 	holdfast.RegisterMigrationServer(r, s.handBack)
 	holdfast.RegisterHandBacksServer(r, s.handBack)
 	holdfast.RegisterExpiryServer(r, s.expiry)

@@ -21,8 +21,7 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Placement_Rebalance_FullMethodName  = "/holdfast.v1.Placement/Rebalance"
-	Placement_ChooseHome_FullMethodName = "/holdfast.v1.Placement/ChooseHome"
+	Placement_Rebalance_FullMethodName = "/holdfast.v1.Placement/Rebalance"
 )
 
 // PlacementClient is the client API for Placement service.
@@ -32,9 +31,6 @@ type PlacementClient interface {
 	// Rebalance begins to even out the tasks of services between the nodes, one task at a time.
 	// The managers continue until nothing is left to move.
 	Rebalance(ctx context.Context, in *RebalanceRequest, opts ...grpc.CallOption) (*RebalanceResponse, error)
-	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
-	// It needs cluster format 4.
-	ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error)
 }
 
 type placementClient struct {
@@ -55,16 +51,6 @@ func (c *placementClient) Rebalance(ctx context.Context, in *RebalanceRequest, o
 	return out, nil
 }
 
-func (c *placementClient) ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ChooseHomeResponse)
-	err := c.cc.Invoke(ctx, Placement_ChooseHome_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // PlacementServer is the server API for Placement service.
 // All implementations must embed UnimplementedPlacementServer
 // for forward compatibility.
@@ -72,9 +58,6 @@ type PlacementServer interface {
 	// Rebalance begins to even out the tasks of services between the nodes, one task at a time.
 	// The managers continue until nothing is left to move.
 	Rebalance(context.Context, *RebalanceRequest) (*RebalanceResponse, error)
-	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
-	// It needs cluster format 4.
-	ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error)
 	mustEmbedUnimplementedPlacementServer()
 }
 
@@ -87,9 +70,6 @@ type UnimplementedPlacementServer struct{}
 
 func (UnimplementedPlacementServer) Rebalance(context.Context, *RebalanceRequest) (*RebalanceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rebalance not implemented")
-}
-func (UnimplementedPlacementServer) ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ChooseHome not implemented")
 }
 func (UnimplementedPlacementServer) mustEmbedUnimplementedPlacementServer() {}
 func (UnimplementedPlacementServer) testEmbeddedByValue()                   {}
@@ -130,24 +110,6 @@ func _Placement_Rebalance_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Placement_ChooseHome_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ChooseHomeRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PlacementServer).ChooseHome(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Placement_ChooseHome_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PlacementServer).ChooseHome(ctx, req.(*ChooseHomeRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // Placement_ServiceDesc is the grpc.ServiceDesc for Placement service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -159,9 +121,115 @@ var Placement_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Rebalance",
 			Handler:    _Placement_Rebalance_Handler,
 		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "holdfast/api/holdfast/placement.proto",
+}
+
+const (
+	Homes_ChooseHome_FullMethodName = "/holdfast.v1.Homes/ChooseHome"
+)
+
+// HomesClient is the client API for Homes service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Homes is about the nodes that have the local volumes of slots.
+type HomesClient interface {
+	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
+	// It needs cluster format 4.
+	ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error)
+}
+
+type homesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewHomesClient(cc grpc.ClientConnInterface) HomesClient {
+	return &homesClient{cc}
+}
+
+func (c *homesClient) ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ChooseHomeResponse)
+	err := c.cc.Invoke(ctx, Homes_ChooseHome_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// HomesServer is the server API for Homes service.
+// All implementations must embed UnimplementedHomesServer
+// for forward compatibility.
+//
+// Homes is about the nodes that have the local volumes of slots.
+type HomesServer interface {
+	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
+	// It needs cluster format 4.
+	ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error)
+	mustEmbedUnimplementedHomesServer()
+}
+
+// UnimplementedHomesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedHomesServer struct{}
+
+func (UnimplementedHomesServer) ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChooseHome not implemented")
+}
+func (UnimplementedHomesServer) mustEmbedUnimplementedHomesServer() {}
+func (UnimplementedHomesServer) testEmbeddedByValue()               {}
+
+// UnsafeHomesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to HomesServer will
+// result in compilation errors.
+type UnsafeHomesServer interface {
+	mustEmbedUnimplementedHomesServer()
+}
+
+func RegisterHomesServer(s grpc.ServiceRegistrar, srv HomesServer) {
+	// If the following call panics, it indicates UnimplementedHomesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Homes_ServiceDesc, srv)
+}
+
+func _Homes_ChooseHome_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChooseHomeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HomesServer).ChooseHome(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Homes_ChooseHome_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HomesServer).ChooseHome(ctx, req.(*ChooseHomeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Homes_ServiceDesc is the grpc.ServiceDesc for Homes service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Homes_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "holdfast.v1.Homes",
+	HandlerType: (*HomesServer)(nil),
+	Methods: []grpc.MethodDesc{
 		{
 			MethodName: "ChooseHome",
-			Handler:    _Placement_ChooseHome_Handler,
+			Handler:    _Homes_ChooseHome_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -16,7 +16,7 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// ChooseHome implements holdfast.PlacementServer. It stores the decision, and Services carries it out.
+// ChooseHome implements holdfast.HomesServer. It stores the decision, and Services carries it out.
 func (s *Server) ChooseHome(ctx context.Context, r *holdfast.ChooseHomeRequest) (*holdfast.ChooseHomeResponse, error) {
 	if r.Node != "" && !r.GoBack {
 		return nil, errkind.Field("node", "requires go_back")

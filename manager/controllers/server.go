@@ -13,9 +13,10 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Server implements holdfast.PlacementServer.
+// Server implements holdfast.PlacementServer and holdfast.HomesServer.
 type Server struct {
 	holdfast.UnimplementedPlacementServer
+	holdfast.UnimplementedHomesServer
 	Store interface {
 		Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error)
 	}

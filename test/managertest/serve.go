@@ -65,6 +65,7 @@ func (m *Manager) serve(p *process) {
 	holdfast.RegisterObjectsServer(server, objectapi.New(m.store, reads, m.files))
 	holdfast.RegisterClusterServer(server, cluster{store: m.store})
 	holdfast.RegisterPlacementServer(server, &controllers.Server{Store: m.store})
+	holdfast.RegisterHomesServer(server, &controllers.Server{Store: m.store})
 	holdfast.RegisterStacksServer(server, p.stacks)
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{Store: m.store, Reader: reads, HasLeader: yes}))
 

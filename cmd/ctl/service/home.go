@@ -82,7 +82,7 @@ func (o *homeOptions) choose(ctx context.Context, env *command.Env, c *client.Cl
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.Placement().ChooseHome(ctx, &holdfast.ChooseHomeRequest{ServiceID: s.ID, Slot: o.slot, GoBack: o.back, Node: o.node})
+	r, err := c.Homes().ChooseHome(ctx, &holdfast.ChooseHomeRequest{ServiceID: s.ID, Slot: o.slot, GoBack: o.back, Node: o.node})
 	if err != nil {
 		return nil, err
 	}
