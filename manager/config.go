@@ -10,6 +10,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/manager/backup"
+	"holdfast/manager/internal/dockerserver"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/receive"
 )
@@ -76,6 +77,11 @@ type Docker struct {
 	Listen []string // unix://PATH, or tcp://HOST:PORT with TLS; default: nowhere
 	Group  string   // name or ID of the group that may use the sockets; default: that of this process
 	Engine string   // unix://PATH of a Docker Engine, which answers what is not about the swarm; default: none
+}
+
+// Check fails if the settings do not fit together. A manager checks that when it starts.
+func (d Docker) Check() error {
+	return (&dockerserver.Server{Addrs: d.Listen, Group: d.Group, Engine: d.Engine}).Check()
 }
 
 // Follow says how a manager reaches a Docker swarm that its cluster follows. It listens only while it gives up the vote that an earlier

@@ -91,6 +91,11 @@ func TestDamagedSettingsAreRefused(t *testing.T) {
 	}
 }
 
+// The state directory is empty, so any later step would fail with another error.
+func TestTakeOverChecksDockerFlagsFirst(t *testing.T) {
+	expectRun(t, exitError, "is required for --docker-engine", "take-over", "--state-dir", t.TempDir(), "--docker-engine", "unix:///none")
+}
+
 // lineWriter passes on the first write.
 type lineWriter chan string
 

@@ -103,6 +103,9 @@ func (p *program) takeOverCommand() *cobra.Command {
 			if err := useStored(&cfg, cmd.Flags()); err != nil {
 				return err
 			}
+			if err := cfg.Docker.Check(); err != nil { // the manager would fail only after the swarm has been converted
+				return err
+			}
 			if !o.dryRun && manager.TookOver(o.stateDir) {
 				storeOnce(cfg, cmd.Flags()) // the command may have been interrupted before it stored them
 				return p.serveAgain(cmd.Context(), cfg)

@@ -46,19 +46,25 @@ type Server struct {
 // Attach makes the server answer for a manager that runs.
 func (s *Server) Attach(m *peers.Member) { s.member.Store(m) }
 
+// Check fails if the settings do not fit together.
+func (s *Server) Check() error {
+	switch engine, local := strings.CutPrefix(s.Engine, "unix://"); {
+	case s.Engine != "" && (!local || engine == ""):
+		return errkind.Field("--docker-engine", "%q is not unix://PATH", s.Engine)
+	case len(s.Addrs) == 0 && s.Engine+s.Group != "":
+		return errkind.Field(dockerFlag, "is required for --docker-engine and --docker-api-group")
+	}
+	return nil
+}
+
 // Serve listens, and serves through inner until stop is called. It sets the fields of cfg that concern the manager and the engine. stop
 // must be called after an error, too.
 func (s *Server) Serve(inner socket.Inner, cfg dockerapi.Config) (stop func() error, err error) {
 	stop = func() error { return nil }
-	engine, local := strings.CutPrefix(s.Engine, "unix://")
-	switch {
-	case s.Engine != "" && (!local || engine == ""):
-		return stop, errkind.Field("--docker-engine", "%q is not unix://PATH", s.Engine)
-	case len(s.Addrs) == 0 && s.Engine+s.Group != "":
-		return stop, errkind.Field(dockerFlag, "is required for --docker-engine and --docker-api-group")
-	case len(s.Addrs) == 0:
-		return stop, nil
+	if err := s.Check(); err != nil || len(s.Addrs) == 0 {
+		return stop, err
 	}
+	engine := strings.TrimPrefix(s.Engine, "unix://")
 	c, err := client.New(client.Options{Endpoints: []string{"unix:///this-manager"}, Dial: inner.Connect, RetryFor: dockerPatience})
 	if err != nil {
 		return stop, err
