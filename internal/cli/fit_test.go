@@ -29,7 +29,7 @@ func TestFit(t *testing.T) {
 		"a message and an outcome go below": {
 			16, "NAME|MESSAGE|OUTCOME\nweb|commit 1a2b3c4|its tasks exit", "NAME\nweb\n  commit 1a2b3c4\n  its tasks exit\n",
 		},
-		"the least telling column goes": {20, "NAME|DRIVER|STATUS\nlong-name|long-driver|long-state", "NAME       STATUS\nlong-name  lo…-state\n"},
+		"the least telling goes": {20, "NAME|DRIVER|STATUS\nlong-name|long-driver|long-state", "NAME       STATUS\nlong-name  lo…-state\n"},
 		"an error goes below its row": {
 			20, "NAME|ERROR\na|no suitable node for this task\nb|", "NAME\na\n  no suitable node\n  for this task\nb\n",
 		},

@@ -90,7 +90,8 @@ func TestWaitingSuccessorDoesNotDegrade(t *testing.T) {
 	s, successor := serviceWith(nil), running("new", 0, 0)
 	successor.Status = api.TaskStatus{State: api.TaskState_PENDING, Err: "no suitable node"}
 	tasks := []*api.Task{successor, running("new", 60, 0)}
-	if got, fast := Of(s, tasks, nil, time.Time{}), OfCounts(s, progress.ReplicasOf(s, slices.Values(tasks), nil)); got != Running || fast != Running {
+	got, fast := Of(s, tasks, nil, time.Time{}), OfCounts(s, progress.ReplicasOf(s, slices.Values(tasks), nil))
+	if got != Running || fast != Running {
 		t.Errorf("the service is %q by its tasks, and %q by their numbers", got, fast)
 	}
 }

@@ -199,7 +199,8 @@ func TestRotatedSecretOfAVolumeIsSent(t *testing.T) {
 		w.begin()
 		go w.beat()
 		create := func(tx *store.Tx, id string) error {
-			_, err := store.Secrets.Create(tx, &api.Secret{ID: id, Spec: api.SecretSpec{Annotations: api.Annotations{Name: "key"}, Data: []byte(id)}})
+			spec := api.SecretSpec{Annotations: api.Annotations{Name: "key"}, Data: []byte(id)}
+			_, err := store.Secrets.Create(tx, &api.Secret{ID: id, Spec: spec})
 			return err
 		}
 		f.update(func(tx *store.Tx) error { return create(tx, "old") })

@@ -133,7 +133,7 @@ func TestRights(t *testing.T) {
 		"GET /containers/a/json", "GET /containers/a/top", "POST /containers/create",
 	} {
 		before := len(f.log.String())
-		must(viewer.open(line, "")).Body.Close()
+		_ = must(viewer.open(line, "")).Body.Close()
 		if !regexp.MustCompile(`"who":"joe".*"` + line + `","outcome":"PermissionDenied"`).MatchString(f.log.String()[before:]) {
 			t.Errorf("the audit log lacks the refusal of %s: %s", line, f.log.String()[before:])
 		}

@@ -63,7 +63,7 @@ func startWithCommands(t *testing.T) *front {
 	serving.Go(func() { backend.Serve(control) })              //nolint:errcheck // it ends with Stop
 	serving.Go(func() { server.Serve(t.Context(), listener) }) //nolint:errcheck // it ends with the test
 	t.Cleanup(func() {
-		f.client.Close()
+		_ = f.client.Close()
 		backend.Stop()
 		serving.Wait()
 	})

@@ -63,7 +63,8 @@ func (s *storage) loseMounts(e *engine, detach bool) {
 			return uses && c.state >= api.TaskState_READY && c.state <= api.TaskState_RUNNING
 		}
 		at := mountPoint{o.Annotated().Name, machineOf(e)}
-		if s.mounted[at] != working || len(s.usersOn(e, o.GetID())) > 0 || slices.ContainsFunc(slices.Collect(maps.Values(e.containers)), isPrepared) {
+		if s.mounted[at] != working || len(s.usersOn(e, o.GetID())) > 0 ||
+			slices.ContainsFunc(slices.Collect(maps.Values(e.containers)), isPrepared) {
 			continue
 		}
 		delete(s.mounted, at)

@@ -74,9 +74,8 @@ func runWith(t testing.TB, steps int, pick func(n int) int, happen func(*world))
 		firstHomeWinsUntil = math.MaxUint64
 	}
 	w.update(fmt.Sprintf("a cluster with format %d and a history of %d", format, history), func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: format, FirstHomeWinsUntil: firstHomeWinsUntil, Spec: api.ClusterSpec{
-			Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: history},
-		}})
+		spec := api.ClusterSpec{Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: history}}
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: format, FirstHomeWinsUntil: firstHomeWinsUntil, Spec: spec})
 		return err
 	})
 	w.update("networks", func(tx *store.Tx) error {

@@ -15,7 +15,7 @@ func Omit(w io.Writer, r io.Reader, names []string) error {
 	in, out := tar.NewReader(r), tar.NewWriter(w)
 	for {
 		h, err := in.Next()
-		if err == io.EOF { //nolint:errorlint // a wrapped EOF is a failure
+		if err == io.EOF { // a wrapped EOF is a failure
 			break
 		}
 		if err != nil {

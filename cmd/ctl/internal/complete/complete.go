@@ -57,9 +57,10 @@ func Register(env *command.Env, cmd *cobra.Command) error {
 	}
 	var errs []error
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		errs = append(errs, cmd.RegisterFlagCompletionFunc(f.Name, func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		values := func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 			return request{env, cmd, typed}.flag(f, args)
-		}))
+		}
+		errs = append(errs, cmd.RegisterFlagCompletionFunc(f.Name, values))
 	})
 	for _, sub := range cmd.Commands() {
 		errs = append(errs, Register(env, sub))

@@ -82,7 +82,8 @@ func TestEachMoveIsAnnouncedAndReported(t *testing.T) {
 					t.Errorf("%s warns", c.before)
 				}
 				said := w.must(c.command)
-				if !strings.Contains(said, "service db: task 1 leaves the volume data on node n1, which is "+c.why) || !strings.Contains(said, "--sticky") {
+				if !strings.Contains(said, "service db: task 1 leaves the volume data on node n1, which is "+c.why) ||
+					!strings.Contains(said, "--sticky") {
 					t.Errorf("the command says: %s", said)
 				}
 				time.Sleep(5 * time.Minute)

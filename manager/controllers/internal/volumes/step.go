@@ -56,21 +56,8 @@ func step(tx store.ReadTx, id string, now time.Time, seen sightings) (r result) 
 	holders, waiters := w.nodesOf(v)
 	r.next = forgetRefusals(v, now)
 	for _, status := range v.PublishStatus {
-		if w.isUnheard(v, status) {
-			if !isDown(w.node(status.NodeID)) { // nothing is stored when it has been connected for long enough
-				r.next = earliest(r.next, now.Add(reconnectPoll))
-			}
-			continue
-		}
-		if until := w.release(v, status, holders, waiters); now.Before(until) {
-			r.next = earliest(r.next, until)
-		} else if !until.IsZero() {
-			status.State, status.Message = unmounting, ""
-		}
-		if at := w.confirmAt(v, status, now); now.Before(at) {
-			r.next = earliest(r.next, at)
-		} else if !at.IsZero() {
-			status.Revision = 0
+		if next := w.advance(v, status, holders, waiters, now); !next.IsZero() {
+			r.next = earliest(r.next, next)
 		}
 	}
 	for _, node := range slices.Concat(holders, waiters) {
@@ -86,6 +73,27 @@ func step(tx store.ReadTx, id string, now time.Time, seen sightings) (r result) 
 		r.volume = v
 	}
 	return r
+}
+
+// advance makes the changes to a volume's status on one node that are due. It returns when the next one is due, or zero.
+func (w *world) advance(v *api.Volume, status *api.VolumePublishStatus, holders, waiters []string, now time.Time) (next time.Time) {
+	if w.isUnheard(v, status) {
+		if !isDown(w.node(status.NodeID)) { // nothing is stored when it has been connected for long enough
+			next = now.Add(reconnectPoll)
+		}
+		return next
+	}
+	if until := w.release(v, status, holders, waiters); now.Before(until) {
+		next = until
+	} else if !until.IsZero() {
+		status.State, status.Message = unmounting, ""
+	}
+	if at := w.confirmAt(v, status, now); now.Before(at) {
+		next = earliest(next, at)
+	} else if !at.IsZero() {
+		status.Revision = 0
+	}
+	return next
 }
 
 // nodesOf returns the nodes on which tasks may be using a volume, and those on which tasks wait for it, the longest waiting first.
