@@ -161,7 +161,9 @@ func (w *watcher) receive(s holdfast.Watch_WatchClient, handle func(*holdfast.Wa
 	if r.WatcherID != watcherID && !ofAll {
 		return w.protocolError("received a message for unknown watcher %d", r.WatcherID)
 	}
-	w.c.sawRevision(r.Revision)
+	if r.Revision > w.opts.Start.revision { // a manager repeats the start, which may be a revision that does not exist yet
+		w.c.sawRevision(r.Revision)
+	}
 	return handle(r)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
@@ -65,4 +66,20 @@ func TestListAndThenWatch(t *testing.T) {
 	wantError(t, err, errkind.Invalid, "widget bad")
 	f.add("b")
 	want(t, fmt.Sprint(len(items), " ", describe(f.follow(typed.After(revision), 1))), "1 created b")
+}
+
+func TestWatchFromTheFutureLeavesTheClientAlone(t *testing.T) {
+	f := newFixture(t)
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	before := f.c.Revision()
+	opts := client.WatchOptions{Kinds: []holdfast.Kind{holdfast.Kind_KIND_RESOURCE}, Start: client.After(before + 100)}
+	opts.OnConnect = func(string) { cancel() }
+	for _, err := range f.c.Watch(ctx, opts) {
+		if err != nil {
+			wantError(t, err, errkind.Canceled, "")
+		}
+	}
+	want(t, f.c.Revision() < before+100, true)
+	check(t, f.Create(f.ctx, item{Name: "a"}))
 }
