@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -27,12 +28,71 @@ func merge(t reflect.Type, stored, before, after *types.Any) *types.Any {
 		}
 		trees[i] = tree
 	}
-	merged := jsonvalue.Wrap(jsonvalue.Encode(mergeTrees(trees[0], trees[1], trees[2])))
+	var m merger
+	tree, wanted := m.mergeTrees(trees[0], trees[1], trees[2]), reencode(t, after)
+	encode := func() *types.Any { return jsonvalue.Wrap(jsonvalue.Encode(tree)) }
+	decodesAsWanted := func() bool { return jsonvalue.Same(reencode(t, encode()), wanted) }
 	// A type with its own UnmarshalJSON may read a stored key that it never writes. That key would hide the change.
-	if !jsonvalue.Same(reencode(t, merged), reencode(t, after)) {
+	if !decodesAsWanted() {
 		return after
 	}
-	return merged
+	m.putBack(decodesAsWanted)
+	return encode()
+}
+
+// merger merges trees of JSON.
+type merger struct{ leftovers []leftover }
+
+// leftover has the unknown fields of an object that the new encoding omits.
+type leftover struct {
+	parent map[string]any
+	key    string
+	fields map[string]any
+}
+
+// putBack restores the leftovers of structs that were omitted because they are zero. Those of nil pointers and of deleted entries of maps
+// must stay out. Only decoding tells the two apart.
+func (m *merger) putBack(decodesAsWanted func() bool) {
+	const maxMisses = 32 // each decodes the whole value, and a map may have lost thousands of entries
+	misses := 0
+	for _, l := range m.leftovers {
+		if misses == maxMisses {
+			return
+		}
+		l.parent[l.key] = l.fields
+		if !decodesAsWanted() {
+			delete(l.parent, l.key)
+			misses++
+		}
+	}
+}
+
+// unknownFields returns the part of a stored object that its encoding by the Go type lacks.
+func unknownFields(stored, before any) map[string]any {
+	fields, _ := stored.(map[string]any)
+	known, _ := before.(map[string]any)
+	rest := maps.Clone(fields)
+	for key, value := range known {
+		at := storedKey(key, fields, known, nil)
+		delete(rest, at)
+		if nested := unknownFields(fields[at], value); len(nested) > 0 {
+			rest[at] = nested
+		}
+	}
+	return rest
+}
+
+// mergeArrays keeps the stored elements that are unchanged and in their places. If an array has shrunk, equal elements may have moved up.
+func mergeArrays(stored, before, after []any) []any {
+	if len(stored) != len(before) || len(after) < len(before) {
+		return after
+	}
+	for i := range before {
+		if reflect.DeepEqual(before[i], after[i]) {
+			after[i] = stored[i]
+		}
+	}
+	return after
 }
 
 // reencode returns JSON as a type encodes it after decoding it, or nil if either fails.
@@ -45,24 +105,34 @@ func reencode(t reflect.Type, a *types.Any) *types.Any {
 	return encoded
 }
 
-// mergeTrees merges objects key by key, and replaces all other values whole. It may change stored.
-func mergeTrees(stored, before, after any) any {
+// mergeTrees merges objects key by key, and arrays element by element. It may change its arguments.
+func (m *merger) mergeTrees(stored, before, after any) any {
+	if elements, isArray := after.([]any); isArray {
+		storedElements, _ := stored.([]any)
+		earlier, _ := before.([]any)
+		return mergeArrays(storedElements, earlier, elements)
+	}
 	into, isStoredObject := stored.(map[string]any)
 	now, isNowObject := after.(map[string]any)
 	if !isStoredObject || !isNowObject {
 		return after
 	}
 	was, _ := before.(map[string]any) // an empty object may have been omitted
-	for key := range was {
-		if _, isKept := now[key]; !isKept {
-			delete(into, storedKey(key, into, was, now))
+	for _, key := range slices.Sorted(maps.Keys(was)) {
+		if _, isKept := now[key]; isKept {
+			continue
 		}
+		at := storedKey(key, into, was, now)
+		if fields := unknownFields(into[at], was[key]); len(fields) > 0 {
+			m.leftovers = append(m.leftovers, leftover{into, at, fields})
+		}
+		delete(into, at)
 	}
 	for key, value := range now {
 		old, existed := was[key]
 		if !existed || !reflect.DeepEqual(old, value) {
 			at := storedKey(key, into, was, now)
-			into[at] = mergeTrees(into[at], old, value)
+			into[at] = m.mergeTrees(into[at], old, value)
 		}
 	}
 	return into

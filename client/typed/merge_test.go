@@ -56,6 +56,10 @@ func TestUpdateChangesOnlyWhatItsFunctionChanged(t *testing.T) {
 		"cleared spelled": {`{"N":1,"x":7}`, func(v *older) { v.N = 0 }, `{"x":7}`},
 		"same array":      {`{"parts":[{"x":7}]}`, func(v *older) { v.N++ }, `{"n":1,"parts":[{"x":7}]}`},
 		"changed array":   {`{"parts":[{"x":7}],"x":7}`, func(v *older) { v.Parts[0].A = 1 }, `{"parts":[{"a":1}],"x":7}`},
+		"longer array":    {`{"parts":[{"x":7}]}`, func(v *older) { v.Parts = append(v.Parts, part{A: 1}) }, `{"parts":[{"x":7},{"a":1}]}`},
+		"shorter array":   {`{"parts":[{"x":7},{"x":8}]}`, func(v *older) { v.Parts = v.Parts[1:] }, `{"parts":[{}]}`},
+		"zero struct":     {`{"part":{"a":1,"x":7},"ref":{"x":7}}`, func(v *older) { v.Part.A, v.Ref = 0, nil }, `{"part":{"x":7}}`},
+		"deleted entry":   {`{"loose":{"k":{"x":7}},"x":7}`, func(v *older) { delete(v.Loose, "k") }, `{"x":7}`},
 		"keys of a map":   {`{"loose":{"K":1},"x":7}`, func(v *older) { v.Loose["k"] = nil }, `{"loose":{"K":1,"k":null},"x":7}`},
 		"large number": {
 			`{"loose":{"id":1766838000123456789}}`, func(v *older) { v.Loose["n"] = 1 }, `{"loose":{"id":1766838000123456789,"n":1}}`,
