@@ -42,7 +42,7 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 	for {
 		conflict, err := attempt(ctx, c, fn)
 		if !conflict {
-			return err
+			return withLoss(ctx, err)
 		}
 		if !pause(ctx, rand.N(bounds.NextBackOff())) {
 			return ended(ctx, "every attempt of the transaction conflicted with concurrent writes, and nothing was written")
@@ -75,7 +75,7 @@ func commit(
 	request := &holdfast.TxnRequest{Preconditions: slices.Concat(Fences(ctx), preconditions), Operations: operations, KeysOnly: true}
 	reply, err := c.Objects().Txn(ctx, request)
 	if err != nil {
-		return nil, withoutRequestPath(fencesIn(ctx).explain(err))
+		return nil, withLoss(ctx, withoutRequestPath(fencesIn(ctx).explain(err)))
 	}
 	return reply.Objects, nil
 }

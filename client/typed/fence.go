@@ -30,7 +30,7 @@ func (f fence) Error() string {
 }
 
 // Is makes a fence match ErrLost.
-func (fence) Is(target error) bool { return target == ErrLost } //nolint:errorlint // errors.Is unwraps for it
+func (fence) Is(target error) bool { return target == ErrLost }
 
 type lostError string
 
@@ -91,6 +91,15 @@ func (all fences) explain(err error) error {
 		}
 	}
 	return err
+}
+
+// withLoss makes an error match ErrLost if the call has failed because its context has ended with a lost session.
+func withLoss(ctx context.Context, err error) error {
+	cause := context.Cause(ctx)
+	if !errkind.Is(err, errkind.Canceled) || !errors.Is(cause, ErrLost) {
+		return err
+	}
+	return &errkind.Error{Kind: errkind.Canceled, Msg: cause.Error(), Err: errors.Join(err, cause)}
 }
 
 // confirm reads the items of the fences, and fails if a fence no longer holds.

@@ -71,7 +71,7 @@ func (f follower[T]) run(ctx context.Context, from Position) error {
 		if err != nil {
 			return err
 		}
-		goesOn := true
+		var goesOn bool
 		switch {
 		case b.synced && opts.Initial:
 			goesOn = f.yieldInitial(b.revision, sortedResources(b.events))

@@ -28,15 +28,15 @@ func Lead(ctx context.Context, c *client.Client, name string, ttl time.Duration,
 	if err := checkSession(ctx, ttl); err != nil {
 		return err
 	}
-	leaders, err := openPatiently[process](ctx, c, leaderKind)
-	if err != nil {
-		return err
-	}
-	claim, err := leaders.encode(Item[process]{Name: name, TTL: ttl, Value: thisProcess()})
-	if err != nil {
-		return err
-	}
 	for {
+		leaders, err := openPatiently[process](ctx, c, leaderKind) // each time, because a restored cluster may lack the table
+		if err != nil {
+			return err
+		}
+		claim, err := leaders.encode(Item[process]{Name: name, TTL: ttl, Value: thisProcess()})
+		if err != nil {
+			return err
+		}
 		finished, err := campaign(ctx, leaders, claim, fn)
 		switch {
 		case finished:
@@ -78,7 +78,7 @@ func campaign(
 	}
 	defer s.Close() //nolint:errcheck // then the item will expire
 	err = fn(s.Context())
-	if s.isLost(err) {
+	if s.isLost(leaders.c, err) {
 		return false, nil
 	}
 	return true, err

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/api/holdfast"
 	"holdfast/client/typed"
 	"holdfast/errkind"
 )
@@ -120,4 +121,25 @@ func TestCacheAndReconcile(t *testing.T) {
 	check(t, cache.Err())
 	cancel()
 	wantError(t, receive(f, result), errkind.Canceled, "canceled")
+}
+
+// The first term ends with the error of a direct call that its fence has stopped. By then the table is gone, as after a restore.
+func TestLeadOutlastsAFencedCallAndItsTable(t *testing.T) {
+	f, terms := newFixture(t), 0
+	check(t, typed.Lead(f.ctx, f.c, "painter", time.Hour, func(ctx context.Context) error {
+		if terms++; terms > 1 {
+			return nil
+		}
+		check(t, f.open("leader").Delete(f.ctx, "painter"))
+		table, err := f.c.Objects().Get(f.ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: "leader"})
+		check(t, err)
+		remove := &holdfast.Remove{Kind: holdfast.Kind_KIND_EXTENSION, ID: table.Object.GetExtension().ID}
+		request := &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Remove{Remove: remove}}}}
+		_, err = f.c.Objects().Txn(f.ctx, request)
+		check(t, err)
+		request.Preconditions = typed.Fences(ctx)
+		_, err = f.c.Objects().Txn(ctx, request)
+		return err
+	}))
+	want(t, terms, 2)
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
+	"holdfast/api"
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/id"
@@ -57,7 +59,7 @@ func NewSession(ctx context.Context, c *client.Client, ttl time.Duration) (*Sess
 }
 
 // Hold creates an item, which must have a time to live, and starts a session that this item stands for. So the item can announce a worker,
-// or be a lock. Updates of the item do not end the session. The session's ID is the ID of the item.
+// or be a lock. Updates of the item do not end the session, but must not shorten its time to live. The session's ID is the ID of the item.
 //
 // Hold fails with errkind.Exists if the name is taken. While no manager answers, it keeps trying until ctx ends.
 func (t *Table[T]) Hold(ctx context.Context, item Item[T]) (*Session, error) {
@@ -68,7 +70,24 @@ func (t *Table[T]) Hold(ctx context.Context, item Item[T]) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	return startSession(ctx, &lease{c: t.c, item: r, ttl: kinds.TTL(r)})
+	s, err := startSession(ctx, &lease{c: t.c, item: r, ttl: kinds.TTL(r)})
+	if err != nil {
+		return nil, err
+	}
+	t.held.Store(s.ID(), nil)
+	context.AfterFunc(s.ctx, func() { t.held.Delete(s.ID()) })
+	return s, nil
+}
+
+// checkHold fails if a write shortens or clears the time to live of an item that stands for a session of this process. The item would
+// expire before the next renewal, or would outlive the process.
+func (t *Table[T]) checkHold(ctx context.Context, stored, next *api.Resource) error {
+	_, isHeld := t.held.Load(stored.ID)
+	isFence := slices.ContainsFunc(fencesIn(ctx), func(f fence) bool { return f.id == stored.ID })
+	if ttl := kinds.TTL(stored); (isHeld || isFence) && kinds.TTL(next) < ttl {
+		return errkind.Field("ttl", "must be at least %v while a session holds the item", ttl).On(t.kind, stored.Annotations.Name)
+	}
+	return nil
 }
 
 func checkSession(ctx context.Context, ttl time.Duration) error {
@@ -124,6 +143,9 @@ func (s *Session) Close() error {
 }
 
 // isLost reports whether the session is lost, as a renewal or an error of a fenced write has shown.
-func (s *Session) isLost(err error) bool {
+func (s *Session) isLost(c *client.Client, err error) bool {
+	if errkind.Is(err, errkind.OutOfSequence) { // the error of a direct call with Fences does not say which precondition was a fence
+		err = fences{s.fence}.confirm(latest(s.ctx), c)
+	}
 	return errors.Is(context.Cause(s.ctx), s.fence) || errors.Is(err, s.fence)
 }

@@ -92,7 +92,7 @@ func (l *link) cut(isCut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, conn := range l.conns {
-		conn.Close()
+		_ = conn.Close()
 	}
 	l.isCut, l.conns = isCut, nil
 }
@@ -275,5 +275,34 @@ func TestLongRunningCallsOutlastAnOutage(t *testing.T) {
 			l.cut(false)
 			check(t, receive(f, result))
 		})
+	}
+}
+
+func TestHeldItemKeepsItsTimeToLive(t *testing.T) {
+	f := newFixture(t)
+	s, err := f.Hold(f.ctx, item{Name: "lock", TTL: time.Hour})
+	check(t, err)
+	t.Cleanup(func() { check(t, s.Close()) })
+	setTTL := func(ttl time.Duration) func(*item) error { return func(i *item) error { i.TTL = ttl; return nil } }
+	other := f.open("widget")
+	for _, err := range []error{
+		f.Update(f.ctx, "lock", setTTL(time.Minute)), f.Put(f.ctx, item{Name: "lock"}), other.Update(s.Context(), "lock", setTTL(0)),
+	} {
+		wantError(t, err, errkind.Invalid, "at least 1h0m0s while a session holds the item")
+	}
+	check(t, f.Update(s.Context(), "lock", setTTL(2*time.Hour)))
+}
+
+func TestWritesWithTheContextOfALostSession(t *testing.T) {
+	f := newFixture(t)
+	s, err := f.Hold(f.ctx, item{Name: "lock", TTL: time.Second})
+	check(t, err)
+	t.Cleanup(func() { check(t, s.Close()) })
+	f.removeID(s.ID())
+	receive(f, s.Context().Done())
+	for _, err := range []error{f.Create(s.Context(), item{Name: "a"}), f.Put(s.Context(), item{Name: "a"})} {
+		if !errors.Is(err, typed.ErrLost) {
+			t.Errorf("got %v", err)
+		}
 	}
 }

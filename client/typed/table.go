@@ -3,6 +3,7 @@ package typed
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -17,6 +18,7 @@ const resources = holdfast.Kind_KIND_RESOURCE
 type Table[T any] struct {
 	c      *client.Client
 	claims *claims
+	held   *sync.Map // has the IDs of the items that stand for sessions of Hold
 	codec[T]
 }
 
@@ -41,7 +43,7 @@ func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T],
 	if err != nil && !errkind.Is(err, errkind.Exists) { // another process may have been faster
 		return nil, err
 	}
-	return &Table[T]{c: c, claims: &claims{}, codec: codec}, nil
+	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec}, nil
 }
 
 // Create adds an item. It fails with errkind.Exists if the name is taken.
@@ -89,6 +91,9 @@ func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
 	switch stored, err := t.get(ctx, item.Name); {
 	case err == nil:
 		r = t.replace(stored, r)
+		if err := t.checkHold(ctx, stored, r); err != nil {
+			return err
+		}
 	case !errkind.Is(err, errkind.NotFound):
 		return err
 	}
@@ -132,7 +137,7 @@ func (t *Table[T]) notFound(name string) error {
 // ends. If fn fails or changes nothing, nothing is written. Update fails with errkind.NotFound if there is no such item.
 //
 // Only what fn has changed is written, in the value and in the status. So fields that T lacks stay, and other numbers keep every digit.
-// An array that has changed is replaced whole, and its elements lose the fields that T lacks.
+// That does not hold for an element of an array that has changed or moved, or for any element of an array that has become shorter.
 func (t *Table[T]) Update(ctx context.Context, name string, fn func(*Item[T]) error) error {
 	return t.modify(ctx, name, func(stored *api.Resource) (*api.Resource, error) { return t.change(stored, fn) })
 }
@@ -163,6 +168,9 @@ func (t *Table[T]) modify(ctx context.Context, name string, fn func(*api.Resourc
 		return err
 	}
 	next, err := fn(stored)
+	if err == nil && next != nil {
+		err = t.checkHold(ctx, stored, next)
+	}
 	if err != nil {
 		return err
 	}
