@@ -77,7 +77,7 @@ func (l *call) run(ctx context.Context, do func(context.Context, *endpoint) erro
 		if onWait := l.c.opts.OnWait; onWait != nil && l.failures > 0 {
 			l.waiting.update(l.pending(ctx, e), l.start, onWait)
 		}
-		sent, err := l.try(ctx, e, do)
+		sent, err := l.tryWithNewestCertificate(ctx, e, do)
 		if err == nil {
 			l.c.prefer(e)
 			return nil
@@ -127,6 +127,22 @@ func (l *call) countLost(reported bool) {
 // resetRetries starts the retries over. A watch calls it after a stream that worked, however
 // long it has been running.
 func (l *call) resetRetries() { l.tried, l.failures, l.start = nil, 0, time.Now() }
+
+// tryWithNewestCertificate is try, and repeats an attempt that was refused with a certificate which has been replaced since.
+func (l *call) tryWithNewestCertificate(
+	ctx context.Context, e *endpoint, do func(context.Context, *endpoint) error,
+) (sent bool, err error) {
+	for {
+		replacements := l.c.certificate.refresh()
+		sent, err = l.try(ctx, e, do)
+		if err == nil || !l.c.certificate.curesRefusal(err, replacements) {
+			return sent, err
+		}
+		if l.onRetry != nil {
+			l.onRetry(e, err)
+		}
+	}
+}
 
 // try makes one attempt, and reports whether any of it was sent.
 func (l *call) try(ctx context.Context, e *endpoint, do func(context.Context, *endpoint) error) (sent bool, err error) {

@@ -30,7 +30,6 @@ package client
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"net"
 	"slices"
@@ -40,12 +39,10 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/clusterformat"
 	"holdfast/internal/id"
@@ -57,12 +54,15 @@ const (
 	defaultConnectWait = 2 * time.Second
 )
 
-// Options configure a Client. Only Endpoints is required, and Certificate for remote managers.
+// Options configure a Client. Only Endpoints is required, and a certificate for remote managers.
 type Options struct {
 	// Endpoints are the addresses of managers, unix://PATH or HOST:PORT. They are tried in this order.
 	Endpoints []string
 	// Certificate is the content of a file that "ctl cluster client-cert" made. HOST:PORT endpoints require it.
 	Certificate []byte
+	// CertificateFile is the name of such a file. The client reads it if Certificate is empty, and again when it has been replaced. Calls,
+	// watches and sessions continue with the new certificate. A file without a valid certificate does not replace the one in use.
+	CertificateFile string
 	// RetryFor limits how long a call is retried. 0 means until its context ends.
 	RetryFor time.Duration
 	// ConnectWait limits how long a call is retried while no endpoint can be reached and
@@ -95,8 +95,9 @@ func (o *Options) EnsureDefaults() {
 
 // Client makes calls to a cluster.
 type Client struct {
-	opts      Options
-	endpoints []*endpoint
+	opts        Options
+	certificate *certificate
+	endpoints   []*endpoint
 
 	preferred   atomic.Int64           // index of the endpoint that answered last
 	seen        atomic.Uint64          // newest revision in any reply
@@ -114,14 +115,14 @@ func New(opts Options) (*Client, error) {
 	if len(opts.Endpoints) == 0 {
 		return nil, errkind.Field("endpoints", "is empty")
 	}
-	remote, err := credentialsOf(opts.Certificate)
+	certificate, err := newCertificate(opts.Certificate, opts.CertificateFile)
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{opts: opts}
+	c := &Client{opts: opts, certificate: certificate}
 	c.unconfirmed.Store(new(clusterformat.NewerThan(1)))
 	for _, name := range opts.Endpoints {
-		e, err := newEndpoint(name, remote, opts.Dial)
+		e, err := newEndpoint(name, certificate, opts.Dial)
 		if err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
@@ -129,26 +130,6 @@ func New(opts Options) (*Client, error) {
 		c.endpoints = append(c.endpoints, e)
 	}
 	return c, nil
-}
-
-// credentialsOf returns the credentials for remote managers, or nil without a certificate.
-func credentialsOf(certificate []byte) (credentials.TransportCredentials, error) {
-	if len(certificate) == 0 {
-		return nil, nil
-	}
-	keys := ca.NewKeychain(time.Now)
-	b, err := ca.ParseBundle(certificate)
-	if err == nil {
-		err = keys.Replace(b)
-	}
-	if err != nil {
-		e := errkind.Field("certificate", "%v", err).WithHint(hintNewCertificate)
-		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
-			e.Kind = errkind.NotAllowed
-		}
-		return nil, e
-	}
-	return keys.Client(), nil
 }
 
 // Close closes all connections. Calls in progress fail. A write that was sent already fails with errkind.UnknownOutcome.

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
@@ -40,11 +39,11 @@ type endpoint struct {
 	writes gatherer
 }
 
-func newEndpoint(name string, remote credentials.TransportCredentials, dial func(context.Context, string) (net.Conn, error)) (*endpoint, error) {
+func newEndpoint(name string, certificate *certificate, dial func(context.Context, string) (net.Conn, error)) (*endpoint, error) {
 	if err := checkEndpoint(name); err != nil {
 		return nil, err
 	}
-	creds, authority := remote, ""
+	creds, authority := certificate.credentials(), ""
 	if strings.HasPrefix(name, unixScheme) {
 		creds = insecure.NewCredentials() // the manager gets the caller's user from the kernel
 		authority = "localhost"           // the default would be the path of the socket, which is not a valid authority
@@ -55,6 +54,7 @@ func newEndpoint(name string, remote credentials.TransportCredentials, dial func
 	}
 	conn, err := connection.New("passthrough:///"+name, creds, maxDialBackoff,
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, name) }),
+		grpc.WithResolvers(certificate.resolverFor(name)),
 		grpc.WithAuthority(authority),
 		grpc.WithDisableRetry(), // the client retries itself, with a request ID
 		grpc.WithStatsHandler(sentTracker{}),

@@ -37,6 +37,7 @@ type fixture struct {
 	ctx    context.Context //nolint:containedctx // the test's own, with a deadline
 	c      *client.Client
 	socket string
+	remote string
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -47,7 +48,7 @@ func newFixture(t *testing.T) *fixture {
 	m, err := manager.Start(ctx, manager.Config{StateDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
 	t.Cleanup(func() { check(t, m.Stop()) })
-	f := &fixture{t: t, ctx: ctx, socket: m.Control}
+	f := &fixture{t: t, ctx: ctx, socket: m.Control, remote: m.Remote}
 	f.c, err = client.New(client.Options{Endpoints: []string{"unix://" + m.Control}})
 	check(t, err)
 	t.Cleanup(func() { check(t, f.c.Close()) })

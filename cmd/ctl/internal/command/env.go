@@ -51,6 +51,7 @@ type Env struct {
 	sockets      string
 	addrs        string
 	certificate  string // path of a file
+	readFrom     string // the file that the certificate was read from, or empty
 	context      string
 	timeout      time.Duration
 	timeoutGiven func() bool
@@ -212,7 +213,8 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 		return err
 	}
 	c, err := client.New(client.Options{
-		Endpoints: endpoints, Certificate: certificate, Dial: e.Dial, OnWait: e.onWait(cmd), OnWrite: e.onWrite,
+		Endpoints: endpoints, Certificate: certificate, CertificateFile: e.readFrom,
+		Dial: e.Dial, OnWait: e.onWait(cmd), OnWrite: e.onWrite,
 	})
 	if err != nil {
 		return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}

@@ -128,6 +128,7 @@ func (e *Env) givenCertificate() ([]byte, error) {
 		return nil, &cli.UsageError{Msg: "--cert: must be the name of a file", Hint: "to pass the text itself, put it in " + certificateVariable}
 	default:
 		text, err = textfile.Read(given)
+		e.readFrom = given
 	}
 	if err != nil {
 		return nil, cli.Usagef("%s: cannot read the certificate: %v", from, textfile.Unnamed(err))

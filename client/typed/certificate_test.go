@@ -1,0 +1,71 @@
+package typed_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api/holdfast"
+	"holdfast/ca"
+	"holdfast/client"
+	"holdfast/client/typed"
+	"holdfast/errkind"
+)
+
+// issue writes a new certificate to a file, and returns its serial number.
+func (f *fixture) issue(file string) (serial string) {
+	f.t.Helper()
+	key, csr, err := ca.NewRequest()
+	check(f.t, err)
+	issued, err := f.c.Cluster().IssueCertificate(f.ctx, &holdfast.IssueCertificateRequest{
+		Name: "painter", CSR: csr, TTL: types.DurationProto(time.Hour),
+	})
+	check(f.t, err)
+	check(f.t, os.WriteFile(file, ca.Bundle{Chain: issued.Certificate, Key: key, Roots: issued.Roots}.Encode(), 0o600))
+	described, err := ca.Describe(issued.Certificate)
+	check(f.t, err)
+	return described.Serial()
+}
+
+func (f *fixture) revoke(serial string) {
+	f.t.Helper()
+	_, err := f.c.Access().RevokeCertificate(f.ctx, &holdfast.RevokeCertificateRequest{NameOrSerial: serial})
+	check(f.t, err)
+}
+
+// A revocation stands in for the expiry. Both end the calls and streams of a connection.
+func TestSessionsAndWatchesOutlastTheirCertificate(t *testing.T) {
+	f, file := newFixture(t), filepath.Join(t.TempDir(), "painter.pem")
+	serial := f.issue(file)
+	c, err := client.New(client.Options{Endpoints: []string{f.remote}, CertificateFile: file})
+	check(t, err)
+	t.Cleanup(func() { check(t, c.Close()) })
+	widgets, err := typed.Open[widget](f.ctx, c, "widget")
+	check(t, err)
+	s, err := typed.NewSession(f.ctx, c, time.Hour)
+	check(t, err)
+	cache, err := widgets.Cache(f.ctx)
+	check(t, err)
+
+	for _, name := range []string{"a", "b"} {
+		old := serial
+		serial = f.issue(file)
+		f.revoke(old)
+		check(t, widgets.Create(s.Context(), item{Name: name, Session: s.ID()}))
+		check(t, cache.Sync(f.ctx))
+		_, err = cache.Get(name)
+		check(t, err)
+	}
+	check(t, s.Close())
+
+	check(t, os.WriteFile(file, []byte("half written"), 0o600))
+	f.revoke(serial)
+	if err := widgets.Create(f.ctx, item{Name: "c"}); err == nil || errkind.Is(err, errkind.Invalid) {
+		t.Errorf("without a valid certificate, got %v", err)
+	}
+	f.issue(file)
+	check(t, widgets.Create(f.ctx, item{Name: "c"}))
+}
