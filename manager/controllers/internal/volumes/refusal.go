@@ -16,7 +16,10 @@ const (
 	// refusalMemory is how long after the last refusal all nodes are tried again. They are forgotten together, so that a task gets to the
 	// last node before the first one is eligible again.
 	refusalMemory = time.Minute
-	maxRefusals   = 100
+	// countingMemory applies instead while a node is still being tried. It outlasts the longest pause between two attempts, or the count
+	// would start again after each of them, and the task would never leave that node.
+	countingMemory = 3 * time.Minute
+	maxRefusals    = 100
 )
 
 // refusesNode reports whether a driver has answered that it cannot attach a volume to this node. Other failures have nothing to do with
@@ -44,9 +47,15 @@ func forgetRefusals(v *api.Volume, now time.Time) (next time.Time) {
 	if len(v.Refusals) == 0 {
 		return next
 	}
-	last := store.Time(v.Refusals[len(v.Refusals)-1].At)
-	if now.Before(last.Add(refusalMemory)) && !store.IsFuture(last, now) {
-		return last.Add(refusalMemory)
+	isStillTried := func(r *api.AttachRefusal) bool {
+		return !clustervolume.Refuses(v, r.NodeID) && clustervolume.StatusOn(v, r.NodeID) != nil
+	}
+	last, memory := store.Time(v.Refusals[len(v.Refusals)-1].At), refusalMemory
+	if slices.ContainsFunc(v.Refusals, isStillTried) {
+		memory = countingMemory
+	}
+	if now.Before(last.Add(memory)) && !store.IsFuture(last, now) {
+		return last.Add(memory)
 	}
 	v.Refusals = nil
 	return next
