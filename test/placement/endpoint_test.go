@@ -88,7 +88,9 @@ func (w *world) try(what string, fn func(tx *store.Tx) error) {
 	if _, err := w.store.Update(context.Background(), fn); errkind.Is(err, errkind.Exists) || errkind.Is(err, errkind.Internal) {
 		w.fail("%s: %v", what, err)
 	}
+	w.byUser = true
 	w.check()
+	w.byUser = false
 }
 
 func replaceTiny(tx *store.Tx) error {

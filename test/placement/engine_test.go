@@ -36,6 +36,7 @@ type container struct {
 	image          string
 	task           *api.Task // as it was assigned
 	stopsAt        time.Time // when its grace period ends, once it was told to stop
+	doneAt         time.Time // when a batch has done its work; zero if it is done at once
 	dead           bool      // it has ended with its engine, which has not noticed yet
 }
 
@@ -104,6 +105,9 @@ func (e *engine) work() {
 			e.storage.checkStart(e, c.task)
 		case c.state == api.TaskState_RUNNING:
 			e.started(c.task)
+			if c.task.JobIteration != nil && task.RunsOnce(c.task) { // long enough to meet a drain or an outage, which must not repeat it
+				c.doneAt = e.now.Add(30 * time.Second)
+			}
 		}
 		e.tell(id)
 	}
@@ -132,7 +136,7 @@ func (c *container) next(now time.Time) api.TaskState {
 		return api.TaskState_ORPHANED // as dispatcher.Server calls it
 	case c.desired >= api.TaskState_SHUTDOWN && (!runs || !now.Before(c.stopsAt)):
 		return api.TaskState_SHUTDOWN
-	case runs && c.image == batch:
+	case runs && c.image == batch && !now.Before(c.doneAt):
 		return api.TaskState_COMPLETE
 	case runs, c.state >= c.desired:
 		return c.state
