@@ -51,7 +51,7 @@ type leftover struct {
 }
 
 // putBack restores the leftovers of structs that were omitted because they are zero. Those of nil pointers and of deleted entries of maps
-// must stay out. Only decoding tells the two apart.
+// must stay out. The JSON of both cases is the same, so each leftover is tested by decoding the value.
 func (m *merger) putBack(decodesAsWanted func() bool) {
 	const maxMisses = 32 // each decodes the whole value, and a map may have lost thousands of entries
 	misses := 0

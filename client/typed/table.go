@@ -137,7 +137,7 @@ func (t *Table[T]) notFound(name string) error {
 // ends. If fn fails or changes nothing, nothing is written. Update fails with errkind.NotFound if there is no such item.
 //
 // Only what fn has changed is written, in the value and in the status. So fields that T lacks stay, and other numbers keep every digit.
-// That does not hold for an element of an array that has changed or moved, or for any element of an array that has become shorter.
+// An element of an array loses both if fn changes or moves the element, or shortens the array.
 func (t *Table[T]) Update(ctx context.Context, name string, fn func(*Item[T]) error) error {
 	return t.modify(ctx, name, func(stored *api.Resource) (*api.Resource, error) { return t.change(stored, fn) })
 }

@@ -133,7 +133,8 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
 		old, failed := store.Tasks.Get(before, t.ID), w.past.failures[place(t)]
 		isRetry := store.Services.Get(after, t.ServiceID).GetUpdateStatus().GetRetrying() // a resumed update tries again at once
-		if isRetry && old == nil {                                                        // the new attempt has all restarts of the policy again
+		if isRetry && old == nil {
+			// the new attempt has all restarts of the policy again
 			delete(w.past.failures, place(t))
 		}
 		if w.past.upgraded || failed.version != attempt(t) || isRetry {
