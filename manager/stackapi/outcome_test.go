@@ -49,6 +49,7 @@ func TestOutcome(t *testing.T) {
 		none    bool // the managers do not run services
 		alone   bool // there is no engine
 		takes   time.Duration
+		varies  time.Duration // by how much more than usual that may differ
 		status  string
 		failure string
 	}{
@@ -68,6 +69,7 @@ func TestOutcome(t *testing.T) {
 		"a new service that waits for another one": { // that comes up after 5 minutes
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "needs", "db": "late"})},
 			takes:  5*time.Minute + 8*time.Second, status: "deployed",
+			varies: 3 * time.Second, // the first one may have begun its restart delay just before
 		},
 		"an image that takes too long": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "pulls"})},
@@ -130,7 +132,7 @@ func TestOutcome(t *testing.T) {
 					synctest.Wait()
 					status, failure = w.outcome()
 				}
-				if took := time.Since(began); (took - c.takes).Abs() > 2*time.Second { // engines look only now and then
+				if took := time.Since(began); (took - c.takes).Abs() > 2*time.Second+c.varies { // engines look only now and then
 					t.Errorf("it took %v, want %v", took, c.takes)
 				}
 				if status != c.status || !strings.Contains(failure, c.failure) || (failure == "") != (c.failure == "") {

@@ -90,6 +90,8 @@ func (w *swarm) lead() (stop func()) {
 // work does what an engine does, five times a second.
 func (w *swarm) work(ctx context.Context) {
 	for ctx.Err() == nil {
+		// It waits first. Otherwise Go's scheduler would decide whether it sees the tasks of a deployment at the test's first instant.
+		time.Sleep(200 * time.Millisecond)
 		for _, t := range must(store.Tasks.FindAll(w.store.Root(), store.ByNodeID("n"))) {
 			state, why := w.next(t)
 			if state <= t.Status.State {
@@ -110,7 +112,6 @@ func (w *swarm) work(ctx context.Context) {
 				w.t.Error(err)
 			}
 		}
-		time.Sleep(200 * time.Millisecond)
 	}
 }
 
