@@ -717,6 +717,46 @@ func (m *ClientCertificate) CopyInto(c *ClientCertificate) {
 	if m.Expiry != nil {
 		c.Expiry = &types.Timestamp{Seconds: m.Expiry.Seconds, Nanos: m.Expiry.Nanos, XXX_unrecognized: bytes.Clone(m.Expiry.XXX_unrecognized)}
 	}
+	c.Scope = m.Scope.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ClientScope) Copy() *ClientScope {
+	if m == nil {
+		return nil
+	}
+	c := new(ClientScope)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ClientScope) CopyInto(c *ClientScope) {
+	*c = *m
+	if m.Kinds != nil {
+		c.Kinds = make([]KindRight, len(m.Kinds))
+		for i := range m.Kinds {
+			m.Kinds[i].CopyInto(&c.Kinds[i])
+		}
+	}
+	c.Stacks = slices.Clone(m.Stacks)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *KindRight) Copy() *KindRight {
+	if m == nil {
+		return nil
+	}
+	c := new(KindRight)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *KindRight) CopyInto(c *KindRight) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

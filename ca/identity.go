@@ -16,7 +16,13 @@ const (
 	Worker  Role = "swarm-worker"
 	Admin   Role = "holdfast-admin"  // a person who may change everything
 	Viewer  Role = "holdfast-viewer" // a person who may read, but no secrets
+	// Scoped is a program or a person with the rights in Proof.Scope. It is a role of its own, so that whoever does not know scopes refuses
+	// the certificate.
+	Scoped Role = "holdfast-scoped"
 )
+
+// IsUser reports whether a role is that of a client certificate, and not that of a node.
+func (r Role) IsUser() bool { return r == Admin || r == Viewer || r == Scoped }
 
 // serverName is the DNS name of managers for peers that do not have a certificate yet.
 const serverName = "swarm-ca"
@@ -36,7 +42,7 @@ func IdentityOf(c *x509.Certificate) (Identity, error) {
 	}
 	i := Identity{Name: s.CommonName, Role: Role(s.OrganizationalUnit[0]), Cluster: s.Organization[0]}
 	switch i.Role {
-	case Manager, Worker, Admin, Viewer:
+	case Manager, Worker, Admin, Viewer, Scoped:
 		return i, nil
 	}
 	return Identity{}, errkind.New(errkind.NotAllowed, "the certificate has the unknown role %q", i.Role)

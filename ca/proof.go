@@ -17,12 +17,28 @@ type Proof struct {
 	Expires time.Time
 	// The IDs of the key that has signed the certificate, and of the root that it was verified with. They differ during a rotation.
 	IssuerKeyID, RootKeyID string
+
+	Scope  string    // of a certificate with the role Scoped
+	Issued time.Time // zero if another manager has forwarded the call
 }
 
 // ProofOf describes a verified chain.
 func ProofOf(chain []*x509.Certificate) Proof {
 	leaf, issuer, root := chain[0], chain[min(1, len(chain)-1)], chain[len(chain)-1]
-	return Proof{Serial: serialOf(leaf), Expires: leaf.NotAfter, IssuerKeyID: keyID(issuer), RootKeyID: keyID(root)}
+	return Proof{
+		Serial: serialOf(leaf), Expires: leaf.NotAfter, IssuerKeyID: keyID(issuer), RootKeyID: keyID(root),
+		Scope: scopeOf(leaf), Issued: leaf.NotBefore.Add(backdate),
+	}
+}
+
+// Scope returns the scope that the certificate was issued with, or "".
+func (c Certificate) Scope() string { return scopeOf(c.leaf) }
+
+func scopeOf(c *x509.Certificate) string {
+	if c == nil || len(c.URIs) != 1 || c.URIs[0].Scheme != scopeScheme {
+		return ""
+	}
+	return c.URIs[0].Opaque
 }
 
 // PeerProof describes the certificate at the other end of a call's connection. It is empty if there is none.

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net/url"
 	"time"
 
 	"holdfast/errkind"
@@ -96,6 +97,18 @@ func Life(now time.Time, life time.Duration) Period { return Period{now.Add(-bac
 // Issue signs a certificate request. It takes the public key from it, and nothing else. The result is the PEM of the
 // certificate, followed by Cross.
 func (r *Root) Issue(request []byte, owner Identity, valid Period) ([]byte, error) {
+	return r.issue(request, owner, valid, nil)
+}
+
+// scopeScheme is the scheme of the URI in a certificate that holds its scope.
+const scopeScheme = "holdfast-scope"
+
+// IssueScoped is Issue for the role Scoped. The scope is a text without special characters, which Proof.Scope returns.
+func (r *Root) IssueScoped(request []byte, name, cluster, scope string, valid Period) ([]byte, error) {
+	return r.issue(request, Identity{Name: name, Role: Scoped, Cluster: cluster}, valid, []*url.URL{{Scheme: scopeScheme, Opaque: scope}})
+}
+
+func (r *Root) issue(request []byte, owner Identity, valid Period, uris []*url.URL) ([]byte, error) {
 	csr, err := parseRequest(request)
 	if err != nil {
 		return nil, err
@@ -114,7 +127,7 @@ func (r *Root) Issue(request []byte, owner Identity, valid Period) ([]byte, erro
 	leaf.Subject = pkix.Name{
 		CommonName: owner.Name, OrganizationalUnit: []string{string(owner.Role)}, Organization: []string{owner.Cluster},
 	}
-	leaf.DNSNames = owner.dnsNames()
+	leaf.DNSNames, leaf.URIs = owner.dnsNames(), uris
 	leaf.KeyUsage = x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment
 	// Engines refuse a certificate that has only one of them.
 	leaf.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}

@@ -178,6 +178,17 @@ func (c *Client) Cluster() holdfast.ClusterClient { return holdfast.NewClusterCl
 // Access returns the service that revokes certificates.
 func (c *Client) Access() holdfast.AccessClient { return holdfast.NewAccessClient(conn{c}) }
 
+// Scopes returns the service that issues certificates with limited rights.
+func (c *Client) Scopes() holdfast.ScopesClient { return holdfast.NewScopesClient(conn{c}) }
+
+// User returns the name in the client's certificate, or "" if it has none.
+func (c *Client) User() string {
+	if c.certificate.keys == nil {
+		return ""
+	}
+	return c.certificate.keys.Owner().Name
+}
+
 // HandBacks returns the service that aborts a hand-back to Docker.
 func (c *Client) HandBacks() holdfast.HandBacksClient { return holdfast.NewHandBacksClient(conn{c}) }
 

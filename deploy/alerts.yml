@@ -66,6 +66,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A certificate of manager {{ $labels.instance }} expires soon, and was not renewed.
+      - alert: HoldfastUserCertificateExpires
+        expr: >
+          max by (job, user) (holdfast_user_certificate_expiry_timestamp_seconds) - time()
+          < clamp_max(max by (job, user) (holdfast_user_certificate_lifetime_seconds) / 5, 14 * 86400)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of {{ $labels.user }} is in use, and expires soon.
+          description: Create another one with "ctl cluster client-cert", and replace the file.
       - alert: HoldfastUnlockKeyPending
         expr: max by (job) (max_over_time(holdfast_unlock_key_pending[2m])) == 1
         for: 5m

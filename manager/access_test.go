@@ -21,6 +21,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/id"
+	"holdfast/internal/scope"
 	"holdfast/internal/wire"
 	"holdfast/manager"
 	"holdfast/manager/call"
@@ -62,6 +63,8 @@ func TestAccess(t *testing.T) {
 		}
 		callers = append(callers, caller{string(role[strings.IndexByte(string(role), '-')+1:]), m.as(t, b)})
 	}
+	callers = append(callers, caller{"program", m.as(t, m.scoped(t, "app", programScope()))},
+		caller{"deployer", m.as(t, m.scoped(t, "ci", deployerScope()))})
 	callers = append(callers, caller{"engine", m.as(t, must(m.Issue(m.managerEngine(t), ca.Manager)))}, caller{name: "stranger"})
 	stranger := &callers[len(callers)-1]
 
@@ -159,6 +162,7 @@ func TestAccessTakenAway(t *testing.T) {
 	for _, node := range []string{removed, worker, removedEngine} {
 		must(control.RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: node, Force: true}))
 	}
+	revokedScope := m.scoped(t, "eve", deployerScope())
 	must(holdfast.NewAccessClient(local).RevokeCertificate(ctx, &holdfast.RevokeCertificateRequest{NameOrSerial: "eve", Unlisted: true}))
 	eventually(t, func() bool { return m.Cluster().BlacklistedCertificates[demoted] != nil })
 
@@ -198,6 +202,10 @@ func TestAccessTakenAway(t *testing.T) {
 		"engine, for a manager":         {as(engine, ca.Manager), passedOn(m.ready.NodeID, ca.Manager), nil},
 		"engine, for a removed worker":  {as(engine, ca.Manager), passedOn(worker, ca.Worker), dispatcher},
 		"revoked admin":                 {as("eve", ca.Admin), nil, nil},
+		"revoked scope":                 {m.as(t, revokedScope), nil, nil},
+		"without its scope":             {as("app", ca.Scoped), nil, nil},
+		"for a user without its scope":  {member, inNameOf("app", ca.Scoped, time.Hour), nil},
+		"engine, for a scope":           {as(engine, ca.Manager), append(passedOn("ci", ca.Scoped), wire.CallerScope, must(scope.Encode(deployerScope()))), nil},
 		"revoked viewer":                {as("eve", ca.Viewer), nil, nil},
 		"removed manager, for a worker": {as(removed, ca.Manager), inNameOf(id.New(), ca.Worker, time.Hour), nil},
 		"demoted manager, for a worker": {as(demoted, ca.Manager), inNameOf(id.New(), ca.Worker, time.Hour), nil},

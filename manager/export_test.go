@@ -58,3 +58,6 @@ func (m *Manager) Cluster() *api.Cluster { return m.member.Cluster() }
 
 // NamingFields is namingFields.
 func NamingFields(err error) error { return namingFields(err) }
+
+// Root returns the manager's state.
+func (m *Manager) Root() store.ReadTx { return m.member.Store.Root() }

@@ -14,6 +14,7 @@ import (
 	"holdfast/ca"
 	"holdfast/internal/access"
 	"holdfast/internal/descriptors"
+	"holdfast/internal/fielddiff"
 	"holdfast/internal/id"
 	"holdfast/internal/version"
 	"holdfast/manager/backup"
@@ -31,6 +32,7 @@ import (
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/plugins"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/internal/swarm/following"
 	"holdfast/manager/internal/swarm/handback"
@@ -86,18 +88,19 @@ func (m *Manager) serve(s *services) (err error) {
 		Blocked:  func(who ca.Identity) error { return certificates.CheckOwner(member.Store.Root(), who) },
 		Outdated: member.CheckProof, EngineRole: member.EngineRole, WithLeader: member.Node.WithLeader,
 		HasLeader: func() bool { return member.HasLeader() && s.guard.Clear() },
-		Position:  member.Store.Position,
-		Audit:     m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
+		Position:  member.Store.Position, CheckChanges: rights.Checker{Differ: fielddiff.New(s.files)}.Changes,
+		Audit: m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
 	s.expiry = expiry.New(member.Store)
 	s.exec = m.containers(s)
 	s.watches = watchapi.New(watchapi.Config{
 		Store: member.Store, Reader: member.Reader(), Full: m.metrics.Counter(metrics.Watchers), HasLeader: member.HasLeader,
+		Refused: func(ctx context.Context, err error) { s.calls.Refused(ctx, holdfast.Watch_Watch_FullMethodName, err) },
 	})
 	sources := metrics.Sources{
 		Store: member.Store, Node: member.Node, ClusterID: member.ClusterID, Certificate: member.Keys.Valid, Clock: m.cfg.clock,
-		StateDir: m.cfg.StateDir, Watches: s.watches.Open, ClockState: member.ClockState,
+		StateDir: m.cfg.StateDir, Watches: s.watches.Open, ClockState: member.ClockState, Users: member.UserCertificates,
 	}
 	if m.cfg.Backups != nil {
 		sources.LastBackup, sources.BackupError = m.cfg.Backups.Last, m.cfg.Backups.Failure
@@ -143,6 +146,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	api.RegisterRaftMembershipServer(r, clusterapi.NewMembership(cluster))
 	holdfast.RegisterClusterServer(r, clusterServer{clusterapi.New(cluster), backupSender(m)})
 	holdfast.RegisterAccessServer(r, clusterapi.NewAccess(cluster))
+	holdfast.RegisterScopesServer(r, clusterapi.NewScopes(cluster))
 	certificates := caapi.New(caapi.Config{Store: writes, Reader: reads, ClusterID: m.ClusterID, Clock: m.Clock, Showing: s.keeper.Showing})
 	api.RegisterCAServer(r, certificates)
 	api.RegisterNodeCAServer(r, certificates)

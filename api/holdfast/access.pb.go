@@ -8,6 +8,7 @@ import (
 	fmt "fmt"
 	_ "github.com/gogo/protobuf/gogoproto"
 	proto "github.com/gogo/protobuf/proto"
+	types "github.com/gogo/protobuf/types"
 	api "holdfast/api"
 	io "io"
 	math "math"
@@ -25,6 +26,72 @@ var _ = math.Inf
 // proto package needs to be updated.
 const _ = proto.GoGoProtoPackageIsVersion3 // please upgrade the proto package
 
+type IssueScopedCertificateRequest struct {
+	// These fields are the same as in IssueCertificateRequest.
+	Name             string           `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	CSR              []byte           `protobuf:"bytes,2,opt,name=csr,proto3" json:"csr,omitempty"`
+	TTL              *types.Duration  `protobuf:"bytes,3,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Scope            *api.ClientScope `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`
+	XXX_unrecognized []byte           `json:"-"`
+}
+
+func (m *IssueScopedCertificateRequest) Reset()         { *m = IssueScopedCertificateRequest{} }
+func (m *IssueScopedCertificateRequest) String() string { return proto.CompactTextString(m) }
+func (*IssueScopedCertificateRequest) ProtoMessage()    {}
+func (*IssueScopedCertificateRequest) Descriptor() ([]byte, []int) {
+	return fileDescriptor_41a9602813731908, []int{0}
+}
+func (m *IssueScopedCertificateRequest) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *IssueScopedCertificateRequest) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *IssueScopedCertificateRequest) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_IssueScopedCertificateRequest.Merge(m, src)
+}
+func (m *IssueScopedCertificateRequest) XXX_Size() int {
+	return m.Size()
+}
+func (m *IssueScopedCertificateRequest) XXX_DiscardUnknown() {
+	xxx_messageInfo_IssueScopedCertificateRequest.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_IssueScopedCertificateRequest proto.InternalMessageInfo
+
+func (m *IssueScopedCertificateRequest) GetName() string {
+	if m != nil {
+		return m.Name
+	}
+	return ""
+}
+
+func (m *IssueScopedCertificateRequest) GetCSR() []byte {
+	if m != nil {
+		return m.CSR
+	}
+	return nil
+}
+
+func (m *IssueScopedCertificateRequest) GetTTL() *types.Duration {
+	if m != nil {
+		return m.TTL
+	}
+	return nil
+}
+
+func (m *IssueScopedCertificateRequest) GetScope() *api.ClientScope {
+	if m != nil {
+		return m.Scope
+	}
+	return nil
+}
+
 type RevokeCertificateRequest struct {
 	// The serial of one certificate, or a name for all of that name.
 	NameOrSerial string `protobuf:"bytes,1,opt,name=name_or_serial,json=nameOrSerial,proto3" json:"name_or_serial,omitempty"`
@@ -37,7 +104,7 @@ func (m *RevokeCertificateRequest) Reset()         { *m = RevokeCertificateReque
 func (m *RevokeCertificateRequest) String() string { return proto.CompactTextString(m) }
 func (*RevokeCertificateRequest) ProtoMessage()    {}
 func (*RevokeCertificateRequest) Descriptor() ([]byte, []int) {
-	return fileDescriptor_41a9602813731908, []int{0}
+	return fileDescriptor_41a9602813731908, []int{1}
 }
 func (m *RevokeCertificateRequest) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
@@ -85,7 +152,7 @@ func (m *RevokeCertificateResponse) Reset()         { *m = RevokeCertificateResp
 func (m *RevokeCertificateResponse) String() string { return proto.CompactTextString(m) }
 func (*RevokeCertificateResponse) ProtoMessage()    {}
 func (*RevokeCertificateResponse) Descriptor() ([]byte, []int) {
-	return fileDescriptor_41a9602813731908, []int{1}
+	return fileDescriptor_41a9602813731908, []int{2}
 }
 func (m *RevokeCertificateResponse) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
@@ -127,7 +194,7 @@ func (m *ConfirmUnlockKeyRequest) Reset()         { *m = ConfirmUnlockKeyRequest
 func (m *ConfirmUnlockKeyRequest) String() string { return proto.CompactTextString(m) }
 func (*ConfirmUnlockKeyRequest) ProtoMessage()    {}
 func (*ConfirmUnlockKeyRequest) Descriptor() ([]byte, []int) {
-	return fileDescriptor_41a9602813731908, []int{2}
+	return fileDescriptor_41a9602813731908, []int{3}
 }
 func (m *ConfirmUnlockKeyRequest) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
@@ -167,7 +234,7 @@ func (m *ConfirmUnlockKeyResponse) Reset()         { *m = ConfirmUnlockKeyRespon
 func (m *ConfirmUnlockKeyResponse) String() string { return proto.CompactTextString(m) }
 func (*ConfirmUnlockKeyResponse) ProtoMessage()    {}
 func (*ConfirmUnlockKeyResponse) Descriptor() ([]byte, []int) {
-	return fileDescriptor_41a9602813731908, []int{3}
+	return fileDescriptor_41a9602813731908, []int{4}
 }
 func (m *ConfirmUnlockKeyResponse) XXX_Unmarshal(b []byte) error {
 	return m.Unmarshal(b)
@@ -193,6 +260,7 @@ func (m *ConfirmUnlockKeyResponse) XXX_DiscardUnknown() {
 var xxx_messageInfo_ConfirmUnlockKeyResponse proto.InternalMessageInfo
 
 func init() {
+	proto.RegisterType((*IssueScopedCertificateRequest)(nil), "holdfast.v1.IssueScopedCertificateRequest")
 	proto.RegisterType((*RevokeCertificateRequest)(nil), "holdfast.v1.RevokeCertificateRequest")
 	proto.RegisterType((*RevokeCertificateResponse)(nil), "holdfast.v1.RevokeCertificateResponse")
 	proto.RegisterType((*ConfirmUnlockKeyRequest)(nil), "holdfast.v1.ConfirmUnlockKeyRequest")
@@ -204,32 +272,77 @@ func init() {
 }
 
 var fileDescriptor_41a9602813731908 = []byte{
-	// 358 bytes of a gzipped FileDescriptorProto
-	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0x84, 0x52, 0xcd, 0x4e, 0x32, 0x31,
-	0x14, 0xa5, 0xdf, 0x97, 0x20, 0x16, 0x62, 0xb4, 0x31, 0x3a, 0x76, 0xd1, 0x90, 0x09, 0x18, 0x56,
-	0x25, 0xe0, 0xd2, 0x85, 0x3f, 0x2c, 0x5d, 0x98, 0x8c, 0x71, 0x63, 0x48, 0xc8, 0x30, 0x73, 0xc1,
-	0x3a, 0xc3, 0x14, 0xdb, 0x82, 0xf1, 0x2d, 0x7c, 0x0c, 0x1f, 0xc5, 0x8d, 0x09, 0x4b, 0x96, 0x66,
-	0x78, 0x11, 0xc3, 0xc0, 0x28, 0x08, 0x84, 0xdd, 0xbd, 0xa7, 0xf7, 0xdc, 0x9e, 0x73, 0x72, 0xb1,
-	0xfd, 0x28, 0x43, 0xbf, 0xe3, 0x6a, 0x53, 0x75, 0xfb, 0xa2, 0xfa, 0xdb, 0x78, 0x1e, 0x68, 0xcd,
-	0xfb, 0x4a, 0x1a, 0x49, 0xf2, 0x29, 0xcc, 0x87, 0x35, 0x7a, 0xd8, 0x95, 0x5d, 0x99, 0xe0, 0xd5,
-	0x69, 0x35, 0x1b, 0xa1, 0x74, 0x69, 0x8d, 0x6c, 0x3f, 0x81, 0x67, 0xe6, 0x74, 0xbb, 0x89, 0x2d,
-	0x07, 0x86, 0x32, 0x80, 0x06, 0x28, 0x23, 0x3a, 0xc2, 0x73, 0x0d, 0x38, 0xf0, 0x3c, 0x00, 0x6d,
-	0x48, 0x09, 0xef, 0x45, 0x6e, 0x0f, 0x5a, 0x52, 0xb5, 0x34, 0x28, 0xe1, 0x86, 0x16, 0x2a, 0xa2,
-	0xca, 0xae, 0x53, 0x98, 0xa2, 0xb7, 0xea, 0x2e, 0xc1, 0x08, 0xc5, 0xb9, 0x41, 0x14, 0x0a, 0x6d,
-	0xc0, 0xb7, 0xfe, 0x15, 0x51, 0x25, 0xe7, 0xfc, 0xf4, 0x76, 0x13, 0x9f, 0xac, 0xd9, 0xae, 0xfb,
-	0x32, 0xd2, 0x40, 0x2e, 0xf0, 0x8e, 0x4a, 0x1e, 0x7d, 0x0b, 0x15, 0xff, 0x57, 0xf2, 0xf5, 0x32,
-	0xf7, 0xa5, 0x17, 0x80, 0xe2, 0xfa, 0xc5, 0x55, 0xbd, 0x40, 0x4c, 0x2d, 0xf1, 0x46, 0x28, 0x20,
-	0x32, 0x8b, 0xfc, 0x94, 0x65, 0xd7, 0xf0, 0x71, 0x43, 0x46, 0x1d, 0xa1, 0x7a, 0xf7, 0x51, 0x28,
-	0xbd, 0xe0, 0x06, 0x5e, 0x53, 0xe9, 0x47, 0x38, 0xeb, 0x8b, 0x2e, 0x68, 0x93, 0x48, 0x2e, 0x38,
-	0xf3, 0xce, 0xa6, 0xd8, 0x5a, 0xa5, 0xcc, 0xf4, 0xd4, 0x3f, 0x11, 0xce, 0x5e, 0x25, 0xd1, 0x92,
-	0x36, 0x3e, 0x58, 0xd1, 0x4d, 0xca, 0x7c, 0x21, 0x6a, 0xbe, 0x29, 0x35, 0x7a, 0xba, 0x6d, 0x6c,
-	0x6e, 0xbf, 0x85, 0xf7, 0xff, 0x4a, 0x21, 0xa5, 0x25, 0xee, 0x06, 0x73, 0xb4, 0xbc, 0x65, 0x6a,
-	0xf6, 0xc1, 0xf5, 0xe5, 0x7b, 0xcc, 0xd0, 0x47, 0xcc, 0xd0, 0x28, 0x66, 0x68, 0x1c, 0x33, 0xf4,
-	0x15, 0x33, 0xf4, 0x36, 0x61, 0x68, 0x34, 0x61, 0x99, 0xf1, 0x84, 0x65, 0x1e, 0xd8, 0xda, 0xfb,
-	0x3a, 0x4f, 0x8b, 0x76, 0x36, 0xb9, 0x91, 0xb3, 0xef, 0x00, 0x00, 0x00, 0xff, 0xff, 0x73, 0x70,
-	0x29, 0xa9, 0x88, 0x02, 0x00, 0x00,
+	// 505 bytes of a gzipped FileDescriptorProto
+	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0x84, 0x93, 0xc1, 0x6e, 0xd3, 0x30,
+	0x18, 0xc7, 0x67, 0x3a, 0xba, 0xe1, 0x55, 0x08, 0x2c, 0x34, 0xd2, 0x48, 0x78, 0x55, 0x58, 0x51,
+	0xc5, 0xc1, 0xd1, 0x0a, 0x9c, 0x38, 0x00, 0x2b, 0x17, 0x04, 0x12, 0x52, 0x3a, 0x2e, 0x68, 0x52,
+	0x95, 0x26, 0x5f, 0x83, 0x49, 0x1a, 0x17, 0xdb, 0x19, 0xe2, 0x2d, 0x78, 0x0c, 0xde, 0x81, 0x17,
+	0xe0, 0x82, 0xb4, 0xe3, 0x4e, 0x08, 0xa5, 0x2f, 0x82, 0xe2, 0x24, 0xb0, 0x6e, 0x29, 0xbb, 0xf9,
+	0xfb, 0xfc, 0xff, 0xdb, 0xbf, 0xbf, 0xf3, 0x05, 0x3b, 0x1f, 0x44, 0x12, 0xce, 0x7c, 0xa5, 0x5d,
+	0x7f, 0xc1, 0xdd, 0x7f, 0x45, 0x10, 0x80, 0x52, 0x6c, 0x21, 0x85, 0x16, 0x64, 0xa7, 0x6e, 0xb3,
+	0x93, 0x03, 0xfb, 0x4e, 0x24, 0x22, 0x61, 0xfa, 0x6e, 0xb1, 0x2a, 0x25, 0x36, 0x8d, 0x84, 0x88,
+	0x12, 0x70, 0x4d, 0x35, 0xcd, 0x66, 0x6e, 0x98, 0x49, 0x5f, 0x73, 0x91, 0x56, 0xfb, 0xf7, 0x9b,
+	0xaf, 0x09, 0x92, 0x4c, 0x69, 0x90, 0x95, 0xc8, 0x5e, 0x11, 0x89, 0xe9, 0x47, 0x08, 0x74, 0xc5,
+	0xe0, 0x7c, 0x47, 0xf8, 0xde, 0x2b, 0xa5, 0x32, 0x18, 0x07, 0x62, 0x01, 0xe1, 0x08, 0xa4, 0xe6,
+	0x33, 0x1e, 0xf8, 0x1a, 0x3c, 0xf8, 0x94, 0x81, 0xd2, 0x84, 0xe0, 0xcd, 0xd4, 0x9f, 0x83, 0x85,
+	0x7a, 0x68, 0x70, 0xc3, 0x33, 0x6b, 0xd2, 0xc5, 0xad, 0x40, 0x49, 0xeb, 0x5a, 0x0f, 0x0d, 0x3a,
+	0x87, 0x5b, 0xf9, 0xaf, 0xbd, 0xd6, 0x68, 0xec, 0x79, 0x45, 0x8f, 0x3c, 0xc6, 0x2d, 0xad, 0x13,
+	0xab, 0xd5, 0x43, 0x83, 0x9d, 0x61, 0x97, 0x95, 0xfc, 0xac, 0xe6, 0x67, 0x2f, 0x2b, 0xfe, 0xd2,
+	0x75, 0x74, 0xf4, 0xc6, 0x2b, 0xe4, 0xe4, 0x09, 0xbe, 0xae, 0x0a, 0x00, 0x6b, 0xd3, 0xf8, 0xf6,
+	0x58, 0x28, 0x82, 0x18, 0x24, 0x53, 0x9f, 0x7d, 0x39, 0x8f, 0x79, 0xf1, 0x42, 0x6c, 0x94, 0x70,
+	0x48, 0xb5, 0xe1, 0xf4, 0x4a, 0xb5, 0x73, 0x8c, 0x2d, 0x0f, 0x4e, 0x44, 0x0c, 0x0d, 0xdc, 0xfb,
+	0xf8, 0x66, 0xc1, 0x3a, 0x11, 0x72, 0xa2, 0x40, 0x72, 0x3f, 0xa9, 0x12, 0x74, 0x8a, 0xee, 0x5b,
+	0x39, 0x36, 0x3d, 0x62, 0xe3, 0xed, 0x2c, 0x4d, 0xb8, 0xd2, 0x10, 0x9a, 0x38, 0xdb, 0xde, 0xdf,
+	0xda, 0x39, 0xc6, 0xdd, 0x86, 0xd3, 0xd5, 0x42, 0xa4, 0x0a, 0xc8, 0x33, 0xbc, 0x25, 0xcd, 0x66,
+	0x68, 0xa1, 0x5e, 0x6b, 0xb0, 0x33, 0xec, 0xaf, 0x67, 0x3e, 0xef, 0xaf, 0x5d, 0xce, 0x01, 0xbe,
+	0x3b, 0x12, 0xe9, 0x8c, 0xcb, 0xf9, 0xbb, 0x34, 0x11, 0x41, 0xfc, 0x1a, 0xbe, 0xd4, 0xe8, 0xbb,
+	0xb8, 0x1d, 0xf2, 0x08, 0x94, 0x36, 0xc8, 0x1d, 0xaf, 0xaa, 0x1c, 0x1b, 0x5b, 0x97, 0x2d, 0x25,
+	0xcf, 0xf0, 0x27, 0xc2, 0xed, 0x17, 0x66, 0xba, 0xc8, 0x14, 0xdf, 0xbe, 0xc4, 0x4d, 0xfa, 0xec,
+	0xdc, 0xb4, 0xb1, 0x75, 0xaf, 0x66, 0x3f, 0xb8, 0x4a, 0x56, 0xc5, 0x9f, 0xe0, 0x5b, 0x17, 0x51,
+	0xc8, 0xfe, 0x8a, 0x77, 0x4d, 0x38, 0xbb, 0x7f, 0x85, 0xaa, 0xca, 0x93, 0xe1, 0xb6, 0xf9, 0xd4,
+	0x8a, 0xc4, 0x78, 0xb7, 0x79, 0x42, 0xc9, 0xc3, 0x95, 0xa3, 0xfe, 0x3b, 0xc6, 0x17, 0xae, 0x35,
+	0xda, 0x86, 0x5c, 0x87, 0xcf, 0xbf, 0xe5, 0x14, 0xfd, 0xc8, 0x29, 0x3a, 0xcd, 0x29, 0x3a, 0xcb,
+	0x29, 0xfa, 0x9d, 0x53, 0xf4, 0x75, 0x49, 0xd1, 0xe9, 0x92, 0x6e, 0x9c, 0x2d, 0xe9, 0xc6, 0x7b,
+	0xda, 0xf8, 0xcb, 0x3d, 0xad, 0x17, 0xd3, 0xb6, 0x99, 0xf5, 0x47, 0x7f, 0x02, 0x00, 0x00, 0xff,
+	0xff, 0x28, 0x05, 0x76, 0x9d, 0x02, 0x04, 0x00, 0x00,
 }
 
+func (this *IssueScopedCertificateRequest) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*IssueScopedCertificateRequest)
+	if !ok {
+		that2, ok := that.(IssueScopedCertificateRequest)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if this.Name != that1.Name {
+		return false
+	}
+	if !bytes.Equal(this.CSR, that1.CSR) {
+		return false
+	}
+	if !this.TTL.Equal(that1.TTL) {
+		return false
+	}
+	if !this.Scope.Equal(that1.Scope) {
+		return false
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
 func (this *RevokeCertificateRequest) Equal(that interface{}) bool {
 	if that == nil {
 		return this == nil
@@ -343,6 +456,71 @@ func (this *ConfirmUnlockKeyResponse) Equal(that interface{}) bool {
 	}
 	return true
 }
+func (m *IssueScopedCertificateRequest) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *IssueScopedCertificateRequest) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *IssueScopedCertificateRequest) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if m.Scope != nil {
+		{
+			size, err := m.Scope.MarshalToSizedBuffer(dAtA[:i])
+			if err != nil {
+				return 0, err
+			}
+			i -= size
+			i = encodeVarintAccess(dAtA, i, uint64(size))
+		}
+		i--
+		dAtA[i] = 0x22
+	}
+	if m.TTL != nil {
+		{
+			size, err := m.TTL.MarshalToSizedBuffer(dAtA[:i])
+			if err != nil {
+				return 0, err
+			}
+			i -= size
+			i = encodeVarintAccess(dAtA, i, uint64(size))
+		}
+		i--
+		dAtA[i] = 0x1a
+	}
+	if len(m.CSR) > 0 {
+		i -= len(m.CSR)
+		copy(dAtA[i:], m.CSR)
+		i = encodeVarintAccess(dAtA, i, uint64(len(m.CSR)))
+		i--
+		dAtA[i] = 0x12
+	}
+	if len(m.Name) > 0 {
+		i -= len(m.Name)
+		copy(dAtA[i:], m.Name)
+		i = encodeVarintAccess(dAtA, i, uint64(len(m.Name)))
+		i--
+		dAtA[i] = 0xa
+	}
+	return len(dAtA) - i, nil
+}
+
 func (m *RevokeCertificateRequest) Marshal() (dAtA []byte, err error) {
 	size := m.Size()
 	dAtA = make([]byte, size)
@@ -500,6 +678,34 @@ func encodeVarintAccess(dAtA []byte, offset int, v uint64) int {
 	dAtA[offset] = uint8(v)
 	return base
 }
+func (m *IssueScopedCertificateRequest) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	l = len(m.Name)
+	if l > 0 {
+		n += 1 + l + sovAccess(uint64(l))
+	}
+	l = len(m.CSR)
+	if l > 0 {
+		n += 1 + l + sovAccess(uint64(l))
+	}
+	if m.TTL != nil {
+		l = m.TTL.Size()
+		n += 1 + l + sovAccess(uint64(l))
+	}
+	if m.Scope != nil {
+		l = m.Scope.Size()
+		n += 1 + l + sovAccess(uint64(l))
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
 func (m *RevokeCertificateRequest) Size() (n int) {
 	if m == nil {
 		return 0
@@ -570,6 +776,195 @@ func sovAccess(x uint64) (n int) {
 }
 func sozAccess(x uint64) (n int) {
 	return sovAccess(uint64((x << 1) ^ uint64((int64(x) >> 63))))
+}
+func (m *IssueScopedCertificateRequest) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowAccess
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: IssueScopedCertificateRequest: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: IssueScopedCertificateRequest: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Name", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowAccess
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthAccess
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthAccess
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Name = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 2:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CSR", wireType)
+			}
+			var byteLen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowAccess
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				byteLen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if byteLen < 0 {
+				return ErrInvalidLengthAccess
+			}
+			postIndex := iNdEx + byteLen
+			if postIndex < 0 {
+				return ErrInvalidLengthAccess
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.CSR = append(m.CSR[:0], dAtA[iNdEx:postIndex]...)
+			if m.CSR == nil {
+				m.CSR = []byte{}
+			}
+			iNdEx = postIndex
+		case 3:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field TTL", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowAccess
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return ErrInvalidLengthAccess
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return ErrInvalidLengthAccess
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			if m.TTL == nil {
+				m.TTL = &types.Duration{}
+			}
+			if err := m.TTL.Unmarshal(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		case 4:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Scope", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowAccess
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return ErrInvalidLengthAccess
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return ErrInvalidLengthAccess
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			if m.Scope == nil {
+				m.Scope = &api.ClientScope{}
+			}
+			if err := m.Scope.Unmarshal(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		default:
+			iNdEx = preIndex
+			skippy, err := skipAccess(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthAccess
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
 }
 func (m *RevokeCertificateRequest) Unmarshal(dAtA []byte) error {
 	l := len(dAtA)

@@ -5,8 +5,30 @@ package holdfast
 
 import (
 	bytes "bytes"
+	types "github.com/gogo/protobuf/types"
 	api "holdfast/api"
 )
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *IssueScopedCertificateRequest) Copy() *IssueScopedCertificateRequest {
+	if m == nil {
+		return nil
+	}
+	c := new(IssueScopedCertificateRequest)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *IssueScopedCertificateRequest) CopyInto(c *IssueScopedCertificateRequest) {
+	*c = *m
+	c.CSR = bytes.Clone(m.CSR)
+	if m.TTL != nil {
+		c.TTL = &types.Duration{Seconds: m.TTL.Seconds, Nanos: m.TTL.Nanos, XXX_unrecognized: bytes.Clone(m.TTL.XXX_unrecognized)}
+	}
+	c.Scope = m.Scope.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
 
 // Copy returns a deep copy of m, or nil if m is nil.
 func (m *RevokeCertificateRequest) Copy() *RevokeCertificateRequest {

@@ -169,3 +169,113 @@ var Access_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "holdfast/api/holdfast/access.proto",
 }
+
+const (
+	Scopes_IssueScopedCertificate_FullMethodName = "/holdfast.v1.Scopes/IssueScopedCertificate"
+)
+
+// ScopesClient is the client API for Scopes service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Scopes issues certificates with limited rights. This is not a field of Cluster.IssueCertificate, because a manager that does not
+// know the field would issue an admin's certificate.
+type ScopesClient interface {
+	// IssueScopedCertificate requires cluster format 4.
+	IssueScopedCertificate(ctx context.Context, in *IssueScopedCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateResponse, error)
+}
+
+type scopesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewScopesClient(cc grpc.ClientConnInterface) ScopesClient {
+	return &scopesClient{cc}
+}
+
+func (c *scopesClient) IssueScopedCertificate(ctx context.Context, in *IssueScopedCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(IssueCertificateResponse)
+	err := c.cc.Invoke(ctx, Scopes_IssueScopedCertificate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ScopesServer is the server API for Scopes service.
+// All implementations must embed UnimplementedScopesServer
+// for forward compatibility.
+//
+// Scopes issues certificates with limited rights. This is not a field of Cluster.IssueCertificate, because a manager that does not
+// know the field would issue an admin's certificate.
+type ScopesServer interface {
+	// IssueScopedCertificate requires cluster format 4.
+	IssueScopedCertificate(context.Context, *IssueScopedCertificateRequest) (*IssueCertificateResponse, error)
+	mustEmbedUnimplementedScopesServer()
+}
+
+// UnimplementedScopesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedScopesServer struct{}
+
+func (UnimplementedScopesServer) IssueScopedCertificate(context.Context, *IssueScopedCertificateRequest) (*IssueCertificateResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method IssueScopedCertificate not implemented")
+}
+func (UnimplementedScopesServer) mustEmbedUnimplementedScopesServer() {}
+func (UnimplementedScopesServer) testEmbeddedByValue()                {}
+
+// UnsafeScopesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ScopesServer will
+// result in compilation errors.
+type UnsafeScopesServer interface {
+	mustEmbedUnimplementedScopesServer()
+}
+
+func RegisterScopesServer(s grpc.ServiceRegistrar, srv ScopesServer) {
+	// If the following call panics, it indicates UnimplementedScopesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Scopes_ServiceDesc, srv)
+}
+
+func _Scopes_IssueScopedCertificate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(IssueScopedCertificateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ScopesServer).IssueScopedCertificate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Scopes_IssueScopedCertificate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ScopesServer).IssueScopedCertificate(ctx, req.(*IssueScopedCertificateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Scopes_ServiceDesc is the grpc.ServiceDesc for Scopes service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Scopes_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "holdfast.v1.Scopes",
+	HandlerType: (*ScopesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "IssueScopedCertificate",
+			Handler:    _Scopes_IssueScopedCertificate_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "holdfast/api/holdfast/access.proto",
+}

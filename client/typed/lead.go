@@ -10,10 +10,8 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/internal/scope"
 )
-
-// leaderKind is the table of elections. It has an item for each election that has a leader.
-const leaderKind = "leader"
 
 // Lead takes part in the election with a name, and runs fn while this process is the leader. It returns fn's result, or an error when ctx
 // ends. Then it resigns, so that the next leader does not have to wait. While no manager can be reached, it keeps trying.
@@ -29,7 +27,7 @@ func Lead(ctx context.Context, c *client.Client, name string, ttl time.Duration,
 		return err
 	}
 	for {
-		leaders, err := openPatiently[process](ctx, c, leaderKind) // each time, because a restored cluster may lack the table
+		leaders, err := openPatiently[process](ctx, c, scope.LeaderKind) // each time, because a restored cluster may lack the table
 		if err != nil {
 			return err
 		}

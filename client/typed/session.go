@@ -13,10 +13,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
+	"holdfast/internal/scope"
 )
-
-// sessionKind is the table of the items that stand for the sessions of NewSession.
-const sessionKind = "session"
 
 // closeTimeout limits how long a session tries to remove its items. If it cannot, they expire.
 const closeTimeout = 3 * time.Second
@@ -51,11 +49,15 @@ func NewSession(ctx context.Context, c *client.Client, ttl time.Duration) (*Sess
 	if err := checkSession(ctx, ttl); err != nil {
 		return nil, err
 	}
-	sessions, err := openPatiently[process](ctx, c, sessionKind)
+	sessions, err := openPatiently[process](ctx, c, scope.SessionKind)
 	if err != nil {
 		return nil, err
 	}
-	return sessions.Hold(ctx, Item[process]{Name: id.New(), TTL: ttl, Value: thisProcess()})
+	name := id.New()
+	if user := c.User(); user != "" { // a scoped certificate reaches only the sessions of its own user
+		name = scope.SessionPrefix(user) + name
+	}
+	return sessions.Hold(ctx, Item[process]{Name: name, TTL: ttl, Value: thisProcess()})
 }
 
 // Hold creates an item, which must have a time to live, and starts a session that this item stands for. So the item can announce a worker,

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/scope"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
 )
@@ -78,6 +80,9 @@ func (a *Audit) Record(e call.Event) {
 		if dropped > 0 {
 			attrs = append(attrs, "dropped", dropped)
 		}
+		if refusal, ok := errors.AsType[*errkind.Error](e.Err); ok && e.Caller.Role == ca.Scoped { // it has names, but no values
+			attrs = append(attrs, "refusal", refusal.Msg)
+		}
 	}
 	if serial := e.Caller.Proof.Serial; serial != "" {
 		attrs = append(attrs, "serial", serial)
@@ -106,6 +111,7 @@ type certificate struct {
 	Role    ca.Role   `json:"role"`
 	Serial  string    `json:"serial"`
 	Expires time.Time `json:"expires"`
+	Scope   string    `json:"scope,omitempty"`
 }
 
 // certificatesIn returns the certificates that a call has issued or revoked.
@@ -113,15 +119,17 @@ func certificatesIn(reply any) (all []certificate) {
 	switch r := reply.(type) {
 	case *holdfast.IssueCertificateResponse:
 		if c, err := ca.Describe(r.Certificate); err == nil {
-			all = append(all, certificate{c.Owner.Name, c.Owner.Role, c.Serial(), c.Valid.Until.UTC()})
+			all = append(all, certificate{c.Owner.Name, c.Owner.Role, c.Serial(), c.Valid.Until.UTC(), scope.Describe(scope.Decode(c.Scope()))})
 		}
 	case *holdfast.RevokeCertificateResponse:
 		for _, c := range r.Revoked {
 			role := ca.Admin
 			if c.ReadOnly {
 				role = ca.Viewer
+			} else if c.Scope != nil {
+				role = ca.Scoped
 			}
-			all = append(all, certificate{c.Name, role, c.Serial, store.Time(c.Expiry).UTC()})
+			all = append(all, certificate{c.Name, role, c.Serial, store.Time(c.Expiry).UTC(), scope.Describe(c.Scope)})
 		}
 	}
 	return all

@@ -64,6 +64,7 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.Stacks", "List History GetRelease", call.Reading, call.Readers},
 		{"holdfast.v1.Cluster", "Status", call.LeaderOnly, call.Readers},
 		{"holdfast.v1.Cluster", "IssueCertificate", call.Writing, call.Operators},
+		{"holdfast.v1.Scopes", "IssueScopedCertificate", call.Writing, call.Operators},
 		{"holdfast.v1.Migration", "HandBack", call.Writing, call.Operators},
 		{"holdfast.v1.HandBacks", "Abort", call.Writing, call.Operators},
 		{"holdfast.v1.Access", "RevokeCertificate ConfirmUnlockKey", call.Writing, call.Operators},
@@ -79,10 +80,45 @@ func Methods() map[string]call.Method {
 			if strings.HasPrefix(m.service, "docker.swarmkit.") && callers&(call.Workers|call.Admins) != 0 {
 				callers |= call.ManagerEngines
 			}
+			if callers&call.Viewers != 0 && m.service != "docker.swarmkit.v1.NodeCA" {
+				callers |= call.Deployers
+			}
 			all["/"+m.service+"/"+name] = call.Method{Class: m.class, Callers: callers}
 		}
 	}
+	openToScopes(all)
 	return all
+}
+
+// openToScopes adds what scoped certificates may call, besides the reads of deployers. Each handler must ask package rights what the
+// caller may see.
+func openToScopes(all map[string]call.Method) {
+	const both = call.Programs | call.Deployers
+	for _, m := range []struct {
+		service string
+		names   string
+		callers call.Callers
+	}{
+		{"docker.swarmkit.v1.Health", "Check", call.Programs}, // clients learn the revision from it
+		{"grpc.health.v1.Health", "Check Watch List", call.Programs},
+		{"grpc.reflection.v1.ServerReflection", "ServerReflectionInfo", call.Programs},
+		{"grpc.reflection.v1alpha.ServerReflection", "ServerReflectionInfo", call.Programs},
+		{"docker.swarmkit.v1.Control", "CreateExtension", call.Programs},
+		{"holdfast.v1.Objects", "Get List Scan Read History Diff FindRevision", call.Programs},
+		{"holdfast.v1.Watch", "Watch", call.Programs},
+		{"holdfast.v1.Expiry", "Renew", call.Programs},
+		{"holdfast.v1.Objects", "Txn", both},
+		{"holdfast.v1.Writes", "Send", both},
+		{"docker.swarmkit.v1.Control", "UpdateService", call.Deployers},
+		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Deployers},
+		{"holdfast.v1.Stacks", "Deploy Stage Rollback Compare", call.Deployers},
+	} {
+		for _, name := range strings.Fields(m.names) {
+			method := all["/"+m.service+"/"+name]
+			method.Callers |= m.callers
+			all["/"+m.service+"/"+name] = method
+		}
+	}
 }
 
 // controlMethods returns the methods of Control that only read, or the others.

@@ -41,7 +41,7 @@ func layers() [][]string {
 		{"manager/internal/certificates", "manager/internal/spectemplate", "manager/internal/olderclient"},
 		{"manager/internal/validate", "manager/internal/clusterkeys", "manager/internal/jobrun", "manager/internal/versionrecord"},
 		{"manager/allocator", "manager/internal/quota", "manager/internal/split", "manager/internal/swarm/machines", "manager/internal/caclient"},
-		{"manager/internal/viewer", "manager/internal/dockerview"},
+		{"manager/internal/viewer", "manager/internal/rights", "manager/internal/dockerview"},
 		{"manager/query"},
 		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},
 		{"manager/socket", "manager/internal/scratch", "manager/internal/clocks"},

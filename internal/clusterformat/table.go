@@ -22,6 +22,7 @@ func all() Fields {
 		volumeState   = "the fields failure, publish_status.csi_node_id and publish_status.revision"
 		promotions    = "the records of promotions"
 		leftData      = "the records of data that slots have left"
+		scopes        = "certificates with a scope"
 		volumeRecords = "the fields stale_mounts and refusals"
 		drains        = "drains with a deadline or eviction"
 		updateState   = "the fields homes, update_status.progress and update_status.paused_by_user"
@@ -53,6 +54,8 @@ func all() Fields {
 		field[api.TaskStatus](4, "Reason", "the reasons of tasks"),
 		field[api.ClusterSpec](4, "ResourceQuota", "resource quotas"),
 		field[api.Resource](4, "SessionID", "resources that belong to a session"),
+		field[api.ClientCertificate](4, "Scope", scopes),
+		field[holdfast.IssueScopedCertificateRequest](4, "Scope", scopes),
 		field[api.UpdateNodeRequest](4, "ManagerEngineAddr", "changes of the address of a manager engine"),
 
 		field[api.UpdateConfig](3, "Canary", canaries).withLabel("holdfast.canary"),

@@ -172,6 +172,13 @@ func Resumed(paused *api.UpdateStatus) *api.UpdateStatus {
 	return u
 }
 
+// Promoted returns the status of an update that was held after its canaries, and may now replace the other tasks.
+func Promoted(held *api.UpdateStatus) *api.UpdateStatus {
+	u := held.Copy()
+	u.State, u.Message, u.Canary = api.UpdateStatus_UPDATING, "update in progress", &api.CanaryStatus{Promoted: true}
+	return u
+}
+
 // Failures returns the most tasks with the present spec that have ended in one place, of those for which counts is true.
 func Failures(s *api.Service, tasks []*api.Task, counts func(*api.Task) bool) (most int) {
 	in := map[task.Slot]int{}

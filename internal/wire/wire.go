@@ -38,6 +38,7 @@ const (
 	CallerCluster   = "forwarded_cert_org"
 	CallerAddr      = "remote_addr"     // IP address; empty for a user of the manager's machine
 	CallerDocker    = "holdfast-docker" // "true" if the caller uses Docker's API
+	CallerScope     = "holdfast-scope"  // of the caller's certificate, if it has one
 	CallerProof     = "holdfast-proof"  // "SERIAL/EXPIRY/ISSUER/ROOT" of the caller's certificate
 	// Revision is a trailer of every reply: "INCARNATION/REV", where REV is at least the
 	// revision that the reply shows. Streams have it as a header, too.

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/scope"
 	"holdfast/internal/wire"
 )
 
@@ -134,11 +135,18 @@ func authorize(c Caller, method string, allowed Callers) error {
 	case !c.expires().IsZero() && !time.Now().Before(c.expires()):
 		return errkind.New(errkind.NotAllowed, "the certificate of %s has expired", c.Name).
 			WithHint("create a new certificate on a manager: ctl cluster client-cert %s", c.Name)
-	case allowed&setOf(c.Role) != 0:
+	case allowed&c.sets() != 0:
 		return nil
 	case c.Role == "":
 		return errkind.New(errkind.NotAllowed, "%s may not be called without a certificate", method).
 			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
+	case c.Role == ca.Scoped:
+		needed := "an admin's certificate"
+		if allowed&Viewers != 0 {
+			needed = "a certificate that may read all objects"
+		}
+		return errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to call %s, which needs %s", c.Name, method, needed).
+			WithHint("its scope is: %s", scope.Describe(c.Scope()))
 	}
 	return errkind.New(errkind.NotAllowed, "%s may not be called by %s, whose role is %s", method, c.Name, c.Role)
 }

@@ -13,8 +13,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/scope"
 	"holdfast/internal/wire"
 	"holdfast/manager/socket"
 )
@@ -40,11 +42,22 @@ type Caller struct {
 
 // expires returns when a person's certificate expires, or zero for all others.
 func (c Caller) expires() time.Time {
-	if c.Role == ca.Admin || c.Role == ca.Viewer {
+	if c.Role.IsUser() {
 		return c.Proof.Expires
 	}
 	return time.Time{}
 }
+
+// Scope returns the scope of the caller's certificate, or nil unless its role is ca.Scoped.
+func (c Caller) Scope() *api.ClientScope {
+	if c.Role != ca.Scoped {
+		return nil
+	}
+	return scope.Decode(c.Proof.Scope)
+}
+
+// IsViewer reports whether the caller may read the cluster's objects, but not the data of configs, join tokens or containers.
+func (c Caller) IsViewer() bool { return c.sets()&(Viewers|Deployers) != 0 }
 
 // IsBehindEngine reports whether the caller has connected to a manager engine on another node, which passes the call on.
 func (c Caller) IsBehindEngine() bool { return c.via.Role == ManagerEngine && c.via.Name != c.Name }
@@ -113,6 +126,7 @@ func forwardedCaller(ctx context.Context) (Caller, error) {
 		Addr: wire.Incoming(ctx, wire.CallerAddr), docker: wire.Incoming(ctx, wire.CallerDocker) == "true",
 		Proof: parseProof(wire.Incoming(ctx, wire.CallerProof)),
 	}
+	c.Proof.Scope = wire.Incoming(ctx, wire.CallerScope)
 	return c, wire.CheckCaller(c.String())
 }
 
@@ -152,7 +166,7 @@ func (c Caller) metadata() metadata.MD {
 	return metadata.Pairs(
 		wire.CallerForwarded, "true", wire.CallerName, wire.EscapeText(c.Name), wire.CallerRole, string(c.Role),
 		wire.CallerCluster, c.Cluster, wire.CallerAddr, c.Addr, wire.CallerDocker, strconv.FormatBool(c.docker),
-		wire.CallerProof, formatProof(c.Proof),
+		wire.CallerProof, formatProof(c.Proof), wire.CallerScope, c.Proof.Scope,
 	)
 }
 

@@ -46,6 +46,8 @@ type Interceptor struct {
 	Position   func() (incarnation, revision uint64) // of the state that Blocked looks at, and for the Revision trailer
 	Calls      *Drain
 	Logger     *slog.Logger
+	// CheckChanges fails unless a caller with a scope may make the changes of a transaction. If it is nil, such callers cannot write.
+	CheckChanges func(Caller, []state.Change) error
 	// ForViewer returns a reply without what viewers may not see.
 	ForViewer func(reply any) (any, error)
 	Handled   func(method string, err error, took time.Duration) // called after each call that is no stream; may be nil
@@ -110,7 +112,7 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 	if noLeader != nil && errkind.Is(err, errkind.NoLeader) {
 		err = noLeader // it names the managers that are missing
 	}
-	if err == nil && caller.Role == ca.Viewer {
+	if err == nil && caller.IsViewer() {
 		reply, err = i.ForViewer(reply)
 	}
 	if class != Internal {
@@ -139,14 +141,26 @@ func (i *Interceptor) handleHere(ctx context.Context, class Class, e Event, requ
 	if class == Writing || class == WritingFirst || class == Revealing {
 		return i.write(ctx, e, request, handle)
 	}
-	return handle(ctx, request)
+	reply, err := handle(ctx, request)
+	i.Refused(ctx, e.Method, err)
+	return reply, err
+}
+
+// Refused reports it to the audit log if a handler has refused a part of a call because of the caller's scope.
+func (i *Interceptor) Refused(ctx context.Context, method string, err error) {
+	if err == nil {
+		return
+	}
+	if caller := CallerFrom(ctx); caller.Role == ca.Scoped && errkind.Is(err, errkind.NotAllowed) {
+		i.audit(Event{Caller: caller, Method: method, Err: err})
+	}
 }
 
 // write handles a call that changes something or reveals a secret, and reports it to the audit log.
 func (i *Interceptor) write(ctx context.Context, e Event, request any, handle grpc.UnaryHandler) (reply any, err error) {
 	e.Err = errkind.New(errkind.Internal, "panic")
 	defer func() { i.audit(e) }()
-	if ctx, err = withRequest(ctx, &e, request); err == nil {
+	if ctx, err = i.withRequest(ctx, &e, request); err == nil {
 		reply, err = handle(ctx, request)
 	}
 	e.Err = err
@@ -175,9 +189,12 @@ func (i *Interceptor) Part(ctx context.Context, method string, request any, hand
 	if e.Err != nil {
 		return nil, e
 	}
-	ctx, e.Err = withRequest(ctx, e, request)
+	ctx, e.Err = i.withRequest(ctx, e, request)
 	if e.Err == nil {
 		reply, e.Err = handle(ctx, request)
+	}
+	if e.Err == nil && e.Caller.IsViewer() {
+		reply, e.Err = i.ForViewer(reply)
 	}
 	return reply, e
 }
@@ -217,7 +234,7 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 			ctx, finish = i.guard(ctx, caller, info.FullMethod)
 			defer func() { err = finish(err) }()
 		}
-		stream = &peerStream{stream, ctx, i, caller, info.FullMethod, 0}
+		stream = &peerStream{stream, ctx, i, caller, caller.IsViewer(), info.FullMethod, 0}
 	} else {
 		stream = localStream{stream, WithCaller(stream.Context(), caller)}
 	}
@@ -230,7 +247,9 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	if class == Revealing {
 		return i.reveal(srv, stream, Event{Caller: caller, Method: info.FullMethod}, handle)
 	}
-	return handle(srv, stream)
+	err = handle(srv, stream)
+	i.Refused(stream.Context(), info.FullMethod, err)
+	return err
 }
 
 // reveal handles a stream that reveals secrets, and reports it to the audit log.
@@ -257,11 +276,12 @@ func (s localStream) Context() context.Context { return s.ctx }
 // somebody whose certificate is no longer accepted.
 type peerStream struct {
 	grpc.ServerStream
-	ctx    context.Context
-	i      *Interceptor
-	caller Caller
-	method string
-	at     uint64 // revision at which the caller was accepted for a message
+	ctx      context.Context
+	i        *Interceptor
+	caller   Caller
+	isViewer bool
+	method   string
+	at       uint64 // revision at which the caller was accepted for a message
 }
 
 // Context implements grpc.ServerStream.
@@ -275,7 +295,7 @@ func (s *peerStream) SendMsg(reply any) (err error) {
 		}
 		s.at = at
 	}
-	if s.caller.Role == ca.Viewer {
+	if s.isViewer {
 		if reply, err = s.i.ForViewer(reply); err != nil {
 			return err
 		}
@@ -285,7 +305,7 @@ func (s *peerStream) SendMsg(reply any) (err error) {
 
 // withRequest adds the request's ID, digest, caller and message to the context. The store keeps them with the
 // transaction, and sets the event's revision.
-func withRequest(ctx context.Context, e *Event, request any) (context.Context, error) {
+func (i *Interceptor) withRequest(ctx context.Context, e *Event, request any) (context.Context, error) {
 	var err error
 	if e.Message, err = MessageOf(ctx); err != nil {
 		return nil, err
@@ -303,6 +323,12 @@ func withRequest(ctx context.Context, e *Event, request any) (context.Context, e
 	if e.Caller.docker {
 		r.Origin = holdfast.Origin_ORIGIN_DOCKER
 	}
+	if caller := e.Caller; caller.Role == ca.Scoped {
+		if i.CheckChanges == nil {
+			return nil, errkind.New(errkind.NotAllowed, "this server accepts no writes with a scoped certificate")
+		}
+		r.Check = func(changes []state.Change) error { return i.CheckChanges(caller, changes) }
+	}
 	if r.ID != "" {
 		if _, err := wire.ParseRequestID(r.ID); err != nil {
 			return nil, err
@@ -317,6 +343,9 @@ func withRequest(ctx context.Context, e *Event, request any) (context.Context, e
 			return nil, fmt.Errorf("encode request: %w", err)
 		}
 		h := sha256.New()
+		if e.Caller.Role == ca.Scoped { // so that it cannot get the outcome of somebody else's request
+			h.Write([]byte(e.Caller.Proof.Scope + " " + e.Caller.Name + "\x00"))
+		}
 		h.Write([]byte(e.Method))
 		h.Write([]byte{0})
 		h.Write(data)

@@ -60,11 +60,25 @@ const (
 	Admins  // people with an admin's certificate, and users of the control socket
 
 	ManagerEngines // they get SwarmKit's services, and none of Holdfast's own
+	Programs       // with a scope of kinds of resource; the services check the content of each request
+	Deployers      // with a scope of stacks; they read as viewers do
 
 	Operators = Admins | Managers // a manager can sign an admin's certificate, so nothing is gained by denying it
 	Readers   = Operators | Viewers
 	Anyone    = Readers | Workers | Strangers
 )
+
+// sets returns the sets that a caller belongs to.
+func (c Caller) sets() Callers {
+	sets, s := setOf(c.Role), c.Scope()
+	if len(s.GetKinds()) > 0 {
+		sets |= Programs
+	}
+	if len(s.GetStacks()) > 0 {
+		sets |= Deployers
+	}
+	return sets
+}
 
 // setOf returns the set that a role belongs to, which is empty for an unknown role.
 func setOf(r ca.Role) Callers {

@@ -6,9 +6,11 @@ import (
 
 	"github.com/gogo/protobuf/types"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/scope"
 	"holdfast/internal/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/certificates"
@@ -18,6 +20,44 @@ import (
 
 // IssueCertificate implements holdfast.ClusterServer.
 func (s *Server) IssueCertificate(ctx context.Context, r *holdfast.IssueCertificateRequest) (*holdfast.IssueCertificateResponse, error) {
+	return s.cfg.issue(ctx, r, func(_ *store.Tx, c *api.Cluster, valid ca.Period) ([]byte, error) {
+		return certificates.SignPerson(c, r.CSR, r.Name, r.ReadOnly, valid)
+	})
+}
+
+// Scopes implements the Scopes service.
+type Scopes struct {
+	holdfast.UnimplementedScopesServer
+	cfg Config
+}
+
+// NewScopes returns the Scopes service.
+func NewScopes(cfg Config) *Scopes { return &Scopes{cfg: cfg} }
+
+// IssueScopedCertificate implements holdfast.ScopesServer.
+func (s *Scopes) IssueScopedCertificate(
+	ctx context.Context, r *holdfast.IssueScopedCertificateRequest,
+) (*holdfast.IssueCertificateResponse, error) {
+	if err := scope.Check(r.Scope); err != nil {
+		return nil, err
+	}
+	encoded, err := scope.Encode(r.Scope)
+	if err != nil {
+		return nil, err
+	}
+	sign := func(tx *store.Tx, c *api.Cluster, valid ca.Period) ([]byte, error) {
+		if err := tx.Needs(store.FormatScopes, "certificates with a scope"); err != nil {
+			return nil, err
+		}
+		return certificates.Signer(c).IssueScoped(r.CSR, r.Name, c.ID, encoded, valid)
+	}
+	return s.cfg.issue(ctx, &holdfast.IssueCertificateRequest{Name: r.Name, TTL: r.TTL}, sign)
+}
+
+// issue checks the name and the lifetime in a request, lets sign make the certificate, and records it.
+func (c *Config) issue(
+	ctx context.Context, r *holdfast.IssueCertificateRequest, sign func(*store.Tx, *api.Cluster, ca.Period) ([]byte, error),
+) (*holdfast.IssueCertificateResponse, error) {
 	ttl, err := types.DurationFromProto(r.TTL)
 	switch {
 	case err != nil || ttl <= 0 || ttl > certificates.MaxClientCertificate:
@@ -26,24 +66,24 @@ func (s *Server) IssueCertificate(ctx context.Context, r *holdfast.IssueCertific
 		return nil, errkind.Field("name", "is empty, too long or not printable")
 	}
 	caller := call.CallerFrom(ctx)
-	valid, issuerSerial, err := within(caller, s.cfg.Clock(), ttl)
+	valid, issuerSerial, err := within(caller, c.Clock(), ttl)
 	if err != nil {
 		return nil, err
 	}
 	resp := &holdfast.IssueCertificateResponse{}
-	err = s.cfg.updateAnew(ctx, func(tx *store.Tx) (err error) {
+	err = c.updateAnew(ctx, func(tx *store.Tx) (err error) {
 		if store.Nodes.Get(tx, r.Name) != nil {
 			return errkind.Field("name", "must not be the ID of a node")
 		}
-		c := store.Clusters.Get(tx, s.cfg.ClusterID)
-		if err := certificates.CheckProof(c, caller.Identity, caller.Proof, tx.Now()); err != nil { // its revocation may be just ahead
+		cluster := store.Clusters.Get(tx, c.ClusterID)
+		if err := certificates.CheckProof(cluster, caller.Identity, caller.Proof, tx.Now()); err != nil { // its revocation may be just ahead
 			return err
 		}
-		resp.Roots = c.RootCA.CACert
-		if resp.Certificate, err = certificates.SignPerson(c, r.CSR, r.Name, r.ReadOnly, valid); err != nil {
+		resp.Roots = cluster.RootCA.CACert
+		if resp.Certificate, err = sign(tx, cluster, valid); err != nil {
 			return err
 		}
-		return certificates.RecordClientCertificate(tx, c, resp.Certificate, caller.String(), issuerSerial)
+		return certificates.RecordClientCertificate(tx, cluster, resp.Certificate, caller.String(), issuerSerial)
 	})
 	return resp, err
 }

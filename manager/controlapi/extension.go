@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -13,6 +14,9 @@ func (s *Server) CreateExtension(ctx context.Context, req *api.CreateExtensionRe
 	o := &api.Extension{Description: req.Description}
 	if req.Annotations != nil {
 		o.Annotations = *req.Annotations
+	}
+	if err := rights.Of(ctx).CheckWrite(o); err != nil {
+		return nil, err
 	}
 	o, err := create(ctx, s, store.Extensions, o)
 	if err != nil {

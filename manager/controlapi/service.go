@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -42,7 +43,11 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 	if req.Rollback == api.UpdateServiceRequest_PREVIOUS {
 		ctx = state.GoingBack(ctx)
 	}
+	who := rights.Of(ctx)
 	o, err := write(ctx, s, store.Services, func(tx *store.Tx) (*api.Service, error) {
+		if err := who.CheckService(tx, req.ServiceID); err != nil {
+			return nil, err
+		}
 		if !req.ClearLegacyDefaults {
 			return changeSpec(tx, req)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/scope"
 	"holdfast/manager/call"
 	"holdfast/manager/socket"
 )
@@ -19,9 +20,9 @@ func withConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, userKey{}, sync.OnceValues(func() (string, error) { return socket.UserOf(conn) }))
 }
 
-// admit sets the caller of a request, and fails unless that is a local user, an admin or, if they may, a viewer. It returns when the caller's
-// certificate expires, if there is one.
-func (q *request) admit(viewers bool) (expires time.Time, err error) {
+// admit sets the caller of a request, and fails unless that is a local user, an admin, or somebody whom the traits of the route allow.
+// It returns when the caller's certificate expires, if there is one.
+func (q *request) admit(traits int) (expires time.Time, err error) {
 	if q.TLS == nil {
 		user := q.Context().Value(userKey{}).(func() (string, error)) //nolint:errcheck // withConn has put it there
 		q.caller.Role = call.LocalUser
@@ -41,17 +42,24 @@ func (q *request) admit(viewers bool) (expires time.Time, err error) {
 	}
 	q.caller.Proof = ca.ProofOf(q.TLS.VerifiedChains[0])
 	switch who := q.caller; {
-	case who.Cluster != q.state.ClusterID || who.Role != ca.Admin && who.Role != ca.Viewer:
+	case who.Cluster != q.state.ClusterID || !who.Role.IsUser():
 		err = errkind.New(errkind.NotAllowed, "the certificate of %s is not a user certificate of this cluster", who.Name).WithHint(hint)
 	case !time.Now().Before(certificate.NotAfter): // since the connection was made
 		err = errkind.New(errkind.NotAllowed, "the certificate of %s has expired", who.Name).WithHint(hint)
-	case who.Role == ca.Viewer && !viewers:
-		err = errViewer(who.Name)
+	case who.Role == ca.Admin, who.IsViewer() && traits&viewers != 0:
+	case who.IsViewer() && who.Role == ca.Scoped && traits&deployers != 0: // the service behind the route checks the rest
+	default:
+		err = q.errLimited()
 	}
 	return certificate.NotAfter, err
 }
 
-func errViewer(name string) error {
-	return errkind.New(errkind.NotAllowed, "%s may only read the objects of the swarm", name).
+// errLimited returns the refusal for a viewer or a scoped certificate.
+func (q *request) errLimited() error {
+	if s := q.caller.Scope(); s != nil {
+		return errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to call %s %.200s", q.caller.Name, q.Method, q.path).
+			WithHint("its scope is: %s", scope.Describe(s))
+	}
+	return errkind.New(errkind.NotAllowed, "%s may only read the objects of the swarm", q.caller.Name).
 		WithHint("use a certificate that was created without --read-only")
 }

@@ -9,7 +9,6 @@ import (
 	"net/url"
 
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/containers"
 )
@@ -18,7 +17,7 @@ import (
 // belong to no task, are left to that engine.
 func (s *Server) forContainer(handle func(context.Context, *request) error) func(context.Context, *request) error {
 	return func(ctx context.Context, q *request) error {
-		canFindTasks := q.caller.Role != ca.Viewer && q.state.check() == nil
+		canFindTasks := !q.caller.IsViewer() && q.state.check() == nil
 		if !canFindTasks || q.engineHas(ctx, "/containers/"+q.name+"/json") {
 			return s.passOn(ctx, q)
 		}

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/ca"
 	"holdfast/internal/enginesocket"
 	"holdfast/manager/call"
 )
@@ -39,8 +38,8 @@ func (e *engine) unreachable(err error) error {
 
 // noEngine is a 404, on which docker inspect goes on with the next kind of object.
 func (q *request) noEngine() error {
-	if q.caller.Role == ca.Viewer {
-		return failure(http.StatusNotFound, "page not found: %v", errViewer(q.caller.Name))
+	if q.caller.IsViewer() {
+		return failure(http.StatusNotFound, "page not found: %v", q.errLimited())
 	}
 	return failure(http.StatusNotFound,
 		"page not found: this Holdfast manager serves only the swarm endpoints of the Docker API; "+
@@ -53,8 +52,8 @@ func (s *Server) passOn(ctx context.Context, q *request) (err error) {
 	switch {
 	case slices.Contains([]string{"swarm", "nodes", "services", "tasks", "secrets", "configs"}, first):
 		return failure(http.StatusNotFound, "page not found")
-	case q.caller.Role == ca.Viewer:
-		s.auditRefusal(q, errViewer(q.caller.Name))
+	case q.caller.IsViewer():
+		s.auditRefusal(q, q.errLimited())
 		return q.noEngine()
 	case q.engine == nil:
 		return q.noEngine()

@@ -17,7 +17,6 @@ import (
 	"github.com/moby/moby/api/types/container"
 
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/containers"
 )
@@ -91,7 +90,7 @@ func (s *Server) forExec(handle func(context.Context, *request, *exec) error) fu
 	return func(ctx context.Context, q *request) error {
 		var e *exec
 		s.execs.locked(func() { e = s.execs.byID[q.name] })
-		if e == nil || q.caller.Role == ca.Viewer {
+		if e == nil || q.caller.IsViewer() {
 			return s.passOn(ctx, q)
 		}
 		return handle(ctx, q, e)

@@ -103,10 +103,11 @@ type route struct {
 
 // Traits of routes.
 const (
-	viewers = 1 << iota // may use it, too
-	always              // also answers while this manager starts, or is locked
-	endless             // lasts as long as the client wants
-	counted             // towards maxStreams
+	viewers   = 1 << iota // may use it, too
+	deployers             // with a scope of stacks may use it, besides the routes of viewers
+	always                // also answers while this manager starts, or is locked
+	endless               // lasts as long as the client wants
+	counted               // towards maxStreams
 )
 
 func (s *Server) routes() []route {
@@ -132,13 +133,13 @@ func (s *Server) routes() []route {
 		{"GET /services", s.listServices, viewers},
 		{"GET /services/{name}", s.inspectService, viewers},
 		{"POST /services/create", s.createService, 0},
-		{"POST /services/{name}/update", s.updateService, 0},
+		{"POST /services/{name}/update", s.updateService, deployers},
 		{"DELETE /services/{name}", s.removeService, 0},
-		{"GET /services/{name}/logs", s.serviceLogs, endless | counted},
+		{"GET /services/{name}/logs", s.serviceLogs, deployers | endless | counted},
 
 		{"GET /tasks", s.listTasks, viewers},
 		{"GET /tasks/{name}", inspect(s, shownTask), viewers},
-		{"GET /tasks/{name}/logs", s.taskLogs, endless | counted},
+		{"GET /tasks/{name}/logs", s.taskLogs, deployers | endless | counted},
 
 		{"GET /secrets", s.listSecrets, viewers},
 		{"GET /secrets/{name}", inspect(s, convert.Secret), viewers},
@@ -229,7 +230,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 
 // handle does what a route's traits say, and calls it.
 func (s *Server) handle(ctx context.Context, r route, q *request) error {
-	expires, err := q.admit(r.traits&viewers != 0)
+	expires, err := q.admit(r.traits)
 	if err == nil && q.TLS != nil && s.cfg.Outdated != nil {
 		err = s.cfg.Outdated(q.caller.Identity, q.caller.Proof)
 	}
@@ -237,7 +238,7 @@ func (s *Server) handle(ctx context.Context, r route, q *request) error {
 		s.auditRefusal(q, err)
 		return err
 	}
-	if q.caller.Role != ca.Viewer { // whoever can read an engine's API can read the secrets in its containers
+	if !q.caller.IsViewer() { // whoever can read an engine's API can read the secrets in its containers
 		q.engine = s.engine
 	}
 	if err := q.state.check(); err != nil && r.traits&always == 0 {

@@ -13,6 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )
 
@@ -62,6 +63,9 @@ func (s *Server) SubscribeLogs(q *api.SubscribeLogsRequest, stream api.Logs_Subs
 	}
 	if missing := absent(tx, q.Selector); len(missing) > 0 {
 		return missing[0]
+	}
+	if err := rights.Of(stream.Context()).CheckLogs(tx, q.Selector); err != nil {
+		return err
 	}
 	if err := checkOptions(q.Options); err != nil {
 		return err

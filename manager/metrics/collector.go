@@ -38,6 +38,7 @@ type view struct {
 
 	clock   *holdfast.ClockState // may be nil
 	objects inventory
+	users   map[string]ca.Period
 
 	streams, watchers     int64
 	wantedTasks, maxTasks uint64
@@ -85,6 +86,15 @@ func quotas(bytes func(*holdfast.QuotaUse) uint64) func(*view, emit) {
 	return func(v *view, emit emit) {
 		for _, q := range store.ResourceQuotas(v.tx) {
 			emit(float64(bytes(q)), q.Kind)
+		}
+	}
+}
+
+// users returns a number for each user whose certificate is in use.
+func users(number func(ca.Period) float64) func(*view, emit) {
+	return func(v *view, emit emit) {
+		for name, life := range v.users {
+			emit(number(life), name)
 		}
 	}
 }
@@ -186,6 +196,11 @@ func upkeepFamilies() []family {
 			}
 		}),
 		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.", func(v *view, emit emit) { expiry(v.until, emit) }),
+		gauge("holdfast_user_certificate_expiry_timestamp_seconds",
+			"When the certificate expires with which a user has called this manager within the last quarter of its lifetime.",
+			users(func(life ca.Period) float64 { return float64(life.Until.Unix()) }), "user"),
+		gauge("holdfast_user_certificate_lifetime_seconds", "For how long a user's certificate in use was issued.",
+			users(func(life ca.Period) float64 { return life.Until.Sub(life.From).Seconds() }), "user"),
 		gauge("holdfast_unlock_key_pending", "1 while nobody has retrieved the newest unlock key, and otherwise 0.", func(v *view, emit emit) {
 			if locktext.Of(v.cluster) != locktext.None {
 				emit(1)
@@ -289,6 +304,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	}
 	if c.from.ClockState != nil {
 		v.clock = c.from.ClockState()
+	}
+	if c.from.Users != nil {
+		v.users = c.from.Users()
 	}
 	if c.from.BackupError != nil {
 		v.failing = new(c.from.BackupError() != "")

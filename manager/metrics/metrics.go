@@ -46,6 +46,7 @@ type Sources struct {
 	BackupError func() string    // why its backups fail, or ""; nil if it makes none
 	Clock       func() time.Time
 	ClockState  func() *holdfast.ClockState // may be nil
+	Users       func() map[string]ca.Period // the life of a certificate in use, by the name of its user; may be nil
 }
 
 // Metrics collects what happens, and reads the rest when it is asked.

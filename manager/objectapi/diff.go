@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -16,8 +17,12 @@ import (
 // Diff compares two revisions. Its cost depends on the number of changes between them, not on the number of objects.
 // The exception is a comparison with the empty store (revision 0), which returns every object.
 func (s *Server) Diff(ctx context.Context, r *holdfast.DiffRequest) (*holdfast.DiffResponse, error) {
-	compared, err := diffKinds(r)
+	who := rights.Of(ctx)
+	compared, err := diffKinds(who, r)
 	if err != nil {
+		return nil, err
+	}
+	if err := who.CheckRead(compared...); err != nil {
 		return nil, err
 	}
 	log, token, err := s.beginDiff(ctx, r)
@@ -25,7 +30,7 @@ func (s *Server) Diff(ctx context.Context, r *holdfast.DiffRequest) (*holdfast.D
 		return nil, err
 	}
 	d := diff{
-		server: s, kinds: compared, log: log, from: r.From, to: cmp.Or(r.To, log.Revision()),
+		server: s, who: who, kinds: compared, log: log, from: r.From, to: cmp.Or(r.To, log.Revision()),
 		limit: pageLimit(r.Limit, maxPage),
 	}
 	if token != nil {
@@ -36,6 +41,8 @@ func (s *Server) Diff(ctx context.Context, r *holdfast.DiffRequest) (*holdfast.D
 		return nil, err
 	}
 	switch {
+	case r.ID != "" && who.HidesHistory(log, compared[0], r.ID):
+		err = notFound(compared[0], r)
 	case past:
 		err = d.specs(ctx, r)
 	case r.ID != "" || r.Name != "":
@@ -62,7 +69,7 @@ func (d *diff) past(r *holdfast.DiffRequest) bool {
 }
 
 // diffKinds returns the tables of the kinds that a request compares, in order.
-func diffKinds(r *holdfast.DiffRequest) ([]*store.AnyTable, error) {
+func diffKinds(who *rights.Rights, r *holdfast.DiffRequest) ([]*store.AnyTable, error) {
 	many := r.ID == "" && r.Name == "" && r.ResourceKind == ""
 	if many && r.Kind == holdfast.Kind_KIND_UNSPECIFIED {
 		return store.Tables(), nil
@@ -71,7 +78,7 @@ func diffKinds(r *holdfast.DiffRequest) ([]*store.AnyTable, error) {
 		k, err := query.Table("kind", r.Kind)
 		return []*store.AnyTable{k}, err
 	}
-	k, err := named(r)
+	k, err := named(who, r)
 	return []*store.AnyTable{k}, err
 }
 
@@ -105,6 +112,7 @@ func (s *Server) beginDiff(ctx context.Context, r *holdfast.DiffRequest) (store.
 // diff builds the reply to a Diff.
 type diff struct {
 	server   *Server
+	who      *rights.Rights
 	kinds    []*store.AnyTable
 	log      store.Log
 	from, to uint64
@@ -161,7 +169,7 @@ func (d *diff) add(ctx context.Context, n netChange) error {
 	if d.from > d.to {
 		n.before, n.after = n.after, n.before
 	}
-	if !n.differs() || d.onEarlierPage(n.kind.Kind(), n.id) {
+	if d.who.Hides(n.before) || d.who.Hides(n.after) || !n.differs() || d.onEarlierPage(n.kind.Kind(), n.id) {
 		return nil
 	}
 	if d.resp.Remaining > 0 || len(d.resp.Objects) == d.limit {

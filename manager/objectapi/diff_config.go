@@ -8,7 +8,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/internal/linediff"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
@@ -17,7 +16,7 @@ import (
 // replacedData compares the data of a config with that of the last config that had its name by a revision. The data of a config never
 // changes: new data comes in a new config, which takes over the name. Viewers may not see the data, so they get nothing.
 func replacedData(ctx context.Context, log store.Log, c *api.Config, revision uint64) []holdfast.FieldDiff {
-	if call.CallerFrom(ctx).Role == ca.Viewer {
+	if call.CallerFrom(ctx).IsViewer() {
 		return nil
 	}
 	before := lastNamed(log, c.Spec.Annotations.Name, revision)

@@ -102,7 +102,7 @@ func (d *diff) resolve(k *store.AnyTable, r *holdfast.DiffRequest) (string, erro
 		if err != nil {
 			return "", err
 		}
-		o, err := nameIn(r).Get(tx, k)
+		o, err := nameIn(d.who, r).Get(tx, k)
 		if err == nil {
 			return o.GetID(), nil
 		}
@@ -112,12 +112,12 @@ func (d *diff) resolve(k *store.AnyTable, r *holdfast.DiffRequest) (string, erro
 	}
 	var had []state.Object // the last one first
 	for revision, o := range d.log.Replaced(k.Kind(), d.log.Floor()) {
-		if revision <= max(d.from, d.to) && nameIn(r).Matches(k, o) {
+		if revision <= max(d.from, d.to) && nameIn(d.who, r).Matches(k, o) {
 			had = append(had, o)
 		}
 	}
 	if len(had) > 0 {
-		return had[0].GetID(), nameIn(r).CheckOneKind(had)
+		return had[0].GetID(), nameIn(d.who, r).CheckOneKind(had)
 	}
 	return d.everNamed(k, r)
 }

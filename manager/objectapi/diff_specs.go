@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -21,6 +22,9 @@ func (d *diff) specs(ctx context.Context, r *holdfast.DiffRequest) error {
 			continue
 		}
 		for _, id := range d.log.ChangedSpecs(k, min(d.from, d.to)) {
+			if d.who.HidesVersions(d.log, k, id) {
+				continue
+			}
 			n, known := d.specsOf(k, id)
 			if !known {
 				d.resp.Unknown++
@@ -67,13 +71,13 @@ func (d *diff) everNamed(k *store.AnyTable, r *holdfast.DiffRequest) (string, er
 	if err != nil {
 		return "", err
 	}
-	ids, err := everNamed(tx, d.log, k, nameIn(r), d.log.Revision())
+	ids, err := everNamed(tx, d.log, k, nameIn(d.who, r), d.log.Revision())
 	if err != nil {
 		return "", err
 	}
 	for _, revision := range []uint64{d.to, d.from} {
 		for _, id := range ids {
-			if o, known := specAt(d.log, k, id, revision); known && o != nil && nameIn(r).Matches(k, o) {
+			if o, known := specAt(d.log, k, id, revision); known && o != nil && nameIn(d.who, r).Matches(k, o) {
 				return id, nil
 			}
 		}
@@ -81,7 +85,7 @@ func (d *diff) everNamed(k *store.AnyTable, r *holdfast.DiffRequest) (string, er
 	if len(ids) == 0 {
 		return "", notFound(k, r)
 	}
-	if o, err := nameIn(r).Get(tx, k); err == nil {
+	if o, err := nameIn(d.who, r).Get(tx, k); err == nil {
 		return o.GetID(), nil
 	}
 	return ids[len(ids)-1], nil
@@ -144,7 +148,11 @@ func (s *Server) FindRevision(ctx context.Context, r *holdfast.FindRevisionReque
 	if err != nil {
 		return nil, err
 	}
-	if v, ok := log.Version(k, r.ID, r.Number); ok {
+	who := rights.Of(ctx)
+	if err := who.CheckRead(k); err != nil {
+		return nil, err
+	}
+	if v, ok := log.Version(k, r.ID, r.Number); ok && who.Sees(v.Object) {
 		return &holdfast.FindRevisionResponse{Revision: v.Since()}, nil
 	}
 	return nil, noVersion(k, r.ID, r.Number)

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/internal/viewer"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
@@ -21,7 +21,8 @@ func (s *Server) History(ctx context.Context, r *holdfast.HistoryRequest) (*hold
 	if r.Timeline != nil {
 		return s.timeline(ctx, r)
 	}
-	k, err := named(r)
+	who := rights.Of(ctx)
+	k, err := named(who, r)
 	if err != nil {
 		return nil, err
 	}
@@ -38,10 +39,11 @@ func (s *Server) History(ctx context.Context, r *holdfast.HistoryRequest) (*hold
 		h.floor = max(h.floor, token.floor)
 	}
 	if r.Name != "" {
-		if h.ids, err = everNamed(h.tx, log, k, nameIn(r), h.floor); err != nil {
+		if h.ids, err = everNamed(h.tx, log, k, nameIn(who, r), h.floor); err != nil {
 			return nil, err
 		}
 	}
+	h.ids = slices.DeleteFunc(h.ids, func(id string) bool { return who.HidesHistory(log, k, id) })
 	if err := h.check(token, r.NewestFirst); err != nil {
 		return nil, err
 	}
@@ -308,7 +310,7 @@ func (s *Server) changedFields(ctx context.Context, k *store.AnyTable, before, a
 // shownTo returns an object without what the caller may not see.
 func shownTo(ctx context.Context, o state.Object) (state.Object, error) {
 	o = query.Redact(o)
-	if call.CallerFrom(ctx).Role != ca.Viewer {
+	if !call.CallerFrom(ctx).IsViewer() {
 		return o, nil
 	}
 	redacted, err := viewer.Redact(o)

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -43,11 +44,15 @@ func (s *Server) List(ctx context.Context, r *holdfast.ListRequest) (*holdfast.L
 	if err != nil {
 		return nil, err
 	}
+	who := rights.Of(ctx)
+	if r.Kind == holdfast.Kind_KIND_CLUSTER && !who.SeesAll() {
+		return s.formatOnly(ctx)
+	}
 	tx, after, err := s.open(ctx, k, r)
 	if err != nil {
 		return nil, err
 	}
-	resp, _, err := s.page(tx, k, r, after)
+	resp, _, err := s.page(tx, who, k, r, after)
 	return resp, err
 }
 
@@ -84,23 +89,28 @@ func (s *Server) specsThen(ctx context.Context, k *store.AnyTable, compacted err
 }
 
 // listOf returns the query for a request.
-func (s *Server) listOf(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after string) (query.List, error) {
-	f, err := query.Select(k, "selector", &r.Selector)
+func (s *Server) listOf(tx store.ReadTx, who *rights.Rights, k *store.AnyTable, r *holdfast.ListRequest, after string) (query.List, error) {
+	f, err := who.Select(k, "selector", &r.Selector)
+	// With a forged token, the start of the page would show how the name of another object is sorted.
+	if err == nil && after != "" && r.Sort != holdfast.Sort_SORT_ID && !who.SeesAll() && who.Version(tx, k, after) == 0 {
+		err = query.ErrToken()
+	}
 	l := query.List{Filter: f, Sort: r.Sort, Descending: r.Descending, Start: r.StartName, End: r.EndName, After: after}
 	// Below the floor, a view has only the specs that are still kept, so its order may not be that of the revision.
 	if log, ok := store.LogOf(tx); after != "" && ok && tx.Revision() >= log.Floor() {
 		l.Orders = &s.orders
 		l.Selection = &holdfast.ListRequest{
 			Selector: r.Selector, Sort: r.Sort, Descending: r.Descending, StartName: r.StartName, EndName: r.EndName,
+			Continue: who.Key(), // callers with other rights have other lists
 		}
 	}
 	return l, err
 }
 
 // page returns one page of a list, and the size of its objects.
-func (s *Server) page(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListRequest, after string,
+func (s *Server) page(tx store.ReadTx, who *rights.Rights, k *store.AnyTable, r *holdfast.ListRequest, after string,
 ) (resp *holdfast.ListResponse, bytes int, err error) {
-	list, err := s.listOf(tx, k, r, after)
+	list, err := s.listOf(tx, who, k, r, after)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -125,6 +135,7 @@ func (s *Server) page(tx store.ReadTx, k *store.AnyTable, r *holdfast.ListReques
 // Scan streams all pages of a List. It keeps its view until the end, so a compaction does not interrupt it.
 func (s *Server) Scan(r *holdfast.ListRequest, stream grpc.ServerStreamingServer[holdfast.ListResponse]) error {
 	ctx := stream.Context()
+	who := rights.Of(ctx)
 	k, err := query.Table("kind", r.Kind)
 	if err != nil {
 		return err
@@ -134,13 +145,13 @@ func (s *Server) Scan(r *holdfast.ListRequest, stream grpc.ServerStreamingServer
 		return err
 	}
 	if r.CountOnly {
-		resp, _, err := s.page(tx, k, r, after)
+		resp, _, err := s.page(tx, who, k, r, after)
 		if err != nil {
 			return err
 		}
 		return stream.Send(resp)
 	}
-	list, err := s.listOf(tx, k, r, after)
+	list, err := s.listOf(tx, who, k, r, after)
 	if err != nil {
 		return err
 	}

@@ -6,12 +6,13 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
 
 // checkPrecondition checks what does not depend on the state.
-func checkPrecondition(path string, p *holdfast.Precondition) error {
+func checkPrecondition(who *rights.Rights, path string, p *holdfast.Precondition) error {
 	k, err := query.Table(path+".kind", p.GetKind())
 	if err != nil {
 		return err
@@ -21,10 +22,10 @@ func checkPrecondition(path string, p *holdfast.Precondition) error {
 			return errkind.Field(path, "names an object, but the condition unchanged applies to a list").
 				WithHint("put the ID or the name into the condition's selector")
 		}
-		_, err := query.Select(k, path+".unchanged.selector", &u.Selector)
+		_, err := who.Select(k, path+".unchanged.selector", &u.Selector)
 		return err
 	}
-	if _, err := named(p); err != nil {
+	if _, err := named(who, p); err != nil {
 		return errkind.Within(err, path)
 	}
 	switch t := p.Test.(type) {
@@ -42,7 +43,7 @@ func checkPrecondition(path string, p *holdfast.Precondition) error {
 
 // checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations.
 // It completes the check of the lists.
-func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition, lists unchangedLists) error {
+func checkPreconditions(tx *store.Tx, who *rights.Rights, preconditions []*holdfast.Precondition, lists unchangedLists) error {
 	changed, known := lists.checkAtHead(tx), versionsByName{}
 	for i, p := range preconditions {
 		var err error
@@ -50,7 +51,7 @@ func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition, li
 		case changed != nil && changed.position == i:
 			err = changed.err(tx.Revision())
 		case p.GetUnchanged() == nil:
-			err = testPrecondition(tx, p, known)
+			err = testPrecondition(tx, who, p, known)
 		}
 		if err != nil {
 			return errkind.Within(err, fmt.Sprintf("preconditions[%d]", i))
@@ -60,12 +61,12 @@ func checkPreconditions(tx *store.Tx, preconditions []*holdfast.Precondition, li
 }
 
 // testPrecondition returns nil if a precondition on one object holds, or else the reason why it does not.
-func testPrecondition(tx *store.Tx, p *holdfast.Precondition, known versionsByName) error {
+func testPrecondition(tx *store.Tx, who *rights.Rights, p *holdfast.Precondition, known versionsByName) error {
 	k, err := query.Table("kind", p.Kind)
 	if err != nil {
 		return err
 	}
-	now, err := currentVersion(tx, k, p, known)
+	now, err := currentVersion(tx, who, k, p, known)
 	if err != nil {
 		return err
 	}
@@ -86,15 +87,15 @@ type tableName struct {
 }
 
 // currentVersion returns the version of the object that a precondition names, or 0 if it does not exist.
-func currentVersion(tx *store.Tx, k *store.AnyTable, p *holdfast.Precondition, known versionsByName) (uint64, error) {
+func currentVersion(tx *store.Tx, who *rights.Rights, k *store.AnyTable, p *holdfast.Precondition, known versionsByName) (uint64, error) {
 	if p.ID != "" {
-		return k.Version(tx, p.ID), nil
+		return who.Version(tx, k, p.ID), nil
 	}
 	key := tableName{k, strings.ToLower(p.ResourceKind), strings.ToLower(p.Name)}
 	if version, ok := known[key]; ok {
 		return version, nil
 	}
-	switch o, err := nameIn(p).Get(tx, k); {
+	switch o, err := nameIn(who, p).Get(tx, k); {
 	case err == nil:
 		known[key] = o.GetMeta().Version.Index
 	case !errkind.Is(err, errkind.NotFound):

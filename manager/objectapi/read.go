@@ -7,6 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
@@ -16,7 +17,8 @@ const maxReads = 64
 
 // Read runs several reads at the same revision.
 func (s *Server) Read(ctx context.Context, r *holdfast.ReadRequest) (*holdfast.ReadResponse, error) {
-	if err := checkRead(r); err != nil {
+	who := rights.Of(ctx)
+	if err := checkRead(who, r); err != nil {
 		return nil, err
 	}
 	tx, err := s.reader.Read(ctx)
@@ -29,7 +31,7 @@ func (s *Server) Read(ctx context.Context, r *holdfast.ReadRequest) (*holdfast.R
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		result, size, err := s.readOne(tx, operation)
+		result, size, err := s.readOne(tx, who, operation)
 		if err != nil {
 			return nil, errkind.Within(err, readPath(i, operation))
 		}
@@ -47,7 +49,7 @@ func (s *Server) Read(ctx context.Context, r *holdfast.ReadRequest) (*holdfast.R
 }
 
 // checkRead checks what does not depend on the state.
-func checkRead(r *holdfast.ReadRequest) error {
+func checkRead(who *rights.Rights, r *holdfast.ReadRequest) error {
 	if n := len(r.Operations); n > maxReads {
 		return &errkind.Error{
 			Kind: errkind.Limit, Field: "operations", Max: fmt.Sprint(maxReads),
@@ -62,7 +64,7 @@ func checkRead(r *holdfast.ReadRequest) error {
 		path := readPath(i, operation)
 		switch op := operation.GetOp().(type) {
 		case *holdfast.ReadOperation_Get:
-			if _, err := named(op.Get); err != nil {
+			if _, err := named(who, op.Get); err != nil {
 				return errkind.Within(err, path)
 			}
 		case *holdfast.ReadOperation_List:
@@ -93,22 +95,22 @@ func readPath(i int, operation *holdfast.ReadOperation) string {
 }
 
 // readOne runs one of the reads. It also returns the size of the objects that it found.
-func (s *Server) readOne(tx store.ReadTx, operation *holdfast.ReadOperation) (*holdfast.ReadResult, int, error) {
+func (s *Server) readOne(tx store.ReadTx, who *rights.Rights, operation *holdfast.ReadOperation) (*holdfast.ReadResult, int, error) {
 	if list := operation.GetList(); list != nil {
 		k, err := query.Table("kind", list.Kind)
 		if err != nil {
 			return nil, 0, err
 		}
-		resp, bytes, err := s.page(tx, k, list, "")
+		resp, bytes, err := s.page(tx, who, k, list, "")
 		return &holdfast.ReadResult{Result: &holdfast.ReadResult_List{List: resp}}, bytes, err
 	}
-	k, err := named(operation.GetGet())
+	k, err := named(who, operation.GetGet())
 	if err != nil {
 		return nil, 0, err
 	}
 	found := &holdfast.GetResponse{Revision: tx.Revision()}
 	bytes := 0
-	o, err := get(tx, k, operation.GetGet())
+	o, err := get(tx, who, k, operation.GetGet())
 	switch {
 	case err == nil:
 		o = query.Redact(o)

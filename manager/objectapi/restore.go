@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -37,6 +38,9 @@ func (s *Server) readRestores(ctx context.Context, operations []*holdfast.Operat
 			if found.log, err = logOf(found.tx); err != nil {
 				return found, err
 			}
+		}
+		if t := store.TableOf(r.Kind); rights.Of(ctx).HidesVersions(found.log, t, r.ID) {
+			return found, noVersion(t, r.ID, r.Number)
 		}
 		if found.versions[i], err = versionOf(found.log, r); err != nil {
 			return found, err

@@ -14,7 +14,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/descriptors"
+	"holdfast/internal/errcode"
 	"holdfast/internal/fielddiff"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -47,7 +49,8 @@ func New(s Store, r query.Reader, files *descriptors.Files) *Server {
 
 // Get returns one object, by ID or by name.
 func (s *Server) Get(ctx context.Context, r *holdfast.GetRequest) (*holdfast.GetResponse, error) {
-	k, err := named(r)
+	who := rights.Of(ctx)
+	k, err := named(who, r)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +58,7 @@ func (s *Server) Get(ctx context.Context, r *holdfast.GetRequest) (*holdfast.Get
 	if err != nil {
 		return nil, err
 	}
-	o, err := get(tx, k, r)
+	o, err := get(tx, who, k, r)
 	if err != nil {
 		return nil, err
 	}
@@ -70,23 +73,26 @@ type reference interface {
 	GetResourceKind() string
 }
 
-func nameIn(r reference) query.Name {
-	return query.Name{ResourceKind: r.GetResourceKind(), Name: r.GetName()}
+func nameIn(who *rights.Rights, r reference) query.Name {
+	return query.Name{ResourceKind: r.GetResourceKind(), Name: r.GetName(), From: who}
 }
 
 // subject returns the ID or the name in a request, for messages.
-func subject(r reference) string { return cmp.Or(r.GetID(), nameIn(r).String()) }
+func subject(r reference) string { return cmp.Or(r.GetID(), nameIn(nil, r).String()) }
 
 // get returns the object that a request names.
-func get(tx store.ReadTx, k *store.AnyTable, r reference) (state.Object, error) {
-	if r.GetID() != "" {
-		return query.ByID(tx, k, r.GetID())
+func get(tx store.ReadTx, who *rights.Rights, k *store.AnyTable, r reference) (state.Object, error) {
+	if r.GetID() == "" {
+		return nameIn(who, r).Get(tx, k)
 	}
-	return nameIn(r).Get(tx, k)
+	if o := k.Get(tx, r.GetID()); o != nil && who.Sees(o) {
+		return o, nil
+	}
+	return nil, errcode.NotFound.New().On(k.Noun(), r.GetID())
 }
 
 // named checks that a request names an object either by ID or by name, and returns the table of its kind.
-func named(r reference) (*store.AnyTable, error) {
+func named(who *rights.Rights, r reference) (*store.AnyTable, error) {
 	id, name := r.GetID(), r.GetName()
 	k, err := query.Table("kind", r.GetKind())
 	switch {
@@ -99,7 +105,7 @@ func named(r reference) (*store.AnyTable, error) {
 		return nil, errkind.Field("name", "is set, and id is too").On(k.Noun(), "").
 			WithHint("set an ID or a name, not both")
 	}
-	return k, nameIn(r).Check(k)
+	return k, cmp.Or(nameIn(who, r).Check(k), who.CheckName(k, nameIn(who, r)))
 }
 
 // logOf returns the change log that belongs to a view.

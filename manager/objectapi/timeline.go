@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )
 
@@ -32,6 +33,10 @@ func (s *Server) timeline(ctx context.Context, r *holdfast.HistoryRequest) (*hol
 	if err != nil {
 		return nil, err
 	}
+	who := rights.Of(ctx)
+	if err := who.CheckRead(tables...); err != nil {
+		return nil, err
+	}
 	var after place
 	if r.Continue != "" {
 		if after.id, err = decodeToken(tokenTimeline, r.Continue, &after.revision, &after.kind); err != nil {
@@ -49,7 +54,8 @@ func (s *Server) timeline(ctx context.Context, r *holdfast.HistoryRequest) (*hol
 	var all []store.SpecChange
 	for _, t := range tables {
 		for c := range log.SpecChanges(t, r.ID) {
-			if (r.Continue == "" || placeOf(c).compare(after) > 0) && selects(r.Timeline, c) {
+			isOnPage := r.Continue == "" || placeOf(c).compare(after) > 0
+			if isOnPage && selects(r.Timeline, c) && (who.SeesAll() || who.Sees(c.Version().Object)) {
 				all = append(all, c)
 			}
 		}

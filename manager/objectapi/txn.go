@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -17,7 +18,8 @@ import (
 // Txn runs all operations of a request in one revision, or none of them.
 func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.TxnResponse, error) {
 	r, isDryRun := withoutDryRun(r)
-	if err := checkTxn(r); err != nil {
+	who := rights.Of(ctx)
+	if err := checkTxn(who, r); err != nil {
 		return nil, err
 	}
 	restored, err := s.readRestores(ctx, r.Operations)
@@ -33,11 +35,11 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 	}
 	var results []*holdfast.Object
 	result, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		if err := checkPreconditions(tx, r.Preconditions, lists); err != nil {
+		if err := checkPreconditions(tx, who, r.Preconditions, lists); err != nil {
 			return err
 		}
 		var err error
-		results, err = run(tx, r, restored.objects(tx))
+		results, err = s.run(tx, who, r, restored.objects(tx))
 		if err == nil && isDryRun {
 			return errDryRun
 		}
@@ -69,7 +71,7 @@ func withoutDryRun(r *holdfast.TxnRequest) (_ *holdfast.TxnRequest, found bool) 
 }
 
 // checkTxn checks what does not depend on the state.
-func checkTxn(r *holdfast.TxnRequest) error {
+func checkTxn(who *rights.Rights, r *holdfast.TxnRequest) error {
 	for _, list := range []struct {
 		field  string
 		length int
@@ -92,19 +94,19 @@ func checkTxn(r *holdfast.TxnRequest) error {
 		}
 	}
 	for i, p := range r.Preconditions {
-		if err := checkPrecondition(fmt.Sprintf("preconditions[%d]", i), p); err != nil {
+		if err := checkPrecondition(who, fmt.Sprintf("preconditions[%d]", i), p); err != nil {
 			return err
 		}
 	}
 	for i, o := range r.Operations {
-		if err := checkOperation(fmt.Sprintf("operations[%d]", i), o); err != nil {
+		if err := checkOperation(who, fmt.Sprintf("operations[%d]", i), o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func checkOperation(path string, o *holdfast.Operation) error {
+func checkOperation(who *rights.Rights, path string, o *holdfast.Operation) error {
 	switch o.GetOp().(type) {
 	case *holdfast.Operation_Create:
 		path += ".create"
@@ -128,11 +130,11 @@ func checkOperation(path string, o *holdfast.Operation) error {
 	if id == "" && o.GetCreate() == nil {
 		return errcode.Empty.At(path+".id").On(k.Noun(), "")
 	}
-	return nil
+	return who.CheckTable(k)
 }
 
 // run runs the operations, and returns the resulting object of each. restored has the versions to restore.
-func run(tx *store.Tx, r *holdfast.TxnRequest, restored map[int]state.Object) ([]*holdfast.Object, error) {
+func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, restored map[int]state.Object) ([]*holdfast.Object, error) {
 	results := make([]*holdfast.Object, len(r.Operations))
 	bytes := 0
 	for i, operation := range r.Operations {
@@ -141,6 +143,9 @@ func run(tx *store.Tx, r *holdfast.TxnRequest, restored map[int]state.Object) ([
 			return nil, err
 		}
 		path := fmt.Sprintf("operations[%d]", i)
+		if err := s.checkScope(tx, who, operation, restored[i]); err != nil {
+			return nil, errkind.Within(err, path)
+		}
 		var o state.Object
 		switch op := operation.Op.(type) {
 		case *holdfast.Operation_Create:

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -55,7 +56,7 @@ type unchangedLists struct {
 // checkUnchanged checks the lists against the committed changes. A list that has changed is no error yet: the request may be a repetition,
 // whose first attempt has made that change.
 func (s *Server) checkUnchanged(ctx context.Context, preconditions []*holdfast.Precondition) (unchangedLists, error) {
-	lists, err := listsIn(preconditions)
+	lists, err := listsIn(rights.Of(ctx), preconditions)
 	if err != nil || len(lists.byTable) == 0 {
 		return lists, err
 	}
@@ -80,13 +81,13 @@ func (s *Server) checkUnchanged(ctx context.Context, preconditions []*holdfast.P
 	return lists, nil
 }
 
-func listsIn(preconditions []*holdfast.Precondition) (lists unchangedLists, err error) {
+func listsIn(who *rights.Rights, preconditions []*holdfast.Precondition) (lists unchangedLists, err error) {
 	for i, p := range preconditions {
 		u := p.GetUnchanged()
 		if u == nil {
 			continue
 		}
-		f, err := query.Select(store.TableOf(p.Kind), "unchanged.selector", &u.Selector)
+		f, err := who.Select(store.TableOf(p.Kind), "unchanged.selector", &u.Selector)
 		if err != nil {
 			return lists, err
 		}

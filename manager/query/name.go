@@ -16,6 +16,12 @@ import (
 type Name struct {
 	ResourceKind string // if it is not empty, only resources of this kind have the name
 	Name         string
+	From         Viewpoint // if it is not nil, only the objects that it sees have the name
+}
+
+// Viewpoint is a caller who may not see all objects.
+type Viewpoint interface {
+	Sees(state.Object) bool
 }
 
 // String returns NAME or KIND/NAME.
@@ -39,9 +45,10 @@ func (n Name) Matches(t *store.AnyTable, o state.Object) bool {
 	return strings.EqualFold(t.Describe().Name(o), n.Name) && n.MatchesKind(o)
 }
 
-// MatchesKind reports whether an object is of the name's kind of resource, if it has one.
+// MatchesKind reports whether an object is of the name's kind of resource, if it has one, and can be seen.
 func (n Name) MatchesKind(o state.Object) bool {
-	return n.ResourceKind == "" || strings.EqualFold(kinds.ResourceKind(o), n.ResourceKind)
+	isVisible := n.From == nil || n.From.Sees(o)
+	return isVisible && (n.ResourceKind == "" || strings.EqualFold(kinds.ResourceKind(o), n.ResourceKind))
 }
 
 // Get returns the object with the name. It fails as ByName does.

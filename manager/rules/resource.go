@@ -99,12 +99,17 @@ func checkSession(tx *store.Tx, old, r *api.Resource) error {
 	}
 	switch session := store.Resources.Get(tx, r.SessionID); {
 	case session == nil:
-		return &errkind.Error{
-			Kind: errkind.Refused, Field: "session_id", Msg: fmt.Sprintf("the session %s has ended, or has never existed", r.SessionID),
-			Hint: "start a new session",
-		}
+		return SessionEnded(r.SessionID)
 	case session.TTL == nil:
 		return errkind.Field("session_id", "the resource %s is no session, because it has no time to live", r.SessionID)
 	}
 	return nil
+}
+
+// SessionEnded returns the error for a resource that joins a session which does not exist.
+func SessionEnded(id string) error {
+	return &errkind.Error{
+		Kind: errkind.Refused, Field: "session_id", Msg: fmt.Sprintf("the session %s has ended, or has never existed", id),
+		Hint: "start a new session",
+	}
 }

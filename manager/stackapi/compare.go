@@ -12,11 +12,15 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/servicespec"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )
 
 // Compare returns the differences between two states of a stack.
 func (s *Server) Compare(ctx context.Context, r *holdfast.CompareStackRequest) (*holdfast.CompareStackResponse, error) {
+	if err := rights.Of(ctx).CheckStack(r.Name); err != nil {
+		return nil, err
+	}
 	var requested *plan
 	switch {
 	case r.Request != nil && r.To != 0:

@@ -12,12 +12,13 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )
 
 const (
 	maxStackName      = 63
-	defaultMaxHistory = 10
+	defaultMaxHistory = rights.KeptReleases
 	// maxDataObjects is the maximum number of secrets and configs in a stack, since each release lists them.
 	maxDataObjects = 1000
 )

@@ -14,9 +14,10 @@ const stagedFor = time.Hour
 
 // removeUnused removes the secrets and configs that no kept release, service or volume uses. Staged objects that no
 // release has used yet are removed after an hour. What does not fit into the transaction is removed by the next
-// deployment. Those of a stack that docker deploys are kept: whoever does that may still need them.
+// deployment. Those of a stack that docker deploys are kept: whoever does that may still need them. A scoped certificate may
+// remove nothing, so it leaves this to the next deployment by an admin.
 func (d *deployment) removeUnused(p *plan, kept, gone releases) error {
-	if p.recorded || store.Verbatim(d.tx) {
+	if isScoped := d.request.Check != nil; isScoped || p.recorded || store.Verbatim(d.tx) {
 		return nil
 	}
 	used, dropped := usedBy(kept), usedBy(gone)

@@ -12,6 +12,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -26,6 +27,9 @@ var errDecode = errors.New("the release must be decoded first")
 func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*holdfast.DeployResponse, error) {
 	if r.Name == "" {
 		return nil, errcode.Empty.At("name").On("stack", "")
+	}
+	if err := rights.Of(ctx).CheckStack(r.Name); err != nil {
+		return nil, err
 	}
 	if r.Number == 0 && r.ExpectIgnoresRecorded && !r.DryRun {
 		if err := s.recordNow(ctx, r.Name); err != nil {

@@ -29,6 +29,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/fielddiff"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -76,6 +77,9 @@ func New(c Config) *Server {
 
 // Deploy makes the stack's objects match the request, and writes a release.
 func (s *Server) Deploy(ctx context.Context, r *holdfast.DeployRequest) (*holdfast.DeployResponse, error) {
+	if err := rights.Of(ctx).CheckStack(r.Name); err != nil {
+		return nil, err
+	}
 	p, err := newPlan(r)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -18,6 +19,9 @@ const hintStage = "stage them in several calls"
 // is not stored again.
 func (s *Server) Stage(ctx context.Context, r *holdfast.StageRequest) (*holdfast.StageResponse, error) {
 	if err := checkStackName(r.Name); err != nil {
+		return nil, err
+	}
+	if err := rights.Of(ctx).CheckStack(r.Name); err != nil {
 		return nil, err
 	}
 	if len(r.Secrets)+len(r.Configs) == 0 {

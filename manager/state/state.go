@@ -79,6 +79,9 @@ type Request struct {
 	// swarm's objects.
 	GoesBack bool
 
+	// Check is set if the caller has limited rights. The transaction fails with its error, before anything is proposed.
+	Check func(changes []Change) error
+
 	// Done is called with the revision of the outcome, before Update returns. It may be nil.
 	Done func(revision uint64)
 }

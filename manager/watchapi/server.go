@@ -51,6 +51,8 @@ type Config struct {
 	HasLeader func() bool
 	// Full is called for each stream or watcher that is refused because there are too many. It may be nil.
 	Full func()
+	// Refused is called with the error of a watcher whose kinds or selector are not accepted, for the audit log. It may be nil.
+	Refused func(context.Context, error)
 
 	Interval         time.Duration // between progress messages, and between checks for a leader; 1s
 	LeaderTimeout    time.Duration // how long streams stay open without a leader; 5s
@@ -64,6 +66,9 @@ type Config struct {
 func (c *Config) setDefaults() {
 	if c.Full == nil {
 		c.Full = func() {}
+	}
+	if c.Refused == nil {
+		c.Refused = func(context.Context, error) {}
 	}
 	if c.Interval == 0 {
 		c.Interval = time.Second

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -46,7 +47,8 @@ func (s *Server) newWatcher(ctx context.Context, r *holdfast.CreateWatcher) (*wa
 		}
 	}
 	w := &watcher{id: r.WatcherID, previous: r.Previous, progress: r.Progress, fragment: r.Fragment}
-	if err := w.setTables(r); err != nil {
+	if err := w.setTables(rights.Of(ctx), r); err != nil {
+		s.cfg.Refused(ctx, err)
 		return nil, err
 	}
 	if err := w.setActions(r.Actions); err != nil {
@@ -79,7 +81,7 @@ func (s *Server) newWatcher(ctx context.Context, r *holdfast.CreateWatcher) (*wa
 }
 
 // setTables sets the kinds to watch: those of the request, or else all kinds that have the selector's fields.
-func (w *watcher) setTables(r *holdfast.CreateWatcher) error {
+func (w *watcher) setTables(who *rights.Rights, r *holdfast.CreateWatcher) error {
 	var all []*store.AnyTable
 	for i, number := range r.Kinds {
 		k, err := query.Table(fmt.Sprintf("create.kinds[%d]", i), number)
@@ -91,9 +93,12 @@ func (w *watcher) setTables(r *holdfast.CreateWatcher) error {
 	if len(all) == 0 {
 		all = store.Tables()
 	}
+	if err := who.CheckRead(all...); err != nil {
+		return err
+	}
 	var lacking error
 	for _, k := range all {
-		f, err := query.Select(k, "selector", &r.Selector)
+		f, err := who.Select(k, "selector", &r.Selector)
 		switch {
 		case err == nil && !w.has(k):
 			w.tables = append(w.tables, f)

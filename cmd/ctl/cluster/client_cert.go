@@ -9,6 +9,7 @@ import (
 	"github.com/gogo/protobuf/types"
 	"github.com/spf13/cobra"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/client"
@@ -26,19 +27,25 @@ func newClientCert(env *command.Env) *cobra.Command {
 	var file, dockerDir string
 	var readOnly bool
 	var ttl time.Duration
+	var limits scopeFlags
 	cmd := &cobra.Command{
 		Use:   "client-cert [flags] NAME",
-		Short: "Create a client certificate for using ctl on another machine",
-		Long: `Create a client certificate with which a user can run ctl on another machine. Without --read-only, the certificate
-grants the same access as a manager's control socket, until it expires or is revoked. The history records the user's
-changes under NAME.
+		Short: "Create a client certificate for a person, a program or a CI job",
+		Long: `Create a client certificate with which a user can run ctl, or a program can connect, from another machine. Without
+--read-only or a scope, the certificate grants the same access as a manager's control socket, until it expires or is
+revoked. The history records the user's changes under NAME.
+
+` + scopeHelp + `
 
 If you connect with a client certificate yourself, the new certificate expires no later than yours. Revoking your
 certificate also revokes the new one.
 
 The file also contains the private key, so treat it like a password.`,
-		Example: "  ctl cluster client-cert jane\n  ctl --addr 10.0.0.1:2377 --cert jane.pem service ls",
-		Args:    usage.ExactArgs(1),
+		Example: `  ctl cluster client-cert jane
+  ctl --addr 10.0.0.1:2377 --cert jane.pem service ls
+  ctl cluster client-cert --stack shop --max-replicas 20 --ttl 720h ci
+  ctl cluster client-cert --write-kind job --read-kind queue --write-kind leader/scheduler worker`,
+		Args: usage.ExactArgs(1),
 	}
 	cmd.AddCommand(newClientCertLs(env), newClientCertRevoke(env))
 	cmd.Flags().StringVar(&file, "file", "", "`FILE` to write, which must not exist (default: NAME.pem)")
@@ -46,6 +53,7 @@ The file also contains the private key, so treat it like a password.`,
 		"write ca.pem, cert.pem and key.pem for the docker CLI to the directory `DIR`, instead of a single file")
 	cmd.Flags().DurationVar(&ttl, "ttl", defaultTTL, "how long the certificate is valid")
 	cmd.Flags().BoolVar(&readOnly, "read-only", false, "grant read-only access, which excludes config data and join tokens")
+	limits.addFlags(cmd.Flags())
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		if file != "" && dockerDir != "" {
 			return cli.Usagef("--file and --docker-dir cannot be used together")
@@ -53,14 +61,20 @@ The file also contains the private key, so treat it like a password.`,
 		if file == "" {
 			file = args[0] + ".pem"
 		}
+		s, err := limits.scope(readOnly)
+		if err != nil {
+			return err
+		}
 		return runClientCert(ctx, env, c, &holdfast.IssueCertificateRequest{
 			Name: args[0], TTL: types.DurationProto(ttl), ReadOnly: readOnly,
-		}, file, dockerDir)
+		}, s, file, dockerDir)
 	})
 	return cmd
 }
 
-func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.IssueCertificateRequest, file, dockerDir string) error {
+func runClientCert(
+	ctx context.Context, env *command.Env, c *client.Client, r *holdfast.IssueCertificateRequest, s *api.ClientScope, file, dockerDir string,
+) error {
 	if err := checkOutput(file, dockerDir); err != nil {
 		return err
 	}
@@ -69,7 +83,7 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 		return err
 	}
 	r.CSR = request
-	resp, err := c.Cluster().IssueCertificate(ctx, r)
+	resp, err := issue(ctx, c, r, s)
 	if err != nil {
 		return err
 	}
@@ -85,6 +99,16 @@ func runClientCert(ctx context.Context, env *command.Env, c *client.Client, r *h
 		return env.Printf("Wrote %s. To use it, pass its path with --cert or in $CTL_CERT.", file)
 	}
 	return env.Printf("%s", file)
+}
+
+// issue asks for a certificate with a scope, or without one if s is nil.
+func issue(
+	ctx context.Context, c *client.Client, r *holdfast.IssueCertificateRequest, s *api.ClientScope,
+) (*holdfast.IssueCertificateResponse, error) {
+	if s == nil {
+		return c.Cluster().IssueCertificate(ctx, r)
+	}
+	return c.Scopes().IssueScopedCertificate(ctx, &holdfast.IssueScopedCertificateRequest{Name: r.Name, CSR: r.CSR, TTL: r.TTL, Scope: s})
 }
 
 // noteExpiry says when a certificate expires, and why if that is sooner than was asked for.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -64,12 +65,13 @@ A user with admin access may have saved a backup, which contains the CA key. To 
 
 // certificateJSON is a person's certificate, as -o json prints it.
 type certificateJSON struct {
-	Serial   string    `json:"serial"` // empty: all of this name that are not listed
-	Name     string    `json:"name"`
-	Role     string    `json:"role"`
-	Expires  time.Time `json:"expires"`
-	IssuedBy string    `json:"issuedBy"`
-	Status   string    `json:"status"`
+	Serial   string     `json:"serial"` // empty: all of this name that are not listed
+	Name     string     `json:"name"`
+	Role     string     `json:"role"`
+	Expires  time.Time  `json:"expires"`
+	IssuedBy string     `json:"issuedBy"`
+	Status   string     `json:"status"`
+	Scope    *scopeJSON `json:"scope,omitempty"`
 }
 
 func printCertificates(env *command.Env, records []*api.ClientCertificate) error {
@@ -84,6 +86,8 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 			c.Role = "any"
 		case r.ReadOnly:
 			c.Role = "viewer"
+		case r.Scope != nil:
+			c.Role, c.Scope = "scoped", newScopeJSON(r.Scope)
 		}
 		if r.Revoked {
 			c.Status = "revoked"
@@ -96,7 +100,7 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 	if p.Format == cli.JSON {
 		return p.JSON(all)
 	}
-	return cli.PrintList(p, cli.View[certificateJSON]{
+	view := cli.View[certificateJSON]{
 		ID:   func(c certificateJSON) string { return cmp.Or(c.Serial, c.Name) },
 		Name: func(c certificateJSON) string { return c.Name },
 		Columns: []cli.Column[certificateJSON]{
@@ -107,5 +111,9 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 			{Title: "ISSUED BY", Value: func(c certificateJSON) string { return c.IssuedBy }},
 			{Title: "STATUS", Value: func(c certificateJSON) string { return c.Status }},
 		},
-	}, all)
+	}
+	if slices.ContainsFunc(all, func(c certificateJSON) bool { return c.Scope != nil }) {
+		view.Columns = append(view.Columns, cli.Column[certificateJSON]{Title: "SCOPE", Value: func(c certificateJSON) string { return c.Scope.String() }})
+	}
+	return cli.PrintList(p, view, all)
 }

@@ -9,6 +9,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
+	"holdfast/internal/scope"
 	"holdfast/manager/state/store"
 )
 
@@ -31,10 +32,14 @@ func RecordClientCertificate(tx *store.Tx, c *api.Cluster, chain []byte, issuedB
 		return err
 	}
 	c = withoutExpired(tx, c)
-	c.ClientCertificates = append(c.ClientCertificates, &api.ClientCertificate{
+	record := &api.ClientCertificate{
 		Serial: issued.Serial(), Name: issued.Owner.Name, ReadOnly: issued.Owner.Role == ca.Viewer, Expiry: store.Timestamp(issued.Valid.Until),
 		IssuedBy: issuedBy, IssuerSerial: issuerSerial, RootKeyID: root,
-	})
+	}
+	if issued.Owner.Role == ca.Scoped {
+		record.Scope = scope.Decode(issued.Scope())
+	}
+	c.ClientCertificates = append(c.ClientCertificates, record)
 	size := 0
 	for _, r := range c.ClientCertificates {
 		size += r.Size()
@@ -92,7 +97,7 @@ func RevokeClientCertificates(tx *store.Tx, c *api.Cluster, which string, unlist
 
 // CheckProof fails with errkind.NotAllowed if the certificate of a connection has expired, was revoked, or is of a root that was replaced.
 func CheckProof(c *api.Cluster, who ca.Identity, p ca.Proof, now time.Time) error {
-	isPerson := who.Role == ca.Admin || who.Role == ca.Viewer
+	isPerson := who.Role.IsUser()
 	var why string
 	switch {
 	case c == nil || p.Expires.IsZero():
@@ -122,7 +127,7 @@ func isRetired(root *api.RootCA, p ca.Proof) bool {
 }
 
 func isRevoked(c *api.Cluster, name, serial string) (revoked bool) {
-	for _, r := range c.ClientCertificates {
+	for _, r := range c.GetClientCertificates() {
 		switch {
 		case r.Serial == serial:
 			return r.Revoked

@@ -24,7 +24,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/leader"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
@@ -57,16 +59,23 @@ func New(s Store) *Server { return &Server{store: s, sessions: newSessions()} }
 
 // Renew implements holdfast.ExpiryServer.
 func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*holdfast.RenewResponse, error) {
-	if err := checkFences(request.Preconditions); err != nil {
+	who := rights.Of(ctx)
+	if err := checkFences(who, request.Preconditions); err != nil {
 		return nil, err
 	}
 	var r *api.Resource
 	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		if err := testFences(tx, request.Preconditions); err != nil {
+		if err := testFences(tx, who, request.Preconditions); err != nil {
 			return err
 		}
 		o, err := query.ByID(tx, store.Resources.AnyTable, request.ID)
+		if who.Hides(o) {
+			err = errcode.NotFound.New().On(store.Resources.Noun(), request.ID)
+		}
 		if err != nil {
+			return err
+		}
+		if err := who.CheckWrite(o); err != nil { // the store does not check a renewal, since it changes no object
 			return err
 		}
 		r, _ = o.(*api.Resource)

@@ -5,12 +5,13 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
 
 // checkFences checks what does not depend on the state. A renewal takes only preconditions that cost one lookup, since it is frequent.
-func checkFences(fences []*holdfast.Precondition) error {
+func checkFences(who *rights.Rights, fences []*holdfast.Precondition) error {
 	if len(fences) > store.MaxOperations {
 		return &errkind.Error{
 			Kind: errkind.Limit, Field: "preconditions", Max: fmt.Sprint(store.MaxOperations),
@@ -19,7 +20,11 @@ func checkFences(fences []*holdfast.Precondition) error {
 	}
 	for i, p := range fences {
 		path := fmt.Sprintf("preconditions[%d]", i)
-		if _, err := query.Table(path+".kind", p.GetKind()); err != nil {
+		table, err := query.Table(path+".kind", p.GetKind())
+		if err != nil {
+			return err
+		}
+		if err := who.CheckRead(table); err != nil {
 			return err
 		}
 		isByID, isSupported := p.ID != "" && p.Name == "", p.GetVersion() != 0 || p.GetExists()
@@ -31,10 +36,10 @@ func checkFences(fences []*holdfast.Precondition) error {
 }
 
 // testFences fails with errkind.OutOfSequence if a precondition does not hold.
-func testFences(tx *store.Tx, fences []*holdfast.Precondition) error {
+func testFences(tx *store.Tx, who *rights.Rights, fences []*holdfast.Precondition) error {
 	for i, p := range fences {
 		table := store.TableOf(p.Kind)
-		now := table.Version(tx, p.ID)
+		now := who.Version(tx, table, p.ID)
 		if holds := now != 0 && (p.GetExists() || now == p.GetVersion()); !holds {
 			return &errkind.Error{
 				Kind: errkind.OutOfSequence, Object: table.Noun(), ID: p.ID, Field: fmt.Sprintf("preconditions[%d]", i),

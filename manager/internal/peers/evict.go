@@ -15,9 +15,20 @@ import (
 // evictInterval is how long a connection may outlast its certificate's expiry.
 const evictInterval = time.Second
 
-// CheckProof fails if the certificate of a connection is outdated, as far as this manager knows.
+// CheckProof fails if the certificate of a connection is outdated, as far as this manager knows. Otherwise the certificate counts as
+// in use.
 func (m *Member) CheckProof(who ca.Identity, p ca.Proof) error {
-	return certificates.CheckProof(store.Clusters.Get(m.Store.Root(), m.ClusterID), who, p, m.Clock())
+	now := m.Clock()
+	err := certificates.CheckProof(store.Clusters.Get(m.Store.Root(), m.ClusterID), who, p, now)
+	if err == nil {
+		m.users.Note(who, p, now)
+	}
+	return err
+}
+
+// UserCertificates returns, for each user of this manager, the certificate in use that expires first.
+func (m *Member) UserCertificates() map[string]ca.Period {
+	return m.users.FirstToExpire(store.Clusters.Get(m.Store.Root(), m.ClusterID), m.Clock())
 }
 
 // EngineRole returns the role of a node that is or was a manager engine, and else "".

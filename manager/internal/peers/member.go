@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/version"
 	"holdfast/manager/backup"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clocks"
 	"holdfast/manager/internal/handedback"
 	"holdfast/manager/metrics"
@@ -80,6 +81,7 @@ type Member struct {
 
 	moved  chan struct{} // has a value if the address has changed
 	hashes hashComparison
+	users  certificates.InUse
 }
 
 // Open loads the log in a state directory. The caller runs the node.

@@ -65,6 +65,8 @@ func hide(v reflect.Value) {
 			m.Data = nil
 		case *api.Release: // the request has the Compose file, and the digest would confirm a guess
 			m.Request, m.Digest = nil, nil
+		case *holdfast.FieldDiff:
+			m.Lines = nil
 		case *holdfast.GetReleaseResponse:
 			m.Compose = withoutContent(m.Compose)
 		}

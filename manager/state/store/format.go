@@ -59,6 +59,9 @@ const FormatTimeLeft = 4
 // stage, what an automatic rollback waits for, and who has suspended a schedule.
 const FormatPromotions = 4
 
+// FormatScopes is the format whose managers all accept client certificates with a scope.
+const FormatScopes = 4
+
 // FormatLeftData is the format that records which slots have left their data, and keeps homes in releases.
 const FormatLeftData = 4
 

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,12 +34,14 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 	for began := s.measured(); ; {
 		run, err := s.atHead(ctx, func(tx *Tx) (*pending, error) {
 			before := Clusters.Get(tx, s.opts.ClusterID)
-			if err := fn(tx); err != nil {
-				return nil, err
-			}
+			err := fn(tx)
 			changelist := tx.changelist()
-			if len(changelist) == 0 {
-				return nil, nil
+			// The check also comes after an error, with which dry runs end, and changes that go to other managers.
+			if check := tx.request.Check; check != nil {
+				err = cmp.Or(check(changelist), err)
+			}
+			if err != nil || len(changelist) == 0 {
+				return nil, err
 			}
 			if err := s.opts.Admit(before, changelist); err != nil {
 				return nil, err

@@ -67,7 +67,7 @@ func Promote(s *api.Service) error {
 	if !progress.AwaitsPromotion(u) {
 		return refused(s, "no update is held at the canary stage")
 	}
-	u.State, u.Message, u.Canary = api.UpdateStatus_UPDATING, "update in progress", &api.CanaryStatus{Promoted: true}
+	s.UpdateStatus = progress.Promoted(u)
 	return nil
 }
 

@@ -63,7 +63,7 @@ func show[T any](s *Server, name string, read func(context.Context, *request) (T
 		ctx, cancel := context.WithTimeout(r.Context(), viewTimeout)
 		defer cancel()
 		q := &request{server: s, client: s.cfg.Client, At: s.cfg.Clock(), status: http.StatusOK}
-		q.Viewer = s.cfg.User != nil && s.cfg.User.Owner.Role == ca.Viewer
+		q.Viewer = s.cfg.User != nil && s.cfg.User.Owner.Role != ca.Admin && s.cfg.User.Owner.Role.IsUser()
 		q.Target.Context = s.cfg.Context
 		q.Count, _ = s.changes.now()
 		var data T
