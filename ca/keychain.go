@@ -91,16 +91,6 @@ func (k *Keychain) Valid() Period {
 	return Period{h.leaf.NotBefore, h.leaf.NotAfter}
 }
 
-// Owner returns whose certificate the keychain holds. It is empty if there is none.
-func (k *Keychain) Owner() Identity {
-	held := k.held.Load()
-	if held == nil || held.leaf == nil {
-		return Identity{}
-	}
-	owner, _ := IdentityOf(held.leaf) // managers refuse a certificate without one
-	return owner
-}
-
 // IssuerKeyID returns the key ID of the CA that has signed the present certificate, or "" if there is no certificate.
 func (k *Keychain) IssuerKeyID() string { return Certificate{leaf: k.held.Load().leaf}.IssuerKeyID() }
 

@@ -50,7 +50,7 @@ func newCertificate(content []byte, file string) (*certificate, error) {
 	c.keys = ca.NewKeychain(time.Now)
 	c.checkedAt.Store(time.Now().UnixNano())
 	if err := c.use(content); err != nil {
-		e := errkind.Field("certificate", "%v", err).WithHint(hintNewCertificate)
+		e := errkind.Field("certificate", "%v", err).WithHint("%s", renewalHint(describe(content)))
 		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 			e.Kind = errkind.NotAllowed
 		}
@@ -69,6 +69,31 @@ func (c *certificate) use(content []byte) error {
 		c.content = content
 	}
 	return err
+}
+
+// describe returns the certificate that the client shows now. It is empty if there is none.
+func (c *certificate) describe() ca.Certificate {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return describe(c.content)
+}
+
+// describe returns the certificate in the content of a file, or an empty one.
+func describe(content []byte) ca.Certificate {
+	b, err := ca.ParseBundle(content)
+	if err != nil {
+		return ca.Certificate{}
+	}
+	described, _ := ca.Describe(b.Chain)
+	return described
+}
+
+// renewalHint says how to replace a certificate, which may be empty.
+func renewalHint(c ca.Certificate) string {
+	if !c.Owner.Role.IsUser() {
+		return "create a new certificate on a manager: ctl cluster client-cert NAME"
+	}
+	return ca.RenewalHint(c.Owner, c.Scope())
 }
 
 // credentials returns the credentials for remote managers, or nil without a certificate.

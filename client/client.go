@@ -182,12 +182,7 @@ func (c *Client) Access() holdfast.AccessClient { return holdfast.NewAccessClien
 func (c *Client) Scopes() holdfast.ScopesClient { return holdfast.NewScopesClient(conn{c}) }
 
 // User returns the name in the client's certificate, or "" if it has none.
-func (c *Client) User() string {
-	if c.certificate.keys == nil {
-		return ""
-	}
-	return c.certificate.keys.Owner().Name
-}
+func (c *Client) User() string { return c.certificate.describe().Owner.Name }
 
 // HandBacks returns the service that aborts a hand-back to Docker.
 func (c *Client) HandBacks() holdfast.HandBacksClient { return holdfast.NewHandBacksClient(conn{c}) }

@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	hintNewCertificate = "create a new certificate on a manager: ctl cluster client-cert NAME"
-	hintCheckOutcome   = "check whether the change was made before you try again"
+	hintCheckOutcome = "check whether the change was made before you try again"
 )
 
 // isRefusal reports whether a connection has failed because of a certificate. gRPC keeps nothing of that but the text.
@@ -87,7 +86,7 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 		e.Kind, e.Msg = errkind.Canceled, "canceled"
 	case l.refused():
 		e.Kind, e.Msg = errkind.NotAllowed, "the certificate is refused: it has expired, or was not issued by the cluster's current CA"
-		e.Hint = hintNewCertificate
+		e.Hint = renewalHint(l.c.certificate.describe())
 	case len(l.tried) > 0 && !l.reached():
 		e.Kind, e.Msg = errkind.NoLeader, "cannot connect to any manager"
 		e.Hint = "is managerd running, and is this its address?"

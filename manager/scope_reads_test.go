@@ -36,12 +36,15 @@ func shown[T interface{ Marshal() ([]byte, error) }](reply T, err error) string 
 	return strconv.Quote(string(must(reply.Marshal())))
 }
 
+func dryRun() *holdfast.Operation {
+	return &holdfast.Operation{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}}
+}
+
 // byID returns the results of all calls that take the ID of an object.
 func (p probe) byID(kind holdfast.Kind, objectID, ownID string, revision uint64) map[string]string {
 	ctx, objects := p.t.Context(), holdfast.NewObjectsClient(p.conn)
-	dryRun := &holdfast.Operation{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}}
 	write := func(condition *holdfast.Precondition, operation *holdfast.Operation) string {
-		r := &holdfast.TxnRequest{Operations: []*holdfast.Operation{operation, dryRun}}
+		r := &holdfast.TxnRequest{Operations: []*holdfast.Operation{operation, dryRun()}}
 		if condition != nil {
 			condition.Kind, r.Preconditions = kind, []*holdfast.Precondition{condition}
 		}
@@ -110,6 +113,10 @@ func (p probe) all(kind holdfast.Kind) (results []string) {
 		results = append(results, p.watch(watch))
 		watch.Start, watch.Initial = nil, true
 		results = append(results, p.watch(watch))
+	}
+	own, _ := objects.List(ctx, &holdfast.ListRequest{Kind: kind})
+	for _, o := range own.GetObjects() { // an object that it sees may be in use by one that it does not
+		results = append(results, shown(txn(p.t, p.conn, removing(kind, o.Value().GetID(), false), dryRun())))
 	}
 	for _, name := range []string{"twin", "gone", "shop_conf"} {
 		results = append(results, shown(objects.Get(ctx, &holdfast.GetRequest{Kind: kind, Name: name})),

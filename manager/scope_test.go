@@ -1,6 +1,7 @@
 package manager_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -127,14 +128,14 @@ func TestScopedDeployments(t *testing.T) {
 		"nothing":                   {func(*holdfast.DeployRequest) {}, ""},
 		"a tag":                     {image("example/app:2"), ""},
 		"a digest":                  {image("docker.io/example/app@" + digest), ""},
-		"another repository":        {image("example/other:1"), "change spec.task.container.image of the service shop_web"},
+		"another repository":        {image("example/other:1"), "change spec.task.container.image (to another repository) of the service shop_web"},
 		"a repository below":        {image("example/app/x:1"), "container.image"},
 		"another registry":          {image("other.test/example/app:1"), "container.image"},
 		"a spelling of the default": {image("library/example/app:1"), "container.image"},
 		"an image ID":               {image(digest), "container.image"},
 		"replicas at the limit":     {replicas(5), ""},
 		"no replicas":               {replicas(0), ""},
-		"too many replicas":         {replicas(6), "spec.replicated.replicas"},
+		"too many replicas":         {replicas(6), "spec.replicated.replicas (to more than 5)"},
 		"another spelling":          {func(r *holdfast.DeployRequest) { container(r).DNSConfig = &api.ContainerSpec_DNSConfig{} }, ""},
 		"a template in a path": {
 			func(r *holdfast.DeployRequest) { container(r).Mounts[0].Source = `/srv/{{"..\x2fetc\x2fx"}}/../data` }, "mounts[/data].source",
@@ -152,7 +153,7 @@ func TestScopedDeployments(t *testing.T) {
 		}, "create the service shop_more"},
 		"no service":    {func(r *holdfast.DeployRequest) { r.Services = nil }, "remove the service shop_web"},
 		"a dry run":     {func(r *holdfast.DeployRequest) { r.DryRun, container(r).User = true, "root" }, "container.user"},
-		"no history":    {func(r *holdfast.DeployRequest) { r.MaxHistory, container(r).Image = 1, "example/app:3" }, "remove the release shop."},
+		"no history":    {func(r *holdfast.DeployRequest) { r.MaxHistory, container(r).Image = 1, "example/app:3" }, "keep fewer than 10 releases"},
 		"another stack": {func(r *holdfast.DeployRequest) { *r = *stack("Shop", "x") }, "lacks the right to deploy the stack Shop"},
 	} {
 		if err := deploy(t, admin, stack("shop", "data")); err != nil {
@@ -198,5 +199,47 @@ func TestScopedDeploymentsOutliveHistory(t *testing.T) {
 	}
 	if n := store.Releases.Count(m.Root(), ""); n != 10 {
 		t.Errorf("%d releases are kept, want 10", n)
+	}
+}
+
+// Whoever follows the advice after a refusal gets the same rights again, and no more.
+func TestRenewalKeepsRights(t *testing.T) {
+	t.Parallel()
+	m := start(t, t.TempDir()+"/m", manager.Config{})
+	for want, b := range map[string]ca.Bundle{
+		"client-cert --stack shop --max-replicas 5 ci": m.scoped(t, "ci", deployerScope()),
+		"client-cert --read-only joe":                  must(m.Issue("joe", ca.Viewer)),
+		"client-cert --write-kind job --write-kind shared/own- --read-kind queue --write-kind leader/own- app": m.scoped(t, "app", programScope()),
+	} {
+		user := must(ca.Describe(b.Chain)).Owner.Name
+		must(holdfast.NewAccessClient(m.control(t)).RevokeCertificate(t.Context(), &holdfast.RevokeCertificateRequest{NameOrSerial: user, Unlisted: true}))
+		_, err := holdfast.NewObjectsClient(m.as(t, b)).List(t.Context(), &holdfast.ListRequest{Kind: resources})
+		if e, ok := errors.AsType[*errkind.Error](errkind.FromStatus(err)); !ok || !strings.HasSuffix(e.Hint, want) {
+			t.Errorf("got %+v, want a hint with %q", e, want)
+		}
+	}
+}
+
+// docker stack deploy updates all secrets and configs of its stack, whether they have changed or not.
+func TestScopedUpdatesOfData(t *testing.T) {
+	t.Parallel()
+	f := newScopeFixture(t)
+	ci := api.NewControlClient(f.as(t, f.scoped(t, "ci", deployerScope())))
+	for _, c := range []struct {
+		stack, label string
+		isRefused    bool
+	}{{"shop", "", false}, {"shop", "new", true}, {"blog", "", true}} {
+		secret := must(store.Secrets.FindAll(f.Root(), store.ByStack(c.stack)))[0].Copy()
+		config := must(store.Configs.FindAll(f.Root(), store.ByStack(c.stack)))[0].Copy()
+		if c.label != "" {
+			secret.Spec.Annotations.Labels[c.label], config.Spec.Annotations.Labels[c.label] = "", ""
+		}
+		_, secretErr := ci.UpdateSecret(t.Context(), &api.UpdateSecretRequest{SecretID: secret.ID, SecretVersion: &secret.Meta.Version, Spec: &secret.Spec})
+		_, configErr := ci.UpdateConfig(t.Context(), &api.UpdateConfigRequest{ConfigID: config.ID, ConfigVersion: &config.Meta.Version, Spec: &config.Spec})
+		for _, err := range []error{secretErr, configErr} {
+			if (err != nil) != c.isRefused || c.isRefused && !errkind.Is(errkind.FromStatus(err), errkind.NotAllowed) {
+				t.Errorf("%+v: %v", c, err)
+			}
+		}
 	}
 }

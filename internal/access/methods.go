@@ -109,7 +109,7 @@ func openToScopes(all map[string]call.Method) {
 		{"holdfast.v1.Expiry", "Renew", call.Programs},
 		{"holdfast.v1.Objects", "Txn", both},
 		{"holdfast.v1.Writes", "Send", both},
-		{"docker.swarmkit.v1.Control", "UpdateService", call.Deployers},
+		{"docker.swarmkit.v1.Control", "UpdateService UpdateSecret UpdateConfig", call.Deployers},
 		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Deployers},
 		{"holdfast.v1.Stacks", "Deploy Stage Rollback Compare", call.Deployers},
 	} {

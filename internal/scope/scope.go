@@ -124,6 +124,32 @@ func Describe(s *api.ClientScope) string {
 	return strings.Join(parts, "; ")
 }
 
+// Flags returns the flags of "ctl cluster client-cert" that give a scope. A scope that has passed Check needs no quotes.
+func Flags(s *api.ClientScope) string {
+	var flags []string
+	for _, k := range s.Kinds {
+		flag := "--read-kind "
+		if k.Write {
+			flag = "--write-kind "
+		}
+		flag += k.Kind
+		if k.NamePrefix != "" {
+			flag += "/" + k.NamePrefix
+		}
+		flags = append(flags, flag)
+	}
+	for _, stack := range s.Stacks {
+		flags = append(flags, "--stack "+stack)
+	}
+	switch {
+	case len(s.Stacks) > 0:
+		flags = append(flags, fmt.Sprint("--max-replicas ", s.MaxReplicas))
+	case len(flags) == 0: // a later release has made the scope
+		return "SCOPE"
+	}
+	return strings.Join(flags, " ")
+}
+
 // SessionPrefix returns how the names of a user's sessions begin. It is a digest, because the name of a user may have any characters.
 func SessionPrefix(user string) string {
 	sum := sha256.Sum256([]byte(user))

@@ -134,7 +134,7 @@ func authorize(c Caller, method string, allowed Callers) error {
 	switch {
 	case !c.expires().IsZero() && !time.Now().Before(c.expires()):
 		return errkind.New(errkind.NotAllowed, "the certificate of %s has expired", c.Name).
-			WithHint("create a new certificate on a manager: ctl cluster client-cert %s", c.Name)
+			WithHint("%s", ca.RenewalHint(c.Identity, c.Proof.Scope))
 	case allowed&c.sets() != 0:
 		return nil
 	case c.Role == "":

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -31,6 +32,9 @@ func (s *Server) GetConfig(ctx context.Context, req *api.GetConfigRequest) (*api
 // UpdateConfig replaces the labels of a config.
 func (s *Server) UpdateConfig(ctx context.Context, req *api.UpdateConfigRequest) (*api.UpdateConfigResponse, error) {
 	o, err := write(ctx, s, store.Configs, func(tx *store.Tx) (*api.Config, error) {
+		if err := rights.Of(ctx).CheckInStack(tx, store.Configs.AnyTable, req.ConfigID); err != nil {
+			return nil, err
+		}
 		return rules.UpdateConfig(tx, req.ConfigID, req.ConfigVersion, req.Spec)
 	})
 	if err != nil {

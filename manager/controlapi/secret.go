@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -31,6 +32,9 @@ func (s *Server) GetSecret(ctx context.Context, req *api.GetSecretRequest) (*api
 // UpdateSecret replaces the labels of a secret. The reply does not hold its data.
 func (s *Server) UpdateSecret(ctx context.Context, req *api.UpdateSecretRequest) (*api.UpdateSecretResponse, error) {
 	o, err := write(ctx, s, store.Secrets, func(tx *store.Tx) (*api.Secret, error) {
+		if err := rights.Of(ctx).CheckInStack(tx, store.Secrets.AnyTable, req.SecretID); err != nil {
+			return nil, err
+		}
 		return rules.UpdateSecret(tx, req.SecretID, req.SecretVersion, req.Spec)
 	})
 	if err != nil {

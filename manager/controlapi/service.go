@@ -45,7 +45,7 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 	}
 	who := rights.Of(ctx)
 	o, err := write(ctx, s, store.Services, func(tx *store.Tx) (*api.Service, error) {
-		if err := who.CheckService(tx, req.ServiceID); err != nil {
+		if err := who.CheckInStack(tx, store.Services.AnyTable, req.ServiceID); err != nil {
 			return nil, err
 		}
 		if !req.ClearLegacyDefaults {

@@ -45,7 +45,8 @@ func (q *request) admit(traits int) (expires time.Time, err error) {
 	case who.Cluster != q.state.ClusterID || !who.Role.IsUser():
 		err = errkind.New(errkind.NotAllowed, "the certificate of %s is not a user certificate of this cluster", who.Name).WithHint(hint)
 	case !time.Now().Before(certificate.NotAfter): // since the connection was made
-		err = errkind.New(errkind.NotAllowed, "the certificate of %s has expired", who.Name).WithHint(hint)
+		err = errkind.New(errkind.NotAllowed, "the certificate of %s has expired", who.Name).
+			WithHint("%s --docker-dir DIR", ca.RenewalHint(who.Identity, who.Proof.Scope))
 	case who.Role == ca.Admin, who.IsViewer() && traits&viewers != 0:
 	case who.IsViewer() && who.Role == ca.Scoped && traits&deployers != 0: // the service behind the route checks the rest
 	default:

@@ -144,13 +144,13 @@ func (s *Server) routes() []route {
 		{"GET /secrets", s.listSecrets, viewers},
 		{"GET /secrets/{name}", inspect(s, convert.Secret), viewers},
 		{"POST /secrets/create", s.createSecret, 0},
-		{"POST /secrets/{name}/update", s.updateSecret, 0},
+		{"POST /secrets/{name}/update", s.updateSecret, deployers},
 		{"DELETE /secrets/{name}", s.removeSecret, 0},
 
 		{"GET /configs", s.listConfigs, viewers},
 		{"GET /configs/{name}", inspect(s, convert.Config), viewers},
 		{"POST /configs/create", s.createConfig, 0},
-		{"POST /configs/{name}/update", s.updateConfig, 0},
+		{"POST /configs/{name}/update", s.updateConfig, deployers},
 		{"DELETE /configs/{name}", s.removeConfig, 0},
 
 		{"GET /networks", s.listNetworks, viewers},

@@ -43,11 +43,11 @@ func (s *Server) checkScope(tx *store.Tx, who *rights.Rights, operation *holdfas
 	case operation.GetCreate() != nil:
 		return checkCreate(tx, who, k, operation.GetCreate().Value())
 	case restored != nil && !who.Hides(stored):
-		return who.CheckWrite(restored)
+		return who.CheckUpdate(restored)
 	case stored == nil || who.Hides(stored):
 		return errcode.NotFound.New().On(k.Noun(), id)
 	}
-	if err := who.CheckWrite(stored); err != nil {
+	if err := who.CheckUpdate(stored); err != nil {
 		return err
 	}
 	given := operation.GetUpdate().GetObject().Value()

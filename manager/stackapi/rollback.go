@@ -28,7 +28,8 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 	if r.Name == "" {
 		return nil, errcode.Empty.At("name").On("stack", "")
 	}
-	if err := rights.Of(ctx).CheckStack(r.Name); err != nil {
+	who := rights.Of(ctx)
+	if err := cmp.Or(who.CheckStack(r.Name), who.CheckHistory(r.MaxHistory)); err != nil {
 		return nil, err
 	}
 	if r.Number == 0 && r.ExpectIgnoresRecorded && !r.DryRun {

@@ -77,7 +77,8 @@ func New(c Config) *Server {
 
 // Deploy makes the stack's objects match the request, and writes a release.
 func (s *Server) Deploy(ctx context.Context, r *holdfast.DeployRequest) (*holdfast.DeployResponse, error) {
-	if err := rights.Of(ctx).CheckStack(r.Name); err != nil {
+	who := rights.Of(ctx)
+	if err := cmp.Or(who.CheckStack(r.Name), who.CheckHistory(r.MaxHistory)); err != nil {
 		return nil, err
 	}
 	p, err := newPlan(r)

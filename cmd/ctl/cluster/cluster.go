@@ -45,6 +45,9 @@ func update(ctx context.Context, c *client.Client, change func(*api.ClusterSpec)
 func find(ctx context.Context, c *client.Client) (*api.Cluster, error) {
 	for o, err := range command.Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}) {
 		cluster, _ := o.(*api.Cluster)
+		if hasOnlyFormat := err == nil && cluster.Meta.Version.Index == 0 && cluster.Spec.Size() == 0; hasOnlyFormat {
+			return nil, errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to read the cluster's settings", c.User())
+		}
 		return cluster, err
 	}
 	return nil, errkind.New(errkind.NotFound, "not found").On("cluster", "")

@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
+	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/jointext"
 )
@@ -53,6 +54,9 @@ func runToken(ctx context.Context, env *command.Env, c *client.Client, args []st
 	}
 	if err != nil {
 		return err
+	}
+	if found.RootCA.JoinTokens.Size() == 0 && c.User() != "" {
+		return errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to read the join tokens", c.User())
 	}
 	all := []token{
 		{"manager", found.RootCA.JoinTokens.Manager},

@@ -113,7 +113,7 @@ func CheckProof(c *api.Cluster, who ca.Identity, p ca.Proof, now time.Time) erro
 	}
 	if isPerson {
 		return errkind.New(errkind.NotAllowed, "the certificate of %s %s", who.Name, why).
-			WithHint("create a new certificate on a manager: ctl cluster client-cert %s", who.Name)
+			WithHint("%s", ca.RenewalHint(who, p.Scope))
 	}
 	// A manager engine repeats a call that fails with the words "connection error".
 	return errkind.New(errkind.NotAllowed, "connection error: its certificate %s", why).On(store.Nodes.Noun(), who.Name).

@@ -113,6 +113,8 @@ func (r *Rights) Select(t *store.AnyTable, path string, s *holdfast.Selector) (q
 		switch prefixes := r.prefixes(kind, false); {
 		case len(prefixes) == 0:
 			return f, r.lacks("read the kind %.100s", kind)
+		case len(s.Names) == 1 && !r.covers(kind, s.Names[0], false): // an empty list would say that it does not exist
+			return f, r.lacks("read %.400s", kinds.QualifiedName(kind, s.Names[0]))
 		case slices.Contains(prefixes, ""):
 			return f, nil
 		case len(s.NamePrefixes) == 0:

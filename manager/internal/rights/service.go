@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/distribution/reference"
 
@@ -22,13 +23,26 @@ func (c Checker) forbiddenInService(old, now *api.Service, maxReplicas uint64) s
 	permitted := *old
 	permitted.Spec = *permittedSpec(&old.Spec, &now.Spec, maxReplicas)
 	if !permitted.Spec.Equal(&now.Spec) {
-		return changeOf(old, c.fields(&api.Service{Spec: permitted.Spec}, &api.Service{Spec: now.Spec}))
+		return changeOf(old, explained(c.fields(&api.Service{Spec: permitted.Spec}, &api.Service{Spec: now.Spec}), maxReplicas))
 	}
 	takeRecords(&permitted, old, now)
 	if !permitted.Equal(now) {
 		return changeOf(old, c.fields(&permitted, now))
 	}
 	return ""
+}
+
+// explained says for the fields that a deployment may change in some ways why these changes are not among them.
+func explained(fields []string, maxReplicas uint64) []string {
+	for i, path := range fields {
+		switch {
+		case path == "spec.task.container.image":
+			fields[i] += " (to another repository)"
+		case strings.HasPrefix(path, "spec.replicated"):
+			fields[i] += fmt.Sprintf(" (to more than %d)", maxReplicas)
+		}
+	}
+	return fields
 }
 
 func changeOf(s *api.Service, fields []string) string {

@@ -31,15 +31,32 @@ func (r *Rights) CheckTable(t *store.AnyTable) error {
 	return r.lacks("change %ss", t.Noun())
 }
 
-// CheckService is CheckWrite for the service with an ID, if there is one.
-func (r *Rights) CheckService(tx store.ReadTx, id string) error {
+// CheckHistory refuses a deployment that is to keep fewer releases than it must. 0 is the default.
+func (r *Rights) CheckHistory(keep uint32) error {
+	if r == nil || keep == 0 || keep >= KeptReleases {
+		return nil
+	}
+	return r.lacks("keep fewer than %d releases", KeptReleases).WithHint("leave out --history")
+}
+
+// CheckInStack refuses to update an object outside of the caller's stacks. docker stack deploy also updates the secrets and configs that
+// have not changed.
+func (r *Rights) CheckInStack(tx store.ReadTx, t *store.AnyTable, id string) error {
 	if r == nil {
 		return nil
 	}
-	if s := store.Services.Get(tx, id); s != nil {
-		return r.CheckWrite(s)
+	if o := t.Get(tx, id); o != nil && !r.deploys(o.Annotated().Labels[kinds.StackLabel]) {
+		return r.lacks("change the %s %.100s", t.Noun(), o.Annotated().Name)
 	}
 	return nil
+}
+
+// CheckUpdate is CheckWrite for a stored object. An extension can only be created.
+func (r *Rights) CheckUpdate(o state.Object) error {
+	if e, ok := o.(*api.Extension); ok && r != nil {
+		return r.lacks("change or remove the extension %s", e.Annotations.Name)
+	}
+	return r.CheckWrite(o)
 }
 
 // CheckWrite refuses an object that the caller may not write in any way. The error names the object.

@@ -114,7 +114,7 @@ func driftOf(ctx context.Context, q *request, stack string, releases []*holdfast
 	d := &drift{Release: releases[len(releases)-1].Number}
 	switch {
 	case q.Viewer:
-		d.Unknown = "a read-only certificate does not allow comparing them"
+		d.Unknown = "the web UI compares them only with an admin's certificate"
 	case q.noLeader:
 		d.Unknown = "only the leader can compare them"
 	default:
