@@ -9,12 +9,20 @@ import (
 	"holdfast/test/differential/world"
 )
 
-// difference is an intended difference from Swarm. docs/differences.md says what each one means for users.
+// difference is an intended difference from Swarm. TestReference writes the list to the manual.
 type difference struct {
 	name string
+	explanation
 	// allows returns whether the difference can occur in a situation, and how far each aspect may then differ. Keep both narrow: what
 	// they allow, the test cannot find.
 	allows func(c *situation) (bool, bounds)
+}
+
+// explanation describes a difference to users, in Markdown.
+type explanation struct {
+	when  string // the situation
+	swarm string // what Swarm does in it
+	ours  string // what Holdfast does in it
 }
 
 // differences returns the list of all intended differences.
@@ -25,7 +33,11 @@ func differences() []difference {
 
 func inRestarts() []difference {
 	return []difference{
-		{"backoff", func(c *situation) (bool, bounds) {
+		{"backoff", explanation{
+			when:  "A service has `--restart-max-delay`, and its tasks repeatedly fail less than a minute after they start.",
+			swarm: "Has no such option, and always restarts tasks after the same delay.",
+			ours:  "Doubles the restart delay, up to the given maximum.",
+		}, func(c *situation) (bool, bounds) {
 			most := int(c.spec.RestartMaxDelay.GetSeconds())
 			times := backedOff(c.restartDelay(), most, max(1, len(words(c.ours[world.Starts]))))
 			starts := len(words(c.ours[world.StartedAt])) // each is judged by its time
@@ -33,11 +45,19 @@ func inRestarts() []difference {
 				world.StartedAt: times, world.EndedAt: times, world.Starts: between(starts, starts), world.Created: between(starts, starts+1),
 			}
 		}},
-		{"attempts-are-kept", func(c *situation) (bool, bounds) {
+		{"attempts-are-kept", explanation{
+			when:  "A service with `max_attempts` is scaled.",
+			swarm: "Resets the count of restart attempts.",
+			ours:  "Keeps the count of restart attempts.",
+		}, func(c *situation) (bool, bounds) {
 			attempts := int(c.spec.Task.Restart.MaxAttempts)
 			return attempts > 0 && c.has("update") && !c.updates(), fewerRuns(attempts - 1)
 		}},
-		{"engine-restart", func(c *situation) (bool, bounds) {
+		{"engine-restart", explanation{
+			when:  "Containers stop because their engine stops.",
+			swarm: "Applies the restart policy, so a service with `on-failure` can lose a task.",
+			ours:  "Sets the state of the tasks to `orphaned`. Replaces them immediately, unless the restart condition is `none`.",
+		}, func(c *situation) (bool, bounds) {
 			b := bounds{
 				world.StartedAt: earlier(c.restartDelay()), world.History: renamed("shutdown/orphaned", "shutdown/failed", "shutdown/complete"),
 			}
@@ -46,7 +66,13 @@ func inRestarts() []difference {
 			}
 			return c.has("start"), b
 		}},
-		{"one-copy", func(c *situation) (bool, bounds) {
+		{"one-copy", explanation{
+			when: "The update order is stop-first, and the previous task in a slot is still stopping.",
+			swarm: "Waits at most a minute, and then starts the next task. Scaling, a second update, an eviction or a leader " +
+				"election cuts this wait short.",
+			ours: "Waits for the previous task to stop, even if this takes the whole stop grace period. If the engine has not " +
+				"reported by then that the task has stopped, Holdfast waits one more minute.",
+		}, func(c *situation) (bool, bounds) {
 			wait := later(c.stopTime() + 1)
 			stopsFirst := !c.updates() || c.config().Order == api.UpdateConfig_STOP_FIRST
 			if c.updateFails() && c.rollsBack() && c.spec.Rollback.Order == api.UpdateConfig_STOP_FIRST && c.ours[world.Copies] == "2" {
@@ -56,7 +82,11 @@ func inRestarts() []difference {
 			return c.swarm[world.Copies] == "2" && c.ours[world.Copies] == "1" && c.stopTime() > 0 && stopsFirst,
 				bounds{world.Copies: is("1"), world.StartedAt: wait, world.UpdatedAt: wait}
 		}},
-		{"restart-on-a-paused-node", func(c *situation) (bool, bounds) {
+		{"restart-on-a-paused-node", explanation{
+			when:  "A task of a global service ends on a paused node.",
+			swarm: "Sets the desired state of the task to `shutdown` immediately.",
+			ours:  "Sets the desired state to `shutdown` when it can replace the task.",
+		}, func(c *situation) (bool, bounds) {
 			return c.spec.GetGlobal() != nil && c.has("pause") && c.has("exit"), bounds{world.Tasks: added(c.count("exit"), "running/failed")}
 		}},
 	}
@@ -64,7 +94,11 @@ func inRestarts() []difference {
 
 func inHistory() []difference {
 	return []difference{
-		{"history-is-not-cut-to-attempts", func(c *situation) (bool, bounds) {
+		{"history-is-not-cut-to-attempts", explanation{
+			when:  "The history limit is higher than `max_attempts` plus one.",
+			swarm: "Keeps only `max_attempts` plus one tasks in each slot.",
+			ours:  "Keeps tasks up to the history limit.",
+		}, func(c *situation) (bool, bounds) {
 			attempts, limit := int(c.spec.Task.Restart.MaxAttempts), c.historyLimit()
 			slots := max(1, c.slots(), len(words(c.ours[world.Starts])))
 			// The slot has as many tasks as it has had, up to the limit.
@@ -75,7 +109,11 @@ func inHistory() []difference {
 			}
 			return attempts > 0 && (limit < 0 || limit > attempts+1), bounds{world.History: kept}
 		}},
-		{"history-goes-with-its-slot", func(c *situation) (bool, bounds) {
+		{"history-goes-with-its-slot", explanation{
+			when:  "A service is scaled down.",
+			swarm: "Keeps the ended tasks of the removed slots.",
+			ours:  "Deletes the ended tasks of the removed slots.",
+		}, func(c *situation) (bool, bounds) {
 			if !c.scalesDown() {
 				return false, nil
 			}
@@ -94,22 +132,38 @@ func inHistory() []difference {
 
 func inUpdates() []difference {
 	return []difference{
-		{"first-tasks-are-monitored", func(c *situation) (bool, bounds) {
+		{"first-tasks-are-monitored", explanation{
+			when:  "An update has several batches.",
+			swarm: "Continues as soon as the first new tasks are running.",
+			ours:  "Waits until the first new tasks have stayed up for the monitor period, but at most 30 seconds.",
+		}, func(c *situation) (bool, bounds) {
 			wait := later(min(c.monitor(), 30) - c.updateDelay())
 			if c.failsSoon() { // none outlasts the monitor period, so each batch is the first
 				wait = later(c.slots() * c.image().Run)
 			}
 			return c.inBatches() && c.monitor() > c.updateDelay(), bounds{world.StartedAt: wait, world.EndedAt: wait, world.UpdatedAt: wait}
 		}},
-		{"completes-sooner", func(c *situation) (bool, bounds) {
+		{"completes-sooner", explanation{
+			when:  "An update has a delay.",
+			swarm: "After the last task, waits for the delay and then for the monitor period.",
+			ours:  "Lets the delay and the monitor period overlap.",
+		}, func(c *situation) (bool, bounds) {
 			return c.updates() && c.updateDelay() > 0, bounds{world.UpdatedAt: earlier(c.updateDelay() + 1)}
 		}},
-		{"idle-slots-first", func(c *situation) (bool, bounds) {
+		{"idle-slots-first", explanation{
+			when:  "Tasks with an outdated spec have failed.",
+			swarm: "Replaces these tasks when the update reaches them, or after the restart delay.",
+			ours:  "Replaces these tasks immediately.",
+		}, func(c *situation) (bool, bounds) {
 			idle := c.updates() && (c.has("exit") || c.before.ours[world.Containers] == "") && c.config().Parallelism > 0
 			sooner := earlier(len(words(c.ours[world.Starts])) * (c.updateDelay() + c.startTime() + c.restartDelay() + 1))
 			return idle, bounds{world.StartedAt: sooner, world.UpdatedAt: sooner}
 		}},
-		{"updates-keep-their-timers", func(c *situation) (bool, bounds) {
+		{"updates-keep-their-timers", explanation{
+			when:  "A leader election or scaling interrupts an update.",
+			swarm: "Discards the timers of the current update delay and monitor period.",
+			ours:  "Keeps both timers.",
+		}, func(c *situation) (bool, bounds) {
 			wait := later(c.updateDelay())
 			b := bounds{world.StartedAt: wait, world.EndedAt: wait, world.UpdatedAt: later(c.stopTime() + c.monitor())}
 			if c.failsSoon() {
@@ -117,7 +171,12 @@ func inUpdates() []difference {
 			}
 			return c.updates() && (c.has("elect") || c.count("update") > 1), b
 		}},
-		{"start-first-keeps-its-successor", func(c *situation) (bool, bounds) {
+		{"start-first-keeps-its-successor", explanation{
+			when: "In a start-first update, the new task is not yet healthy. Then a leader election occurs, or the old task " +
+				"crashes.",
+			swarm: "Stops the old task too early, or starts a second new task.",
+			ours:  "Waits for the new task.",
+		}, func(c *situation) (bool, bounds) {
 			b := fewerRuns(c.count("exit"))
 			if c.has("elect") {
 				wait := later(c.startTime())
@@ -125,7 +184,11 @@ func inUpdates() []difference {
 			}
 			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && c.has("elect", "exit"), b
 		}},
-		{"start-first-keeps-the-first-batch", func(c *situation) (bool, bounds) {
+		{"start-first-keeps-the-first-batch", explanation{
+			when:  "The first new tasks of a start-first update are running.",
+			swarm: "Stops their old tasks immediately, and so loses them if the new tasks exit.",
+			ours:  "Keeps the old tasks until the new ones have stayed up for the monitor period, but at most 30 seconds.",
+		}, func(c *situation) (bool, bounds) {
 			if !c.updates() || c.spec.Update.GetOrder() != api.UpdateConfig_START_FIRST {
 				return false, nil
 			}
@@ -135,7 +198,11 @@ func inUpdates() []difference {
 			}
 			return true, b
 		}},
-		{"host-port-stops-first", func(c *situation) (bool, bounds) {
+		{"host-port-stops-first", explanation{
+			when:  "In a start-first update, a task publishes a port in `host` mode, and that port is not free on any other node.",
+			swarm: "Waits indefinitely.",
+			ours:  "Stops the old task first, and reports this in the update status.",
+		}, func(c *situation) (bool, bounds) {
 			n := c.slots()
 			swarmWaits := len(c.spec.Endpoint.GetPorts()) > 0 && c.swarm[world.Starts] == ""
 			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && swarmWaits, moreRuns(n).and(bounds{
@@ -148,17 +215,30 @@ func inUpdates() []difference {
 
 func inUpdateStatus() []difference {
 	return []difference{
-		{"nothing-left-to-update", func(c *situation) (bool, bounds) {
+		{"nothing-left-to-update", explanation{
+			when:  "Scaling to 0 or a rollback leaves no task to replace.",
+			swarm: "Clears the update status, or waits for the monitor period.",
+			ours:  "Completes the update immediately.",
+		}, func(c *situation) (bool, bounds) {
 			if c.has("rollback") {
 				return c.ours[world.Created] == "0", bounds{world.UpdatedAt: earlier(c.monitor())}
 			}
 			return c.updates() && c.scalesDown() && c.ours[world.Tasks] == "", bounds{world.Update: instead("completed", world.NoUpdate)}
 		}},
-		{"nodes-fail-no-update", func(c *situation) (bool, bounds) {
+		{"nodes-fail-no-update", explanation{
+			when:  "The node of a new task is drained or lost during the monitor period.",
+			swarm: "Marks the update as failed if the node was drained. Does not monitor the replacement task.",
+			ours:  "Monitors the replacement task.",
+		}, func(c *situation) (bool, bounds) {
 			return c.updates() && !c.failsSoon() && (c.has("drain") || c.losesNode()),
 				bounds{world.Update: instead("completed", "paused"), world.UpdatedAt: later(c.monitor())}
 		}},
-		{"exit-0-is-no-failure", func(c *situation) (bool, bounds) {
+		{"exit-0-is-no-failure", explanation{
+			when: "A new task exits with code 0, and the restart condition is `none`. Or the condition is `on-failure`, and the " +
+				"service publishes no port.",
+			swarm: "Fails the update.",
+			ours:  "Completes the update.",
+		}, func(c *situation) (bool, bounds) {
 			return c.updates() && c.image().Run > 0 && c.image().Exit == 0 && !c.restarts(api.RestartPolicy_ANY),
 				bounds{world.Update: instead("completed", "paused")}
 		}},
@@ -167,19 +247,31 @@ func inUpdateStatus() []difference {
 
 func inFailedUpdates() []difference {
 	return []difference{
-		{"failed-updates-stop-at-once", func(c *situation) (bool, bounds) {
+		{"failed-updates-stop-at-once", explanation{
+			when:  "The new tasks of an update fail.",
+			swarm: "May replace more tasks before it pauses or rolls back the update.",
+			ours:  "Pauses or rolls back the update immediately.",
+		}, func(c *situation) (bool, bounds) {
 			if !c.updateFails() {
 				return false, nil
 			}
 			return true, afterFailedUpdate(c)
 		}},
-		{"failed-task-stays-visible", func(c *situation) (bool, bounds) {
+		{"failed-task-stays-visible", explanation{
+			when:  "A new task fails permanently, and the history limit is 1.",
+			swarm: "May delete the task, including its error message.",
+			ours:  "Keeps the task.",
+		}, func(c *situation) (bool, bounds) {
 			onlyTheNewTasks := func(ours, _ []string) bool {
 				return len(ours) == number(c.ours[world.Created]) && apartFrom("shutdown/failed", "shutdown/rejected")(ours, nil)
 			}
 			return c.updates() && c.failsSoon() && c.historyLimit() == 1, bounds{world.History: onlyTheNewTasks}
 		}},
-		{"continue-tries-each-slot-once", func(c *situation) (bool, bounds) {
+		{"continue-tries-each-slot-once", explanation{
+			when:  "New tasks fail before they are running, the failure action is `continue`, and the restart condition is `none`.",
+			swarm: "Retries the slots. With start-first, it retries them indefinitely.",
+			ours:  "Honors the restart condition.",
+		}, func(c *situation) (bool, bounds) {
 			if !c.updates() || !c.failsSoon() || c.spec.Update.FailureAction != api.UpdateConfig_CONTINUE {
 				return false, nil
 			}
@@ -225,7 +317,11 @@ func afterFailedUpdate(c *situation) bounds {
 
 func inStatusAfterFailures() []difference {
 	return []difference{
-		{"global-rollbacks-complete", func(c *situation) (bool, bounds) {
+		{"global-rollbacks-complete", explanation{
+			when:  "A global service is rolled back after all its tasks have ended.",
+			swarm: "Stays at `rollback_started`, or reports `completed`.",
+			ours:  "Reports `rollback_completed`.",
+		}, func(c *situation) (bool, bounds) {
 			if c.spec.GetGlobal() == nil || c.before == nil {
 				return false, nil
 			}
@@ -234,7 +330,11 @@ func inStatusAfterFailures() []difference {
 			byHand := c.has("rollback") && c.before.updateFails() && c.ours[world.Containers] == c.swarm[world.Containers]
 			return restored || byHand, bounds{world.Update: instead("rollback_completed", "rollback_started", "completed")}
 		}},
-		{"completed-means-running", func(c *situation) (bool, bounds) {
+		{"completed-means-running", explanation{
+			when:  "No task is running after a rollback, or after an update with the failure action `continue`.",
+			swarm: "Reports the rollback or update as completed.",
+			ours:  "Reports it as completed only when the tasks are running.",
+		}, func(c *situation) (bool, bounds) {
 			b := bounds{}
 			switch idle := c.ours[world.Containers] == ""; {
 			case idle && c.rollsBack():
@@ -254,11 +354,19 @@ func inStatusAfterFailures() []difference {
 
 func inHeldUpdates() []difference {
 	return []difference{
-		{"progress-deadline", func(c *situation) (bool, bounds) {
+		{"progress-deadline", explanation{
+			when:  "An update with `--update-progress-deadline` makes no progress.",
+			swarm: "Has no such option, and waits indefinitely.",
+			ours:  "Reports what the update is waiting for, and fails the update at the deadline.",
+		}, func(c *situation) (bool, bounds) {
 			stuck := c.before != nil && c.before.ours[world.Update] == "updating" && c.ours[world.Starts] == ""
 			return stuck && c.config().GetProgressDeadline() != nil, bounds{world.Update: instead("paused", "updating")}
 		}},
-		{"held-updates-do-not-spread", func(c *situation) (bool, bounds) {
+		{"held-updates-do-not-spread", explanation{
+			when:  "A service with a paused update is scaled, or one of its old tasks ends.",
+			swarm: "Creates the new task with the new spec. Scaling also resumes the update.",
+			ours:  "Creates the new task with the spec from before the update, and leaves the update paused.",
+		}, func(c *situation) (bool, bounds) {
 			if c.before == nil || c.before.ours[world.Update] != "paused" || c.updates() {
 				return false, nil
 			}
@@ -278,32 +386,58 @@ func inHeldUpdates() []difference {
 
 func inNodeLoss() []difference {
 	return []difference{
-		{"no-restart-delay-for-lost-nodes", func(c *situation) (bool, bounds) {
+		{"no-restart-delay-for-lost-nodes", explanation{
+			when:  "A node is down.",
+			swarm: "Replaces the tasks of the node after the restart delay.",
+			ours:  "Waits at most 5 seconds before it replaces the tasks.",
+		}, func(c *situation) (bool, bounds) {
 			saved := c.restartDelay() - 5
 			if c.has("exit") { // the lost task was waiting for its restart delay, which Swarm begins again
 				saved = c.restartDelay()
 			}
 			return c.losesNode() && saved > 0, bounds{world.StartedAt: earlier(saved)}
 		}},
-		{"mass-outage", func(c *situation) (bool, bounds) {
+		{"mass-outage", explanation{
+			when: "Most nodes go down at the same time. The difference applies to jobs, to services with volumes, and to services " +
+				"that still run on a remaining node.",
+			swarm: "Moves all tasks of these nodes to the remaining nodes.",
+			ours: "Waits a minute before it moves the tasks, because the nodes may still be running and only the managers may have " +
+				"lost their connection.",
+		}, func(c *situation) (bool, bounds) {
 			canWait := c.hasVolume() || len(words(c.before.spreadAtEnd())) > c.count("cut", "kill", "stop")
 			return c.losesNode() && c.count("cut", "kill", "stop") > 1 && canWait, bounds{world.StartedAt: later(60 - c.restartDelay())}
 		}},
-		{"node-is-back-in-time", func(c *situation) (bool, bounds) {
+		{"node-is-back-in-time", explanation{
+			when:  "A node returns before the successors of its tasks have started.",
+			swarm: "Replaces the tasks of the node anyway.",
+			ours:  "Keeps the tasks of the node.",
+		}, func(c *situation) (bool, bounds) {
 			return c.has("cut") && c.has("heal") && c.ours[world.EndedAt] == "",
 				fewerRuns(c.onOneNode()).and(bounds{world.Available: exactly(c.slots()), world.Spread: is(c.before.spreadAtEnd())})
 		}},
-		{"waits-for-its-node", func(c *situation) (bool, bounds) {
+		{"waits-for-its-node", explanation{
+			when:  "A node that was down returns. One of its tasks belongs to a global service, or has the restart condition `none`.",
+			swarm: "Stops the task.",
+			ours:  "Lets the task keep running.",
+		}, func(c *situation) (bool, bounds) {
 			return c.waitsForNode() && c.before.losesNode() && c.has("heal"), fewerRuns(c.onOneNode()).and(keepsRunning(c.onOneNode()))
 		}},
-		{"replace-after-never", func(c *situation) (bool, bounds) {
+		{"replace-after-never", explanation{
+			when:  "The node of a task with `--replace-after never` is down.",
+			swarm: "Has no such option, and starts a second copy of the task.",
+			ours:  "Waits for the node to return.",
+		}, func(c *situation) (bool, bounds) {
 			n := c.onOneNode()
 			return c.spec.NodeLoss.GetWait() && (c.losesNode() || c.before.losesNode()), fewerRuns(n).and(bounds{
 				world.Containers: shorter(n), world.Tasks: reversed(added(n, "running/running")), world.History: shorter(n),
 				world.Spread: is(c.before.spreadAtEnd()),
 			})
 		}},
-		{"removed-node", func(c *situation) (bool, bounds) {
+		{"removed-node", explanation{
+			when:  "A running node is removed from the cluster.",
+			swarm: "Leaves the containers of the node running, and replaces the tasks after the restart delay.",
+			ours:  "Stops the containers, and replaces the tasks immediately.",
+		}, func(c *situation) (bool, bounds) {
 			n := c.onOneNode()
 			return c.has("remove-node") && !c.before.losesNode(),
 				bounds{world.Containers: shorter(n), world.EndedAt: longer(n), world.StartedAt: earlier(c.restartDelay())}
@@ -313,7 +447,13 @@ func inNodeLoss() []difference {
 
 func inMoves() []difference {
 	return []difference{
-		{"drain-prepares-first", func(c *situation) (bool, bounds) {
+		{"drain-prepares-first", explanation{
+			when:  "A node is drained.",
+			swarm: "Stops all tasks of the node at once.",
+			ours: "If other nodes have room, prepares the successors before it stops the old tasks. The drain follows the service's " +
+				"update order. With stop-first, the update parallelism limits how many tasks move at a time. `ctl node drain` " +
+				"waits until the node is empty.",
+		}, func(c *situation) (bool, bounds) {
 			// Each task waits for those before it, up to the deadline of a drain through Docker's API.
 			wait := later(min(30, sum(words(c.ours[world.Starts]))*(c.startTime()+c.stopTime()+3)))
 			b := bounds{world.Available: more(c.onOneNode()), world.StartedAt: wait, world.EndedAt: wait}
@@ -322,15 +462,28 @@ func inMoves() []difference {
 			}
 			return c.has("drain") && c.spec.GetReplicated() != nil, b
 		}},
-		{"eviction-is-no-failure", func(c *situation) (bool, bounds) {
+		{"eviction-is-no-failure", explanation{
+			when:  "A node no longer meets the placement constraints.",
+			swarm: "Rejects the tasks, and applies the restart policy.",
+			ours:  "Shuts the tasks down, and replaces them immediately.",
+		}, func(c *situation) (bool, bounds) {
 			evicts := c.has("label") && !c.has("exit") && len(c.spec.Task.Placement.Constraints) > 0
 			return evicts, bounds{world.History: renamed("shutdown/shutdown", "shutdown/rejected"), world.StartedAt: earlier(c.restartDelay())}
 		}},
-		{"start-deadline", func(c *situation) (bool, bounds) {
+		{"start-deadline", explanation{
+			when:  "The image pull of a task with `--start-deadline` hangs.",
+			swarm: "Has no such option, and keeps trying on the same node indefinitely.",
+			ours:  "Replaces the task at the deadline, so that it can start on another node.",
+		}, func(c *situation) (bool, bounds) {
 			deadline := int(c.spec.StartDeadline.GetSeconds())
 			return deadline > 0 && c.image().Pull > deadline, bounds{world.Created: exactly(1 + c.seconds()/max(1, deadline))}
 		}},
-		{"stays-with-its-volume", func(c *situation) (bool, bounds) {
+		{"stays-with-its-volume", explanation{
+			when:  "A slot has a local named volume.",
+			swarm: "May move the slot away from its data.",
+			ours: "Prefers the node that has the data. A slot that had to move to another node later returns to its data. It does " +
+				"not return if it has run on the other node for [at least a minute](orchestration.md#data).",
+		}, func(c *situation) (bool, bounds) {
 			if !c.hasVolume() || c.before == nil {
 				return false, nil
 			}
@@ -349,7 +502,11 @@ func inMoves() []difference {
 
 func inJobs() []difference {
 	return []difference{
-		{"stacks-repeat-no-job", func(c *situation) (bool, bounds) {
+		{"stacks-repeat-no-job", explanation{
+			when:  "A stack is deployed again, and the task spec of a job is unchanged.",
+			swarm: "Runs the job again.",
+			ours:  "Does not rerun a completed job.",
+		}, func(c *situation) (bool, bounds) {
 			if c.before == nil || c.spec.Annotations.Labels[kinds.StackLabel] == "" {
 				return false, nil
 			}
@@ -358,21 +515,34 @@ func inJobs() []difference {
 				world.Tasks: is(c.before.ours[world.Tasks]),
 			}
 		}},
-		{"jobs-have-a-history", func(c *situation) (bool, bounds) {
+		{"jobs-have-a-history", explanation{
+			when: "A job is retried or runs again.",
+			swarm: "After a retry, keeps the ended tasks indefinitely. When the job runs again, deletes the tasks of the previous " +
+				"run immediately.",
+			ours: "Keeps the ended tasks up to the history limit, with the desired state `shutdown`.",
+		}, func(c *situation) (bool, bounds) {
 			if c.has("update") && c.before != nil { // the last run becomes history
 				last := c.before.ours[world.Tasks]
 				return c.isJob(), bounds{world.Tasks: is(last), world.History: longer(len(words(last)))}
 			}
 			return c.isJob() && c.has("history") && c.has("exit"), bounds{world.History: shorter(c.count("exit"))}
 		}},
-		{"jobs-leave-their-node", func(c *situation) (bool, bounds) {
+		{"jobs-leave-their-node", explanation{
+			when:  "A task of a replicated job is on a node that is down, or on a node whose drain has exceeded its time limit.",
+			swarm: "Waits for the task.",
+			ours:  "Runs the task on another node.",
+		}, func(c *situation) (bool, bounds) {
 			n := c.onOneNode()
 			return c.spec.GetReplicatedJob() != nil && !c.restarts(api.RestartPolicy_NONE) && (c.losesNode() || c.has("drain")),
 				moreRuns(n).and(bounds{
 					world.Copies: is("1"), world.EndedAt: longer(n), world.Tasks: instead("complete/complete,shutdown/running", "complete/running"),
 				})
 		}},
-		{"global-jobs-give-up", func(c *situation) (bool, bounds) {
+		{"global-jobs-give-up", explanation{
+			when:  "A global job keeps failing.",
+			swarm: "Ignores `max_attempts`.",
+			ours:  "Honors `max_attempts`.",
+		}, func(c *situation) (bool, bounds) {
 			slots, runs := len(words(c.ours[world.Starts])), int(c.spec.Task.Restart.MaxAttempts)+1
 			return c.spec.GetGlobalJob() != nil && runs > 1 && c.failsSoon(), bounds{
 				world.Created: exactly(slots * runs), world.Starts: having(slots, strconv.Itoa(runs), 0),

@@ -1,33 +1,12 @@
 package differential
 
 import (
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"holdfast/test/testcluster"
 )
-
-func TestDocsShowTheList(t *testing.T) {
-	page, err := os.ReadFile("../../docs/differences.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(page), "\n## The orchestrator\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	var shown, listed []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `(.*?)`").FindAllStringSubmatch(section, -1) {
-		shown = append(shown, row[1])
-	}
-	for _, d := range differences() {
-		listed = append(listed, d.name)
-	}
-	if !slices.Equal(shown, listed) {
-		t.Errorf("docs/differences.md shows\n%q, but the list has\n%q", shown, listed)
-	}
-}
 
 func TestEachDifferenceHasAScript(t *testing.T) {
 	all := scripts(t)

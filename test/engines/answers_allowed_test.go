@@ -18,7 +18,7 @@ func (d difference) covers(kind socketKind, at, stock, ours string) bool {
 	return (d.only == "" || d.only == kind) && d.at.MatchString(at) && d.allows(stock, ours)
 }
 
-// allowedDifferences lists all that may differ from a stock swarm. docs/differences.md must describe each entry.
+// allowedDifferences lists all that may differ from a stock swarm. docs/reference/differences.md must describe each entry.
 func allowedDifferences() []difference {
 	return slices.Concat(errorDifferences(), objectDifferences(), []difference{
 		// Holdfast does in one write what Swarm does in several.

@@ -34,7 +34,7 @@ func (m *migration) startHandBack() *testcluster.Process {
 	return m.at.StartCtl("--socket", "unix://"+filepath.Join(m.dir, "control"), "cluster", "hand-back", "--yes")
 }
 
-// TestMigrate does what docs/migrate.md says, with a swarm of three managers and a worker, under writes and requests.
+// TestMigrate does what docs/swarm/migrate.md says, with a swarm of three managers and a worker, under writes and requests.
 func TestMigrate(t *testing.T) {
 	t.Parallel()
 	m := newMigration(t, defaultEngine(), defaultEngine(), defaultEngine())

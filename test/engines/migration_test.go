@@ -35,7 +35,7 @@ func newMigration(t *testing.T, programs ...string) *migration {
 	t.Helper()
 	machines := testcluster.NewMachines(t, len(programs)+2)
 	w := &walk{t: t, socket: "worker1", dir: testcluster.ShortDir(t), seen: map[string]bool{}, managers: &managers{machines: machines}}
-	guide, err := os.ReadFile("../../docs/migrate.md")
+	guide, err := os.ReadFile("../../docs/swarm/migrate.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func (m *migration) started() (all string) {
 func (m *migration) documented(command string) string {
 	m.t.Helper()
 	if !strings.Contains(m.guide, "\n"+command) {
-		m.t.Errorf("docs/migrate.md does not have the command %s", command)
+		m.t.Errorf("docs/swarm/migrate.md does not have the command %s", command)
 	}
 	return command
 }

@@ -147,7 +147,7 @@ func (s *specSite) try(spec any) (stored map[string]string, refusal string) {
 	return stored, ""
 }
 
-// refusedOnPurpose matches the variants that only a stock swarm accepts. docs/differences.md lists them.
+// refusedOnPurpose matches the variants that only a stock swarm accepts. docs/reference/differences.md lists them.
 var refusedOnPurpose = regexp.MustCompile(strings.Join([]string{
 	`(Protocol|PublishMode|Isolation|Consistency|AppArmor.Mode|Seccomp.Mode) = "[Oo]dd`, // words that Docker's API does not have
 	`Nameservers\[0] = `,

@@ -47,7 +47,7 @@ func TestMakeInstall(t *testing.T) {
 		bash -n share/bash-completion/completions/ctl; find share -type f`)
 	for _, want := range []string{
 		"   " + string(commit), "commit " + string(commit), "ExecStart=/opt/hf/bin/managerd follow", ".TH CTL 1", ".TH MANAGERD 1",
-		"_ctl", "managerd.fish", "docs/install.md",
+		"_ctl", "managerd.fish", "docs/operate/install.md",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing in:\n%s", want, out)
@@ -55,11 +55,11 @@ func TestMakeInstall(t *testing.T) {
 	}
 }
 
-// TestClientProgram builds the program of docs/client.md in a module of its own, with that page's commands, and runs it.
+// TestClientProgram builds the program of docs/program/store.md in a module of its own, with that page's commands, and runs it.
 func TestClientProgram(t *testing.T) {
 	prereq.Long(t)
 	root, dir := checkout(t), t.TempDir()
-	page, err := os.ReadFile(filepath.Join(root, "docs", "client.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "program", "store.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

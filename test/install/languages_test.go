@@ -49,7 +49,7 @@ func TestProtosCompile(t *testing.T) {
 	}
 }
 
-// TestNodeProgram runs the program of docs/other-languages.md, and expects the output that the page shows.
+// TestNodeProgram runs the program of docs/program/other-languages.md, and expects the output that the page shows.
 func TestNodeProgram(t *testing.T) {
 	node := nodeWithGRPC(t)
 	program, want := nodeGuide(t)
@@ -89,7 +89,7 @@ func TestNodeProgramWithoutTypeURL(t *testing.T) {
 // nodeGuide returns the program in the guide, and the lines of its output.
 func nodeGuide(t *testing.T) (program string, output []string) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(checkout(t), "docs", "other-languages.md"))
+	page, err := os.ReadFile(filepath.Join(checkout(t), "docs", "program", "other-languages.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
