@@ -5,7 +5,7 @@
 //
 // The decisions are made in internal/reconcile and internal/placement, from the committed state and the time. This package finds out what
 // has to be decided again, and writes the results in transactions of bounded size. A change whose premises no longer hold is left out, and
-// decided again. So a new leader has nothing to rebuild. docs/orchestration.md describes the rules.
+// decided again. So a new leader has nothing to rebuild. docs/reference/orchestration.md describes the rules.
 package controllers
 
 import (

@@ -48,7 +48,7 @@ type pluginEngine struct {
 }
 
 func (e *pluginEngine) follow(t *testing.T, w *worker, stream api.Dispatcher_AssignmentsClient) {
-	const race = 4*time.Second + 100*time.Millisecond // docs/volumes.md names it
+	const race = 4*time.Second + 100*time.Millisecond // the help of ctl volume describes it
 	for m, err := stream.Recv(); err == nil; m, err = stream.Recv() {
 		e.mu.Lock()
 		for _, c := range m.Changes {

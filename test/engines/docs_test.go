@@ -31,7 +31,7 @@ func examplesOf(t *testing.T, page string) (all []example) {
 	return all
 }
 
-// TestExamples runs the commands of docs/services.md on three engines, in their order. Those with the comment "exit code 1" must fail.
+// TestExamples runs the commands of docs/deploy/services.md on three engines, in their order. Those with the comment "exit code 1" must fail.
 func TestExamples(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
@@ -50,7 +50,7 @@ func TestExamples(t *testing.T) {
 		e.must("swarm", "join", "--token", token, machines[3].IP+":2377")
 	}
 	dir := t.TempDir()
-	for _, x := range examplesOf(t, filepath.Join("..", "..", "docs", "services.md")) {
+	for _, x := range examplesOf(t, filepath.Join("..", "..", "docs", "deploy", "services.md")) {
 		if x.file != "" {
 			if err := os.WriteFile(filepath.Join(dir, x.file), []byte(strings.Join(x.lines, "")), 0o600); err != nil {
 				t.Fatal(err)

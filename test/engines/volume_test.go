@@ -51,7 +51,7 @@ func (s volumeSite) says(command, text string) {
 	})
 }
 
-// TestClusterVolume runs the scenario of TestPluginsInStockSwarm. docs/volumes.md lists the differences between the two logs.
+// TestClusterVolume runs the scenario of TestPluginsInStockSwarm. docs/reference/differences.md lists the differences between the two logs.
 func TestClusterVolume(t *testing.T) {
 	s := newVolumeSite(t)
 	release := s.plugins.hold("unpublish")

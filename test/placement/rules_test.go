@@ -12,7 +12,7 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// rules returns the rules of docs/orchestration.md that each revision must keep.
+// rules returns the rules of docs/reference/orchestration.md that each revision must keep.
 func (w *world) rules() []check {
 	return []check{
 		{"copies: no task starts beside its predecessor", w.stopsFirst},

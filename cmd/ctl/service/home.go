@@ -41,7 +41,10 @@ run it. The command waits until the task runs there. A job goes back with its ne
 
 With --accept, the task stays where it is, and the service is no longer reported.
 
-No data is copied or deleted. The volume that the task does not use stays on its node.`,
+No data is copied or deleted. The volume that the task does not use stays on its node.
+
+A service keeps at most 1,000 records of data that was left, and 4 for each slot. If a slot returns before another node
+has become its home, what it wrote there is not reported.`,
 		Example: "  ctl service home db\n  ctl service home --back db\n  ctl service home --accept --slot 2 db",
 		Args:    cobra.MatchAll(usage.ExactArgs(1), func(*cobra.Command, []string) error { return o.check() }),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) (err error) {

@@ -33,6 +33,7 @@ func newLogs(env *command.Env) *cobra.Command {
 If a node's logs are unavailable, the command shows the logs from the other nodes, and then an error that names the
 node.
 
+With --follow, the output includes tasks that are added later, and the command continues if a manager fails.
 On a terminal, control characters other than color codes are filtered out. Use --raw to print the logs unchanged.`,
 		Example: `  ctl service logs --since 10m web
   ctl service logs -f -n 0 web`,

@@ -20,7 +20,9 @@ func newRestore(env *command.Env) *cobra.Command {
 			wait.For(id)
 		}
 	})
-	cmd.Long += "\n\nIf the service exists, its tasks are replaced with those of the earlier version, and the command prints the changes."
+	cmd.Long += "\n\nIf the service exists, its tasks are replaced with those of the earlier version, and the command prints the changes.\n" +
+		"A removed service keeps the outcomes of its versions, and comes back without canaries that were never promoted.\n" +
+		"Both need the change log from the time of its removal. After that, the service gets its last spec."
 	cmd.Flags().BoolVar(&waits, "wait", false, "wait until the tasks are running (default: only on a terminal)")
 	return cmd
 }

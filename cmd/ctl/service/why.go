@@ -17,8 +17,13 @@ import (
 
 func newWhy(env *command.Env) *cobra.Command {
 	return env.WithLocal(&cobra.Command{
-		Use:     "why [flags] NAME|ID",
-		Short:   "Explain why a service is not running as specified",
+		Use:   "why [flags] NAME|ID",
+		Short: "Explain why a service is not running as specified",
+		Long: `Explain why a service is not running as specified. The first line shows the state of the service. Each reason is
+then listed once, with the number of affected tasks.
+
+A task counts as running if its engine has reported that, and its node is not down. Tasks that are still stopping are
+included, so a service may have more running tasks than replicas during an update.`,
 		Example: "  ctl service why web",
 		Args:    usage.ExactArgs(1),
 		RunE:    env.Run(func(ctx context.Context, c *client.Client, args []string) error { return runWhy(ctx, env, c, args[0]) }),

@@ -38,6 +38,8 @@ func newDiff(env *command.Env) *cobra.Command {
 			"  diff NAME --to M              the current stack with release M\n" +
 			"  diff NAME -c FILE             the current stack with the file\n" +
 			"  diff NAME -c FILE --from N    release N with the file\n\n" +
+			"For a config, the diff shows up to 200 changed lines, except to read-only users. For a secret, it shows only a digest.\n" +
+			"That digest uses a random key of the leader, so it cannot confirm a guess, and it changes with the leader.\n\n" +
 			past.DiffExitCodes,
 		Example: "  ctl stack diff shop --from 3\n  ctl stack diff shop -c compose.yml",
 		Args:    usage.ExactArgs(1),

@@ -27,6 +27,13 @@ func newHistory(env *command.Env) *cobra.Command {
 		Long: `Show the releases of a stack, oldest first. Each entry shows who deployed the release and when, what it changed and
 why, and its outcome.
 
+A release has one of these statuses:
+  pending      The outcome is not known yet.
+  deployed     The release has succeeded.
+  failed       The release has failed.
+  superseded   A newer release exists, and this one has not failed.
+  uninstalled  This was the last release when the stack was removed.
+
 With -q, only release numbers are printed.`,
 		Example: "  ctl stack history shop\n  ctl stack history -n 5 shop",
 		Args:    usage.ExactArgs(1),

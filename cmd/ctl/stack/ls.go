@@ -24,6 +24,10 @@ func newLs(env *command.Env) *cobra.Command {
 			holdfast.Kind_KIND_RELEASE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_NETWORK, holdfast.Kind_KIND_SECRET, holdfast.Kind_KIND_CONFIG,
 		},
 	}.New(env)
+	cmd.Long = `List stacks.
+
+If any stack has drifted from its release, the column DRIFT names the changed objects. The column is not shown to
+read-only users, in JSON, or with --local.`
 	env.AddFormat(cmd.Flags())
 	return cmd
 }

@@ -21,6 +21,17 @@ import (
 	"holdfast/internal/kinds"
 )
 
+// outcomesHelp explains the column OUTCOME of a service's history.
+const outcomesHelp = `The column OUTCOME says how each version did:
+  stable          The update was over, no task kept exiting, and most tasks had run for the monitor period.
+  failed          The update failed, or most tasks kept exiting.
+  never promoted  The version was replaced before its canaries were promoted.
+  aborted         A user rolled the version back before its canaries were promoted.
+  rollback to v2  The version restored version 2. It can also be stable or have failed.
+For a job, the last run decides. A version has no outcome if it had no tasks, or was replaced before its outcome was
+known. The managers keep 20 outcomes for each service, always including the last stable one. They keep none for a
+Docker swarm that they follow.`
+
 // maxChanged is the number of changed fields that a line of the history names.
 const maxChanged = 3
 
@@ -40,6 +51,9 @@ func NewHistory(env *command.Env, k *kinds.Kind) *cobra.Command {
 	}
 	if hasStatus(k) {
 		long += "\nThe table shows spec changes. The JSON output and the revisions that -q prints also include status changes."
+	}
+	if k.Number == holdfast.Kind_KIND_SERVICE {
+		long += "\n\n" + outcomesHelp
 	}
 	cmd := &cobra.Command{
 		Use:     "history " + use,

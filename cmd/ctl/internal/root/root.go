@@ -32,6 +32,23 @@ import (
 	"holdfast/internal/kinds"
 )
 
+// formatsHelp describes the output and the input files of all commands.
+const formatsHelp = `-o prints objects in the format of Holdfast's API. With go-template=TEMPLATE, the template receives the output of
+-o json. --format prints objects as docker does. Templates can use the functions json, join, split, upper, lower,
+title, pad and truncate. With ls and ps, --format has these placeholders:
+  services  .ID .Name .Mode .Replicas .Image .Ports
+  tasks     .ID .Name .Image .Node .DesiredState .CurrentState .Error .Ports
+  nodes     .ID .Self .Hostname .Status .Availability .ManagerStatus .EngineVersion .TLSStatus
+  networks  .ID .Name .Driver .Scope .IPv4 .IPv6 .Internal .CreatedAt .Labels, .Label "KEY"
+  secrets   .ID .Name .Driver .CreatedAt .UpdatedAt .Labels, .Label "KEY"
+  configs   .ID .Name .CreatedAt .UpdatedAt .Labels, .Label "KEY"
+  stacks    .Name .Services
+
+A table is shortened to fit a terminal, unless you pass --no-trunc or -o wide. In a pipe, it is never shortened.
+
+Text files can be UTF-8 or UTF-16, and have at most 4 MiB. Whitespace around tokens, passphrases and keys is ignored.
+The data of secrets and configs is read byte for byte.`
+
 // ExitCodes is the end of the help of ctl.
 const ExitCodes = `
 Exit codes:
@@ -73,7 +90,9 @@ func New(env *command.Env) *cobra.Command {
 	}
 	root.Long = `Manage a Holdfast cluster: its services, stacks, networks, secrets, configs and nodes.
 
-NAME|ID stands for an object's name, its ID, or a unique prefix of its ID.`
+NAME|ID stands for an object's name, its ID, or a unique prefix of its ID.
+
+` + formatsHelp
 	root.Example = `  ctl service create --name web --replicas 3 --publish 8080:80 nginx:alpine
   ctl stack deploy -c compose.yml shop
   ctl watch services`

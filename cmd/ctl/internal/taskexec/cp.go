@@ -43,7 +43,11 @@ copied into it. To copy only the contents of a directory, end the source with "/
 write a tar archive.
 
 The copies belong to root in the container, and to you on this machine. You can also copy from a task that has ended, as
-long as its node keeps the container. Configs and secrets cannot be copied.`,
+long as its node keeps the container. Configs and secrets cannot be copied, and neither can files in a tmpfs mount.
+
+ctl writes nothing outside the destination. It skips devices, and removes the setuid and setgid bits. It refuses a local
+destination that is a symbolic link, because an earlier copy may have created it. To copy into a linked directory, end
+the destination with a slash.`,
 		Example: fmt.Sprintf("  ctl %s cp %s:/etc/nginx/nginx.conf .\n  ctl %[1]s cp ./site %[2]s:/usr/share/nginx", n.name, n.example),
 		Args:    usage.ExactArgs(2),
 		RunE:    n.env.RunLong(o.run),

@@ -18,6 +18,20 @@ import (
 	"holdfast/internal/containers"
 )
 
+// limitsHelp lists what exec, cp, top and stats need.
+const limitsHelp = `Put the flags before the name. If you detach from a terminal, ctl exits with code 1, and the command keeps running.
+
+exec, cp, top and stats reach the node through a temporary relay container, and have these limits:
+  - They need a quorum and a node that is up. They do not work on a manager that only follows a Docker swarm.
+  - The node must run Linux on amd64 or arm64. Its engine must not use userns-remap, or an authorization plugin that
+    refuses the relay.
+  - If the engine's socket is not /var/run/docker.sock, set the node's label holdfast.engine-socket to its path.
+  - If no task on the node has an image with a digest, the engine first checks the registry. That can take 30 seconds,
+    or longer if it pulls a newer image.
+  - managerd must have been built with make. A plain go build and an embedded manager lack the relay.
+  - A manager serves at most 256 of these commands, and uses relays on at most 128 nodes.
+  - Through Docker's API, the exit code of a command that was started with docker exec -d is not available.`
+
 // exitInterrupted is the exit code that shells report after Ctrl-C.
 const exitInterrupted = 130
 
@@ -60,6 +74,7 @@ With --all, ctl exits with the highest exit code of all tasks.`
 		fs.BoolVar(&o.all, "all", false, "run the command in every task, and prefix each line of output with the task's name")
 		fs.IntVar(&o.parallel, "parallel", defaultParallel, "number of tasks in which --all runs the command at the same time")
 	}
+	cmd.Long += "\n\n" + limitsHelp
 	return cmd
 }
 

@@ -16,6 +16,21 @@ import (
 	"holdfast/internal/cli"
 )
 
+// limitsHelp describes how much the views show, and how the web UI is protected.
+const limitsHelp = `Views refresh after each change, at most twice a second, and otherwise every four seconds. They have these limits:
+  - Lists explain up to 20 services in full, starting with the worst problems.
+  - The view of a service draws up to 600 slots, and lists up to 100 tasks.
+  - Lists of networks, volumes, secrets, configs and resources show up to 500 objects. A search matches the start of a
+    name, group:NAME for volumes, or KIND/ for resources.
+  - Each refresh checks at most 20 stacks for drift. An unchanged stack is checked again after a minute.
+  - Logs cover the ten newest tasks, with up to 5,000 lines each. The view shows the last 2,000 matching lines, and a
+    download has all of them. Lines are cut off after 4 KiB.
+  - The age of backups covers only those that managers make with --backup-dir.
+
+The URL's token is not stored in a cookie, because browsers send cookies to every port of a host. To keep the token out
+of process lists, ctl opens the browser with a temporary file. If a sandboxed browser cannot read it, paste the URL.
+Requests with a Host other than loopback, or with the Origin of another site, are rejected.`
+
 type options struct {
 	port      uint16
 	noBrowser bool
@@ -30,7 +45,9 @@ func New(env *command.Env) *cobra.Command {
 		Long: `Open the web UI in a browser. It shows problems and their causes, who changed what, and how to undo a change.
 
 The web UI is served on 127.0.0.1 until ctl is interrupted. Anyone who has its URL has your permissions, so do not
-share the URL.`,
+share the URL.
+
+` + limitsHelp,
 		Example: "  ctl ui\n  ctl --context prod ui\n  ctl ui --no-browser --port 8377    # behind ssh -L 8377:127.0.0.1:8377",
 		Args:    usage.NoArgs,
 		RunE:    env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error { return o.run(ctx, env, c) }),

@@ -31,7 +31,19 @@ func newCreate(env *command.Env) *cobra.Command {
 		Use:   "create [flags] NAME",
 		Short: "Create a cluster volume",
 		Long: `Create a cluster volume with a CSI driver. The command does not wait for the driver: "ctl volume ls" shows its progress.
-As in docker, the default type is block. Docker does not let a container open such a device, so use --type mount.`,
+As in docker, the default type is block. Docker does not let a container open such a device, so use --type mount.
+
+With --scope single, all tasks of the volume run on one node. --sharing says which tasks can use it at the same time:
+  none       one task
+  onewriter  one task that writes, and others that mount it read-only
+  readonly   any number of tasks that mount it read-only
+  all        any number of tasks
+
+A mount with the source group:NAME gets any available volume of the group. A task gets the same volume as its
+predecessor, if the task history still has the predecessor. A secret cannot be removed while a volume needs it.
+
+Engines do not report their topology, so a volume's topology is compared with the labels of nodes and engines. If the
+driver places a volume in zone=a, give the nodes in that zone the label zone=a. A key that no node has is ignored.`,
 		Example: `  ctl volume create --driver csi --type mount --required-bytes 10g data
   ctl service create --name db --mount type=cluster,source=data,target=/data postgres`,
 		Args: usage.ExactArgs(1),

@@ -86,5 +86,5 @@
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.
 //
 // A rule that compares a time with clock.passed needs a timer in timers.go or in its result, or no pass is made when that time has come. A
-// rule that stores a new field must ask the format first. docs/orchestration.md describes the rules for operators.
+// rule that stores a new field must ask the format first. docs/reference/orchestration.md describes the rules for operators.
 package reconcile

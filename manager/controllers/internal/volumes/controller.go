@@ -5,7 +5,7 @@
 //
 // All decisions are made by a step without I/O, from the stored volumes, tasks and nodes. The step stores what a driver must do before the
 // driver is called, and the answer is stored afterwards. A new leader therefore repeats at most the calls that were under way, which CSI
-// allows. docs/volumes.md describes the rules.
+// allows. docs/reference/orchestration.md describes the rules.
 package volumes
 
 import (
