@@ -52,7 +52,7 @@ type Config struct {
 	// serves the cluster's history.
 	IfHandedBack error
 
-	// AuditLog gets a line of JSON for each write and each refusal: see docs/security.md. It may be nil.
+	// AuditLog gets a line of JSON for each write and each refusal: see docs/reference/access.md. It may be nil.
 	AuditLog io.Writer
 
 	// MaxPending is the maximum number of writes that wait for their outcome; 0 means the store's default.

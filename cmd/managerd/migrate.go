@@ -18,7 +18,23 @@ releases. The other managers join it with empty state directories. If the migrat
 
 If the old managers ran with --release-driver sql=… or memory, OLD contains only the deployed releases. To keep all
 releases, save them with the old "ctl stack export" before you stop the managers. Then pass that file with
---releases.`
+--releases.
+
+The history limits are raised if the migrated specs need it, up to 10,000 versions per object and 1 GiB. Helm
+releases in configs are kept. The change log is not kept, so past statuses and tasks are lost. The revision jumps
+to 2^32, and clients must list the objects again before they watch. The CA, the join tokens and all keys are new.
+
+The command refuses a directory that is in use or damaged, or whose manager was removed or was still joining. Use
+another manager's directory then. If you do not know which manager was the leader, migrate each directory. Keep the
+result with the highest Raft term, and among those the one with the highest revision.
+
+The command prints a note in these cases:
+
+  - A partly completed write at the end of the log is omitted.
+  - Entries that are not known to be committed are kept, because they may have been acknowledged.
+  - A spec that fails the current validation is kept. The service's next update must correct it.
+  - A release that is damaged, or larger than 1 MiB when compressed, is marked as failed. Its secrets are kept.
+  - A release with a higher number than the deployed release is omitted.`
 
 // migrateCommand returns the command that converts a state directory in log format 1.
 func (p *program) migrateCommand() *cobra.Command {

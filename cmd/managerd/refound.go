@@ -127,7 +127,9 @@ Everything in this manager's log is kept. You lose only the most recent writes, 
 manager.
 
 The other managers stop when they contact this manager, and keep their state. Without --force, the command is
-refused while they have a quorum.`
+refused while they have a quorum.
+
+The previous log is kept as raft.old in the state directory. An older raft.old gets a timestamp in its name.`
 
 // forceCommand returns the command that makes a manager the only one of its cluster.
 func (p *program) forceCommand() *cobra.Command {
@@ -276,10 +278,10 @@ func (p *program) printEngines(k manager.Kept) {
 		p.printf("\nThe Docker Engines know this manager's address, and reconnect by themselves.\n")
 	} else {
 		p.printf("\nManager engines reconnect by themselves. Workers do not know this manager's address, so redirect them, " +
-			"as described under \"Redirect a worker\" in operations.md.\n")
+			"as described under \"Redirect a worker\" in docs/operate/machines.md.\n")
 	}
 	p.printf("An engine must join again only if it has joined after the backup, or if the CA was rotated after the backup. " +
-		"See \"Let an engine join again\" in operations.md.\n")
+		"See \"Let an engine join again\" in docs/operate/machines.md.\n")
 }
 
 // printLock reminds of the unlock key, without which the only manager would not start again.

@@ -23,7 +23,17 @@ To use the displaced managers after all, permanently stop the managers of the ot
 command on each displaced manager.
 
 If the two incarnations come into contact again, the same managers stop again. To make them take precedence instead,
-use "managerd force-new-cluster --force".`,
+use "managerd force-new-cluster --force".
+
+ctl and the Go client never switch back to an earlier incarnation, so restart all programs that have used the later
+one.
+
+To make contact, the later incarnation tries the addresses of the earlier managers every second, and once a minute
+after the first day. Each manager also tries the address of any member that does not respond.
+
+The managers' clocks determine which incarnation is later. Managers whose clocks differ by more than an hour ignore
+each other. Each manager records when it has a quorum, and a crash can lose the last minute of that record. If all
+earlier managers crash right after a restore, they may therefore stop although they had a quorum.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true

@@ -56,6 +56,24 @@ Every flag can also be set with an environment variable. For example, MANAGERD_S
 
 Commands that prepare the state directory, such as "managerd init" and "managerd join", store the addresses and
 hostname that you give them in settings.json in that directory. A flag overrides a stored setting for one run.
+The file's keys are the names of the flags. A damaged file stops the start, and an unknown key causes a warning.
+If only the advertised address is stored, the manager listens on its port. If you change the listen address with
+--listen-remote-api, the stored advertised address is ignored, so pass --advertise-remote-api too.
+
+A manager advertises the first of these addresses that applies:
+
+  1. The address in --advertise-remote-api.
+  2. The stored advertise-remote-api, unless the machine has had that IP address and has lost it.
+  3. The listen address, if it names a specific host.
+  4. The local IP address with which it joined or took over, as long as the machine has that address.
+  5. The machine's address on the default route.
+
+If the address of rule 2 or 4 is missing at a start, the manager waits 20 seconds for it, and then uses rule 5. A
+running manager switches within 10 seconds, and switches back when the address returns. Without the address of
+rule 3 or 5, a manager waits, and logs the reason.
+
+You can leave --join-addr, the token and --replace in place after the manager has joined. However, it cannot join a
+second time with the same --replace. If its state is lost again, pass the node ID from the error message.
 
 managerd prints one line to stdout once the cluster has a leader and this manager has caught up. On SIGTERM or
 SIGINT, it transfers leadership, finishes the calls in progress, and exits. On SIGHUP, it reopens --audit-log.`

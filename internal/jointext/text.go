@@ -27,7 +27,7 @@ func Loopback(addr string) string {
 		return ""
 	}
 	return "\nOnly this machine can reach " + addr + ". Before you add another machine, " +
-		"see \"Change the address of a machine\" in operations.md.\n"
+		"see \"Change the address of a machine\" in docs/operate/machines.md.\n"
 }
 
 // listenFlag returns the flag that gives a new manager the port of an existing one. After a takeover, the engines have the default port.

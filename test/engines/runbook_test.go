@@ -16,18 +16,20 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// runbooks returns the code blocks in the numbered steps of docs/operations.md, by the title of their runbook.
+// runbooks returns the code blocks in the numbered steps of the guides in docs/operate, by the title of their runbook.
 func runbooks(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/operations.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	all := map[string][]string{}
-	for section := range strings.SplitSeq(string(page), "\n## ") {
-		title, _, _ := strings.Cut(section, "\n")
-		for _, block := range regexp.MustCompile("(?s)   ```sh\n(.*?)   ```").FindAllStringSubmatch(section, -1) {
-			all[title] = append(all[title], block[1])
+	for _, name := range []string{"runbooks.md", "machines.md", "upgrade.md"} {
+		page, err := os.ReadFile("../../docs/operate/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for section := range strings.SplitSeq(string(page), "\n## ") {
+			title, _, _ := strings.Cut(section, "\n")
+			for _, block := range regexp.MustCompile("(?s)   ```sh\n(.*?)   ```").FindAllStringSubmatch(section, -1) {
+				all[title] = append(all[title], block[1])
+			}
 		}
 	}
 	return all
@@ -64,7 +66,7 @@ func runbookTests() []runbookTest {
 		{"Change the address of a machine", (*layout).moveAll, []string{three, swarm, one}},
 		{"Redirect a worker", (*layout).restoreElsewhere, []string{three, swarm}},
 		{"Let an engine join again", (*layout).rejoin, []string{one, three, swarm}},
-		{"Upgrade", (*layout).upgrade, []string{one, three, swarm}},
+		{"Rolling upgrade", (*layout).upgrade, []string{one, three, swarm}},
 		{"Hand back", (*layout).handBack, []string{one, three, swarm}},
 	}
 }
@@ -242,7 +244,7 @@ func (l *layout) unlock() {
 }
 
 func (l *layout) upgrade() {
-	steps, before := l.steps("Upgrade", 3), l.containers()
+	steps, before := l.steps("Rolling upgrade", 3), l.containers()
 	l.managers[0].run(steps[0])
 	for _, m := range l.managers {
 		m.run(steps[1])

@@ -126,7 +126,7 @@ func causeMetrics(t *testing.T, m *testcluster.Member) {
 // checkMetricNames checks that the metrics have every name that users are given.
 func checkMetricNames(t *testing.T, all string) {
 	t.Helper()
-	for _, file := range []string{"docs/monitoring.md", "deploy/alerts.yml", "deploy/dashboard.json"} {
+	for _, file := range []string{"docs/reference/metrics.md", "deploy/alerts.yml", "deploy/dashboard.json"} {
 		text, err := os.ReadFile("../../" + file)
 		if err != nil {
 			t.Fatal(err)

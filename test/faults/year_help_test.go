@@ -22,7 +22,7 @@ import (
 	"holdfast/test/workers"
 )
 
-// year is a cluster with workers, and an operator who has docs/operations.md.
+// year is a cluster with workers, and an operator who has docs/operate.
 type year struct {
 	*testcluster.Cluster
 	t       *testing.T
@@ -43,11 +43,12 @@ func newYear(t *testing.T) *year {
 		Cluster: testcluster.Empty(t), t: t, dir: t.TempDir(),
 		used: map[string]bool{}, metrics: map[*testcluster.Member]string{}, written: map[string]string{},
 	}
-	for _, name := range []string{"operations.md", "monitoring.md"} {
-		page, err := os.ReadFile("../../docs/" + name)
+	for _, name := range []string{"runbooks.md", "machines.md", "upgrade.md", "monitoring.md", "backup.md"} {
+		page, err := os.ReadFile("../../docs/operate/" + name)
 		y.check(err)
 		for _, line := range regexp.MustCompile(`(?m)^( {3})?((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
-			y.used[strings.TrimSpace(line[2])] = line[1] != "" // TestRunbooks in test/engines runs the numbered steps
+			// TestRunbooks in test/engines runs the numbered steps. A trial restore is no part of a bad day.
+			y.used[strings.TrimSpace(line[2])] = line[1] != "" || strings.Contains(line[2], "--trial")
 		}
 	}
 	var err error

@@ -23,7 +23,7 @@ import (
 
 const replicas = 4
 
-// TestThirdYear has all the bad days of a cluster one after another, under load, and follows docs/operations.md. After each, there are three
+// TestThirdYear has all the bad days of a cluster one after another, under load, and follows docs/operate. After each, there are three
 // managers, no acknowledged write and no container is lost, the service has its address and its port, and no alert fires.
 func TestThirdYear(t *testing.T) {
 	t.Parallel()

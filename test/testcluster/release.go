@@ -16,7 +16,7 @@ type Release struct {
 	IsLast bool   // it is the newest release
 }
 
-// releases returns the releases that docs/upgrade.md lists for a rolling upgrade, the newest first. The tests need RunWith(m, "releases").
+// releases returns the releases that docs/operate/upgrade.md lists for a rolling upgrade, the newest first. The tests need RunWith(m, "releases").
 func releases(t testing.TB) (all []Release) {
 	t.Helper()
 	list, err := os.ReadFile(program(t, "releases.txt"))
@@ -31,7 +31,7 @@ func releases(t testing.TB) (all []Release) {
 		all = append(all, r)
 	}
 	if len(all) == 0 {
-		t.Fatal("docs/upgrade.md lists no release for a rolling upgrade")
+		t.Fatal("docs/operate/upgrade.md lists no release for a rolling upgrade")
 	}
 	return all
 }

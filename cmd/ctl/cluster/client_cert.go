@@ -40,7 +40,13 @@ revoked. The history records the user's changes under NAME.
 If you connect with a client certificate yourself, the new certificate expires no later than yours. Revoking your
 certificate also revokes the new one.
 
-The file also contains the private key, so treat it like a password.`,
+The file also contains the private key, so treat it like a password.
+
+To renew the certificate of a long-running ctl, replace the file that --cert or CTL_CERT names. A context has its own
+copy, which is read only once. An open exec or cp ends with the old certificate.
+
+The cluster lists about 2,000 certificates at a time. Each stays in the list until it expires or the CA is replaced.
+For a user who is named ls or revoke, put -- before the name.`,
 		Example: `  ctl cluster client-cert jane
   ctl --addr 10.0.0.1:2377 --cert jane.pem service ls
   ctl cluster client-cert --stack shop --max-replicas 20 --ttl 720h ci

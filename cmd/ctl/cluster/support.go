@@ -34,7 +34,8 @@ func newSupport(env *command.Env) *cobra.Command {
 contains each manager's version, metrics, health checks, recent log and profiles.
 
 The command works without a leader. It reports any data that it could not collect, and also lists that data in
-problems.txt.
+problems.txt. It skips managers that are unreachable or locked. It needs admin rights, and includes the last 2 MiB
+of each log. During an upgrade, run it on a manager that is already upgraded.
 
 The file contains no secrets, configs, service specs, tokens or keys. It does contain names, addresses and node
 labels.`,

@@ -89,7 +89,8 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.BoolVar(&o.controllers, flagControl, false, "let the managers orchestrate services; --"+flagControl+
 		"=false leaves orchestration to your own controller")
 	fs.BoolVar(&o.autoReplace, flagReplace, false,
-		"let a manager that lost its state replace its old member when it rejoins with the same hostname and address")
+		"let a manager that lost its state replace its old member when it rejoins with the same hostname and address; "+
+			"the other managers must have a quorum on their own, and autolock must be off")
 	fs.BoolVar(&o.exec, flagExec, false, "allow admins to use exec, cp, top and stats on tasks, as a new cluster does; --"+flagExec+
 		"=false refuses these commands")
 	fs.StringArrayVar(&o.labelAdd, "label-add", nil, "add or replace a label, `KEY[=VALUE]`")

@@ -19,7 +19,10 @@ func newRm(env *command.Env) *cobra.Command {
 		Aliases: []string{"remove"},
 		Short:   "Remove members from the Raft group permanently",
 		Long: `Remove members from the Raft group permanently. The removed managers stop.
-To free their hostnames, also remove their nodes with "ctl node rm".`,
+To free their hostnames, also remove their nodes with "ctl node rm".
+
+The command is refused if the remaining managers would have no quorum. With autolock, it also replaces the unlock key.
+Empty a removed manager's state directory before its machine joins again.`,
 		Args: usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runRm(ctx, env, c, args)

@@ -21,7 +21,8 @@ func newUpdate(env *command.Env) *cobra.Command {
 reachable at the new address. The command also works without a leader, so managers can find each other even if all
 their addresses have changed.
 
-A manager reports its own address each time it starts, so also change its --advertise-remote-api.
+A manager reports its own address each time it starts, so also change its --advertise-remote-api. The address can be a DNS
+name. Overlay network gossip uses the old address until the manager restarts.
 
 In this command, --addr is the manager's new address. To connect to a remote cluster, use --context.`,
 		Example: "  ctl member update --addr 10.0.0.12:2377 m2",

@@ -21,7 +21,7 @@ func newLs(env *command.Env) *cobra.Command {
 	cmd.Long = `List nodes.
 
 A manager and the engine on its machine are two nodes. The table shows them in one row, with the ID of the engine's
-node. All other output formats list both nodes.`
+node. All other output formats list both nodes. The column VOTES says whether a machine counts towards the quorum.`
 	return cmd
 }
 

@@ -34,7 +34,9 @@ The cluster volumes of a removed node are detached without an unmount, so make s
 has left the swarm. If the node is still connected, run "ctl node drain" first, which stops its tasks and waits until
 its volumes are unmounted. --force does not wait for that.
 
-Before you remove a manager's node, remove the manager from the Raft group with "ctl member rm".`
+Before you remove a manager's node, remove the manager from the Raft group with "ctl member rm". If the
+machine's engine has the same hostname, this command removes the manager's node. In all other commands, the hostname
+refers to the engine's node.`
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "also remove nodes that are not down")
 	return cmd
 }
