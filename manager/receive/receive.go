@@ -46,24 +46,35 @@ type Limits struct {
 	TooLarge, NoMemory func()
 }
 
+// The defaults of Limits.
+const (
+	defaultMessage       = 4 << 20
+	defaultDecoded       = 32 << 20
+	defaultPeerReceiving = 16 << 20
+	defaultReceiving     = 64 << 20
+	defaultPeerDecoded   = 64 << 20
+	defaultAllDecoded    = 256 << 20
+	defaultTime          = 30 * time.Second
+)
+
 func (l *Limits) setDefaults() {
 	for _, d := range []struct {
 		field *int
 		value int
 	}{
-		{&l.Message, 4 << 20},
-		{&l.Decoded, 32 << 20},
-		{&l.PeerReceiving, 16 << 20},
-		{&l.Receiving, 64 << 20},
-		{&l.PeerDecoded, 64 << 20},
-		{&l.AllDecoded, 256 << 20},
+		{&l.Message, defaultMessage},
+		{&l.Decoded, defaultDecoded},
+		{&l.PeerReceiving, defaultPeerReceiving},
+		{&l.Receiving, defaultReceiving},
+		{&l.PeerDecoded, defaultPeerDecoded},
+		{&l.AllDecoded, defaultAllDecoded},
 	} {
 		if *d.field == 0 {
 			*d.field = d.value
 		}
 	}
 	if l.Time == 0 {
-		l.Time = 30 * time.Second
+		l.Time = defaultTime
 	}
 }
 

@@ -63,6 +63,13 @@ type Config struct {
 	MessageBytes     int           // maximum size of a message that may not be split; 48 MiB
 }
 
+// The defaults of the limits in Config.
+const (
+	defaultMaxStreams       = 10_000
+	defaultMaxWatchers      = 10_000
+	defaultMaxTotalWatchers = 100_000
+)
+
 func (c *Config) setDefaults() {
 	if c.Full == nil {
 		c.Full = func() {}
@@ -80,9 +87,9 @@ func (c *Config) setDefaults() {
 		field *int
 		value int
 	}{
-		{&c.MaxStreams, 10_000},
-		{&c.MaxWatchers, 10_000},
-		{&c.MaxTotalWatchers, 100_000},
+		{&c.MaxStreams, defaultMaxStreams},
+		{&c.MaxWatchers, defaultMaxWatchers},
+		{&c.MaxTotalWatchers, defaultMaxTotalWatchers},
 		{&c.FragmentBytes, 1 << 20},
 		{&c.MessageBytes, 48 << 20},
 	} {

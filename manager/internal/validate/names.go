@@ -70,7 +70,10 @@ func Labels(path string, a *api.Annotations) error {
 	return nil
 }
 
+// maxResourceName is the maximum length of a resource's name.
+const maxResourceName = 253
+
 // ResourceName returns the rule for resources.
 func ResourceName() NameRule {
-	return NameRule{253, "-_./", "letters, digits, -, _, . and /, and begin and end with a letter or digit"}
+	return NameRule{maxResourceName, "-_./", "letters, digits, -, _, . and /, and begin and end with a letter or digit"}
 }

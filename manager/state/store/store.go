@@ -40,6 +40,9 @@ type Options struct {
 	MaxLogBytes int // bytes of changes; default 512 MiB
 }
 
+// defaultMaxRequests is the number of request IDs that a cluster remembers.
+const defaultMaxRequests = 100_000
+
 func (o *Options) setDefaults() {
 	if o.Admit == nil {
 		o.Admit = func(*api.Cluster, []state.Change) error { return nil }
@@ -55,7 +58,7 @@ func (o *Options) setDefaults() {
 		{&o.MaxPendingBytes, 64 << 20},
 		{&o.MaxLog, 2_000_000},
 		{&o.MaxLogBytes, 512 << 20},
-		{&o.MaxRequests, 100_000},
+		{&o.MaxRequests, defaultMaxRequests},
 		{&o.MaxEntryBytes, 1 << 20},
 		{&o.UnpackedLogBytes, 2 << 20},
 	} {
