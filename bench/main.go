@@ -6,8 +6,11 @@
 //	go run . -works create -clients 1,256  # some
 //	go run . -release 74cf0c34             # beside an earlier commit instead of etcd
 //
-// It prints a table, and writes the figures as JSON and plots as SVG into a directory with -out. These machines are noisy:
-// compare the ratios and the processor time.
+// It prints a table for each comparison. With -out, it also writes each table to a file, the figures as JSON, and plots as SVG. Shared
+// machines are noisy, so compare the ratios and the processor time.
+//
+// To update the manual, copy the tables to the directory figures and the plots to docs/reference/plots, and run make generate. The other
+// files in figures hold the results of the benchmarks in test/ and in the packages.
 package main
 
 import (

@@ -45,27 +45,44 @@ func (r results) keys() []key {
 	return all
 }
 
-// report prints the comparisons, and writes them to the folder that the options name.
-func (r results) report(o options) error {
-	var b strings.Builder
-	for _, other := range []string{"etcd", "swarmkit", "bare", released} {
-		if !slices.ContainsFunc(r, func(m measured) bool { return m.System == other }) {
+// table is one comparison in Markdown. Its name is that of its file, as in the directory figures.
+type table struct{ name, text string }
+
+// tables returns a table for each system that Holdfast was compared with.
+func (r results) tables() (all []table) {
+	for _, c := range []struct{ name, other, own string }{
+		{"etcd", "etcd", "holdfast"},
+		{"swarmkit", "swarmkit", "holdfast"},
+		{"bare", "bare", "holdfast"},
+		{"release", released, "holdfast"},
+		{"controllers", "etcd", withControllers},
+	} {
+		if !r.has(c.other) || !r.has(c.own) {
 			continue
 		}
-		if b.Len() > 0 {
-			b.WriteString("\n")
-		}
+		var b strings.Builder
 		if r[0].Strain != nil {
-			r.compareStrain(&b, other)
-			continue
+			c.name = "strain"
+			r.compareStrain(&b, c.other)
+		} else {
+			r.compare(&b, c.other, c.own)
 		}
-		r.compare(&b, other, "holdfast")
+		all = append(all, table{c.name, b.String()})
 	}
-	if slices.ContainsFunc(r, func(m measured) bool { return m.System == withControllers }) {
-		b.WriteString("\nAbove, Holdfast has no controllers. With them, it also makes a task for each service:\n\n")
-		r.compare(&b, "etcd", withControllers)
+	return all
+}
+
+func (r results) has(system string) bool {
+	return slices.ContainsFunc(r, func(m measured) bool { return m.System == system })
+}
+
+// report prints the comparisons, and writes them to the directory that the options name.
+func (r results) report(o options) error {
+	files := map[string]string{}
+	for _, t := range r.tables() {
+		fmt.Printf("\n%s:\n\n%s", t.name, t.text)
+		files[t.name+".md"] = t.text
 	}
-	fmt.Print("\n", b.String())
 	if o.out == "" {
 		return nil
 	}
@@ -73,7 +90,7 @@ func (r results) report(o options) error {
 	if err != nil {
 		return err
 	}
-	files := map[string]string{"figures.json": string(data) + "\n", "figures.md": b.String()}
+	files["figures.json"] = string(data) + "\n"
 	files["throughput.svg"] = r.plot("Creates per second", func(m measured) float64 { return m.Rate })
 	files["latency.svg"] = r.plot("Median time of a create, in ms", func(m measured) float64 { return m.P50 })
 	for name, text := range files {
@@ -86,8 +103,8 @@ func (r results) report(o options) error {
 
 // compare writes a table of what another system does, too.
 func (r results) compare(b *strings.Builder, other, own string) {
-	fmt.Fprintf(b, "| work | clients | %s, per second | Holdfast, per second | ratio | CPU-s per 100,000: %s, Holdfast | ratio | MiB: %s, Holdfast |\n",
-		other, other, other)
+	fmt.Fprintf(b, "| workload | clients | %s, per second | Holdfast, per second | throughput ratio "+
+		"| CPU seconds per 100,000: %[1]s, Holdfast | CPU ratio | MiB per member: %[1]s, Holdfast |\n", other)
 	b.WriteString("|---|---:|---:|---:|---:|---:|---:|---:|\n")
 	for _, k := range r.keys() {
 		rate := func(m measured) float64 { return m.Rate }

@@ -1,6 +1,30 @@
 package main
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The manual is generated from the directory figures, so a new table must be able to replace the file of its name.
+func TestTablesReplaceTheFigures(t *testing.T) {
+	var r results
+	for _, system := range []string{"holdfast", withControllers, "etcd", "swarmkit", "bare", released} {
+		r = append(r, measured{System: system, Work: "create", Clients: 1, Rate: 1})
+	}
+	out := t.TempDir()
+	if err := r.report(options{out: out}); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"etcd.md", "swarmkit.md", "bare.md", "release.md", "controllers.md"} {
+		for _, dir := range []string{out, "figures"} {
+			if text, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.Contains(string(text), "\n| create | 1 |") {
+				t.Errorf("%s in %s has no row for creates: %v\n%s", name, dir, err, text)
+			}
+		}
+	}
+}
 
 func TestSpreadOf(t *testing.T) {
 	for _, c := range []struct {
