@@ -32,17 +32,17 @@ type following struct {
 	yes, leave                         bool
 }
 
-const followHelp = `Follow a Docker swarm while its own managers keep running it. A follower lets you view the swarm's history, restore
+const followHelp = `Follow a Docker swarm while its own managers keep running it. You can then view the swarm's history, restore
 earlier versions, and make backups.
 
-On a manager node of the swarm, run the command without arguments. The follower then reads from the local engine and
+On a manager node of the swarm, run the command without arguments. managerd then reads from the local engine and
 adds nothing to the swarm.
 
 On any other machine, pass the address of a swarm manager on the first run. Also pass the token that
 "docker swarm join-token -q manager" prints.
 
-The follower has no vote, and the swarm never depends on it. Use --leave to stop following. The recorded history is
-kept.`
+A manager that follows a swarm has no vote, and the swarm never depends on it. Use --leave to stop following. The
+recorded history is kept.`
 
 // followCommand returns the command that follows a swarm.
 func (p *program) followCommand() *cobra.Command {
@@ -83,7 +83,7 @@ func (p *program) followCommand() *cobra.Command {
 	deprecate(cmd.Flags(), "a follower runs no containers, so it does not take part in gossip", "listen-gossip")
 	cmd.Flags().Lookup("listen-remote-api").DefValue = defaultFollowRemote
 	o.remote, o.gossip = defaultFollowRemote, noGossip
-	cmd.Flags().BoolVar(&o.leave, "leave", false, "stop following, and remove the follower's node from the swarm")
+	cmd.Flags().BoolVar(&o.leave, "leave", false, "stop following, and remove this manager's node from the swarm")
 	return cmd
 }
 
@@ -94,8 +94,9 @@ func (o *following) addSwarmFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.engine.DataRoot, "engine-data-root", "/var/lib/docker", "data-root of the Docker Engine on this machine")
 	f.StringVar(&o.engine.ExecRoot, "engine-exec-root", "/var/run/docker", "exec-root of the Docker Engine on this machine")
 	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm,
-		"HOST:PORT on which a follower from release 0.2.0 listens until it gives up its vote")
-	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "", "HOST:PORT at which the swarm's managers reach a follower from release 0.2.0")
+		"HOST:PORT on which managerd follow of release 0.2.0 listens until it gives up its vote")
+	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "",
+		"HOST:PORT at which the swarm's managers reach managerd follow of release 0.2.0")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	deprecate(f, "pass the address of a swarm manager as the HOST:PORT argument, and the token with --token or --token-file",
 		"join-addr", "join-token", "join-token-file")

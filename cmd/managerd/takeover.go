@@ -35,8 +35,8 @@ type takingOver struct {
 const takeOverHelp = `Take over a running Docker swarm as its manager. No containers restart. The swarm's managers become manager engines,
 and their sockets keep working.
 
-The command takes the same arguments as "managerd follow". If a follower is running, stop it first. Its history is
-kept.
+The command takes the same arguments as "managerd follow". If that command is running, stop it first. Its
+history is kept.
 
 The command shows what would change, asks for confirmation, and saves a backup. It then takes over and keeps running
 as the manager.
