@@ -1,10 +1,3 @@
-// Package compat lets tests check that what was released keeps working.
-//
-// A test describes an interface with one line for each promise, and Check fails if a released line is missing:
-//
-//	compat.Check(t, "ctl", compat.Commands(root))
-//
-// Fixtures returns the data that releases have stored. See docs/compatibility.md.
 package compat
 
 import (
@@ -36,7 +29,7 @@ func Check(t testing.TB, name string, present []string) {
 		t.Fatal(err)
 	}
 	if len(gone) > 0 {
-		t.Errorf("released, but now gone or changed (see docs/compatibility.md):\n%s", strings.Join(gone, "\n"))
+		t.Errorf("released, but now gone or changed (see docs/contribute/compatibility.md):\n%s", strings.Join(gone, "\n"))
 	}
 }
 

@@ -1,5 +1,3 @@
-// Package testinput has Compose files for tests. Those named own/… are in the repository. The others are published applications, which
-// other projects own: they are optional, and are looked for beside the repository.
 package testinput
 
 import (
@@ -40,7 +38,7 @@ func Published(t testing.TB) fs.FS {
 	}
 	dir := filepath.Join(root, beside)
 	if _, err := os.Stat(dir); err != nil {
-		prereq.Optional(t, "published Compose files are optional; put those that docs/testing.md lists into "+beside)
+		prereq.Optional(t, "published Compose files are optional; put those that go doc ./internal/testinput lists into "+beside)
 	}
 	return os.DirFS(dir)
 }

@@ -31,4 +31,27 @@
 //	observe DURATION                    waits, and ends a period: all since the last "observe" is compared
 //	expect SERVICE ASPECT=VALUE…        what Holdfast must show in that period: see world.Aspect
 //	differs NAME…                       the differences that this script must show; no others are allowed
+//
+// # What is compared
+//
+// SwarmKit's dispatcher is replaced by a model, and the scenarios have no networks.
+//
+//	go test ./test/differential -run 'TestSeeds/^17$' -v -trace-tasks    # the script, and what both sides did
+//	go test ./test/differential -seeds 500 -sample 20 -timeout 0         # after changing scenarios
+//
+// The test compares these results:
+//
+//   - how often each slot starts a task, and the largest number of containers that a slot has at the same time
+//   - timing, to within a second
+//   - the tasks and the update status that Docker's clients see
+//
+// Only the differences in docs/reference/orchestrator-differences.md are allowed. For each difference, the test limits how far the results
+// may differ. In make soak, TestListExcusesNoFault adds bugs on purpose, to verify that the comparison still detects them despite the
+// allowed differences.
+//
+// The scenarios are the scripts in test/differential/testdata, and 100 more that are generated from fixed seeds (500 in make soak). make
+// test checks only the expect lines of the scripts, which do not need SwarmKit.
+//
+// SwarmKit breaks ties at random, so the test runs it up to 100 times, until one of its outcomes matches Holdfast's. The flag -sample
+// detects flaky scenarios. It fails a scenario if Holdfast's outcome varies, or if fewer than a quarter of SwarmKit's outcomes match.
 package differential

@@ -16,6 +16,11 @@
 // The volume parameter fail=TEXT makes creation fail. With password=VALUE, create, attach and stage need that value in the CSI secret
 // "password". The labels of a secret are described at provider.Get.
 //
+// The driver refuses calls that are out of order, and a second attachment of a single-node volume. It passes the sanity suite of
+// kubernetes-csi, which runs without real mounts:
+//
+//	go -C test/plugins test ./...
+//
 // It is a module of its own, so that Holdfast does not depend on the CSI sanity suite and Docker's plugin helpers.
 package main
 

@@ -8,4 +8,19 @@
 //
 // Other tests kill the leader while a stack is changed. ctl must still succeed, and the change must be made
 // exactly once.
+//
+// # TestLifecycle
+//
+// TestLifecycle takes one application of our own and six published ones through at least sixteen steps, from the first deployment to the
+// removal. It kills the leader at one of these moments:
+//
+//   - while the request is in transit
+//   - after the other managers have received the log entry, but before the reply is sent
+//   - while another manager is forwarding the call to the leader
+//
+// In every case, the step must be applied exactly once, and all managers must have the same state.
+//
+// For our own application, the leader is killed in every step. For a published application, it is killed in every sixth step, and -short
+// skips these applications. If you set HOLDFAST_SOAK to a duration for the test, such as 6m, the leader is killed in every step of every
+// application. The test then runs additional rounds, in which the time and the method of each kill are random.
 package stacks

@@ -16,7 +16,8 @@ type Release struct {
 	IsLast bool   // it is the newest release
 }
 
-// releases returns the releases that docs/operate/upgrade.md lists for a rolling upgrade, the newest first. The tests need RunWith(m, "releases").
+// releases returns the releases that docs/operate/upgrade.md lists for a rolling upgrade, the newest first.
+// The tests need RunWith(m, "releases").
 func releases(t testing.TB) (all []Release) {
 	t.Helper()
 	list, err := os.ReadFile(program(t, "releases.txt"))

@@ -26,7 +26,7 @@ import (
 const swarm2kVariable = "HOLDFAST_SWARM2K"
 
 // In 2016, volunteers ran 95,000 tasks on 2,384 machines, to find the limits of Docker's swarm. This test does that with simulated engines,
-// and prints what it takes: see docs/performance.md.
+// and prints what it takes: see docs/reference/benchmarks.md.
 func TestSwarm2K(t *testing.T) {
 	const each, parallelism = 1000, 100 // tasks of a service, and how many of them are updated at a time
 	var engines, tasks int

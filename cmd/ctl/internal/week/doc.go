@@ -13,10 +13,12 @@
 //   - A command that exits with 0 has done what it said, once the cluster has settled.
 //   - Only scaling, a deployment, a rollback to a numbered version and the rollback of a stack change the number of replicas. So does
 //     Docker's rollback, and the automatic rollback of an update that has changed them, as in Swarm.
-//   - A run of a job is repeated or stopped only where docs/orchestration.md says so.
+//   - A run of a job is repeated or stopped only where docs/reference/orchestration.md says so.
 //   - ls, why, history, the web UI and the metrics agree with each other and with the engines.
 //
 // Each mutant is a fault that the product once had, with a script of steps that shows it.
 //
 // Goroutines race as they do in a manager, so a seed may fail in only some of its runs.
+//
+// make test runs a few seeds, make soak runs 2,000, and make mutants runs the mutants.
 package week
