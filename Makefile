@@ -38,6 +38,8 @@ MODULES := . tools contrib test/swarmkit test/moby test/plugins bench
 DEPENDENT_MODULES := contrib test/swarmkit test/moby test/kubernetes bench
 GENERATORS := $(addprefix $(TOOLS)/,protogen protoc-gen-gogofaster protoc-gen-go-grpc protoc-gen-holdfast)
 PROTOGEN = $(TOOLS)/protogen -root . -plugins $(TOOLS)
+# The packages that generate a page of docs/reference.
+REFERENCES = $$(grep -rl --include='*_test.go' '^func TestReference(' . | xargs -n 1 dirname | sort -u)
 UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
 
 .PHONY: build
@@ -50,7 +52,7 @@ all: bin/share ## Build the programs, their man pages and their completion.
 
 # Not phony, so that sudo make install needs no Go after make.
 bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -path '*/internal/page/*' \) -print) \
-		$(wildcard docs/reference/* .git/logs/HEAD)
+		$(wildcard docs/reference/*.md .git/logs/HEAD)
 	$(MAKE) --no-print-directory build $(TOOLS)/go-md2man
 	rm -rf $@ $@.tmp && ./scripts/share bin $(TOOLS)/go-md2man $@.tmp && mv $@.tmp $@
 
@@ -65,11 +67,16 @@ dist: all $(TOOLS)/nfpm ## Make archives, packages and checksums in dist/. PLATF
 .PHONY: generate
 generate: $(GENERATORS) ## Generate the code of api/ from its .proto files, and the references in docs/.
 	$(PROTOGEN)
-	HOLDFAST_UPDATE_REFERENCE=1 $(GO) test -count=1 -run '^TestReference$$' ./cmd/ctl ./cmd/managerd
+	HOLDFAST_UPDATE_REFERENCE=1 $(GO) test -count=1 -run '^TestReference$$' $(REFERENCES)
 
 .PHONY: check-generate
 check-generate: $(GENERATORS) ## Fail if the generated code of api/ is out of date.
 	$(PROTOGEN) -check
+
+.PHONY: check-manual
+check-manual: ## Fail if a generated page is out of date, a page is over its budget, or a link is broken.
+	$(GO) test -count=1 -run '^TestReference$$' $(REFERENCES)
+	$(GO) test -count=1 ./internal/manualtest
 
 .PHONY: fmt
 fmt: $(TOOLS)/gofumpt ## Format the Go code.
@@ -110,7 +117,7 @@ check-prose: ## Check the wording of the README and the manual with Vale. Needs 
 lint quick check-generate check-fmt check-api: export GOGC = 400
 
 .PHONY: lint
-lint: check-generate check-fmt check-api check-tidy check-script check-prose $(TOOLS)/golangci-lint ## Run all check targets, go vet and the linters.
+lint: check-generate check-fmt check-api check-tidy check-script check-manual check-prose $(TOOLS)/golangci-lint ## Run all check targets, go vet and the linters.
 	./scripts/lint $(TOOLS)/golangci-lint $(MODULES)
 
 .PHONY: quick

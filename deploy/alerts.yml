@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/monitoring.md explains each alert.
+# Alert rules for Prometheus. make generate lists them in docs/reference/metrics.md.
 groups:
   - name: holdfast
     rules:
@@ -146,7 +146,7 @@ groups:
           summary: A task of service {{ $labels.service }} has left its local volumes on another node, and runs without that data.
           description: >-
             To go back to the data, run "ctl service home --back {{ $labels.service }}".
-            To go on without it, run "ctl service home --accept {{ $labels.service }}".
+            To continue without it, run "ctl service home --accept {{ $labels.service }}".
       - alert: HoldfastUpdateFailed
         expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state=~"update failed|rollback failed"}[2m]))
         labels: {severity: critical}

@@ -1,5 +1,5 @@
 extends: substitution
-message: "Write '%s' instead of '%s'. See docs/glossary.md."
+message: "Write '%s' instead of '%s'. See docs/reference/glossary.md."
 level: error
 ignorecase: true
 swap:

@@ -1,4 +1,4 @@
-// Package devdir returns the state folder of `managerd dev`, $XDG_STATE_HOME/holdfast/dev or
+// Package devdir returns the state directory of `managerd dev`, $XDG_STATE_HOME/holdfast/dev or
 // ~/.local/state/holdfast/dev. ctl looks for the control socket there.
 package devdir
 

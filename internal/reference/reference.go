@@ -1,4 +1,5 @@
-// Package reference writes the reference page of a command line from its cobra commands. Packages make their man pages from it, too.
+// Package reference writes and checks the generated pages of the manual. It makes the page of a command line from its cobra commands, and
+// the man pages are built from that page.
 package reference
 
 import (
@@ -10,13 +11,18 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// UpdateVariable makes Check write the page, if it is set in the environment.
+// UpdateVariable makes Check and CheckText write the page, if it is set in the environment.
 const UpdateVariable = "HOLDFAST_UPDATE_REFERENCE"
 
 // Check fails if a file is not the page of a program.
 func Check(t *testing.T, root *cobra.Command, file string) {
 	t.Helper()
-	want := Page(root)
+	CheckText(t, Page(root), file)
+}
+
+// CheckText fails if a file does not have the wanted text. Call it from a test named TestReference, which make generate and make lint run.
+func CheckText(t *testing.T, want, file string) {
+	t.Helper()
 	if os.Getenv(UpdateVariable) != "" {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil { //nolint:gosec // it is part of the manual
 			t.Fatal(err)

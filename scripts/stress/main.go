@@ -3,7 +3,7 @@
 //
 //	stress [-time 10m] [-run REGEXP] PACKAGE...
 //
-// make stress and make stress-processes call it. See docs/testing.md.
+// make stress and make stress-processes call it. See docs/contribute/testing.md.
 package main
 
 import (

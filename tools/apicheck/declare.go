@@ -14,7 +14,7 @@ import (
 // declarations returns what a module exposes as Go source without function bodies: one file for each package, sorted by name.
 func declarations(m *module) *txtar.Archive {
 	exposed := exposedObjects(m)
-	archive := &txtar.Archive{Comment: []byte("Released Go names, recorded by tools/apicheck. See docs/compatibility.md.\n")}
+	archive := &txtar.Archive{Comment: []byte("Released Go names, recorded by tools/apicheck. See docs/contribute/compatibility.md.\n")}
 	for _, path := range slices.Sorted(maps.Keys(m.own)) {
 		p := &printer{pkg: m.types[path], imports: map[string]string{}}
 		for _, name := range p.pkg.Scope().Names() {

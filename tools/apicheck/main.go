@@ -31,7 +31,7 @@ func main() {
 		log.Fatal("usage: apicheck [-record] MODULE-DIR BASELINE")
 	}
 	if err := run(flag.Arg(0), flag.Arg(1), *record); err != nil {
-		log.Fatalf("%v\napicheck failed; see docs/compatibility.md", err)
+		log.Fatalf("%v\napicheck failed; see docs/contribute/compatibility.md", err)
 	}
 }
 

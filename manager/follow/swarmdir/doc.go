@@ -1,5 +1,5 @@
-// Package swarmdir reads and writes the directory in which a Docker Engine keeps the state of its swarm: the folder swarm below the engine's
-// data root.
+// Package swarmdir reads and writes the directory in which a Docker Engine keeps the state of its swarm: the directory swarm below the
+// engine's data root.
 //
 //	state, err := swarmdir.Read("/var/lib/docker", "")
 //	…

@@ -37,7 +37,7 @@ type manager struct {
 }
 
 // Write writes a directory from which a Docker Engine starts as the only manager of a swarm with the objects of s. The directory must not exist
-// or be empty: it is the folder swarm in the data root of an engine that does not run. Write does not change s.
+// or be empty: it is the directory swarm in the data root of an engine that does not run. Write does not change s.
 //
 // The new manager is a new node, and the nodes that were managers become workers. Those that are gone are down half a minute after the engine
 // has started, and what they ran is started elsewhere. One that comes back and reaches the new manager is a worker from then on. But most of the

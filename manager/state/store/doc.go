@@ -23,7 +23,8 @@
 //
 // An object is stored encoded, as a record, and decoded for each reader. That takes a third of the memory, and gives the
 // garbage collector little to do. The records of a kind are in a table of memdb, whose rows are pages of up to 64 records.
-// The keys of all indexes of the kind are packed into a B-tree: see package keyset.
+// The keys of all indexes of the kind are packed into a B-tree: see package keyset. Their keys are replicated, so a new index needs a new
+// cluster format. The exception is the index of resources by kind and name, which each member derives from the records.
 //
 // The leader encodes an object once, and finds out which keys a change adds to the indexes and removes from them. It replicates
 // both, so Apply and Restore decode no object. Apply gathers all changes of a log entry in a batch, which writes each page once,
@@ -35,6 +36,8 @@
 // of an object is a chain. Only the last revisions have their objects decoded, too, once somebody has asked for them.
 //
 // The older revisions are packed into compressed blocks. A reader unpacks the blocks that it needs without any lock that a writer takes.
+// Each block has a summary of the kinds and IDs that it changes, so most readers can skip it, and all readers share one unpacked copy.
+// The blocks exist only in memory, and are not part of any stored format.
 //
 // # Concurrency
 //

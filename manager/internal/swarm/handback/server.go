@@ -1,4 +1,4 @@
-// Package handback gives a cluster's state to its manager engines, which go on as a swarm of Docker's.
+// Package handback gives a cluster's state to its manager engines, which continue as a swarm of Docker's.
 package handback
 
 import (

@@ -1,0 +1,105 @@
+package manualtest
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"unicode"
+)
+
+// budgets returns the number of words that each written page may have. Before you raise one, try to leave something out, or to move it
+// into the reference, the help of a flag or a doc comment.
+func budgets() map[string]int {
+	return map[string]int{
+		"README.md":                          740,
+		"docs/operate/install.md":            1050,
+		"docs/operate/runbooks.md":           1370,
+		"docs/operate/machines.md":           530,
+		"docs/operate/backup.md":             740,
+		"docs/operate/monitoring.md":         470,
+		"docs/operate/security.md":           1050,
+		"docs/operate/upgrade.md":            950,
+		"docs/swarm/docker.md":               680,
+		"docs/swarm/migrate.md":              1210,
+		"docs/swarm/follow.md":               420,
+		"docs/deploy/services.md":            1210,
+		"docs/deploy/stacks.md":              1050,
+		"docs/deploy/ci.md":                  530,
+		"docs/deploy/networks.md":            420,
+		"docs/deploy/volumes.md":             840,
+		"docs/deploy/exec.md":                320,
+		"docs/deploy/ui.md":                  370,
+		"docs/program/store.md":              1310,
+		"docs/program/controllers.md":        950,
+		"docs/program/other-languages.md":    530,
+		"docs/reference/orchestration.md":    3050,
+		"docs/reference/compose.md":          1470,
+		"docs/reference/differences.md":      1370,
+		"docs/reference/consistency.md":      2000,
+		"docs/reference/recovery.md":         1160,
+		"docs/reference/access.md":           950,
+		"docs/reference/earlier-releases.md": 2310,
+		"docs/reference/glossary.md":         680,
+		"docs/reference/performance.md":      840,
+		"docs/contribute/architecture.md":    1890,
+		"docs/contribute/testing.md":         890,
+		"docs/contribute/compatibility.md":   370,
+
+		// These pages only point to others. Messages and alert rules of releases name them.
+		"docs/monitoring.md":         60,
+		"docs/operations.md":         60,
+		"docs/upgrade.md":            60,
+		"docs/upgrade-from-0.0.1.md": 60,
+	}
+}
+
+func TestBudgets(t *testing.T) {
+	all, limits := pages(t), budgets()
+	total := 0
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		words := countWords(all[name])
+		limit, listed := limits[name]
+		switch {
+		case !listed && needsBudget(name, all[name]):
+			t.Errorf("%s has no budget; add one to budgets", name)
+		case !listed:
+			continue
+		case words > limit:
+			t.Errorf("%s has %d words, but its budget is %d", name, words, limit)
+		default:
+			t.Logf("%5d of %5d  %s", words, limit, name)
+		}
+		total += words
+	}
+	t.Logf("%d words in all", total)
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		if _, exists := all[name]; !exists {
+			t.Errorf("%s has a budget, but does not exist", name)
+		}
+	}
+}
+
+func TestCountWords(t *testing.T) {
+	const page = "# A title\n\n| one | 2 |\n|---|---|\n\n* `ctl --help`\n\n```sh\nmake\n```\n"
+	if got, want := countWords(page), 8; got != want {
+		t.Errorf("got %d words, want %d", got, want)
+	}
+}
+
+// needsBudget reports whether a page is a written page of the manual.
+func needsBudget(name, text string) bool {
+	const head = 200 // the mark of a generated page follows its title
+	generated := strings.Contains(text[:min(len(text), head)], "<!-- Generated")
+	return strings.HasPrefix(name, "docs/") && !strings.HasPrefix(name, "docs/adr/") && !generated
+}
+
+// countWords counts the tokens that have a letter or a digit, including those in code blocks.
+func countWords(text string) (n int) {
+	for token := range strings.FieldsSeq(text) {
+		if strings.ContainsFunc(token, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) {
+			n++
+		}
+	}
+	return n
+}
