@@ -90,7 +90,7 @@ func withDiskHint(err error, stateDir string) error {
 	}
 	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
 		WithHint("check that the disk is mounted and works, and that this user can read and write %s. "+
-			`If the file is lost, see "A disk is damaged" in operations.md`, shell.Quote(failed.Path))
+			`If the file is lost, see "A disk is damaged" in operate/runbooks.md`, shell.Quote(failed.Path))
 }
 
 // warnOfRefusals returns a function that logs refused certificates. Strangers can cause those, so it logs only a few.

@@ -17,7 +17,7 @@ func checkLoopback(tx *store.Tx, from string) error {
 			return nil
 		}
 		return errkind.New(errkind.Refused, "another machine cannot join, because %s %s has the loopback address %s; "+
-			`give it another address, as described under "Change the address of a machine" in operations.md`, kind, name, addr)
+			`give it another address, as described under "Change the address of a machine" in operate/machines.md`, kind, name, addr)
 	}
 	for _, p := range tx.Peers() {
 		if hostaddr.IsLoopback(hostaddr.Host(p.Addr)) {

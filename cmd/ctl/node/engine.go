@@ -163,7 +163,7 @@ func untilReady(ctx context.Context, c *client.Client, id string) (*api.Node, er
 		if errkind.Is(err, errkind.DeadlineReached) {
 			return nil, errkind.New(errkind.DeadlineReached, "belongs to the cluster, but is not ready").On("node", id).
 				WithHint("check that no firewall is between the engine and the managers. " +
-					"If an address or a certificate has changed, see the runbooks in operations.md")
+					"If an address or a certificate has changed, see the runbooks in operate/runbooks.md")
 		}
 		if n := ev.Object.GetNode(); err != nil || n.GetStatus().State == api.NodeStatus_READY {
 			return n, err

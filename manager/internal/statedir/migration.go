@@ -23,7 +23,7 @@ const migratingFile = "migration-incomplete"
 func CheckMigrated(path string) error {
 	if format1.Holds(path) {
 		return errkind.New(errkind.Refused, "%s holds the state of an earlier release, in log format 1", path).
-			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW (see docs/upgrade-from-0.0.1.md)",
+			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW (see docs/reference/earlier-releases.md)",
 				shell.QuoteFile(path))
 	}
 	if isMigrating(path) {

@@ -284,7 +284,7 @@ func (c *core) noLeader() error {
 		e.Msg = fmt.Sprintf("there is no leader: %d of %d managers are needed, and %s cannot be reached",
 			voters/2+1, voters, strings.Join(away, ", "))
 		e.Hint = "restart the unreachable managers; until then, only local reads work. " +
-			`If they are lost for good, see "Recover from the loss of quorum" in operations.md`
+			`If they are lost for good, see "Recover from the loss of quorum" in operate/runbooks.md`
 	}
 	return e
 }
