@@ -12,21 +12,15 @@ const Newest = 4
 
 // all returns the table. It has the stored fields that an earlier format must not contain, and the fields of requests that set them. A
 // field stands for all fields of the message in it.
-func all() Fields {
+func all() Fields { return append(ofFormat4(), ofEarlierFormats()...) }
+
+func ofFormat4() Fields {
 	const (
 		legacy        = "the records of legacy defaults"
-		canaries      = "canaries and limits of the restart delay"
-		rolloutState  = "rolled_out and the newer fields of update_status, homes and job_runs"
-		slotState     = "the newer fields of slot_state"
-		resourceState = "resources with a status or a time to live"
-		volumeState   = "the fields failure, publish_status.csi_node_id and publish_status.revision"
 		promotions    = "the records of promotions"
 		leftData      = "the records of data that slots have left"
 		scopes        = "certificates with a scope"
 		volumeRecords = "the fields stale_mounts and refusals"
-		drains        = "drains with a deadline or eviction"
-		updateState   = "the fields homes, update_status.progress and update_status.paused_by_user"
-		taskState     = "the fields assigned_at and slot_state"
 	)
 	return Fields{
 		field[api.Service](4, "LegacyDefaults", legacy),
@@ -57,7 +51,21 @@ func all() Fields {
 		field[api.ClientCertificate](4, "Scope", scopes),
 		field[holdfast.IssueScopedCertificateRequest](4, "Scope", scopes),
 		field[api.UpdateNodeRequest](4, "ManagerEngineAddr", "changes of the address of a manager engine"),
+	}
+}
 
+func ofEarlierFormats() Fields {
+	const (
+		canaries      = "canaries and limits of the restart delay"
+		rolloutState  = "rolled_out and the newer fields of update_status, homes and job_runs"
+		slotState     = "the newer fields of slot_state"
+		resourceState = "resources with a status or a time to live"
+		volumeState   = "the fields failure, publish_status.csi_node_id and publish_status.revision"
+		drains        = "drains with a deadline or eviction"
+		updateState   = "the fields homes, update_status.progress and update_status.paused_by_user"
+		taskState     = "the fields assigned_at and slot_state"
+	)
+	return Fields{
 		field[api.UpdateConfig](3, "Canary", canaries).withLabel("holdfast.canary"),
 		field[api.UpdateConfig](3, "PromoteAfter", canaries).withLabel("holdfast.promote-after"),
 		field[api.ServiceSpec](3, "RestartMaxDelay", canaries).withLabel("holdfast.restart-max-delay"),
