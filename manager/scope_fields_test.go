@@ -77,7 +77,8 @@ func editsOf(t reflect.Type) (all []edit) {
 
 // choicesOf returns the types that a oneof of a message can have.
 func choicesOf(message, oneof reflect.Type) (all []reflect.Type) {
-	for _, wrapper := range reflect.New(message).Interface().(interface{ XXX_OneofWrappers() []any }).XXX_OneofWrappers() {
+	m, _ := reflect.New(message).Interface().(interface{ XXX_OneofWrappers() []any })
+	for _, wrapper := range m.XXX_OneofWrappers() {
 		if reflect.TypeOf(wrapper).Implements(oneof) {
 			all = append(all, reflect.TypeOf(wrapper))
 		}
@@ -317,6 +318,9 @@ func (f scopeFixture) writeEachField(user string, o state.Object, write func(sta
 		before := f.Root()
 		edited := k.Copy(query.Redact(table.Get(before, o.GetID())))
 		e.apply(reflect.ValueOf(edited))
+		if r, ok := edited.(*api.Resource); ok && r.TTL != nil && r.TTL.Seconds <= 1 { // it must not expire during the test
+			r.TTL.Seconds += 3600
+		}
 		write(edited)
 		log, _ := store.LogOf(f.Root())
 		for revision := range log.Between(before.Revision(), log.Revision()) {

@@ -2,6 +2,7 @@ package manager_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -31,7 +32,8 @@ type probe struct {
 
 func shown[T interface{ Marshal() ([]byte, error) }](reply T, err error) string {
 	if err != nil {
-		return fmt.Sprintf("%+v", *errkind.FromStatus(err).(*errkind.Error))
+		e, _ := errors.AsType[*errkind.Error](errkind.FromStatus(err))
+		return fmt.Sprintf("%+v", *e)
 	}
 	return strconv.Quote(string(must(reply.Marshal())))
 }
