@@ -88,8 +88,11 @@ func start(t testing.TB, cfg manager.Config) *front {
 
 // follower starts another manager.
 func (f *front) follower() *front {
-	tokens := must(client.Collect(f.client.Clusters(f.t.Context(), nil)))[0].RootCA.JoinTokens
-	return start(f.t, manager.Config{Join: f.Remote, Token: tokens.Manager})
+	return start(f.t, manager.Config{Join: f.Remote, Token: f.managerToken()})
+}
+
+func (f *front) managerToken() string {
+	return must(client.Collect(f.client.Clusters(f.t.Context(), nil)))[0].RootCA.JoinTokens.Manager
 }
 
 // open sends a request such as "GET /services", with pairs of headers.
