@@ -139,7 +139,7 @@ func scrapeSeries(ctx context.Context, instance, addr, values string) (all []ser
 func TestAlertsOnWrittenSeries(t *testing.T) {
 	prereq.Program(t, "promtool", promtoolRemedy)
 	healthy := []series{{`holdfast_has_leader{job="good"}`, "1x60"}, {`up{job="good"}`, "1x60"}}
-	const db = `{job="good",service="db"`
+	const db, day = `{job="good",service="db"`, 24 * time.Hour
 	for name, c := range map[string]struct {
 		input []series
 		at    string
@@ -160,6 +160,14 @@ func TestAlertsOnWrittenSeries(t *testing.T) {
 			{"holdfast_service_tasks_running" + db + "}", "0x60"},
 			{"holdfast_service_state" + db + `,state="updating"}`, "1x60"},
 		}, "30m", []string{"ServiceWithoutTasks"}},
+		"a user's certificate for a day has 5 hours left":    {userCertificate("m1", 5*time.Hour, day), "30m", nil},
+		"a user's certificate for a day has 4 hours left":    {userCertificate("m1", 4*time.Hour, day), "30m", []string{"UserCertificateExpires"}},
+		"a user's certificate for a year has 15 days left":   {userCertificate("m1", 15*day, 365*day), "30m", nil},
+		"a user's certificate for a year has 13 days left":   {userCertificate("m1", 13*day, 365*day), "30m", []string{"UserCertificateExpires"}},
+		"a user's certificate has expired while it was used": {userCertificate("m1", -time.Minute, day), "30m", []string{"UserCertificateExpires"}},
+		"a user has gone to another manager with a new certificate": {
+			slices.Concat(userCertificate("m1", time.Hour, day), userCertificate("m2", day, day)), "30m", nil,
+		},
 		"a release was rolled back": {
 			[]series{{`holdfast_stack_rollback_timestamp_seconds{job="good",stack="shop"}`, "60x60"}}, "30m", []string{"ReleaseRolledBack"},
 		},
@@ -172,5 +180,14 @@ func TestAlertsOnWrittenSeries(t *testing.T) {
 		if err := promtool(t.Context(), t.TempDir(), slices.Concat(healthy, c.input), check); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// userCertificate returns the series of a certificate in use at a manager. left is its remaining life after 30 minutes.
+func userCertificate(instance string, left, life time.Duration) []series {
+	labels := fmt.Sprintf(`{job="good",instance=%q,user="ci"}`, instance)
+	return []series{
+		{"holdfast_user_certificate_expiry_timestamp_seconds" + labels, fmt.Sprintf("%.0fx60", (30*time.Minute + left).Seconds())},
+		{"holdfast_user_certificate_lifetime_seconds" + labels, fmt.Sprintf("%.0fx60", life.Seconds())},
 	}
 }
