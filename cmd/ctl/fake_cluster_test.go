@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -26,7 +27,7 @@ func (f *fake) cluster() *api.Cluster {
 	}
 	return &api.Cluster{
 		ID: "cluster000000000000000001", Meta: api.Meta{Version: api.Version{Index: f.version}}, Spec: *f.settings.Copy(),
-		RootCA: api.RootCA{JoinTokens: tokens}, Format: uint32(f.format),
+		RootCA: api.RootCA{JoinTokens: tokens}, Format: uint32(f.format), ClientCertificates: f.certificates,
 	}
 }
 
@@ -67,6 +68,21 @@ func (f *fake) Members(context.Context, *holdfast.MembersRequest) (*holdfast.Mem
 }
 
 func (f *fake) IssueCertificate(_ context.Context, r *holdfast.IssueCertificateRequest) (*holdfast.IssueCertificateResponse, error) {
+	return f.issue(r, nil)
+}
+
+// scopesServer issues certificates with a scope.
+type scopesServer struct {
+	holdfast.UnimplementedScopesServer
+	f *fake
+}
+
+func (s scopesServer) IssueScopedCertificate(_ context.Context, r *holdfast.IssueScopedCertificateRequest) (*holdfast.IssueCertificateResponse, error) {
+	return s.f.issue(&holdfast.IssueCertificateRequest{Name: r.Name, CSR: r.CSR, TTL: r.TTL}, r.Scope)
+}
+
+// issue lists the scope that was asked for, but does not put it into the certificate.
+func (f *fake) issue(r *holdfast.IssueCertificateRequest, scope *api.ClientScope) (*holdfast.IssueCertificateResponse, error) {
 	f.issued++
 	root, err := ca.NewRoot(time.Now())
 	if err != nil {
@@ -76,6 +92,10 @@ func (f *fake) IssueCertificate(_ context.Context, r *holdfast.IssueCertificateR
 	if err != nil {
 		return nil, err
 	}
+	f.certificates = append(f.certificates, &api.ClientCertificate{
+		Serial: fmt.Sprintf("%04x", f.issued), Name: r.Name, ReadOnly: r.ReadOnly, Scope: scope, IssuedBy: "root",
+		Expiry: &types.Timestamp{Seconds: clock().Add(ttl).Unix()},
+	})
 	chain, err := root.Issue(r.CSR, ca.Identity{Name: r.Name, Role: ca.Admin, Cluster: f.cluster().ID}, ca.Life(time.Now(), ttl))
 	return &holdfast.IssueCertificateResponse{Certificate: chain, Roots: root.Certificate}, err
 }

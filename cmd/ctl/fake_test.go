@@ -52,6 +52,8 @@ type fake struct {
 	stacks   stacks
 	past     past
 	watches  watches
+
+	certificates []*api.ClientCertificate
 }
 
 // start serves the fake on a unix socket until stop is called.
@@ -65,6 +67,7 @@ func (f *fake) start(socket string) (stop func(), err error) {
 	api.RegisterHealthServer(s, f)
 	holdfast.RegisterStacksServer(s, f)
 	holdfast.RegisterClusterServer(s, f)
+	holdfast.RegisterScopesServer(s, scopesServer{f: f})
 	holdfast.RegisterObjectsServer(s, objectsServer{f: f})
 	holdfast.RegisterPlacementServer(s, placementServer{f: f})
 	holdfast.RegisterWatchServer(s, watchServer{f: f})

@@ -92,7 +92,7 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 		if r.Revoked {
 			c.Status = "revoked"
 		}
-		if c.Expires.After(time.Now()) {
+		if c.Expires.After(env.Clock()) {
 			all = append(all, c)
 		}
 	}

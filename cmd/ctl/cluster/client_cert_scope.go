@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/api"
+	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/scope"
 )
@@ -57,7 +58,10 @@ func (f *scopeFlags) scope(readOnly bool) (*api.ClientScope, error) {
 	case hasStacks:
 		s.MaxReplicas = f.maxReplicas
 	}
-	return s, scope.Check(s)
+	if err := scope.Check(s); err != nil {
+		return nil, &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
+	}
+	return s, nil
 }
 
 // scopeJSON is a scope, as -o json prints it.
