@@ -1,10 +1,16 @@
 // Command painter is a complete control plane in one process. It runs three managers, keeps widgets in them, and lets a controller paint
 // each widget. Then it stops the leading manager, and shows that the controller continues.
+//
+// With the addresses of managers as arguments, it uses that cluster instead, and leaves the widget door there:
+//
+//	ctl cluster client-cert --write-kind widget --write-kind leader/painter painter
+//	painter -cert painter.pem 10.0.0.1:2377
 package main
 
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log"
 	"log/slog"
@@ -25,8 +31,21 @@ type Widget struct {
 }
 
 func main() {
+	certificate := flag.String("cert", "", "the `file` with the client certificate for the managers in the arguments")
+	flag.Parse()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
+	if flag.NArg() == 0 && *certificate == "" {
+		paintInOwnCluster(ctx)
+		return
+	}
+	c := must(client.New(client.Options{Endpoints: flag.Args(), CertificateFile: *certificate}))
+	paint(ctx, c, func() {})
+	check(c.Close())
+}
+
+// paintInOwnCluster starts three managers, and stops the leading one while the controller runs.
+func paintInOwnCluster(ctx context.Context) {
 	dir := must(os.MkdirTemp("", "painter"))
 	defer func() { check(os.RemoveAll(dir)) }()
 
@@ -44,6 +63,22 @@ func main() {
 		endpoints = append(endpoints, "unix://"+managers[name].Control)
 	}
 	c := must(client.New(client.Options{Endpoints: endpoints}))
+	paint(ctx, c, func() {
+		for _, m := range must(c.Cluster().Members(ctx, &holdfast.MembersRequest{})).Members {
+			if m.Leader {
+				fmt.Println("stopping the leading manager")
+				check(managers[m.Hostname].Stop())
+			}
+		}
+	})
+	check(c.Close())
+	for _, m := range managers {
+		check(m.Stop())
+	}
+}
+
+// paint runs the controller, and gives a widget two colors. It calls between after the first one.
+func paint(ctx context.Context, c *client.Client, between func()) {
 	widgets := must(typed.Open[Widget](ctx, c, "widget"))
 
 	// Any number of processes can run the controller. One of them leads, and the cluster refuses the writes of all others.
@@ -54,12 +89,7 @@ func main() {
 	check(widgets.Create(client.WithMessage(ctx, "new"), typed.Item[Widget]{Name: "door", Value: Widget{Color: "red"}}))
 	awaitPaint(ctx, widgets, "red")
 
-	for _, m := range must(c.Cluster().Members(ctx, &holdfast.MembersRequest{})).Members {
-		if m.Leader {
-			fmt.Println("stopping the leading manager")
-			check(managers[m.Hostname].Stop())
-		}
-	}
+	between()
 	check(widgets.Update(client.WithMessage(ctx, "sold"), "door", func(w *typed.Item[Widget]) error {
 		w.Value.Color = "blue"
 		return nil
@@ -72,10 +102,6 @@ func main() {
 	stopController()
 	if err := <-stopped; !errors.Is(err, context.Canceled) {
 		log.Print(err)
-	}
-	check(c.Close())
-	for _, m := range managers {
-		check(m.Stop())
 	}
 }
 

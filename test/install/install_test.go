@@ -1,6 +1,8 @@
 package install
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,6 +34,27 @@ func checkout(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return root
+}
+
+// issueAsIn runs the command of a page that creates a certificate with a scope of kinds. The command writes its files to dir.
+func issueAsIn(t *testing.T, name string, c *testcluster.Cluster, dir string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(checkout(t), "docs", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	command := regexp.MustCompile(`(?m)^ctl cluster client-cert .*--write-kind .*$`).Find(page)
+	if command == nil {
+		t.Fatalf("%s creates no certificate with a scope", name)
+	}
+	testcluster.Wait(t, "a scoped certificate", func(ctx context.Context) error { // it needs the newest format
+		cmd := c.CtlCommand(ctx, strings.Fields(string(command))[1:]...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w: %s", command, err, out)
+		}
+		return nil
+	})
 }
 
 // TestMakeInstall installs the last commit from a clone.
@@ -78,11 +101,12 @@ func TestClientProgram(t *testing.T) {
 	}
 }
 
-// TestExample builds the program in examples/painter in a module of its own, and runs it.
+// TestExample builds the program in examples/painter in a module of its own. It runs the program with its own managers, and then through a
+// follower of another cluster, with the scoped certificate of docs/client.md.
 func TestExample(t *testing.T) {
 	prereq.Long(t)
-	root := checkout(t)
-	got := shell(t, t.TempDir(), `cp '`+root+`'/{examples/painter/main.go,go.sum} .
+	root, dir := checkout(t), t.TempDir()
+	got := shell(t, dir, `cp '`+root+`'/{examples/painter/main.go,go.sum} .
 		{ go mod init example.com/painter; go mod edit -require holdfast@v0.0.0 -replace holdfast='`+root+`'; go build -mod=mod; } 2>log ||
 			{ cat log; exit 1; }
 		./painter`)
@@ -96,5 +120,15 @@ generation 2: updated, color "blue", painted "blue" (painted)
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+
+	c := testcluster.New(t, 3)
+	issueAsIn(t, "client.md", c, dir)
+	got = shell(t, dir, "./painter -cert painter.pem "+c.Followers()[0].Remote)
+	if want := strings.Replace(want, "stopping the leading manager\n", "", 1); got != want {
+		t.Errorf("with a scope, got\n%s\nwant\n%s", got, want)
+	}
+	if r := c.Ctl("resource", "history", "widget/door"); !strings.Contains(r.Out, "painter") {
+		t.Errorf("the history does not name the certificate: %+v", r)
 	}
 }

@@ -104,9 +104,7 @@ func nodeGuide(t *testing.T) (program string, output []string) {
 func runNode(t *testing.T, node, program string, lines int) (c *testcluster.Cluster, stdout []string, stderr string) {
 	t.Helper()
 	c, dir := testcluster.New(t, 1), t.TempDir()
-	if r := c.Ctl("cluster", "client-cert", "--docker-dir", filepath.Join(dir, "certs"), "my-app"); r.Code != 0 {
-		t.Fatalf("ctl cluster client-cert: %+v", r)
-	}
+	issueAsIn(t, "other-languages.md", c, dir)
 	if err := os.WriteFile(filepath.Join(dir, "widgets.js"), []byte(program), 0o600); err != nil {
 		t.Fatal(err)
 	}
