@@ -65,12 +65,15 @@ func TestMigrate(t *testing.T) {
 		{works, m.documented("ctl cluster token manager"), `managerd --join-addr`},
 		{works, m.documented("ctl cluster hand-back --dry-run"), `will be worker1, worker2, worker3`},
 	})
+	m.issueScoped()
+	m.refusesScoped(m.machines[:3])
 	m.underLoad("back", m.handBack).checkPause(t)
 	if r := m.shell(`ctl service rm web`); r.Code == 0 || !strings.Contains(r.Err, "handed back") {
 		t.Errorf("a write after the hand-back: %+v", r)
 	}
 	m.end(syscall.SIGTERM)
 	m.unchanged()
+	m.refusesScoped(m.machines[:3])
 }
 
 // TestMigrateTwice takes a locked swarm of one old manager there and back twice, from another machine and with a state above 4 MiB. It goes
