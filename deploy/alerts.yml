@@ -66,10 +66,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A certificate of manager {{ $labels.instance }} expires soon, and was not renewed.
+      # A certificate no longer counts if its user has since called another manager, perhaps with a new one.
       - alert: HoldfastUserCertificateExpires
         expr: >
-          max by (job, user) (holdfast_user_certificate_expiry_timestamp_seconds) - time()
-          < clamp_max(max by (job, user) (holdfast_user_certificate_lifetime_seconds) / 5, 14 * 86400)
+          min by (job, user) (
+            holdfast_user_certificate_expiry_timestamp_seconds - time() < clamp_max(holdfast_user_certificate_lifetime_seconds / 5, 14 * 86400)
+            and holdfast_user_certificate_used_timestamp_seconds + 300
+            > on (job, user) group_left max by (job, user) (holdfast_user_certificate_used_timestamp_seconds)
+          )
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -110,13 +110,13 @@ func accessTable() map[string]access {
 		"GET /secrets":                readers,
 		"GET /secrets/{name}":         readers,
 		"POST /secrets/create":        admins,
-		"POST /secrets/{name}/update": admins,
+		"POST /secrets/{name}/update": deployers,
 		"DELETE /secrets/{name}":      admins,
 
 		"GET /configs":                readers,
 		"GET /configs/{name}":         readers,
 		"POST /configs/create":        admins,
-		"POST /configs/{name}/update": admins,
+		"POST /configs/{name}/update": deployers,
 		"DELETE /configs/{name}":      admins,
 
 		"GET /networks":           readers,

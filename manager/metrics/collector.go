@@ -38,7 +38,7 @@ type view struct {
 
 	clock   *holdfast.ClockState // may be nil
 	objects inventory
-	users   map[string]ca.Period
+	users   []UserCertificate
 
 	streams, watchers     int64
 	wantedTasks, maxTasks uint64
@@ -91,10 +91,10 @@ func quotas(bytes func(*holdfast.QuotaUse) uint64) func(*view, emit) {
 }
 
 // users returns a number for each user whose certificate is in use.
-func users(number func(ca.Period) float64) func(*view, emit) {
+func users(number func(UserCertificate) float64) func(*view, emit) {
 	return func(v *view, emit emit) {
-		for name, life := range v.users {
-			emit(number(life), name)
+		for _, c := range v.users {
+			emit(number(c), c.User)
 		}
 	}
 }
@@ -198,9 +198,11 @@ func upkeepFamilies() []family {
 		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.", func(v *view, emit emit) { expiry(v.until, emit) }),
 		gauge("holdfast_user_certificate_expiry_timestamp_seconds",
 			"When the certificate expires with which a user has called this manager within the last quarter of its lifetime.",
-			users(func(life ca.Period) float64 { return float64(life.Until.Unix()) }), "user"),
+			users(func(c UserCertificate) float64 { return float64(c.Life.Until.Unix()) }), "user"),
 		gauge("holdfast_user_certificate_lifetime_seconds", "For how long a user's certificate in use was issued.",
-			users(func(life ca.Period) float64 { return life.Until.Sub(life.From).Seconds() }), "user"),
+			users(func(c UserCertificate) float64 { return c.Life.Until.Sub(c.Life.From).Seconds() }), "user"),
+		gauge("holdfast_user_certificate_used_timestamp_seconds", "When a user's certificate in use was last shown to this manager.",
+			users(func(c UserCertificate) float64 { return float64(c.UsedAt.Unix()) }), "user"),
 		gauge("holdfast_unlock_key_pending", "1 while nobody has retrieved the newest unlock key, and otherwise 0.", func(v *view, emit emit) {
 			if locktext.Of(v.cluster) != locktext.None {
 				emit(1)

@@ -46,7 +46,14 @@ type Sources struct {
 	BackupError func() string    // why its backups fail, or ""; nil if it makes none
 	Clock       func() time.Time
 	ClockState  func() *holdfast.ClockState // may be nil
-	Users       func() map[string]ca.Period // the life of a certificate in use, by the name of its user; may be nil
+	Users       func() []UserCertificate    // one for each user; may be nil
+}
+
+// UserCertificate is a client certificate that is in use.
+type UserCertificate struct {
+	User   string
+	Life   ca.Period
+	UsedAt time.Time
 }
 
 // Metrics collects what happens, and reads the rest when it is asked.

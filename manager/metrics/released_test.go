@@ -76,7 +76,9 @@ func sampledMetrics(t *testing.T) *metrics.Metrics {
 		Node:        &node{status: raft.Status{RaftID: 1, Leader: 1, Leading: true, Followers: []raft.Progress{{RaftID: 2, Reachable: true}}}},
 		Watches:     func() (streams, watchers int64) { return 1, 1 },
 		Certificate: func() ca.Period { return ca.Life(time.Now(), time.Hour) },
-		Users:       func() map[string]ca.Period { return map[string]ca.Period{"ci": ca.Life(time.Now(), time.Hour)} },
+		Users: func() []metrics.UserCertificate {
+			return []metrics.UserCertificate{{User: "ci", Life: ca.Life(time.Now(), time.Hour)}}
+		},
 	})
 	m.Handled("method", nil, time.Second)
 	m.Streaming("method")(nil)

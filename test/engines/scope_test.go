@@ -25,7 +25,7 @@ import (
 )
 
 // ciGuide is the page about deployments from CI.
-const ciGuide = "../../docs/deploying.md"
+const ciGuide = "../../docs/deploy/ci.md"
 
 // ciCommand returns the line of the guide that begins with a text.
 func ciCommand(t *testing.T, begin string) string {

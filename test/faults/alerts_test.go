@@ -166,7 +166,10 @@ func TestAlertsOnWrittenSeries(t *testing.T) {
 		"a user's certificate for a year has 13 days left":   {userCertificate("m1", 13*day, 365*day), "30m", []string{"UserCertificateExpires"}},
 		"a user's certificate has expired while it was used": {userCertificate("m1", -time.Minute, day), "30m", []string{"UserCertificateExpires"}},
 		"a user has gone to another manager with a new certificate": {
-			slices.Concat(userCertificate("m1", time.Hour, day), userCertificate("m2", day, day)), "30m", nil,
+			slices.Concat(lastUsedAtFirst(userCertificate("m1", time.Hour, day)), userCertificate("m2", day, day)), "30m", nil,
+		},
+		"a user's replica at another manager was not renewed": {
+			slices.Concat(userCertificate("m1", time.Hour, day), userCertificate("m2", day, day)), "30m", []string{"UserCertificateExpires"},
 		},
 		"a release was rolled back": {
 			[]series{{`holdfast_stack_rollback_timestamp_seconds{job="good",stack="shop"}`, "60x60"}}, "30m", []string{"ReleaseRolledBack"},
@@ -189,5 +192,11 @@ func userCertificate(instance string, left, life time.Duration) []series {
 	return []series{
 		{"holdfast_user_certificate_expiry_timestamp_seconds" + labels, fmt.Sprintf("%.0fx60", (30*time.Minute + left).Seconds())},
 		{"holdfast_user_certificate_lifetime_seconds" + labels, fmt.Sprintf("%.0fx60", life.Seconds())},
+		{"holdfast_user_certificate_used_timestamp_seconds" + labels, "0+60x60"},
 	}
+}
+
+// lastUsedAtFirst changes the result of userCertificate to that of a certificate which is not used during the test.
+func lastUsedAtFirst(all []series) []series {
+	return append(all[:2], series{all[2].Series, "0x60"})
 }

@@ -32,7 +32,8 @@ func newRollback(env *command.Env) *cobra.Command {
 		Use:   "rollback [flags] NAME|ID",
 		Short: "Roll a service back to an earlier version",
 		Long: "Roll a service back to an earlier version. The default is the newest one that has not failed, and whose canaries\n" +
-			"were promoted. The number of replicas changes only if you name a version by its number.\n" +
+			"were promoted. It skips versions that differ only in the number of replicas. That number changes only if you name\n" +
+			"a version by its number.\n" +
 			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
 		Example: "  ctl service rollback web\n  ctl service rollback web --to 3\n  ctl service rollback web --to stable",
 		Args:    usage.ExactArgs(1),

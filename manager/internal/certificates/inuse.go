@@ -21,14 +21,14 @@ const (
 // InUse remembers the certificates that users have shown to this manager lately. The zero value is ready to use.
 type InUse struct {
 	mu       sync.Mutex
-	bySerial map[string]use
+	bySerial map[string]Use
 }
 
-// use is a certificate, and when it was last accepted.
-type use struct {
+// Use is a certificate, and when it was last accepted.
+type Use struct {
 	user, serial string
-	life         ca.Period
-	at           time.Time
+	Life         ca.Period
+	At           time.Time
 }
 
 // Note records that a certificate was accepted. It ignores nodes, and calls that another manager has forwarded.
@@ -39,28 +39,28 @@ func (s *InUse) Note(who ca.Identity, p ca.Proof, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.bySerial == nil {
-		s.bySerial = map[string]use{}
+		s.bySerial = map[string]Use{}
 	}
 	if _, isKnown := s.bySerial[p.Serial]; !isKnown {
 		s.forgetUnused(now)
 	}
-	s.bySerial[p.Serial] = use{user: who.Name, serial: p.Serial, life: ca.Period{From: p.Issued, Until: p.Expires}, at: now}
+	s.bySerial[p.Serial] = Use{user: who.Name, serial: p.Serial, Life: ca.Period{From: p.Issued, Until: p.Expires}, At: now}
 }
 
 func (s *InUse) forgetUnused(now time.Time) {
-	maps.DeleteFunc(s.bySerial, func(_ string, u use) bool { return now.Sub(u.at) > u.life.Until.Sub(u.life.From)/useShare })
+	maps.DeleteFunc(s.bySerial, func(_ string, u Use) bool { return now.Sub(u.At) > u.Life.Until.Sub(u.Life.From)/useShare })
 }
 
-// FirstToExpire returns the life of one certificate for each user: the one in use that expires first. A certificate is no longer in use once
+// FirstToExpire returns one certificate for each user: the one in use that expires first. A certificate is no longer in use once
 // it is revoked, or once its user has gone over to one that lasts longer.
-func (s *InUse) FirstToExpire(c *api.Cluster, now time.Time) map[string]ca.Period {
-	first := map[string]ca.Period{}
+func (s *InUse) FirstToExpire(c *api.Cluster, now time.Time) map[string]Use {
+	first := map[string]Use{}
 	for user, all := range s.byUser(now) {
-		slices.SortFunc(all, func(a, b use) int { return a.life.Until.Compare(b.life.Until) })
+		slices.SortFunc(all, func(a, b Use) int { return a.Life.Until.Compare(b.Life.Until) })
 		for i, u := range all {
-			isReplaced := slices.ContainsFunc(all[i+1:], func(longer use) bool { return longer.at.Sub(u.at) > handOver })
+			isReplaced := slices.ContainsFunc(all[i+1:], func(longer Use) bool { return longer.At.Sub(u.At) > handOver })
 			if !isReplaced && !isRevoked(c, user, u.serial) {
-				first[user] = u.life
+				first[user] = u
 				break
 			}
 		}
@@ -68,11 +68,11 @@ func (s *InUse) FirstToExpire(c *api.Cluster, now time.Time) map[string]ca.Perio
 	return first
 }
 
-func (s *InUse) byUser(now time.Time) map[string][]use {
+func (s *InUse) byUser(now time.Time) map[string][]Use {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.forgetUnused(now)
-	all := map[string][]use{}
+	all := map[string][]Use{}
 	for _, u := range s.bySerial {
 		all[u.user] = append(all[u.user], u)
 	}

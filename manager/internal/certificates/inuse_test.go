@@ -56,7 +56,7 @@ func TestInUse(t *testing.T) {
 		for user, serial := range c.want {
 			want[user] = ca.Period{From: begin, Until: begin.Add(lives[serial])}
 		}
-		if got := s.FirstToExpire(&api.Cluster{ClientCertificates: c.records}, begin.Add(c.now)); !maps.Equal(got, want) {
+		if got := s.FirstToExpire(&api.Cluster{ClientCertificates: c.records}, begin.Add(c.now)); !maps.EqualFunc(got, want, func(u Use, life ca.Period) bool { return u.Life == life }) {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 	}

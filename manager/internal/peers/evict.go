@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/certificates"
+	"holdfast/manager/metrics"
 	"holdfast/manager/state/store"
 )
 
@@ -27,8 +28,11 @@ func (m *Member) CheckProof(who ca.Identity, p ca.Proof) error {
 }
 
 // UserCertificates returns, for each user of this manager, the certificate in use that expires first.
-func (m *Member) UserCertificates() map[string]ca.Period {
-	return m.users.FirstToExpire(store.Clusters.Get(m.Store.Root(), m.ClusterID), m.Clock())
+func (m *Member) UserCertificates() (all []metrics.UserCertificate) {
+	for user, use := range m.users.FirstToExpire(store.Clusters.Get(m.Store.Root(), m.ClusterID), m.Clock()) {
+		all = append(all, metrics.UserCertificate{User: user, Life: use.Life, UsedAt: use.At})
+	}
+	return all
 }
 
 // EngineRole returns the role of a node that is or was a manager engine, and else "".
