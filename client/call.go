@@ -135,7 +135,11 @@ func (l *call) tryWithNewestCertificate(
 	for {
 		replacements := l.c.certificate.refresh()
 		sent, err = l.try(ctx, e, do)
-		if err == nil || !l.c.certificate.curesRefusal(err, replacements) {
+		if err == nil {
+			return sent, nil
+		}
+		isWorthAnother := l.c.certificate.curesRefusal(err, replacements) || l.c.certificate.mayBeStale(err) && wait(ctx, minPause)
+		if !isWorthAnother {
 			return sent, err
 		}
 		if l.onRetry != nil {

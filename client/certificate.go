@@ -22,6 +22,9 @@ import (
 // certificateCheckInterval is how often calls look whether the certificate's file was replaced. A refused call looks at once.
 const certificateCheckInterval = 10 * time.Second
 
+// reconnectTime is how long the connection with a replaced certificate may take.
+const reconnectTime = 2 * time.Second
+
 // certificate is what a client shows to remote managers. It follows the file that it came from.
 type certificate struct {
 	keys *ca.Keychain // nil if the client has no certificate
@@ -29,6 +32,7 @@ type certificate struct {
 
 	replacements atomic.Uint64 // how often the certificate was replaced
 	checkedAt    atomic.Int64  // in Unix nanoseconds
+	replacedAt   atomic.Int64  // the same
 
 	mu        sync.Mutex
 	content   []byte
@@ -141,6 +145,12 @@ func (c *certificate) curesRefusal(err error, before uint64) bool {
 	return c.replacements.Load() > before
 }
 
+// mayBeStale reports whether a refusal may be that of the previous certificate. gRPC repeats the error of a failed connection until the
+// next one is ready.
+func (c *certificate) mayBeStale(err error) bool {
+	return isRefusal(err) && time.Since(time.Unix(0, c.replacedAt.Load())).Abs() < reconnectTime
+}
+
 // reload takes the certificate from the file if that has another valid one. A file that is missing or half written changes nothing.
 func (c *certificate) reload() {
 	c.mu.Lock()
@@ -155,5 +165,6 @@ func (c *certificate) reload() {
 	for r, address := range c.resolvers {
 		r.UpdateState(connectionTo(address, c.replacements.Load()+1))
 	}
+	c.replacedAt.Store(time.Now().UnixNano())
 	c.replacements.Add(1) // only now, so that an attempt which sees the new number gets a new connection
 }

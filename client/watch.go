@@ -121,7 +121,7 @@ func (c *Client) Watch(ctx context.Context, opts WatchOptions) iter.Seq2[Event, 
 	return func(yield func(Event, error) bool) {
 		w := &watcher{
 			c: c, opts: opts, yield: yield, position: opts.Start.position(),
-			call: newCall(c, false, ""),
+			call: newCall(c, false, ""), scope: newWatchScope(c.certificate, opts),
 		}
 		w.call.onRetry = w.streamLost
 		if err := w.call.run(ctx, w.run); err != nil {

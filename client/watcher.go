@@ -28,6 +28,7 @@ type watcher struct {
 	opts  WatchOptions
 	yield func(Event, error) bool
 	call  *call
+	scope *watchScope
 
 	// All changes up to position were sent to the loop. If resume is set, a new stream
 	// continues there; otherwise it starts like the first one.
@@ -156,6 +157,9 @@ func (w *watcher) receive(s holdfast.Watch_WatchClient, handle func(*holdfast.Wa
 	}
 	if m := r.GetCanceled(); m != nil {
 		return canceled(m)
+	}
+	if err := w.scope.check(); err != nil {
+		return err
 	}
 	ofAll := r.WatcherID == 0 && r.GetProgress() != nil
 	if r.WatcherID != watcherID && !ofAll {

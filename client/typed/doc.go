@@ -24,8 +24,8 @@
 //   - Inside Lead, the cluster refuses writes once another process has become the leader.
 //   - With the context of a Session, the cluster refuses writes once the session has ended.
 //
-// Lead, sessions, caches and watches keep trying until their context ends. Other calls give up after client.Options.ConnectWait if no
-// manager can be reached at all.
+// Lead, sessions, caches and watches keep trying until their context ends, unless the managers refuse the certificate. A session outlasts
+// that for its time to live. Other calls give up after client.Options.ConnectWait if no manager can be reached at all.
 //
 // # Status
 //

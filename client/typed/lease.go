@@ -105,7 +105,8 @@ func (l *lease) keepAlive(ctx context.Context) {
 func (l *lease) renew(ctx context.Context) bool {
 	for {
 		err := l.renewOnce(ctx)
-		if !isTemporary(err) || !pause(ctx, min(retryPause, l.ttl/10)) {
+		mayPass := isTemporary(err) || errkind.Is(err, errkind.NotAllowed) // the certificate may be replaced in time
+		if !mayPass || !pause(ctx, min(retryPause, l.ttl/10)) {
 			return err == nil
 		}
 	}

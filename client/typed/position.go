@@ -8,8 +8,8 @@ import (
 )
 
 // Position is a place in the changes of a table, from which Follow resumes without a gap and without a repetition. It is an opaque string
-// that can be stored, and is valid for any client of the cluster with the same table and selector. The empty Position is the beginning:
-// the items that exist come first.
+// that can be stored, and is valid for any client of the cluster with the same table and selector, whose certificate sees the same items.
+// The empty Position is the beginning: the items that exist come first.
 type Position string
 
 // After returns the position after all changes of a revision, such as that of a Snapshot. After(0) is the beginning.

@@ -33,8 +33,8 @@ func (f *fixture) follower() string {
 	return m.Remote
 }
 
-// scoped returns a fixture whose client calls addr with a certificate that may read the kind plan, and write the given kinds.
-func (f *fixture) scoped(addr, user string, written ...string) *fixture {
+// scopedBundle returns a certificate that may read the kind plan, and write the given kinds.
+func (f *fixture) scopedBundle(user string, written ...string) ca.Bundle {
 	f.t.Helper()
 	key, csr, err := ca.NewRequest()
 	check(f.t, err)
@@ -49,11 +49,16 @@ func (f *fixture) scoped(addr, user string, written ...string) *fixture {
 		issued, err = f.c.Scopes().IssueScopedCertificate(ctx, r)
 		return err
 	})
-	limited := *f
-	limited.c, err = client.New(client.Options{
-		Endpoints: []string{addr}, Certificate: ca.Bundle{Chain: issued.Certificate, Key: key, Roots: issued.Roots}.Encode(),
-	})
+	return ca.Bundle{Chain: issued.Certificate, Key: key, Roots: issued.Roots}
+}
+
+// scoped returns a fixture whose client calls addr with such a certificate.
+func (f *fixture) scoped(addr, user string, written ...string) *fixture {
+	f.t.Helper()
+	c, err := client.New(client.Options{Endpoints: []string{addr}, Certificate: f.scopedBundle(user, written...).Encode()})
 	check(f.t, err)
+	limited := *f
+	limited.c = c
 	f.t.Cleanup(func() { check(f.t, limited.c.Close()) })
 	limited.Table = limited.open("widget")
 	return &limited

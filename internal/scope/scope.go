@@ -124,6 +124,36 @@ func Describe(s *api.ClientScope) string {
 	return strings.Join(parts, "; ")
 }
 
+// Sight returns a text that differs between two scopes if their users see different resources of a kind, or of any kind if that is "". It
+// is empty if nothing is hidden.
+func Sight(s *api.ClientScope, user, kind string) string {
+	if len(s.Stacks) > 0 {
+		return ""
+	}
+	seen := []string{"only"}
+	for _, k := range Rights(s, user) {
+		switch isOfKind := strings.EqualFold(k.Kind, kind); {
+		case isOfKind && k.NamePrefix == "":
+			return ""
+		case isOfKind || kind == "":
+			seen = append(seen, k.Kind+"/"+k.NamePrefix)
+		}
+	}
+	slices.Sort(seen)
+	return strings.Join(slices.Compact(seen), " ")
+}
+
+// Rights returns a user's rights to kinds of resource, in lower case. They include the right to the user's own sessions.
+func Rights(s *api.ClientScope, user string) (all []api.KindRight) {
+	for _, k := range s.Kinds {
+		all = append(all, api.KindRight{Kind: strings.ToLower(k.Kind), NamePrefix: strings.ToLower(k.NamePrefix), Write: k.Write})
+	}
+	if slices.ContainsFunc(all, func(k api.KindRight) bool { return k.Write }) {
+		all = append(all, api.KindRight{Kind: SessionKind, NamePrefix: SessionPrefix(user), Write: true})
+	}
+	return all
+}
+
 // Flags returns the flags of "ctl cluster client-cert" that give a scope. A scope that has passed Check needs no quotes.
 func Flags(s *api.ClientScope) string {
 	var flags []string

@@ -36,14 +36,7 @@ func of(c call.Caller) *Rights {
 	if s == nil {
 		return nil
 	}
-	r := &Rights{user: c.Name, key: c.Proof.Scope + " " + c.Name, scope: s}
-	for _, k := range s.Kinds {
-		r.kinds = append(r.kinds, api.KindRight{Kind: strings.ToLower(k.Kind), NamePrefix: strings.ToLower(k.NamePrefix), Write: k.Write})
-	}
-	if r.writesResources() {
-		r.kinds = append(r.kinds, api.KindRight{Kind: scope.SessionKind, NamePrefix: scope.SessionPrefix(c.Name), Write: true})
-	}
-	return r
+	return &Rights{user: c.Name, key: c.Proof.Scope + " " + c.Name, scope: s, kinds: scope.Rights(s, c.Name)}
 }
 
 // Key is the same for two callers only if they see the same objects.
@@ -52,10 +45,6 @@ func (r *Rights) Key() string {
 		return ""
 	}
 	return r.key
-}
-
-func (r *Rights) writesResources() bool {
-	return slices.ContainsFunc(r.kinds, func(k api.KindRight) bool { return k.Write })
 }
 
 // prefixes returns how the names may begin that the caller may read or write in a kind of resource. It is empty if there are none.
