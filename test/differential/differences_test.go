@@ -363,7 +363,7 @@ func inHeldUpdates() []difference {
 			return stuck && c.config().GetProgressDeadline() != nil, bounds{world.Update: instead("paused", "updating")}
 		}},
 		{"held-updates-do-not-spread", explanation{
-			when:  "A service with a paused update is scaled, or one of its old tasks ends.",
+			when:  "A service with a paused update and old tasks is scaled, or one of its old tasks ends.",
 			swarm: "Creates the new task with the new spec. Scaling also resumes the update.",
 			ours:  "Creates the new task with the spec from before the update, and leaves the update paused.",
 		}, func(c *situation) (bool, bounds) {

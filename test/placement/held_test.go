@@ -75,6 +75,7 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 		canaries := int(s.Spec.Update.GetCanary())
 		switch {
 		case !created:
+		case paused(old) && hasOnlyPresentSpec(before, s) && (canaries == 0 || status.GetCanary().GetPromoted()): // nothing is left to protect
 		case paused(old) && !progress.AwaitsPromotion(status):
 			return fmt.Sprintf("%d slots of %s have the new spec now, although %s", len(are), s.Spec.Annotations.Name, status.Message)
 		case canaries > 0 && len(are) > canaries && !status.GetCanary().GetPromoted():
@@ -82,6 +83,12 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 		}
 	}
 	return ""
+}
+
+// hasOnlyPresentSpec reports whether a task of a service runs, and all current ones have its present spec.
+func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
+	current := slices.DeleteFunc(find(tx, store.ByServiceID(s.ID)), func(t *api.Task) bool { return !task.Current(t) })
+	return slices.ContainsFunc(current, task.Running) && !slices.ContainsFunc(current, func(t *api.Task) bool { return !task.UpToDate(s, t) })
 }
 
 // checkServed checks that a slot which has served runs again whenever a node can take it, whatever state its update and its dependencies

@@ -53,6 +53,7 @@ func newPass(in Input) *pass {
 	}
 	p.readRollout()
 	p.slots = p.classifier().classify(in.Tasks, in.Namesakes)
+	p.templates.noteSpread(p.slots)
 	p.leftData = newLeftData(in.Service, p.homes, p.format)
 
 	p.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
@@ -83,6 +84,7 @@ func (p *pass) follow(r ruling) {
 	}
 	p.wakeAt(r.wakeAt)
 	p.readRollout()
+	p.templates.noteSpread(p.slots)
 }
 
 // wakeAt asks for another pass at a time. The zero time asks for none.

@@ -3,10 +3,12 @@ package reconcile
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
+	"holdfast/internal/verdict"
 )
 
 // template is what a new task is made from.
@@ -27,12 +29,31 @@ type templates struct {
 	rollout   *rollout
 	cluster   Cluster
 	rolledOut func() *template // computed on first use
+
+	hasSpread bool // the rollout is paused, but only after the new spec has replaced the old one everywhere, and runs
 }
 
 func newTemplates(s *api.Service, tasks []*api.Task, r *rollout, cluster Cluster) *templates {
 	ts := &templates{service: s, rollout: r, cluster: cluster}
 	ts.rolledOut = sync.OnceValue(func() *template { return ts.findRolledOut(tasks) })
 	return ts
+}
+
+// noteSpread looks how far the rollout has come. The slots must have been classified.
+func (ts *templates) noteSpread(slots *slotTable) {
+	r := ts.rollout
+	ts.hasSpread = r.paused && !r.unpromoted && runsOnlyPresentSpec(slots, r.clock.now)
+}
+
+// runsOnlyPresentSpec reports whether no slot has an earlier spec, and a task runs that does not keep exiting.
+func runsOnlyPresentSpec(slots *slotTable, now time.Time) (works bool) {
+	for _, s := range slots.occupied() {
+		if slices.ContainsFunc(s.tasks, func(t *draft) bool { return t.outdated }) {
+			return false
+		}
+		works = works || s.current.runs() && !verdict.InCrashLoop(s.current.Task, now)
+	}
+	return works
 }
 
 // present returns the template of the service's present spec.
@@ -59,9 +80,10 @@ func (ts *templates) successorOf(t *draft) *template {
 	return kept
 }
 
-// forAddedSlot returns the template for the first task of a slot.
+// forAddedSlot returns the template for the first task of a slot. Once the old spec is gone, scaling must not bring it back: it may no longer
+// fit the data.
 func (ts *templates) forAddedSlot() *template {
-	if ts.rollout.withholdsSpec && ts.rolledOut() != nil {
+	if ts.rollout.withholdsSpec && ts.rolledOut() != nil && !ts.hasSpread {
 		return ts.rolledOut()
 	}
 	return ts.present()
