@@ -61,6 +61,7 @@ const manyTasks = 100
 type counter struct {
 	tx      store.ReadTx
 	down    map[string]*api.Node // by ID
+	named   map[string]*api.Node // see withNamesakes; nil until a note needs it
 	lost    map[string]uint64    // tasks on nodes that are down, which nobody knows to run, by service
 	notes   int                  // how many more tasks may be looked at for notes
 	crashes int                  // the same for services that lack no task, so that they do not use up the notes of the others
@@ -204,10 +205,30 @@ func (c *counter) note(s *api.Service) (string, error) {
 		}
 	}
 	task.Sort(missing)
-	if reasons := progress.Reasons(s, missing, c.down); len(reasons) > 0 {
+	nodes, err := c.withNamesakes()
+	if reasons := progress.Reasons(s, missing, nodes); err == nil && len(reasons) > 0 {
 		return reasons[0], nil
 	}
-	return "", nil
+	return "", err
+}
+
+// withNamesakes returns the nodes that are down, and the others with their hostnames. A note must not advise a command with a hostname that
+// is ambiguous, as after an engine has joined again.
+func (c *counter) withNamesakes() (map[string]*api.Node, error) {
+	if c.named != nil {
+		return c.named, nil
+	}
+	c.named = maps.Clone(c.down)
+	for _, n := range c.down {
+		namesakes, err := store.Nodes.FindAll(c.tx, store.ByName(store.Nodes.Name(n)))
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range namesakes {
+			c.named[other.ID] = other
+		}
+	}
+	return c.named, nil
 }
 
 // decoded counts the tasks of a job or a global service.

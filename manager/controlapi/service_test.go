@@ -1,6 +1,7 @@
 package controlapi_test
 
 import (
+	"strings"
 	"testing"
 
 	"holdfast/api"
@@ -197,6 +198,38 @@ func TestStatusOfALargeService(t *testing.T) {
 			t.Errorf("the node is %v, and the status is %v", state, got)
 		}
 	}
+}
+
+func TestNoteNamesANodeUnambiguously(t *testing.T) {
+	r := newFixture(t)
+	spec := serviceSpec("db")
+	spec.NodeLoss = &api.NodeLoss{Wait: true}
+	s := r.create(spec)
+	addNode := func(id string, state api.NodeStatus_State) {
+		r.write(func(tx *store.Tx) error {
+			n := &api.Node{ID: id, Description: &api.NodeDescription{Hostname: "host"}, Status: api.NodeStatus{State: state}}
+			_, err := store.Nodes.Create(tx, n)
+			return err
+		})
+	}
+	wantCommand := func(want string) {
+		t.Helper()
+		resp, err := r.ListServiceStatuses(r.ctx, &api.ListServiceStatusesRequest{Services: []string{s.ID}, Notes: true})
+		if err != nil || !strings.Contains(resp.Statuses[0].Note, want) {
+			t.Errorf("got %v, %v, want a note with %q", resp, err, want)
+		}
+	}
+	addNode("former", api.NodeStatus_DOWN)
+	r.write(func(tx *store.Tx) error {
+		_, err := store.Tasks.Create(tx, &api.Task{
+			ServiceID: s.ID, Slot: 1, NodeID: "former", Spec: s.Spec.Task,
+			DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: api.TaskState_RUNNING},
+		})
+		return err
+	})
+	wantCommand("ctl node rm --force host")
+	addNode("rejoined", api.NodeStatus_READY)
+	wantCommand("ctl node rm --force former")
 }
 
 // docker stack deploy sends unchanged specs again. That must not take the way back from an update that is under way.
