@@ -1,7 +1,9 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,7 +34,7 @@ func (r *release) judge() (over bool, news string, err error) {
 		return true, "", nil
 	case now.Failure != "" && r.failed != nil:
 		return true, "", r.error("has failed: "+r.failed.Failure+"; the rollback has failed too: "+now.Failure,
-			"the services were left as they are; for details: ctl stack ps %s", r.stack)
+			"%s", cmp.Or(r.adviceOnRotation(now), "the services were left as they are; for details: ctl stack ps "+r.stack))
 	case now.Failure != "" && now.Atomic && next == nil: // the managers are about to go back
 		if now.RollbackWait != nil && !r.saidWait {
 			r.saidWait = true
@@ -42,7 +44,7 @@ func (r *release) judge() (over bool, news string, err error) {
 		r.failed, r.number = now, next.Number
 		return false, rollbackNews(now, next), nil
 	case now.Failure != "":
-		return true, "", r.error("has failed: "+now.Failure, "%s", r.advice(next))
+		return true, "", r.error("has failed: "+now.Failure, "%s", r.advice(now, next))
 	case next != nil:
 		by := ""
 		if next.Actor != "" {
@@ -65,9 +67,12 @@ func rollbackNews(failed, back *api.Release) string {
 }
 
 // advice returns what to do after a failure. next is the release that somebody has deployed since, or nil.
-func (r *release) advice(next *api.Release) string {
+func (r *release) advice(failed, next *api.Release) string {
 	if next != nil {
 		return fmt.Sprintf("release %d has replaced it: ctl stack history %s", next.Number, r.stack)
+	}
+	if advice := r.adviceOnRotation(failed); advice != "" {
+		return advice
 	}
 	for _, one := range r.all {
 		if one.Number < r.number && one.Failure == "" && !one.NeverPromoted {
@@ -75,6 +80,22 @@ func (r *release) advice(next *api.Release) string {
 		}
 	}
 	return "the services were left as they are; for details: ctl stack ps " + r.stack
+}
+
+// adviceOnRotation returns what to do if a failed rollback has kept rotated secrets or configs, as the next one would. Otherwise it
+// returns "".
+func (r *release) adviceOnRotation(failed *api.Release) string {
+	sameID := func(a, b api.Release_Object) bool { return a.ID == b.ID }
+	for _, source := range r.all {
+		if source.Number != failed.RollbackOf {
+			continue
+		}
+		if !slices.EqualFunc(source.Secrets, failed.Secrets, sameID) || !slices.EqualFunc(source.Configs, failed.Configs, sameID) {
+			return fmt.Sprintf("the rollback has kept rotated secrets or configs; to restore their old content too: ctl stack rollback %s --to %d",
+				r.stack, source.Number)
+		}
+	}
+	return ""
 }
 
 // neighbours returns the release that is being waited for, and the one after it. Either may be nil.

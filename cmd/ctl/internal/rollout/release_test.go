@@ -46,6 +46,24 @@ func TestRelease(t *testing.T) {
 			news: "release 2 has failed; rolling back to release 1",
 			err:  "release 2 has failed: no room", hint: "the stack is back at release 1, as release 3",
 		},
+		"not back, with a rotation": {
+			all: []api.Release{
+				{Number: 1, Configs: []api.Release_Object{{ID: "old"}}},
+				{Number: 2, Failure: "no room", Atomic: true},
+				{Number: 3, RollbackOf: 1, Failure: "unhealthy", Configs: []api.Release_Object{{ID: "new"}}},
+			},
+			news: "release 2 has failed; rolling back to release 1",
+			err:  "release 2 has failed: no room; the rollback has failed too: unhealthy",
+			hint: "the rollback has kept rotated secrets or configs; to restore their old content too: ctl stack rollback shop --to 1",
+		},
+		"a rollback with a rotation failed": {
+			all: []api.Release{
+				{Number: 1, Secrets: []api.Release_Object{{ID: "old"}}},
+				{Number: 2, RollbackOf: 1, Failure: "unhealthy", Secrets: []api.Release_Object{{ID: "new"}}},
+			},
+			err:  "release 2 has failed: unhealthy",
+			hint: "the rollback has kept rotated secrets or configs; to restore their old content too: ctl stack rollback shop --to 1",
+		},
 		"not back": {
 			all:  []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, Failure: "no network"}},
 			news: "release 2 has failed; rolling back to release 1",
