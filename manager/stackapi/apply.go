@@ -35,6 +35,7 @@ type deployment struct {
 	keepsRotations bool
 	// undoesRelease is set for a rollback that only takes back the deployed release. The rotations before that are no part of it.
 	undoesRelease bool
+	way           wayBack
 
 	// refs holds the objects that services may refer to, by the noun of their kind, then by their name in lower case.
 	refs map[string]map[string]ref
@@ -96,8 +97,9 @@ func (d *deployment) apply(p *plan) error {
 		func() (err error) { r.Configs, err = configs().applyData(d, p.configs); return err },
 		func() error { return d.applyVolumes(p.volumes, source) },
 		func() error { return d.applyServices(p.services, source) },
-		func() error { return d.retry(p.services) },
 		func() error { return d.networks().removeOthers(d, p.networks, p.keepOthers) },
+		func() error { return d.checkTakenBack(&r) }, // before the retry, which a dry run leaves out
+		func() error { return d.retry(p.services) },
 		func() error { return d.writeRelease(p, &r) },
 	} {
 		if err := step(); err != nil {
@@ -143,6 +145,7 @@ func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.So
 		if specs[i], err = d.resolve(&want.items[i]); err != nil {
 			return err
 		}
+		d.keepVolumes(specs[i])
 		waiting[i] = i
 	}
 	for pass := 1; len(waiting) > 0; pass++ {

@@ -1,7 +1,9 @@
 package stackapi
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/manager/internal/versionrecord"
@@ -66,9 +68,15 @@ func (k kind[T, S]) rotatedFor(d *deployment, it *item[S]) (rotated T) {
 		return rotated
 	}
 	o := k.named(d.tx, objectName(it.name))
-	switch {
-	case o == rotated || k.labels(o)[store.StackLabel] != d.stack:
+	if o == rotated || k.labels(o)[store.StackLabel] != d.stack {
 		return rotated
+	}
+	wasRotated := func(s *api.Service) bool {
+		return slices.ContainsFunc(s.Rotations, func(r *api.DataRotation) bool { return r.ToID == o.GetID() })
+	}
+	switch {
+	case d.predatesRelease(o.GetMeta()) && d.way.rolledOut != nil && !slices.ContainsFunc(services().ofStack(d.tx, d.stack), wasRotated):
+		return cmp.Or(k.beforeCanaries(d, it), o)
 	case d.predatesRelease(o.GetMeta()):
 		return o
 	case !d.keepsRotations:
@@ -76,11 +84,18 @@ func (k kind[T, S]) rotatedFor(d *deployment, it *item[S]) (rotated T) {
 	}
 	// What a deployment has created is in its release. A release that records docker's changes can have rotated objects, too.
 	isDeployed := slices.ContainsFunc(d.releases, func(r *api.Release) bool { return !r.Recorded && usedBy(releases{r})[o.GetID()] })
-	wasRotated := func(s *api.Service) bool {
-		return slices.ContainsFunc(s.Rotations, func(r *api.DataRotation) bool { return r.ToID == o.GetID() })
-	}
 	if !d.released[o.GetID()] || !isDeployed && slices.ContainsFunc(services().ofStack(d.tx, d.stack), wasRotated) {
 		return o
 	}
 	return rotated
+}
+
+// beforeCanaries returns the object for an item that the tasks beside the held canaries use, or the zero T.
+func (k kind[T, S]) beforeCanaries(d *deployment, it *item[S]) (none T) {
+	for _, o := range k.storedData(d.tx, d.stack)[strings.ToLower(it.name)] {
+		if d.way.rolledOut[o.GetID()] {
+			return o
+		}
+	}
+	return none
 }

@@ -79,6 +79,7 @@ func (s *Server) rollBack(
 	ctx = state.GoingBack(ctx)
 	var source *api.Release // the release that p deploys again
 	var p *plan
+	var way wayBack
 	for {
 		var target *api.Release
 		var recall bool
@@ -86,6 +87,10 @@ func (s *Server) rollBack(
 			if err := d.releases.checkExpected(d.stack, d.releases.expectation(expect, r.ExpectIgnoresRecorded)); err != nil {
 				return err
 			}
+			if now := d.releases.deployed().GetNumber(); way.from != now {
+				way = wayBack{from: now, searches: r.Number == 0}
+			}
+			d.way = way
 			var err error
 			if target, err = d.rollbackTarget(r.Number); err != nil {
 				return err
@@ -96,8 +101,13 @@ func (s *Server) rollBack(
 			}
 			d.keepsRotations = r.Number == 0 && d.hasCanaries() || d.followsAbort()
 			d.undoesRelease = r.Number == 0 || d.request.Caller == leader.Caller
-			return explainRollback(apply(d, p), source.Number)
+			err = apply(d, p)
+			way = d.way
+			return explainRollback(err, source.Number)
 		})
+		if errors.Is(err, errOtherWay) {
+			continue
+		}
 		if !errors.Is(err, errDecode) {
 			return resp, err
 		}
@@ -154,7 +164,7 @@ func (k kind[T, S]) recall(tx store.ReadTx, specs []S, staged map[string]string)
 }
 
 // rollbackTarget returns the release with a number. For 0, it returns the last release that was deployed before the
-// current one, has not failed, and whose canaries were promoted.
+// current one, has not failed, whose canaries were promoted, and that was not found to change nothing.
 func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 	if len(d.releases) == 0 && size(d.tx, d.stack, nil) == 0 {
 		return nil, notFound(d.stack)
@@ -173,9 +183,12 @@ func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 	}
 	var found *api.Release
 	for _, r := range d.releases {
-		if r != now && !r.Uninstalled && kinds.IsSoundRelease(r) {
+		if r != now && !r.Uninstalled && kinds.IsSoundRelease(r) && !slices.Contains(d.way.skipped, r.Number) {
 			found = r
 		}
+	}
+	if n := len(d.way.skipped); n > 0 && (found == nil || n > maxSkipped) {
+		return nil, d.nothingToTakeBack(d.way.skipped[0])
 	}
 	if found == nil {
 		return nil, errkind.New(errkind.NotFound, "there is no release before release %d that was deployed without failing", now.Number).

@@ -125,6 +125,25 @@ func TestRollbackRefuses(t *testing.T) {
 	f.wantVersion(2)
 }
 
+// Releases that differ only in their file change nothing.
+func TestRollbackSkipsFewEqualReleases(t *testing.T) {
+	for equal, found := range map[int]bool{1: true, 10: true, 11: false} {
+		f := newFixture(t)
+		f.deploy(version(1))
+		for n := range equal + 1 {
+			r := version(2)
+			r.Compose, r.MaxHistory = strings.Repeat("#", n), 20
+			f.deploy(r)
+		}
+		_, err := f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a"})
+		if found {
+			f.wantVersion(1)
+		} else {
+			wantError(t, err, errkind.NotFound, "", "would change nothing")
+		}
+	}
+}
+
 func TestRemoveWithHistory(t *testing.T) {
 	f := newFixture(t)
 	f.deploy(version(1))
@@ -163,10 +182,9 @@ func TestRemoveWithHistory(t *testing.T) {
 	if got := f.history("a"); got != "1 superseded, 2 uninstalled, 3 deployed of 1" {
 		t.Errorf("got %s", got)
 	}
-	// A rollback without a number skips uninstalled releases, so this one goes back to release 1.
-	if resp := must(f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a"})); resp.Release != 3 {
-		t.Errorf("release %d: %s", resp.Release, format(resp.Changes))
-	}
+	// A rollback without a number skips uninstalled releases, so this one finds only release 1.
+	_, err = f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a"})
+	wantError(t, err, errkind.NotFound, "", "a rollback to release 1 would change nothing")
 
 	must(f.Remove(t.Context(), keep))
 	resp = must(f.Remove(t.Context(), &holdfast.RemoveStackRequest{Name: "a"}))

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/rollout"
 )
 
@@ -24,7 +25,7 @@ func newRollback(env *command.Env) *cobra.Command {
 		Use:   "rollback [flags] NAME",
 		Short: "Roll a stack back to an earlier release",
 		Long: "Roll a stack back to an earlier release. The default is the most recent earlier release that did not fail,\n" +
-			"and whose canaries were promoted.\n" +
+			"whose canaries were promoted, and that changes something.\n" +
 			"The rollback is one transaction, and creates a new release.\n\n" + rollout.HelpRelease,
 		Example: "  ctl stack rollback shop\n  ctl stack rollback shop --to 3",
 		Args:    o.checkArgs,
@@ -45,6 +46,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		return err
 	}
 	warnOfFailedRelease(ctx, env, c, name, o.to)
+	warnOfChangedVolumes(ctx, env, c, name, o.to)
 	rollback := func(ctx context.Context, dryRun bool) (*holdfast.DeployResponse, error) {
 		return c.Stacks().Rollback(ctx, &holdfast.RollbackRequest{
 			Name: name, Number: o.to, DryRun: dryRun, MaxHistory: o.history,
@@ -90,4 +92,18 @@ func warnOfFailedRelease(ctx context.Context, env *command.Env, c *client.Client
 			env.Notef("warning: the canaries of release %d of %s were never promoted; all tasks get its specs now", number, name)
 		}
 	}
+}
+
+// warnOfChangedVolumes prints a warning for each volume that the release with a number replaces with another one. If the release cannot
+// be read, the rollback says why.
+func warnOfChangedVolumes(ctx context.Context, env *command.Env, c *client.Client, name string, number uint64) {
+	if number == 0 { // the managers then only take back what the release itself has changed
+		return
+	}
+	release, err := c.Stacks().GetRelease(ctx, &holdfast.GetReleaseRequest{Name: name, Number: number})
+	if err != nil || release.Request == nil {
+		return
+	}
+	stored, err := storedSpecs(ctx, c, name)
+	departure.Print(env, stored.changedVolumes(release.Request), err)
 }
