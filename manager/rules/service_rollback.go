@@ -119,6 +119,9 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
 	}
+	if err := holdDependents(tx, old, &s.Spec); err != nil {
+		return nil, err
+	}
 	versionrecord.RecordRollback(tx, old, &s, version.GetIndex())
 	return storeService(tx, old, &s)
 }
