@@ -250,6 +250,7 @@ func (m *ServiceHomes) CopyInto(c *ServiceHomes) {
 			c.LeftData[i] = m.LeftData[i].Copy()
 		}
 	}
+	c.Volumes = slices.Clone(m.Volumes)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

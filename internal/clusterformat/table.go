@@ -19,6 +19,7 @@ func ofFormat4() Fields {
 		legacy        = "the records of legacy defaults"
 		promotions    = "the records of promotions"
 		leftData      = "the records of data that slots have left"
+		keptHomes     = "the homes in releases"
 		scopes        = "certificates with a scope"
 		volumeRecords = "the fields stale_mounts and refusals"
 	)
@@ -30,7 +31,10 @@ func ofFormat4() Fields {
 		field[api.Cluster](4, "FirstHomeWinsUntil", legacy),
 		field[api.Service](4, "LeftData", leftData),
 		field[api.SlotState](4, "FormerHome", leftData),
-		field[api.Release](4, "Homes", "the homes in releases"),
+		field[api.Release](4, "Homes", keptHomes),
+		field[api.ServiceHomes](4, "Volumes", keptHomes),
+		field[api.ServiceHomes](4, "Created", keptHomes),
+		field[api.ServiceHomes](4, "Removed", keptHomes),
 		field[api.Volume](4, "StaleMounts", volumeRecords),
 		field[api.Volume](4, "Refusals", volumeRecords),
 		field[api.NodeStatus](4, "Awaited", "the nodes that a takeover waits for"),

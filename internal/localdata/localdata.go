@@ -34,6 +34,19 @@ func Matters(spec *api.ServiceSpec) bool {
 	return HasHomes(spec) && !servicelabel.HasCacheVolumes(spec)
 }
 
+// Heritable returns the local volumes that a service with another name can use as well. A template can make a volume the service's own.
+func Heritable(spec *api.TaskSpec) []string {
+	return slices.DeleteFunc(task.LocalVolumes(spec), func(name string) bool {
+		return strings.Contains(name, ".Service.Name") || strings.Contains(name, ".Service.ID") ||
+			strings.Contains(name, ".Task.Name") || strings.Contains(name, ".Task.ID")
+	})
+}
+
+// InCommon returns how many of the heritable volumes of another service a spec uses.
+func InCommon(spec *api.TaskSpec, volumes []string) int {
+	return len(slices.DeleteFunc(Heritable(spec), func(name string) bool { return !slices.Contains(volumes, name) }))
+}
+
 // HomeOf returns the home that a task stores, or else the node on which it has run. The ID is empty if there is neither.
 func HomeOf(t *api.Task) *api.SlotHome {
 	home := &api.SlotHome{Slot: t.Slot, NodeID: t.SlotState.GetHome(), Hostname: t.SlotState.GetHomeHostname()}

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/leader"
@@ -109,14 +110,17 @@ func (a *agenda) observe(tx store.ReadTx, c leader.Changes, now time.Time) {
 // concerned is what some changes concern.
 type concerned struct {
 	all      bool
-	nodes    bool            // a node has changed
-	services map[string]bool // IDs
-	ofTasks  map[string]bool // IDs of services whose tasks, or the nodes of those, have changed
-	names    map[string]bool // of both
+	nodes    bool              // a node has changed
+	services map[string]bool   // IDs
+	ofTasks  map[string]bool   // IDs of services whose tasks, or the nodes of those, have changed
+	names    map[string]bool   // of both
+	stacks   map[string]string // by the IDs in ofTasks, if the tasks have local volumes
 }
 
 func concernedBy(tx store.ReadTx, c leader.Changes) concerned {
-	found := concerned{all: c.All, services: map[string]bool{}, ofTasks: map[string]bool{}, names: map[string]bool{}}
+	found := concerned{
+		all: c.All, services: map[string]bool{}, ofTasks: map[string]bool{}, names: map[string]bool{}, stacks: map[string]string{},
+	}
 	for _, change := range c.Objects {
 		switch o := change.Object().(type) {
 		case *api.Service:
@@ -144,12 +148,22 @@ func concernedBy(tx store.ReadTx, c leader.Changes) concerned {
 			found.ofTasks[s.ID] = true
 		}
 	}
+	for id, stack := range found.stacks {
+		if store.Services.Version(tx, id) == 0 { // see view.formerUsers
+			for _, s := range find(tx, store.Services, store.ByStack(stack)) {
+				found.ofTasks[s.ID] = true
+			}
+		}
+	}
 	return found
 }
 
 func (c *concerned) addTask(t *api.Task) {
 	if t.ServiceID != "" {
 		c.ofTasks[t.ServiceID], c.names[t.ServiceAnnotations.Name] = true, true
+	}
+	if stack := t.ServiceAnnotations.Labels[store.StackLabel]; stack != "" && task.HasLocalVolume(&t.Spec) {
+		c.stacks[t.ServiceID] = stack
 	}
 }
 

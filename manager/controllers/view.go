@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/kinds"
+	"holdfast/internal/localdata"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/placement"
@@ -52,6 +53,7 @@ func (v *view) input(id string, now time.Time) reconcile.Input {
 		if in.Service.Spec.NodeLoss.GetWait() {
 			in.Namesakes = v.namesakes(in.Service)
 		}
+		in.Namesakes = append(in.Namesakes, v.formerUsers(in.Service, in.Tasks)...)
 	}
 	if v.format < store.FormatSlots {
 		v.unstored.complete(&in)
@@ -65,6 +67,21 @@ func (v *view) namesakes(s *api.Service) []*api.Task {
 	name := s.Spec.Annotations.Name
 	return slices.DeleteFunc(find(v.tx, store.Tasks, store.ByNamePrefix(name+".")), func(t *api.Task) bool {
 		return t.ServiceID == s.ID || !strings.EqualFold(t.ServiceAnnotations.Name, name)
+	})
+}
+
+// formerUsers returns the tasks of removed services of the stack that had the local volumes of a service, as before it was renamed. Its
+// slots go to their nodes, and must not start while they still write there.
+func (v *view) formerUsers(s *api.Service, own []*api.Task) []*api.Task {
+	stack := s.Spec.Annotations.Labels[store.StackLabel]
+	// Once a task runs, the wait is over, and the tasks of the whole stack need not be read.
+	if stack == "" || !localdata.HasHomes(&s.Spec) || slices.ContainsFunc(own, task.Running) {
+		return nil
+	}
+	volumes := localdata.Heritable(&s.Spec.Task)
+	return slices.DeleteFunc(find(v.tx, store.Tasks, store.ByNamePrefix(stack+"_")), func(t *api.Task) bool {
+		isRemoved := store.Services.Version(v.tx, t.ServiceID) == 0
+		return !isRemoved || t.ServiceAnnotations.Labels[store.StackLabel] != stack || localdata.InCommon(&t.Spec, volumes) == 0
 	})
 }
 

@@ -29,17 +29,22 @@ func CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 
 // CreateService creates a service with a spec from this source.
 func (from Source) CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
+	return from.CreateServiceAfter(tx, spec, nil)
+}
+
+// CreateServiceAfter is CreateService for a deployment, which has removed services with these homes and has not written its release yet.
+func (from Source) CreateServiceAfter(tx *store.Tx, spec *api.ServiceSpec, removed []*api.ServiceHomes) (*api.Service, error) {
 	if spec == nil {
 		return nil, errcode.Empty.At("spec").On(store.Services.Noun(), "")
 	}
-	return from.create(tx, api.Service{Spec: *spec})
+	return from.create(tx, api.Service{Spec: *spec}, removed)
 }
 
 func (from Source) createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
-	return from.create(tx, *given)
+	return from.create(tx, *given, nil)
 }
 
-func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
+func (from Source) create(tx *store.Tx, s api.Service, removed []*api.ServiceHomes) (*api.Service, error) {
 	if err := from.admit(tx, nil, &s.Spec); err != nil {
 		return nil, err
 	}
@@ -57,7 +62,7 @@ func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
 		before.VersionRecords = s.VersionRecords
 	}
 	keepRecords(before, &s)
-	findHomes(tx, &s)
+	findHomes(tx, &s, removed)
 	from.keepSuspension(tx, nil, &s)
 	if err := checkServiceFormat(tx, &s); err != nil {
 		return nil, err

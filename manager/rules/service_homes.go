@@ -11,7 +11,8 @@ import (
 )
 
 // Engines keep the volumes of a service that is removed. The releases of its stack therefore keep the homes of its slots, so that a
-// service with the same name finds the data if a rollback, a deployment or a restore creates it again.
+// service with the same name finds the data if a rollback, a deployment or a restore creates it again. So does a service with another
+// name that uses the same volumes: that is how a service is renamed.
 
 // releaseRoom is the room that homes leave in a release, for its outcome.
 const releaseRoom = 8 << 10
@@ -22,7 +23,10 @@ func HomesOf(tx store.ReadTx, s *api.Service) *api.ServiceHomes {
 		return nil
 	}
 	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
-	return &api.ServiceHomes{Service: s.Spec.Annotations.Name, Homes: localdata.Homes(s, tasks), LeftData: localdata.Left(s)}
+	return &api.ServiceHomes{
+		Service: s.Spec.Annotations.Name, Homes: localdata.Homes(s, tasks), LeftData: localdata.Left(s),
+		Volumes: localdata.Heritable(&s.Spec.Task), Created: s.Meta.CreatedVersion.Index, Removed: tx.Revision() + 1,
+	}
 }
 
 // KeepHomes adds homes to a release, as far as it has room for them. They must never keep a stack from being deployed or removed.
@@ -65,17 +69,36 @@ func leaveHomes(tx *store.Tx, s *api.Service) error {
 	return err
 }
 
-// findHomes gives a new service the homes of the last one with its name in its stack.
-func findHomes(tx store.ReadTx, s *api.Service) {
+// findHomes gives a new service the homes of the one whose place it takes in its stack. justRemoved has the homes that no release has yet.
+func findHomes(tx store.ReadTx, s *api.Service, justRemoved []*api.ServiceHomes) {
 	if !localdata.HasHomes(&s.Spec) {
 		return
 	}
+	kept := slices.Clone(justRemoved)
 	for _, r := range releasesOf(tx, s) {
-		for _, kept := range r.Homes {
-			if strings.EqualFold(kept.Service, s.Spec.Annotations.Name) {
-				s.Homes, s.LeftData = kept.Homes, kept.LeftData
-				return
-			}
+		kept = append(kept, r.Homes...)
+	}
+	if found := predecessor(&s.Spec, kept); found != nil {
+		s.Homes, s.LeftData = found.Homes, found.LeftData
+	}
+}
+
+// predecessor returns the homes that a new service inherits, or nil. kept has those of removed services, the newest first.
+func predecessor(spec *api.ServiceSpec, kept []*api.ServiceHomes) *api.ServiceHomes {
+	var namesake, best *api.ServiceHomes
+	if i := slices.IndexFunc(kept, func(h *api.ServiceHomes) bool { return strings.EqualFold(h.GetService(), spec.Annotations.Name) }); i >= 0 {
+		namesake = kept[i]
+	}
+	inCommon := func(h *api.ServiceHomes) int { return localdata.InCommon(&spec.Task, h.GetVolumes()) }
+	for _, h := range kept {
+		// A service that ran beside the namesake has data of its own. One that came after it has carried on with the namesake's data.
+		ranBeside := h.GetCreated() < namesake.GetRemoved()
+		if !ranBeside && len(h.GetHomes()) > 0 && inCommon(h) > inCommon(best) {
+			best = h
 		}
 	}
+	if best == nil || inCommon(best) < inCommon(namesake) {
+		return namesake
+	}
+	return best
 }

@@ -145,11 +145,15 @@ func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.So
 		}
 		waiting[i] = i
 	}
+	k := servicesFrom(source)
+	k.create = func(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
+		return source.CreateServiceAfter(tx, spec, d.homes)
+	}
 	for pass := 1; len(waiting) > 0; pass++ {
 		var later []int
 		var refused error
 		for _, i := range waiting {
-			_, err := servicesFrom(source).applyObject(d, want.items[i].path, specs[i])
+			_, err := k.applyObject(d, want.items[i].path, specs[i])
 			switch {
 			case errkind.Is(err, errkind.Refused):
 				later = append(later, i)

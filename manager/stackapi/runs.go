@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/jobs"
+	"holdfast/internal/localdata"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -70,7 +71,9 @@ func (d *deployment) applyUnlessJobsRun(p *plan) error {
 func (d *deployment) applyAroundJobs(p *plan) error {
 	spared := withDependencies(d.tx, begunJobs(d.tx, d.stack))
 	some := p.services
-	some.items = slices.DeleteFunc(slices.Clone(some.items), func(it item[api.ServiceSpec]) bool { return spared[strings.ToLower(it.name)] })
+	some.items = slices.DeleteFunc(slices.Clone(some.items), func(it item[api.ServiceSpec]) bool {
+		return spared[strings.ToLower(it.name)] || d.succeedsOneOf(spared, p, &it)
+	})
 	some.external = slices.Collect(maps.Keys(spared)) // these are not removed
 	for _, step := range []func() error{
 		func() error { return d.findExternal(p) },
@@ -85,4 +88,20 @@ func (d *deployment) applyAroundJobs(p *plan) error {
 		}
 	}
 	return nil
+}
+
+// succeedsOneOf reports whether a plan creates a service with the volumes of a spared one that it removes, as when it takes back a rename.
+// The two must not run on the same data at once.
+func (d *deployment) succeedsOneOf(spared map[string]bool, p *plan, it *item[api.ServiceSpec]) bool {
+	if services().named(d.tx, it.name) != nil {
+		return false
+	}
+	for name := range spared {
+		_, stays := p.services.paths[name]
+		other := services().named(d.tx, name).GetSpec()
+		if !stays && localdata.InCommon(&it.spec.Task, localdata.Heritable(&other.Task)) > 0 {
+			return true
+		}
+	}
+	return false
 }

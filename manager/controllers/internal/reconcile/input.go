@@ -11,6 +11,7 @@ type Input struct {
 	Service *api.Service // nil if it was removed
 	Tasks   []*api.Task
 	// Namesakes are the tasks of removed services with the same name. Only a service that never allows two copies needs them.
+	// A service of a stack also has those of the removed services whose local volumes it takes over.
 	Namesakes []*api.Task
 	// Remembered has the states of tasks, by their IDs, that format 1 could not store. The result stores them.
 	Remembered map[string]*api.SlotState

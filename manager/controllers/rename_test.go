@@ -1,0 +1,41 @@
+package controllers_test
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/api"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+func TestRenamedServiceWaitsForTheOldTask(t *testing.T) {
+	never := func(s *api.ServiceSpec) { s.NodeLoss = &api.NodeLoss{Wait: true} }
+	for name, c := range map[string]struct {
+		spec    func(*api.ServiceSpec)
+		lingers time.Duration
+	}{"a volume": {plain, 5 * time.Second}, "sticky": {sticky, 5 * time.Second}, "never": {never, time.Hour}} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, plain, func(w *world) {
+				database := func(s *api.ServiceSpec) {
+					s.Annotations.Labels = map[string]string{store.StackLabel: "shop"}
+					s.Task.GetContainer().Mounts = []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}
+					c.spec(s)
+				}
+				w.service("shop_db", database)
+				w.settle()
+				w.lingers = true
+				w.update(func(tx *store.Tx) error {
+					_, err := rules.RemoveService(tx, "shop_db")
+					return err
+				})
+				w.service("shop_pg", database)
+				w.pass(c.lingers)
+				w.want("while the old task stops", "shop_pg", "")
+				w.lingers = false
+				w.pass(2 * time.Second)
+				w.want("after it has stopped", "shop_pg", "1@a:app:1")
+			})
+		})
+	}
+}
