@@ -94,6 +94,9 @@ func TestUserCertificateMetrics(t *testing.T) {
 		var got []string
 		for line := range strings.Lines(string(must(io.ReadAll(reply.Body)))) {
 			if rest, ok := strings.CutPrefix(line, "holdfast_user_certificate_"); ok {
+				if strings.HasPrefix(rest, "used_") { // its value is the time of the last call
+					rest, _, _ = strings.Cut(rest, " ")
+				}
 				got = append(got, strings.TrimSpace(rest))
 			}
 		}
@@ -105,7 +108,8 @@ func TestUserCertificateMetrics(t *testing.T) {
 	want("before its use")
 	must(holdfast.NewStacksClient(m.as(t, certificate)).List(t.Context(), &holdfast.ListStacksRequest{}))
 	expires := must(ca.Describe(certificate.Chain)).Valid.Until
-	want("in use", fmt.Sprintf(`expiry_timestamp_seconds{user="ci"} %g`, float64(expires.Unix())), `lifetime_seconds{user="ci"} 3600`)
+	want("in use", fmt.Sprintf(`expiry_timestamp_seconds{user="ci"} %g`, float64(expires.Unix())), `lifetime_seconds{user="ci"} 3600`,
+		`used_timestamp_seconds{user="ci"}`)
 	must(holdfast.NewAccessClient(m.control(t)).RevokeCertificate(t.Context(), &holdfast.RevokeCertificateRequest{NameOrSerial: "ci"}))
 	want("after its revocation")
 }

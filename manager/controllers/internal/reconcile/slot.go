@@ -9,8 +9,8 @@ import (
 // slotTable holds the slots of a service. It is the result of the classifier.
 type slotTable struct {
 	all []*slot // including the vacant ones that still have history
-	// namesakes are the tasks of removed services with this name or these volumes that may still run, by the NodeID of the slots that wait for them. The
-	// slots of a replicated service wait for all of them, under "", since their numbers need not be the same as before.
+	// namesakes are the tasks of removed services with this name or these volumes that may still run, by the NodeID of the slots that wait
+	// for them. The slots of a replicated service wait for all of them, under "", since their numbers may have changed.
 	namesakes map[string][]*draft
 }
 
