@@ -59,6 +59,7 @@ func TestMetrics(t *testing.T) {
 	}
 	lead := c.Leader()
 	causeMetrics(t, lead)
+	useCertificate(t, c, lead)
 	_, all := get(lead, "/metrics")
 	checkMetricNames(t, all)
 	for _, line := range []string{
@@ -121,6 +122,16 @@ func causeMetrics(t *testing.T, m *testcluster.Member) {
 		t.Fatal(err)
 	}
 	refused(t, watch(slices.Repeat([]*api.WatchRequest_WatchEntry{{}}, 1<<20)...), errkind.Limit, "too many elements")
+}
+
+// useCertificate calls a manager with a user's certificate.
+func useCertificate(t *testing.T, c *testcluster.Cluster, m *testcluster.Member) {
+	t.Helper()
+	file := t.TempDir() + "/jane.pem"
+	must(t, c, "cluster", "client-cert", "--file", file, "jane")
+	if r := testcluster.Ctl(t, "--addr", m.Remote, "--cert", file, "service", "ls"); r.Code != 0 {
+		t.Fatalf("%+v", r)
+	}
 }
 
 // checkMetricNames checks that the metrics have every name that users are given.

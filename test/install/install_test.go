@@ -102,7 +102,7 @@ func TestClientProgram(t *testing.T) {
 }
 
 // TestExample builds the program in examples/painter in a module of its own. It runs the program with its own managers, and then through a
-// follower of another cluster, with the scoped certificate of docs/client.md.
+// follower of another cluster, with the scoped certificate of docs/program/store.md.
 func TestExample(t *testing.T) {
 	prereq.Long(t)
 	root, dir := checkout(t), t.TempDir()
@@ -123,7 +123,7 @@ generation 2: updated, color "blue", painted "blue" (painted)
 	}
 
 	c := testcluster.New(t, 3)
-	issueAsIn(t, "client.md", c, dir)
+	issueAsIn(t, "program/store.md", c, dir)
 	got = shell(t, dir, "./painter -cert painter.pem "+c.Followers()[0].Remote)
 	if want := strings.Replace(want, "stopping the leading manager\n", "", 1); got != want {
 		t.Errorf("with a scope, got\n%s\nwant\n%s", got, want)

@@ -104,7 +104,7 @@ func nodeGuide(t *testing.T) (program string, output []string) {
 func runNode(t *testing.T, node, program string, lines int) (c *testcluster.Cluster, stdout []string, stderr string) {
 	t.Helper()
 	c, dir := testcluster.New(t, 1), t.TempDir()
-	issueAsIn(t, "other-languages.md", c, dir)
+	issueAsIn(t, "program/other-languages.md", c, dir)
 	if err := os.WriteFile(filepath.Join(dir, "widgets.js"), []byte(program), 0o600); err != nil {
 		t.Fatal(err)
 	}
