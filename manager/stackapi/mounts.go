@@ -98,5 +98,6 @@ func volumeAt(spec *api.ServiceSpec, target string) *api.Mount {
 }
 
 func mountIndex(spec *api.ServiceSpec, target string) int {
-	return slices.IndexFunc(spec.Task.GetContainer().GetMounts(), func(m *api.Mount) bool { return path.Clean(m.Target) == path.Clean(target) })
+	isAtTarget := func(m *api.Mount) bool { return path.Clean(m.Target) == path.Clean(target) }
+	return slices.IndexFunc(spec.Task.GetContainer().GetMounts(), isAtTarget)
 }

@@ -12,11 +12,13 @@ const referenceHead = `# Differences of the orchestrator
 
 <!-- Generated from the list in test/differential by make generate. -->
 
-A test runs the same scenarios against Holdfast's orchestrator and against SwarmKit, the orchestrator of Docker Swarm. The table lists the differences that the
-test allows, under the names that the test uses. Any other difference fails the test. [Differences from Docker Swarm](differences.md) covers the other topics.
+A test runs the same scenarios against Holdfast's orchestrator and against SwarmKit, the orchestrator of Docker Swarm. The table
+lists the differences that the test allows, under the names that the test uses. Any other difference fails the test. [Differences
+from Docker Swarm](differences.md) covers the other topics.
 
-The [glossary](glossary.md#orchestration) defines slot and successor. The *history limit* is Swarm's task history limit. To *prepare* a task, an engine pulls
-its image and creates its container, but does not start it. An *eviction* removes a task from a node that no longer meets the placement constraints.
+The [glossary](glossary.md#orchestration) defines slot and successor. The *history limit* is Swarm's task history limit. To
+*prepare* a task, an engine pulls its image and creates its container, but does not start it. An *eviction* removes a task from a
+node that no longer meets the placement constraints.
 
 | name | situation | Docker Swarm | Holdfast |
 |---|---|---|---|

@@ -31,7 +31,8 @@ func examplesOf(t *testing.T, page string) (all []example) {
 	return all
 }
 
-// TestExamples runs the commands of docs/deploy/services.md on three engines, in their order. Those with the comment "exit code 1" must fail.
+// TestExamples runs the commands of docs/deploy/services.md on three engines, in their order. Those with the
+// comment "exit code 1" must fail.
 func TestExamples(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()

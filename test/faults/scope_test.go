@@ -24,7 +24,8 @@ func TestReleasesRefuseScopes(t *testing.T) {
 		c, dir := startRelease(t, release), t.TempDir()
 		m, file := c.Members[0], func(name string) string { return filepath.Join(dir, name+".pem") }
 		r := c.Ctl("cluster", "client-cert", "--file", file("ci"), "--stack", "shop", "ci")
-		if _, err := os.Stat(file("ci")); err == nil || r.Code != 6 || !strings.Contains(r.Err, "certificates with a scope need cluster format 4") {
+		isRefused := r.Code == 6 && strings.Contains(r.Err, "certificates with a scope need cluster format 4")
+		if _, err := os.Stat(file("ci")); err == nil || !isRefused {
 			t.Errorf("asking for a scope: %+v", r)
 		}
 

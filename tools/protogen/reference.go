@@ -17,8 +17,8 @@ const (
 <!-- Generated from the .proto files by make generate. -->
 
 The gRPC services of a manager. [The store in other languages](../program/other-languages.md) describes how to connect, and
-[Consistency](consistency.md#headers) lists the headers. Every manager also serves gRPC reflection and health checks. Messages of the package
-` + "`docker.swarmkit.v1`" + ` are SwarmKit's, with additions; their fields are described in [api/](../../api).
+[Consistency](consistency.md#headers) lists the headers. Every manager also serves gRPC reflection and health checks. Messages of the
+package ` + "`docker.swarmkit.v1`" + ` are SwarmKit's, with additions; their fields are described in [api/](../../api).
 `
 	// ownPackage has the messages that the reference describes.
 	ownPackage = "holdfast.v1"
