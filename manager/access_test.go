@@ -185,6 +185,7 @@ func TestAccessTakenAway(t *testing.T) {
 	passedOn := func(name string, role ca.Role) []string { // as an engine says it
 		return []string{wire.CallerForwarded, "true", wire.CallerName, name, wire.CallerRole, string(role), wire.CallerCluster, m.Cluster().ID}
 	}
+	scopePassedOn := append(passedOn("ci", ca.Scoped), wire.CallerScope, must(scope.Encode(deployerScope())))
 	member := as(m.ready.NodeID, ca.Manager)
 	for name, c := range map[string]struct {
 		conn    *grpc.ClientConn
@@ -205,7 +206,7 @@ func TestAccessTakenAway(t *testing.T) {
 		"revoked scope":                 {m.as(t, revokedScope), nil, nil},
 		"without its scope":             {as("app", ca.Scoped), nil, nil},
 		"for a user without its scope":  {member, inNameOf("app", ca.Scoped, time.Hour), nil},
-		"engine, for a scope":           {as(engine, ca.Manager), append(passedOn("ci", ca.Scoped), wire.CallerScope, must(scope.Encode(deployerScope()))), nil},
+		"engine, for a scope":           {as(engine, ca.Manager), scopePassedOn, nil},
 		"revoked viewer":                {as("eve", ca.Viewer), nil, nil},
 		"removed manager, for a worker": {as(removed, ca.Manager), inNameOf(id.New(), ca.Worker, time.Hour), nil},
 		"demoted manager, for a worker": {as(demoted, ca.Manager), inNameOf(id.New(), ca.Worker, time.Hour), nil},

@@ -22,7 +22,8 @@ func TestScopeRefusalsAreAudited(t *testing.T) {
 	log := &buffer{}
 	managers := startThree(t, manager.Config{AuditLog: log})
 	follower, ctx := managers[1], t.Context()
-	program, ci := follower.as(t, managers[0].scoped(t, "worker", programScope())), follower.as(t, managers[0].scoped(t, "ci", deployerScope()))
+	program := follower.as(t, managers[0].scoped(t, "worker", programScope()))
+	ci := follower.as(t, managers[0].scoped(t, "ci", deployerScope()))
 	if err := deploy(t, managers[0].control(t), stack("shop", "data")); err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +73,8 @@ func TestScopeRefusalsAreAudited(t *testing.T) {
 			t.Errorf("%s: the refusals are %+v", c.method, got)
 			continue
 		}
-		if l := got[0]; l.Who != c.who || l.Role != string(ca.Scoped) || l.Method != c.method || l.Outcome != "PermissionDenied" || l.Serial == "" ||
+		if l := got[0]; l.Who != c.who || l.Role != string(ca.Scoped) || l.Method != c.method || l.Outcome != "PermissionDenied" ||
+			l.Serial == "" ||
 			!strings.Contains(l.Refusal, "lacks the right to ") || !strings.Contains(l.Refusal, c.right) {
 			t.Errorf("%s: got %+v, want a refusal with %q", c.method, l, c.right)
 		}

@@ -64,13 +64,16 @@ func (p probe) byID(kind holdfast.Kind, objectID, ownID string, revision uint64)
 	fence := &holdfast.Precondition{Kind: kind, ID: objectID, Test: &holdfast.Precondition_Version{Version: 1}}
 	token := query.Token{Revision: revision, After: objectID}.Encode()
 	get := &holdfast.GetRequest{Kind: kind, ID: objectID}
+	read := &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{{Op: &holdfast.ReadOperation_Get{Get: get}}}}
+	timeline := &holdfast.HistoryRequest{Kind: kind, ID: objectID, Fields: true, Timeline: &holdfast.Timeline{}}
+	rotate := &holdfast.Operation{Op: &holdfast.Operation_Rotate{Rotate: &holdfast.Rotate{Kind: kind, ID: objectID, Data: []byte("x")}}}
 	return map[string]string{
 		"get":           shown(objects.Get(ctx, get)),
-		"read":          shown(objects.Read(ctx, &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{{Op: &holdfast.ReadOperation_Get{Get: get}}}})),
+		"read":          shown(objects.Read(ctx, read)),
 		"count":         shown(objects.List(ctx, &holdfast.ListRequest{Kind: kind, Selector: selector, CountOnly: true})),
 		"page":          shown(objects.List(ctx, &holdfast.ListRequest{Kind: kind, Sort: holdfast.Sort_SORT_NAME, Continue: token})),
 		"history":       shown(objects.History(ctx, &holdfast.HistoryRequest{Kind: kind, ID: objectID, Fields: true})),
-		"timeline":      shown(objects.History(ctx, &holdfast.HistoryRequest{Kind: kind, ID: objectID, Fields: true, Timeline: &holdfast.Timeline{}})),
+		"timeline":      shown(objects.History(ctx, timeline)),
 		"diff":          shown(objects.Diff(ctx, &holdfast.DiffRequest{Kind: kind, ID: objectID})),
 		"diff from 1":   shown(objects.Diff(ctx, &holdfast.DiffRequest{Kind: kind, ID: objectID, From: 1})),
 		"find revision": shown(objects.FindRevision(ctx, &holdfast.FindRevisionRequest{Kind: kind, ID: objectID, Number: 1})),
@@ -82,7 +85,7 @@ func (p probe) byID(kind holdfast.Kind, objectID, ownID string, revision uint64)
 		"remove":    write(nil, removing(kind, objectID, true)),
 		"restore":   write(nil, restoring(kind, objectID, 0)),
 		"restore 1": write(nil, restoring(kind, objectID, 1)),
-		"rotate":    write(nil, &holdfast.Operation{Op: &holdfast.Operation_Rotate{Rotate: &holdfast.Rotate{Kind: kind, ID: objectID, Data: []byte("x")}}}),
+		"rotate":    write(nil, rotate),
 		"join":      write(nil, creating(member)),
 		"version":   write(fence, own),
 		"exists":    write(&holdfast.Precondition{ID: objectID, Test: &holdfast.Precondition_Exists{Exists: true}}, own),
@@ -176,7 +179,8 @@ func plant(t *testing.T, m running) (marked []state.Object, own *api.Resource) {
 	}
 	marked = append(marked, create(&api.Extension{Annotations: api.Annotations{Name: "other"}, Description: hidden}))
 	for _, name := range []string{
-		"other/twin", "other/gone", "other/own-" + hidden, "shared/twin", "shared/gone", "shared/" + hidden, "session/" + hidden, "leader/" + hidden,
+		"other/twin", "other/gone", "other/own-" + hidden, "shared/twin", "shared/gone", "shared/" + hidden,
+		"session/" + hidden, "leader/" + hidden,
 	} {
 		kind, name, _ := strings.Cut(name, "/")
 		r := resource(kind, name, hidden)

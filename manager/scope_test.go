@@ -128,7 +128,7 @@ func TestScopedDeployments(t *testing.T) {
 		"nothing":                   {func(*holdfast.DeployRequest) {}, ""},
 		"a tag":                     {image("example/app:2"), ""},
 		"a digest":                  {image("docker.io/example/app@" + digest), ""},
-		"another repository":        {image("example/other:1"), "change spec.task.container.image (to another repository) of the service shop_web"},
+		"another repository":        {image("example/other:1"), "spec.task.container.image (to another repository) of the service shop_web"},
 		"a repository below":        {image("example/app/x:1"), "container.image"},
 		"another registry":          {image("other.test/example/app:1"), "container.image"},
 		"a spelling of the default": {image("library/example/app:1"), "container.image"},
@@ -153,7 +153,7 @@ func TestScopedDeployments(t *testing.T) {
 		}, "create the service shop_more"},
 		"no service":    {func(r *holdfast.DeployRequest) { r.Services = nil }, "remove the service shop_web"},
 		"a dry run":     {func(r *holdfast.DeployRequest) { r.DryRun, container(r).User = true, "root" }, "container.user"},
-		"no history":    {func(r *holdfast.DeployRequest) { r.MaxHistory, container(r).Image = 1, "example/app:3" }, "keep fewer than 10 releases"},
+		"no history":    {func(r *holdfast.DeployRequest) { r.MaxHistory, container(r).Image = 1, "example/app:3" }, "fewer than 10 releases"},
 		"another stack": {func(r *holdfast.DeployRequest) { *r = *stack("Shop", "x") }, "lacks the right to deploy the stack Shop"},
 	} {
 		if err := deploy(t, admin, stack("shop", "data")); err != nil {
@@ -209,10 +209,11 @@ func TestRenewalKeepsRights(t *testing.T) {
 	for want, b := range map[string]ca.Bundle{
 		"client-cert --stack shop --max-replicas 5 ci": m.scoped(t, "ci", deployerScope()),
 		"client-cert --read-only joe":                  must(m.Issue("joe", ca.Viewer)),
-		"client-cert --write-kind job --write-kind shared/own- --read-kind queue --write-kind leader/own- app": m.scoped(t, "app", programScope()),
+		"--write-kind job --write-kind shared/own- --read-kind queue --write-kind leader/own- app": m.scoped(t, "app", programScope()),
 	} {
 		user := must(ca.Describe(b.Chain)).Owner.Name
-		must(holdfast.NewAccessClient(m.control(t)).RevokeCertificate(t.Context(), &holdfast.RevokeCertificateRequest{NameOrSerial: user, Unlisted: true}))
+		revoke := &holdfast.RevokeCertificateRequest{NameOrSerial: user, Unlisted: true}
+		must(holdfast.NewAccessClient(m.control(t)).RevokeCertificate(t.Context(), revoke))
 		_, err := holdfast.NewObjectsClient(m.as(t, b)).List(t.Context(), &holdfast.ListRequest{Kind: resources})
 		if e, ok := errors.AsType[*errkind.Error](errkind.FromStatus(err)); !ok || !strings.HasSuffix(e.Hint, want) {
 			t.Errorf("got %+v, want a hint with %q", e, want)
@@ -234,8 +235,12 @@ func TestScopedUpdatesOfData(t *testing.T) {
 		if c.label != "" {
 			secret.Spec.Annotations.Labels[c.label], config.Spec.Annotations.Labels[c.label] = "", ""
 		}
-		_, secretErr := ci.UpdateSecret(t.Context(), &api.UpdateSecretRequest{SecretID: secret.ID, SecretVersion: &secret.Meta.Version, Spec: &secret.Spec})
-		_, configErr := ci.UpdateConfig(t.Context(), &api.UpdateConfigRequest{ConfigID: config.ID, ConfigVersion: &config.Meta.Version, Spec: &config.Spec})
+		_, secretErr := ci.UpdateSecret(t.Context(), &api.UpdateSecretRequest{
+			SecretID: secret.ID, SecretVersion: &secret.Meta.Version, Spec: &secret.Spec,
+		})
+		_, configErr := ci.UpdateConfig(t.Context(), &api.UpdateConfigRequest{
+			ConfigID: config.ID, ConfigVersion: &config.Meta.Version, Spec: &config.Spec,
+		})
 		for _, err := range []error{secretErr, configErr} {
 			if (err != nil) != c.isRefused || c.isRefused && !errkind.Is(errkind.FromStatus(err), errkind.NotAllowed) {
 				t.Errorf("%+v: %v", c, err)

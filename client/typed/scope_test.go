@@ -140,7 +140,8 @@ func TestSessionsAndElectionsWithScope(t *testing.T) {
 		for _, id := range []string{session.ID(), held.ID(), leadership.ID} {
 			bob.cannotEnd(admin, id)
 		}
-		wantError(t, typed.Lead(bob.ctx, bob.c, "ann-jobs", time.Hour, func(context.Context) error { return nil }), errkind.NotAllowed, "leader/ann-jobs")
+		idle := func(context.Context) error { return nil }
+		wantError(t, typed.Lead(bob.ctx, bob.c, "ann-jobs", time.Hour, idle), errkind.NotAllowed, "leader/ann-jobs")
 		check(t, typed.Lead(bob.ctx, bob.c, "bob-jobs", time.Hour, func(context.Context) error { return nil }))
 		return ann.Create(held.Fence(session.Fence(leading)), item{Name: "ann-fenced"})
 	}))

@@ -77,7 +77,9 @@ type scopesServer struct {
 	f *fake
 }
 
-func (s scopesServer) IssueScopedCertificate(_ context.Context, r *holdfast.IssueScopedCertificateRequest) (*holdfast.IssueCertificateResponse, error) {
+func (s scopesServer) IssueScopedCertificate(
+	_ context.Context, r *holdfast.IssueScopedCertificateRequest,
+) (*holdfast.IssueCertificateResponse, error) {
 	return s.f.issue(&holdfast.IssueCertificateRequest{Name: r.Name, CSR: r.CSR, TTL: r.TTL}, r.Scope)
 }
 

@@ -26,5 +26,7 @@ func Descriptions() (all []Description) {
 	for _, o := range settings() {
 		all = append(all, Description{o.label, o.flag, values[o.label]})
 	}
-	return append(all, Description{CacheVolumes, "", "`true` if the local volumes are only caches, so that a task may leave them without a report"})
+	return append(all, Description{
+		CacheVolumes, "", "`true` if the local volumes are only caches, so that a task may leave them without a report",
+	})
 }

@@ -49,10 +49,11 @@ func stackService(stack, image string, more ...string) string {
 // countingEngine returns the socket of an engine that has every object, and the number of requests that it has got.
 func countingEngine(t *testing.T) (socket string, requests *atomic.Int64) {
 	path, requests := filepath.Join(testcluster.ShortDir(t), "engine.sock"), &atomic.Int64{}
-	s := &httptest.Server{Listener: must(net.Listen("unix", path)), Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	handle := func(w http.ResponseWriter, _ *http.Request) {
 		requests.Add(1)
 		must(io.WriteString(w, "{}"))
-	})}}
+	}
+	s := &httptest.Server{Listener: must(net.Listen("unix", path)), Config: &http.Server{Handler: http.HandlerFunc(handle)}}
 	s.Start()
 	t.Cleanup(s.Close)
 	return "unix://" + path, requests
@@ -149,7 +150,9 @@ func accessTable() map[string]access {
 func requestsFor(pattern string) []string {
 	switch pattern {
 	case "/":
-		return []string{"GET /containers/json", "POST /containers/create", "GET /containers/a/export", "POST /images/create", "POST /networks/prune"}
+		return []string{
+			"GET /containers/json", "POST /containers/create", "GET /containers/a/export", "POST /images/create", "POST /networks/prune",
+		}
 	case "GET /events":
 		return []string{"GET /events?since=1&until=2"}
 	}
@@ -226,7 +229,9 @@ func TestDeployerRoutes(t *testing.T) {
 	engine, requests := countingEngine(t)
 	f := start(t, manager.Config{Docker: manager.Docker{Listen: []string{"tcp://" + addr}}})
 	followerAddr := testcluster.ReservePort(t)
-	start(t, manager.Config{Join: f.Remote, Token: f.managerToken(), Docker: manager.Docker{Listen: []string{"tcp://" + followerAddr}, Engine: engine}})
+	start(t, manager.Config{
+		Join: f.Remote, Token: f.managerToken(), Docker: manager.Docker{Listen: []string{"tcp://" + followerAddr}, Engine: engine},
+	})
 	const idle = `"Mode":{"Replicated":{"Replicas":0}}`
 	certificate := f.scoped("ci", deployerScope())
 	f.want("POST /configs/create", `{"Name":"c","Data":"aGlkZGVu"}`, 201)

@@ -34,8 +34,11 @@ func holdDependent(tx *store.Tx, job, s *api.Service) error {
 	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
 	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !servicespec.SameWork(&t.Spec, &s.Spec.Task) })
 	hasRun := slices.ContainsFunc(tasks, func(t *api.Task) bool { return t.RunningAt != nil || task.Complete(t) })
-	updateWaits := s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING && s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY
-	taskWaits := slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Wanted(t) && t.SlotState.GetWait() == api.SlotState_DEPENDENCY })
+	updateWaits := s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING &&
+		s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY
+	taskWaits := slices.ContainsFunc(tasks, func(t *api.Task) bool {
+		return task.Wanted(t) && t.SlotState.GetWait() == api.SlotState_DEPENDENCY
+	})
 	// Otherwise the job has no version that is known to be too old.
 	jobHasCompleted := slices.ContainsFunc(job.JobRuns, func(r *api.JobRun) bool { return r.Outcome == api.JobRun_COMPLETE })
 	switch {
@@ -45,7 +48,8 @@ func holdDependent(tx *store.Tx, job, s *api.Service) error {
 		return pauseFor(tx, job, s)
 	case taskWaits && jobHasCompleted: // a new service or a job has no update to pause
 		name := s.Spec.Annotations.Name
-		return errkind.New(errkind.Refused, "the service %s waits for this version of the job, and would start although it has not completed", name).
+		return errkind.New(errkind.Refused,
+			"the service %s waits for this version of the job, and would start although it has not completed", name).
 			On(store.Services.Noun(), job.Spec.Annotations.Name).
 			WithHint("deploy a job that completes, roll back the whole stack, or first roll back or remove %s", name)
 	}
@@ -58,7 +62,8 @@ func pauseFor(tx *store.Tx, job, waiting *api.Service) error {
 	was := s.UpdateStatus
 	s.UpdateStatus = &api.UpdateStatus{
 		State: api.UpdateStatus_PAUSED, StartedAt: was.StartedAt, FirstStartedAt: was.FirstStartedAt, Canary: was.Canary,
-		Message: fmt.Sprintf("update paused because the job %s was rolled back before it completed; deploy both again, or run ctl service rollback %s",
+		Message: fmt.Sprintf(
+			"update paused because the job %s was rolled back before it completed; deploy both again, or run ctl service rollback %s",
 			job.Spec.Annotations.Name, s.Spec.Annotations.Name),
 	}
 	_, err := store.Services.Update(tx, s)

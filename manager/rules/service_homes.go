@@ -86,7 +86,8 @@ func findHomes(tx store.ReadTx, s *api.Service, justRemoved []*api.ServiceHomes)
 // predecessor returns the homes that a new service inherits, or nil. kept has those of removed services, the newest first.
 func predecessor(spec *api.ServiceSpec, kept []*api.ServiceHomes) *api.ServiceHomes {
 	var namesake, best *api.ServiceHomes
-	if i := slices.IndexFunc(kept, func(h *api.ServiceHomes) bool { return strings.EqualFold(h.GetService(), spec.Annotations.Name) }); i >= 0 {
+	hasSameName := func(h *api.ServiceHomes) bool { return strings.EqualFold(h.GetService(), spec.Annotations.Name) }
+	if i := slices.IndexFunc(kept, hasSameName); i >= 0 {
 		namesake = kept[i]
 	}
 	inCommon := func(h *api.ServiceHomes) int { return localdata.InCommon(&spec.Task, h.GetVolumes()) }

@@ -113,7 +113,9 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 		},
 	}
 	if slices.ContainsFunc(all, func(c certificateJSON) bool { return c.Scope != nil }) {
-		view.Columns = append(view.Columns, cli.Column[certificateJSON]{Title: "SCOPE", Value: func(c certificateJSON) string { return c.Scope.String() }})
+		view.Columns = append(view.Columns, cli.Column[certificateJSON]{
+			Title: "SCOPE", Value: func(c certificateJSON) string { return c.Scope.String() },
+		})
 	}
 	return cli.PrintList(p, view, all)
 }

@@ -14,7 +14,8 @@ const (
 	// useShare is the part of its lifetime for which a certificate counts as in use after a call. A CI job that runs every week stays visible
 	// with a certificate for a month, and a person's certificate for a day is forgotten after some hours.
 	useShare = 4
-	// handOver keeps two certificates of a user in use while both are used at about the same time, as by two replicas of which one was renewed.
+	// handOver keeps two certificates of a user in use while both are used at about the same time, as by two replicas of which only one
+	// was renewed.
 	handOver = time.Minute
 )
 

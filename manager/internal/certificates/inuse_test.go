@@ -25,8 +25,10 @@ func TestInUse(t *testing.T) {
 		now     time.Duration
 		want    serials
 	}{
-		"no calls":                     {},
-		"two users":                    {calls: []call{{"ci", "day", 0}, {"jane", "week", hour}}, now: hour, want: serials{"ci": "day", "jane": "week"}},
+		"no calls": {},
+		"two users": {
+			calls: []call{{"ci", "day", 0}, {"jane", "week", hour}}, now: hour, want: serials{"ci": "day", "jane": "week"},
+		},
 		"a quarter of its life unused": {calls: []call{{"ci", "day", 0}}, now: 6 * hour, want: serials{"ci": "day"}},
 		"unused for longer":            {calls: []call{{"ci", "day", 0}}, now: 6*hour + 1},
 		"used again":                   {calls: []call{{"ci", "day", 0}, {"ci", "day", 5 * hour}}, now: 10 * hour, want: serials{"ci": "day"}},
@@ -56,7 +58,8 @@ func TestInUse(t *testing.T) {
 		for user, serial := range c.want {
 			want[user] = ca.Period{From: begin, Until: begin.Add(lives[serial])}
 		}
-		if got := s.FirstToExpire(&api.Cluster{ClientCertificates: c.records}, begin.Add(c.now)); !maps.EqualFunc(got, want, func(u Use, life ca.Period) bool { return u.Life == life }) {
+		got := s.FirstToExpire(&api.Cluster{ClientCertificates: c.records}, begin.Add(c.now))
+		if !maps.EqualFunc(got, want, func(u Use, life ca.Period) bool { return u.Life == life }) {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 	}

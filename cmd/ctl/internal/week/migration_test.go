@@ -73,7 +73,8 @@ func TestRollbackOfAJobReleasesNoUpdate(t *testing.T) {
 }
 
 func TestRollbackOfAJobStartsNoNewService(t *testing.T) {
-	file := migrating("two:crash", "one:good") + "  api: {image: two:good, depends_on: {migrate: {condition: service_completed_successfully}}}\n"
+	file := migrating("two:crash", "one:good") +
+		"  api: {image: two:good, depends_on: {migrate: {condition: service_completed_successfully}}}\n"
 	afterFailedMigration(t, file, func(w *world) {
 		if o := w.ctl("service rollback shop_migrate", ""); o.code == 0 || !strings.Contains(o.output, "shop_api waits for this version") {
 			t.Errorf("exit code %d: %s", o.code, o.output)

@@ -80,8 +80,8 @@ func (ts *templates) successorOf(t *draft) *template {
 	return kept
 }
 
-// forAddedSlot returns the template for the first task of a slot. Once the old spec is gone, scaling must not bring it back: it may no longer
-// fit the data.
+// forAddedSlot returns the template for the first task of a slot. Once the old spec is gone, scaling must not bring it back: it may no
+// longer fit the data.
 func (ts *templates) forAddedSlot() *template {
 	if ts.rollout.withholdsSpec && ts.rolledOut() != nil && !ts.hasSpread {
 		return ts.rolledOut()
