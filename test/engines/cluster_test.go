@@ -76,9 +76,14 @@ func TestCluster(t *testing.T) {
 	m.killLeader()
 	runs("the stack", 2, 3, engines...)
 	for _, e := range engines {
-		if out, err := e.docker("exec", strings.Fields(e.containers())[0], "/app", "get", "http://web:8080"); err != nil || out != "web" {
-			t.Errorf("another container gets %q, %v", out, err)
-		}
+		// Engines learn the addresses of each other's containers by gossip, which takes longer just after a peer has died.
+		testcluster.Wait(t, "another container to reach the service", func(context.Context) error {
+			out, err := e.docker("exec", strings.Fields(e.containers())[0], "/app", "get", "http://web:8080")
+			if err == nil && out != "web" {
+				err = fmt.Errorf("it gets %q", out)
+			}
+			return err
+		})
 	}
 	m.ctl("network", "create", "--attachable", "open")
 	engines[0].must("run", "--detach", "--name", "box", "--network", "open", image, "in", "the", "box")
