@@ -201,6 +201,8 @@ func TestEntriesOfALostTermAreNotCounted(t *testing.T) {
 		t.Fatalf("%d in raft", lead.node.core.proposed)
 	}
 	l.tick(3 * DefaultElectionTicks)
+	// The timeouts are random, so the others may still be splitting their votes. Without a leader among them, the entries would not be lost.
+	l.lead(2)
 	l.isolate(1, false)
 	l.tick(3 * DefaultElectionTicks)
 	l.lead(1).write("a", "b", "c", "d", "e", "f")
