@@ -157,8 +157,9 @@ func takeRecords(s, old, now *api.Service) {
 	}
 }
 
-// CheckWhole refuses a service that a client sends as a whole, unless it has only another spec or is promoted. The check of the changes
-// cannot tell whether the managers or a client have written the other fields.
+// CheckWhole checks a service that a client sends as a whole. The client may change only its spec, or promote its update.
+//
+// This check comes before the write. Afterwards, a field that the client has set would look like one that the managers have set.
 func (c Checker) CheckWhole(r *Rights, stored, given *api.Service) error {
 	if r == nil || given.Meta.Version.Index != stored.Meta.Version.Index { // then the write fails, and the client can repeat it
 		return nil
