@@ -44,7 +44,8 @@ type deployment struct {
 	changes []*holdfast.StackChange
 	renamed map[string]renamed  // secrets and configs that gave their name to another one, by ID
 	updates []objectUpdate      // for the reply to a dry run
-	homes   []*api.ServiceHomes // of the services that were removed
+	gone    []*api.Service      // the services that were removed
+	homes   []*api.ServiceHomes // of those services
 	written int                 // number of objects that the transaction changes
 	bytes   int                 // size of the objects that it creates and updates
 	release uint64              // number of the release that is deployed at the end
@@ -257,7 +258,7 @@ func (k kind[T, S]) removeObject(d *deployment, o T) error {
 		return err
 	}
 	if s, isService := any(o).(*api.Service); isService {
-		d.homes = append(d.homes, rules.HomesOf(d.tx, s))
+		d.gone, d.homes = append(d.gone, s), append(d.homes, rules.HomesOf(d.tx, s))
 	}
 	if _, err := k.remove(d.tx, o.GetID()); err != nil {
 		return within(err, "", k.table.Noun(), k.table.Name(o))

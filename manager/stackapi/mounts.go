@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/internal/localdata"
 	"holdfast/manager/state/store"
 )
 
@@ -17,7 +18,7 @@ func (d *deployment) keepVolumes(spec *api.ServiceSpec) {
 	if !d.undoesRelease || container == nil || store.Verbatim(d.tx) { // in a Docker swarm, every change becomes a release
 		return
 	}
-	s := services().named(d.tx, spec.Annotations.Name)
+	s := d.lastWriter(spec)
 	if s == nil {
 		return
 	}
@@ -40,6 +41,47 @@ func (d *deployment) keepVolumes(spec *api.ServiceSpec) {
 			container.Mounts = append(container.Mounts, kept.Copy())
 		}
 	}
+}
+
+// lastWriter returns the service that has last had the data of a spec, or nil. If no service has the spec's name, that is a removed one
+// with this name, or the one that it was renamed to.
+func (d *deployment) lastWriter(spec *api.ServiceSpec) *api.Service {
+	if s := services().named(d.tx, spec.Annotations.Name); s != nil {
+		return s
+	}
+	namesake := d.removedNamesake(spec.Annotations.Name)
+	if namesake == nil {
+		return nil
+	}
+	left := localdata.Heritable(&namesake.Spec.Task)
+	for _, s := range d.gone {
+		if s.Meta.CreatedVersion.Index <= namesake.Meta.SpecVersion.Index { // it ran beside the namesake, and has data of its own
+			continue
+		}
+		for v := range d.tx.Committed().Versions(store.Services.AnyTable, s.ID) {
+			if older, ok := v.Object.(*api.Service); ok && localdata.InCommon(&older.Spec.Task, left) > 0 {
+				return s
+			}
+		}
+	}
+	return namesake
+}
+
+// removedNamesake returns the last version of the stack's last service with a name, or nil if the history does not have it.
+func (d *deployment) removedNamesake(name string) (last *api.Service) {
+	log := d.tx.Committed()
+	for id := range log.OnceNamed(store.Services.AnyTable, name) {
+		for v := range log.Versions(store.Services.AnyTable, id) {
+			s, ok := v.Object.(*api.Service)
+			if !ok || s.Spec.Annotations.Labels[store.StackLabel] != d.stack {
+				continue
+			}
+			if last == nil || s.Meta.SpecVersion.Index > last.Meta.SpecVersion.Index {
+				last = s
+			}
+		}
+	}
+	return last
 }
 
 // volumeWithoutRelease returns the volume that a service would have at a path without the release that is being undone, or nil. since is

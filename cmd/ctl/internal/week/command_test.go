@@ -17,13 +17,15 @@ type action struct {
 
 	before, after spec
 	healthy       bool // before it, all nodes worked, and only good containers ran, in all slots
+	spread        bool // before it, containers ran, and all had the image of the spec
 	unpromoted    bool // before it, the spec was one that had never been promoted
 	failing       bool // before it, history said that the spec has failed
 }
 
 func (a *action) has(words string) bool { return strings.Contains(a.line+" ", " "+words+" ") }
 
-func (a *action) isRollback() bool { return a.has("rollback") }
+// isRollback reports whether the command rolls the main service back.
+func (a *action) isRollback() bool { return a.has("rollback") && !a.has(migration) }
 
 func (a *action) isPlainRollback() bool { return a.isRollback() && !a.has("--to") }
 
@@ -62,10 +64,16 @@ func (w *world) act(a *action, do func() outcome) outcome {
 		a.failing = find(w.ctl("service history -n 1 -o json "+w.main(), "").output, `"result": "(\w+)"`) == "failed"
 	}
 	w.locked(func() { w.expect(a, named) })
+	mustChange := w.justDeployed && a.isPlainRollback() && a.has("stack")
 	a.outcome = do()
 	a.after = w.inspect(w.main())
+	w.justDeployed = a.has("deploy") && a.waited()
 	w.locked(func() {
 		w.record(a)
+		if mustChange && a.code == 0 && find(a.output, `(service \S+ (?:created|updated|removed))`) == "" {
+			w.fail("the rollback succeeds, but has changed no service")
+		}
+		w.checkScaling(a)
 		w.checkReplicas(a)
 		w.checkRollback(a)
 		w.checkPromise(a)
@@ -107,9 +115,16 @@ func (w *world) expect(a *action, named string) {
 	a.unpromoted = !w.mayRunEverywhere(a.before.image)
 	a.healthy = w.calm(time.Minute) && w.count(isGood) == w.room(a.before) && len(w.running(w.main())) == w.room(a.before) &&
 		is(a.before.image, good)
+	n := len(w.running(w.main()))
+	a.spread = n > 0 && w.count(func(c *container) bool { return c.image == a.before.image }) == n
 	if !a.unpromoted {
 		w.rotated = ""
 	}
+	if a.has("resume") {
+		w.skipsMigration[a.before.image] = true
+	}
+	w.skipsMigration[named] = true
+	w.namedRelease = w.namedRelease || a.has("stack") && a.has("--to")
 	w.approved[named] = true
 	if a.image != "" && len(w.running(w.main())) == 0 && is(a.before.image, impossible) && !a.unpromoted {
 		w.approved[a.image] = true // a service that has been rolled out to no task has nothing to protect
@@ -122,6 +137,9 @@ func (w *world) expect(a *action, named string) {
 	}
 	if a.isRollback() && a.has("stack") {
 		w.rolledBackAt = time.Now()
+	}
+	if a.has("rollback") && a.has(migration) {
+		w.rolledBackAt, w.mayRerun = time.Now(), true
 	}
 	if a.rollsOut() || a.has("scale") || a.has("rotate") {
 		w.claims = nil
@@ -154,7 +172,7 @@ func (w *world) checkReplicas(a *action) {
 	w.atomic = w.atomic || a.has("--atomic")
 	switch {
 	case w.atomic: // the managers may roll the stack back at any time from now on
-		w.replicas = []int{2, 3, 4}
+		w.replicas = []int{1, 2, 3, 4}
 	case a.has("deploy") && w.failureAction == "rollback": // as in Swarm, the automatic rollback takes back the whole update
 		w.replicas = append(w.replicas, 3)
 	case mayScale && w.kind == stack && w.failureAction == "rollback" && a.isRollback():
@@ -164,6 +182,21 @@ func (w *world) checkReplicas(a *action) {
 	case !slices.Contains(w.replicas, a.after.replicas):
 		w.fail("the command has changed the replicas from %d to %d", a.before.replicas, a.after.replicas)
 	}
+}
+
+// checkScaling checks that added slots do not bring back an image that had been replaced everywhere.
+func (w *world) checkScaling(a *action) {
+	image := a.before.image
+	worksNow := is(image, good) || is(image, stumbles)
+	mayRollBack := w.atomic || w.failureAction == "rollback"
+	if !a.has("scale") || a.code != 0 || !a.spread || a.unpromoted || !worksNow || mayRollBack || !w.calm(a.took+time.Minute) {
+		return
+	}
+	w.claim(func() {
+		if n := w.count(func(c *container) bool { return c.image != image }); n > 0 {
+			w.fail("scaling has started %d containers with an earlier image than %s", n, image)
+		}
+	})
 }
 
 func (w *world) checkRollback(a *action) {

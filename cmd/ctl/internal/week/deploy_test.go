@@ -8,7 +8,12 @@ import (
 )
 
 // file has the images of the stack's Compose file. A lone service has only web.
-type file struct{ web, db, migrate, worker, added string }
+type file struct {
+	web, db, migrate, worker, added string
+
+	dbName, key string
+	volume      int
+}
 
 const nowhere = "node.labels.none==true"
 
@@ -21,13 +26,14 @@ func (w *world) compose() string {
 	if w.file.added != "" {
 		services += fmt.Sprintf("\n  added: {image: %q, network_mode: none}", w.file.added)
 	}
+	mounts, volumes := w.storage()
 	return services + fmt.Sprintf(`
-  db: {image: %q, network_mode: none, deploy: &others {update_config: {failure_action: %s}}}
-  worker: {image: %q, network_mode: none, deploy: *others}
+  %s: {%simage: %q, network_mode: none, deploy: {update_config: &others {failure_action: %s}, labels: {holdfast.sticky: "%t"}}}
+  worker: {image: %q, network_mode: none, deploy: {update_config: *others}}
   migrate:
     image: %q
     network_mode: none
-    depends_on: [db]
+    depends_on: [%s]
     deploy: {mode: replicated-job, restart_policy: {condition: none}}
   web:
     image: %q
@@ -41,18 +47,21 @@ func (w *world) compose() string {
       update_config: {failure_action: %s, order: %s}
 secrets:
   key: {environment: KEY}
-`, w.file.db, cmp.Or(w.othersAction, "pause"), w.file.worker, w.file.migrate, w.file.web,
-		w.canary, w.promoteAfter, constraints, w.failureAction, w.order())
+`, w.file.dbName, mounts, w.file.db, cmp.Or(w.othersAction, "pause"), w.hasVolume, w.file.worker, w.file.migrate, w.file.dbName,
+		w.file.web, w.canary, w.promoteAfter, constraints, w.failureAction, w.order()) + volumes
 }
 
 // deployNew changes some images, and deploys them.
 func (w *world) deployNew(s *step) {
-	w.file.web = w.build("web", choose(s, good, good, good, good, crashes, crashLate, crashLate, crashOnce, impossible))
+	w.file.web = w.build("web", choose(s, good, good, good, good, crashes, crashLate, crashLate, crashOnce, stumbles, impossible))
 	if w.kind == stack {
 		for name, image := range map[string]*string{"db": &w.file.db, "worker": &w.file.worker} {
 			if is(*image, crashes) {
 				*image = name + ":fixed-" + good
 			}
+		}
+		if is(w.file.migrate, breaks) {
+			w.file.migrate = w.build("migrate", works)
 		}
 		w.file.added = ""
 		switch choose(s, "", "", "", "db", "worker", "added") {
@@ -64,7 +73,7 @@ func (w *world) deployNew(s *step) {
 			w.file.worker = w.build("worker", crashes)
 		}
 		if choose(s, "", "migrate") != "" {
-			w.file.migrate = w.build("migrate", works)
+			w.file.migrate = w.build("migrate", choose(s, works, works, breaks))
 		}
 	}
 	w.deploy(s)
@@ -79,6 +88,7 @@ func (w *world) deploy(s *step) {
 	}
 	withDocker := choose(s, "", "", "", "docker") != ""
 	if withDocker {
+		w.locked(func() { w.skipsMigration[image] = true })
 		w.act(&action{line: "docker service update --image " + image + " " + w.main(), image: image}, func() outcome {
 			return w.updateWithDocker(w.main(), "", func(spec map[string]any) {
 				object(spec, "TaskTemplate", "ContainerSpec")["Image"] = image
@@ -131,6 +141,7 @@ func (w *world) deployStackSlowly() {
 
 // expectMigration notes it if a deployment is about to change the migration. That stops its run, and begins another.
 func (w *world) expectMigration() {
+	w.locked(func() { w.migrations[w.file.web] = append(w.migrations[w.file.web], w.file.migrate) })
 	if w.inspect(migration).image != w.file.migrate {
 		w.locked(func() { w.mayRerun, w.changedAt = true, time.Now() })
 	}

@@ -24,6 +24,8 @@ const (
 	unhealthy  = "unhealthy-crash" // without ever running
 	crashLate  = "late"            // after 40 seconds
 	crashOnce  = "once"            // only its first container, after twelve seconds
+	stumbles   = "stumble"         // only its first container, after two seconds
+	breaks     = "broken"          // a migration, after ten seconds
 	needsDB    = "needs-db"        // it crashes after two seconds while no good database runs
 	impossible = "nowhere"         // it is deployed with a constraint that no node meets
 	works      = "work"            // it completes after 20 seconds
@@ -33,7 +35,7 @@ func is(image, behavior string) bool { return strings.HasSuffix(image, behavior)
 
 // container is what an engine has made of a task.
 type container struct {
-	service, slot, node, image, secret string
+	service, slot, node, image, secret, volume string
 
 	desired, state, reported api.TaskState
 	started, ended           time.Time
@@ -120,6 +122,9 @@ func (e *engine) create(t *api.Task) *container {
 	for _, ref := range spec.Secrets {
 		c.secret = e.secrets[ref.SecretID]
 	}
+	for _, m := range spec.Mounts {
+		c.volume = m.Source
+	}
 	return c
 }
 
@@ -163,6 +168,10 @@ func (w *world) crashesAt(c *container, age time.Duration) bool {
 		return age >= 40*time.Second
 	case is(c.image, crashOnce):
 		return age >= 12*time.Second && w.firstWith(c.image) == c
+	case is(c.image, stumbles):
+		return age >= 2*time.Second && w.firstWith(c.image) == c
+	case is(c.image, breaks):
+		return age >= 10*time.Second
 	case is(c.image, needsDB):
 		return age >= 2*time.Second && !slices.ContainsFunc(w.running("shop_db"), isGood)
 	}

@@ -17,6 +17,11 @@ type model struct {
 	deployedAt map[string]time.Time // when an image was first deployed
 	replicas   []int                // the numbers that the main service may have
 
+	migrations     map[string][]string // the migrations that an image of the main service was deployed with
+	skipsMigration map[string]bool     // the images that the operator has rolled out by hand
+
+	namedRelease bool   // a rollback of the stack has had --to
+	justDeployed bool   // the last command has deployed the stack, and has succeeded
 	atomic       bool   // a deployment has had --atomic
 	aborted      bool   // the last change of the main service was an abort
 	rotated      string // the ID of the secret that was rotated while the present canary waited, or ""
@@ -31,7 +36,10 @@ type model struct {
 }
 
 func newModel(s setting) model {
-	return model{setting: s, approved: map[string]bool{}, deployedAt: map[string]time.Time{}}
+	return model{
+		setting: s, approved: map[string]bool{}, deployedAt: map[string]time.Time{},
+		migrations: map[string][]string{}, skipsMigration: map[string]bool{},
+	}
 }
 
 // calm reports whether all nodes work, and have for some time.
@@ -61,9 +69,13 @@ func (w *world) hasEarnedPromotion(image string) bool {
 
 // started checks a container that has just started.
 func (w *world) started(c *container) {
+	if isDatabase(c) {
+		w.checkData(c)
+	}
 	switch c.service {
 	case w.main():
 		w.checkCanaries(c.image)
+		w.checkMigrated(c.image)
 	case migration:
 		completed := func(o *container) bool {
 			return o.image == c.image && o.state == api.TaskState_COMPLETE && w.engine(o.node).lostAt.Before(o.started)
@@ -74,6 +86,15 @@ func (w *world) started(c *container) {
 		w.mayRerun = false
 	case report:
 		w.checkScheduledRun(c)
+	}
+}
+
+// checkMigrated checks that an image of the main service starts only after one of its migrations has completed.
+func (w *world) checkMigrated(image string) {
+	needed := w.migrations[image]
+	completed := func(c *container) bool { return c.state == api.TaskState_COMPLETE && slices.Contains(needed, c.image) }
+	if len(needed) > 0 && !w.skipsMigration[image] && !slices.ContainsFunc(w.containers, completed) {
+		w.fail("%s starts, though its migration has never completed", image)
 	}
 }
 

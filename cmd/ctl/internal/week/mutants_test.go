@@ -34,6 +34,7 @@ func mutants() []mutant {
 		stacks      = setting{kind: stack, failureAction: "pause"}
 		stackCanary = setting{kind: stack, failureAction: "pause", canary: 1}
 		tolerant    = setting{kind: stack, failureAction: "pause", canary: 1, othersAction: "continue"}
+		database    = setting{kind: stack, failureAction: "pause", hasVolume: true}
 		schedule    = setting{kind: scheduled}
 	)
 	return []mutant{
@@ -104,6 +105,30 @@ func mutants() []mutant {
 		{
 			"a retry starts a migration over", stacks, "deploy:worker:migrate again",
 			s + "retry.go", `jobs.Runs(s)`, false,
+		},
+		{
+			"a rollback takes nothing back", stacks, "deploy rotate:file rollback",
+			s + "wayback.go", `d.written > 0`, true,
+		},
+		{
+			"an abort leaves the canaries of a rotation", stackCanary, "rotate:file rollback",
+			s + "wayback.go", `len(held) == 0`, true,
+		},
+		{
+			"a rollback returns to a volume that was left", database, "move wait:20s deploy:worker rollback",
+			s + "mounts.go", `!d.undoesRelease`, true,
+		},
+		{
+			"a renamed database starts empty", database, "scale:4 rename",
+			rules + "service_homes.go", `best == nil`, true,
+		},
+		{
+			"the rollback of a job releases what waits for it", stacks, "deploy:migrate:broken rollback:service:job",
+			rules + "job_dependents.go", `run == nil`, true,
+		},
+		{
+			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s scale:3",
+			r + "template.go", `!ts.hasSpread`, true,
 		},
 		{
 			"start-first loses the good task", startFirst, "deploy:crash",

@@ -79,3 +79,35 @@ func TestAtomicRollbackOfARenameRunsOneDatabase(t *testing.T) {
 		w.wantNodes("shop_db", "n3")
 	})
 }
+
+func TestRollbackRecreatesAServiceOnItsLastVolume(t *testing.T) {
+	deploy := func(file string) func(*world) {
+		return func(w *world) { w.wantOutput("stack deploy -c - shop", file, "release 2") }
+	}
+	move := func(service string) func(*world) {
+		return func(w *world) {
+			w.must("service update --mount-add type=volume,source=shop_moved,target=/data " + service)
+		}
+	}
+	renamedOnto := func(volume string) string { return strings.ReplaceAll(databaseNamed("pg"), "data:", volume+":") }
+	for name, c := range map[string]struct {
+		steps []func(*world)
+		want  string
+	}{
+		"moved, and then removed":     {[]func(*world){move("shop_db"), deploy("services:\n  web: {image: web:good}\n")}, "shop_moved"},
+		"moved, and then renamed":     {[]func(*world){move("shop_db"), deploy(renamedOnto("moved"))}, "shop_moved"},
+		"renamed, and then moved":     {[]func(*world){deploy(databaseNamed("pg")), move("shop_pg")}, "shop_moved"},
+		"replaced by another service": {[]func(*world){deploy(renamedOnto("other")), move("shop_pg")}, "shop_data"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStackOnN3(t, func(w *world) {
+				for _, take := range c.steps {
+					take(w)
+				}
+				w.must("stack rollback shop")
+				w.wantOutput("service inspect shop_db", "", `"`+c.want+`"`)
+				w.wantNodes("shop_db", "n3")
+			})
+		})
+	}
+}

@@ -34,6 +34,7 @@ type setting struct {
 	othersAction  string // the failure action of the stack's other services
 	startFirst    bool
 	onePerNode    bool
+	hasVolume     bool // the stack's database
 }
 
 // main returns the service that has the canaries.
@@ -92,6 +93,9 @@ func draw(seed uint64) (s setting, steps []step) {
 	if s.kind == scheduled {
 		menu = "schedule schedule schedule wait wait clock clock lose elect outage"
 	}
+	if s.hasVolume = s.kind == stack && choose(all, false, true); s.hasVolume {
+		menu += " rename rename move"
+	}
 	choices := strings.Fields(menu)
 	for range 12 {
 		steps = append(steps, step{what: choices[r.IntN(len(choices))], n: r.IntN(1 << 30)})
@@ -110,6 +114,7 @@ func (w *world) begin() {
 	switch w.kind {
 	case stack:
 		w.file = file{web: first, db: w.build("db", good), worker: w.build("worker", good), migrate: w.build("migrate", works)}
+		w.file.dbName, w.file.key = firstName, "first"
 		o = w.ctl("stack deploy -c - shop", w.compose())
 	case scheduled:
 		o = w.deploySchedule(1)
@@ -155,8 +160,12 @@ func (w *world) take(s step) {
 		w.rotate(&s)
 	case "scale":
 		if w.kind != global {
-			w.run(fmt.Sprintf("service scale%s %s=%d", choose(&s, "", " -d"), w.main(), choose(&s, 2, 3, 4)))
+			w.run(fmt.Sprintf("service scale%s %s=%d", choose(&s, "", " -d"), w.main(), choose(&s, 2, 3, 4, 1)))
 		}
+	case "rename":
+		w.rename(&s)
+	case "move":
+		w.move()
 	case "schedule":
 		w.changeSchedule(&s)
 	case "wait":
@@ -191,6 +200,10 @@ func (w *world) name() string {
 func (w *world) rollBack(s *step) {
 	form := choose(s, "plain", "plain", "plain", "number", "stable", "docker", "service")
 	detach := choose(s, "", "", " -d")
+	if w.kind == stack && form == "service" && choose(s, "", "job") != "" {
+		w.run("service rollback " + migration + detach)
+		return
+	}
 	switch form {
 	case "plain":
 		w.run(w.noun() + " rollback " + w.name() + detach)
@@ -230,6 +243,10 @@ func (w *world) rotate(s *step) {
 			})
 		}
 	})
+	if w.kind == stack && a.code == 0 && choose(s, "", "file") != "" {
+		w.file.key = content
+		w.deployStack("")
+	}
 }
 
 // upset takes a node or the managers away, or brings a node back.

@@ -110,7 +110,7 @@ func (w *world) ctl(line, stdin string) outcome {
 	out, began := &output{}, time.Now()
 	ctl := root.New(&command.Env{
 		Streams: cli.Streams{In: strings.NewReader(stdin), Out: out, Err: out}, Clock: time.Now, Dial: w.manager.Dial,
-		Environ: []string{"CTL_SOCKET=unix:///nonexistent/control.sock", "KEY=first", "NEW_KEY=second"},
+		Environ: []string{"CTL_SOCKET=unix:///nonexistent/control.sock", "KEY=" + w.file.key, "NEW_KEY=second"},
 	})
 	ctl.SetArgs(strings.Fields(line))
 	ctx, interrupt := context.WithCancel(w.t.Context())
