@@ -138,7 +138,7 @@ func (c *script) asked() []string {
 		if r.Initial {
 			start += " initial"
 		}
-		if !r.Progress || r.Fragment {
+		if !r.Progress || !r.Fragment {
 			start += fmt.Sprintf(" progress %v fragment %v", r.Progress, r.Fragment)
 		}
 		all = append(all, c.at[i]+" "+start)

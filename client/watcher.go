@@ -131,6 +131,8 @@ func (w *watcher) create() *holdfast.WatchRequest {
 		Initial: w.opts.Initial && !w.resume, Previous: w.opts.Previous,
 		// Without progress, the position of a watch with few events would fall below the floor.
 		Progress: true,
+		// With their previous versions, the changes of one revision can exceed any message.
+		Fragment: true,
 	}
 	switch start := w.opts.Start; {
 	case w.resume:

@@ -30,8 +30,8 @@ func (t *Table[T]) Watch(ctx context.Context, selector string, after uint64) ite
 // the action Synced and without an item marks their end, even if there are none.
 //
 // Follow keeps trying while no manager can be reached, and is no part of a transaction. It ends with an error when ctx ends, or with
-// errkind.OutOfRange if changes that it has not seen were compacted. An item whose JSON does not fit T comes with an error and its
-// position, and Follow continues.
+// errkind.OutOfRange if its position was compacted, even if the table has not changed since. An item whose JSON does not fit T comes
+// with an error and its position, and Follow continues.
 func (t *Table[T]) Follow(ctx context.Context, selector string, from Position) iter.Seq2[Change[T], error] {
 	return func(yield func(Change[T], error) bool) {
 		if err := (follower[T]{t, selector, yield}).run(ctx, from); err != nil {

@@ -11,6 +11,7 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
+	"holdfast/internal/prereq"
 )
 
 // follow returns the next n changes after a position.
@@ -82,4 +83,32 @@ func TestWatchFromTheFutureLeavesTheClientAlone(t *testing.T) {
 	}
 	want(t, f.c.Revision() < before+100, true)
 	check(t, f.Create(f.ctx, item{Name: "a"}))
+}
+
+// The events of a deletion have the items, so they can be far larger than the transaction.
+func TestFollowPassesADeletionLargerThanAMessage(t *testing.T) {
+	const items, size = 80, 900 << 10
+	prereq.Long(t)
+	f := newFixture(t)
+	large, err := typed.Open[map[string]string](f.ctx, f.c, "large")
+	check(t, err)
+	var last typed.Item[map[string]string]
+	for i := range items {
+		last, err = large.Insert(f.ctx, typed.Item[map[string]string]{Name: fmt.Sprint(i), Value: map[string]string{"x": strings.Repeat("x", size)}})
+		check(t, err)
+	}
+	check(t, typed.Atomically(f.ctx, f.c, func(ctx context.Context) (err error) {
+		for i := range items {
+			err = errors.Join(err, large.Delete(ctx, fmt.Sprint(i)))
+		}
+		return err
+	}))
+	seen := 0
+	for c, err := range large.Follow(f.ctx, "", typed.After(last.Revision)) {
+		check(t, err)
+		if seen++; !c.More {
+			break
+		}
+	}
+	want(t, seen, items)
 }
