@@ -34,7 +34,11 @@ func merge(t reflect.Type, stored, before, after *types.Any) *types.Any {
 	decodesAsWanted := func() bool { return jsonvalue.Same(reencode(t, encode()), wanted) }
 	// A type with its own UnmarshalJSON may read a stored key that it never writes. That key would hide the change.
 	if !decodesAsWanted() {
-		return after
+		written, _ := jsonvalue.Decode(after.Value) // once more, since the merge has changed the first tree
+		m.setAside(tree, written)
+		if !decodesAsWanted() {
+			return after
+		}
 	}
 	m.putBack(decodesAsWanted)
 	return encode()
@@ -43,11 +47,27 @@ func merge(t reflect.Type, stored, before, after *types.Any) *types.Any {
 // merger merges trees of JSON.
 type merger struct{ leftovers []leftover }
 
-// leftover has the unknown fields of an object that the new encoding omits.
+// leftover is a stored part that the new encoding omits, such as the unknown fields of an object.
 type leftover struct {
 	parent map[string]any
 	key    string
-	fields map[string]any
+	value  any
+}
+
+// setAside turns the fields of a tree that the type does not write into leftovers.
+func (m *merger) setAside(tree, written any) {
+	fields, _ := tree.(map[string]any)
+	known, _ := written.(map[string]any)
+	rest := maps.Clone(fields)
+	for _, key := range slices.Sorted(maps.Keys(known)) {
+		at := storedKey(key, fields, known, nil)
+		delete(rest, at)
+		m.setAside(fields[at], known[key])
+	}
+	for _, key := range slices.Sorted(maps.Keys(rest)) {
+		m.leftovers = append(m.leftovers, leftover{fields, key, rest[key]})
+		delete(fields, key)
+	}
 }
 
 // putBack restores the leftovers of structs that were omitted because they are zero. Those of nil pointers and of deleted entries of maps
@@ -59,7 +79,7 @@ func (m *merger) putBack(decodesAsWanted func() bool) {
 		if misses == maxMisses {
 			return
 		}
-		l.parent[l.key] = l.fields
+		l.parent[l.key] = l.value
 		if !decodesAsWanted() {
 			delete(l.parent, l.key)
 			misses++

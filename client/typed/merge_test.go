@@ -95,8 +95,13 @@ func (r *renamed) UnmarshalJSON(data []byte) error {
 }
 
 func TestStoredKeyDoesNotHideAChange(t *testing.T) {
-	if got, _ := changed(t, `{"Old":5}`, "", func(v *renamed) { v.New = 1 }); got != `{"New":1}` {
-		t.Errorf("got %s", got)
+	for stored, want := range map[string]string{
+		`{"Old":5}`:             `{"New":1}`,
+		`{"Old":5,"x":{"y":7}}`: `{"New":1,"x":{"y":7}}`,
+	} {
+		if got, _ := changed(t, stored, "", func(v *renamed) { v.New = 1 }); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 
