@@ -33,7 +33,8 @@ const (
 // The history records the distinct reasons that the writes give with client.WithMessage, joined by semicolons. A read with client.ReadAt,
 // and a write with a request ID other than that of ctx, fail with errkind.Invalid.
 //
-// Inside another transaction, Atomically adds to that one. If fn fails, only its own writes are undone.
+// Inside another transaction, Atomically adds to that one. If fn fails, only the writes with its context are undone. If another goroutine
+// has used one of them meanwhile, the outer transaction fails with errkind.Invalid.
 func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) error) error {
 	if outer := transactionIn(ctx); outer != nil {
 		return outer.nest(ctx, fn)
@@ -55,6 +56,9 @@ func attempt(ctx context.Context, c *client.Client, fn func(context.Context) err
 	tx := &transaction{c: c, requestID: client.RequestID(ctx), items: map[key]entry{}, listed: map[key]*api.Resource{}}
 	err = fn(context.WithValue(ctx, transactionKey{}, tx))
 	preconditions, operations, compacted := tx.end()
+	if err == nil {
+		err = tx.failed()
+	}
 	if compacted || err != nil {
 		return compacted, err
 	}

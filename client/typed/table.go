@@ -59,14 +59,17 @@ func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
 	if err != nil {
 		return Item[T]{}, err
 	}
-	if tx := transactionIn(ctx); tx != nil {
-		switch _, err := t.get(ctx, item.Name); {
-		case err == nil:
-			return Item[T]{}, errkind.New(errkind.Exists, "already exists").On(t.kind, item.Name)
-		case !errkind.Is(err, errkind.NotFound):
+	if transactionIn(ctx) != nil {
+		err := t.write(ctx, item.Name, t.claims, func(stored *api.Resource) (*api.Resource, error) {
+			if stored != nil {
+				return nil, errkind.New(errkind.Exists, "already exists").On(t.kind, item.Name)
+			}
+			return r, nil
+		})
+		if err != nil {
 			return Item[T]{}, err
 		}
-		return withMeta(item, r), tx.write(ctx, keyFor(r), r, t.claims)
+		return withMeta(item, r), nil
 	}
 	created, err := commit(ctx, t.c, nil, create(r))
 	if err != nil {
@@ -80,24 +83,16 @@ func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
 // Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
 // fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
 func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
-	tx := transactionIn(ctx)
-	if tx == nil {
-		return Atomically(ctx, t.c, func(ctx context.Context) error { return t.Put(ctx, item) })
-	}
 	r, err := t.encode(item)
 	if err != nil {
 		return err
 	}
-	switch stored, err := t.get(ctx, item.Name); {
-	case err == nil:
-		r = t.replace(stored, r)
-		if err := t.checkHold(ctx, stored, r); err != nil {
-			return err
+	return t.write(ctx, item.Name, t.claims, func(stored *api.Resource) (*api.Resource, error) {
+		if stored == nil {
+			return r, nil
 		}
-	case !errkind.Is(err, errkind.NotFound):
-		return err
-	}
-	return tx.write(ctx, keyFor(r), r, t.claims)
+		return t.replace(stored, r), nil
+	})
 }
 
 // Get returns an item. It fails with errkind.NotFound if there is none, and with errkind.Invalid if its JSON does not fit T.
@@ -160,21 +155,30 @@ func (t *Table[T]) DeleteItem(ctx context.Context, item Item[T]) error {
 
 // modify replaces a resource with what fn returns, or removes it if that is nil.
 func (t *Table[T]) modify(ctx context.Context, name string, fn func(*api.Resource) (*api.Resource, error)) error {
-	if transactionIn(ctx) == nil {
-		return Atomically(ctx, t.c, func(ctx context.Context) error { return t.modify(ctx, name, fn) })
+	return t.write(ctx, name, nil, func(stored *api.Resource) (*api.Resource, error) {
+		if stored == nil {
+			return nil, t.notFound(name)
+		}
+		return fn(stored)
+	})
+}
+
+// write is like modify, but calls fn with nil if the resource is absent. by gets the ID of the resource, unless it is nil.
+func (t *Table[T]) write(ctx context.Context, name string, by *claims, fn func(*api.Resource) (*api.Resource, error)) error {
+	if name == "" {
+		return errkind.Field("name", "is empty").On(t.kind, "")
 	}
-	stored, err := t.get(ctx, name)
-	if err != nil {
-		return err
+	tx := transactionIn(ctx)
+	if tx == nil {
+		return Atomically(ctx, t.c, func(ctx context.Context) error { return t.write(ctx, name, by, fn) })
 	}
-	next, err := fn(stored)
-	if err == nil && next != nil {
-		err = t.checkHold(ctx, stored, next)
-	}
-	if err != nil {
-		return err
-	}
-	return transactionIn(ctx).write(ctx, keyOf(t.kind, name), next, nil)
+	return tx.modify(ctx, t.c, keyOf(t.kind, name), by, func(stored *api.Resource) (*api.Resource, error) {
+		next, err := fn(stored)
+		if err == nil && stored != nil && next != nil {
+			err = t.checkHold(ctx, stored, next)
+		}
+		return next, err
+	})
 }
 
 // lookUp returns a resource, or nil if there is none, and the revision that was read.

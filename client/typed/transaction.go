@@ -3,6 +3,7 @@ package typed
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -43,6 +44,8 @@ type transaction struct {
 	lists     []*holdfast.Unchanged
 	listed    map[key]*api.Resource // found by lists, which protect them already
 	fences    fences                // of all writes
+	nestings  []*nesting            // that have not returned yet
+	failure   error                 // why the transaction must not commit, though its function may succeed
 	compacted bool                  // a read has failed because the revision is gone
 	ended     bool
 }
@@ -74,6 +77,7 @@ func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.R
 		return nil, err
 	}
 	if e, known := tx.items[k]; known {
+		tx.noteUse(ctx, k)
 		return e.now, nil
 	}
 	r, err := tx.fetch(ctx, k)
@@ -103,8 +107,35 @@ func (tx *transaction) fetch(ctx context.Context, k key) (r *api.Resource, err e
 	return r, err
 }
 
+// maxRewrites is how often modify starts again. Each time stands for another call's write, so only a function that writes its own
+// item gets that far.
+const maxRewrites = 10_000
+
+// errOvertaken says that another goroutine has written an item between a read and a write.
+var errOvertaken = errors.New("the item has changed in the transaction")
+
+// modify replaces a resource with what fn returns. For both, nil means that it is absent. fn runs without the lock, since it may use the
+// transaction. It runs again if the resource has changed meanwhile.
+func (tx *transaction) modify(ctx context.Context, c *client.Client, k key, by *claims, fn func(*api.Resource) (*api.Resource, error)) error {
+	for range maxRewrites {
+		stored, err := tx.get(ctx, c, k)
+		if err != nil {
+			return err
+		}
+		next, err := fn(stored)
+		if err != nil {
+			return err
+		}
+		if err := tx.write(ctx, k, stored, next, by); !errors.Is(err, errOvertaken) {
+			return err
+		}
+	}
+	return errkind.New(errkind.Invalid, "was changed during each of %d attempts to update it", maxRewrites).On(k.kind, k.name).
+		WithHint("the function of Update must not write the item that it is given")
+}
+
 // write replaces a resource that get has returned, or removes it if r is nil. The options in ctx become options of the commit.
-func (tx *transaction) write(ctx context.Context, k key, r *api.Resource, by *claims) error {
+func (tx *transaction) write(ctx context.Context, k key, stored, r *api.Resource, by *claims) error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	if err := tx.check(tx.c); err != nil {
@@ -115,33 +146,16 @@ func (tx *transaction) write(ctx context.Context, k key, r *api.Resource, by *cl
 			WithHint("use client.WithRequestID for the context of Atomically")
 	}
 	e := tx.items[k]
+	if e.now != stored && !e.now.Equal(stored) {
+		return errOvertaken
+	}
+	tx.noteWrite(ctx, k)
 	e.now, e.claims = r, cmp.Or(by, e.claims)
 	if message := messageIn(ctx); message != "" {
 		e.messages = append(slices.Clip(e.messages), message)
 	}
 	tx.items[k], tx.fences = e, tx.fences.with(fencesIn(ctx))
 	return nil
-}
-
-// nest runs fn inside the transaction, and undoes its writes if it fails. What it has read remains protected.
-func (tx *transaction) nest(ctx context.Context, fn func(context.Context) error) error {
-	tx.mu.Lock()
-	before := maps.Clone(tx.items)
-	tx.mu.Unlock()
-	err := fn(ctx)
-	if err == nil {
-		return nil
-	}
-	tx.mu.Lock()
-	defer tx.mu.Unlock()
-	for k, e := range tx.items {
-		was, known := before[k]
-		if !known {
-			was = entry{read: e.read, now: e.read}
-		}
-		tx.items[k] = was
-	}
-	return err
 }
 
 // end returns the request that commits the transaction. compacted is true if the transaction must start again instead.
@@ -165,6 +179,13 @@ func (tx *transaction) end() (preconditions []*holdfast.Precondition, operations
 		preconditions = append(preconditions, &holdfast.Precondition{Kind: resources, Test: unchanged})
 	}
 	return preconditions, operations, tx.compacted
+}
+
+// failed returns the reason why the transaction must not commit, or nil.
+func (tx *transaction) failed() error {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	return tx.failure
 }
 
 // withOptions returns the context for the commit, with the fences and the distinct messages of the writes.

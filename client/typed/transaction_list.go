@@ -25,7 +25,7 @@ func (tx *transaction) list(
 	if err := refuseReadAt(ctx); err != nil {
 		return 0, err
 	}
-	own, known, err := tx.ownPart(c, request)
+	own, known, err := tx.ownPart(ctx, c, request)
 	if err != nil {
 		return 0, err
 	}
@@ -72,7 +72,9 @@ func (tx *transaction) list(
 }
 
 // ownPart returns the items of a list that the transaction has read or written, in order, and all names that it has read or written.
-func (tx *transaction) ownPart(c *client.Client, request *holdfast.ListRequest) (own []*api.Resource, known map[key]bool, err error) {
+func (tx *transaction) ownPart(
+	ctx context.Context, c *client.Client, request *holdfast.ListRequest,
+) (own []*api.Resource, known map[key]bool, err error) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	if err := tx.check(c); err != nil {
@@ -85,8 +87,12 @@ func (tx *transaction) ownPart(c *client.Client, request *holdfast.ListRequest) 
 	known = make(map[key]bool, len(tx.items))
 	for k, e := range tx.items {
 		known[k] = true
-		if e.now != nil && belongs(e.now) {
+		isListed := e.now != nil && belongs(e.now)
+		if isListed {
 			own = append(own, e.now)
+		}
+		if isListed || e.read != nil && belongs(e.read) {
+			tx.noteUse(ctx, k)
 		}
 	}
 	slices.SortFunc(own, func(a, b *api.Resource) int { return keyFor(a).compare(keyFor(b)) })
