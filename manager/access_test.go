@@ -174,8 +174,12 @@ func TestAccessTakenAway(t *testing.T) {
 		}
 	}
 	// Removed nodes still reach these services, which have their own checks: a manager must learn of its removal, and an engine must
-	// get an empty list of tasks.
-	raft, dispatcher := []string{"holdfast.v1.Raft/"}, []string{"docker.swarmkit.v1.Dispatcher/", "docker.swarmkit.v1.LogBroker/Listen"}
+	// get an empty list of tasks. Once its node is gone, a manager's certificate may be of either.
+	raft, dispatcher := []string{"holdfast.v1.Raft/"}, []string{
+		"docker.swarmkit.v1.Dispatcher/", "docker.swarmkit.v1.LogBroker/Listen",
+		"docker.swarmkit.v1.Raft/ProcessRaftMessage", "docker.swarmkit.v1.Raft/StreamRaftMessage",
+	}
+	either := slices.Concat(raft, dispatcher)
 	var forWorkers []string
 	for name, method := range manager.Methods() {
 		if method.Callers&call.Workers != 0 {
@@ -192,13 +196,14 @@ func TestAccessTakenAway(t *testing.T) {
 		headers []string
 		passes  []string // beginnings of methods
 	}{
-		"removed manager":               {as(removed, ca.Manager), nil, raft},
+		"removed manager":               {as(removed, ca.Manager), nil, either},
 		"demoted manager":               {as(demoted, ca.Manager), nil, raft},
 		"removed worker":                {as(worker, ca.Worker), nil, dispatcher},
 		"demoted engine":                {as(formerEngine, ca.Manager), nil, forWorkers},
 		"demoted engine, for an admin":  {as(formerEngine, ca.Manager), inNameOf("jane", ca.Admin, time.Hour), forWorkers},
 		"for a demoted engine":          {member, inNameOf(formerEngine, ca.Manager, time.Hour), forWorkers},
-		"removed engine":                {as(removedEngine, ca.Manager), nil, raft},
+		"removed engine":                {as(removedEngine, ca.Manager), nil, either},
+		"removed engine, for a worker":  {as(removedEngine, ca.Manager), passedOn(id.New(), ca.Worker), raft},
 		"engine, for an admin":          {as(engine, ca.Manager), passedOn("jane", ca.Admin), nil},
 		"engine, for a manager":         {as(engine, ca.Manager), passedOn(m.ready.NodeID, ca.Manager), nil},
 		"engine, for a removed worker":  {as(engine, ca.Manager), passedOn(worker, ca.Worker), dispatcher},

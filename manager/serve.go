@@ -86,7 +86,7 @@ func (m *Manager) serve(s *services) (err error) {
 		Methods: access.Methods(), Cluster: member.ClusterID, Forward: member.Proxy, Calls: &call.Drain{}, Logger: m.cfg.Logger,
 		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() && s.guard.Clear() },
 		Blocked:  func(who ca.Identity) error { return certificates.CheckOwner(member.Store.Root(), who) },
-		Outdated: member.CheckProof, EngineRole: member.EngineRole, WithLeader: member.Node.WithLeader,
+		Outdated: member.CheckProof, EngineRole: member.EngineRole, Removed: member.IsRemoved, WithLeader: member.Node.WithLeader,
 		HasLeader: func() bool { return member.HasLeader() && s.guard.Clear() },
 		Position:  member.Store.Position, CheckChanges: rights.Checker{Differ: fielddiff.New(s.files)}.Changes,
 		Audit: m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,

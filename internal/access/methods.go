@@ -25,8 +25,10 @@ func Methods() map[string]call.Method {
 
 		{"docker.swarmkit.v1.RaftMembership", "Join", call.Writing, call.Managers | call.Workers}, // only an engine that was a manager
 		{"docker.swarmkit.v1.RaftMembership", "Leave", call.Writing, call.Managers},
-		// Workers may call these so that a demoted engine gets the error "member was removed".
-		{"docker.swarmkit.v1.Raft", "ProcessRaftMessage StreamRaftMessage ResolveAddress", call.Local, call.Workers},
+		// Workers may call these so that a demoted or removed engine gets the error "member was removed". Until then, it asks only its
+		// own Docker manager for a session.
+		{"docker.swarmkit.v1.Raft", "ProcessRaftMessage StreamRaftMessage", call.Serving, call.Workers},
+		{"docker.swarmkit.v1.Raft", "ResolveAddress", call.Local, call.Workers},
 		{"holdfast.v1.Raft", "Messages Snapshot Hello", call.Internal, call.Managers},
 		{"holdfast.v1.Incarnations", "Meet", call.Local, call.Anyone}, // only what the root has signed is believed
 

@@ -61,6 +61,9 @@ func (i *Interceptor) callerOf(ctx context.Context, class Class) (Caller, error)
 		return c, err
 	}
 	c = i.withRole(c)
+	if class == Serving && i.isRemovedManager(c) && !isForAnother(ctx) {
+		c.Role = ca.Worker // it may be a manager engine, which must remove its containers as a worker does
+	}
 	byManager := c.Role == ca.Manager && wire.Incoming(ctx, wire.Forwarded) != ""
 	byEngine := c.Role == ManagerEngine && !c.docker && wire.Incoming(ctx, wire.CallerForwarded) == "true"
 	if !byManager && !byEngine {
@@ -97,6 +100,17 @@ func (i *Interceptor) withRole(c Caller) Caller {
 		}
 	}
 	return c
+}
+
+// isRemovedManager reports whether a caller has a manager's certificate for a node that was removed. Without the node, nothing tells a
+// manager engine from a managerd.
+func (i *Interceptor) isRemovedManager(c Caller) bool {
+	return c.Role == ca.Manager && i.Removed != nil && i.Removed(c.Name)
+}
+
+// isForAnother reports whether a call claims to be passed on. A worker behind a removed engine must not get that engine's empty session.
+func isForAnother(ctx context.Context) bool {
+	return wire.Incoming(ctx, wire.Forwarded) != "" || wire.Incoming(ctx, wire.CallerForwarded) != ""
 }
 
 // accept fails if the certificate of a caller is not accepted, or that of the manager which forwards its call.

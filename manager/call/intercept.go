@@ -35,6 +35,8 @@ type Interceptor struct {
 	Blocked func(ca.Identity) error // returns why a certificate is refused although it is valid, or nil
 	// EngineRole returns ManagerEngine or ca.Worker for a node that is or was a manager engine, and else "". It may be nil.
 	EngineRole func(nodeID string) ca.Role
+	// Removed reports whether a node was removed from the cluster. It may be nil.
+	Removed func(nodeID string) bool
 	// Outdated returns why a certificate is refused that was accepted when its connection was made, or nil. It may be nil itself.
 	Outdated func(ca.Identity, ca.Proof) error
 	Leads    func() bool // reports whether this manager is the leader

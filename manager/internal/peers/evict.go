@@ -46,6 +46,12 @@ func (m *Member) EngineRole(nodeID string) ca.Role {
 	return ""
 }
 
+// IsRemoved reports whether a node was removed. That it is missing is not enough, since this manager may not have heard of it yet.
+func (m *Member) IsRemoved(nodeID string) bool {
+	tx := m.Store.Root()
+	return store.Nodes.Get(tx, nodeID) == nil && store.Clusters.Get(tx, m.ClusterID).GetBlacklistedCertificates()[nodeID] != nil
+}
+
 // Evict calls sweep to close the connections whose certificates are no longer accepted, until ctx ends.
 // sweep returns why it has closed some, and when it must be called again at the latest, or 0.
 func (m *Member) Evict(ctx context.Context, sweep func(func(ca.Identity, ca.Proof) error) ([]error, time.Duration)) error {
