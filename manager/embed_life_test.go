@@ -110,6 +110,27 @@ func TestRecoveryWithoutAgree(t *testing.T) {
 	}
 }
 
+// The newest scheduled backup must be of the cluster that runs, and not of the one that a restore has given up.
+func TestBackupAfterRecovery(t *testing.T) {
+	t.Parallel()
+	key, dir := must(age.GenerateX25519Identity()), t.TempDir()
+	backUp := func(cfg manager.Config) {
+		t.Helper()
+		began := time.Now().Unix()
+		cfg.Backups = &backup.Schedule{Dir: dir, To: []age.Recipient{key.Recipient()}, Every: day, Keep: 9}
+		before := len(must(os.ReadDir(dir)))
+		m := holdfasttest.Start(t, cfg)
+		eventually(t, func() bool { return len(must(os.ReadDir(dir))) > before && cfg.Backups.Last().Unix() >= began })
+		stopEmbedded(t, m)
+	}
+	backUp(embeddedConfig(t, "a"))
+	cfg, first := embeddedConfig(t, "b"), must(filepath.Glob(filepath.Join(dir, "*.backup")))[0]
+	must(manager.Restore(cfg.StateDir, "127.0.0.1:0", cfg.Hostname, first, []age.Identity{key}, nil))
+	backUp(cfg)
+	must(manager.ForceNewCluster(cfg.StateDir, "", nil, nil))
+	backUp(cfg)
+}
+
 // launchAll launches managers one after another, and then waits for all of them.
 func launchAll(t *testing.T, configs ...manager.Config) (all []*manager.Running) {
 	t.Helper()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
+	"holdfast/api"
 	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
@@ -128,6 +129,7 @@ func (m *Manager) build() (map[string]component, error) {
 		"backups":      m.makeBackups,
 		"repair":       m.repairFiles,
 		"rotations":    m.noteRotations,
+		"refounding":   m.noteRefounding,
 		"mode":         s.mode.run,
 		"leader":       s.lead,
 		"guard":        func(ctx context.Context) error { return m.metrics.Guard(ctx, member.StepDown) },
@@ -201,6 +203,16 @@ func (m *Manager) makeBackups(ctx context.Context) error {
 		return nil //nolint:nilerr // this manager stops
 	}
 	return s.Run(ctx)
+}
+
+// noteRefounding asks for a new backup after a restore or a forced new cluster, since the newest one may be of the history that was given
+// up. It waits, because a manager that joins has no cluster object yet. A trial copy leaves the real cluster's backup the newest.
+func (m *Manager) noteRefounding(ctx context.Context) error {
+	how := func() *api.Refounding { return m.member.Cluster().GetRefounding() }
+	if m.cfg.Backups != nil && m.member.Node.WaitFor(ctx, func() bool { return how() != nil && !how().Trial }) == nil {
+		m.cfg.Backups.Outdate(store.Time(how().GetAt()))
+	}
+	return nil
 }
 
 // noteRotations asks for a new backup whenever the authority was replaced, until ctx ends. Engines do not trust a cluster that is restored

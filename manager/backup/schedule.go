@@ -44,11 +44,15 @@ type Schedule struct {
 	outdate atomic.Int64 // see Outdate
 	failure atomic.Pointer[string]
 	wake    atomic.Pointer[chan struct{}]
+
+	outdating sync.Mutex // held while outdate is changed
 }
 
-// Outdate says that backups from before a time are of little use, so that a new one is due.
+// Outdate says that backups from before a time are of little use, so that a new one is due. Of several times, the latest counts.
 func (s *Schedule) Outdate(before time.Time) {
-	s.outdate.Store(before.Unix() + 1) // the names of files have whole seconds
+	s.outdating.Lock()
+	defer s.outdating.Unlock()
+	s.outdate.Store(max(s.outdate.Load(), before.Unix()+1)) // the names of files have whole seconds
 	if wake := s.wake.Load(); wake != nil {
 		select {
 		case *wake <- struct{}{}:
