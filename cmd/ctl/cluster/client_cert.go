@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"time"
@@ -181,6 +182,9 @@ func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
 // writeNew writes a file that only this user can read. It replaces none.
 func writeNew(flag, path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if errors.Is(err, os.ErrExist) {
+		return cli.Usagef("%s: cannot create the file: %v; remove it first, or choose another path with %s", flag, err, flag)
+	}
 	if err != nil {
 		return cli.Usagef("%s: cannot create the file: %v", flag, err)
 	}
