@@ -19,6 +19,9 @@ import (
 	"holdfast/internal/kinds"
 )
 
+// ifLeaveHangs is the way out for an engine that the managers refuse. Its unlock waits for them, and holds a lock that leaving needs.
+const ifLeaveHangs = `If "docker swarm unlock" or "docker swarm leave --force" hangs, restart Docker, and leave without unlocking`
+
 // addHost adds --host.
 func addHost(env *command.Env, fs *pflag.FlagSet, host *string) {
 	standard, _ := env.Lookup("DOCKER_HOST")
@@ -117,8 +120,11 @@ func memberOf(ctx context.Context, c *client.Client, e *engine.Engine, host stri
 	if s.ControlAvailable || s.LocalNodeState != "active" {
 		leave += " --force"
 	}
-	return "", errkind.New(errkind.Refused, "is part of another swarm").On("engine", host).
-		WithHint("to leave that swarm, which stops the swarm's tasks on this engine: %s", leave)
+	hint := "to leave that swarm, which stops the swarm's tasks on this engine: " + leave
+	if mayHaveAutolock := s.LocalNodeState == "pending" || s.LocalNodeState == "locked"; mayHaveAutolock {
+		hint += ". " + ifLeaveHangs
+	}
+	return "", errkind.New(errkind.Refused, "is part of another swarm").On("engine", host).WithHint("%s", hint)
 }
 
 // join lets an engine join through any of the managers. It returns the port that the engine listens on as a manager.
@@ -163,7 +169,7 @@ func untilReady(ctx context.Context, c *client.Client, id string) (*api.Node, er
 		if errkind.Is(err, errkind.DeadlineReached) {
 			return nil, errkind.New(errkind.DeadlineReached, "belongs to the cluster, but is not ready").On("node", id).
 				WithHint("check that no firewall is between the engine and the managers. " +
-					"If an address or a certificate has changed, see the runbooks in operate/runbooks.md")
+					"If an address or a certificate has changed, see the runbooks in operate/runbooks.md. " + ifLeaveHangs)
 		}
 		if n := ev.Object.GetNode(); err != nil || n.GetStatus().State == api.NodeStatus_READY {
 			return n, err
