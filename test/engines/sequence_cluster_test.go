@@ -61,7 +61,8 @@ func (s *sequence) stop(signal syscall.Signal, daemons ...*daemon) {
 
 // stepClocks sets the clocks of one manager or of all ahead or back, begins an update meanwhile, and corrects them.
 func (s *sequence) stepClocks() {
-	offset, wrong := oneOf(s, "2h", "-30m", "744h"), oneOf(s, s.reachable(), s.reachable()[:1])
+	// Docker's root CA is valid from five minutes before the swarm was created. With an earlier time, no connection could be made.
+	offset, wrong := oneOf(s, "2h", "-4m", "744h"), oneOf(s, s.reachable(), s.reachable()[:1])
 	s.t.Logf("  %d by %s", len(wrong), offset)
 	set := func(offset string) {
 		for _, d := range wrong {
