@@ -1413,6 +1413,7 @@ func (m *JobRun) CopyInto(c *JobRun) {
 		c.EndedAt = &types.Timestamp{Seconds: m.EndedAt.Seconds, Nanos: m.EndedAt.Nanos, XXX_unrecognized: bytes.Clone(m.EndedAt.XXX_unrecognized)}
 	}
 	c.SpecDigest = bytes.Clone(m.SpecDigest)
+	c.DataDigest = bytes.Clone(m.DataDigest)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

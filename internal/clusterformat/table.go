@@ -42,6 +42,7 @@ func ofFormat4() Fields {
 		field[api.Service](4, "CanaryDroppedAt", promotions),
 		field[api.Service](4, "FailedCanary", promotions),
 		field[api.Service](4, "Rotations", promotions),
+		field[api.JobRun](4, "DataDigest", promotions),
 		field[api.VersionRecord](4, "NeverPromoted", promotions),
 		field[api.VersionRecord](4, "Aborted", promotions),
 		field[api.Release](4, "NeverPromoted", promotions),

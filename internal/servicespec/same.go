@@ -2,6 +2,8 @@ package servicespec
 
 import (
 	"crypto/sha256"
+	"slices"
+	"strings"
 
 	"holdfast/api"
 )
@@ -48,6 +50,20 @@ func WorkDigest(spec *api.TaskSpec) ([]byte, error) {
 	encoded, err := work.Marshal()
 	sum := sha256.Sum256(encoded)
 	return sum[:16], err
+}
+
+// DataDigest identifies the secrets and configs of a spec. It uses their IDs, because a deployment renames those that it replaces.
+func DataDigest(spec *api.TaskSpec) []byte {
+	var ids []string
+	for _, ref := range spec.GetContainer().GetSecrets() {
+		ids = append(ids, ref.GetSecretID())
+	}
+	for _, ref := range spec.GetContainer().GetConfigs() {
+		ids = append(ids, ref.GetConfigID())
+	}
+	slices.Sort(ids)
+	sum := sha256.Sum256([]byte(strings.Join(ids, " ")))
+	return sum[:16]
 }
 
 // OnlyScales reports whether two specs of a replicated service differ in the number of replicas, and mean the same otherwise.

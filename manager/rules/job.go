@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bytes"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -91,17 +92,12 @@ func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
 			return err
 		}
 	}
-	digest, err := servicespec.WorkDigest(&s.Spec.Task)
+	tried, err := runsWithSpec(s)
 	if err != nil {
 		return err
 	}
-	var tried, completedBefore bool
-	for _, r := range s.JobRuns {
-		if bytes.Equal(r.SpecDigest, digest) {
-			tried, completedBefore = true, completedBefore || r.Outcome == api.JobRun_COMPLETE
-		}
-	}
-	leftUndone := tried && !completedBefore
+	completedBefore := slices.ContainsFunc(tried, func(r *api.JobRun) bool { return r.Outcome == api.JobRun_COMPLETE })
+	leftUndone := len(tried) > 0 && !completedBefore
 	if from == rotated || from == Earlier && complete && !leftUndone {
 		return nil
 	}
@@ -116,6 +112,26 @@ func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
 	return nil
 }
 
+// runsWithSpec returns the earlier runs of a job that had its present spec. A migration may be in a config, so the runs with the same
+// secrets and configs count alone. If there are none, these were rotated, which is no new work.
+func runsWithSpec(s *api.Service) ([]*api.JobRun, error) {
+	work, err := servicespec.WorkDigest(&s.Spec.Task)
+	data := servicespec.DataDigest(&s.Spec.Task)
+	var similar, same []*api.JobRun
+	for _, r := range s.JobRuns {
+		if !bytes.Equal(r.SpecDigest, work) {
+			continue
+		}
+		if similar = append(similar, r); bytes.Equal(r.DataDigest, data) {
+			same = append(same, r)
+		}
+	}
+	if len(same) > 0 {
+		return same, err
+	}
+	return similar, err
+}
+
 // recordSpecDigest notes in the last run of a job with which spec it ran, before that spec is replaced.
 func recordSpecDigest(tx *store.Tx, old, s *api.Service) (err error) {
 	run := jobs.LastRun(s)
@@ -124,6 +140,9 @@ func recordSpecDigest(tx *store.Tx, old, s *api.Service) (err error) {
 	}
 	recorded := run.Copy()
 	recorded.SpecDigest, err = servicespec.WorkDigest(&old.Spec.Task)
+	if versionrecord.KeepsPromotions(tx) {
+		recorded.DataDigest = servicespec.DataDigest(&old.Spec.Task)
+	}
 	jobrun.Change(s, run, recorded)
 	return err
 }
