@@ -80,6 +80,8 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 	}
 	sameTasks := servicespec.SameTasksAndPorts(&before, spec)
 	switch {
+	case servicespec.OnlyScales(&before, spec) && pauseProtectsNothing(tx, old):
+		return supersedes
 	case servicespec.OnlyScales(&before, spec): // or an autoscaler would resume an update that has failed
 		return keeps
 	case progress.IsPausedByUser(status) && sameTasks:

@@ -218,7 +218,7 @@ func inUpdateStatus() []difference {
 		{"nothing-left-to-update", explanation{
 			when:  "Scaling to 0 or a rollback leaves no task to replace.",
 			swarm: "Clears the update status, or waits for the monitor period.",
-			ours:  "Completes the update immediately.",
+			ours:  "Completes the update immediately, unless it is paused or waits.",
 		}, func(c *situation) (bool, bounds) {
 			if c.has("rollback") {
 				return c.ours[world.Created] == "0", bounds{world.UpdatedAt: earlier(c.monitor())}

@@ -76,7 +76,9 @@ func (j judge) hasTooManyFailures(found *survey) bool {
 
 // conclude decides whether an active rollout is complete, goes on, or has missed its progress deadline.
 func (j judge) conclude(found *survey, stoppedFirst api.UpdateProgress_StoppedFirst) ruling {
-	if !found.done() {
+	// Scaling to zero must not let the new spec pass a dependency: the slots that are added later still need the old one.
+	onlyLacksSlots := found.slots == 0 && j.rollout.withholdsSpec && found.hold == api.UpdateProgress_DEPENDENCY
+	if !found.done() || onlyLacksSlots {
 		return j.watchProgress(found, stoppedFirst)
 	}
 	was := j.rollout.status
