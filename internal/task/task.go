@@ -113,3 +113,7 @@ func Sort(tasks []*api.Task) {
 		return cmp.Or(cmp.Compare(b.Meta.CreatedVersion.Index, a.Meta.CreatedVersion.Index), cmp.Compare(b.ID, a.ID))
 	})
 }
+
+// HasBegunRun reports whether a task belongs to the last run of its job, and may have started a container. An engine starts a task as soon
+// as it may, and reports that later.
+func HasBegunRun(s *api.Service, t *api.Task) bool { return OfRun(s, t) && Assigned(t) && !Held(t) }

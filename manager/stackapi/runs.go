@@ -34,8 +34,7 @@ func begunJobs(tx store.ReadTx, stack string) (names []string) {
 // hasBegun reports whether the last run of a job may have started a container.
 func hasBegun(tx store.ReadTx, s *api.Service) bool {
 	for t := range find(tx, store.Tasks, store.ByServiceID(s.ID)) {
-		// An engine starts a task as soon as it may, and reports that later.
-		if task.OfRun(s, t) && task.Assigned(t) && !task.Held(t) {
+		if task.HasBegunRun(s, t) {
 			return true
 		}
 	}

@@ -34,7 +34,7 @@ func New(env *command.Env) *cobra.Command {
 		newWhy(env),
 		newLogs(env),
 		newRestore(env),
-		verbs.NewRm(env, kinds.Service()),
+		newRm(env),
 	)
 	cmd.AddCommand(taskexec.ForServices(env)...)
 	return cmd

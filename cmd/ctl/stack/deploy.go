@@ -35,7 +35,8 @@ func newDeploy(env *command.Env) *cobra.Command {
 		Short:   "Deploy or update a stack from Compose files, in one transaction",
 		Long: "Deploy or update a stack from Compose files, in one transaction.\n" +
 			"Each deployment that changes something creates a release, which \"ctl stack rollback\" can deploy again.\n\n" +
-			"If two users deploy the stack at the same time, one deployment fails without changing anything.\n" +
+			"If another deployment creates a release while this one reads the stack, this one fails without changing anything.\n" +
+			"A deployment replaces a release that is still pending, and stops the run of any job that it changes.\n" +
 			"If a stack is too large for one request, its secrets and configs are stored first.\n\n" + rollout.HelpRelease + "\n\n" +
 			"With --atomic, if the release fails, the managers redeploy the last successful release as a new release.\n" +
 			"If there is no successful release, or if the rollback also fails, the services are left as they are.\n" +
@@ -96,6 +97,9 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	r.Expect = &holdfast.DeployRequest_ExpectRelease{ExpectRelease: expect}
 	r.ExpectIgnoresRecorded = !o.flags.Changed(expectFlag)
 	if err := stage(ctx, env, c, r); err != nil {
+		return err
+	}
+	if err := o.checkRuns(ctx, env, c, r); err != nil {
 		return err
 	}
 	done, err := c.Stacks().Deploy(ctx, r)

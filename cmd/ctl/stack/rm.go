@@ -32,6 +32,7 @@ func newRm(env *command.Env) *cobra.Command {
 		Short:   "Remove stacks",
 		Long: `Remove stacks with all their objects and releases. Each stack is removed in one transaction.
 Cluster volumes are never removed, and neither are the secrets that they need.
+The releases remember which nodes have the local volumes of the services. Without them, a new deployment can start with empty volumes.
 With --keep-history, you can restore a removed stack later with "ctl stack rollback --to NUMBER".`,
 		Args: usage.MinArgs(1),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
@@ -45,6 +46,9 @@ With --keep-history, you can restore a removed stack later with "ctl stack rollb
 }
 
 func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions, name string) error {
+	if !o.keepHistory {
+		warnOfForgottenHomes(ctx, env, c, name)
+	}
 	r, err := c.Stacks().Remove(ctx, &holdfast.RemoveStackRequest{Name: name, KeepHistory: o.keepHistory})
 	if err != nil {
 		return err

@@ -15,17 +15,16 @@ import (
 type specs map[string]*api.ServiceSpec
 
 func storedSpecs(ctx context.Context, c *client.Client, stack string) (specs, error) {
+	services, err := storedServices(ctx, c, stack)
 	stored := specs{}
-	list := &holdfast.ListRequest{Selector: holdfast.Selector{Labels: map[string]string{namespace: stack}}}
-	for o, err := range command.Find(ctx, c, kinds.Service(), list) {
-		if err != nil {
-			return nil, err
-		}
-		if s, ok := o.(*api.Service); ok {
-			stored[strings.ToLower(s.Spec.Annotations.Name)] = &s.Spec
-		}
+	for _, s := range services {
+		stored[strings.ToLower(s.Spec.Annotations.Name)] = &s.Spec
 	}
-	return stored, nil
+	return stored, err
+}
+
+func storedServices(ctx context.Context, c *client.Client, stack string) ([]*api.Service, error) {
+	return command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{Labels: map[string]string{namespace: stack}})
 }
 
 // named returns the stored spec that has the name of another one, or nil.

@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/internal/kinds"
 )
 
@@ -31,4 +32,18 @@ func noteKeptVolumes(ctx context.Context, env *command.Env, c *client.Client, st
 	slices.Sort(names)
 	env.Notef("kept these cluster volumes, and any secrets that they need: %s", strings.Join(names, ", "))
 	env.Notef("to delete a volume and its data: ctl volume rm NAME")
+}
+
+// warnOfForgottenHomes says where the local volumes of a stack are, before its releases are removed. If the services cannot be read, the
+// removal says why.
+func warnOfForgottenHomes(ctx context.Context, env *command.Env, c *client.Client, stack string) {
+	services, err := storedServices(ctx, c, stack)
+	if err != nil {
+		return
+	}
+	warnings, err := departure.OnRemoval(ctx, c, services)
+	departure.Print(env, warnings, err)
+	if len(warnings) > 0 {
+		env.Notef("a stack that is removed with --keep-history returns to its data when it is deployed again")
+	}
 }

@@ -193,3 +193,22 @@ func TestUpdateSaysWhatItWaitsFor(t *testing.T) {
 		}
 	})
 }
+
+// The docker CLI reports a paused update as the error of a scaling.
+func TestScalingEndsAPauseOnlyIfNoOldTaskIsLeft(t *testing.T) {
+	for text, staysPaused := range map[string]bool{
+		"scale:1 deploy:stumble wait:20s": false,
+		"scale:1 deploy:crash wait:2m30s": true,
+		"deploy:stumble wait:20s":         true,
+	} {
+		t.Run(text, func(t *testing.T) {
+			after(t, setting{kind: replicated, failureAction: "pause"}, text, func(w *world) {
+				w.wantOutput("service inspect web", "", "update paused")
+				w.must("service scale -d web=0")
+				if output := w.must("service inspect web"); strings.Contains(output, `"updateStatus"`) != staysPaused {
+					w.t.Error(output)
+				}
+			})
+		})
+	}
+}

@@ -246,3 +246,9 @@ func TestOtherWaysToAnEmptyVolumeAreAnnounced(t *testing.T) {
 		w.wantOutput("service restore db", "", "no longer know which nodes have the volume other")
 	})
 }
+
+func TestRemovalSaysWhereTheDataIs(t *testing.T) {
+	withDatabase(t, "", func(w *world) {
+		w.wantOutput("service rm db", "", "warning: service db: its data stays in the volume ")
+	})
+}

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"holdfast/api"
 )
 
 func migrating(job, web string) string {
@@ -95,5 +97,79 @@ func TestRollbackOfARunningJobFailsTheRelease(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		w.wantRunning("shop_web", "one:good")
 		w.wantOutput("stack history shop", "", "failed")
+	})
+}
+
+// migratingWith returns a file whose migration is in a config.
+func migratingWith(sql string) string {
+	file := strings.Replace(migrating("one:work", sql+":good"), "migrate: {image", "migrate: {configs: [sql], image", 1)
+	return file + "configs: {sql: {content: " + sql + "}}\n"
+}
+
+// duringMigration runs a test while the migration of the second release runs.
+func duringMigration(t *testing.T, test func(w *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, setting{})
+		w.wantOutput("stack deploy -c - shop", migratingWith("one"), "release 1")
+		w.wantOutput("stack deploy -d -c - shop", migratingWith("two"), "release 2")
+		time.Sleep(10 * time.Second)
+		test(w)
+	})
+}
+
+// completedRuns returns how many containers of the migration have completed.
+func (w *world) completedRuns() (n int) {
+	w.locked(func() {
+		for _, c := range w.containers {
+			if c.service == migration && c.state == api.TaskState_COMPLETE {
+				n++
+			}
+		}
+	})
+	return n
+}
+
+func TestRollbackRunsAMigrationWhoseConfigHasNeverCompleted(t *testing.T) {
+	duringMigration(t, func(w *world) {
+		w.wantOutput("stack deploy -c - shop", migratingWith("three"), "warning: the job shop_migrate is running, and the deployment stops it")
+		for _, c := range []struct{ release, runs int }{{1, 2}, {2, 3}, {3, 3}, {2, 3}} {
+			w.must(fmt.Sprint("stack rollback shop --to ", c.release))
+			if got := w.completedRuns(); got != c.runs {
+				t.Errorf("after the rollback to release %d, %d runs have completed, want %d", c.release, got, c.runs)
+			}
+		}
+	})
+}
+
+func TestStrictDeploymentStopsNoMigration(t *testing.T) {
+	const refusal = "job shop_migrate: is running, and the deployment would stop it"
+	for name, c := range map[string]struct{ file, want string }{
+		"its config changes":    {migratingWith("three"), refusal},
+		"its image changes":     {strings.Replace(migratingWith("two"), "one:work", "two:work", 1), refusal},
+		"it is removed":         {"services: {web: {image: two:good}}", refusal},
+		"only web changes":      {strings.Replace(migratingWith("two"), "two:good", "three:good", 1), "release 3"},
+		"the same is requested": {migratingWith("two"), "nothing to change"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			duringMigration(t, func(w *world) {
+				w.wantOutput("stack deploy --strict -c - shop", c.file, c.want)
+				time.Sleep(time.Minute)
+				if got := w.completedRuns(); got != 2 {
+					t.Errorf("%d runs have completed", got)
+				}
+			})
+		})
+	}
+}
+
+func TestScalingThroughZeroKeepsTheSpecBeforeAFailedMigration(t *testing.T) {
+	afterFailedMigration(t, migrating("two:crash", "two:good"), func(w *world) {
+		w.must("service scale shop_web=0")
+		time.Sleep(time.Minute)
+		w.must("service scale -d shop_web=2")
+		time.Sleep(time.Minute)
+		w.wantRunning("shop_web", "one:good")
+		w.wantOutput("stack deploy -c - shop", migrating("three:work", "two:good"), "release 3")
+		w.wantRunning("shop_web", "two:good")
 	})
 }

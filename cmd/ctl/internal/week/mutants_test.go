@@ -119,7 +119,7 @@ func mutants() []mutant {
 			s + "mounts.go", `!d.undoesRelease`, true,
 		},
 		{
-			"a renamed database starts empty", database, "scale:4 rename",
+			"a renamed database starts empty", database, "drain:n1 rename:-d",
 			rules + "service_homes.go", `best == nil`, true,
 		},
 		{
@@ -127,8 +127,8 @@ func mutants() []mutant {
 			rules + "job_dependents.go", `run == nil`, true,
 		},
 		{
-			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s scale:3",
-			r + "template.go", `!ts.hasSpread`, true,
+			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s stop",
+			rules + "service_update.go", `pauseProtectsNothing(tx, old)`, false,
 		},
 		{
 			"start-first loses the good task", startFirst, "deploy:crash",

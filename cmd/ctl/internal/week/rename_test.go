@@ -111,3 +111,13 @@ func TestRollbackRecreatesAServiceOnItsLastVolume(t *testing.T) {
 		})
 	}
 }
+
+func TestRemovalOfAStackSaysWhereItsDataIs(t *testing.T) {
+	withStackOnN3(t, func(w *world) {
+		if output := w.must("stack rm --keep-history shop"); strings.Contains(output, "warning") {
+			t.Error(output)
+		}
+		w.must("stack rollback shop --to 1")
+		w.wantOutput("stack rm shop", "", "warning: service shop_db: its data stays in the volume shop_data on node n3.")
+	})
+}

@@ -89,7 +89,7 @@ func draw(seed uint64) (s setting, steps []step) {
 	s.startFirst = choose(all, false, false, true)
 	s.onePerNode = s.kind == replicated && !s.startFirst && choose(all, false, false, true)
 	s.othersAction = choose(all, "pause", "pause", "continue")
-	menu := "deploy deploy deploy deploy again promote rollback rollback rollback advice advice rotate scale wait lose drain elect outage"
+	menu := "deploy deploy deploy deploy again promote rollback rollback rollback advice advice rotate scale stop wait lose drain elect outage"
 	if s.kind == scheduled {
 		menu = "schedule schedule schedule wait wait clock clock lose elect outage"
 	}
@@ -162,6 +162,8 @@ func (w *world) take(s step) {
 		if w.kind != global {
 			w.run(fmt.Sprintf("service scale%s %s=%d", choose(&s, "", " -d"), w.main(), choose(&s, 2, 3, 4, 1)))
 		}
+	case "stop":
+		w.stopAndStart()
 	case "rename":
 		w.rename(&s)
 	case "move":
@@ -176,6 +178,21 @@ func (w *world) take(s step) {
 		w.upset(&s)
 	}
 	time.Sleep(300 * time.Millisecond)
+}
+
+// stopAndStart scales the main service to zero and back, as platforms do for a backup.
+func (w *world) stopAndStart() {
+	if w.kind == global {
+		return
+	}
+	a := &action{line: "ctl service scale -d " + w.main() + " to 0 and back"}
+	w.act(a, func() outcome {
+		if o := w.ctl("service scale -d "+w.main()+"=0", ""); o.code != 0 {
+			return o
+		}
+		time.Sleep(3 * time.Second)
+		return w.ctl(fmt.Sprintf("service scale -d %s=%d", w.main(), a.before.replicas), "")
+	})
 }
 
 func (w *world) wait(d time.Duration) {
