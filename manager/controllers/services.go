@@ -65,7 +65,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 		s.detached = detached{orphanedAt: map[string]time.Time{}}
 		c.All = true
 	}
-	s.unstored.observe(tx, c)
+	s.unstored.observe(tx, c, now)
 	s.agenda.observe(tx, c, now)
 	distrusted := s.Distrusts != nil && s.Distrusts(now)
 	if err := s.reconcile(tx, now, distrusted); err != nil {

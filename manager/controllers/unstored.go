@@ -1,6 +1,8 @@
 package controllers
 
 import (
+	"time"
+
 	"holdfast/api"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/leader"
@@ -13,6 +15,7 @@ type unstored struct {
 	slots   map[string]*api.SlotState    // by task
 	updates map[string]*api.UpdateStatus // by service
 	nodes   map[string]api.NodeStatus    // of those without Status.Since; they get it with their next state
+	now     time.Time                    // of the present pass
 }
 
 func newUnstored() *unstored {
@@ -20,7 +23,8 @@ func newUnstored() *unstored {
 }
 
 // observe notes when nodes change their state, and forgets objects that were deleted.
-func (u *unstored) observe(tx store.ReadTx, c leader.Changes) {
+func (u *unstored) observe(tx store.ReadTx, c leader.Changes, now time.Time) {
+	u.now = now
 	for _, change := range c.Objects {
 		if n, ok := change.New.(*api.Node); ok {
 			u.withSince(n)
@@ -53,7 +57,11 @@ func (u *unstored) withSince(n *api.Node) *api.Node {
 		return n
 	}
 	if seen, ok := u.nodes[n.ID]; !ok || seen.State != n.Status.State {
-		u.nodes[n.ID] = api.NodeStatus{State: n.Status.State, Since: n.Meta.UpdatedAt}
+		since := n.Meta.UpdatedAt
+		if store.IsFuture(store.Time(since), u.now) { // a clock was ahead, and FutureTimes has no field to correct
+			since = store.Timestamp(u.now)
+		}
+		u.nodes[n.ID] = api.NodeStatus{State: n.Status.State, Since: since}
 	}
 	with := *n
 	with.Status.Since = u.nodes[n.ID].Since
