@@ -21,7 +21,8 @@ const (
 	maxConflictPause = 250 * time.Millisecond
 )
 
-// Atomically runs fn as one serializable transaction. All calls with fn's context belong to it, for any tables of the client c.
+// Atomically runs fn as one serializable transaction. All calls of tables with fn's context belong to it, for any tables of the client c.
+// Direct calls of the client do not.
 //
 // The calls read one revision, and see the transaction's own writes. When fn returns nil, the writes are committed in one revision,
 // provided that everything which fn has read is still the same: the items, the lists, and the names that it has found absent. Otherwise fn

@@ -43,9 +43,14 @@ type cached struct {
 // change is a resource as it was and as it is. One of them may be nil.
 type change struct{ before, after *api.Resource }
 
-// isOfStatus reports whether nothing but the status has changed.
+// isOfStatus reports whether nothing but the status has changed. The generation alone does not show that, because it repeats after a restore.
 func (c change) isOfStatus() bool {
-	return c.before != nil && c.before.ID == c.after.GetID() && c.before.Meta.Generation == c.after.Meta.Generation
+	if c.before == nil || c.after == nil || c.before.Meta.Generation != c.after.Meta.Generation {
+		return false
+	}
+	rest := *c.after
+	rest.Meta, rest.Status = c.before.Meta, c.before.Status
+	return c.before.Equal(&rest)
 }
 
 // listener is told about each change. It runs under the cache's lock.

@@ -64,7 +64,10 @@ func Term(ctx context.Context) uint64 {
 func campaign(
 	ctx context.Context, leaders *Table[process], claim *api.Resource, fn func(context.Context) error,
 ) (finished bool, err error) {
-	if err := leaders.awaitVacancy(ctx, claim.Annotations.Name); err != nil {
+	switch err := leaders.awaitVacancy(ctx, claim.Annotations.Name); {
+	case errkind.Is(err, errkind.OutOfRange): // the cluster may have been restored, so the table is opened again
+		return false, nil
+	case err != nil:
 		return false, err
 	}
 	s, err := startSession(ctx, &lease{c: leaders.c, item: claim.Copy(), ttl: kinds.TTL(claim), isLeadership: true})
@@ -88,8 +91,6 @@ func (t *Table[T]) awaitVacancy(ctx context.Context, name string) error {
 	opts.Selector.Names = []string{name}
 	for b, err := range batches(t.c.Watch(latest(ctx), opts)) {
 		switch {
-		case errkind.Is(err, errkind.OutOfRange): // the claim will show whether the name is free
-			return nil
 		case err != nil:
 			return err
 		case len(b.events) == 0 || b.events[len(b.events)-1].Action == holdfast.Action_ACTION_REMOVE:

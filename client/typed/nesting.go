@@ -2,6 +2,7 @@ package typed
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"holdfast/errkind"
@@ -46,21 +47,26 @@ func (tx *transaction) noteWrite(ctx context.Context, k key) {
 	}
 }
 
-// nest runs fn inside the transaction, and undoes its writes if it fails. What it has read remains protected.
-func (tx *transaction) nest(ctx context.Context, fn func(context.Context) error) error {
+// nest runs fn inside the transaction, and undoes its writes if it fails or panics. What it has read remains protected.
+func (tx *transaction) nest(ctx context.Context, fn func(context.Context) error) (err error) {
 	n := &nesting{before: map[key]entry{}}
 	n.parent, _ = ctx.Value(nestingKey{}).(*nesting)
 	tx.mu.Lock()
 	tx.nestings = append(tx.nestings, n)
 	tx.mu.Unlock()
 
-	err := fn(context.WithValue(ctx, nestingKey{}, n))
+	err = errors.New("its function did not return")
+	defer func() { tx.unnest(n, err) }()
+	return fn(context.WithValue(ctx, nestingKey{}, n))
+}
 
+// unnest ends a nesting. err is its result.
+func (tx *transaction) unnest(n *nesting, err error) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	tx.nestings = slices.DeleteFunc(tx.nestings, func(other *nesting) bool { return other == n })
 	if err == nil {
-		return nil
+		return
 	}
 	for k, was := range n.before {
 		tx.items[k] = was
@@ -69,5 +75,4 @@ func (tx *transaction) nest(ctx context.Context, fn func(context.Context) error)
 		tx.failure = errkind.New(errkind.Invalid, "a nested transaction failed after calls outside of it had used its writes: %v", err).
 			WithHint("do not run a nested transaction concurrently with other calls that use the same items")
 	}
-	return err
 }

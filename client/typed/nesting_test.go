@@ -82,3 +82,16 @@ func TestFailedNestingUndoesOnlyItsOwnWrites(t *testing.T) {
 		})
 	}
 }
+
+func TestNestingThatPanicsIsUndone(t *testing.T) {
+	f := newFixture(t)
+	check(t, typed.Atomically(f.ctx, f.c, func(ctx context.Context) error {
+		check(t, f.Create(ctx, item{Name: "a"}))
+		defer func() { want(t, fmt.Sprint(recover()), "halfway") }()
+		return typed.Atomically(ctx, f.c, func(ctx context.Context) error {
+			check(t, f.Create(ctx, item{Name: "nested"}))
+			panic("halfway")
+		})
+	}))
+	want(t, names(f.List(f.ctx, "")), "a")
+}
