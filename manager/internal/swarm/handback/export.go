@@ -42,8 +42,13 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 					u.Message = "update paused"
 				}
 				o.Meta.Version.Index = max(o.Meta.Version.Index, newestSpecVersion(tx, o)+1)
+				usePresentNames(tx, &o.Spec.Task)
+				if o.PreviousSpec != nil {
+					usePresentNames(tx, &o.PreviousSpec.Task)
+				}
 			case *api.Task:
 				exportTask(o, store.Services.Get(tx, o.ServiceID))
+				usePresentNames(tx, &o.Spec) // or the next scaling would replace it
 			case *api.Volume:
 				exportVolume(tx, o)
 			}
@@ -54,6 +59,21 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 		}
 	}
 	return s
+}
+
+// usePresentNames lets a spec refer to its secrets and configs by the names that they have now. SwarmKit refuses every update of a service
+// that has the name of a replaced one.
+func usePresentNames(tx store.ReadTx, spec *api.TaskSpec) {
+	for _, ref := range spec.GetContainer().GetSecrets() {
+		if s := store.Secrets.Get(tx, ref.GetSecretID()); s != nil {
+			ref.SecretName = s.Spec.Annotations.Name
+		}
+	}
+	for _, ref := range spec.GetContainer().GetConfigs() {
+		if c := store.Configs.Get(tx, ref.GetConfigID()); c != nil {
+			ref.ConfigName = c.Spec.Annotations.Name
+		}
+	}
 }
 
 // withoutAdvice returns a message, or another one if it names a command of ctl, which is of no use in a Docker swarm.
