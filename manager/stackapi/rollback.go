@@ -164,7 +164,7 @@ func (k kind[T, S]) recall(tx store.ReadTx, specs []S, staged map[string]string)
 }
 
 // rollbackTarget returns the release with a number. For 0, it returns the last release that was deployed before the
-// current one, has not failed, whose canaries were promoted, and that was not found to change nothing.
+// current one, has not failed, whose canaries were promoted, is not one of its scalings, and was not found to change nothing.
 func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 	if len(d.releases) == 0 && size(d.tx, d.stack, nil) == 0 {
 		return nil, notFound(d.stack)
@@ -182,8 +182,9 @@ func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
 			WithHint("to deploy a particular release, find it with ctl stack history %s, and run ctl stack rollback %[1]s --to NUMBER", d.stack)
 	}
 	var found *api.Release
+	skipped := slices.Concat(d.way.skipped, d.scalings())
 	for _, r := range d.releases {
-		if r != now && !r.Uninstalled && kinds.IsSoundRelease(r) && !slices.Contains(d.way.skipped, r.Number) {
+		if r != now && !r.Uninstalled && kinds.IsSoundRelease(r) && !slices.Contains(skipped, r.Number) {
 			found = r
 		}
 	}

@@ -63,8 +63,26 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 	if err := past.RunRestore(ctx, env, c, kinds.Service(), r, &o.confirm, name); err != nil {
 		return err
 	}
+	warnOfEarlierData(ctx, env, c, r.ID)
 	o.wait.For(r.ID)
 	return nil
+}
+
+// warnOfEarlierData warns if a rollback has returned to secrets or configs whose names now belong to their successors. The rollback has
+// succeeded in any case, so errors are left out.
+func warnOfEarlierData(ctx context.Context, env *command.Env, c *client.Client, id string) {
+	found, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{IDs: []string{id}})
+	if err != nil || len(found) == 0 {
+		return
+	}
+	lines, _ := rollout.EarlierData(ctx, c, found[0])
+	for _, line := range lines {
+		env.Notef("warning: service %s: %s", found[0].Spec.Annotations.Name, line)
+	}
+	if len(lines) > 0 {
+		env.Notef("a tool that looks up the name when it edits the service brings the newer content back; " +
+			"to prevent that, rotate to the earlier content")
+	}
 }
 
 // lastStable returns a service, and the newest of its versions that ran stably. That may be the current one.

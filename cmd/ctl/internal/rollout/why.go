@@ -37,7 +37,7 @@ func Why(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Tas
 			lines = append(lines, note)
 		}
 	}
-	earlier, err := earlierData(ctx, c, s)
+	earlier, err := EarlierData(ctx, c, s)
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +85,8 @@ func volumeFaults(ctx context.Context, c *client.Client, s *api.Service, nodes m
 	return lines, err
 }
 
-// earlierData names the secrets and configs of a service that were replaced since. Such an object has given its name to its successor.
-func earlierData(ctx context.Context, c *client.Client, s *api.Service) (lines []string, _ error) {
+// EarlierData names the secrets and configs of a service that were replaced since. Such an object has given its name to its successor.
+func EarlierData(ctx context.Context, c *client.Client, s *api.Service) (lines []string, _ error) {
 	secrets, configs := map[string]string{}, map[string]string{} // the names by which the service refers to them, by ID
 	for _, r := range s.Spec.Task.GetContainer().GetSecrets() {
 		secrets[r.SecretID] = r.SecretName

@@ -123,3 +123,46 @@ func TestRollbackChangesOnlyTheVolumesOfItsRelease(t *testing.T) {
 		}
 	}
 }
+
+// scaleWithDocker scales a service as docker does, and waits until that has become a release.
+func (w *world) scaleWithDocker(name string, replicas int) {
+	w.t.Helper()
+	if o := w.updateWithDocker(name, "", func(spec map[string]any) { object(spec, "Mode", "Replicated")["Replicas"] = replicas }); o.code != 0 {
+		w.t.Fatal(o.output)
+	}
+	time.Sleep(30 * time.Second)
+}
+
+func TestRollbackDoesNotReturnToAStop(t *testing.T) {
+	for name, c := range map[string]struct {
+		scalings  []int
+		firstBack bool // the first image returns
+	}{
+		"stopped":             {[]int{0}, false},
+		"stopped and started": {[]int{0, 1}, true},
+		"started with more":   {[]int{0, 2}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
+				want := w.file.web
+				if w.take(step{what: "deploy"}); !c.firstBack {
+					want = w.file.web
+				}
+				for _, n := range c.scalings {
+					w.scaleWithDocker("shop_db", n)
+				}
+				w.must("stack rollback shop")
+				w.wantImage("shop_web", want)
+				if got := w.inspect("shop_db").replicas; got != 1 {
+					w.t.Errorf("the database has %d replicas", got)
+				}
+			})
+		})
+	}
+}
+
+func TestRollbackWarnsThatTheNameHasTheNewerContent(t *testing.T) {
+	after(t, setting{kind: replicated, failureAction: "pause"}, "rotate", func(w *world) {
+		w.wantOutput("service rollback web", "", "warning: service web: it uses an earlier version of the secret key, which is now called key-")
+	})
+}
