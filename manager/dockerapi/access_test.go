@@ -35,7 +35,7 @@ func newEngine(t *testing.T) (*httptest.Server, string) {
 			"/info":           `{"Containers":7,"Swarm":{"NodeID":"worker"}}`,
 			"/networks":       `[{"Name":"local","Scope":"local"},{"Name":"copy","Scope":"swarm"}]`,
 			"/networks/local": `{"Name":"local","Scope":"local"}`,
-			"/events":         `{"Type":"container"}`,
+			"/events":         `{"Type":"container"} {"Type":"twice","scope":"swarm"}`,
 		}[r.URL.Path]
 		if !known {
 			answer = fmt.Sprintf("engine: %s %s %s", r.Method, r.URL, must(io.ReadAll(r.Body)))
@@ -69,7 +69,7 @@ func TestEngine(t *testing.T) {
 	f.want("POST /networks/create", `{"Name":"local","Driver":"overlay"}`, 409)
 	f.want("POST /v1.44/containers/create?name=a", "{}", 200, "engine: POST /v1.44/containers/create?name=a {}")
 	f.want("POST /swarm/leave/", "", 404)
-	f.want(fmt.Sprint("GET /events?until=", time.Now().Unix()+1), "", 200, `"container"`, `"node"`)
+	f.want(fmt.Sprint("GET /events?until=", time.Now().Unix()+1), "", 200, `"container"`, `"node"`, "!twice")
 
 	engine.Close()
 	f.want("GET /info", "", 200, "does not answer", f.NodeID)

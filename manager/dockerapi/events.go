@@ -136,13 +136,21 @@ func (e *eventStream) relay(from io.Reader) error {
 		if errors.Is(err, io.EOF) && !e.until.IsZero() {
 			return nil
 		}
-		if err == nil {
+		if err == nil && !isOfSwarm(event) {
 			err = e.send(event)
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// isOfSwarm reports whether an engine's event is about the cluster. A manager engine has those too, and a client must get each only once.
+func isOfSwarm(event json.RawMessage) bool {
+	var e struct {
+		Scope string `json:"scope"`
+	}
+	return json.Unmarshal(event, &e) == nil && e.Scope == "swarm"
 }
 
 func (e *eventStream) send(event any) error {
