@@ -146,9 +146,9 @@ func setField(r *api.Resource, key string, value any) (err error) {
 		r.Payload = jsonvalue.Wrap(jsonvalue.Encode(value))
 	case "status":
 		r.Status = jsonvalue.Wrap(jsonvalue.Encode(value))
-	case "annotations": // this field, id and meta are in the output of inspect
+	case "annotations": // this field and those of the next case are in the output of inspect
 		err = setAnnotations(r, value)
-	case "id", "meta":
+	case "id", "meta", "sessionId":
 	default:
 		known := []string{"kind", "name", "labels", "ttl", "value", "status"}
 		return fmt.Errorf("unknown field; %s", cmp.Or(spelling.DidYouMean(key, known), "the valid fields are "+strings.Join(known, ", ")))

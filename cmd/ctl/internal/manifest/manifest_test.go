@@ -49,7 +49,7 @@ func cases() map[string]string {
 		head + "value: [0x10, 0o17, +1, .5, 1e3]":                     "f:1 w/a [16,15,1,0.5,1e3]",
 		head + "value: {a: &b {x: 1, y: 1}, c: {<<: *b, y: 2}, 1: <}": `f:1 w/a {"1":"<","a":{"x":1,"y":1},"c":{"x":1,"y":2}}`,
 		`{"kind":"w","name":"a\/b","value":"\ud83d\ude00"}` + "\n" + `[{"kind":"w","name":"c","value":1},` + "\n\t" +
-			`{"id":"x","meta":{},"annotations":{"name":"d"},"kind":"w","value":[{}]}]`: `f:1 w/a/b "😀"; f:2 w/c 1; f:3 w/d [{}]`,
+			`{"id":"x","meta":{},"sessionId":"s","annotations":{"name":"d"},"kind":"w","value":[{}]}]`: `f:1 w/a/b "😀"; f:2 w/c 1; f:3 w/d [{}]`,
 
 		"":                                  "f: the file contains no resources",
 		"# nothing\n":                       "f: the file contains no resources",
