@@ -97,6 +97,7 @@ func (d *deployment) apply(p *plan) error {
 		func() (err error) { r.Secrets, err = secrets().applyData(d, p.secrets); return err },
 		func() (err error) { r.Configs, err = configs().applyData(d, p.configs); return err },
 		func() error { return d.applyVolumes(p.volumes, source) },
+		func() error { return d.restoreKept(p) },
 		func() error { return d.applyServices(p.services, source) },
 		func() error { return d.networks().removeOthers(d, p.networks, p.keepOthers) },
 		func() error { return d.checkTakenBack(&r) }, // before the retry, which a dry run leaves out
@@ -149,10 +150,7 @@ func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.So
 		d.keepVolumes(specs[i])
 		waiting[i] = i
 	}
-	k := servicesFrom(source)
-	k.create = func(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
-		return source.CreateServiceAfter(tx, spec, d.homes)
-	}
+	k := d.servicesFrom(source)
 	for pass := 1; len(waiting) > 0; pass++ {
 		var later []int
 		var refused error
@@ -174,6 +172,15 @@ func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.So
 		waiting = later
 	}
 	return nil
+}
+
+// servicesFrom describes services with specs from a source. New ones inherit the homes of those that the deployment has removed.
+func (d *deployment) servicesFrom(source rules.Source) kind[*api.Service, api.ServiceSpec] {
+	k := servicesFrom(source)
+	k.create = func(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
+		return source.CreateServiceAfter(tx, spec, d.homes)
+	}
+	return k
 }
 
 // applyObject creates an object, or updates it if it differs from the wanted spec. path is the path of the spec in

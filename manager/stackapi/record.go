@@ -68,6 +68,9 @@ func Record(ctx context.Context, s Recorded, stack string, changed uint64) error
 		d.request, d.changes = state.Request{Caller: rec.newest.SpecActor, Message: rec.newest.SpecMessage}, changes
 		r := release
 		r.Recorded = versionrecord.KeepsPromotions(tx)
+		// The stack still has what an atomic release has deployed, so the promise to take that back must not end here.
+		replaced := d.releases.deployed()
+		r.Atomic = replaced.GetAtomic() && replaced.SucceededAt == nil
 		return d.writeRelease(&plan{stack: stack, maxHistory: defaultMaxHistory, recorded: true}, &r)
 	})
 	return err

@@ -55,6 +55,10 @@ func (r *Recorder) Run(ctx context.Context, c leader.Changes) (again time.Durati
 	}
 	var errs []error
 	for stack, last := range r.due {
+		if last.revision != 0 && !now.Before(last.quietAt) && onlyScalesPending(r.Store.Root(), stack) { // it is recorded after the outcome
+			last.quietAt = now.Add(quiet)
+			r.due[stack] = last
+		}
 		if wait := last.quietAt.Sub(now); wait > 0 {
 			if again == 0 || wait < again {
 				again = wait

@@ -3,31 +3,42 @@ package stackapi
 import (
 	"holdfast/api"
 	"holdfast/internal/servicespec"
+	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )
 
-// Scaling through Docker's API becomes a release, because it cannot be told from docker stack deploy. But if a tool has stopped and started
-// a service, the stop is no version that a rollback should return to.
+// Scaling through Docker's API becomes a release, because it cannot be told from docker stack deploy. But it is no version of the stack:
+// it must not replace a pending release, and a rollback must not return to the moment when a tool had stopped a service.
 
 // scalings returns the numbers of the last releases, as far as these only record scaling.
 func (d *deployment) scalings() (numbers []uint64) {
-	for i := len(d.releases) - 1; i > 0 && d.recordsOnlyScaling(d.releases[i-1], d.releases[i]); i-- {
-		numbers = append(numbers, d.releases[i].Number)
+	all := services().ofStack(d.tx, d.stack)
+	for i := len(d.releases) - 1; i > 0; i-- {
+		before, r := d.releases[i-1], d.releases[i]
+		hasSameObjects := r.Created == 0 && r.Removed == 0
+		if !r.Recorded || !hasSameObjects || !wereOnlyScaled(d.tx.Committed(), all, before, r.Meta.CreatedVersion.Index) {
+			break
+		}
+		numbers = append(numbers, r.Number)
 	}
 	return numbers
 }
 
-// recordsOnlyScaling reports whether services were scaled between two releases, and nothing else has happened to them. It is false if the
-// versions of a service no longer show that.
-func (d *deployment) recordsOnlyScaling(before, r *api.Release) (scaled bool) {
-	if !r.Recorded || r.Created > 0 || r.Removed > 0 {
-		return false
-	}
-	for _, s := range services().ofStack(d.tx, d.stack) {
+// onlyScalesPending reports whether the deployed release of a stack is pending, and its services were only scaled since.
+func onlyScalesPending(tx store.ReadTx, stack string) bool {
+	log, ok := store.LogOf(tx)
+	deployed := readReleases(tx, stack).deployed()
+	return ok && allocator.Enabled(tx) && isPending(deployed) && wereOnlyScaled(log, services().ofStack(tx, stack), deployed, tx.Revision())
+}
+
+// wereOnlyScaled reports whether some of the services were scaled after a release and up to a revision, and nothing else has happened to
+// them. It is false if the versions of a service no longer show that.
+func wereOnlyScaled(log store.Log, all []*api.Service, after *api.Release, upTo uint64) (scaled bool) {
+	for _, s := range all {
 		var earlier *api.Service
-		for v := range d.tx.Committed().Versions(store.Services.AnyTable, s.ID) {
+		for v := range log.Versions(store.Services.AnyTable, s.ID) {
 			version, _ := v.Object.(*api.Service)
-			if isBetween := before.Meta.CreatedVersion.Index < v.Since() && v.Since() < r.Meta.CreatedVersion.Index; isBetween {
+			if isBetween := after.Meta.CreatedVersion.Index < v.Since() && v.Since() <= upTo; isBetween {
 				if earlier == nil || version == nil || !servicespec.SameButForReplicas(&earlier.Spec, &version.Spec) {
 					return false
 				}

@@ -166,3 +166,24 @@ func TestRollbackWarnsThatTheNameHasTheNewerContent(t *testing.T) {
 		w.wantOutput("service rollback web", "", "warning: service web: it uses an earlier version of the secret key, which is now called key-")
 	})
 }
+
+func TestDockersChangeDoesNotCancelAnAtomicRelease(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit func(spec map[string]any)
+		want string
+	}{
+		"scaling": {func(spec map[string]any) { object(spec, "Mode", "Replicated")["Replicas"] = 2 }, "the stack is back at release 1"},
+		"a label": {func(spec map[string]any) { object(spec, "Labels")["team"] = "a" }, "was replaced by release 3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
+				first := w.file.web
+				w.file.web, w.file.migrate = w.build("web", crashes), w.build("migrate", works)
+				time.AfterFunc(3*time.Second, func() { w.updateWithDocker("shop_worker", "", c.edit) })
+				w.wantOutput("stack deploy --atomic -c - shop", w.compose(), c.want)
+				time.Sleep(2 * time.Minute)
+				w.wantRunning("shop_web", first)
+			})
+		})
+	}
+}
