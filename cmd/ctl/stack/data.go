@@ -3,6 +3,8 @@ package stack
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
 	"holdfast/internal/compose"
+	"holdfast/internal/localdata"
 	"holdfast/internal/servicelabel"
 )
 
@@ -41,10 +44,10 @@ func (f *files) acceptFor(
 	if err != nil {
 		return nil, nil, err
 	}
-	changes := stored.changedVolumes(r)
+	changes := slices.Concat(stored.changedVolumes(r), stored.droppedVolumes(r), stored.volumesOfKept(r))
 	if f.strict && len(changes) > 0 {
 		return nil, nil, errkind.New(errkind.Invalid, "%s", strings.Join(changes, "; ")).
-			WithHint("to keep the data, give the volume its present name with the key \"name\"; to change the volume, omit --strict")
+			WithHint("to keep the data, keep the volume's path, and its present name with the key \"name\"; to deploy anyway, omit --strict")
 	}
 	for _, change := range changes {
 		env.Notef("warning: %s", change)
@@ -63,6 +66,41 @@ func warnOfDepartures(ctx context.Context, env *command.Env, c *client.Client, d
 func (stored specs) changedVolumes(r *holdfast.DeployRequest) (changes []string) {
 	for i := range r.Services {
 		changes = append(changes, departure.ChangedVolumes(stored.named(&r.Services[i]), &r.Services[i])...)
+	}
+	return changes
+}
+
+// droppedVolumes describes each mount path at which a request leaves a service without its named volume.
+func (stored specs) droppedVolumes(r *holdfast.DeployRequest) (changes []string) {
+	for i := range r.Services {
+		changes = append(changes, departure.DroppedVolumes(stored.named(&r.Services[i]), &r.Services[i])...)
+	}
+	return changes
+}
+
+// volumesOfKept describes each new service with a local volume of a service that the request only keeps. That looks like a rename, but a
+// service inherits only the homes of a removed one.
+func (stored specs) volumesOfKept(r *holdfast.DeployRequest) (changes []string) {
+	if !r.KeepOthers {
+		return nil
+	}
+	kept := maps.Clone(stored)
+	for i := range r.Services {
+		delete(kept, strings.ToLower(r.Services[i].Annotations.Name))
+	}
+	for i := range r.Services {
+		spec := &r.Services[i]
+		if stored.named(spec) != nil || !localdata.Matters(spec) {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(kept)) {
+			for _, volume := range localdata.Heritable(&kept[name].Task) {
+				if localdata.InCommon(&spec.Task, []string{volume}) > 0 {
+					changes = append(changes, fmt.Sprintf("service %s: the kept service %s uses its volume %s, so it can start on another node "+
+						"without that data; to rename a service, omit --prune=false", spec.Annotations.Name, name, volume))
+				}
+			}
+		}
 	}
 	return changes
 }

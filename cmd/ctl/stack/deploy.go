@@ -36,7 +36,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 		Long: "Deploy or update a stack from Compose files, in one transaction.\n" +
 			"Each deployment that changes something creates a release, which \"ctl stack rollback\" can deploy again.\n\n" +
 			"If another deployment creates a release while this one reads the stack, this one fails without changing anything.\n" +
-			"A deployment replaces a release that is still pending, and stops the run of any job that it changes.\n" +
+			"A deployment replaces a release that is still pending, and stops the run of an unscheduled job that it changes.\n" +
 			"If a stack is too large for one request, its secrets and configs are stored first.\n\n" + rollout.HelpRelease + "\n\n" +
 			"With --atomic, if the release fails, the managers redeploy the last successful release as a new release.\n" +
 			"If there is no successful release, or if the rollback also fails, the services are left as they are.\n" +
