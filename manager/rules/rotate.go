@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -190,9 +191,25 @@ func KeepRotations(s *api.Service, earlier api.ServiceSpec) api.ServiceSpec {
 	spec := earlier.Copy()
 	for _, r := range s.Rotations {
 		if name, inUse := nameOfReference(s.Spec.Task.GetContainer(), r.ToID); inUse {
-			secrets().point(spec.Task.GetContainer(), r.FromID, r.ToID, name)
-			configs().point(spec.Task.GetContainer(), r.FromID, r.ToID, name)
+			from := cmp.Or(counterpart(s.Spec.Task.GetContainer(), spec.Task.GetContainer(), r.ToID), r.FromID)
+			secrets().point(spec.Task.GetContainer(), from, r.ToID, name)
+			configs().point(spec.Task.GetContainer(), from, r.ToID, name)
 		}
 	}
 	return *spec
+}
+
+// counterpart returns the ID of what an earlier container has under the name of a secret or config of the present one, or "". That can be
+// older than what a rotation has replaced, if the canaries began with another rotation.
+func counterpart(now, earlier *api.ContainerSpec, id string) string {
+	for _, references := range []func(*api.ContainerSpec) []dataReference{secretReferences, configReferences} {
+		for _, present := range references(now) {
+			for _, r := range references(earlier) {
+				if present.id == id && r.name == present.name {
+					return r.id
+				}
+			}
+		}
+	}
+	return ""
 }

@@ -73,6 +73,9 @@ func (w *world) act(a *action, do func() outcome) outcome {
 		if mustChange && a.code == 0 && find(a.output, `(service \S+ (?:created|updated|removed))`) == "" {
 			w.fail("the rollback succeeds, but has changed no service")
 		}
+		if a.isDocker() && a.isRollback() { // as in Swarm, it goes to the previous spec, whatever that is
+			w.skipsMigration[a.after.image] = true
+		}
 		w.checkScaling(a)
 		w.checkReplicas(a)
 		w.checkRollback(a)
@@ -120,14 +123,10 @@ func (w *world) expect(a *action, named string) {
 	if !a.unpromoted {
 		w.rotated = ""
 	}
-	if a.has("resume") {
-		w.skipsMigration[a.before.image] = true
-	}
-	w.skipsMigration[named] = true
-	w.namedRelease = w.namedRelease || a.has("stack") && a.has("--to")
+	w.expectOfStack(a, named)
 	w.approved[named] = true
-	if a.image != "" && len(w.running(w.main())) == 0 && is(a.before.image, impossible) && !a.unpromoted {
-		w.approved[a.image] = true // a service that has been rolled out to no task has nothing to protect
+	if a.image != "" && w.hasNothingToProtect(a) {
+		w.approved[a.image] = true
 	}
 	if a.has("promote") {
 		w.approved[a.before.image] = true
@@ -135,14 +134,29 @@ func (w *world) expect(a *action, named string) {
 	if _, known := w.deployedAt[a.image]; !known {
 		w.deployedAt[a.image] = time.Now()
 	}
-	if a.isRollback() && a.has("stack") {
-		w.rolledBackAt = time.Now()
-	}
-	if a.has("rollback") && a.has(migration) {
-		w.rolledBackAt, w.mayRerun = time.Now(), true
-	}
 	if a.rollsOut() || a.has("scale") || a.has("rotate") {
 		w.claims = nil
+	}
+}
+
+// hasNothingToProtect reports whether the main service has been rolled out to no task before a command, so that it needs no canaries.
+func (w *world) hasNothingToProtect(a *action) bool {
+	isStopped := w.kind != global && a.before.replicas == 0
+	cannotRun := len(w.running(w.main())) == 0 && is(a.before.image, impossible)
+	return !a.unpromoted && (isStopped || cannotRun)
+}
+
+// expectOfStack is the part of expect that is about the migration and the database.
+func (w *world) expectOfStack(a *action, named string) {
+	w.skipsMigration[named] = true
+	w.namedRelease = w.namedRelease || a.has("stack") && a.has("--to")
+	switch {
+	case a.has("resume"):
+		w.skipsMigration[a.before.image] = true
+	case a.isRollback() && a.has("stack"):
+		w.rolledBackAt = time.Now()
+	case a.has("rollback") && a.has(migration):
+		w.rolledBackAt, w.mayRerun = time.Now(), true
 	}
 }
 
@@ -172,7 +186,7 @@ func (w *world) checkReplicas(a *action) {
 	w.atomic = w.atomic || a.has("--atomic")
 	switch {
 	case w.atomic: // the managers may roll the stack back at any time from now on
-		w.replicas = []int{1, 2, 3, 4}
+		w.replicas = []int{0, 1, 2, 3, 4}
 	case a.has("deploy") && w.failureAction == "rollback": // as in Swarm, the automatic rollback takes back the whole update
 		w.replicas = append(w.replicas, 3)
 	case mayScale && w.kind == stack && w.failureAction == "rollback" && a.isRollback():

@@ -54,17 +54,22 @@ func (w *world) mayRunEverywhere(image string) bool {
 
 // hasEarnedPromotion reports whether a container with an image has run for the time of promote-after before any has crashed.
 func (w *world) hasEarnedPromotion(image string) bool {
-	firstCrash := time.Now()
-	for _, c := range w.containers {
-		// The managers cannot know of a crash on a node that they have lost.
-		if c.image == image && c.state == api.TaskState_FAILED && c.ended.Before(firstCrash) && w.engine(c.node).lostAt.Before(c.started) {
-			firstCrash = c.ended
-		}
-	}
 	return w.promoteAfter > 0 && slices.ContainsFunc(w.containers, func(c *container) bool {
 		earned := c.started.Add(w.promoteAfter)
-		return c.image == image && !earned.After(firstCrash) && (c.runs() || !earned.After(c.ended))
+		return c.image == image && !earned.After(w.firstCrashLike(c)) && (c.runs() || !earned.After(c.ended))
 	})
+}
+
+// firstCrashLike returns when a container with the image and the secret of another has first crashed, or now.
+func (w *world) firstCrashLike(other *container) time.Time {
+	first := time.Now()
+	for _, c := range w.containers {
+		isKnown := w.engine(c.node).lostAt.Before(c.started) // the managers cannot know of a crash on a node that they have lost
+		if c.image == other.image && c.secret == other.secret && c.state == api.TaskState_FAILED && c.ended.Before(first) && isKnown {
+			first = c.ended
+		}
+	}
+	return first
 }
 
 // started checks a container that has just started.

@@ -131,6 +131,14 @@ func mutants() []mutant {
 			rules + "service_update.go", `pauseProtectsNothing(tx, old)`, false,
 		},
 		{
+			"scaling to zero promotes", canary, "deploy:-d stop",
+			r + "canary.go", `found.slots == 0`, false,
+		},
+		{
+			"an abort undoes the second rotation", canary, "rotate deploy rotate rollback:docker",
+			rules + "rotate.go", `present.id == id`, false,
+		},
+		{
 			"start-first loses the good task", startFirst, "deploy:crash",
 			r + "handover.go", `h.isOnProbation(successor)`, false,
 		},

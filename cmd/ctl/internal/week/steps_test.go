@@ -191,6 +191,7 @@ func (w *world) stopAndStart() {
 			return o
 		}
 		time.Sleep(3 * time.Second)
+		defer time.Sleep(3 * time.Second) // an update that finds no running task has no canaries
 		return w.ctl(fmt.Sprintf("service scale -d %s=%d", w.main(), a.before.replicas), "")
 	})
 }

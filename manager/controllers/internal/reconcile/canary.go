@@ -40,8 +40,8 @@ func (j judge) holdsAfterCanaries(found *survey) bool {
 		return allCreated
 	}
 	// The hold begins once each canary has outlasted its monitor period, or has failed. If a new constraint excludes all nodes of a global
-	// service, it begins without any.
-	return allCreated && canaries+found.spared > 0 && found.decided() == canaries
+	// service, it begins without any. So it does if the service was scaled to zero, which would otherwise complete the update.
+	return allCreated && (canaries+found.spared > 0 || found.slots == 0) && found.decided() == canaries
 }
 
 // holdCanaries keeps the rollout held, or promotes it once its canaries have run for long enough. It changes the status that it is given.
