@@ -117,7 +117,7 @@ func (w *world) expect(a *action, named string) {
 	}
 	a.unpromoted = !w.mayRunEverywhere(a.before.image)
 	a.healthy = w.calm(time.Minute) && w.count(isGood) == w.room(a.before) && len(w.running(w.main())) == w.room(a.before) &&
-		is(a.before.image, good)
+		is(a.before.image, good) && w.room(a.before) > 0
 	n := len(w.running(w.main()))
 	a.spread = n > 0 && w.count(func(c *container) bool { return c.image == a.before.image }) == n
 	if !a.unpromoted {
@@ -234,7 +234,7 @@ func (w *world) checkRollback(a *action) {
 func (w *world) remember(a *action, aborts bool) {
 	if aborts {
 		w.aborted = true
-	} else if a.after != a.before || a.image != "" {
+	} else if a.after != a.before || a.image != "" || a.has("back") { // scaling to 0 and back changes the spec twice
 		w.aborted = false
 	}
 	if a.after.secretID != a.before.secretID {
