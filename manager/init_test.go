@@ -18,6 +18,22 @@ import (
 	"holdfast/manager"
 )
 
+// Operators choose the state to recover from by what Verify says, so it must not pass one with which no manager starts.
+func TestVerifyFindsADamagedIdentity(t *testing.T) {
+	for _, name := range []string{"node-id", "certificate.pem"} {
+		dir := t.TempDir()
+		if _, err := manager.Init(dir, "127.0.0.1:1", "m1"); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Truncate(filepath.Join(dir, name), 0); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := manager.Verify(dir, nil); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("with an empty %s: %v", name, err)
+		}
+	}
+}
+
 // Only Init creates a cluster, and only in an empty folder. A manager does not start if its folder is empty or a part
 // is missing, since the rest could be mistaken for a new or an older state.
 func TestStateFolderIsWhole(t *testing.T) {

@@ -17,13 +17,16 @@ type Verified struct {
 	Skipped           error // damage in entries that the snapshot has replaced, or nil
 }
 
-// Verify checks the log and the snapshot of a stopped manager.
+// Verify checks the identity, the log and the snapshot of a stopped manager.
 func Verify(stateDir string, unlockKey func() ([]byte, error)) (found Verified, err error) {
 	dir, err := statedir.OpenStopped(stateDir, unlockKey)
 	if err != nil {
 		return found, err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
+	if err := dir.CheckIdentity(); err != nil {
+		return found, err
+	}
 	s, st, err := Replay(dir.Raft())
 	if err != nil {
 		return found, err

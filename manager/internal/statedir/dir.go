@@ -229,6 +229,17 @@ func (d *Dir) NodeID() (string, error) {
 	return made, d.SetNodeID(made)
 }
 
+// CheckIdentity fails if a manager would refuse to start with the stored node ID or certificate. It writes nothing.
+func (d *Dir) CheckIdentity() error {
+	if d.has(nodeIDFile) { // NodeID would make one
+		if _, err := d.NodeID(); err != nil {
+			return err
+		}
+	}
+	_, err := d.Certificate()
+	return err
+}
+
 // SetNodeID writes the node's ID.
 func (d *Dir) SetNodeID(nodeID string) error { return d.write(nodeIDFile, []byte(nodeID+"\n")) }
 
