@@ -51,7 +51,9 @@ Use --trial to test a backup alongside the running cluster. The trial copy has a
 client can mistake it for the real cluster.
 
 Workers find the restored manager if it has the address of a former manager, so it takes such an address if this
-machine has one. Engines keep the containers that are in the backup, and remove those that were started later.`
+machine has one. Otherwise, redirect the workers at once. Engines keep the containers that are in the backup, and
+remove those that were started later. The tasks of an engine that does not connect in time are replaced. Tasks with
+local volumes wait for their node instead, until you drain or remove it.`
 
 // restoreCommand returns the command that restores a cluster from a backup.
 func (p *program) restoreCommand() *cobra.Command {
@@ -245,7 +247,8 @@ func (p *program) printUndone(k manager.Kept) {
 	if len(withData) > 0 {
 		p.printf("\nThese services have local volumes: %s. Their tasks return to the nodes that they had at the time of the backup. "+
 			"If one has moved since, it gets its older data, and the managers cannot tell. Note where each runs now, with docker ps, "+
-			"and move it there again with a constraint.\n", cli.Clean(strings.Join(withData, ", ")))
+			"and move it there again with a constraint. "+
+			"A task waits until its node has connected. If that machine is lost, drain or remove its node.\n", cli.Clean(strings.Join(withData, ", ")))
 	}
 	p.printf("\n")
 }
@@ -278,7 +281,8 @@ func (p *program) printEngines(k manager.Kept) {
 		p.printf("\nThe Docker Engines know this manager's address, and reconnect by themselves.\n")
 	} else {
 		p.printf("\nManager engines reconnect by themselves. Workers do not know this manager's address, so redirect them, " +
-			"as described under \"Redirect a worker\" in docs/operate/machines.md.\n")
+			"as described under \"Redirect a worker\" in docs/operate/machines.md. Do that first, because the tasks of a worker " +
+			"that stays silent are replaced, unless they have local volumes.\n")
 	}
 	p.printf("An engine must join again only if it has joined after the backup, or if the CA was rotated after the backup. " +
 		"See \"Let an engine join again\" in docs/operate/machines.md.\n")

@@ -34,6 +34,12 @@ func Matters(spec *api.ServiceSpec) bool {
 	return HasHomes(spec) && !servicelabel.HasCacheVolumes(spec)
 }
 
+// Unheard says why a slot waits for a node after a restore, and how to end the wait.
+func Unheard(node string) string {
+	return fmt.Sprintf("the slot's data is on node %s, which has not connected since the cluster was restored or recovered; "+
+		"redirect its engine to a manager, or start without the data: ctl node drain --detach %s", node, shell.Quote(node))
+}
+
 // Heritable returns the local volumes that a service with another name can use as well. A template can make a volume the service's own.
 func Heritable(spec *api.TaskSpec) []string {
 	return slices.DeleteFunc(task.LocalVolumes(spec), func(name string) bool {

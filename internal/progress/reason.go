@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/display"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/localdata"
 	"holdfast/internal/task"
 )
 
@@ -120,6 +121,8 @@ func Reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 
 func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*api.Node) string {
 	switch node := nodes[t.NodeID]; {
+	case task.Lost(t, node) && waitsForNode(s, t) && awaitsRestoredNode(s, t, node):
+		return localdata.Unheard(kinds.Node().Name(node))
 	case task.Lost(t, node) && waitsForNode(s, t):
 		return awaits(node, nodes)
 	case task.Lost(t, node):
@@ -198,6 +201,12 @@ func waitOf(t *api.Task, older []*api.Task, nodes map[string]*api.Node) api.Slot
 // waitsForNode reports whether a task gets no successor while its node is down.
 func waitsForNode(s *api.Service, t *api.Task) bool {
 	return task.Wanted(t) && (t.SlotState.GetWait() == api.SlotState_NODE_DOWN || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t))
+}
+
+// awaitsRestoredNode reports whether a restore is the only reason why a task waits for its node. Only then does a drain end the wait.
+func awaitsRestoredNode(s *api.Service, t *api.Task, n *api.Node) bool {
+	waitsAnyway := s.Spec.Sticky || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t)
+	return n.GetStatus().Unheard && localdata.Matters(&s.Spec) && !waitsAnyway
 }
 
 // awaits says that a task waits for a node. The command names the node by its ID if another one has the same hostname.

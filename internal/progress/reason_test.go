@@ -70,3 +70,19 @@ func TestManyReasons(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestReasonAfterARestore(t *testing.T) {
+	nodes := testNodes()
+	nodes["down"].Status.Unheard = true
+	waiting := parse("1 RUNNING RUNNING down", &api.SlotState{Wait: api.SlotState_NODE_DOWN})
+	// A drain does not move a sticky slot.
+	for sticky, want := range map[bool]string{false: "ctl node drain --detach worker2", true: "ctl node rm --force worker2"} {
+		s := &api.Service{Spec: api.ServiceSpec{Sticky: sticky}}
+		s.Spec.Task.Runtime = &api.TaskSpec_Container{Container: &api.ContainerSpec{
+			Mounts: []*api.Mount{{Type: api.Mount_VOLUME, Source: "data"}},
+		}}
+		if got := Reason(s, waiting, nil, nodes); !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}

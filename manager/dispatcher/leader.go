@@ -112,7 +112,7 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 	}
 	n := old.Copy()
 	setState(tx, n, api.NodeStatus_READY, "")
-	n.Status.Awaited = false
+	n.Status.Awaited, n.Status.Unheard = false, false
 	if store.FormatOf(tx) >= store.FormatSlots {
 		n.Status.HeartbeatPeriod = r.Period
 	}

@@ -71,12 +71,12 @@ func TestOnlyADrainEndsTheWaitForANode(t *testing.T) {
 		api.NodeSpec_PAUSE: api.NodeStatus_UNKNOWN, api.NodeSpec_DRAIN: api.NodeStatus_DOWN,
 	} {
 		w := newWorld(t)
-		n := w.storeNode(&api.Node{Status: api.NodeStatus{State: api.NodeStatus_UNKNOWN, Awaited: true}})
+		n := w.storeNode(&api.Node{Status: api.NodeStatus{State: api.NodeStatus_UNKNOWN, Awaited: true, Unheard: true}})
 		w.must(func(tx *store.Tx) (err error) {
 			n, err = rules.UpdateNode(tx, n.ID, &n.Meta.Version, &api.NodeSpec{Availability: availability})
 			return err
 		})
-		if n.Status.State != want || n.Status.Awaited != (want == api.NodeStatus_UNKNOWN) {
+		if waits := want == api.NodeStatus_UNKNOWN; n.Status.State != want || n.Status.Awaited != waits || n.Status.Unheard != waits {
 			t.Errorf("%v: the status is %v", availability, &n.Status)
 		}
 	}

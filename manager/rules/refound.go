@@ -2,6 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
@@ -31,4 +32,21 @@ func Refound(old *api.Cluster, incarnation uint64, how api.Refounding) (*api.Clu
 	c.RootCA, c.ClientCertificates, c.NetworkBootstrapKeys = authority, nil, nil
 	c.Refounding = &api.Refounding{At: how.At, Trial: true}
 	return c, clusterkeys.RenewEngineKeys(c, now)
+}
+
+// NodesAfterRestore returns the nodes that change when a new incarnation begins. Their engines may run on without finding the new manager,
+// so their silence is no reason to start a slot on an empty volume.
+func NodesAfterRestore(tx store.ReadTx) (unheard []*api.Node, _ error) {
+	if store.FormatOf(tx) < store.FormatLeftData {
+		return nil, nil
+	}
+	nodes, err := store.Nodes.FindAll(tx, store.All())
+	for _, n := range nodes {
+		if kinds.IsWorker(n) && n.Spec.Availability != api.NodeSpec_DRAIN {
+			n = n.Copy()
+			n.Status.Unheard = true
+			unheard = append(unheard, n)
+		}
+	}
+	return unheard, err
 }

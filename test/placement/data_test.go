@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/localdata"
 	"holdfast/internal/task"
 	"holdfast/manager/controllers"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -88,6 +89,45 @@ func (w *world) chooseHome(s *api.Service) {
 	w.byUser = true
 	w.check()
 	w.byUser = false
+}
+
+// restoreElsewhere restores the present state at an address that the home of a slot learns only much later. The slot must wait for it.
+func (w *world) restoreElsewhere() {
+	w.work(2 * writeTime)
+	serving := w.serving()
+	if len(serving) == 0 {
+		return
+	}
+	t := serving[0]
+	w.update("the cluster is restored, and "+t.NodeID+" does not find it", func(tx *store.Tx) error {
+		nodes, err := rules.NodesAfterRestore(tx)
+		for _, n := range nodes {
+			if err == nil {
+				_, err = store.Nodes.Update(tx, n)
+			}
+		}
+		return err
+	})
+	w.elect()
+	var late []*engine
+	for _, e := range w.engines {
+		switch {
+		case e.connected && e.id == t.NodeID:
+			e.connected, late = false, append(late, e)
+		case e.connected:
+			e.connect()
+		}
+	}
+	w.work(2 * writeTime)
+	for _, other := range w.serving() {
+		if place(other) == place(t) && other.NodeID != t.NodeID {
+			w.fail("data: a slot waits for its home after a restore: %s\nhas replaced %s", describe(other), describe(t))
+		}
+	}
+	for _, e := range late {
+		e.connect()
+	}
+	w.work(writeTime)
 }
 
 // loseHome lets the node of a slot with data fall silent for long, and then return.

@@ -251,6 +251,7 @@ func (w *world) recover() {
 	w.suspend()
 	w.resume()
 	w.settle()
+	w.restoreElsewhere()
 	w.loseHome()
 	w.raiseFormat()
 	w.failMigration()

@@ -134,6 +134,7 @@ type refounding struct {
 	store       *store.MemoryStore
 	cluster     *api.Cluster
 	volumes     []*api.Volume
+	nodes       []*api.Node // that slots with local data wait for
 	how         api.Refounding
 	newest      uint64 // highest revision that is known to be used
 	incarnation uint64 // set by begin
@@ -163,6 +164,9 @@ func plan(s *store.MemoryStore, c *api.Cluster, o Options, self uint64, more ...
 			return nil, err
 		}
 		r.Volumes = keptVolumes(s.Root(), r.volumes)
+		if r.nodes, err = rules.NodesAfterRestore(s.Root()); err != nil {
+			return nil, err
+		}
 	}
 	if len(r.Serving) > 0 && !o.Force {
 		return nil, errServing(r.Serving)
@@ -198,6 +202,15 @@ func (r *refounding) image(member holdfast.Peer) (state.Image, error) {
 	changed := []state.Object{r.cluster}
 	for _, v := range r.volumes {
 		changed = append(changed, v)
+	}
+	// A member that keeps its address has lost next to nothing, and the engines find it. One that stays silent is really lost.
+	goesOnInPlace := slices.ContainsFunc(r.store.Applied().Peers, func(p holdfast.Peer) bool {
+		return p.NodeID == member.NodeID && p.Addr == member.Addr
+	})
+	if !goesOnInPlace {
+		for _, n := range r.nodes {
+			changed = append(changed, n)
+		}
 	}
 	return r.store.RefoundWith(r.incarnation, member, changed...)
 }

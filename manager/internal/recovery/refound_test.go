@@ -54,3 +54,49 @@ func TestNewIncarnationDoubtsItsVolumes(t *testing.T) {
 		t.Errorf("the volumes of node b are %v, %v", found, err)
 	}
 }
+
+func TestNewIncarnationWaitsForItsEngines(t *testing.T) {
+	for name, c := range map[string]struct {
+		format uint32
+		member holdfast.Peer
+		want   bool
+	}{
+		"a restore":                     {store.Format, holdfast.Peer{NodeID: "new", Addr: "old:1"}, true},
+		"forced at a new address":       {store.Format, holdfast.Peer{NodeID: "m", Addr: "new:1"}, true},
+		"forced in place":               {store.Format, holdfast.Peer{NodeID: "m", Addr: "old:1"}, false},
+		"a format that lacks the field": {store.FormatPlugins, holdfast.Peer{NodeID: "new", Addr: "new:1"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := storetest.New(t)
+			_, err := s.Update(t.Context(), func(tx *store.Tx) error {
+				_, cluster := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: c.format})
+				_, active := store.Nodes.Create(tx, &api.Node{ID: "active"})
+				_, drained := store.Nodes.Create(tx, &api.Node{ID: "drained", Spec: api.NodeSpec{Availability: api.NodeSpec_DRAIN}})
+				return errors.Join(cluster, active, drained)
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			old := storetest.NewLeader(t, "old", store.Options{})
+			old.Restore(storetest.Save(t, s.Refound(holdfast.Peer{RaftID: 8, NodeID: "m", Addr: "old:1"})))
+			r, err := plan(old.Store, store.ClusterOf(old.Store.Root()), Options{}, 8)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := r.begin(); err != nil {
+				t.Fatal(err)
+			}
+			c.member.RaftID = 9
+			image, err := r.image(c.member)
+			if err != nil {
+				t.Fatal(err)
+			}
+			next := storetest.NewLeader(t, "next", store.Options{})
+			next.Restore(storetest.Save(t, image))
+			isUnheard := func(id string) bool { return store.Nodes.Get(next.Store.Root(), id).Status.Unheard }
+			if isUnheard("active") != c.want || isUnheard("drained") {
+				t.Errorf("waits for the active node: %v, for the drained one: %v", isUnheard("active"), isUnheard("drained"))
+			}
+		})
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/localdata"
 	"holdfast/internal/taskreason"
 	"holdfast/manager/state/store"
 )
@@ -100,6 +101,8 @@ func (p *planner) toHome(g *group) lane {
 		reason := fmt.Sprintf("the slot is sticky, and is waiting for node %s, which is %s", h.name(), now)
 		mayPassOn := now == down || h.id != g.home.id // any node that joins may be the same machine
 		return p.explain(g, wait{Status: taskreason.WaitingForNode(reason), forRoom: true, forAnyNode: mayPassOn})
+	case g.dataMatters && now == down && h.node.GetStatus().Unheard:
+		return p.explain(g, wait{Status: taskreason.WaitingForNode(localdata.Unheard(h.name())), forRoom: true, forAnyNode: true})
 	case g.lane == returning: // it must not take the room of a task that can return
 		return free
 	}

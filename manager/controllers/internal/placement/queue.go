@@ -6,6 +6,7 @@ import (
 	"unique"
 
 	"holdfast/api"
+	"holdfast/internal/localdata"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/internal/taskreason"
@@ -47,9 +48,11 @@ type group struct {
 	groupKey
 	demand *demand
 	sticky bool
-	yields bool          // its lane is earlier, and not free
-	tasks  list.List     // of *pending
-	untold *list.Element // the tasks before this one say why the group waits
+	// dataMatters is set if its home is worth waiting for after a restore.
+	dataMatters bool
+	yields      bool          // its lane is earlier, and not free
+	tasks       list.List     // of *pending
+	untold      *list.Element // the tasks before this one say why the group waits
 
 	lane  lane
 	place *list.Element // in the lane
@@ -108,7 +111,7 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 	}
 	g := q.groups[key]
 	if g == nil {
-		g = &group{groupKey: key, demand: v.demandOf(s, t), sticky: s.Spec.Sticky, lane: blocked}
+		g = &group{groupKey: key, demand: v.demandOf(s, t), sticky: s.Spec.Sticky, dataMatters: localdata.Matters(&s.Spec), lane: blocked}
 		g.demand.shuns = key.shuns
 		g.yields = s.Spec.Update.GetCanary() > 0 && !servicespec.SameTasks(&t.Spec, &s.Spec.Task)
 		q.groups[key] = g

@@ -101,6 +101,16 @@ func TestAssignedAt(t *testing.T) {
 	}
 }
 
+func TestHomeAfterARestore(t *testing.T) {
+	w := newWorld(t, "a", "b")
+	w.service("db", volume("local"))
+	change(w, store.Nodes, "b", func(n *api.Node) { n.Status.State, n.Status.Unheard = api.NodeStatus_DOWN, true })
+	w.task("db.1", home("b"))
+	w.want("db.1", "on node b, which has not connected since")
+	change(w, store.Nodes, "b", func(n *api.Node) { n.Spec.Availability, n.Status.Unheard = api.NodeSpec_DRAIN, false })
+	w.want("db.1", "on a")
+}
+
 func TestHome(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	w.service("db", volume("local"))

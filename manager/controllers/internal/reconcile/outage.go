@@ -1,11 +1,13 @@
 package reconcile
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/localdata"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -105,5 +107,14 @@ func (o *outages) boundToNode(t *draft) bool {
 	sticks := o.spec.Sticky && at.id == t.NodeID && o.homes.heirOf(at) == nil
 	// A successor could be a second copy, or a second run.
 	mustNotOverlap := t.mayRun() && (o.spec.exclusive() || o.rollout.runsOnce(t))
-	return o.spec.isGlobal() || sticks || mustNotOverlap
+	return o.spec.isGlobal() || sticks || mustNotOverlap || o.awaitsDataAfterRestore(t)
+}
+
+// awaitsDataAfterRestore reports whether a task has its data on a node that may only be silent because it has not found the new managers.
+func (o *outages) awaitsDataAfterRestore(t *draft) bool {
+	if !t.node.GetStatus().Unheard || !localdata.Matters(&o.spec.ServiceSpec) {
+		return false
+	}
+	at := cmp.Or(o.homes.of(t), t.ownNode()) // a first task that was starting in the backup may have run ever since
+	return at.id == t.NodeID && o.homes.heirOf(at) == nil
 }

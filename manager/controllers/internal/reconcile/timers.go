@@ -79,7 +79,7 @@ func (ts timers) addNodeTimers(w *wakeUp, t *draft) {
 		w.at(since.Add(ts.outages.jobLossDelay()), since.Add(ts.outages.shortJobLossDelay()))
 	}
 	// Any node that comes back can end a mass outage, and any that joins can take the place of a home.
-	w.onAnyNode = w.onAnyNode || ts.outages.massOutage() || ts.spec.Sticky
+	w.onAnyNode = w.onAnyNode || ts.outages.massOutage() || ts.spec.Sticky || t.node.Status.Unheard
 }
 
 // addStartTimers adds the timers of a current task that does not run yet.
