@@ -108,10 +108,10 @@ func volumeMutants() []mutant {
 func TestMutants(t *testing.T) {
 	if planted.InProduct {
 		for _, m := range mutants() {
-			m.run(t, simulate)
+			t.Run(m.name, func(t *testing.T) { m.run(t, simulate) }) // a test keeps its stores until it ends
 		}
 		for _, m := range volumeMutants() {
-			m.run(t, simulateVolumes)
+			t.Run(m.name, func(t *testing.T) { m.run(t, simulateVolumes) })
 		}
 		return
 	}
