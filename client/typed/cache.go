@@ -43,7 +43,7 @@ type cached struct {
 // change is a resource as it was and as it is. One of them may be nil.
 type change struct{ before, after *api.Resource }
 
-// isOfStatus reports whether nothing but the status has changed. The generation alone does not show that, because it repeats after a restore.
+// isOfStatus reports whether nothing but the status has changed. The generation alone does not show that: it repeats after a restore.
 func (c change) isOfStatus() bool {
 	if c.before == nil || c.after == nil || c.before.Meta.Generation != c.after.Meta.Generation {
 		return false

@@ -93,8 +93,9 @@ func TestFollowPassesADeletionLargerThanAMessage(t *testing.T) {
 	large, err := typed.Open[map[string]string](f.ctx, f.c, "large")
 	check(t, err)
 	var last typed.Item[map[string]string]
+	value := map[string]string{"x": strings.Repeat("x", size)}
 	for i := range items {
-		last, err = large.Insert(f.ctx, typed.Item[map[string]string]{Name: fmt.Sprint(i), Value: map[string]string{"x": strings.Repeat("x", size)}})
+		last, err = large.Insert(f.ctx, typed.Item[map[string]string]{Name: fmt.Sprint(i), Value: value})
 		check(t, err)
 	}
 	check(t, typed.Atomically(f.ctx, f.c, func(ctx context.Context) (err error) {

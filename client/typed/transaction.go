@@ -116,7 +116,9 @@ var errOvertaken = errors.New("the item has changed in the transaction")
 
 // modify replaces a resource with what fn returns. For both, nil means that it is absent. fn runs without the lock, since it may use the
 // transaction. It runs again if the resource has changed meanwhile.
-func (tx *transaction) modify(ctx context.Context, c *client.Client, k key, by *claims, fn func(*api.Resource) (*api.Resource, error)) error {
+func (tx *transaction) modify(
+	ctx context.Context, c *client.Client, k key, by *claims, fn func(*api.Resource) (*api.Resource, error),
+) error {
 	for range maxRewrites {
 		stored, err := tx.get(ctx, c, k)
 		if err != nil {

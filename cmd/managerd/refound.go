@@ -248,7 +248,8 @@ func (p *program) printUndone(k manager.Kept) {
 		p.printf("\nThese services have local volumes: %s. Their tasks return to the nodes that they had at the time of the backup. "+
 			"If one has moved since, it gets its older data, and the managers cannot tell. Note where each runs now, with docker ps, "+
 			"and move it there again with a constraint. "+
-			"A task waits until its node has connected. If that machine is lost, drain or remove its node.\n", cli.Clean(strings.Join(withData, ", ")))
+			"A task waits until its node has connected. If that machine is lost, drain or remove its node.\n",
+			cli.Clean(strings.Join(withData, ", ")))
 	}
 	p.printf("\n")
 }

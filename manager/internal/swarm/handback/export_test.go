@@ -55,7 +55,8 @@ func TestExportUsesThePresentNamesOfSecretsAndConfigs(t *testing.T) {
 	}
 	exported := export(s.Root())
 	for name, spec := range map[string]api.TaskSpec{
-		"the spec": exported.Services[0].Spec.Task, "the previous spec": exported.Services[0].PreviousSpec.Task, "the task": exported.Tasks[0].Spec,
+		"the spec": exported.Services[0].Spec.Task, "the previous spec": exported.Services[0].PreviousSpec.Task,
+		"the task": exported.Tasks[0].Spec,
 	} {
 		if got := names(spec); got != "key-old site-old" {
 			t.Errorf("%s refers to %s", name, got)
