@@ -122,7 +122,8 @@ func runsWithSpec(s *api.Service) ([]*api.JobRun, error) {
 		if !bytes.Equal(r.SpecDigest, work) {
 			continue
 		}
-		if similar = append(similar, r); bytes.Equal(r.DataDigest, data) {
+		similar = append(similar, r)
+		if bytes.Equal(r.DataDigest, data) {
 			same = append(same, r)
 		}
 	}
