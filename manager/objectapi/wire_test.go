@@ -34,6 +34,7 @@ func dial(t *testing.T, f *fixture) (holdfast.ObjectsClient, <-chan error) {
 	conn, err := grpc.NewClient("passthrough:bufconn",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithStaticStreamWindowSize(1<<16), // otherwise gRPC may widen the window until a whole scan fits
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New())))
 	if err != nil {
 		t.Fatal(err)
