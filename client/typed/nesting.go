@@ -8,8 +8,8 @@ import (
 	"holdfast/errkind"
 )
 
-// nesting is a call of Atomically inside a transaction. Other goroutines may use the transaction meanwhile, so the context of a write
-// tells whose it is. The transaction's lock guards it.
+// nesting is a call of Atomically inside a transaction. Other goroutines may use the transaction meanwhile, so a write belongs to
+// a nesting only if it uses that nesting's context. The transaction's lock guards all fields.
 type nesting struct {
 	parent *nesting      // nil directly inside the transaction
 	before map[key]entry // the entries that it has written, as they were before

@@ -102,8 +102,8 @@ func (i *Interceptor) withRole(c Caller) Caller {
 	return c
 }
 
-// isRemovedManager reports whether a caller has a manager's certificate for a node that was removed. Without the node, nothing tells a
-// manager engine from a managerd.
+// isRemovedManager reports whether a caller has a manager's certificate for a node that was removed. The certificate may belong to a
+// manager engine or to a managerd, because only the node recorded which it was.
 func (i *Interceptor) isRemovedManager(c Caller) bool {
 	return c.Role == ca.Manager && i.Removed != nil && i.Removed(c.Name)
 }

@@ -7,8 +7,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Scaling through Docker's API becomes a release, because it cannot be told from docker stack deploy. But it is no version of the stack:
-// it must not replace a pending release, and a rollback must not return to the moment when a tool had stopped a service.
+// Scaling through Docker's API is recorded as a release, because it makes the same calls as docker stack deploy. Such a release must not
+// replace a pending one. A rollback must not choose it either, because a tool may have stopped the service only for a moment.
 
 // scalings returns the numbers of the last releases, as far as these only record scaling.
 func (d *deployment) scalings() (numbers []uint64) {
