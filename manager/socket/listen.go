@@ -10,6 +10,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -87,20 +88,19 @@ func listen(flag, path string, mode fs.FileMode, gid int) (net.Listener, error) 
 	if err = errors.Join(err, os.RemoveAll(tmp)); err != nil {
 		return nil, fmt.Errorf("%s: cannot create the socket %s: %w", flag, path, err)
 	}
-	return listener{UnixListener: l, path: path}, nil
+	return &listener{UnixListener: l, remove: sync.OnceValue(func() error { return os.Remove(path) })}, nil
 }
 
 // listener removes its file when it is closed.
 type listener struct {
 	*net.UnixListener
-	path string
+	remove func() error
 }
 
-// Close implements net.Listener.
-func (l listener) Close() error {
-	err := l.UnixListener.Close()
-	if removeErr := os.Remove(l.path); removeErr != nil && !errors.Is(removeErr, fs.ErrNotExist) {
-		err = errors.Join(err, removeErr)
+// Close implements net.Listener. It removes the file only once, and while it still listens. After that, the path may be a successor's.
+func (l *listener) Close() error {
+	if err := l.remove(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return errors.Join(err, l.UnixListener.Close())
 	}
-	return err
+	return l.UnixListener.Close()
 }

@@ -1,6 +1,8 @@
 package socket
 
 import (
+	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -38,12 +40,37 @@ func TestListenReplacesOnlySockets(t *testing.T) {
 	if _, err := Listen(path); !errkind.Is(err, errkind.Invalid) {
 		t.Errorf("a socket that is served: %v", err)
 	}
-	if err := first.(listener).UnixListener.Close(); err != nil { // as a kill would
+	if err := first.(*listener).UnixListener.Close(); err != nil { // as a kill would
 		t.Fatal(err)
 	}
 	second, err := Listen(path)
 	if err != nil {
 		t.Fatalf("a socket that nobody serves: %v", err)
+	}
+	if err := second.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// A gRPC server that was stopped before it began to serve closes its listener late, when another manager may already listen at the path.
+func TestSecondCloseKeepsTheSuccessorsSocket(t *testing.T) {
+	path := filepath.Join(shortDir(t), "s")
+	first, err := Listen(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := first.Close(); err != nil {
+		t.Fatal(err)
+	}
+	second, err := Listen(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := first.Close(); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("closing again: %v", err)
+	}
+	if _, err := os.Lstat(path); err != nil {
+		t.Errorf("the successor's socket: %v", err)
 	}
 	if err := second.Close(); err != nil {
 		t.Error(err)
