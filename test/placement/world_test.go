@@ -284,9 +284,7 @@ func (w *world) raiseFormat() {
 
 func (w *world) settle() {
 	const long, idle = 12 * time.Minute, 6 * time.Minute // a task that failed often is started again after 5 minutes
-	if w.work(long) > endless {
-		w.fail("it settles: there were more than %d revisions", endless)
-	}
+	w.work(long)
 	if missing := w.missing(); missing != "" {
 		w.fail("the wanted number is reached: %s", missing)
 	}
@@ -304,8 +302,11 @@ const endless = 2000
 // work lets everybody do what is to be done for some time, and returns the number of revisions.
 func (w *world) work(d time.Duration) (revisions uint64) {
 	first := w.store.Root().Revision()
-	for end := w.now.Add(d); w.now.Before(end) && w.store.Root().Revision()-first <= endless; {
+	for end := w.now.Add(d); w.now.Before(end); {
 		before := w.store.Root().Revision()
+		if before-first > endless {
+			w.fail("it settles: there were more than %d revisions", endless)
+		}
 		for _, e := range w.engines {
 			e.work()
 		}
