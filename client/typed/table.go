@@ -23,7 +23,7 @@ type Table[T any] struct {
 }
 
 // Open returns the table with a name, such as "widget". It creates the extension with that name if there is none. T must be a type that
-// encoding/json can encode and decode.
+// encoding/json can encode and decode. After a restore of a backup that is older than the extension, call Open again.
 func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T], error) {
 	codec, err := newCodec[T](kind)
 	if err != nil {
