@@ -30,7 +30,10 @@ func (w *world) uneven() string {
 		return err.Error()
 	}
 	for _, s := range all {
-		if s.Rebalancing && s.UpdateStatus.GetState() != api.UpdateStatus_UPDATING && !s.Spec.NodeLoss.GetWait() && unmet(w.store.Root(), s) == nil { // it may wait
+		state := s.UpdateStatus.GetState()
+		rollsOut := state == api.UpdateStatus_UPDATING || state == api.UpdateStatus_ROLLBACK_STARTED // for ever, if a task does not fit
+		mayWait := rollsOut || s.Spec.NodeLoss.GetWait() || unmet(w.store.Root(), s) != nil
+		if s.Rebalancing && !mayWait {
 			return s.Spec.Annotations.Name + " is being rebalanced for ever"
 		}
 		failed := slices.ContainsFunc(find(w.store.Root(), store.ByServiceID(s.ID)), func(t *api.Task) bool { return wanted(t) && t.Moves })
