@@ -197,7 +197,6 @@ kubernetes: $(TOOLS)/golangci-lint ## Run Kubernetes' storage tests through a fo
 .PHONY: soak
 soak: ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each, and those with engines on 20.10, too.
 	@SOAK=$(SOAK) ./scripts/test soak
-	SIM_TIME=$(SOAK) ./scripts/sim
 
 .PHONY: swarm2k
 swarm2k: ## Run 95,000 tasks on 2,384 simulated engines, and print what that takes. SWARM2K="100 2000" is a small run.
