@@ -99,25 +99,7 @@ func (w *world) restoreElsewhere() {
 		return
 	}
 	t := serving[0]
-	w.update("the cluster is restored, and "+t.NodeID+" does not find it", func(tx *store.Tx) error {
-		nodes, err := rules.NodesAfterRestore(tx)
-		for _, n := range nodes {
-			if err == nil {
-				_, err = store.Nodes.Update(tx, n)
-			}
-		}
-		return err
-	})
-	w.elect()
-	var late []*engine
-	for _, e := range w.engines {
-		switch {
-		case e.connected && e.id == t.NodeID:
-			e.connected, late = false, append(late, e)
-		case e.connected:
-			e.connect()
-		}
-	}
+	late := w.restoreWithout(t.NodeID)
 	w.work(2 * writeTime)
 	for _, other := range w.serving() {
 		if place(other) == place(t) && other.NodeID != t.NodeID {
@@ -128,6 +110,29 @@ func (w *world) restoreElsewhere() {
 		e.connect()
 	}
 	w.work(writeTime)
+}
+
+// restoreWithout restores the present state. The engines connect again, except for that of one node. It is returned if it was connected.
+func (w *world) restoreWithout(nodeID string) (late []*engine) {
+	w.update("the cluster is restored, and "+nodeID+" does not find it", func(tx *store.Tx) error {
+		nodes, err := rules.NodesAfterRestore(tx)
+		for _, n := range nodes {
+			if err == nil {
+				_, err = store.Nodes.Update(tx, n)
+			}
+		}
+		return err
+	})
+	w.elect()
+	for _, e := range w.engines {
+		switch {
+		case e.connected && e.id == nodeID:
+			e.connected, late = false, append(late, e)
+		case e.connected:
+			e.connect()
+		}
+	}
+	return late
 }
 
 // loseHome lets the node of a slot with data fall silent for long, and then return.
@@ -144,6 +149,28 @@ func (w *world) loseHome() {
 	w.tracef("%s is cut off for long", w.engines[i].id)
 	w.engines[i].connected = false
 	w.work(2 * writeTime)
+	w.restartAtNewHome(serving[0])
 	w.engines[i].connect()
 	w.work(writeTime)
+}
+
+// restartAtNewHome restores the cluster, and then lets the task crash that has replaced a lost one. Its slot must not wait for the lost
+// node, because it has newer data.
+func (w *world) restartAtNewHome(lost *api.Task) {
+	replaces := func(t *api.Task) bool { return place(t) == place(lost) && t.NodeID != lost.NodeID }
+	serving := w.serving()
+	i := slices.IndexFunc(serving, replaces)
+	if i < 0 || !w.shouldServe(store.Services.Get(w.store.Root(), lost.ServiceID), serving[i]) {
+		return
+	}
+	w.restoreWithout(lost.NodeID)
+	for _, e := range w.engines {
+		if c := e.containers[serving[i].ID]; c != nil {
+			c.state = api.TaskState_FAILED
+			e.tell(c.task.ID)
+		}
+	}
+	if w.work(writeTime); !slices.ContainsFunc(w.serving(), replaces) {
+		w.fail("data: a slot restarts at its new home after a restore: %s", describe(serving[i]))
+	}
 }

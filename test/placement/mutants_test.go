@@ -47,6 +47,7 @@ func mutants() []mutant {
 		always("an ended task stays desired", r+"edit.go", `!e.format.storesSlotState()`),
 		always("the tasks of lost nodes stay", r+"outage.go", `o.spec.isGlobal() || sticks`),
 		always("a restore moves a slot from its data", "rules/refound.go", `store.FormatOf(tx) < store.FormatLeftData`),
+		always("a slot waits for a home that it has left", r+"handover.go", `!hasMovedOn`),
 		always("start-first wins over never", r+"rollout.go", `!spec.exclusive()`),
 		always("an old task ends before the new one runs", r+"handover.go", `successor.runs()`),
 		always("a slot has no home", r+"home.go", `!t.hasRun()`),

@@ -113,8 +113,10 @@ func (h handovers) fateOnLostNode(incumbent, successor *draft) fate {
 		}
 		return stops
 	}
-	// A drain or a move had begun before the node fell silent.
-	if h.outages.boundToNode(incumbent) && !successor.mayRun() {
+	// A drain or a move had begun before the node fell silent. But a slot that has settled elsewhere since must keep running there.
+	slotsHome := h.homes.of(successor).id
+	hasMovedOn := slotsHome != "" && slotsHome != incumbent.NodeID
+	if h.outages.boundToNode(incumbent) && !successor.mayRun() && !hasMovedOn {
 		return reinstated
 	}
 	return stays

@@ -146,6 +146,8 @@ func TestDrainLimits(t *testing.T) {
 func TestFateOfAnIncumbent(t *testing.T) {
 	const hour = time.Hour
 	firstHomeWins := func(f *fixture) { f.FirstHomeWins = true }
+	lostLongAgo := with{aIsDownFor(hour), firstHomeWins}
+	restored := with{aIsDownFor(hour), firstHomeWins, func(f *fixture) { f.nodes["a"].Status.Unheard = true }}
 	needsItsVolume := func(f *fixture) { f.task("t2").VolumeWait = api.VolumeWait_VOLUME_WAIT_INCUMBENT }
 	runStage(t, []stageCase[fate]{
 		{"an update is on its way", scene{"1@a running old, 1@b starting", specs{startFirst}, nil}, stays},
@@ -162,6 +164,9 @@ func TestFateOfAnIncumbent(t *testing.T) {
 		{"the node returns too late", scene{"1@a running, 1@b running home=a", specs{volume}, nil}, stops},
 		{"but the service is old", scene{"1@a running, 1@b running home=a", specs{volume}, with{firstHomeWins}}, reinstated},
 		{"a sticky slot loses its node", scene{"1@a running, 1 new held", specs{sticky}, with{aIsDownFor(hour)}}, reinstated},
+		{"a restore waits for the home", scene{"1@a running, 1@b ready held home=a", specs{volume}, restored}, reinstated},
+		{"but not for an earlier home", scene{"1@a running, 1@b ready held home=b", specs{volume}, restored}, stays},
+		{"nor does a slot that became sticky later", scene{"1@a running, 1@b ready held home=b", specs{volume, sticky}, lostLongAgo}, stays},
 		{"the incumbent has failed", scene{tasks: "1@a failed, 1@b ready held"}, stops},
 		{"it has done its work", scene{"1@a complete, 1@b ready held", specs{noRestart}, nil}, reinstated},
 	}, func(p *pass) fate {

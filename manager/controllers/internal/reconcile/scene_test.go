@@ -80,6 +80,7 @@ func (f *fixture) parse(text string) *api.Task {
 		"moves":    func() { t.Moves = true },
 		"waits":    func() { t.SlotState.Wait = api.SlotState_NODE_DOWN },
 		"home=a":   func() { t.SlotState.Home, t.SlotState.HomeHostname = "a", "a" },
+		"home=b":   func() { t.SlotState.Home, t.SlotState.HomeHostname = "b", "b" },
 		"lastrun":  func() { t.JobIteration = &api.Version{} },
 	}
 	for _, word := range words[2:] {
