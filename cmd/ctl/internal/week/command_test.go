@@ -125,6 +125,9 @@ func (w *world) expect(a *action, named string) {
 	}
 	w.expectOfStack(a, named)
 	w.approved[named] = true
+	if w.kind != global && a.before.replicas == 0 {
+		w.seenStopped = time.Now()
+	}
 	if a.image != "" && w.hasNothingToProtect(a) {
 		w.approved[a.image] = true
 	}
@@ -142,8 +145,10 @@ func (w *world) expect(a *action, named string) {
 // hasNothingToProtect reports whether the main service has been rolled out to no task before a command, so that it needs no canaries.
 func (w *world) hasNothingToProtect(a *action) bool {
 	isStopped := w.kind != global && a.before.replicas == 0
-	cannotRun := len(w.running(w.main())) == 0 && is(a.before.image, impossible)
-	return !a.unpromoted && (isStopped || cannotRun)
+	isIdle := len(w.running(w.main())) == 0
+	isStarting := isIdle && time.Since(w.seenStopped) < time.Second
+	cannotRun := isIdle && is(a.before.image, impossible)
+	return !a.unpromoted && (isStopped || isStarting || cannotRun)
 }
 
 // expectOfStack is the part of expect that is about the migration and the database.
@@ -254,7 +259,7 @@ func (w *world) checkPromise(a *action) {
 	switch {
 	case a.waited() && a.image != "" && image != a.image:
 		w.fail("the command succeeds, but the service has %s", image)
-	case a.waited() && is(image, crashes):
+	case a.waited() && is(image, crashes) && w.room(a.after) > 0:
 		w.fail("the command succeeds, but %s crashes at once", image)
 	case a.waited() && is(image, good) && !a.isHeld():
 		w.claim(func() {

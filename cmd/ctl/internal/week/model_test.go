@@ -20,11 +20,12 @@ type model struct {
 	migrations     map[string][]string // the migrations that an image of the main service was deployed with
 	skipsMigration map[string]bool     // the images that the operator has rolled out by hand
 
-	namedRelease bool   // a rollback of the stack has had --to
-	justDeployed bool   // the last command has deployed the stack, and has succeeded
-	atomic       bool   // a deployment has had --atomic
-	aborted      bool   // the last change of the main service was an abort
-	rotated      string // the ID of the secret that was rotated while the present canary waited, or ""
+	namedRelease bool      // a rollback of the stack has had --to
+	justDeployed bool      // the last command has deployed the stack, and has succeeded
+	atomic       bool      // a deployment has had --atomic
+	aborted      bool      // the last change of the main service was an abort
+	seenStopped  time.Time // when a command last found the main service with no replicas
+	rotated      string    // the ID of the secret that was rotated while the present canary waited, or ""
 	advice       []string
 	claims       []func()  // what the last command has promised, for when the cluster has settled
 	changedAt    time.Time // when the operator last changed the migration
