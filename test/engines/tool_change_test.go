@@ -150,7 +150,11 @@ func TestChangeOfTools(t *testing.T) {
 	t.Run("own", func(t *testing.T) {
 		w := start(t)
 		w.changeTools(w.writeSample(own[len(own)-1]))
-		w.write("generated.yml", generateStack(1, 30))
+		generated := generateStack(1, 30)
+		if defaultEngine() == oldestEngine { // it drops this key, so ctl really deploys another service
+			generated = strings.ReplaceAll(generated, ", start_interval: 1s", "")
+		}
+		w.write("generated.yml", generated)
 		w.changeTools(" -c generated.yml")
 
 		w.write("running.yml", runningStack)

@@ -156,9 +156,12 @@ func TestClusterVolumeOfALostNode(t *testing.T) {
 // A task keeps its container and its volume through a takeover and a hand-back, and its volume can move in between.
 func TestMigrateWithPlugins(t *testing.T) {
 	prereq.Long(t)
+	if defaultEngine() == oldestEngine {
+		prereq.Optional(t, "this engine has no cluster volumes")
+	}
 	t.Parallel()
 	p := newPlugins(t)
-	m := newMigration(t, "dockerd")
+	m := newMigration(t, defaultEngine())
 	s := &site{t: t, dir: m.engines[0].dir, engines: m.engines}
 	for _, e := range m.engines {
 		p.installCSI(e)
