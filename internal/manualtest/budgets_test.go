@@ -26,7 +26,7 @@ func budgets() map[string]int {
 		"docs/deploy/services.md":            1160,
 		"docs/deploy/stacks.md":              920,
 		"docs/deploy/ci.md":                  460,
-		"docs/deploy/networks.md":            390,
+		"docs/deploy/networks.md":            410,
 		"docs/deploy/volumes.md":             760,
 		"docs/deploy/exec.md":                270,
 		"docs/deploy/ui.md":                  320,

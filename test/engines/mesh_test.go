@@ -16,8 +16,13 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// dataPathPort is not the default, so that all traffic shows that engines take it.
-const dataPathPort = 7789
+// dataPathPort returns a port that is not the default, so that all traffic shows that engines take it.
+func dataPathPort() int {
+	if defaultEngine() == oldestEngine { // it encrypts only at the default port: https://github.com/moby/moby/issues/45635
+		return 4789
+	}
+	return 7789
+}
 
 // mesh is two engines with the encrypted network back, and a manager whose machine is also the client of published ports. Everything here
 // polls slowly and runs few programs, since the machine may be emulated.
@@ -29,7 +34,7 @@ type mesh struct {
 func newMesh(t *testing.T) *mesh {
 	machines := testcluster.NewMachines(t, 3)
 	m := &mesh{newSite(t, machines[:2]), machines[2]}
-	newManagersWith(t, machines[2:], m.managerFlags(), "--data-path-port", fmt.Sprint(dataPathPort))
+	newManagersWith(t, machines[2:], m.managerFlags(), "--data-path-port", fmt.Sprint(dataPathPort()))
 	m.join(m.client, m.engines)
 	m.docker("network create --driver overlay --attachable --opt encrypted back")
 	return m

@@ -39,7 +39,7 @@ func TestTraffic(t *testing.T) {
 		if r := e.machine.Shell(e.dir, "ip -s xfrm state"); !encrypts(r.Out) {
 			t.Errorf("%s has encrypted no packets: %+v", e.machine.IP, r)
 		}
-		if r := e.machine.Shell(e.dir, "cat /proc/net/udp"); !strings.Contains(r.Out, fmt.Sprintf(":%04X ", dataPathPort)) {
+		if r := e.machine.Shell(e.dir, "cat /proc/net/udp"); !strings.Contains(r.Out, fmt.Sprintf(":%04X ", dataPathPort())) {
 			t.Errorf("%s does not listen at the data path port: %+v", e.machine.IP, r)
 		}
 	}
