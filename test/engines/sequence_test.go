@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -157,6 +158,13 @@ func newSequence(t *testing.T, seed uint64) *sequence {
 		docker service create --detach --no-resolve-image --name lasting --mode replicated-job --constraint node.hostname==worker3 app:1
 		docker service update --detach --update-parallelism 0 web
 		docker stack deploy --resolve-image never --compose-file stack.yml shop`, ``)
+	if defaultEngine() == oldestEngine { // its managers leave the tasks of a removed job running
+		for _, e := range s.engines {
+			for id := range strings.FieldsSeq(e.must("ps", "--quiet", "--filter", "label=com.docker.swarm.service.name=busy")) {
+				e.must("rm", "--force", id)
+			}
+		}
+	}
 	s.known, s.planned = s.settle(), nil
 	return s
 }

@@ -157,6 +157,12 @@ var refusedOnPurpose = regexp.MustCompile(strings.Join([]string{
 	`Replicas = "70000"`, // beyond the cluster's limit
 }, "|"))
 
+// isNewerDefault reports whether a value is a default that old engines do not show.
+func isNewerDefault(path, value string) bool {
+	isProfile := strings.HasSuffix(path, ".AppArmor.Mode") || strings.HasSuffix(path, ".Seccomp.Mode")
+	return value == "rprivate" || isProfile && value == "default" && defaultEngine() == oldestEngine
+}
+
 // newStockSpecs returns a function that says how a stock swarm stores a spec. Its result is nil if the swarm refuses the spec.
 func newStockSpecs(t *testing.T, r recording, version string) func(name string, spec any) map[string]string {
 	stored := map[string]map[string]string{}
@@ -202,8 +208,8 @@ func TestSpecsBesideStockSwarm(t *testing.T) {
 			accepted++
 			asked := leaves("", spec, map[string]string{})
 			for _, at := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(want)), maps.Keys(got))))) {
-				// An engine drops what it does not know. Old ones do not show the default of a mount's propagation.
-				if got[at] != want[at] && (want[at] != "" || got[at] != asked[at]) && got[at] != "rprivate" {
+				// An engine drops what it does not know.
+				if got[at] != want[at] && (want[at] != "" || got[at] != asked[at]) && !isNewerDefault(at, got[at]) {
 					t.Errorf("%s: %s is %q, and in a stock swarm %q", name, at, got[at], want[at])
 				}
 			}
