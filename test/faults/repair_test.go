@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"holdfast/internal/prereq"
+	"holdfast/manager"
 	"holdfast/test/testcluster"
 )
 
@@ -94,13 +96,19 @@ func TestEveryRefusalNamesTheNextStep(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 1)
 	m := c.Members[0]
+	// A stop can come between a snapshot's file and its record in the log, and then the manager does not need that file.
+	// The second snapshot begins only after the first has its record.
+	c.Snapshot(5)
 	c.Snapshot(5)
 	m.Stop()
-	paths, err := filepath.Glob(filepath.Join(m.StateDir, "raft", "snap", "*.snap"))
-	if err != nil || len(paths) == 0 {
+	state, err := manager.Verify(m.StateDir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	paths, err := filepath.Glob(filepath.Join(m.StateDir, "raft", "snap", fmt.Sprintf("snap-%016x-*.snap", state.SnapshotIndex)))
+	if err != nil || len(paths) != 1 {
 		t.Fatal(paths, err)
 	}
-	paths = paths[len(paths)-1:]
 	for _, name := range []string{"node-id", "data-keys.json", "raft", "raft/log", "raft/log/end", "raft/snap"} {
 		paths = append(paths, filepath.Join(m.StateDir, name))
 	}
