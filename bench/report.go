@@ -91,8 +91,10 @@ func (r results) report(o options) error {
 		return err
 	}
 	files["figures.json"] = string(data) + "\n"
-	files["throughput.svg"] = r.plot("Creates per second", func(m measured) float64 { return m.Rate })
-	files["latency.svg"] = r.plot("Median time of a create, in ms", func(m measured) float64 { return m.P50 })
+	if r.has("swarmkit") { // it takes part only in runs that have all that the plots show
+		files["throughput.svg"] = r.plot("Creates per second", func(m measured) float64 { return m.Rate })
+		files["latency.svg"] = r.plot("Median time of a create, in ms", func(m measured) float64 { return m.P50 })
+	}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(o.out, name), []byte(text), 0o644); err != nil { //nolint:gosec // for everybody
 			return err

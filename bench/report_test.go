@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -23,6 +24,21 @@ func TestTablesReplaceTheFigures(t *testing.T) {
 				t.Errorf("%s in %s has no row for creates: %v\n%s", name, dir, err, text)
 			}
 		}
+	}
+}
+
+func TestReportWithoutTheOtherSystems(t *testing.T) {
+	r := results{
+		{System: "holdfast", Work: "create", Clients: 1, Rate: 1},
+		{System: released, Work: "create", Clients: 1, Rate: 1},
+	}
+	out := t.TempDir()
+	if err := r.report(options{out: out}); err != nil {
+		t.Fatal(err)
+	}
+	files, err := filepath.Glob(filepath.Join(out, "*"))
+	if want := []string{filepath.Join(out, "figures.json"), filepath.Join(out, "release.md")}; err != nil || !slices.Equal(files, want) {
+		t.Errorf("wrote %q, %v; want %q", files, err, want)
 	}
 }
 
