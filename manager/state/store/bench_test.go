@@ -211,23 +211,20 @@ func BenchmarkLarge(b *testing.B) {
 // BenchmarkRestored measures the memory of the same objects after a restart, when they were read from a snapshot.
 func BenchmarkRestored(b *testing.B) {
 	const objects = 100_000
-	var snapshot *storetest.Snapshot
-	b.Run("fill", func(b *testing.B) { // a separate benchmark, so that the first store can be freed
-		s := leader(b, store.Options{})
-		fill(b, s.Store, 0, objects)
-		snapshot = snapshotOf(b, s.Store)
-		b.ReportMetric(0, "ns/op")
-	})
+	first := leader(b, store.Options{})
+	fill(b, first.Store, 0, objects)
+	snapshot := snapshotOf(b, first.Store)
+	before := heap()
+	restored := storetest.NewScript(b, "r", store.Options{MaxLog: 10_000})
+	restored.Restore(snapshot)
+	used := heap() - before
+	// Whatever was freed between the two measurements would be subtracted from the result.
+	runtime.KeepAlive(first)
+	runtime.KeepAlive(snapshot)
+	runtime.KeepAlive(restored)
 	b.Run("heap", func(b *testing.B) {
-		before := heap()
-		s := storetest.NewScript(b, "r", store.Options{MaxLog: 10_000})
-		s.Restore(snapshot)
-		used := heap() - before
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(float64(used)/objects, "heap-B/object")
-		b.ReportMetric(float64(before)/objects, "before-B/object")
-		runtime.KeepAlive(s)
-		runtime.KeepAlive(snapshot)
 	})
 }
 
