@@ -91,7 +91,8 @@ func (r results) report(o options) error {
 		return err
 	}
 	files["figures.json"] = string(data) + "\n"
-	if r.has("swarmkit") { // it takes part only in runs that have all that the plots show
+	// The plots compare creates in three systems. A run that measures SwarmKit has measured them in the other two as well.
+	if r.has("swarmkit") {
 		files["throughput.svg"] = r.plot("Creates per second", func(m measured) float64 { return m.Rate })
 		files["latency.svg"] = r.plot("Median time of a create, in ms", func(m measured) float64 { return m.P50 })
 	}
