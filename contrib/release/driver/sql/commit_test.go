@@ -6,7 +6,9 @@ import (
 	sqldriver "database/sql/driver"
 	"errors"
 	"io"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"holdfast/contrib/release/driver"
@@ -21,16 +23,19 @@ type scripted struct {
 	committed int
 	rolled    int
 	onExec    func(query string) error
-	open      int
+	open      atomic.Int32
 }
 
-func (s *scripted) Connect(context.Context) (sqldriver.Conn, error) { s.open++; return conn{s}, nil }
-func (s *scripted) Driver() sqldriver.Driver                        { return nil }
+func (s *scripted) Connect(context.Context) (sqldriver.Conn, error) {
+	s.open.Add(1)
+	return conn{s}, nil
+}
+func (s *scripted) Driver() sqldriver.Driver { return nil }
 
 type conn struct{ s *scripted }
 
 func (c conn) Prepare(string) (sqldriver.Stmt, error) { return nil, errors.New("not used") }
-func (c conn) Close() error                           { c.s.open--; return nil }
+func (c conn) Close() error                           { c.s.open.Add(-1); return nil }
 func (c conn) Begin() (sqldriver.Tx, error)           { return tx(c), nil }
 
 func (c conn) ExecContext(_ context.Context, query string, _ []sqldriver.NamedValue) (sqldriver.Result, error) {
@@ -107,8 +112,8 @@ func newScripted(t *testing.T) (*scripted, *relsql.Driver) {
 	}
 	s.committed = 0
 	t.Cleanup(func() {
-		if err := d.Close(); err != nil || s.open != 0 {
-			t.Errorf("%v, %d connections are left open", err, s.open)
+		if err := d.Close(); err != nil || s.open.Load() != 0 {
+			t.Errorf("%v, %d connections are left open", err, s.open.Load())
 		}
 	})
 	return s, d
@@ -148,6 +153,38 @@ func TestContextEndsBeforeTheCommit(t *testing.T) {
 	}
 }
 
+// Close waits for a call in progress, but not for one that hangs. Either call still commits.
+func TestCloseWaitsForCalls(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		statement time.Duration
+		open      int32
+	}{
+		{"slow", time.Second, 0},
+		{"hanging", time.Hour, 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, d := newScripted(t)
+				s.onExec = func(string) error { time.Sleep(c.statement); return nil }
+				created := make(chan error, 1)
+				go func() {
+					_, err := d.Create(t.Context(), drivertest.Record(drivertest.Key("web", 1), driver.StatusDeployed, "x"))
+					created <- err
+				}()
+				synctest.Wait()
+
+				if err := d.Close(); err != nil || s.open.Load() != c.open {
+					t.Errorf("Close returned %v with %d open connections, want %d", err, s.open.Load(), c.open)
+				}
+				if err := <-created; err != nil || s.committed != 1 {
+					t.Errorf("Create returned %v after %d commits", err, s.committed)
+				}
+			})
+		})
+	}
+}
+
 // A key that another writer took between the look and the insert is told as what it is.
 func TestKeyTakenInBetween(t *testing.T) {
 	s, d := newScripted(t)
@@ -166,7 +203,7 @@ func TestNewFails(t *testing.T) {
 		Classify: func(error) relsql.Class { return relsql.Unreachable },
 		Refused:  func(error) bool { return true },
 	}, time.Now)
-	if d != nil || !errkind.Is(err, errkind.NoLeader) || s.open != 0 {
-		t.Errorf("got %v, %v, %d connections are open", d, err, s.open)
+	if d != nil || !errkind.Is(err, errkind.NoLeader) || s.open.Load() != 0 {
+		t.Errorf("got %v, %v, %d connections are open", d, err, s.open.Load())
 	}
 }

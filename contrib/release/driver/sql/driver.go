@@ -15,6 +15,13 @@ import (
 	"holdfast/contrib/release/driver"
 )
 
+const (
+	// closeWait is how long Close waits for connections that are in use.
+	closeWait = 10 * time.Second
+	// closePoll is how often Close counts them.
+	closePoll = 5 * time.Millisecond
+)
+
 // Driver stores records in a database. Create one with postgres.Open or sqlite.Open.
 type Driver struct {
 	db      *sql.DB
@@ -34,13 +41,21 @@ func New(ctx context.Context, db *sql.DB, dialect Dialect, clock func() time.Tim
 	return d, nil
 }
 
-// Close waits for calls in progress and closes all connections. Later calls fail with
-// errkind.NoLeader. A second Close does nothing.
+// Close closes all connections. It waits up to ten seconds for calls in progress; a call that takes
+// longer closes its connection when it ends. Later calls fail with errkind.NoLeader. A second Close
+// does nothing.
 func (d *Driver) Close() error {
 	if d.closed.Swap(true) {
 		return nil
 	}
-	return d.db.Close()
+	err := d.db.Close()
+	// database/sql closes only idle connections, and has no way to wait for the others. A connection can
+	// be in use even after its call has returned: when a context ends, the rollback runs in the background.
+	deadline := time.Now().Add(closeWait)
+	for d.db.Stats().OpenConnections > 0 && time.Now().Before(deadline) {
+		time.Sleep(closePoll)
+	}
+	return err
 }
 
 // Name returns the kind of database.
