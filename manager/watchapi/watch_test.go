@@ -4,6 +4,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"holdfast/api"
@@ -117,8 +118,9 @@ func TestWatch(t *testing.T) {
 			f.drop("secret s")
 			w.want("1@1 events +s", "1@2 events ~s[x=1](was s)", "1@3 events -s(was s[x=1])")
 			f.put("secret s")
+			w.want("1@4 events +s") // first, because the reply to a request may overtake the events of other watchers
 			w.create(&holdfast.CreateWatcher{Initial: true})
-			w.want("1@4 events +s", "2@4 created", "2@4 objects s", "2@4 synced")
+			w.want("2@4 created", "2@4 objects s", "2@4 synced")
 		}},
 		{"objects that enter the selection are created, those that leave it are removed", func(f *fixture, w *watching) {
 			w.create(&holdfast.CreateWatcher{Selector: holdfast.Selector{Where: "x=1"}, Previous: true})
@@ -269,7 +271,8 @@ func TestCompactedWatchersAreCanceled(t *testing.T) {
 		w.create(&holdfast.CreateWatcher{Start: after(2), Kinds: []holdfast.Kind{holdfast.Kind_KIND_NETWORK}})
 		w.want("1@1 created", "1@1 canceled OUT_OF_RANGE: compacted: revision 1 is older than the oldest available revision, 2",
 			"2@2 created", "2@2 synced")
-		// Changes that do not concern a watcher cannot make it fall behind the floor.
+		// While a stream sleeps, changes that do not concern its watchers cannot make them fall behind the floor.
+		synctest.Wait()
 		for range 5 {
 			f.drop("service a")
 			f.put("service a")
