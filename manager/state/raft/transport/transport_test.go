@@ -350,6 +350,7 @@ func TestPeerMoves(t *testing.T) {
 		a.SetPeers(slices.Clone(old)) // after another membership change, which still has the old address
 		a.Send([]*pb.Message{message(1, 2, 7, 10)})
 		time.Sleep(time.Second)
+		synctest.Wait() // the peer announces its address at this very moment, which would undo the change below
 		if got, _, _ := b.node.look(); !slices.Equal(got, []string{"MsgApp 7"}) || a.Addr(2) != "new" {
 			t.Errorf("the peer got %v at %s", got, a.Addr(2))
 		}
