@@ -15,6 +15,7 @@ import (
 	"holdfast/ca"
 	"holdfast/holdfasttest"
 	"holdfast/manager"
+	"holdfast/test/testcluster"
 )
 
 // shownTo returns the certificate that a manager shows to an ordinary TLS client which verifies a name or an IP address.
@@ -38,8 +39,9 @@ func shownTo(t *testing.T, m *manager.Running, addr, name string, now func() tim
 
 func TestCertificateIsValidForAdvertisedAddress(t *testing.T) {
 	cfg := embeddedConfig(t, "a")
+	addr := testcluster.ReservePort(t)
+	cfg.Remote = addr
 	m := holdfasttest.Start(t, cfg)
-	addr := m.Remote
 	shown := func(name string, now func() time.Time) *x509.Certificate {
 		t.Helper()
 		c, err := shownTo(t, m, addr, name, now)
@@ -65,7 +67,7 @@ func TestCertificateIsValidForAdvertisedAddress(t *testing.T) {
 	// The manager starts with another advertised address when its certificate is due, and renews the certificate while it runs.
 	stopEmbedded(t, m)
 	_, port, _ := net.SplitHostPort(addr)
-	cfg.Remote, cfg.Advertise = addr, "localhost:"+port
+	cfg.Advertise = "localhost:" + port
 	later := func() time.Time { return time.Now().Add(75 * day) }
 	m = holdfasttest.Start(t, manager.WithClock(cfg, later))
 	eventually(t, func() bool { return shown("localhost", later).NotAfter.After(byAddress.NotAfter.Add(74 * day)) })

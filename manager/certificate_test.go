@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/prereq"
 	"holdfast/internal/wire"
 	"holdfast/manager"
+	"holdfast/test/testcluster"
 )
 
 const day = 24 * time.Hour
@@ -63,13 +64,13 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	}
 }
 
-// threeStopped returns the configurations of three managers that have run, and were stopped.
+// threeStopped returns the configurations of three managers that have run, and were stopped. Their ports stay reserved.
 func threeStopped(t *testing.T) []manager.Config {
 	t.Helper()
 	var configs []manager.Config
 	var stops []func() error
 	for range 3 {
-		cfg := manager.Config{StateDir: t.TempDir(), Remote: "127.0.0.1:0"}
+		cfg := manager.Config{StateDir: t.TempDir(), Remote: testcluster.ReservePort(t)}
 		if len(configs) > 0 {
 			cfg.Join, cfg.Token = configs[0].Remote, configs[0].Token
 		}
@@ -78,7 +79,7 @@ func threeStopped(t *testing.T) []manager.Config {
 			t.Fatal(err)
 		}
 		stops = append(stops, m.Stop)
-		cfg.Remote, cfg.Join = m.Remote, ""
+		cfg.Join = ""
 		if cfg.Token == "" {
 			cfg.Token = tokens(t, dial(t, "unix://"+m.Control, insecure.NewCredentials())).Manager
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"holdfast/internal/prereq"
 	"holdfast/internal/settings"
+	"holdfast/test/testcluster"
 )
 
 func TestUseStored(t *testing.T) {
@@ -130,24 +130,16 @@ func serveStored(t *testing.T, dir string) string {
 	}
 }
 
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	noError(t, err)
-	noError(t, l.Close())
-	return l.Addr().String()
-}
-
 func TestManagersStartWithStoredSettings(t *testing.T) {
 	prereq.Long(t)
-	first, second, firstAddr := t.TempDir(), t.TempDir(), freeAddr(t)
+	first, second, firstAddr := t.TempDir(), t.TempDir(), testcluster.ReservePort(t)
 	out := expectRun(t, exitDone, "--join-token ", "init", "--state-dir", first, "--advertise-remote-api", firstAddr)
 	_, token, _ := strings.Cut(out, "--join-token ")
 	if line := serveStored(t, first); !strings.Contains(line, "remote="+firstAddr+"\n") {
 		t.Fatalf("the first manager is not at %s: %s", firstAddr, line)
 	}
 
-	secondAddr := freeAddr(t)
+	secondAddr := testcluster.ReservePort(t)
 	out = expectRun(t, exitDone, "    managerd --state-dir "+second+"\n", "join", firstAddr, "--join-token", strings.Fields(token)[0],
 		"--state-dir", second, "--listen-remote-api", secondAddr, "--hostname", "second", "--listen-control-api", "unix://"+second+"/s")
 	if !strings.HasSuffix(out, "/etc/default/holdfast:\n\n    --listen-control-api\n") {

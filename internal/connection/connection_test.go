@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	"holdfast/internal/connection"
+	"holdfast/test/testcluster"
 )
 
 func TestRefuses(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", testcluster.ReservePort(t))
 	if err != nil {
 		t.Fatal(err)
 	}
