@@ -20,6 +20,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
+	"holdfast/internal/grpcserver"
 	"holdfast/internal/wire"
 )
 
@@ -115,10 +116,10 @@ func startFake(t *testing.T, names []string, f *fake) *fake {
 		}
 		f.managers[name] = m
 		done := make(chan error, 1)
-		go func() { done <- m.server.Serve(m.listener) }()
+		go func() { done <- grpcserver.Serve(m.server, m.listener) }()
 		t.Cleanup(func() {
 			m.server.Stop()
-			if err := <-done; err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+			if err := <-done; err != nil {
 				t.Error(err)
 			}
 		})

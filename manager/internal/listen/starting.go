@@ -16,6 +16,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/grpcserver"
 	"holdfast/internal/version"
 	"holdfast/internal/wire"
 	"holdfast/manager/internal/statedir"
@@ -55,7 +56,7 @@ func (l *Listeners) Starting(nodeID, clusterID string, keys *statedir.Vault) (st
 			services.RegisterService(unlockOnly(), s)
 		}
 		s.servers = append(s.servers, server)
-		s.group.Go(func() error { return server.Serve(l) })
+		s.group.Go(func() error { return grpcserver.Serve(server, l) })
 	}
 	return sync.OnceValue(s.stop), nil
 }
@@ -122,9 +123,6 @@ func (s *startupServer) stop() error {
 		server.Stop()
 	}
 	err := s.group.Wait()
-	if errors.Is(err, grpc.ErrServerStopped) {
-		err = nil
-	}
 	for _, l := range s.listeners {
 		err = errors.Join(err, l.SetDeadline(time.Time{}))
 	}

@@ -23,6 +23,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
+	"holdfast/internal/grpcserver"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -205,7 +206,7 @@ func (a *endpoint) listen() *endpoint {
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		if err := s.Serve(l); err != nil {
+		if err := grpcserver.Serve(s, l); err != nil {
 			a.world.t.Error(err)
 		}
 	}()

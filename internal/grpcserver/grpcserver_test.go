@@ -1,0 +1,29 @@
+package grpcserver_test
+
+import (
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
+
+	"holdfast/internal/grpcserver"
+)
+
+func TestStopBeforeServeIsNoFailure(t *testing.T) {
+	s := grpc.NewServer()
+	s.Stop()
+	if err := grpcserver.Serve(s, bufconn.Listen(1)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestFailureOfTheListenerIsReturned(t *testing.T) {
+	s, l := grpc.NewServer(), bufconn.Listen(1)
+	defer s.Stop()
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := grpcserver.Serve(s, l); err == nil {
+		t.Error("serving on a closed listener succeeds")
+	}
+}
