@@ -33,7 +33,7 @@ func TestErrors(t *testing.T) {
 		status     int
 		text       string
 	}{
-		{"GET /v1.24/services/db", "", 404, `{"message":"service db not found"}`},
+		{"GET /v1.24/services/none", "", 404, `{"message":"service none not found"}`},
 		{"GET /v1.99/services", "", 400, "too new"},
 		{"GET /v1.23/services", "", 400, "too old"},
 		{"GET /containers/json", "", 404, "--docker-engine"},
@@ -154,7 +154,7 @@ func TestEvents(t *testing.T) {
 	}
 	f.want("GET /events?since="+since+"&until="+until, "", 200, `"image.new":"app:2","image.old":"app:1"`, "!create", "!remove", "!replicas")
 	f.want("GET /events?since=1&until="+now(), "", 200, "create", "update", "remove", `!"task"`)
-	f.want("GET /events?until="+now()+"&"+filter(`{"service":["db"]}`), "", 200, "!web")
+	f.want("GET /events?until="+now()+"&"+filter(`{"service":["other"]}`), "", 200, "!web") // no ID begins with "o"
 }
 
 // Streams cannot use up the calls that other requests need.
