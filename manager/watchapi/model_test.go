@@ -240,12 +240,12 @@ func (m *model) watchSome(r *rand.Rand) error {
 		switch p := msg.GetProgress(); {
 		case p != nil && msg.WatcherID == 0 && msg.Revision >= m.revisions && allSynced(watchers):
 			live = 0
-		case p != nil && msg.WatcherID == 0 && msg.Revision >= m.revisions:
-			select { // this progress does not cover watchers that are not synced yet
+		case p != nil && msg.WatcherID == 0:
+			// The stream has not reached the last revision, or some watchers are not synced yet. It sends no progress unless it is asked.
+			select {
 			case again <- struct{}{}:
 			default:
 			}
-		case p != nil && msg.WatcherID == 0:
 			for _, s := range watchers { // this progress covers the synced watchers
 				if s.synced && s.ended == "" {
 					s.at = max(s.at, msg.Revision)
