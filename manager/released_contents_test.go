@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
+	"time"
 
 	gogo "github.com/gogo/protobuf/proto"
 
@@ -42,9 +43,22 @@ func (d storeDump) all() record {
 	}
 	return record{
 		"revision": status.Revision, "floor": status.Floor, "hash": status.Hash, "requests": status.Requests,
-		"followed": d.store.Followed(), "members": members,
+		"followed": d.store.Followed(), "members": members, "timesLeft": d.timesLeft(),
 		"objects": d.objects(), "versions": d.versions(), "history": d.history(), "releases": d.releases(),
 	}
+}
+
+// timesLeft returns what the leader has recorded of the times to live, by the names of the resources.
+func (d storeDump) timesLeft() map[string]time.Duration {
+	root, byName := d.store.Root(), map[string]time.Duration{}
+	resources, err := store.Resources.FindAll(root, store.All())
+	noError(d.t, err)
+	for _, r := range resources {
+		if left, ok := store.TimeLeft(root, r.ID, r.Meta.SpecVersion.Index); ok {
+			byName[r.Kind+"/"+r.Annotations.Name] = left
+		}
+	}
+	return byName
 }
 
 // Read implements stackapi.Reader.

@@ -68,6 +68,16 @@ func TestReleasedBackup(t *testing.T) {
 	})
 }
 
+func TestReleasedRestoredCluster(t *testing.T) {
+	forEachFixture(t, "restored", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
+		// One of these records is in the snapshot, and one in the log after it.
+		if left := replayed(t, dir).timesLeft(); left["lease/early"] == 0 || left["lease/late"] == 0 {
+			t.Errorf("the recorded times to live are %v; want those of two leases", left)
+		}
+		checkStateDirectory(t, f, dir)
+	})
+}
+
 // checkWritable runs a manager, and makes changes that need a stored release and a removed object's stored version.
 func checkWritable(t *testing.T, dir fixtureDir, stored storeDump) {
 	restore := &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE}

@@ -37,7 +37,7 @@ func TestReleasedFixturesHaveEveryField(t *testing.T) {
 
 // objectsStoredBy returns the present and earlier objects in the clusters of a release, and its cluster format.
 func objectsStoredBy(t *testing.T, release string) (objects []state.Object, format uint32) {
-	for _, name := range []string{"plain", "running", "eventful", "taken-over"} {
+	for _, name := range []string{"plain", "restored", "running", "eventful", "taken-over"} {
 		for _, f := range compat.Fixtures(t, name) {
 			if f.Release != release {
 				continue
@@ -50,7 +50,7 @@ func objectsStoredBy(t *testing.T, release string) (objects []state.Object, form
 			log := stored.store.Log()
 			for revision := range log.Between(log.Floor(), stored.revision) {
 				for _, c := range revision.Changes {
-					objects = append(objects, c.New)
+					objects = append(objects, c.Old, c.New)
 				}
 			}
 		}
@@ -61,23 +61,29 @@ func objectsStoredBy(t *testing.T, release string) (objects []state.Object, form
 // storedFieldsOf returns the stored fields that a format has added, with those of the messages that it has added.
 func storedFieldsOf(format uint32) (fields clusterformat.Fields) {
 	for _, f := range clusterformat.NewerThan(format - 1) {
-		if f.Format != format || strings.HasSuffix(f.Message.Name(), "Request") {
-			continue
+		if f.Format == format && !strings.HasSuffix(f.Message.Name(), "Request") {
+			fields = append(fields, withNestedFields(f, clusterformat.NewerThan(format))...)
 		}
-		fields = append(fields, f)
-		field, _ := f.Message.FieldByName(f.Name)
-		message := field.Type
-		for message.Kind() == reflect.Pointer || message.Kind() == reflect.Slice {
-			message = message.Elem()
-		}
-		if message.Kind() != reflect.Struct || message.PkgPath() != f.Message.PkgPath() {
-			continue
-		}
-		for nested := range message.Fields() {
-			isNewer := func(later clusterformat.Field) bool { return later.Message == message && later.Name == nested.Name }
-			if nested.Tag.Get("protobuf") != "" && !slices.ContainsFunc(clusterformat.NewerThan(format), isNewer) {
-				fields = append(fields, clusterformat.Field{Message: message, Name: nested.Name})
-			}
+	}
+	return fields
+}
+
+// withNestedFields returns a field, and the fields of the messages in it at any depth, except for those that were added later.
+func withNestedFields(f clusterformat.Field, later clusterformat.Fields) clusterformat.Fields {
+	fields := clusterformat.Fields{f}
+	field, _ := f.Message.FieldByName(f.Name)
+	message := field.Type
+	for message.Kind() == reflect.Pointer || message.Kind() == reflect.Slice {
+		message = message.Elem()
+	}
+	isSpec := strings.HasSuffix(message.Name(), "Spec") // a new field may hold a copy of a spec, whose own fields are not new
+	if message.Kind() != reflect.Struct || message.PkgPath() != f.Message.PkgPath() || isSpec {
+		return fields
+	}
+	for nested := range message.Fields() {
+		isNested := func(other clusterformat.Field) bool { return other.Message == message && other.Name == nested.Name }
+		if nested.Tag.Get("protobuf") != "" && !slices.ContainsFunc(later, isNested) {
+			fields = append(fields, withNestedFields(clusterformat.Field{Message: message, Name: nested.Name}, later)...)
 		}
 	}
 	return fields

@@ -34,6 +34,8 @@
 //     stack, and restores a removed service.
 //   - backup (every release): A backup, and the private key that decrypts it. The test restores the backup, rolls back a stack, and
 //     restores a removed service.
+//   - restored (0.5.0 and later): A state directory after managerd restore, with a node that has not connected since, and with resources
+//     whose remaining time to live is recorded. The test rolls back a stack, and restores a removed service.
 //   - running (0.3.0 and later): A cluster with a manager engine, running tasks, slots in several states, and a revoked certificate. The
 //     test rolls back a stack, and restores a removed service. It checks that no task changes, and that the certificate is refused.
 //   - eventful (0.4.0 and later): A cluster with held, stalled and failed updates, slots that have left their data, and cluster volumes.
