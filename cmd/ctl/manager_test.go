@@ -19,6 +19,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/codec"
 	"holdfast/internal/descriptors"
+	"holdfast/internal/registrytest"
 	"holdfast/internal/wire"
 	"holdfast/manager/backup"
 	"holdfast/manager/controlapi"
@@ -40,7 +41,7 @@ func TestManagerScripts(t *testing.T) {
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(e *testscript.Env) error {
 			socket, s := filepath.Join(e.WorkDir, "m.sock"), storetest.New(t)
-			e.Values[storeKey{}], e.Values[registryKey{}] = s, &scriptRegistry{}
+			e.Values[storeKey{}], e.Values[registryKey{}] = s, &registrytest.Scripted{}
 			stop, err := serve(&follow.Store{MemoryStore: s}, socket)
 			if err != nil {
 				return err
@@ -58,6 +59,13 @@ func TestManagerScripts(t *testing.T) {
 
 // storeKey is the key of a script's store.
 type storeKey struct{}
+
+// registryKey is the key of a script's registry.
+type registryKey struct{}
+
+func cmdRegistry(ts *testscript.TestScript, neg bool, args []string) {
+	ts.Value(registryKey{}).(*registrytest.Scripted).Command(ts, neg, args)
+}
 
 // engine implements "engine", which lets an engine join, and the managers run services.
 func engine(ts *testscript.TestScript, _ bool, _ []string) {

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/cmd/ctl/internal/registry/registrytest"
+	"holdfast/internal/registrytest"
 )
 
 func TestResolveWithCertsDirectory(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/distribution/reference"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"holdfast/cmd/ctl/internal/registry/registrytest"
+	"holdfast/internal/registrytest"
 )
 
 // resolveWith looks up images in a handler. No test in this file opens a connection.

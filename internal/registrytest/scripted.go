@@ -1,4 +1,4 @@
-package main
+package registrytest
 
 import (
 	"net/http"
@@ -6,37 +6,31 @@ import (
 	"os"
 
 	"github.com/rogpeppe/go-internal/testscript"
-
-	"holdfast/cmd/ctl/internal/registry/registrytest"
 )
 
-// registryKey is the key of a script's registry.
-type registryKey struct{}
-
-// scriptRegistry is a registry on loopback that requires a password.
-type scriptRegistry struct {
-	*registrytest.Registry
-	server *httptest.Server
+// Scripted is the registry of one test script. It listens on loopback, and requires a password. The zero value is ready to use.
+type Scripted struct {
+	registry *Registry
+	server   *httptest.Server
 }
 
-// cmdRegistry implements "registry COMMAND":
+// Command implements "registry COMMAND" for testscript:
 //
 //	start                           start the registry, set $REGISTRY to its address, and log in below $DOCKER_CONFIG
 //	push VARIABLE IMAGE PLATFORM…   push a new multi-platform image, and set the variable to its digest
 //	expand FILE                     replace the variables in a file
 //	stop                            stop the registry
-func cmdRegistry(ts *testscript.TestScript, _ bool, args []string) {
-	r := ts.Value(registryKey{}).(*scriptRegistry)
+func (r *Scripted) Command(ts *testscript.TestScript, _ bool, args []string) {
 	switch args[0] {
 	case "start":
-		r.Registry = registrytest.New()
+		r.registry = New()
 		r.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 			if _, password, _ := req.BasicAuth(); password != "canary" {
 				w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
 				w.WriteHeader(http.StatusUnauthorized)
 				return
 			}
-			r.ServeHTTP(w, req)
+			r.registry.ServeHTTP(w, req)
 		}))
 		ts.Defer(r.server.Close)
 		address := r.server.Listener.Addr().String()
@@ -45,7 +39,7 @@ func cmdRegistry(ts *testscript.TestScript, _ bool, args []string) {
 		login := `{"auths": {"` + address + `": {"username": "u", "password": "canary"}}}`
 		ts.Check(os.WriteFile(ts.MkAbs("config.json"), []byte(login), 0o600))
 	case "push":
-		digest, err := r.Push(args[2], registrytest.Index, args[3:]...)
+		digest, err := r.registry.Push(args[2], Index, args[3:]...)
 		ts.Check(err)
 		ts.Setenv(args[1], digest)
 	case "expand":
