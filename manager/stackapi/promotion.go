@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/manager/allocator"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
@@ -26,7 +27,8 @@ func hasDroppedCanaries(r *api.Release, s *api.Service) bool {
 // markUnpromoted returns the deployed release as it is to be stored once next replaces it, or nil if it stays as it is. No rollback may
 // choose it later, since that would give its canaries' spec to all tasks, or deploy what a user has just stopped.
 func (d *deployment) markUnpromoted(next *api.Release) *api.Release {
-	aborted := next.RollbackOf != 0 && isPending(d.releases.deployed())
+	isJudged := allocator.Enabled(d.tx) // without controllers, a release never gets an outcome, and is complete once it is deployed
+	aborted := next.RollbackOf != 0 && isJudged && isPending(d.releases.deployed())
 	if !d.unpromoted && !aborted || !versionrecord.KeepsPromotions(d.tx) {
 		return nil
 	}
