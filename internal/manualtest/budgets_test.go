@@ -33,7 +33,7 @@ func budgets() map[string]int {
 		"docs/program/store.md":              1150,
 		"docs/program/controllers.md":        870,
 		"docs/program/other-languages.md":    470,
-		"docs/reference/orchestration.md":    3640,
+		"docs/reference/orchestration.md":    3680,
 		"docs/reference/compose.md":          1200,
 		"docs/reference/differences.md":      1330,
 		"docs/reference/consistency.md":      1990,

@@ -3,7 +3,6 @@ package objectapi
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"holdfast/api"
@@ -52,29 +51,40 @@ func (s *Server) readRestores(ctx context.Context, operations []*holdfast.Operat
 	return found, nil
 }
 
-// objects returns what a transaction restores.
-func (r restores) objects(tx *store.Tx) map[int]state.Object {
-	objects := maps.Clone(r.versions)
+// choice is what one operation restores.
+type choice struct {
+	version state.Object // nil if a service has no version to return to
+	scales  bool         // a rollback that names no version takes back a scaling
+}
+
+// choices returns what a transaction restores.
+func (r restores) choices(tx *store.Tx) map[int]choice {
+	choices := make(map[int]choice, len(r.versions))
 	for i, version := range r.versions {
+		c := choice{version: version}
 		service, ok := version.(*api.Service)
 		way, chosen := r.ways[i]
 		switch {
 		case !ok:
 		case store.Verbatim(tx):
-			objects[i] = relink(r.tx, r.log, service)
+			c.version = relink(r.tx, r.log, service)
 		case store.Services.Get(tx, service.ID) == nil:
-			objects[i] = revive(tx, r.log, service, chosen)
+			c.version = revive(tx, r.log, service, chosen)
+		case chosen && way.none && way.unscaled != nil:
+			c = choice{version: way.unscaled, scales: true}
 		case chosen && way.none:
-			objects[i] = nil
+			c.version = nil
 		case chosen && way.to != nil:
-			objects[i] = way.to
+			c.version = way.to
 		}
+		choices[i] = c
 	}
-	return objects
+	return choices
 }
 
-// restore gives an object the version that an operation asks for. That is nil if a service has no version to return to.
-func restore(tx *store.Tx, t *store.AnyTable, r *holdfast.Restore, version state.Object) (state.Object, error) {
+// restore gives an object the version that an operation asks for.
+func restore(tx *store.Tx, t *store.AnyTable, r *holdfast.Restore, c choice) (state.Object, error) {
+	version := c.version
 	now, _ := t.Get(tx, r.ID).(*api.Service)
 	if r.Rollback && r.Number == 0 {
 		if err := rules.CheckPlainRollback(now); err != nil {
@@ -90,7 +100,7 @@ func restore(tx *store.Tx, t *store.AnyTable, r *holdfast.Restore, version state
 	if earlier, ok := version.(*api.Service); ok && now != nil && r.Rollback && (r.Number == 0 || r.KeepReplicas) && !store.Verbatim(tx) {
 		adapted := *earlier
 		adapted.Spec = rules.KeepRotations(now, earlier.Spec)
-		if now.Spec.GetReplicated() != nil {
+		if now.Spec.GetReplicated() != nil && !c.scales {
 			adapted.Spec.Mode = now.Spec.Mode
 		}
 		version = &adapted

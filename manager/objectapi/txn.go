@@ -39,7 +39,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return err
 		}
 		var err error
-		results, err = s.run(tx, who, r, restored.objects(tx))
+		results, err = s.run(tx, who, r, restored.choices(tx))
 		if err == nil && isDryRun {
 			return errDryRun
 		}
@@ -53,7 +53,11 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return nil, err
 		}
 	}
-	return &holdfast.TxnResponse{Revision: result.Revision, Objects: results, Warnings: warnings(r.Operations)}, nil
+	reply := &holdfast.TxnResponse{Revision: result.Revision, Objects: results, Warnings: warnings(r.Operations)}
+	if !isDryRun {
+		reply.Warnings = append(reply.Warnings, s.skippedScalings(r.Operations, result.Revision)...)
+	}
+	return reply, nil
 }
 
 // errDryRun ends a transaction whose operations have succeeded and must be undone.
@@ -134,7 +138,7 @@ func checkOperation(who *rights.Rights, path string, o *holdfast.Operation) erro
 }
 
 // run runs the operations, and returns the resulting object of each. restored has the versions to restore.
-func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, restored map[int]state.Object) ([]*holdfast.Object, error) {
+func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, restored map[int]choice) ([]*holdfast.Object, error) {
 	results := make([]*holdfast.Object, len(r.Operations))
 	bytes := 0
 	for i, operation := range r.Operations {
@@ -143,7 +147,7 @@ func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, r
 			return nil, err
 		}
 		path := fmt.Sprintf("operations[%d]", i)
-		if err := s.checkScope(tx, who, operation, restored[i]); err != nil {
+		if err := s.checkScope(tx, who, operation, restored[i].version); err != nil {
 			return nil, errkind.Within(err, path)
 		}
 		var o state.Object

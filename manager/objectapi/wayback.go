@@ -13,8 +13,9 @@ import (
 
 // wayBack is where a service goes if a request names no version. The zero value means its last version.
 type wayBack struct {
-	to   *api.Service
-	none bool // no version is a place to return to
+	to       *api.Service
+	none     bool         // no version is a place to return to
+	unscaled *api.Service // for a rollback that follows a scaling, the version before that scaling
 }
 
 // findWayBack returns the newest earlier spec of a service that has not failed, and whose canaries were promoted.
@@ -36,7 +37,7 @@ func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
 		add(s, outcomes[s.Meta.SpecVersion.Index])
 	}
 	// A rollback takes back the whole unfinished update, with the changes that were made during it.
-	updating := now.UpdateStatus.GetState() == api.UpdateStatus_UPDATING || now.UpdateStatus.GetState() == api.UpdateStatus_PAUSED
+	updating := isUpdating(now)
 	isPartOfUpdate := func(s *api.Service) bool {
 		return updating && s.Meta.SpecVersion.Index > now.PreviousSpecVersion.GetIndex()
 	}
@@ -45,12 +46,21 @@ func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
 		before.Spec, before.Meta.SpecVersion.Index = *now.PreviousSpec, now.PreviousSpecVersion.GetIndex()
 		add(&before, outcomes[before.Meta.SpecVersion.Index])
 	}
+	var unscaled *api.Service
+	if r.Rollback {
+		unscaled = beforeScaling(tx, now)
+	}
 	for v := range verdict.Earlier(versions) {
 		if s := v.Object.GetService(); !isPartOfUpdate(s) && !servicespec.SameButForReplicas(&s.Spec, &now.Spec) {
-			return wayBack{to: s}
+			return wayBack{to: s, unscaled: unscaled}
 		}
 	}
-	return wayBack{none: true}
+	return wayBack{none: true, unscaled: unscaled}
+}
+
+// isUpdating reports whether a service has an update that is under way or paused. A rollback is no such update.
+func isUpdating(s *api.Service) bool {
+	return s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING || s.UpdateStatus.GetState() == api.UpdateStatus_PAUSED
 }
 
 // revive returns a version of a removed service with the records that the service had last. If the request names no version, it does not

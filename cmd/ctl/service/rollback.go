@@ -32,8 +32,9 @@ func newRollback(env *command.Env) *cobra.Command {
 		Use:   "rollback [flags] NAME|ID",
 		Short: "Roll a service back to an earlier version",
 		Long: "Roll a service back to an earlier version. The default is the newest one that has not failed, and whose canaries\n" +
-			"were promoted. It skips versions that differ only in the number of replicas. That number changes only if you name\n" +
-			"a version by its number.\n" +
+			"were promoted. It skips versions that differ only in the number of replicas, and keeps that number. If the last\n" +
+			"change was a scaling, a warning says how to take back only the scaling. If the service has no other spec to return\n" +
+			"to, the rollback takes back that scaling. A version that you name by its number also sets the number of replicas.\n" +
 			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
 		Example: "  ctl service rollback web\n  ctl service rollback web --to 3\n  ctl service rollback web --to stable",
 		Args:    usage.ExactArgs(1),

@@ -139,6 +139,9 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 	if err != nil {
 		return err
 	}
+	for _, warning := range done.Warnings {
+		env.Notef("warning: %s", warning)
+	}
 	if s := done.Objects[0].GetService(); s != nil {
 		warnOfFailedVersion(ctx, env, c, s, r.Number)
 		departure.Warn(ctx, env, c, s.ID, &s.Spec)

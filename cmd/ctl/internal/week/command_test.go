@@ -29,6 +29,11 @@ func (a *action) isRollback() bool { return a.has("rollback") && !a.has(migratio
 
 func (a *action) isPlainRollback() bool { return a.isRollback() && !a.has("--to") }
 
+// mayTakeBackScaling reports whether a rollback has changed no tasks. If it finds no other spec, it takes back the last scaling.
+func (a *action) mayTakeBackScaling() bool {
+	return a.isPlainRollback() && a.before.image == a.after.image && a.before.secretID == a.after.secretID
+}
+
 func (a *action) isDocker() bool { return strings.HasPrefix(a.line, "docker") }
 
 // waited reports whether the command has said that the tasks are as it wanted them.
@@ -188,6 +193,7 @@ func (w *world) record(a *action) {
 func (w *world) checkReplicas(a *action) {
 	toNumber := a.isRollback() && a.has("--to") && !a.has("stable")
 	mayScale := a.has("scale") || a.has("deploy") || toNumber || a.isRollback() && (a.has("stack") || a.isDocker())
+	mayScale = mayScale || a.mayTakeBackScaling()
 	w.atomic = w.atomic || a.has("--atomic")
 	switch {
 	case w.atomic: // the managers may roll the stack back at any time from now on

@@ -12,7 +12,8 @@
 //   - An image that was never promoted runs in no more slots than its canaries, unless the user has named it with --to.
 //   - A command that exits with 0 has done what it said, once the cluster has settled.
 //   - Only scaling, a deployment, a rollback to a numbered version and the rollback of a stack change the number of replicas. So does
-//     Docker's rollback, and the automatic rollback of an update that has changed them, as in Swarm.
+//     Docker's rollback, and the automatic rollback of an update that has changed them, as in Swarm. Any other rollback changes them
+//     only if it changes nothing else.
 //   - Scaling does not bring back an image that had been replaced in all slots.
 //   - An image starts only after its migration has completed, unless the user has rolled it out by hand.
 //   - A database finds the volume and the node that it has written to last, unless the user has named a release with --to.
