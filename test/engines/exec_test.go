@@ -95,6 +95,9 @@ func (s *execSite) checkCopies(i int) {
 	s.expect(cp("CP -L WEB:/tree/link OUT/followed && test ! -L OUT/followed && cat OUT/followed"), 0, "^leaf\n$")
 	s.expect(cp("tar -c tree | CP - WEB:/new && CP WEB:/new/tree - | tar -t | sort"), 0, "^tree/\ntree/link\ntree/sub/\ntree/sub/leaf\n$")
 	s.expect(cp("CP WEB:/ OUT/all && cat OUT/all/tree/sub/leaf"), 0, "leaf\n$")
+	s.expect(cp("mkdir OUT/real && ln -s real OUT/own && CP WEB:/renamed OUT/own && cmp data OUT/real/renamed"), 0, "^$")
+	s.expect(cp("ln -s real OUT-link && CP OUT-link WEB:/to-real && CP WEB:/to-real OUT/copied && CP WEB:/app OUT/copied"), 6,
+		"copied is a symbolic link that an earlier copy has created")
 	s.expect(cp("CP WEB:/missing OUT"), 7, "/missing")
 	s.expect(cp("CP data WEB:/missing/file"), 7, "/missing")
 	s.expect(cp("CP tree WEB:/app"), 1, "a directory cannot be copied onto the file /app")

@@ -180,3 +180,23 @@ func TestOmit(t *testing.T) {
 		}
 	}
 }
+
+// A later copy trusts a link without the mark, so an archive must not be able to create one.
+func TestLinksAreMarked(t *testing.T) {
+	target := t.TempDir()
+	check(t, os.Symlink("..", filepath.Join(target, "own")))
+	entries := []string{"./", "./link -> /", "./d/", "./d/dangling -> nothing", "./hard => ./link", "./stolen => ./own"}
+	if err := Extract(bytes.NewReader(archiveOf(t, entries...)), target, true, nil); err == nil {
+		t.Error("the archive has given the user's own link another name")
+	}
+	for name, want := range map[string]bool{"link": true, "d/dangling": true, "hard": true, "own": false, "d": false} {
+		info, err := os.Lstat(filepath.Join(target, name))
+		check(t, err)
+		if IsCopiedLink(info) != want {
+			t.Errorf("%s counts as a copied link: %v", name, !want)
+		}
+	}
+	if _, err := os.Lstat(filepath.Join(target, "stolen")); err == nil {
+		t.Error("the refused link exists")
+	}
+}

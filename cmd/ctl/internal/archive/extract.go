@@ -18,7 +18,7 @@ import (
 // one. isDir says which of the two the caller has chosen the target for. skipped is called for devices and pipes.
 //
 // The archive comes from a container, so it is not trusted. Nothing outside target is written, not even through links. The files belong to
-// the current user, and lose their setuid and setgid bits.
+// the current user, and lose their setuid and setgid bits. Symbolic links are marked for IsCopiedLink.
 func Extract(r io.Reader, target string, isDir bool, skipped func(name string)) error {
 	in := tar.NewReader(r)
 	top, err := in.Next()
@@ -136,13 +136,22 @@ func (x *extraction) write(name string, h *tar.Header) error {
 func (x *extraction) create(name string, h *tar.Header) error {
 	switch h.Typeflag {
 	case tar.TypeSymlink:
-		return x.root.Symlink(h.Linkname, name)
+		if err := x.root.Symlink(h.Linkname, name); err != nil {
+			return err
+		}
+		if err := x.mark(name); err != nil {
+			return err
+		}
+		return x.checkMarked(name)
 	case tar.TypeLink:
 		other, err := belowTop(h.Linkname)
 		if err != nil {
 			return err
 		}
-		return x.root.Link(other, name)
+		if err := x.root.Link(other, name); err != nil {
+			return err
+		}
+		return x.checkMarked(name)
 	}
 	f, err := x.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

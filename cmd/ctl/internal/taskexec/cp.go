@@ -45,9 +45,11 @@ write a tar archive.
 The copies belong to root in the container, and to you on this machine. You can also copy from a task that has ended, as
 long as its node keeps the container. Configs and secrets cannot be copied, and neither can files in a tmpfs mount.
 
-ctl writes nothing outside the destination. It skips devices, and removes the setuid and setgid bits. It refuses a local
-destination that is a symbolic link, because an earlier copy may have created it. To copy into a linked directory, end
-the destination with a slash.`,
+ctl writes nothing outside the destination. It skips devices, and removes the setuid and setgid bits. A copied symbolic
+link gets the date 1991-01-01, by which later copies recognize it and refuse to follow it.
+
+If the local destination is your own link to a directory, a regular file is copied into that directory. For any other
+source, end the destination with a slash. On Windows, links get no such date, and the slash is always needed.`,
 		Example: fmt.Sprintf("  ctl %s cp %s:/etc/nginx/nginx.conf .\n  ctl %[1]s cp ./site %[2]s:/usr/share/nginx", n.name, n.example),
 		Args:    usage.ExactArgs(2),
 		RunE:    n.env.RunLong(o.run),
@@ -152,11 +154,16 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	if err := json.Unmarshal(stream.PathStat, &stat); err != nil {
 		return fmt.Errorf("the engine's description of %s is not valid: %w", source, err)
 	}
-	target, err := localTarget(destination, name, stat.Mode.IsDir())
+	return o.save(in, destination, name, stat.Mode)
+}
+
+// save extracts the archive of a source with the given name and mode to a local destination.
+func (o *cpOptions) save(in io.Reader, destination, name string, source fs.FileMode) error {
+	target, err := localTarget(destination, name, source)
 	if err != nil {
 		return err
 	}
-	if err := archive.Extract(in, target, stat.Mode.IsDir(), o.skipped); err != nil {
+	if err := archive.Extract(in, target, source.IsDir(), o.skipped); err != nil {
 		return fmt.Errorf("could not copy to %s: %w", destination, err)
 	}
 	_, err = io.Copy(io.Discard, in) // the end of the stream says whether the archive is complete

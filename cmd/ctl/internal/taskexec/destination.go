@@ -8,21 +8,26 @@ import (
 	"path/filepath"
 	"strings"
 
+	"holdfast/cmd/ctl/internal/archive"
 	"holdfast/errkind"
 )
 
 // localTarget returns the path that a copied file or directory gets. It never depends on a name that the container has sent.
 //
-// An earlier copy may have left a link that points anywhere, so the target must not be a link. A destination that ends with a separator is
-// followed, because no copy can create a link under such a name.
-func localTarget(destination, name string, isDir bool) (string, error) {
+// An earlier copy may have left a link that points anywhere, so such a link is never followed, and the target must not be a link. The
+// user's own link to a directory is followed for a regular file, or if the destination ends with a separator.
+func localTarget(destination, name string, source fs.FileMode) (string, error) {
+	if err := checkNoCopiedLink(destination); err != nil {
+		return "", err
+	}
+	isDir := source.IsDir()
 	switch info, err := os.Lstat(destination); {
 	case errors.Is(err, fs.ErrNotExist):
 		return newTarget(destination, isDir)
 	case err != nil:
 		return "", fmt.Errorf("could not use the destination: %w", err)
 	case info.Mode()&fs.ModeSymlink != 0:
-		return "", errLink(destination).WithHint("remove it, or name its target; to copy into a linked directory, end the path with a slash")
+		return targetBehindLink(destination, name, source)
 	case info.IsDir():
 		return targetInside(destination, name)
 	case !info.Mode().IsRegular():
@@ -31,6 +36,16 @@ func localTarget(destination, name string, isDir bool) (string, error) {
 		return "", errkind.New(errkind.Invalid, "a directory cannot be copied onto the file %s", destination)
 	}
 	return filepath.EvalSymlinks(destination)
+}
+
+// targetBehindLink returns the target for a destination that is a symbolic link without the mark of a copy. Earlier releases have left
+// their links unmarked, so only a regular file is copied through the link: that writes one name, which the user has chosen.
+func targetBehindLink(link, name string, source fs.FileMode) (string, error) {
+	info, err := os.Stat(link)
+	if leadsToDirectory := err == nil && info.IsDir(); leadsToDirectory && source.IsRegular() && archive.MarksLinks {
+		return targetInside(link, name)
+	}
+	return "", errLink(link).WithHint("remove it, or name its target; to copy into a linked directory, end the path with a slash")
 }
 
 // newTarget returns the target for a destination that does not exist.
