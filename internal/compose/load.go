@@ -18,7 +18,6 @@
 package compose
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,9 +61,9 @@ type Result struct {
 	// Compose is an equivalent Compose file, merged and with variables resolved.
 	Request *holdfast.DeployRequest
 	// Warnings are sorted, one line each: variables that are not set, keys that are ignored,
-	// keys that Docker would merge differently, unquoted values that YAML changes, and services
-	// that are skipped because of their profiles. They never contain the data of a secret, or a
-	// value from Env or an env file.
+	// keys that Docker would merge differently, unquoted values that YAML changes, what JSON does
+	// not allow in a .json file, and services that are skipped because of their profiles. They
+	// never contain the data of a secret, or a value from Env or an env file.
 	Warnings []string
 	// Ignored has the paths of the keys that are ignored, with the reason if the key alone does not explain it.
 	Ignored []string
@@ -128,7 +127,7 @@ func Load(ctx context.Context, o Options) (*Result, error) {
 
 // load converts files that have been read.
 func (o Options) load(ctx context.Context, details types.ConfigDetails, name *projectName, rep *report) (*Result, error) {
-	written, err := readSources(details)
+	written, err := readSources(details, rep)
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +180,7 @@ func (o Options) details(ctx context.Context, rep *report) (types.ConfigDetails,
 			return d, errors.New("-: the standard input can be read only once")
 		}
 		stdin = stdin || name == "-"
-		content, err := o.read(name, dir)
+		content, err := o.read(name, dir, rep)
 		if err != nil {
 			return d, err
 		}
@@ -200,7 +199,7 @@ func (o Options) details(ctx context.Context, rep *report) (types.ConfigDetails,
 }
 
 // read returns the content of a file or of the standard input.
-func (o Options) read(name, dir string) ([]byte, error) {
+func (o Options) read(name, dir string, rep *report) ([]byte, error) {
 	var text string
 	var err error
 	switch {
@@ -218,7 +217,14 @@ func (o Options) read(name, dir string) ([]byte, error) {
 	if err == nil && text == "" {
 		err = fmt.Errorf("%s: the file is empty", name)
 	}
-	return []byte(text), cmp.Or(err, jsonvalue.CheckFile(name, text))
+	if err != nil {
+		return nil, err
+	}
+	text, warnings, err := jsonvalue.CleanFile(name, text)
+	for _, warning := range warnings {
+		rep.warn(warning)
+	}
+	return []byte(text), err
 }
 
 func under(dir, name string) string {

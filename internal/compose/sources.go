@@ -9,7 +9,6 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/jsonvalue"
 	"holdfast/internal/textfile"
 )
 
@@ -17,6 +16,7 @@ import (
 // lines nor the spelling of values, which warnings and errors need.
 type sources struct {
 	details  types.ConfigDetails
+	report   *report
 	files    []types.ConfigFile    // all files, including those that are not well-formed
 	merged   []document            // the given and the included files; later ones take precedence
 	bases    map[string][]document // by path, the files that services extend
@@ -38,8 +38,8 @@ type link struct {
 }
 
 // readSources parses the files and checks their bounds. It leaves all other faults to compose-go.
-func readSources(d types.ConfigDetails) (*sources, error) {
-	s := &sources{details: d, bases: map[string][]document{}, included: map[string]bool{}}
+func readSources(d types.ConfigDetails, rep *report) (*sources, error) {
+	s := &sources{details: d, report: rep, bases: map[string][]document{}, included: map[string]bool{}}
 	for _, f := range d.ConfigFiles {
 		if err := s.add(f, d.WorkingDir, false); err != nil {
 			return nil, err
@@ -141,8 +141,12 @@ func (s *sources) read(name, dir string, base bool) error {
 	if err != nil {
 		return err
 	}
-	if text, err := textfile.Decode(content); err == nil && jsonvalue.CheckFile(name, text) != nil { // compose-go reports other faults
-		return jsonvalue.CheckFile(name, text)
+	warnings, err := checkLinkedJSON(name, content)
+	if err != nil {
+		return err
+	}
+	for _, warning := range warnings {
+		s.report.warn(warning)
 	}
 	return s.add(types.ConfigFile{Filename: name, Content: content}, dir, base)
 }

@@ -1,6 +1,6 @@
 // Package manifest reads the JSON and YAML files of ctl resource apply.
 //
-//	resources, err := manifest.Parse("widgets.yml", text)
+//	resources, warnings, err := manifest.Parse("widgets.yml", text)
 //
 // Values keep what the user has written: numbers keep all digits, and dates and words such as "no" remain text.
 package manifest
@@ -57,11 +57,16 @@ func errTooDeep(line int) error {
 	return errorAt(line, "the value is nested more than %d levels deep", jsonvalue.MaxDepth)
 }
 
-// Parse returns the resources in the text of a file. Errors begin with the file's name.
-func Parse(file, text string) ([]Resource, error) {
-	if err := jsonvalue.CheckFile(file, text); err != nil {
-		return nil, err
+// Parse returns the resources in the text of a file. Warnings and errors begin with the file's name.
+func Parse(file, text string) (all []Resource, warnings []string, err error) {
+	if text, warnings, err = jsonvalue.CleanFile(file, text); err != nil {
+		return nil, nil, err
 	}
+	all, err = parseCleaned(file, text)
+	return all, warnings, err
+}
+
+func parseCleaned(file, text string) ([]Resource, error) {
 	read := readYAML
 	if isJSON(text) {
 		read = readJSON

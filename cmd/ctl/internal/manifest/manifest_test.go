@@ -13,7 +13,7 @@ import (
 
 // parse returns the resources in a file, or its error, as text.
 func parse(text string) string {
-	all, err := manifest.Parse("f", text)
+	all, _, err := manifest.Parse("f", text)
 	if err == nil {
 		err = manifest.CheckUnique(all)
 	}
@@ -93,7 +93,7 @@ func FuzzParse(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		all, _ := manifest.Parse("f", text)
+		all, _, _ := manifest.Parse("f", text)
 		for _, r := range all {
 			if r.Kind == "" || r.Annotations.Name == "" || !jsonvalue.Is(r.Payload) || !json.Valid(r.Payload.Value) {
 				t.Errorf("%q gives %v", text, r.Resource)

@@ -43,7 +43,9 @@ and a value. It may also have labels, a time to live and a status:
 
 Applying a file replaces the resource's value, labels and time to live. The status is replaced only if the file
 contains one. If no extension defines the kind yet, the extension is created. The command also accepts the output
-of "ctl resource inspect".`,
+of "ctl resource inspect".
+
+A file that is named .json must be JSON. Comments, trailing commas and a leading "---" are accepted with a warning.`,
 		Example: "  ctl resource apply -f widgets.yml --dry-run\n  ctl resource apply -f widgets.yml -m 'paint them red'",
 		Args:    usage.NoArgs,
 	}
@@ -77,9 +79,12 @@ func (o *applyOptions) read(env *command.Env) (all []manifest.Resource, err erro
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the resources: %w", err)
 		}
-		found, err := manifest.Parse(name, text)
+		found, warnings, err := manifest.Parse(name, text)
 		if err != nil {
 			return nil, err
+		}
+		for _, warning := range warnings {
+			env.Notef("warning: %s", warning)
 		}
 		all = append(all, found...)
 	}
