@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/manager/internal/olderclient"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -70,7 +71,7 @@ func (r restores) choices(tx *store.Tx) map[int]choice {
 			c.version = relink(r.tx, r.log, service)
 		case store.Services.Get(tx, service.ID) == nil:
 			c.version = revive(tx, r.log, service, chosen)
-		case chosen && way.none && way.unscaled != nil:
+		case way.unscaled != nil && (way.none || olderclient.ExpectsScalingTakenBack(tx, store.Services.Get(tx, service.ID))):
 			c = choice{version: way.unscaled, scales: true}
 		case chosen && way.none:
 			c.version = nil

@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/progress"
 	"holdfast/manager/rules"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -147,6 +148,29 @@ func TestRepeatedRollbackWarnsOfScaling(t *testing.T) {
 		again, warnings := s.rollBack(request, 0)
 		if again != first || warnings != firstWarnings || (warnings != "") != warns {
 			t.Errorf("%s: got %s and %q, and then %s and %q", steps, first, firstWarnings, again, warnings)
+		}
+	}
+}
+
+// The clients of 0.4.0 declare format 3. They cannot show the warning, so they get the result of their own release.
+func TestRollbackAfterScalingWithOlderClient(t *testing.T) {
+	for _, c := range []struct {
+		steps string
+		knows uint32
+		want  string
+	}{
+		{"b 3", 3, "b1"},
+		{"b 3 5", 3, "b3"},
+		{"b 3 docker", 3, "b1"},
+		{"3 b", 3, "a3"},
+		{"b paused 3", 3, "a3"},
+		{"b paused 3 completed", 3, "a3"},
+		{"b 3", 2, "a3"},
+		{"b 3", 4, "a3"},
+	} {
+		got, _ := newScaledService(t, c.steps).rollBack(state.WithRequest(t.Context(), state.Request{KnownFormat: c.knows}), 0)
+		if got != c.want {
+			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }
