@@ -19,7 +19,7 @@ func budgets() map[string]int {
 		"docs/operate/backup.md":             680,
 		"docs/operate/monitoring.md":         410,
 		"docs/operate/security.md":           1080,
-		"docs/operate/upgrade.md":            1060,
+		"docs/operate/upgrade.md":            1340,
 		"docs/swarm/docker.md":               620,
 		"docs/swarm/migrate.md":              1120,
 		"docs/swarm/follow.md":               400,
@@ -39,12 +39,12 @@ func budgets() map[string]int {
 		"docs/reference/consistency.md":      1990,
 		"docs/reference/recovery.md":         1230,
 		"docs/reference/access.md":           1090,
-		"docs/reference/earlier-releases.md": 2430,
+		"docs/reference/earlier-releases.md": 2270,
 		"docs/reference/glossary.md":         720,
 		"docs/reference/performance.md":      710,
 		"docs/contribute/architecture.md":    1760,
 		"docs/contribute/testing.md":         740,
-		"docs/contribute/compatibility.md":   320,
+		"docs/contribute/compatibility.md":   350,
 
 		// These pages only point to others. Messages and alert rules of releases name them.
 		"docs/monitoring.md":         60,
