@@ -61,6 +61,7 @@
 // The checks do not cover:
 //
 //   - Behavior, such as positional arguments, exit codes, environment variables, and defaults that are computed after the flags are parsed.
+//     Package test/released checks the behavior of ctl, as far as the scripts of a release show it.
 //   - The tables and messages that commands print, the logs, and the audit log.
 //   - The bodies and query parameters of Docker's API. Other tests compare them with recordings of a stock Docker swarm.
 //   - The label values and histogram buckets of metrics, and most go_ and process_ metrics.

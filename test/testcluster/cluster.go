@@ -203,6 +203,9 @@ func (c *Cluster) Followers() []*Member {
 	return all
 }
 
+// Cluster returns the cluster of the member.
+func (m *Member) Cluster() *Cluster { return m.cluster }
+
 // Endpoint returns the address of the member's control socket, for clients.
 func (m *Member) Endpoint() string { return "unix://" + m.Socket }
 
@@ -248,11 +251,11 @@ func (m *Member) Start() {
 	m.WaitReady()
 }
 
-// Init creates a cluster with this member as its first one.
-func (m *Member) Init() {
+// Init creates a cluster with this member as its first one. flags are added to those of managerd init.
+func (m *Member) Init(flags ...string) {
 	m.cluster.t.Helper()
 	managerd := cmp.Or(m.Program, program(m.cluster.t, "managerd"))
-	cmd := exec.Command(managerd, "init", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote)
+	cmd := exec.Command(managerd, append([]string{"init", "--state-dir", m.StateDir, "--advertise-remote-api", m.Remote}, flags...)...)
 	cmd.Env = environment()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		m.cluster.t.Fatalf("managerd init: %v\n%s", err, out)

@@ -52,7 +52,24 @@ func ForEachRelease(t *testing.T, test func(*testing.T, Release)) {
 // Program returns the path of the release's managerd. The test needs a clone that has the release's commit.
 func (r Release) Program(t testing.TB) string {
 	t.Helper()
-	path, missing := program(t, "managerd-"+r.Number), error(nil)
+	return r.file(t, "managerd")
+}
+
+// Ctl is like Program, for the release's ctl.
+func (r Release) Ctl(t testing.TB) string {
+	t.Helper()
+	return r.file(t, "ctl")
+}
+
+// Scripts is like Program, for the directory cmd/ctl/testdata/manager of the release.
+func (r Release) Scripts(t testing.TB) string {
+	t.Helper()
+	return r.file(t, "scripts")
+}
+
+func (r Release) file(t testing.TB, name string) string {
+	t.Helper()
+	path, missing := program(t, name+"-"+r.Number), error(nil)
 	if _, err := os.Stat(path); err != nil {
 		missing = fmt.Errorf("git cannot read the commit of release %s", r.Number)
 	}

@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,7 +21,10 @@ const pause = 100 * time.Millisecond
 
 // Worker is a simulated engine. Containers fail if the name of their image begins with "fails".
 type Worker struct {
-	ID    string
+	ID string
+	// Hostname may be set before Run. The default is the engine's IP address.
+	Hostname string
+
 	from  string
 	roots *x509.CertPool
 
@@ -37,6 +41,7 @@ type Worker struct {
 	lost        int           // containers that were removed since a first message lacked their task
 	connected   bool          // the present session got its tasks
 	end         context.CancelFunc
+	startsEnd   api.TaskState // see EndStarts
 }
 
 type container struct {
@@ -76,6 +81,17 @@ func (w *Worker) Lost() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.lost
+}
+
+// EndStarts says which state containers reach when they start, including those that are starting now. With STARTING they hang, and with
+// FAILED they fail. The default is RUNNING.
+func (w *Worker) EndStarts(state api.TaskState) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.startsEnd = state
+	for id, c := range w.containers {
+		w.work(id, c)
+	}
 }
 
 // Reconnect breaks the connection to the manager. Run begins another session.
@@ -147,7 +163,8 @@ func (w *Worker) session(ctx context.Context, addr string) error {
 	last := w.last
 	w.mu.Unlock()
 	stream, err := client.Session(ctx, &api.SessionRequest{SessionID: last, Description: &api.NodeDescription{
-		Hostname: w.from, Platform: &api.Platform{Os: "linux", Architecture: "x86_64"}, Resources: &api.Resources{NanoCPUs: 8e9, MemoryBytes: 16 << 30},
+		Hostname: cmp.Or(w.Hostname, w.from),
+		Platform: &api.Platform{Os: "linux", Architecture: "x86_64"}, Resources: &api.Resources{NanoCPUs: 8e9, MemoryBytes: 16 << 30},
 	}})
 	if err != nil {
 		return err
