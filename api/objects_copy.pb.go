@@ -471,6 +471,9 @@ func (m *SlotState) CopyInto(c *SlotState) {
 	c.Placement = m.Placement.Copy()
 	c.Verdict = m.Verdict.Copy()
 	c.FormerHome = m.FormerHome.Copy()
+	if m.MustStayUp != nil {
+		c.MustStayUp = &types.Duration{Seconds: m.MustStayUp.Seconds, Nanos: m.MustStayUp.Nanos, XXX_unrecognized: bytes.Clone(m.MustStayUp.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -2,17 +2,27 @@ package clusterformat
 
 import (
 	"reflect"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 )
 
 // Newest is the newest cluster format that this build knows.
-const Newest = 4
+const Newest = 5
 
 // all returns the table. It has the stored fields that an earlier format must not contain, and the fields of requests that set them. A
 // field stands for all fields of the message in it.
-func all() Fields { return append(ofFormat4(), ofEarlierFormats()...) }
+func all() Fields { return slices.Concat(ofFormat5(), ofFormat4(), ofEarlierFormats()) }
+
+func ofFormat5() Fields {
+	const earlyExits = "the fields started_late and slot_state.must_stay_up"
+	return Fields{
+		field[api.Task](5, "StartedLate", earlyExits),
+		field[api.SlotState](5, "MustStayUp", earlyExits),
+		field[api.UpdateStatus](5, "Dismissed", "dismissed updates"),
+	}
+}
 
 func ofFormat4() Fields {
 	const (

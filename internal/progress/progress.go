@@ -160,6 +160,9 @@ func IsHeld(u *api.UpdateStatus) bool { return IsPausedByUser(u) || AwaitsPromot
 // HasFailed reports whether an update or a rollback is paused because it has failed.
 func HasFailed(u *api.UpdateStatus) bool { return IsPaused(u) && !IsHeld(u) }
 
+// IsDismissed reports whether an update has failed, but no longer concerns Docker's clients, because its service was scaled since.
+func IsDismissed(u *api.UpdateStatus) bool { return HasFailed(u) && u.Dismissed }
+
 // Resumed returns the status of a paused update or rollback that continues. It has no start time, because it begins anew: earlier
 // failures do not count.
 func Resumed(paused *api.UpdateStatus) *api.UpdateStatus {
@@ -168,7 +171,7 @@ func Resumed(paused *api.UpdateStatus) *api.UpdateStatus {
 	if paused.State == api.UpdateStatus_ROLLBACK_PAUSED {
 		u.State, u.Message = api.UpdateStatus_ROLLBACK_STARTED, "rollback resumed by a user"
 	}
-	u.PausedByUser, u.StartedAt = false, nil
+	u.PausedByUser, u.Dismissed, u.StartedAt = false, false, nil
 	return u
 }
 

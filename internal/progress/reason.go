@@ -130,7 +130,7 @@ func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 	case task.Running(t):
 		return outdatedReason
 	case task.StoppedServing(t):
-		return "exited with code 0 although it publishes ports; the restart condition on-failure does not restart it"
+		return EarlyExit(t) + "; the restart condition does not restart it"
 	case task.Final(t):
 		return reported(t) + "; " + whyFinal(t)
 	case task.Ended(t):
@@ -140,6 +140,17 @@ func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 		return awaits(home, nodes)
 	}
 	return whyNotStarted(t, older, nodes)
+}
+
+// EarlyExit says why it is a failure that a task has exited with 0, for a task that has stopped serving.
+func EarlyExit(t *api.Task) string {
+	switch {
+	case task.NeverHealthy(t):
+		return t.Status.Err
+	case task.ExitedTooSoon(t): // the image may have a health check, of which the managers know nothing
+		return "exited with code 0 within the monitor period, by itself or because a health check failed"
+	}
+	return "exited with code 0 although it publishes ports"
 }
 
 // whyNotStarted returns what a task waits for.

@@ -26,13 +26,6 @@ func RunsOnce(t *api.Task) bool {
 	return t.Spec.Restart != nil && t.Spec.Restart.Condition == api.RestartPolicy_NONE
 }
 
-// StoppedServing reports whether a server has exited with 0, so that the restart condition on-failure leaves its ports without a task.
-// Servers exit like that after they have printed their usage, or when they detach from the terminal.
-func StoppedServing(t *api.Task) bool {
-	isServer := t.JobIteration == nil && len(t.Endpoint.GetPorts()) > 0
-	return Complete(t) && isServer && t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE
-}
-
 // Unsupported reports whether a task is held back because its spec asks for something that is not implemented.
 func Unsupported(t *api.Task) bool {
 	inFormat1 := t.Status.State == api.TaskState_NEW && t.Status.Err != "" && !Held(t)

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
+	"holdfast/internal/taskreason"
 )
 
 func TestPredicates(t *testing.T) {
@@ -89,6 +92,12 @@ func TestSort(t *testing.T) {
 }
 
 func TestStoppedServing(t *testing.T) {
+	ranFor := func(seconds int64) func(*api.Task) {
+		return func(t *api.Task) {
+			t.Endpoint, t.SlotState = nil, &api.SlotState{MustStayUp: &types.Duration{Seconds: 5}}
+			t.RunningAt, t.EndedAt = &types.Timestamp{Seconds: 100}, &types.Timestamp{Seconds: 100 + seconds}
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*api.Task)
 		want   bool
@@ -99,6 +108,9 @@ func TestStoppedServing(t *testing.T) {
 		"a job":          {func(t *api.Task) { t.JobIteration = &api.Version{} }, false},
 		"it runs once":   {func(t *api.Task) { t.Spec.Restart.Condition = api.RestartPolicy_NONE }, false},
 		"it will return": {func(t *api.Task) { t.Spec.Restart = nil }, false},
+		"never healthy":  {func(t *api.Task) { t.Endpoint = nil; taskreason.StoppedByHealthCheck().Set(&t.Status, 5) }, true},
+		"too soon":       {ranFor(5), true},
+		"late enough":    {ranFor(6), false},
 	} {
 		server := &api.Task{
 			Spec:     api.TaskSpec{Restart: &api.RestartPolicy{Condition: api.RestartPolicy_ON_FAILURE}},
@@ -107,6 +119,29 @@ func TestStoppedServing(t *testing.T) {
 		}
 		c.change(server)
 		if got := StoppedServing(server); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestWriteToSameVolume(t *testing.T) {
+	mounting := func(m api.Mount) *api.TaskSpec {
+		return &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Mounts: []*api.Mount{&m}}}}
+	}
+	volume := func(source string) api.Mount { return api.Mount{Type: api.Mount_VOLUME, Source: source} }
+	for name, c := range map[string]struct {
+		a, b api.Mount
+		want bool
+	}{
+		"volume":       {volume("data"), volume("data"), true},
+		"bind mount":   {api.Mount{Source: "/srv"}, api.Mount{Source: "/srv"}, true},
+		"of the slot":  {volume("{{.Task.Slot}}"), volume("{{.Task.Slot}}"), true},
+		"of each task": {volume("{{.Task.ID}}"), volume("{{.Task.ID}}"), false},
+		"anonymous":    {volume(""), volume(""), false},
+		"another one":  {volume("data"), volume("new"), false},
+		"read-only":    {volume("data"), api.Mount{Type: api.Mount_VOLUME, Source: "data", Readonly: true}, false},
+	} {
+		if got := WriteToSameVolume(mounting(c.a), mounting(c.b)); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

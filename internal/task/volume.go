@@ -32,6 +32,18 @@ func SharesVolumes(spec *api.TaskSpec) bool {
 	})
 }
 
+// WriteToSameVolume reports whether two tasks of one slot can both write to one volume or bind mount.
+func WriteToSameVolume(a, b *api.TaskSpec) bool {
+	isWritable := func(m *api.Mount) bool {
+		return m.GetSource() != "" && !m.Readonly && !strings.Contains(m.Source, ".Task.ID")
+	}
+	return slices.ContainsFunc(a.GetContainer().GetMounts(), func(ofA *api.Mount) bool {
+		return isWritable(ofA) && slices.ContainsFunc(b.GetContainer().GetMounts(), func(ofB *api.Mount) bool {
+			return isWritable(ofB) && ofA.Type == ofB.Type && ofA.Source == ofB.Source
+		})
+	})
+}
+
 func isLocalVolume(m *api.Mount) bool {
 	driver := m.GetVolumeOptions().GetDriverConfig()
 	named := m.GetType() == api.Mount_VOLUME && m.GetSource() != ""

@@ -24,6 +24,7 @@ const (
 	NoSuitableNode = "NO_SUITABLE_NODE"
 	Assigned       = "ASSIGNED"
 	NodeRemoved    = "NODE_REMOVED"
+	NeverHealthy   = "NEVER_HEALTHY" // it has exited with code 0, but only because its engine has stopped it
 )
 
 const waitingForNode = "waiting for a node"
@@ -70,6 +71,12 @@ func AssignedTo(node string) Status {
 // OfRemovedNode is the status of a task whose node was removed.
 func OfRemovedNode() Status {
 	return Status{Message: "task belonged to a node that has been removed", Reason: &api.TaskReason{Code: NodeRemoved}}
+}
+
+// StoppedByHealthCheck is the status of a task whose health check has never passed, and whose program exits with 0 when it is stopped.
+func StoppedByHealthCheck() Status {
+	const why = "the health check never passed, so the engine stopped the container"
+	return Status{Message: "finished", Err: why, Reason: &api.TaskReason{Code: NeverHealthy}}
 }
 
 // List returns a text such as "1 node is down, 2 nodes are drained".

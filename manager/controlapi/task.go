@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/errcode"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/query"
@@ -111,6 +112,9 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	s := store.Services.Get(tx, t.ServiceID)
 	if s == nil {
 		return false
+	}
+	if progress.IsDismissed(s.UpdateStatus) { // the docker CLI counts only these tasks, and new slots get the spec from before the update
+		return true
 	}
 	ofLastRun := jobs.IsJob(&s.Spec) && s.JobStatus != nil && task.OfRun(s, t) // a new spec does not always begin a run
 	if ofLastRun || t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {

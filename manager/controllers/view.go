@@ -14,6 +14,7 @@ import (
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/internal/quota"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -152,6 +153,11 @@ func (v *view) Unsupported(s *api.Service) string {
 // IsVolumeDrained implements reconcile.Cluster.
 func (v *view) IsVolumeDrained(id string) bool {
 	return store.Volumes.Get(v.tx, id).GetSpec().Availability == api.VolumeSpec_DRAIN
+}
+
+// IsAwaitedAsComplete implements reconcile.Cluster.
+func (v *view) IsAwaitedAsComplete(s *api.Service) bool {
+	return rules.IsAwaitedAsComplete(v.tx, s.Spec.Annotations.Name)
 }
 
 // CanStillRun implements reconcile.Cluster.

@@ -306,7 +306,7 @@ func (a *assigned) addProvided(t *api.Task, secrets []*api.Secret, s *sentTask) 
 // digest returns the digest of a task, without what the worker itself has reported.
 func digest(t *api.Task) ([sha256.Size]byte, error) {
 	same := *t
-	same.Meta, same.Status, same.RunningAt, same.EndedAt = api.Meta{}, api.TaskStatus{}, nil, nil
+	same.Meta, same.Status, same.RunningAt, same.EndedAt, same.StartedLate = api.Meta{}, api.TaskStatus{}, nil, nil, false
 	data, err := same.Marshal()
 	return sha256.Sum256(data), err
 }

@@ -157,6 +157,7 @@ func updateStatus(tx *store.Tx, r *holdfast.TaskReport) error {
 	} else if task.Ended(t) {
 		t.EndedAt = store.Timestamp(tx.Now())
 	}
+	noteFailedHealthCheck(tx, old, t)
 	_, err := store.Tasks.Update(tx, t)
 	return err
 }

@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -68,4 +69,13 @@ func pauseFor(tx *store.Tx, job, waiting *api.Service) error {
 	}
 	_, err := store.Services.Update(tx, s)
 	return err
+}
+
+// IsAwaitedAsComplete reports whether any service waits for the completion of the one with a name. That one is meant to end.
+func IsAwaitedAsComplete(tx store.ReadTx, name string) bool {
+	awaitsIt := func(need *api.Dependency) bool {
+		return need.GetCondition() == api.Dependency_COMPLETE && strings.EqualFold(need.Service, name)
+	}
+	dependents, _ := store.Services.FindAll(tx, store.ByDependency(name)) // the table has this index
+	return slices.ContainsFunc(dependents, func(s *api.Service) bool { return slices.ContainsFunc(s.Spec.DependsOn, awaitsIt) })
 }

@@ -132,3 +132,39 @@ func TestOlderClientResumes(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestScalingDismissesFailedUpdate(t *testing.T) {
+	failed := api.UpdateStatus{State: api.UpdateStatus_PAUSED}
+	held := api.UpdateStatus{State: api.UpdateStatus_PAUSED, Canary: &api.CanaryStatus{HeldAt: types.TimestampNow()}}
+	for name, c := range map[string]struct {
+		status   api.UpdateStatus
+		newTask  api.TaskState
+		replicas uint64
+		want     bool
+	}{
+		"to zero":              {failed, api.TaskState_FAILED, 0, true},
+		"the new task runs":    {failed, api.TaskState_RUNNING, 5, true},
+		"the new task is down": {failed, api.TaskState_FAILED, 5, false},
+		"paused by a user":     {api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true}, api.TaskState_RUNNING, 0, false},
+		"held canaries":        {held, api.TaskState_RUNNING, 0, false},
+	} {
+		w := newWorld(t).withPresentFormat()
+		old := w.stored(w.service(serviceSpec("web")), func(s *api.Service) {
+			s.UpdateStatus, s.Spec.Task.GetContainer().Image = &c.status, "bad"
+		})
+		w.must(func(tx *store.Tx) error {
+			for slot, spec := range []api.TaskSpec{serviceSpec("web").Task, old.Spec.Task} {
+				one := &api.Task{ServiceID: old.ID, Slot: uint64(slot + 1), Spec: spec, DesiredState: api.TaskState_RUNNING}
+				one.Status.State = []api.TaskState{api.TaskState_RUNNING, c.newTask}[slot]
+				if _, err := store.Tasks.Create(tx, one); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		s, err := w.updateService(old, func(s *api.ServiceSpec) { s.GetReplicated().Replicas = c.replicas })
+		if err != nil || s.UpdateStatus.GetState() != api.UpdateStatus_PAUSED || s.UpdateStatus.Dismissed != c.want {
+			t.Errorf("%s: got %v, %v", name, s.GetUpdateStatus(), err)
+		}
+	}
+}

@@ -106,7 +106,7 @@ func (from Source) statusAfter(tx *store.Tx, old *api.Service, spec *api.Service
 	status := old.UpdateStatus
 	switch from.effectOn(tx, old, spec) {
 	case keeps:
-		return status
+		return keptStatus(tx, old, spec)
 	case resumes:
 		return resumed(tx, status, progress.Resumed(status))
 	}

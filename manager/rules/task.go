@@ -49,7 +49,8 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	keepCredentials(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
 	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), olderclient.KeptSlotState(tx, old.SlotState, c.SlotState)
-	c.VolumeWait = cmp.Or(c.VolumeWait, old.VolumeWait)         // only the volume controller lets a task use its volumes
+	c.VolumeWait = cmp.Or(c.VolumeWait, old.VolumeWait) // only the volume controller lets a task use its volumes
+	c.StartedLate = cmp.Or(c.StartedLate, old.StartedLate)
 	if task.Ended(&c) && !task.Ended(old) && c.EndedAt == nil { // restart delays count from it
 		c.EndedAt = store.Timestamp(tx.Now())
 	}

@@ -93,6 +93,22 @@ func TestService(t *testing.T) {
 	}
 }
 
+func TestDismissedUpdate(t *testing.T) {
+	for name, c := range map[string]struct {
+		status  api.UpdateStatus
+		isShown bool
+	}{
+		"failed":           {api.UpdateStatus{State: api.UpdateStatus_PAUSED}, true},
+		"dismissed":        {api.UpdateStatus{State: api.UpdateStatus_PAUSED, Dismissed: true}, false},
+		"paused by a user": {api.UpdateStatus{State: api.UpdateStatus_PAUSED, Dismissed: true, PausedByUser: true}, true},
+	} {
+		stored := &api.Service{UpdateStatus: &c.status}
+		if shown := Service(stored).UpdateStatus; (shown != nil) != c.isShown || stored.UpdateStatus == nil {
+			t.Errorf("%s: shown as %v, stored as %v", name, shown, stored.UpdateStatus)
+		}
+	}
+}
+
 func TestHasEvent(t *testing.T) {
 	labels := api.Annotations{Labels: map[string]string{"a": "b"}}
 	updating := &api.Service{UpdateStatus: &api.UpdateStatus{State: api.UpdateStatus_UPDATING}}

@@ -13,8 +13,13 @@ import (
 )
 
 // Service returns a service with Swarm's message for a completed rollback. The reason for an automatic rollback follows that message.
-// The result is s itself, or a shallow copy.
+// An update that was dismissed is left out. The result is s itself, or a shallow copy.
 func Service(s *api.Service) *api.Service {
+	if progress.IsDismissed(s.UpdateStatus) {
+		shown := *s
+		shown.UpdateStatus = nil
+		return &shown
+	}
 	if s.UpdateStatus.GetState() != api.UpdateStatus_ROLLBACK_COMPLETED {
 		return s
 	}

@@ -60,6 +60,10 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 		s.UpdateStatus = s.UpdateStatus.Copy()
 		s.UpdateStatus.PausedByUser = false
 	}
+	if progress.IsDismissed(old.UpdateStatus) && progress.HasFailed(s.UpdateStatus) && !tx.CallerKnows(store.FormatDismissal) {
+		s.UpdateStatus = s.UpdateStatus.Copy()
+		s.UpdateStatus.Dismissed = true
+	}
 	KeepUnknownSettings(tx, &old.Spec, &s.Spec)
 	if tx.CallerKnows(store.FormatCanaries) || hasStatusOfFormat3(s) {
 		return
@@ -84,10 +88,14 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 
 // KeptSlotState returns the state of a slot that a client has sent back, with the stored fields that the client does not know.
 func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
-	if sent == nil || stored == nil || tx.CallerKnows(store.FormatLeftData) {
+	if sent == nil || stored == nil || tx.CallerKnows(store.FormatEarlyExits) {
 		return cmp.Or(sent, stored)
 	}
 	kept := *sent
+	kept.MustStayUp = stored.MustStayUp
+	if tx.CallerKnows(store.FormatLeftData) {
+		return &kept
+	}
 	kept.FormerHome = stored.FormerHome
 	if tx.CallerKnows(store.FormatCanaries) {
 		return &kept

@@ -68,6 +68,12 @@ const FormatLeftData = 4
 // FormatVolumeRecords is the format that records the stale mounts of cluster volumes, and the nodes that their drivers refuse.
 const FormatVolumeRecords = 4
 
+// FormatEarlyExits is the format that records when exit code 0 is a failure of a new task.
+const FormatEarlyExits = 5
+
+// FormatDismissal is the format that records that a failed update no longer concerns Docker's clients.
+const FormatDismissal = 5
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

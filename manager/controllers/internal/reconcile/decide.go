@@ -148,7 +148,7 @@ func (d decider) decideEnded(s *slot) decision {
 func (d decider) decideFinal(s *slot) decision {
 	t := s.current
 	// A slot that has given up gets a new spec at once. One that has done its work waits for its turn, as in Swarm.
-	waitsForItsTurn := task.Complete(t.Task) && !d.rollout.rollback
+	waitsForItsTurn := t.hasDoneItsWork() && !d.rollout.rollback
 	rolloutIsHeldUp := d.rollout.paused || d.rollout.withholdsSpec
 	switch {
 	case s.needsUpdate() && !rolloutIsHeldUp && !waitsForItsTurn:
@@ -170,7 +170,7 @@ func (d decider) needsRetry(s *slot) bool {
 	if !store.Time(t.Meta.CreatedAt).Before(resumed) {
 		return false
 	}
-	hadFailed := task.Failed(t.Task) && t.endedAt().Before(resumed)
+	hadFailed := (task.Failed(t.Task) || task.StoppedServing(t.Task)) && t.endedAt().Before(resumed)
 	awaitsRestart := task.Live(t.Task) && task.Held(t.Task) && t.SlotState.Crashes > 0
 	return hadFailed || awaitsRestart
 }

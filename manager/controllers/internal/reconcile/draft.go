@@ -48,11 +48,11 @@ func (t *draft) ownNode() home { return home{t.NodeID, t.node.GetDescription().G
 func (t *draft) endedAt() time.Time { return store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt)) }
 
 // ranFor returns for how long a task that has ended was running.
-func (t *draft) ranFor() time.Duration {
-	if t.RunningAt == nil {
-		return 0
-	}
-	return t.endedAt().Sub(store.Time(t.RunningAt))
+func (t *draft) ranFor() time.Duration { return task.RanFor(t.Task) }
+
+// hasDoneItsWork reports whether a task has exited with 0, and is no server that should have gone on.
+func (t *draft) hasDoneItsWork() bool {
+	return task.Complete(t.Task) && !task.StoppedServing(t.Task) && !task.NeverHealthy(t.Task)
 }
 
 // startableAt returns from when on a task could start.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/internal/task"
 )
@@ -20,6 +22,8 @@ type editor struct {
 	clock     clock
 	format    format
 	nodes     nodes
+
+	isAwaitedAsComplete func() bool
 }
 
 // apply carries out a decision about the current task of a slot.
@@ -123,6 +127,7 @@ func (e *editor) retry(s *slot) {
 	t.stop("the update was resumed", e.clock)
 	e.create(s, s.NodeID, next, api.SlotState{
 		Home: inherited.Home, HomeHostname: inherited.HomeHostname, FormerHome: inherited.FormerHome, DataUntried: inherited.DataUntried,
+		MustStayUp: inherited.MustStayUp,
 	})
 }
 
@@ -192,6 +197,9 @@ func (e *editor) inheritance(t *draft, next *template) api.SlotState {
 			e.homes.giveUp(&state)
 		}
 		state.DataUntried = state.Home != "" && e.format.storesFormat3()
+		if e.replacesServer(t) {
+			state.MustStayUp = types.DurationProto(e.rollout.failureWindow())
+		}
 		return state
 	}
 
@@ -203,5 +211,23 @@ func (e *editor) inheritance(t *draft, next *template) api.SlotState {
 	if !e.clock.wasStable(t) {
 		state.Crashes = old.Crashes
 	}
+	if e.clock.uptime(t) <= duration(old.MustStayUp) { // the new spec has not shown yet that it stays up
+		state.MustStayUp = old.MustStayUp
+	}
 	return state
+}
+
+// replacesServer reports whether the task that gets the new spec after t fails if it exits with 0 in the monitor period. With the restart
+// condition any, that goes for every task. With the others, only the slot's past tells a server from a program that runs to an end.
+func (e *editor) replacesServer(t *draft) bool {
+	isRestarted := e.spec.Task.Restart.GetCondition() == api.RestartPolicy_ANY
+	if isRestarted || e.spec.isJob() || !e.format.storesEarlyExits() {
+		return false
+	}
+	// A program that fails halfway through its work, again and again, has not stayed up.
+	isSteady := t.SlotState.Crashes == 0 || e.clock.wasStable(t)
+	hasStayedUp := task.Running(t.Task) && isSteady && e.clock.uptime(t) >= e.rollout.failureWindow()
+	// A version that has failed hands the record on, so that the next bad version fails too.
+	replacedServer := t.SlotState.MustStayUp != nil && !t.hasDoneItsWork()
+	return (hasStayedUp || replacedServer) && !e.isAwaitedAsComplete()
 }

@@ -25,6 +25,7 @@ type fixture struct {
 	maxSlots    uint64
 	unsupported string
 	lacksSecret bool // earlier specs cannot run any more
+	isAwaited   bool // another service waits for its completion
 	last        Result
 }
 
@@ -57,6 +58,8 @@ func (f *fixture) MaxSlots(*api.Service) uint64    { return f.maxSlots }
 func (f *fixture) Unsupported(*api.Service) string { return f.unsupported }
 
 func (*fixture) IsVolumeDrained(string) bool { return false }
+
+func (f *fixture) IsAwaitedAsComplete(*api.Service) bool { return f.isAwaited }
 
 func (f *fixture) CanStillRun(string, *api.TaskSpec, *api.EndpointSpec) bool { return !f.lacksSecret }
 

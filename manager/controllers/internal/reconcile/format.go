@@ -16,5 +16,8 @@ func (f format) storesFormat3() bool { return uint32(f) >= store.FormatCanaries 
 // storesFailedCanary reports whether Service.FailedCanary may be written.
 func (f format) storesFailedCanary() bool { return uint32(f) >= store.FormatPromotions }
 
+// storesEarlyExits reports whether SlotState.MustStayUp may be written.
+func (f format) storesEarlyExits() bool { return uint32(f) >= store.FormatEarlyExits }
+
 // storesLeftData reports whether Service.LeftData and SlotState.FormerHome may be written.
 func (f format) storesLeftData() bool { return uint32(f) >= store.FormatLeftData }

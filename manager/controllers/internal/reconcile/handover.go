@@ -141,7 +141,7 @@ func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 	switch {
 	case rolledBack, leavesData:
 		return reinstated
-	case updating && h.isOnProbation(successor):
+	case updating && h.isOnProbation(successor, incumbent):
 		return stays
 	case tookOver(successor):
 		// If the incumbent's node was away, only the successor is known to run: a restarted engine first repeats what it had stored.
@@ -154,13 +154,17 @@ func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 
 // isOnProbation reports whether a successor belongs to the first batch of an update, and has not stayed up yet. The update waits for that
 // anyway. Without a health check a task counts as running at once, so its incumbent would be lost to a version that exits at once.
-func (h handovers) isOnProbation(successor *draft) bool {
+func (h handovers) isOnProbation(successor, incumbent *draft) bool {
 	r := h.rollout
+	// The successor may be about to lock the volume. But one that has started late may only seem to run: see task.NeverHealthy.
+	needsVolumeAlone := task.WriteToSameVolume(&successor.Spec, &incumbent.Spec) && !successor.StartedLate
 	switch {
 	case r.idle(), r.rollback: // a rollback wants to be rid of the incumbent
 		return false
 	case task.Ended(successor.Task):
 		return successor.exitedUnexpectedly()
+	case needsVolumeAlone:
+		return false
 	case h.clock.outlasted(successor, r.firstTasksPeriod()):
 		return false
 	}
@@ -188,4 +192,4 @@ func needsVolumesOf(successor, incumbent *draft) bool {
 	return successor.VolumeWait == api.VolumeWait_VOLUME_WAIT_INCUMBENT && couldStart && incumbent.runs() && !isDown(successor.node)
 }
 
-func tookOver(successor *draft) bool { return successor.runs() || task.Complete(successor.Task) }
+func tookOver(successor *draft) bool { return successor.runs() || successor.hasDoneItsWork() }

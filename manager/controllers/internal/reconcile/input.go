@@ -48,6 +48,8 @@ type Cluster interface {
 	Unsupported(s *api.Service) string
 	// IsVolumeDrained reports whether tasks must stop using a cluster volume.
 	IsVolumeDrained(id string) bool
+	// IsAwaitedAsComplete reports whether another service waits for the completion of a service.
+	IsAwaitedAsComplete(s *api.Service) bool
 	// CanStillRun reports whether the secrets, configs and networks of an earlier spec still exist, and no other service has its ports.
 	CanStillRun(serviceID string, spec *api.TaskSpec, endpoint *api.EndpointSpec) bool
 }

@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/display"
 	"holdfast/internal/progress"
+	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
 
@@ -170,6 +171,9 @@ func (j judge) describeTask(id string) string {
 	}
 	if t.Status.Err == "" && t.Status.State <= api.TaskState_RUNNING {
 		return name + ": it did not start in time, or its node was lost"
+	}
+	if task.StoppedServing(t) {
+		return name + ": " + progress.EarlyExit(t)
 	}
 	return name + ": " + cmp.Or(t.Status.Err, "it ended in the state "+display.Word(t.Status.State))
 }

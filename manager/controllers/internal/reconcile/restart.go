@@ -55,7 +55,7 @@ func (s *serviceSpec) countAttempt(state *api.SlotState, t *draft, policy *api.R
 	}
 	// Attempts count all restarts. Crashes count only the failures in a row.
 	state.Crashes++
-	if task.Complete(t.Task) {
+	if t.hasDoneItsWork() {
 		state.Crashes = 0
 	}
 	state.NextStart = store.Timestamp(ended.Add(s.restartPause(policy, state.Crashes)))

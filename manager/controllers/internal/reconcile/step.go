@@ -54,5 +54,5 @@ func (v surveyor) works(t *draft, verdict *api.UpdateVerdict) bool {
 	// A task that exits with 0 and is started again may spend most of its time between two runs.
 	awaitsRestart := t.SlotState.Wait == api.SlotState_RESTART_DELAY && !task.Ended(t.Task)
 	betweenRuns := verdict != nil && awaitsRestart && t.SlotState.Crashes == 0
-	return task.Complete(t.Task) && !task.StoppedServing(t.Task) || betweenRuns
+	return t.hasDoneItsWork() || betweenRuns
 }

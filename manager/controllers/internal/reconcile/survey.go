@@ -184,8 +184,9 @@ func (v surveyor) countFirstTasks(found *survey, standings []standing) {
 			tooYoung++
 		}
 	}
-	// One new task must stay up for a while before others are replaced, so that a version that fails soon does little harm.
-	if !oneHasStayedUp {
+	// One new task must stay up for a while before others are replaced, so that a version that fails soon does little harm. A rollback
+	// does not wait, because the tasks that it replaces may not work at all.
+	if !oneHasStayedUp && !v.rollout.rollback {
 		found.busy += tooYoung
 	}
 }
