@@ -26,16 +26,8 @@ func compare(s *scenario, ours, swarm world.Result, allowed []difference) verdic
 	if swarm.Failure != "" {
 		return verdict{faults: []string{"SwarmKit: " + swarm.Failure}}
 	}
-	before := map[string]*situation{}
-	for i, p := range s.periods {
-		for _, service := range slices.Sorted(maps.Keys(p.specs)) {
-			c := &situation{
-				spec: p.specs[service], steps: p.steps, images: s.images,
-				ours: ours.Periods[i][service], swarm: swarm.Periods[i][service], before: before[service],
-			}
-			before[service] = c
-			v.judge(fmt.Sprintf("period %d, %s", i+1, service), c, allowed)
-		}
+	for c := range situations(s, ours, swarm) {
+		v.judge(fmt.Sprintf("period %d, %s", c.period+1, c.spec.Annotations.Name), c, allowed)
 	}
 	for _, name := range s.differs {
 		if !v.used[name] {

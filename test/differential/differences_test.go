@@ -66,6 +66,14 @@ func inRestarts() []difference {
 			}
 			return c.has("start"), b
 		}},
+		{"exit-0-is-confirmed", explanation{
+			when:  "A new task exits with code 0, and so fails its update.",
+			swarm: "Fails the update immediately.",
+			ours:  "Fails it two seconds later, because a machine that shuts down stops its containers before its engine.",
+		}, func(c *situation) (bool, bounds) {
+			exitsWithZero := c.image().Graceful || c.image().Run > 0 && c.image().Exit == 0
+			return c.updates() && exitsWithZero, bounds{world.UpdatedAt: later(2)}
+		}},
 		{"one-copy", explanation{
 			when: "The update order is stop-first, and the previous task in a slot is still stopping.",
 			swarm: "Waits at most a minute, and then starts the next task. Scaling, a second update, an eviction or a leader " +
@@ -133,7 +141,7 @@ func inHistory() []difference {
 func inUpdates() []difference {
 	return []difference{
 		{"first-tasks-are-monitored", explanation{
-			when:  "An update has several batches.",
+			when:  "An update has several batches, and is not a rollback.",
 			swarm: "Continues as soon as the first new tasks are running.",
 			ours:  "Waits until the first new tasks have stayed up for the monitor period, but at most 30 seconds.",
 		}, func(c *situation) (bool, bounds) {
@@ -141,7 +149,8 @@ func inUpdates() []difference {
 			if c.failsSoon() { // none outlasts the monitor period, so each batch is the first
 				wait = later(c.slots() * c.image().Run)
 			}
-			return c.inBatches() && c.monitor() > c.updateDelay(), bounds{world.StartedAt: wait, world.EndedAt: wait, world.UpdatedAt: wait}
+			waits := c.inBatches() && !c.has("rollback") && c.monitor() > c.updateDelay()
+			return waits, bounds{world.StartedAt: wait, world.EndedAt: wait, world.UpdatedAt: wait}
 		}},
 		{"completes-sooner", explanation{
 			when:  "An update has a delay.",
@@ -185,11 +194,11 @@ func inUpdates() []difference {
 			return c.updates() && c.config().Order == api.UpdateConfig_START_FIRST && c.has("elect", "exit"), b
 		}},
 		{"start-first-keeps-the-first-batch", explanation{
-			when:  "The first new tasks of a start-first update are running.",
+			when:  "The first new tasks of a start-first update are running, and share no writable volume with the old ones.",
 			swarm: "Stops their old tasks immediately, and so loses them if the new tasks exit.",
 			ours:  "Keeps the old tasks until the new ones have stayed up for the monitor period, but at most 30 seconds.",
 		}, func(c *situation) (bool, bounds) {
-			if !c.updates() || c.spec.Update.GetOrder() != api.UpdateConfig_START_FIRST {
+			if !c.updates() || c.spec.Update.GetOrder() != api.UpdateConfig_START_FIRST || c.hasVolume() {
 				return false, nil
 			}
 			b := bounds{world.EndedAt: later(min(c.monitor(), 30))}
@@ -234,12 +243,12 @@ func inUpdateStatus() []difference {
 				bounds{world.Update: instead("completed", "paused"), world.UpdatedAt: later(c.monitor())}
 		}},
 		{"exit-0-is-no-failure", explanation{
-			when: "A new task exits with code 0, and the restart condition is `none`. Or the condition is `on-failure`, and the " +
-				"service publishes no port.",
+			when: "A new task exits with code 0, and is not restarted. Its service runs to an end, and " +
+				"[is not a server](orchestration.md#rolling-updates).",
 			swarm: "Fails the update.",
 			ours:  "Completes the update.",
 		}, func(c *situation) (bool, bounds) {
-			return c.updates() && c.image().Run > 0 && c.image().Exit == 0 && !c.restarts(api.RestartPolicy_ANY),
+			return c.updates() && c.image().Run > 0 && c.image().Exit == 0 && !c.restarts(api.RestartPolicy_ANY) && !c.wasServer(),
 				bounds{world.Update: instead("completed", "paused")}
 		}},
 	}
@@ -365,7 +374,7 @@ func inHeldUpdates() []difference {
 		{"held-updates-do-not-spread", explanation{
 			when:  "A service with a paused update and old tasks is scaled, or one of its old tasks ends.",
 			swarm: "Creates the new task with the new spec. Scaling also resumes the update.",
-			ours:  "Creates the new task with the spec from before the update, and leaves the update paused.",
+			ours:  "Creates the new task with the spec from before the update, and does not resume the update.",
 		}, func(c *situation) (bool, bounds) {
 			if c.before == nil || c.before.ours[world.Update] != "paused" || c.updates() {
 				return false, nil

@@ -9,13 +9,19 @@
 // SwarmKit breaks ties by map order and random IDs, so it can have several outcomes. Ours must match one of them: after a mismatch,
 // SwarmKit plays again. Ours plays only once.
 //
+// A second judge, in outcome_test.go, asks only whether users are worse off than on Swarm. No difference excuses that, except for the few
+// trade-offs in tradeoffs_test.go. It plays the default specs of Dokploy and CapRover, and a matrix of programs, settings and what users do
+// next: a fixed sample of it, or all of it in make soak.
+//
+//	go test ./test/differential -run 'TestOutcomesOfMatrix/^8962$' -cells 100000 -v -trace-tasks
+//
 // # Scripts
 //
 // A script has one step on each line. It has the nodes n1, n2 and n3, unless its first step is "node". Only "wait" and "observe" take time.
 //
 //	scenario TITLE                      begins a script
 //	node NAME [cpus=4] [LABEL=VALUE]…   an engine joins
-//	image NAME [OPTION]…                pull=, missing, health=, run=, exit=, stop=: see world.Image; other images just run
+//	image NAME [OPTION]…                such as pull=3s, missing or locks: see world.Image; other images just run
 //	create SERVICE [OPTION]…            options are named after those of docker service create: see spec_test.go
 //	update SERVICE [OPTION]…            changes the spec that the script last sent, as Docker's API does
 //	rollback|remove SERVICE

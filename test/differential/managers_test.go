@@ -13,6 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/progress"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
@@ -37,9 +38,9 @@ type managers struct {
 	services map[string]string // IDs by name
 	sessions map[string]*session
 
-	listed  uint64 // the revision of the following
-	tasks   []world.Task
-	updates map[string]string
+	listed uint64 // the revision of the following
+	tasks  []world.Task
+	shown  map[string]world.Service
 }
 
 func playOurs(t *testing.T, s *scenario) (result world.Result) {
@@ -192,34 +193,49 @@ func changeNode(tx *store.Tx, s world.Step) error {
 	return err
 }
 
-func (m *managers) List() (tasks []world.Task, updates map[string]string, err error) {
+func (m *managers) List() (tasks []world.Task, services map[string]world.Service, err error) {
 	if revision := m.store.Root().Revision(); revision != m.listed { // most ticks change nothing
 		m.listed, err = revision, m.refresh()
 	}
-	return m.tasks, m.updates, err
+	return m.tasks, m.shown, err
 }
 
-// refresh lists the tasks and updates as Docker's clients see them.
+// refresh lists the tasks and services as Docker's clients see them.
 func (m *managers) refresh() error {
 	services, errServices := m.control.ListServices(m.t.Context(), &api.ListServicesRequest{})
 	tasks, errTasks := m.control.ListTasks(m.t.Context(), &api.ListTasksRequest{})
-	m.tasks, m.updates = nil, map[string]string{}
+	upToDate, errUpToDate := m.control.ListTasks(m.t.Context(), &api.ListTasksRequest{Filters: &api.ListTasksRequest_Filters{UpToDate: true}})
+	m.tasks, m.shown = nil, map[string]world.Service{}
 	for _, s := range services.GetServices() {
-		if s.UpdateStatus != nil {
-			m.updates[s.Spec.Annotations.Name] = s.UpdateStatus.State.String()
+		shown := world.Service{
+			IsReplicated: s.Spec.GetReplicated() != nil, Replicas: int(s.Spec.GetReplicated().GetReplicas()),
+			Monitor: int(s.Spec.Update.GetMonitor().GetSeconds()),
 		}
+		if status := s.UpdateStatus; status != nil && !progress.IsDismissed(status) { // as package dockerview does
+			shown.Update = status.State.String()
+		}
+		for _, t := range upToDate.GetTasks() {
+			if t.ServiceID == s.ID {
+				shown.UpToDate = append(shown.UpToDate, neutral(t))
+			}
+		}
+		m.shown[s.Spec.Annotations.Name] = shown
 	}
 	for _, t := range tasks.GetTasks() {
 		m.tasks = append(m.tasks, neutral(t))
 	}
-	return errors.Join(errServices, errTasks)
+	return errors.Join(errServices, errTasks, errUpToDate)
 }
 
 func neutral(t *api.Task) world.Task {
 	c := t.Spec.GetContainer()
-	return world.Task{
+	n := world.Task{
 		ID: t.ID, Service: t.ServiceAnnotations.Name, Node: t.NodeID, Image: c.GetImage(), Grace: int(c.GetStopGracePeriod().GetSeconds()),
-		Number: t.Slot, Global: t.ServiceAnnotations.Labels[world.GlobalLabel] != "",
+		Number: t.Slot, Global: t.ServiceAnnotations.Labels[world.GlobalLabel] != "", HealthCheck: c.GetHealthcheck() != nil,
 		Desired: world.State(t.DesiredState), State: world.State(t.Status.State),
 	}
+	for _, mount := range c.GetMounts() {
+		n.Volume = mount.Source
+	}
+	return n
 }

@@ -24,7 +24,23 @@ node that no longer meets the placement constraints.
 |---|---|---|---|
 `
 
-// TestReference checks that the manual shows the list of differences.
+const tradeOffsHead = `
+## Trade-offs
+
+A second test updates programs that behave like real ones, with Swarm's settings, and checks that you are no worse off than on Swarm:
+
+* If Swarm ends with all tasks healthy, or on a new version that works, so does Holdfast.
+* If Swarm fails an update that leaves a server without its tasks, Holdfast does not report success.
+* Tasks serve for at least as long, and two containers write to one volume for at most as long. Each replaced task may cost a second.
+* A docker command that does what it was asked on Swarm, and exits with 0, also exits with 0 here.
+
+The test allows only these exceptions. None of them allows a false success.
+
+| name | what you gain | what it can cost |
+|---|---|---|
+`
+
+// TestReference checks that the manual shows the lists of differences and trade-offs.
 func TestReference(t *testing.T) {
 	var page strings.Builder
 	page.WriteString(referenceHead)
@@ -33,6 +49,10 @@ func TestReference(t *testing.T) {
 			t.Errorf("the explanation of %s is incomplete", d.name)
 		}
 		fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", d.name, d.when, d.swarm, d.ours)
+	}
+	page.WriteString(tradeOffsHead)
+	for _, trade := range tradeOffs() {
+		fmt.Fprintf(&page, "| `%s` | %s | %s |\n", trade.name, trade.gain, trade.cost)
 	}
 	reference.CheckText(t, page.String(), "../../docs/reference/orchestrator-differences.md")
 }

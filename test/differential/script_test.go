@@ -171,13 +171,17 @@ func nodeOption(s *world.Step, key, value string) (err error) {
 }
 
 func imageOption(i *world.Image, key, value string) (err error) {
-	switch field := map[string]*int{"pull": &i.Pull, "health": &i.Health, "run": &i.Run, "stop": &i.Stop}[key]; {
-	case field != nil:
-		*field, err = seconds(value)
+	times := map[string]*int{"pull": &i.Pull, "health": &i.Health, "run": &i.Run, "stop": &i.Stop, "boot": &i.Boot, "hangs": &i.Hangs}
+	traits := map[string]*bool{
+		"missing": &i.Missing, "never-serves": &i.NeverServes, "graceful": &i.Graceful, "locks": &i.Locks, "fails-once": &i.FailsOnce,
+	}
+	switch {
+	case times[key] != nil:
+		*times[key], err = seconds(value)
+	case traits[key] != nil:
+		*traits[key] = true
 	case key == "exit":
 		i.Exit, err = strconv.Atoi(value)
-	case key == "missing":
-		i.Missing = true
 	default:
 		err = errOption
 	}

@@ -2,6 +2,8 @@ package differential
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,11 +14,30 @@ import (
 
 // situation is one service in one period. Its methods are the preconditions of differences.
 type situation struct {
+	period      int              // counted from 0
 	spec        *api.ServiceSpec // the last one that the script has sent
 	steps       []world.Step
 	images      map[string]world.Image
 	ours, swarm world.Observation
 	before      *situation // the previous period, or nil
+}
+
+// situations returns those of a scenario, in the order of their periods.
+func situations(s *scenario, ours, swarm world.Result) iter.Seq[*situation] {
+	return func(yield func(*situation) bool) {
+		before := map[string]*situation{}
+		for i, p := range s.periods {
+			for _, service := range slices.Sorted(maps.Keys(p.specs)) {
+				before[service] = &situation{
+					period: i, spec: p.specs[service], steps: p.steps, images: s.images,
+					ours: ours.Periods[i][service], swarm: swarm.Periods[i][service], before: before[service],
+				}
+				if !yield(before[service]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // count returns how many steps of the period have one of the verbs. Those for other services do not count.

@@ -98,6 +98,11 @@ func taskOption(t *api.TaskSpec, key, value string) (err error) {
 		c.StopGracePeriod, err = duration(value)
 	case "volume":
 		c.Mounts = []*api.Mount{{Type: api.Mount_VOLUME, Source: value, Target: "/data"}}
+	case "health-check":
+		c.Healthcheck = &api.HealthConfig{
+			Test: []string{"CMD", "check"}, Retries: world.CheckRetries,
+			Interval: &types.Duration{Seconds: world.CheckInterval}, StartPeriod: &types.Duration{Seconds: world.CheckStartPeriod},
+		}
 	case "constraint":
 		t.Placement.Constraints = strings.Fields(value) // none if it is empty
 	case "spread":

@@ -5,16 +5,6 @@ import (
 	"slices"
 )
 
-// Image says how the containers of an image behave. Times are in seconds. The zero value starts and stops at once, and runs for ever.
-type Image struct {
-	Pull    int  // the time in PREPARING
-	Missing bool // the pull fails, so the task is rejected
-	Health  int  // the time in STARTING
-	Run     int  // the time from the start to the exit, or 0 for never
-	Exit    int  // the exit code
-	Stop    int  // the time from SIGTERM to the exit; the grace period limits it
-}
-
 // engine is a Docker Engine. It works each task up to its desired state, also while it is cut off from the managers.
 type engine struct {
 	world      *world
@@ -31,6 +21,8 @@ type container struct {
 	image                          Image
 	alive                          bool // it has a process
 	stopping                       bool
+	hasLock                        bool
+	seemsToRun                     bool // an engine reports RUNNING before COMPLETE, even if the container never was healthy
 	removed                        bool // the managers no longer list it
 	pulledAt, startedAt, stoppedAt int
 	reported                       State
@@ -101,9 +93,16 @@ func (e *engine) receive() {
 
 func (e *engine) report() error {
 	for _, c := range e.containers {
-		if e.connected && !c.removed && c.State != c.reported {
-			c.reported = c.State
-			if err := e.world.managers.Report(e.join.Name, c.ID, c.State); err != nil {
+		if !e.connected || c.removed || c.State == c.reported {
+			continue
+		}
+		states := []State{c.State}
+		if c.seemsToRun {
+			states = []State{Running, c.State}
+		}
+		c.reported, c.seemsToRun = c.State, false
+		for _, state := range states {
+			if err := e.world.managers.Report(e.join.Name, c.ID, state); err != nil {
 				return err
 			}
 		}
@@ -125,11 +124,11 @@ func (e *engine) work(c *container) {
 			e.end(c, Shutdown)
 		}
 	case c.alive && c.image.Run > 0 && now >= c.startedAt+c.image.Run:
-		if c.image.Exit == 0 && c.State == Running {
-			e.end(c, Complete)
-		} else {
-			e.end(c, Failed)
-		}
+		e.exit(c, c.image.Exit == 0)
+	case c.isUnhealthy(now): // the engine reports only the exit code, and not that it has sent SIGTERM
+		e.exit(c, c.image.Graceful)
+	case !e.lock(c):
+		e.exit(c, false)
 	default:
 		e.advance(c)
 	}
@@ -148,13 +147,23 @@ func (e *engine) advance(c *container) {
 		}
 	}
 	if c.State == Ready && c.Desired >= Running {
-		c.State, c.alive, c.startedAt = Starting, true, now
+		e.begin(c)
 		e.world.homes[c.name()] = cmp.Or(e.world.homes[c.name()], c.Node)
 		p.starts[c.slot()]++
 		p.startedAt = append(p.startedAt, now-e.world.began)
 	}
-	if c.State == Starting && now >= c.startedAt+c.image.Health {
+	passesCheck := !c.HealthCheck || c.works(now)
+	if c.State == Starting && now >= c.startedAt+c.image.Health && passesCheck {
 		c.State = Running
+	}
+}
+
+func (e *engine) exit(c *container, withZero bool) {
+	if withZero {
+		c.seemsToRun = c.State == Starting
+		e.end(c, Complete)
+	} else {
+		e.end(c, Failed)
 	}
 }
 

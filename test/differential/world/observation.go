@@ -43,6 +43,9 @@ type period struct {
 	renewed                       map[string]bool // by slot
 	startedAt, endedAt, updatedAt []int
 	update                        string
+
+	outcome Outcome
+	command *Command // the last one, or nil
 }
 
 func newPeriod(available int, update string) *period {
@@ -67,14 +70,18 @@ func (w *world) see(t Task) {
 }
 
 // sample looks at the cluster after a tick.
-func (w *world) sample(tasks []Task, updates map[string]string) {
+func (w *world) sample(tasks []Task, services map[string]Service) {
 	for _, t := range tasks {
 		w.see(t)
 	}
 	for service, p := range w.periods {
 		copies, available := w.count(service)
 		p.copies, p.available = max(p.copies, copies), min(p.available, available)
-		if update := cmp.Or(strings.ToLower(updates[service]), NoUpdate); update != p.update {
+		w.measure(service, &p.outcome)
+		if p.command != nil {
+			p.command.poll(services[service], w.now+1)
+		}
+		if update := cmp.Or(strings.ToLower(services[service].Update), NoUpdate); update != p.update {
 			p.update, p.updatedAt = update, nil
 			if strings.HasSuffix(update, "completed") || strings.HasSuffix(update, "paused") {
 				p.updatedAt = []int{w.now - w.began}
@@ -97,8 +104,8 @@ func (w *world) count(service string) (copies, available int) {
 	return copies, len(healthy)
 }
 
-func (w *world) endPeriod(tasks []Task) {
-	all := map[string]Observation{}
+func (w *world) endPeriod(tasks []Task, services map[string]Service) {
+	all, outcomes := map[string]Observation{}, map[string]Outcome{}
 	for service, p := range w.periods {
 		var images, current, history []string
 		nodes, strayed := map[string]int{}, 0
@@ -124,9 +131,11 @@ func (w *world) endPeriod(tasks []Task) {
 			Containers: list(images...), Spread: list(slices.Collect(maps.Values(nodes))...), Strayed: list(strayed),
 			Tasks: list(current...), History: list(history...), Update: p.update, UpdatedAt: list(p.updatedAt...),
 		}
+		outcomes[service] = w.conclude(service, p, services[service])
 		_, available := w.count(service)
 		w.periods[service] = newPeriod(available, p.update)
 	}
+	w.result.Outcomes = append(w.result.Outcomes, outcomes)
 	w.result.Periods, w.began = append(w.result.Periods, all), w.now
 }
 

@@ -39,7 +39,9 @@ type Task struct {
 	Number                   uint64 // of its slot
 	Global                   bool   // its node stands for its slot
 	Desired, State           State
-	Grace                    int // the stop grace period in seconds
+	Grace                    int    // the stop grace period in seconds
+	Volume                   string // the name of its writable local volume, or ""
+	HealthCheck              bool   // its spec has one
 }
 
 // GlobalLabel is a label that global services and global jobs have. A task does not tell its mode otherwise, since SwarmKit numbers the

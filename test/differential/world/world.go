@@ -26,8 +26,8 @@ type Managers interface {
 	Assignments(node string) ([]Task, bool)
 	// Report sends the state of a task.
 	Report(node, task string, state State) error
-	// List returns all tasks as Docker's clients see them, and the state of each service's update by the service's name.
-	List() (tasks []Task, updates map[string]string, err error)
+	// List returns all tasks as Docker's clients see them, and the services by their names.
+	List() (tasks []Task, services map[string]Service, err error)
 }
 
 // Step is one line of a script. The package differential describes the verbs.
@@ -46,6 +46,8 @@ type Step struct {
 type Result struct {
 	// Periods has an element for each step "observe", with what was seen of each service since the previous one.
 	Periods []map[string]Observation
+	// Outcomes has an element for each period, too.
+	Outcomes []map[string]Outcome
 	// Trace lists the changes of tasks and updates, for the reader of a failed test.
 	Trace []string
 	// Failure says why the scenario could not be played to its end.
@@ -53,23 +55,25 @@ type Result struct {
 }
 
 type world struct {
-	managers  Managers
-	now       int
-	images    map[string]Image
-	engines   []*engine
-	named     map[string]*engine // by name and by alias
-	periods   map[string]*period // by service
-	firstSeen map[string]*period // by service and image
-	began     int                // when the current period began
-	traced    map[string]Task    // each task as it was last seen
-	homes     map[string]string  // the node where each slot first ran
-	result    Result
+	managers   Managers
+	now        int
+	images     map[string]Image
+	engines    []*engine
+	named      map[string]*engine // by name and by alias
+	periods    map[string]*period // by service
+	firstSeen  map[string]*period // by service and image
+	began      int                // when the current period began
+	traced     map[string]Task    // each task as it was last seen
+	homes      map[string]string  // the node where each slot first ran
+	hasStarted map[string]bool    // by image
+	result     Result
 }
 
 // Play runs the steps of a scenario. It sleeps, so call it in a synctest bubble.
 func Play(steps []Step, m Managers) Result {
 	w := &world{managers: m, images: map[string]Image{}, named: map[string]*engine{}, homes: map[string]string{}}
 	w.periods, w.firstSeen, w.traced = map[string]*period{}, map[string]*period{}, map[string]Task{}
+	w.hasStarted = map[string]bool{}
 	for _, s := range steps {
 		if err := w.step(s); err != nil {
 			w.result.Failure = fmt.Sprintf("%s %s at %d s: %v", s.Verb, s.Name, w.now, err)
@@ -105,6 +109,9 @@ func (w *world) step(s Step) error {
 		}
 	case "cut", "heal", "stop", "kill", "start", "drain", "pause", "activate", "label", "remove-node":
 		return w.nodeStep(s)
+	}
+	if s.Spec != nil {
+		return w.command(s)
 	}
 	return w.managers.Do(s)
 }
@@ -182,14 +189,14 @@ func (w *world) pass(s Step) error {
 		}
 		// A tick is slightly longer than a second. Otherwise a timer of whole seconds would race with a later tick.
 		time.Sleep(700*time.Millisecond + 10*time.Microsecond)
-		tasks, updates, err := w.managers.List()
+		tasks, services, err := w.managers.List()
 		if err != nil {
 			return err
 		}
-		w.sample(tasks, updates)
+		w.sample(tasks, services)
 		w.now++
 		if s.Verb == "observe" && i == s.Number-1 {
-			w.endPeriod(tasks)
+			w.endPeriod(tasks, services)
 		}
 	}
 	return nil

@@ -36,9 +36,9 @@ type managers struct {
 	dispatcher
 
 	proposer *proposer
-	listed   uint64 // the index at which tasks and updates were read
+	listed   uint64 // the index at which tasks and shown were read
 	tasks    []world.Task
-	updates  map[string]string
+	shown    map[string]world.Service
 }
 
 // proposer commits at once. Without one, the store would set no versions and no times.
@@ -179,9 +179,9 @@ func (m *managers) changeNode(id string, change func(*api.Node)) {
 	}))
 }
 
-func (m *managers) List() ([]world.Task, map[string]string, error) {
+func (m *managers) List() ([]world.Task, map[string]world.Service, error) {
 	m.refresh()
-	return m.tasks, m.updates, nil
+	return m.tasks, m.shown, nil
 }
 
 // refresh reads the store if it has changed. Each read copies all objects, and most ticks change none.
@@ -189,22 +189,36 @@ func (m *managers) refresh() {
 	if m.listed == m.proposer.index.Load() {
 		return
 	}
-	m.listed, m.tasks, m.updates = m.proposer.index.Load(), nil, map[string]string{}
-	m.store.View(func(tx store.ReadTx) {
-		for name, id := range m.services {
-			if s := store.GetService(tx, id); s != nil && s.UpdateStatus != nil {
-				m.updates[name] = s.UpdateStatus.State.String()
-			}
+	m.listed, m.tasks, m.shown = m.proposer.index.Load(), m.listTasks(nil), map[string]world.Service{}
+	services, err := m.control.ListServices(m.t.Context(), &api.ListServicesRequest{})
+	must(err)
+	for _, s := range services.Services {
+		shown := world.Service{UpToDate: m.listTasks(&api.ListTasksRequest_Filters{ServiceIDs: []string{s.ID}, UpToDate: true})}
+		if replicated := s.Spec.GetReplicated(); replicated != nil {
+			shown.IsReplicated, shown.Replicas = true, int(replicated.Replicas) //nolint:gosec // scripts have small numbers
+			shown.Monitor = int(s.Spec.Update.Monitor.Seconds)
 		}
-		found, err := store.FindTasks(tx, store.All)
-		must(err)
-		for _, t := range found {
-			c := t.Spec.GetContainer()
-			m.tasks = append(m.tasks, world.Task{
-				ID: t.ID, Service: t.ServiceAnnotations.Name, Node: t.NodeID, Image: c.Image, Grace: int(c.StopGracePeriod.GetSeconds()),
-				Number: t.Slot, Global: t.ServiceAnnotations.Labels[world.GlobalLabel] != "",
-				Desired: world.State(t.DesiredState), State: world.State(t.Status.State),
-			})
+		if s.UpdateStatus != nil {
+			shown.Update = s.UpdateStatus.State.String()
 		}
-	})
+		m.shown[s.Spec.Annotations.Name] = shown
+	}
+}
+
+func (m *managers) listTasks(filters *api.ListTasksRequest_Filters) (all []world.Task) {
+	found, err := m.control.ListTasks(m.t.Context(), &api.ListTasksRequest{Filters: filters})
+	must(err)
+	for _, t := range found.Tasks {
+		c := t.Spec.GetContainer()
+		n := world.Task{
+			ID: t.ID, Service: t.ServiceAnnotations.Name, Node: t.NodeID, Image: c.Image, Grace: int(c.StopGracePeriod.GetSeconds()),
+			Number: t.Slot, Global: t.ServiceAnnotations.Labels[world.GlobalLabel] != "", HealthCheck: c.Healthcheck != nil,
+			Desired: world.State(t.DesiredState), State: world.State(t.Status.State),
+		}
+		for _, mount := range c.Mounts {
+			n.Volume = mount.Source
+		}
+		all = append(all, n)
+	}
+	return all
 }
