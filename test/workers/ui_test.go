@@ -136,6 +136,8 @@ func TestPageRights(t *testing.T) {
 	f.change("secret", "create", "gone", f.write("gone", data))
 	f.change("secret", "rm", "gone")
 	f.change("cluster", "token", "--rotate", "worker")
+	// The pattern includes the attribute, because the views also have IDs in quotes, and an ID can begin with "do".
+	actionOrLogs := regexp.MustCompile(`(href|action)="(do|logs)["?]`)
 	for _, viewer := range []bool{false, true} {
 		file := filepath.Join(t.TempDir(), "user.pem")
 		f.change("cluster", "client-cert", fmt.Sprint("--read-only=", viewer), "--file", file, "user")
@@ -149,7 +151,7 @@ func TestPageRights(t *testing.T) {
 				}
 			}
 			showsLines = showsLines || strings.Contains(v.HTML, "config-of-")
-			actions += strings.Count(v.HTML, `"do`) + strings.Count(v.HTML, `"logs?`)
+			actions += len(actionOrLogs.FindAllString(v.HTML, -1))
 		}
 		if viewer != (actions == 0) || viewer == showsLines {
 			t.Errorf("viewer: %v; the views have %d actions and links to logs; they show the lines of configs: %v", viewer, actions, showsLines)
