@@ -144,7 +144,7 @@ integration: ## Run only the tests in test/, in their short form.
 	@./scripts/test integration
 
 .PHONY: stress
-stress: ## Repeat the short package tests on a busy machine for STRESS (default 10m), and list those that fail.
+stress: ## Search the short package tests for rare failures for STRESS (default 10m). SEARCH=ids, delays or load selects one search.
 	@STRESS=$(STRESS) ./scripts/test stress
 
 .PHONY: stress-processes
