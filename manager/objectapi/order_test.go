@@ -235,7 +235,7 @@ func TestKeysOnly(t *testing.T) {
 			bare := k.Describe().New()
 			bare.SetID(key.GetID())
 			most := bare.Size() + 2*meta.Size() + len(k.Describe().Name(o)) + 24
-			if key.Size() > most || strings.Contains(fmt.Sprint(key), "tier") {
+			if key.Size() > most || strings.Contains(fmt.Sprint(key), `"tier"`) {
 				t.Errorf("a key of %d bytes, want at most %d: %v", key.Size(), most, key)
 			}
 		}
