@@ -235,6 +235,9 @@ func TestStateIsEncrypted(t *testing.T) {
 			return err
 		}
 		data, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) { // the manager is running, and has renamed a temporary file since the directory was read
+			return nil
+		}
 		files++
 		for _, canary := range []string{secret, token} {
 			for _, form := range []string{
