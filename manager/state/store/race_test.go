@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -48,6 +49,8 @@ func TestConcurrentUse(t *testing.T) {
 					t.Error(err)
 					return
 				}
+				// The readers never block. Without this, a writer that has waited must then wait for a whole time slice of each reader.
+				runtime.Gosched()
 			}
 		})
 	}
