@@ -20,6 +20,10 @@ import (
 const (
 	// busyFactor and idleFactor say how many times --timeout a service may stay as it is, while an engine works on a task and otherwise.
 	busyFactor, idleFactor = 10, 2
+
+	// completionGrace is how long the managers get to record that an update is complete, once its tasks have stayed up. It is limited because
+	// an update with a long delay completes much later.
+	completionGrace = time.Second
 )
 
 // service is a service that is being waited for, with its tasks.
@@ -37,6 +41,7 @@ type service struct {
 	moved       time.Time // when something about it last changed
 	needs       time.Time // when something about the services that it depends on last changed
 	waits       bool      // for one of them, which ctl waits for, too
+	completes   bool      // its tasks have stayed up, and only the managers' record of that is missing
 	over        bool
 	err         error // why it is over, if it does not run as wanted
 }
@@ -86,9 +91,8 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 			WithHint("to try again: ctl service rebalance %s", s.name))
 		return now
 	}
-	updating := s.scaled && !progress.IsPaused(s.now.UpdateStatus) // the update monitors the tasks, and keeps changing them
-	if stable := s.moved.Add(progress.Stay(s.now, c)); now.Before(stable) && !updating {
-		return stable
+	if end := s.monitoredUntil(now, c); now.Before(end) {
+		return end
 	}
 	if s.wasRolledBack() {
 		s.fail(nodes, "its update was rolled back")
@@ -96,6 +100,28 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	}
 	s.end(nil)
 	return now
+}
+
+// monitoredUntil returns when tasks that are as wanted have stayed up for long enough.
+func (s *service) monitoredUntil(now time.Time, c progress.Count) time.Time {
+	status := s.now.UpdateStatus
+	if s.scaled && !progress.IsPaused(status) { // the update monitors the tasks, and keeps changing them
+		return now
+	}
+	stable := s.moved.Add(progress.Stay(s.now, c))
+	// The managers' monitor period ends at the same moment. If the user's next change overtook their record, this version would never
+	// count as rolled out, and an abort of that change would go back past it.
+	s.completes = !now.Before(stable) && progress.IsUnfinished(status) && !progress.IsPaused(status)
+	if s.completes {
+		return stable.Add(completionGrace)
+	}
+	return stable
+}
+
+// isCompletedBy reports whether a change of the service is the record that is waited for, so that the monitor period need not begin again.
+func (s *service) isCompletedBy(changed *api.Service) bool {
+	state := changed.UpdateStatus.GetState()
+	return s.completes && (state == api.UpdateStatus_COMPLETED || state == api.UpdateStatus_ROLLBACK_COMPLETED)
 }
 
 // wasRolledBack reports whether the change that is waited for was taken back. The rollback of a stack looks like any other update, except

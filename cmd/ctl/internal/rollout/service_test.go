@@ -43,3 +43,36 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+// The monitor periods of ctl and of the managers end together. Waiting ends when the managers have recorded that, or soon without it.
+func TestWaitsForTheRecordOfCompletion(t *testing.T) {
+	const monitor = 5 * time.Second
+	withState := func(state api.UpdateStatus_UpdateState) *api.Service {
+		s := web(1)
+		s.UpdateStatus = &api.UpdateStatus{State: state}
+		return s
+	}
+	for name, c := range map[string]struct {
+		before, after *api.Service // after is nil if the managers record nothing
+		ends          time.Duration
+	}{
+		"update":    {withState(api.UpdateStatus_UPDATING), withState(api.UpdateStatus_COMPLETED), time.Millisecond},
+		"rollback":  {withState(api.UpdateStatus_ROLLBACK_STARTED), withState(api.UpdateStatus_ROLLBACK_COMPLETED), time.Millisecond},
+		"no record": {withState(api.UpdateStatus_UPDATING), nil, completionGrace},
+	} {
+		s := newService(c.before.ID, 0)
+		w, began := &waiter{services: map[string]*service{c.before.ID: s}}, s.moved
+		w.set(c.before, false, began)
+		s.tasks["a"] = newTask("a", 1, running)
+		if s.judge(began.Add(monitor), nil, time.Minute); s.over {
+			t.Errorf("%s: waiting ends before the managers have completed the update", name)
+		}
+		end := began.Add(monitor + c.ends)
+		if c.after != nil {
+			w.set(c.after, false, end)
+		}
+		if s.judge(end, nil, time.Minute); !s.over || s.err != nil {
+			t.Errorf("%s: waiting is over: %v, with the error %v", name, s.over, s.err)
+		}
+	}
+}

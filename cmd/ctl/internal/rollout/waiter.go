@@ -220,7 +220,9 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 		if s == nil {
 			return
 		}
-		s.moved = now
+		if !s.isCompletedBy(o) {
+			s.moved = now
+		}
 		if removed {
 			s.now = nil
 			return

@@ -259,7 +259,7 @@ func TestWait(t *testing.T) {
 				s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_ROLLBACK_STARTED, Message: "too many failures"}
 				c.change(s)
 			},
-			took: 55 * time.Second, err: "its update was rolled back; 1 of 1 tasks are running; too many failures",
+			took: 55*time.Second + completionGrace, err: "its update was rolled back; 1 of 1 tasks are running; too many failures",
 		},
 		"a rollback": {
 			play: func(c *cluster) {
@@ -267,7 +267,7 @@ func TestWait(t *testing.T) {
 				s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_ROLLBACK_STARTED}
 				c.has(s, newTask("a", 1, running))
 			},
-			took: 5 * time.Second,
+			took: 5*time.Second + completionGrace, // no manager completes it
 		},
 		"a service that is removed": {
 			play: func(c *cluster) {
