@@ -42,7 +42,9 @@ func TestRunningManagerRepairsItsFiles(t *testing.T) {
 	}
 	write("before")
 	for _, name := range []string{"raft", "node-id", "data-keys.json"} {
-		if err := os.RemoveAll(filepath.Join(m.StateDir, name)); err != nil {
+		// Move it away first. The manager may begin its repair at once, and RemoveAll fails if a directory gets new files.
+		lost := filepath.Join(m.StateDir, "lost")
+		if err := errors.Join(os.Rename(filepath.Join(m.StateDir, name), lost), os.RemoveAll(lost)); err != nil {
 			t.Fatal(err)
 		}
 	}
