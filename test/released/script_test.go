@@ -67,7 +67,7 @@ func rewrite(original []byte) *script {
 		default:
 			c := command{line: i + 1, text: found[4], code: expectedCode(found[2], found[3] != "")}
 			s.commands[c.line] = c
-			lines = append(lines, runCtl+withRevisionVariables(c.text)+found[5])
+			lines = append(lines, runCtl+withLongerTimeouts(withRevisionVariables(c.text))+found[5])
 			if name := found[6]; name != "" {
 				background[name] = c.line
 			} else {
@@ -98,6 +98,11 @@ func withRevisionVariables(args string) string {
 		flags += "|from|to" // elsewhere, these name versions or releases
 	}
 	return regexp.MustCompile(`(--(?:`+flags+`)) (\d\d?)( |$)`).ReplaceAllString(args, "$1 $$REVISION_$2$3")
+}
+
+// withLongerTimeouts replaces the timeouts that were chosen for a store in memory. A real manager on a busy machine may take longer.
+func withLongerTimeouts(args string) string {
+	return strings.NewReplacer("--timeout 500ms", "--timeout 3s", "--timeout 1s", "--timeout 3s").Replace(args)
 }
 
 func TestRewrite(t *testing.T) {
