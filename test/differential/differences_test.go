@@ -27,8 +27,8 @@ type explanation struct {
 
 // differences returns the list of all intended differences.
 func differences() []difference {
-	return slices.Concat(inRestarts(), inHistory(), inUpdates(), inUpdateStatus(), inFailedUpdates(), inStatusAfterFailures(),
-		inHeldUpdates(), inNodeLoss(), inMoves(), inJobs())
+	return slices.Concat(inRestarts(), inHistory(), inUpdates(), inStartFirstUpdates(), inUpdateStatus(), inFailedUpdates(),
+		inStatusAfterFailures(), inHeldUpdates(), inNodeLoss(), inMoves(), inJobs())
 }
 
 func inRestarts() []difference {
@@ -180,6 +180,11 @@ func inUpdates() []difference {
 			}
 			return c.updates() && (c.has("elect") || c.count("update") > 1), b
 		}},
+	}
+}
+
+func inStartFirstUpdates() []difference {
+	return []difference{
 		{"start-first-keeps-its-successor", explanation{
 			when: "In a start-first update, the new task is not yet healthy. Then a leader election occurs, or the old task " +
 				"crashes.",

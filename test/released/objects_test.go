@@ -102,7 +102,7 @@ func (r *run) read() state {
 	slices.SortStableFunc(all, func(a, b *holdfast.Object) int {
 		return cmp.Compare(a.Value().GetMeta().CreatedVersion.Index, b.Value().GetMeta().CreatedVersion.Index)
 	})
-	s.hasControllers = slices.ContainsFunc(all, func(o *holdfast.Object) bool { return o.GetCluster() != nil && o.GetCluster().Spec.Controllers })
+	s.hasControllers = slices.ContainsFunc(all, func(o *holdfast.Object) bool { return o.GetCluster().GetSpec().Controllers })
 
 	byName := map[string]map[string]any{}
 	for _, o := range all {

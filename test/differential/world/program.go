@@ -70,6 +70,7 @@ func (e *engine) lock(c *container) bool {
 	if !c.image.Locks || c.Volume == "" || !c.alive || c.hasLock || e.world.now < c.bootedAt() {
 		return true
 	}
-	c.hasLock = !slices.ContainsFunc(e.containers, func(other *container) bool { return other.alive && other.hasLock && other.Volume == c.Volume })
+	holdsLock := func(other *container) bool { return other.alive && other.hasLock && other.Volume == c.Volume }
+	c.hasLock = !slices.ContainsFunc(e.containers, holdsLock)
 	return c.hasLock
 }

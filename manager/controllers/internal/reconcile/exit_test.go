@@ -55,7 +55,8 @@ func TestResumedUpdateFailsAgainOnExitWithZero(t *testing.T) {
 	f.wantUpdate(api.UpdateStatus_PAUSED)
 
 	f.pass(time.Minute)
-	f.Service.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_UPDATING, Retrying: true, FirstStartedAt: f.Service.UpdateStatus.StartedAt}
+	began := f.Service.UpdateStatus.StartedAt
+	f.Service.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_UPDATING, Retrying: true, FirstStartedAt: began}
 	f.settle()
 	f.report("t4@a running", "t4 complete")
 	f.wantUpdate(api.UpdateStatus_PAUSED)
