@@ -10,7 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/gogo/protobuf/types"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"holdfast/api"
@@ -58,6 +60,8 @@ func startManager(t *testing.T, program string) *testcluster.Member {
 		}
 		return err
 	})
+	// The nodes that scripts create send no heartbeats, and must stay ready however long a script takes.
+	m.Cluster().Configure(func(spec *api.ClusterSpec) { spec.Dispatcher.HeartbeatPeriod = types.DurationProto(10 * time.Minute) })
 	return m
 }
 

@@ -140,7 +140,7 @@ func mutants() []mutant {
 		},
 		{
 			"start-first loses the good task", startFirst, "deploy:crash",
-			r + "handover.go", `h.isOnProbation(successor)`, false,
+			r + "handover.go", `h.isOnProbation(successor, incumbent)`, false,
 		},
 		{
 			"a due time runs twice", schedule, "wait:2m30s clock",
