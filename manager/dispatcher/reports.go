@@ -72,12 +72,26 @@ func (r *reports) begins(ctx context.Context, n *holdfast.NodeReport) error {
 
 // task reports the status of a task. Only the last one of each task is sent.
 func (r *reports) task(t *holdfast.TaskReport) {
+	r.taskInDueTime(t)
+	if t.Status.GetState() >= api.TaskState_RUNNING {
+		signal(r.awaited)
+	}
+}
+
+// taskInDueTime is like task, but never cuts short the wait for more reports.
+func (r *reports) taskInDueTime(t *holdfast.TaskReport) {
 	r.mu.Lock()
 	r.add(t)
 	r.mu.Unlock()
 	r.hurry()
-	if t.Status.GetState() >= api.TaskState_RUNNING {
-		signal(r.awaited)
+}
+
+// withdrawRunning drops the report that a task runs, unless it was sent already.
+func (r *reports) withdrawRunning(taskID string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.tasks[taskID].GetStatus().GetState() == api.TaskState_RUNNING {
+		delete(r.tasks, taskID)
 	}
 }
 

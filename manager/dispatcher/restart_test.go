@@ -65,6 +65,7 @@ func TestHowTasksEnd(t *testing.T) {
 		"several sessions":             {none, "running 1s start running reconnect 1s reconnect 143", orphaned},
 		"machine shuts down":           {none, "running 1s 143 1s start running missing", orphaned},
 		"machine shuts down, exit 0":   {onFailure, "running 1s 0 1s start 0", orphaned},
+		"shuts down while starting":    {onFailure, "starting 1s running 0 1s start 0", orphaned},
 		"stopped by hand":              {none, "running 1s 143", failed},
 		"stopped as the link breaks":   {none, "running 1s 143 reconnect 143", failed},
 		"exit just before a restart":   {none, "running 1s 1 start running missing", failed},
@@ -86,6 +87,25 @@ func TestHowTasksEnd(t *testing.T) {
 					t.Errorf("it is %v since %v, want %v", got.Status.State, got.EndedAt, c.want)
 				}
 			})
+		})
+	}
+}
+
+// In a start-first update, the state RUNNING of a task with a volume costs the task that it replaces.
+func TestTaskThatOnlySeemsToRun(t *testing.T) {
+	for _, condition := range []api.RestartPolicy_RestartCondition{api.RestartPolicy_ANY, api.RestartPolicy_ON_FAILURE} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t)
+			f.join("n")
+			f.assign("t", "n")
+			f.change("t", func(t *api.Task) {
+				t.Spec.Restart = &api.RestartPolicy{Condition: condition}
+				t.Spec.Runtime = &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "app", Mounts: []*api.Mount{{Source: "/srv"}}}}
+			})
+			f.play(strings.Fields("start 1m starting 1m running 20ms 0 5s"))
+			if got := f.task("t"); !task.Complete(got) || got.RunningAt != nil {
+				t.Errorf("with the condition %v, it is %v, and ran at %v", condition, got.Status.State, got.RunningAt)
+			}
 		})
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/task"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
 )
@@ -169,10 +170,17 @@ func (s *Server) passOn(own *session, t *api.Task, status *api.TaskStatus) {
 	if own.held[t.ID] {
 		return
 	}
+	// An engine reports RUNNING just before COMPLETE, even if the container never was healthy. If the task has a volume, RUNNING stops its
+	// predecessor in a start-first update. So that report waits for a moment, as in Swarm, and the end replaces it.
+	if status.State == api.TaskState_RUNNING && task.WriteToSameVolume(&t.Spec, &t.Spec) {
+		s.reports.taskInDueTime(report)
+		return
+	}
 	if !mayBeShutdown(t, status) {
 		s.reports.task(report)
 		return
 	}
+	s.reports.withdrawRunning(t.ID)
 	own.held[t.ID] = true
 	time.AfterFunc(shutdownTime, func() {
 		s.mu.Lock()
