@@ -102,6 +102,8 @@ func TestOutcomesOnPlatforms(t *testing.T) {
 		{"Dokploy", dokploy},
 		{"Dokploy with a volume", dokploy + " volume=data"},
 		{"Dokploy with a health check", dokploy + " health-check"},
+		{"Dokploy with both", dokploy + " volume=data health-check"},
+		{"Dokploy with both and on-failure", dokploy + " volume=data health-check restart-condition=on-failure"},
 		{"CapRover", "update-order=start-first"},
 		{"CapRover with a volume", "volume=data"},
 	} {
