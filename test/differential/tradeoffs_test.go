@@ -72,15 +72,16 @@ func forWorkingCopies() []tradeOff {
 		{
 			name: "start-first-keeps-the-old-task",
 			gain: "An old task serves until a new one is healthy, where Swarm gives it up after a failure.",
-			cost: "Each attempt shares the old task's volume. With the failure action `continue`, the slot keeps the old version if the " +
-				"new task needs the old one to stop, or if the restart condition `none` allows no second attempt.",
+			cost: "Each attempt shares the old task's volume. The slot keeps the old version if the new task needs the old one to stop, " +
+				"or if the restart condition `none` allows no second attempt.",
 			example: "image v2 fails-once\ncreate web health-check restart-condition=none update-order=start-first " +
 				"update-failure-action=continue\nobserve 10s\nupdate web image=v2\nobserve 1m",
 			loses: []rule{endsUpdated, sharesNoLonger},
 			applies: func(c contest) bool {
 				keptOldTask := c.soFar(func(c contest) bool { return c.updates() && c.ours.HealthyTasks() > c.ours.Healthy[c.imageName()] })
 				continues := c.spec.Update.GetFailureAction() == api.UpdateConfig_CONTINUE
-				return c.startsFirst() && keptOldTask && (continues || c.ours.HealthyTasks() > c.swarm.HealthyTasks())
+				isResumed := c.before != nil && c.before.swarm.Update == "paused"
+				return c.startsFirst() && keptOldTask && (continues || isResumed || c.ours.HealthyTasks() > c.swarm.HealthyTasks())
 			},
 		},
 	}
