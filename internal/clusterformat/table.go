@@ -20,6 +20,7 @@ func ofFormat5() Fields {
 	return Fields{
 		field[api.Task](5, "StartedLate", earlyExits),
 		field[api.SlotState](5, "MustStayUp", earlyExits),
+		field[api.SlotState](5, "Replaces", "the field slot_state.replaces"),
 		field[api.UpdateStatus](5, "Dismissed", "dismissed updates"),
 	}
 }

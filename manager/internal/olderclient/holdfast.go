@@ -92,7 +92,7 @@ func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
 		return cmp.Or(sent, stored)
 	}
 	kept := *sent
-	kept.MustStayUp = stored.MustStayUp
+	kept.MustStayUp, kept.Replaces = stored.MustStayUp, stored.Replaces
 	if tx.CallerKnows(store.FormatLeftData) {
 		return &kept
 	}

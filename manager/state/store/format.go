@@ -74,6 +74,9 @@ const FormatEarlyExits = 5
 // FormatDismissal is the format that records that a failed update no longer concerns Docker's clients.
 const FormatDismissal = 5
 
+// FormatPreparation is the format in which a stop-first update prepares a new task before it stops the old one.
+const FormatPreparation = 5
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

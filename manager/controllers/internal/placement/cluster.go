@@ -15,11 +15,12 @@ import (
 
 // cluster is a summary of the nodes, and of what their tasks take.
 type cluster struct {
-	managers Managers
-	hosts    map[string]*host     // by the ID of the node
-	engines  *btree.BTreeG[*host] // the hosts that are engines, the one with the fewest tasks first
-	claims   map[string]claim     // by the ID of the task
-	failures failures
+	managers  Managers
+	hosts     map[string]*host     // by the ID of the node
+	engines   *btree.BTreeG[*host] // the hosts that are engines, the one with the fewest tasks first
+	claims    map[string]claim     // by the ID of the task
+	handovers map[string]*handover // by the ID of the old task
+	failures  failures
 }
 
 // host is a node with what runs there.
@@ -31,6 +32,8 @@ type host struct {
 	kept     ledger         // what is taken once those have stopped, including the room that is promised to others
 	tasks    int            // those that are wanted
 	services map[string]int // the same, by service
+	// outgoing counts, by service, the old tasks whose successors are prepared on other nodes. They are not among tasks and services.
+	outgoing map[string]int
 
 	leftovers []*api.Network
 }
@@ -46,6 +49,8 @@ type claim struct {
 	amounts []amount
 	holds   bool // the engine has the task
 	stays   bool // the task is wanted
+	// replaces is the ID of the task that must end before this one starts, or "": see handover.
+	replaces string
 }
 
 // covers reports whether a claim takes all that another one does.
@@ -57,7 +62,7 @@ func byLoad(a, b *host) int { return cmp.Or(cmp.Compare(a.tasks, b.tasks), cmp.C
 
 func newCluster(m Managers) *cluster {
 	return &cluster{
-		managers: m, hosts: map[string]*host{}, claims: map[string]claim{}, failures: failures{},
+		managers: m, hosts: map[string]*host{}, claims: map[string]claim{}, handovers: map[string]*handover{}, failures: failures{},
 		engines: btree.NewBTreeGOptions(func(a, b *host) bool { return byLoad(a, b) < 0 }, btree.Options{NoLocks: true}),
 	}
 }
@@ -65,7 +70,7 @@ func newCluster(m Managers) *cluster {
 // host returns the host for a node, which need not exist.
 func (c *cluster) host(id string) *host {
 	if c.hosts[id] == nil {
-		c.hosts[id] = &host{id: id, held: ledger{}, kept: ledger{}, services: map[string]int{}}
+		c.hosts[id] = &host{id: id, held: ledger{}, kept: ledger{}, services: map[string]int{}, outgoing: map[string]int{}}
 	}
 	return c.hosts[id]
 }
@@ -104,18 +109,20 @@ func (h *host) is(n *api.Node) bool {
 
 // claimOf returns what a task takes, which may be nil.
 func (c *cluster) claimOf(t *api.Task) claim {
-	if t == nil || !task.OnNode(t) {
+	if t == nil || !task.OnNode(t) || t.SlotState.GetWithdrawn() { // a withdrawn task never starts
 		return claim{}
 	}
 	amounts := append(amountsOf(&t.Spec, t.Endpoint.GetPorts()), unitsOf(t.AssignedGenericResources)...)
-	return claim{host: c.host(t.NodeID), service: t.ServiceID, amounts: amounts, holds: true, stays: task.Wanted(t)}
+	return claim{
+		host: c.host(t.NodeID), service: t.ServiceID, amounts: amounts, holds: true, stays: task.Wanted(t), replaces: t.SlotState.GetReplaces(),
+	}
 }
 
 // setClaim replaces the claim of a task, and returns the one that it had.
 func (c *cluster) setClaim(id string, next claim) (old claim) {
 	old = c.claims[id]
 	// Most changes of a task are reports of its state, which leave its claim as it is.
-	if isSame := old.covers(next) && next.covers(old); isSame {
+	if isSame := old.covers(next) && next.covers(old) && old.replaces == next.replaces; isSame {
 		return old
 	}
 	c.count(old, -1)
@@ -125,6 +132,7 @@ func (c *cluster) setClaim(id string, next claim) (old claim) {
 	} else {
 		c.claims[id] = next
 	}
+	c.followHandovers(id, old, next)
 	return old
 }
 

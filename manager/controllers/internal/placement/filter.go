@@ -65,7 +65,8 @@ func (h *host) willRefuse(d *demand) refusal {
 	if why := h.unfit(d); why != accepted {
 		return why
 	}
-	if most := d.placement.GetMaxReplicas(); most > 0 && uint64(h.services[d.service]) >= most { //nolint:gosec // not negative
+	replicas := h.services[d.service] + h.outgoing[d.service]
+	if most := d.placement.GetMaxReplicas(); most > 0 && uint64(replicas) >= most { //nolint:gosec // not negative
 		return crowded
 	}
 	return h.lacks(d, h.kept)

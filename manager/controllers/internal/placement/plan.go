@@ -64,6 +64,11 @@ func (p *planner) turn(g *group) lane {
 		g.demand.volumes = need
 		defer func() { g.demand.volumes = nil }()
 	}
+	if first := valueOf[pending](g.tasks.Front()); g.succeeds && g.task != "" && first != nil {
+		// It may count on the room of its old task. toBestInstead does the same for each task of a larger group.
+		taken := p.cluster.setClaim(first.replaces, claim{})
+		defer p.cluster.setClaim(first.replaces, taken)
+	}
 	switch why, lacks := p.unaddressed[g]; {
 	case lacks:
 		return p.explain(g, wait{Status: taskreason.WaitingForAddress(why.Error())})
@@ -71,6 +76,8 @@ func (p *planner) turn(g *group) lane {
 		return p.toHome(g)
 	case g.node != "":
 		return p.toNode(g)
+	case g.succeeds && g.task == "":
+		return p.toBestInstead(g)
 	}
 	return p.toBest(g)
 }
@@ -124,7 +131,7 @@ func (p *planner) toNode(g *group) lane {
 
 // toBest assigns each task to the best node.
 func (p *planner) toBest(g *group) lane {
-	if w, known := p.refused[g.demand.shape]; known && !g.hasVolumes {
+	if w, known := p.refused[g.demand.shape]; known && g.answersByShape() {
 		return p.explain(g, w)
 	}
 	if h := g.demand.volumes.attachedHost(g.demand, p.now); h != nil {
@@ -141,7 +148,7 @@ func (p *planner) toBest(g *group) lane {
 			refused := c.refusals()
 			w := noNode(refused)
 			w.forAnyNode = true
-			if refused[inLeftover] == 0 && !g.hasVolumes {
+			if refused[inLeftover] == 0 && g.answersByShape() {
 				p.refused[g.demand.shape] = w
 			}
 			return p.explain(g, w)
@@ -165,7 +172,7 @@ func (p *planner) assign(g *group, h *host) {
 		p.volumes.add(&user)
 	}
 	c := g.demand.on(h)
-	c.holds, c.amounts = true, slices.Concat(c.amounts, unitsOf(d.resources))
+	c.holds, c.amounts, c.replaces = true, slices.Concat(c.amounts, unitsOf(d.resources)), d.task.replaces
 	p.cluster.setClaim(d.task.id, c)
 	p.decide(d)
 }

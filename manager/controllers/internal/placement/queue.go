@@ -39,8 +39,9 @@ type groupKey struct {
 	node         string                // the only one that may have them
 	shuns        string                // the home that they are to leave
 	home         origin
-	task         string // a task with a home or with cluster volumes is alone in its group
+	task         string // the ID of the only task, if no other can take its place
 	hasVolumes   bool
+	succeeds     bool // each task may count on the room of the one that it replaces
 }
 
 // group is pending tasks that get the same answer from each node.
@@ -61,6 +62,9 @@ type group struct {
 	promise claim
 }
 
+// answersByShape reports whether the nodes that refuse a group are those that refuse any demand with the same shape.
+func (g *group) answersByShape() bool { return !g.hasVolumes && !g.succeeds }
+
 // wait is why tasks stay pending.
 type wait struct {
 	taskreason.Status
@@ -79,9 +83,11 @@ type pending struct {
 	id      string
 	version uint64
 	size    int
-	says    unique.Handle[string] // the reason in its status, which is not written a second time
-	group   *group
-	place   *list.Element
+	// replaces is the ID of the task whose room it may count on, or "".
+	replaces string
+	says     unique.Handle[string] // the reason in its status, which is not written a second time
+	group    *group
+	place    *list.Element
 }
 
 // valueOf returns what a list has in an element, or nil at its end.
@@ -106,6 +112,11 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 	if len(task.ClusterMounts(&t.Spec)) > 0 {
 		key.hasVolumes, key.task = true, t.ID
 	}
+	// Successors share a group only for their first try, so that a large update needs few rankings.
+	key.succeeds = t.SlotState.GetReplaces() != ""
+	if key.succeeds && (t.NodeID != "" || task.Unplaced(t)) {
+		key.task = t.ID
+	}
 	if t.SlotState.GetLeavesHome() {
 		key.shuns = t.SlotState.Home
 	}
@@ -116,7 +127,9 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 		g.yields = s.Spec.Update.GetCanary() > 0 && !servicespec.SameTasks(&t.Spec, &s.Spec.Task)
 		q.groups[key] = g
 	}
-	p := &pending{id: t.ID, version: t.Meta.Version.Index, size: t.Size(), says: unique.Make(t.Status.Err), group: g}
+	p := &pending{
+		id: t.ID, version: t.Meta.Version.Index, size: t.Size(), replaces: t.SlotState.GetReplaces(), says: unique.Make(t.Status.Err), group: g,
+	}
 	p.place = g.tasks.PushBack(p)
 	g.untold = cmp.Or(g.untold, p.place)
 	q.tasks[t.ID] = p

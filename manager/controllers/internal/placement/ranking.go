@@ -154,6 +154,23 @@ type chooser struct {
 	looked  int // at so many nodes
 	ranking *ranking
 	last    *candidate
+	byHost  map[*host]*candidate // made on first use
+}
+
+// notice must be called when the tasks of a node have changed in any other way than next asks for. The host may be nil.
+func (c *chooser) notice(h *host) {
+	if c.ranking == nil {
+		return
+	}
+	if c.byHost == nil {
+		c.byHost = make(map[*host]*candidate, len(c.ranking.all))
+		for _, n := range c.ranking.all {
+			c.byHost[n.host] = n
+		}
+	}
+	if n := c.byHost[h]; n != nil {
+		c.ranking.update(n)
+	}
 }
 
 // next returns the best node, or nil. The caller then adds a task to that node, and to no other.

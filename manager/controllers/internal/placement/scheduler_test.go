@@ -277,7 +277,6 @@ func TestSmallServiceGetsItsTurn(t *testing.T) {
 
 // Whatever happens, the scheduler misses no change: it overbooks no node, and leaves no task that a new one could place.
 func TestFollow(t *testing.T) {
-	onePerNode := func(s *api.ServiceSpec) { s.Task.Placement = &api.Placement{MaxReplicas: 1} }
 	specs := []func(*api.ServiceSpec){
 		cpus(1), cpus(3), port80, volume(""), onePerNode,
 		func(s *api.ServiceSpec) { s.Sticky = !s.Sticky }, func(s *api.ServiceSpec) { s.Endpoint = nil },
@@ -289,11 +288,18 @@ func TestFollow(t *testing.T) {
 			w.service(fmt.Sprint(i), specs[i])
 		}
 		var ids []string
+		replaced := map[string]bool{}
 		for step := range 80 {
 			switch n := r.IntN(8); {
 			case n < 3 || len(ids) == 0:
 				ids = append(ids, fmt.Sprint(oneOf3(), ".", step))
-				w.task(ids[len(ids)-1], home(oneOf3()), func(t *api.Task) { t.NodeID = []string{"", "", oneOf3()}[n%3] })
+				w.task(ids[len(ids)-1], home(oneOf3()), func(t *api.Task) {
+					t.NodeID = []string{"", "", oneOf3()}[n%3]
+					old := store.Tasks.Get(w.Root(), ids[r.IntN(len(ids))])
+					if old != nil && old.ServiceID == t.ServiceID && task.OnNode(old) && old.SlotState.Replaces == "" && !replaced[old.ID] {
+						t.SlotState.Replaces, replaced[old.ID] = old.ID, true
+					}
+				})
 			case n < 6:
 				change(w, store.Tasks, ids[r.IntN(len(ids))], []func(*api.Task){stopping, stopped}[n%2])
 			case n == 6:
@@ -320,7 +326,9 @@ func (w *world) compareWithNew() error {
 		}
 	}
 	for key, g := range w.scheduler.known.queue.groups { // who came first is not stored
-		fresh.promise(fresh.queue.groups[key], claim{fresh.cluster.hosts[g.home.id], g.service, g.promise.amounts, false, g.promise.stays})
+		fresh.promise(fresh.queue.groups[key], claim{
+			host: fresh.cluster.hosts[g.home.id], service: g.service, amounts: g.promise.amounts, stays: g.promise.stays,
+		})
 	}
 	for _, d := range fresh.plan(newView(w.Root(), time.Now())) {
 		if d.host != nil {
