@@ -36,16 +36,18 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 	if s.Spec.Schedule != nil && !jobs.Runs(s) { // the job is as it should be, and runs when it is due
 		return Count{}
 	}
-	counted := map[task.Slot]bool{} // a slot may have two tasks while one takes over from the other
+	hasGood := map[task.Slot]bool{} // a slot may have two tasks while one takes over from the other
 	for _, t := range tasks {
-		switch {
-		case !Counts(s, t, nodes):
-		case !IsGood(s, t, nodes):
+		if !Counts(s, t, nodes) {
+			continue
+		}
+		slot, isGood := task.SlotOf(t), IsGood(s, t, nodes)
+		if !isGood {
 			c.Others++
-		case !counted[task.SlotOf(t)]:
-			counted[task.SlotOf(t)] = true
+		} else if !hasGood[slot] {
 			c.Good++
 		}
+		hasGood[slot] = hasGood[slot] || isGood
 	}
 	switch mode := s.Spec.Mode.(type) {
 	case *api.ServiceSpec_Replicated:
@@ -53,7 +55,7 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 	case *api.ServiceSpec_ReplicatedJob:
 		c.Wanted = int(mode.ReplicatedJob.GetTotalCompletions()) //nolint:gosec // limited by the managers
 	default:
-		c.Wanted = c.Good + c.Others
+		c.Wanted = len(hasGood)
 	}
 	if jobs.LastRun(s).GetOutcome() == api.JobRun_COMPLETE { // it may have other tasks than that, after scaling or a rollback
 		c.Good, c.Others = c.Wanted, 0

@@ -171,6 +171,9 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) s
 		}
 		return cmp.Or(t.Status.Err, "waiting for a node that is down, where an earlier task may still run; see: ctl node ls")
 	}
+	if t.SlotState.GetReplaces() != "" && task.Assigned(t) && t.Status.Err == "" {
+		return "waiting for its image and its container, before the previous task is stopped"
+	}
 	// An engine reports a task as running only once its container is healthy.
 	if t.Status.State == api.TaskState_STARTING && t.Status.Err == "" {
 		switch test := t.Spec.GetContainer().GetHealthcheck().GetTest(); {

@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"iter"
 
 	"holdfast/api"
@@ -14,7 +15,7 @@ type Replicas struct{ Running, Desired, Completed uint64 }
 
 // ReplicasOf counts the tasks of a service. nodes has at least the nodes that are down, by ID.
 func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api.Node) (r Replicas) {
-	job := jobs.IsJob(&s.Spec)
+	job, wanted := jobs.IsJob(&s.Spec), map[string]bool{}
 	for t := range tasks {
 		if ofEarlierRun(s, t) {
 			continue
@@ -25,11 +26,12 @@ func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api
 		case task.Complete(t):
 			r.Completed++
 		}
-		// In the global modes, each eligible node has one such task.
-		if task.Live(t) || !job && task.Current(t) {
-			r.Desired++
+		// In the global modes, each eligible node has one such task. A successor that is being prepared counts as the task that it replaces.
+		if t.Slot == 0 && (task.Live(t) || !job && task.Current(t)) {
+			wanted[cmp.Or(t.SlotState.GetReplaces(), t.ID)] = true
 		}
 	}
+	r.Desired = uint64(len(wanted))
 	switch mode := s.Spec.Mode.(type) {
 	case *api.ServiceSpec_Replicated:
 		r.Desired = mode.Replicated.GetReplicas()

@@ -31,3 +31,29 @@ func TestCompletionsNeverExceedTheTotal(t *testing.T) {
 		}
 	}
 }
+
+func TestPreparedSuccessorOfAGlobalTask(t *testing.T) {
+	s := &api.Service{Spec: api.ServiceSpec{Mode: &api.ServiceSpec_Global{Global: &api.GlobalService{}}}}
+	nodes := map[string]*api.Node{"a": {Status: api.NodeStatus{State: api.NodeStatus_READY}}}
+	tasks := []*api.Task{
+		{
+			ID: "new", NodeID: "a", DesiredState: api.TaskState_READY, SlotState: &api.SlotState{Wait: api.SlotState_PLACEMENT, Replaces: "old"},
+			Status: api.TaskStatus{State: api.TaskState_PREPARING},
+		},
+		{
+			ID: "old", NodeID: "a", DesiredState: api.TaskState_RUNNING, Spec: api.TaskSpec{ForceUpdate: 1},
+			Status: api.TaskStatus{State: api.TaskState_RUNNING},
+		},
+	}
+	want := []string{
+		"1 of 1 tasks are running",
+		"1 task is preparing: waiting for its image and its container, before the previous task is stopped",
+		"1 task still runs the previous version",
+	}
+	if got := Explain(s, tasks, nodes); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+	if got := Of(s, tasks, nodes).String(); got != "0 out of 1 tasks" {
+		t.Errorf("got %s", got)
+	}
+}

@@ -58,24 +58,27 @@ func TestSlotLeavesANodeWhereItKeepsFailing(t *testing.T) {
 
 // The new version would work on an empty volume.
 func TestFailingUpdateNeverLeavesItsData(t *testing.T) {
-	for name, fail := range map[string]func(*world){
-		"paused": func(w *world) { w.rejects["a"] = true; w.deployWeb(image("app:2")) },
-		"continue": func(w *world) {
+	for name, c := range map[string]struct {
+		runs string
+		fail func(*world)
+	}{
+		"paused": {"1@a:app:1", func(w *world) { w.rejects["a"] = true; w.deployWeb(image("app:2")) }},
+		"continue": {"1@a:app:1", func(w *world) {
 			w.rejects["a"] = true
 			w.deployWeb(image("app:2"), func(s *api.ServiceSpec) { s.Update.FailureAction = api.UpdateConfig_CONTINUE })
-		},
-		"after the monitor period": func(w *world) {
+		}},
+		"after the monitor period": {"", func(w *world) {
 			w.change("web", image("app:2"))
 			w.pass(20 * time.Second)
 			w.rejects["a"] = true
 			w.crash("web", 1)
-		},
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withVolume(t, 1, plain, func(w *world) {
-				fail(w)
+				c.fail(w)
 				w.pass(10 * time.Minute)
-				w.want("after many failures", "web", "")
+				w.want("after many failures", "web", c.runs)
 			})
 		})
 	}

@@ -14,6 +14,7 @@
 // next: a fixed sample of it, or all of it in make soak.
 //
 //	go test ./test/differential -run 'TestOutcomesOfMatrix/^8962$' -cells 100000 -v -trace-tasks
+//	go test ./test/differential -run TestOutcomes -outcome-plays 10    # fails sooner, with fewer plays of SwarmKit
 //
 // # Scripts
 //

@@ -32,6 +32,7 @@ func programs() []program {
 		{"crashes", "", "run=2s exit=1"},
 		{"prints its usage", "", "run=1s never-serves"},
 		{"has no image", "", "missing pull=2s"},
+		{"is pulled slowly", "stop=2s", "pull=10s stop=2s"},
 		{"runs to an end", "run=3s never-serves", "run=3s never-serves"},
 	}
 }

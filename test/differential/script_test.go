@@ -19,13 +19,13 @@ type scenario struct {
 	steps       []world.Step
 	periods     []period
 	differs     []string
-	images      map[string]world.Image
 }
 
 // period is the part of a script that a step "observe" ends.
 type period struct {
 	steps  []world.Step
 	specs  map[string]*api.ServiceSpec // what the script has last sent, by service
+	images map[string]world.Image      // as the script has last defined them
 	expect map[string]world.Observation
 }
 
@@ -33,6 +33,7 @@ type parser struct {
 	scenario
 	begin           int // the first step of the current period
 	specs, previous map[string]*api.ServiceSpec
+	images          map[string]world.Image
 }
 
 // parse reads one script.
@@ -81,7 +82,7 @@ func (p *parser) line(verb string, args []string) error {
 			return err
 		}
 		if p.steps = append(p.steps, s); verb == "observe" {
-			p.periods = append(p.periods, period{p.steps[p.begin:], maps.Clone(p.specs), map[string]world.Observation{}})
+			p.periods = append(p.periods, period{p.steps[p.begin:], maps.Clone(p.specs), maps.Clone(p.images), map[string]world.Observation{}})
 			p.begin = len(p.steps)
 		}
 	}

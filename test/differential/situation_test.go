@@ -29,7 +29,7 @@ func situations(s *scenario, ours, swarm world.Result) iter.Seq[*situation] {
 		for i, p := range s.periods {
 			for _, service := range slices.Sorted(maps.Keys(p.specs)) {
 				before[service] = &situation{
-					period: i, spec: p.specs[service], steps: p.steps, images: s.images,
+					period: i, spec: p.specs[service], steps: p.steps, images: p.images,
 					ours: ours.Periods[i][service], swarm: swarm.Periods[i][service], before: before[service],
 				}
 				if !yield(before[service]) {
@@ -125,13 +125,19 @@ func (c *situation) failedSlots() int {
 	return min(c.slots(), (failures+batch-1)/batch*batch)
 }
 
-// lostSlots returns how many of those lose their old container. With start-first, that needs a new one that runs before it fails.
+// lostSlots returns how many of those lose their old container. That needs a new one that is prepared. With start-first, it must also run
+// before it fails.
 func (c *situation) lostSlots() int {
-	neverRuns := c.image().Missing || c.image().Health > c.image().Run
-	if c.spec.Update.Order == api.UpdateConfig_START_FIRST && neverRuns {
+	if c.image().Missing || c.startsFirst() && c.image().Health > c.image().Run {
 		return 0
 	}
 	return c.failedSlots()
+}
+
+// keptOldTasks reports whether the period follows an update to a missing image, in which only Swarm has lost tasks.
+func (c *situation) keptOldTasks() bool {
+	b := c.before
+	return b != nil && b.updates() && b.image().Missing && c.slots() > len(words(b.swarm[world.Containers]))
 }
 
 // seconds returns the length of the period.

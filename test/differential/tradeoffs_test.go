@@ -102,8 +102,8 @@ func forFullClusters() []tradeOff {
 			name: "updates-pass-pending-tasks",
 			gain: "A service that has more replicas than the cluster has room for is updated, where Swarm may wait forever.",
 			cost: "The tasks that run are replaced, even by a version that fails.",
-			example: "node n1\nwait 1s\nimage v2 missing\ncreate web replicas=3 host-port=80 restart-condition=none\nobserve 10s\n" +
-				"update web image=v2\nobserve 1m",
+			example: "node n1\nwait 1s\nimage v2 run=2s exit=1\ncreate web replicas=3 host-port=80 restart-condition=none\n" +
+				"observe 10s\nupdate web image=v2\nobserve 1m",
 			loses: []rule{servesAsLong},
 			applies: func(c contest) bool {
 				return c.soFar(func(c contest) bool {

@@ -51,6 +51,16 @@ func updateScenarios() []scenario {
 	return []scenario{
 		{name: "stop-first", create: onSteady + slowStop + "app:1", then: works, want: observation{2, 1, replaced, "completed"}},
 		{
+			name: "host-port", create: onSteady + "--publish mode=host,published=8089,target=8080 app:1", then: works,
+			want: observation{2, 1, replaced, "completed"},
+		},
+		{ // here, the old task stops only when the new one is prepared
+			name: "missing-image", create: onSteady + "--restart-condition none app:1",
+			then:  updated(1, "--no-resolve-image --image 127.0.0.1:1/missing:1"),
+			want:  observation{1, 1, "1 running/running, 1 shutdown/rejected", "paused"},
+			stock: []observation{{1, 1, "1 shutdown/rejected, 1 shutdown/shutdown", "paused"}},
+		},
+		{
 			name: "start-first", create: onSteady + "--update-order start-first app:1", then: works,
 			want: observation{2, 2, replaced, "completed"},
 		},

@@ -24,6 +24,7 @@ func checks() []check {
 		{"states only grow", grows},
 		{"no more tasks than the service wants", count},
 		{"with start-first, an old task stays until the new one runs", startsFirst},
+		{"with stop-first, an old task stays until the new one is prepared", preparesFirst},
 		{"a task moves to another node when its successor runs", movesFirst},
 		{"tasks leave a drained node a few at a time, when others can take over", leavesLate},
 		{"a paused update replaces nothing", pauses},
@@ -153,7 +154,8 @@ func paused(s *api.Service) bool {
 
 func pauses(before, after store.ReadTx) string {
 	for t, s := range replaced(before, after) {
-		if !anotherHasRun(before, t) && paused(store.Services.Get(before, s.ID)) && paused(s) {
+		hasHadItsTurn := anotherHasRun(before, t) || renewed(before, s)[place(t)]
+		if !hasHadItsTurn && paused(store.Services.Get(before, s.ID)) && paused(s) {
 			return describe(t) + "\nis replaced, although " + s.UpdateStatus.Message
 		}
 	}
@@ -185,10 +187,8 @@ func doneOnce(before, after store.ReadTx) string {
 func fit(before, after store.ReadTx) string {
 	used := map[string]int64{}
 	tasks := find(after, store.All())
-	for _, t := range tasks {
-		if onNode(t) {
-			used[t.NodeID] += t.Spec.Resources.GetReservations().GetNanoCPUs()
-		}
+	for _, t := range occupants(tasks) {
+		used[t.NodeID] += t.Spec.Resources.GetReservations().GetNanoCPUs()
 	}
 	for _, t := range tasks {
 		old := store.Tasks.Get(before, t.ID)
@@ -208,9 +208,9 @@ func fit(before, after store.ReadTx) string {
 
 func hostPorts(_, after store.ReadTx) string {
 	taken := map[string]*api.Task{}
-	for _, t := range find(after, store.All()) {
+	for _, t := range occupants(find(after, store.All())) {
 		for _, p := range t.Endpoint.GetPorts() {
-			if !onNode(t) || p.PublishMode != api.PortConfig_HOST || p.PublishedPort == 0 {
+			if p.PublishMode != api.PortConfig_HOST || p.PublishedPort == 0 {
 				continue
 			}
 			port := t.NodeID + " " + display.Port(p.Protocol, p.PublishedPort)

@@ -192,8 +192,8 @@ func keepsTimers(before, after store.ReadTx) string {
 
 func ownGPUs(_, after store.ReadTx) string {
 	taken := map[string]bool{}
-	for _, t := range find(after, store.All()) {
-		if !onNode(t) || len(t.Spec.Resources.GetReservations().GetGeneric()) == 0 {
+	for _, t := range occupants(find(after, store.All())) {
+		if len(t.Spec.Resources.GetReservations().GetGeneric()) == 0 {
 			continue
 		}
 		gpu := fmt.Sprint(t.NodeID, t.AssignedGenericResources)
@@ -216,6 +216,9 @@ func startsWithSpec(before, after store.ReadTx) string {
 
 func keepsFormat(_, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
+		if t.SlotState.GetReplaces() != "" && store.FormatOf(after) < store.FormatPreparation {
+			return "a field of format 5, in " + describe(t)
+		}
 		isNew := t.SlotState.GetFormerHome() != nil || len(store.Services.Get(after, t.ServiceID).GetLeftData()) > 0
 		if isNew && store.FormatOf(after) < store.FormatLeftData {
 			return "a field of format 4, in " + describe(t) + " or its service"

@@ -160,7 +160,7 @@ func (w *world) use() {
 
 // mayBreak reports whether users update a service to an image that cannot be pulled.
 func mayBreak(name string) bool {
-	return slices.Contains([]string{"plain", "db", "canary", "open", "front"}, name)
+	return slices.Contains([]string{"plain", "db", "canary", "open", "front", heavy, port, "picky"}, name)
 }
 
 func (w *world) deploy(what string, s *api.Service, spec *api.ServiceSpec) {

@@ -67,6 +67,22 @@ func (e *engine) tick() error {
 	return e.report()
 }
 
+// makeWay stops the containers that are no longer wanted because their successors were prepared in this tick.
+func (e *engine) makeWay() error {
+	isInTheWay := func(c *container) bool { return c.alive && !c.stopping && e.world.prepared[c.name()] }
+	if !e.connected || !slices.ContainsFunc(e.containers, isInTheWay) {
+		return nil
+	}
+	tasks, _ := e.world.managers.Assignments(e.join.Name)
+	for _, c := range e.containers {
+		if isInTheWay(c) && slices.ContainsFunc(tasks, func(t Task) bool { return t.ID == c.ID && t.Desired == Shutdown }) {
+			c.Desired = Shutdown
+			e.work(c)
+		}
+	}
+	return e.report()
+}
+
 func (e *engine) receive() {
 	var tasks []Task
 	tasks, e.connected = e.world.managers.Assignments(e.join.Name)
@@ -144,6 +160,8 @@ func (e *engine) advance(c *container) {
 		c.State = Ready
 		if c.image.Missing {
 			c.State = Rejected
+		} else if c.Desired == Ready {
+			e.world.prepared[c.name()] = true
 		}
 	}
 	if c.State == Ready && c.Desired >= Running {

@@ -5,7 +5,8 @@
 // It imports neither Holdfast's API nor SwarmKit's, so both sides of the differential test run this same code.
 //
 // Time passes in ticks of one second. In each tick the user acts, and then each engine reads its tasks and reports once. The short pauses
-// in which managers gather changes fit between two ticks, so they do not show up as differences.
+// in which managers gather changes fit between two ticks, so they do not show up as differences. For the same reason, an old task
+// that waits until its successor is prepared hears of that in the same tick.
 package world
 
 import (
@@ -66,6 +67,7 @@ type world struct {
 	traced     map[string]Task    // each task as it was last seen
 	homes      map[string]string  // the node where each slot first ran
 	hasStarted map[string]bool    // by image
+	prepared   map[string]bool    // by slot: a held task has become ready in this tick
 	result     Result
 }
 
@@ -73,7 +75,7 @@ type world struct {
 func Play(steps []Step, m Managers) Result {
 	w := &world{managers: m, images: map[string]Image{}, named: map[string]*engine{}, homes: map[string]string{}}
 	w.periods, w.firstSeen, w.traced = map[string]*period{}, map[string]*period{}, map[string]Task{}
-	w.hasStarted = map[string]bool{}
+	w.hasStarted, w.prepared = map[string]bool{}, map[string]bool{}
 	for _, s := range steps {
 		if err := w.step(s); err != nil {
 			w.result.Failure = fmt.Sprintf("%s %s at %d s: %v", s.Verb, s.Name, w.now, err)
@@ -187,8 +189,15 @@ func (w *world) pass(s Step) error {
 				return err
 			}
 		}
+		time.Sleep(300 * time.Millisecond)
+		for _, e := range w.engines {
+			if err := e.makeWay(); err != nil {
+				return err
+			}
+		}
+		clear(w.prepared)
 		// A tick is slightly longer than a second. Otherwise a timer of whole seconds would race with a later tick.
-		time.Sleep(700*time.Millisecond + 10*time.Microsecond)
+		time.Sleep(400*time.Millisecond + 10*time.Microsecond)
 		tasks, services, err := w.managers.List()
 		if err != nil {
 			return err

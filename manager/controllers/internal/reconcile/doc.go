@@ -56,22 +56,26 @@
 //	what has happened     stage  what the pass decides                                    slot 1     slot 2     slot 3
 //	the spec has changed  1      All three tasks are outdated.                            a1         a2         a3
 //	                      4      The status becomes UPDATING. That is written alone.
-//	that was written      6      No slot is busy, so slot 1 has its turn. a1 is told      a1 stops   a2         a3
-//	                             to stop. b1 is created, and is held.                     b1 held
+//	that was written      6      No slot is busy, so slot 1 has its turn. b1 is created,  a1         a2         a3
+//	                             and is held while its engine prepares it.                b1 held
+//	b1 is prepared        5      a1 is told to stop.                                      a1 stops   a2         a3
+//	                                                                                      b1 held
 //	a1 has ended          5      Nothing is in the way of b1 now, so it may start.        b1 starts  a2         a3
 //	b1 runs               6      Slot 1 stays busy, because no new task has stayed up     b1         a2         a3
 //	                             yet. Stage 7 asks for a pass in five seconds.
-//	five seconds pass     6      b1 has stayed up, so slot 2 has its turn.                b1         a2 stops   a3
+//	five seconds pass     6      b1 has stayed up, so slot 2 has its turn.                b1         a2         a3
 //	                                                                                                 b2 held
+//	b2 is prepared        5      a2 is told to stop.                                      b1         a2 stops   a3
 //	a2 has ended          5      b2 may start.                                            b1         b2 starts  a3
-//	b2 runs               6      Slot 3 has its turn at once: only the first new task     b1         b2         a3 stops
+//	b2 runs               6      Slot 3 has its turn at once: only the first new task     b1         b2         a3
 //	                             has to stay up before the rollout goes on.                                     b3 held
+//	b3 is prepared        5      a3 is told to stop.                                      b1         b2         a3 stops
 //	a3 has ended          5      b3 may start.                                            b1         b2         b3 starts
 //	b3 runs               6      b2 and b3 are still monitored.                           b1         b2         b3
 //	five seconds pass     6      All slots work. The status becomes COMPLETED.            b1         b2         b3
 //
-// If b1 had failed within its monitor period, the judge would have paused the rollout, and a2 and a3 would have run on. With start-first,
-// the turn of slot 1 would have begun a handover, and stage 2 would have stopped a1 once b1 was running.
+// If b1 had failed within its monitor period, the judge would have paused the rollout, and a2 and a3 would have run on. If its engine had
+// rejected b1, a1 would have run on, too. With start-first, b1 would have started at once, and stage 2 would have stopped a1 once b1 ran.
 //
 // # Where a new rule goes
 //
@@ -80,7 +84,7 @@
 //   - What a task must wait for before it starts: startGate.obstacle.
 //   - Whether a task that has ended is restarted: serviceSpec.mayRestart. What else becomes of one slot: decider.decide.
 //   - When an incumbent stops: handovers.fateOf. In a stop-first slot, startGate.relieveIncumbents stops it before its successor starts.
-//   - Which slots are updated now, and whether they start first: turns.next.
+//   - Which slots are updated now, and for how long their old tasks run on: turns.next.
 //   - Which node is the home of a slot: homes.of. When users hear that a slot has left its data: leftData.
 //   - Which spec a new task gets: templates.
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.

@@ -33,6 +33,11 @@ func (t *draft) mayHaveStarted() bool {
 	return task.Assigned(t.Task) && !task.Held(t.Task) && !task.Pruned(t.Task) && !task.AwaitsVolumes(t.Task)
 }
 
+// replaces reports whether a task is held in a stop-first update, in which another one keeps running until this one is prepared.
+func (t *draft) replaces(other *draft) bool {
+	return other.ID != "" && t.SlotState.Replaces == other.ID
+}
+
 // hasRun reports whether a task's container has worked. A short one may be complete before it was reported as running.
 func (t *draft) hasRun() bool {
 	return t.RunningAt != nil || task.Running(t.Task) || task.Complete(t.Task)

@@ -57,11 +57,16 @@ func (e *editor) takeTurn(turn turn) {
 		s.current.remove(e.clock)
 		s.current = incumbent
 	}
-	if turn.startsFirst {
-		e.beginHandover(s, e.templates.present(), "")
-		return
+	switch t, next := s.current, e.templates.present(); turn.order {
+	case stopsAtOnce:
+		e.replace(s, next, whyUpdated)
+	case preparesFirst:
+		state := e.inheritance(t, next)
+		t.Moves, state.Replaces = false, t.ID
+		e.create(s, s.NodeID, next, state)
+	case startsFirst:
+		e.beginHandover(s, next, "")
 	}
-	e.replace(s, e.templates.present(), whyUpdated)
 }
 
 // withdrawCanary gives a slot the spec from before the rollout.
@@ -127,7 +132,7 @@ func (e *editor) retry(s *slot) {
 	t.stop("the update was resumed", e.clock)
 	e.create(s, s.NodeID, next, api.SlotState{
 		Home: inherited.Home, HomeHostname: inherited.HomeHostname, FormerHome: inherited.FormerHome, DataUntried: inherited.DataUntried,
-		MustStayUp: inherited.MustStayUp,
+		MustStayUp: inherited.MustStayUp, Replaces: inherited.Replaces,
 	})
 }
 
@@ -167,6 +172,10 @@ func (e *editor) finish(t *draft) {
 // create gives a slot a new current task, which starts as soon as it may. An empty nodeID leaves the choice to the scheduler.
 func (e *editor) create(s *slot, nodeID string, from *template, state api.SlotState) {
 	state.Exclusive = e.spec.exclusive()
+	// An old task can outlast many rejected successors, and its node may have become the home meanwhile.
+	if state.Replaces != "" && state.Home != "" && s.serving() != nil {
+		e.homes.set(&state, e.homes.of(s.serving()))
+	}
 	now := e.clock.timestamp()
 	t := &draft{node: e.nodes.Node(nodeID), outdated: from.earlier, Task: &api.Task{
 		Meta:      api.Meta{CreatedAt: now},
@@ -206,7 +215,7 @@ func (e *editor) inheritance(t *draft, next *template) api.SlotState {
 	// With the same spec, the slot keeps its record, so that moving it is no way around the restart policy.
 	old := t.SlotState
 	state.Attempts, state.Restarts, state.NextStart = old.Attempts, old.Restarts, old.NextStart
-	state.Verdict = e.rollout.verdict(t)
+	state.Verdict, state.Replaces = e.rollout.verdict(t), old.Replaces
 	state.DataUntried = old.DataUntried && !e.homes.hasUsedData(t)
 	if !e.clock.wasStable(t) {
 		state.Crashes = old.Crashes

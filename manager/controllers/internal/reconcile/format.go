@@ -19,5 +19,8 @@ func (f format) storesFailedCanary() bool { return uint32(f) >= store.FormatProm
 // storesEarlyExits reports whether SlotState.MustStayUp may be written.
 func (f format) storesEarlyExits() bool { return uint32(f) >= store.FormatEarlyExits }
 
+// storesReplaces reports whether SlotState.Replaces may be written.
+func (f format) storesReplaces() bool { return uint32(f) >= store.FormatPreparation }
+
 // storesLeftData reports whether Service.LeftData and SlotState.FormerHome may be written.
 func (f format) storesLeftData() bool { return uint32(f) >= store.FormatLeftData }

@@ -24,8 +24,8 @@ const (
 // handovers is stage 2. It ends the handovers that are done, or no longer needed.
 //
 // In a handover, a running task (the incumbent) stays wanted while its successor is on the way. If the reason for it goes away, the
-// successor is dropped, and no container was restarted. Start-first updates, drains, rebalancing and lost nodes use it. Nothing stores the
-// reason: it follows from the state of the incumbent and its node.
+// successor is dropped, and no container was restarted. Updates, drains, rebalancing and lost nodes use it. The reason follows from the state
+// of the incumbent and its node. Only a stop-first update stores it, in SlotState.Replaces, because the scheduler must know it, too.
 //
 // In a stop-first slot, the successor cannot run before the incumbent has stopped. There the startGate stops the incumbent.
 type handovers struct {
@@ -68,9 +68,13 @@ func (h handovers) settle(slots []*slot) {
 func (h handovers) fateOf(incumbent, successor *draft) fate {
 	var f fate
 	switch {
+	case h.isGivenBack(incumbent, successor):
+		f = reinstated
 	case task.Ended(incumbent.Task):
 		f = h.fateAfterItsEnd(incumbent, successor)
 	case !task.Running(incumbent.Task), h.evictions.reason(incumbent) != "", h.homes.isSuperseded(incumbent, successor):
+		f = stops
+	case successor.replaces(incumbent) && hasNowhereToGo(successor):
 		f = stops
 	case isDown(incumbent.node):
 		f = h.fateOnLostNode(incumbent, successor)
@@ -84,6 +88,20 @@ func (h handovers) fateOf(incumbent, successor *draft) fate {
 		return stops
 	}
 	return f
+}
+
+// isGivenBack reports whether a slot takes back its turn in a stop-first update that has failed, because the old task has ended or must
+// leave its node. The slot then gets another task with the old spec, like those that have not had their turn.
+func (h handovers) isGivenBack(incumbent, successor *draft) bool {
+	canStay := incumbent.runs() && !isDrained(incumbent.node) && h.evictions.reason(incumbent) == ""
+	wasRejected := task.Ended(successor.Task) || successor.SlotState.Attempts > 0
+	return h.rollout.paused && successor.replaces(incumbent) && wasRejected && !canStay
+}
+
+// hasNowhereToGo reports whether the first successor in a stop-first update finds no node or no address. It may get one once the old
+// task has ended, so the update must not wait. After a rejection, there is no reason to think that it would run there.
+func hasNowhereToGo(successor *draft) bool {
+	return task.Unplaced(successor.Task) && successor.SlotState.Attempts == 0 && !successor.outdated
 }
 
 // fateAfterItsEnd decides about an incumbent that has ended by itself during the handover.
@@ -137,7 +155,7 @@ func (h handovers) fateOnDrainedNode(incumbent, successor *draft) fate {
 func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 	rolledBack := successor.outdated && !incumbent.outdated
 	leavesData := h.homes.hasTheData(incumbent) && successor.NodeID != incumbent.NodeID
-	updating := incumbent.outdated && !successor.outdated && h.rollout.startsFirst
+	updating := incumbent.outdated && !successor.outdated && (h.rollout.startsFirst || successor.replaces(incumbent))
 	switch {
 	case rolledBack, leavesData:
 		return reinstated

@@ -31,6 +31,7 @@ type rollout struct {
 	active   bool // it replaces tasks, or watches the new ones
 	paused   bool // it has failed, or a user has paused it
 	rollback bool
+	returns  bool // the service asks for the spec in before again, as after the rollback of a failed release
 	held     bool // it waits for a promotion; it stays active, since its canaries can still fail
 	retrying bool // it was resumed, and waits for the slots that already have the new spec
 
@@ -76,9 +77,10 @@ func newRollout(s *api.Service, spec *serviceSpec, dependency Unmet, c clock) *r
 	if r.before == nil || r.rollback {
 		return r
 	}
+	r.returns = servicespec.AsksForRolledOut(s)
 	awaitsPromotion := r.config.GetCanary() > 0 && !r.status.Canary.GetPromoted()
 	// Deploying the earlier spec again is a way to abort the canaries.
-	r.unpromoted = awaitsPromotion && !servicespec.AsksForRolledOut(s)
+	r.unpromoted = awaitsPromotion && !r.returns
 	r.canariesOnly = r.unpromoted && r.active
 	waitsForDependency := dependency.Why != ""
 	r.withholdsSpec = r.paused || waitsForDependency || r.retrying || r.canariesOnly

@@ -69,7 +69,7 @@ const (
 	worthNothing  worth = iota // it has no node, or has failed
 	worthUnknown               // its node is down
 	worthStarting              // it may run soon
-	worthUnproven              // it runs, but has crashed lately, is new in an update, or has to leave its node
+	worthUnproven              // it runs, but has crashed lately, is new in an update or about to be replaced, or has to leave its node
 	worthWorking
 	worthDone // it has completed its part of a job
 )
@@ -78,7 +78,7 @@ func (r replicated) worthOf(s *slot) worth {
 	if serving := s.serving(); serving != nil {
 		crashLoop := serving.SlotState.Crashes > 0 && !r.clock.wasStable(serving)
 		monitored := !r.rollout.idle() && !serving.outdated && !r.clock.outlasted(serving, r.rollout.monitor())
-		if crashLoop || monitored || isDrained(serving.node) {
+		if crashLoop || monitored || isDrained(serving.node) || s.current.replaces(serving) {
 			return worthUnproven
 		}
 		return worthWorking

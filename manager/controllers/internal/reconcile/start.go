@@ -50,7 +50,7 @@ func (g startGate) tryStart(s *slot) {
 		return
 	}
 
-	t.SlotState.NextStart = g.clock.timestamp()
+	t.SlotState.NextStart, t.SlotState.Replaces = g.clock.timestamp(), ""
 	t.DesiredState = api.TaskState_RUNNING
 	if g.spec.isJob() && g.format.storesSlotState() { // as in SwarmKit; format 1 has used RUNNING
 		t.DesiredState = api.TaskState_COMPLETE
@@ -88,7 +88,7 @@ func (g startGate) awaitCopy(s *slot, other *draft) api.SlotState_Wait {
 		return g.awaitUnreachableCopy(s.current, other)
 	case task.Wanted(other.Task): // it is an incumbent, about which relieveIncumbents decides
 		return api.SlotState_NOTHING
-	case g.rollout.startsFirst && s.incumbent() != nil: // the slot runs two copies anyway
+	case g.startsFirst(s) && s.incumbent() != nil: // the slot runs two copies anyway
 		return api.SlotState_NOTHING
 	case other.node.GetStatus().Awaited: // the engine is healthy, but has not heard since the takeover that it must stop the task
 		return api.SlotState_PREDECESSOR
@@ -115,10 +115,16 @@ func (g startGate) awaitUnreachableCopy(t, other *draft) api.SlotState_Wait {
 	return api.SlotState_NOTHING
 }
 
+// startsFirst reports whether the held task of a slot may run beside an incumbent. One that counts on the incumbent's room never may,
+// whatever the update order is now.
+func (g startGate) startsFirst(s *slot) bool {
+	return g.rollout.startsFirst && s.current.SlotState.Replaces == ""
+}
+
 // relieveIncumbents stops the tasks that run on in a stop-first slot, once their successor is prepared. So the slot is idle only briefly.
 func (g startGate) relieveIncumbents(s *slot) api.SlotState_Wait {
 	wait := api.SlotState_NOTHING
-	if g.rollout.startsFirst { // the incumbent stops only after its successor runs: see handovers
+	if g.startsFirst(s) { // the incumbent stops only after its successor runs: see handovers
 		return wait
 	}
 	for _, t := range s.tasks {

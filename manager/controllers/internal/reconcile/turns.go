@@ -10,12 +10,21 @@ import (
 
 // turn is how an outdated slot gets the new spec. The editor carries it out.
 type turn struct {
-	slot        *slot
-	startsFirst bool // the old task runs on until the new one has taken over
-	repeats     bool // the slot has begun a start-first turn, which is dropped for this one
+	slot    *slot
+	order   order
+	repeats bool // the slot has begun a start-first turn, which is dropped for this one
 	// stoppedFirst says why the old task stops first, whatever the update order is. The update status reports that.
 	stoppedFirst api.UpdateProgress_StoppedFirst
 }
+
+// order says for how long the old task of a slot keeps running in its turn.
+type order int
+
+const (
+	stopsAtOnce   order = iota
+	preparesFirst       // until the new task is prepared, which then waits for its end
+	startsFirst         // until the new task has taken over
+)
 
 // turns is the part of stage 6 that chooses the slots to update, and the order of stop and start in each. It changes nothing.
 type turns struct {
@@ -53,12 +62,56 @@ func (ts turns) next(found *survey) (next []turn) {
 
 func (ts turns) turnOf(s *slot) turn {
 	switch t := s.current; {
-	case !ts.rollout.startsFirst || !t.runs(): // there is no point in keeping a task that does not run
-		return turn{slot: s}
+	case !t.runs(): // there is no point in keeping it
+		return turn{slot: s, order: stopsAtOnce}
+	case !ts.rollout.startsFirst:
+		return turn{slot: s, order: ts.stopFirstOrder(t)}
 	case ts.hasHomes && ts.spec.needsHostPortOf(t): // on another node, the new task would be away from its data
-		return turn{slot: s, stoppedFirst: api.UpdateProgress_HOST_PORT}
+		return turn{slot: s, order: ts.stopFirstOrder(t), stoppedFirst: api.UpdateProgress_HOST_PORT}
 	}
-	return turn{slot: s, startsFirst: true}
+	return turn{slot: s, order: startsFirst}
+}
+
+// stopFirstOrder returns the order for a running task that must have ended before its successor starts. Preparing the successor first
+// keeps the pull out of the slot's downtime, and an image that cannot be pulled stops nothing.
+func (ts turns) stopFirstOrder(t *draft) order {
+	// The old task may be doing harm, so it must not wait for a registry.
+	takesBack := ts.rollout.rollback || ts.rollout.returns
+	// An engine may have to remove one network before it can create another.
+	changesNetworks := !slices.Equal(networkIDs(&t.Spec), networkIDs(&ts.spec.Task))
+	// An engine mounts the volumes of a container when it creates it, and a driver may allow only one user.
+	asksDrivers := mayUseVolumeDriver(&ts.spec.Task, t.node)
+	if takesBack || changesNetworks || asksDrivers || !ts.format.storesReplaces() {
+		return stopsAtOnce
+	}
+	return preparesFirst
+}
+
+func networkIDs(spec *api.TaskSpec) (ids []string) {
+	for _, n := range spec.Networks {
+		ids = append(ids, n.GetTarget())
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// mayUseVolumeDriver reports whether a spec has a cluster volume, or one that may belong to a plugin of a node. A mount that names no
+// driver gets the existing volume with its name, whichever driver has that.
+func mayUseVolumeDriver(spec *api.TaskSpec, n *api.Node) bool {
+	const local = "local"
+	hasPlugin := slices.ContainsFunc(n.GetDescription().GetEngine().GetPlugins(), func(p *api.PluginDescription) bool {
+		return p.GetType() == "Volume" && p.Name != local
+	})
+	return slices.ContainsFunc(spec.GetContainer().GetMounts(), func(m *api.Mount) bool {
+		switch driver := m.GetVolumeOptions().GetDriverConfig().GetName(); {
+		case m.GetType() != api.Mount_VOLUME:
+			return m.GetType() == api.Mount_CLUSTER
+		case driver == "":
+			return m.Source != "" && hasPlugin
+		default:
+			return driver != local
+		}
+	})
 }
 
 // repeatStopFirst returns a stop-first turn for each start-first handover that cannot end. There the successor needs the incumbent's node,
@@ -67,7 +120,7 @@ func (ts turns) repeatStopFirst(slots []*slot) (repeated []turn) {
 	for _, s := range slots {
 		incumbent, successor := s.incumbent(), s.current
 		isUpdating := incumbent != nil && incumbent.outdated && incumbent.runs() && !successor.outdated
-		if !isUpdating || !task.Unplaced(successor.Task) {
+		if !isUpdating || successor.replaces(incumbent) || !task.Unplaced(successor.Task) {
 			continue
 		}
 		needsHostPort := ts.spec.needsHostPortOf(incumbent)
@@ -77,7 +130,7 @@ func (ts turns) repeatStopFirst(slots []*slot) (repeated []turn) {
 		if !needsTheNode || !ts.fitsInstead(successor, incumbent) {
 			continue
 		}
-		again := turn{slot: s, repeats: true}
+		again := turn{slot: s, order: ts.stopFirstOrder(incumbent), repeats: true}
 		switch {
 		case needsHostPort:
 			again.stoppedFirst = api.UpdateProgress_HOST_PORT

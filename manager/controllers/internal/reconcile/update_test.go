@@ -15,7 +15,9 @@ func updating(t *testing.T, c api.UpdateConfig) *fixture {
 	f.report("t1@a running", "t2@b running")
 	f.pass(time.Hour)
 	f.change(newImage)
-	f.report("t1 shutdown")
+	f.report("t3 unplaced", "t1 shutdown")
+	f.task("t3").Status.Err = ""
+	f.settle()
 	return f
 }
 
@@ -26,8 +28,8 @@ func TestToleratedFailure(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := updating(t, config)
 			f.report("t3@a failed")
-			f.want("t2 shutdown, t4 ready restart_delay, t5 ready predecessor")
-			f.report("t2 shutdown", "t5@b running")
+			f.want("t2 running, t4 ready restart_delay, t5 ready placement")
+			f.report("t5@b ready", "t2 shutdown", "t5@b running")
 			f.wantUpdate(api.UpdateStatus_UPDATING)
 			f.pass(5 * time.Second)
 			f.wantUpdate(api.UpdateStatus_COMPLETED)
@@ -37,7 +39,7 @@ func TestToleratedFailure(t *testing.T) {
 
 func TestNothingRunningIsNotCompleted(t *testing.T) {
 	f := updating(t, api.UpdateConfig{FailureAction: api.UpdateConfig_CONTINUE})
-	f.report("t3@a failed", "t2 shutdown", "t5@b failed")
+	f.report("t3@a failed", "t5@b ready", "t2 shutdown", "t5 failed")
 	f.pass(30 * time.Minute)
 	f.wantUpdate(api.UpdateStatus_UPDATING)
 
@@ -55,7 +57,7 @@ func TestServiceLargerThanTheCluster(t *testing.T) {
 	f := newFixture(t, replicas(2))
 	f.report("t1@a running", "t2 unplaced")
 	f.change(newImage)
-	f.report("t3 unplaced", "t1 shutdown", "t4@a running")
+	f.report("t3 unplaced", "t4@a ready", "t1 shutdown", "t4 running")
 	f.pass(time.Hour)
 	f.wantUpdate(api.UpdateStatus_UPDATING)
 	f.report("t3@b running")
@@ -72,12 +74,10 @@ func TestTimeThatDoesNotCount(t *testing.T) {
 		"the monitor period": {api.UpdateConfig{Monitor: types.DurationProto(maxFirstTasksPeriod)}, func(f *fixture) {
 			f.report("t3@a running")
 			f.pass(maxFirstTasksPeriod)
-			f.report("t2 shutdown")
 		}},
 		"the delay": {api.UpdateConfig{Delay: hour}, func(f *fixture) {
 			f.report("t3@a running")
 			f.pass(time.Hour)
-			f.report("t2 shutdown")
 		}},
 		"no leader": {wait: func(f *fixture) {
 			f.Now = f.Now.Add(time.Hour)
@@ -146,7 +146,7 @@ func TestAddedSlotDoesNotDelayTheUpdate(t *testing.T) {
 	f.settle()
 	f.report("t4@a running")
 	f.pass(30 * time.Second)
-	f.want("t2 shutdown, t3 running, t4 running, t5 ready predecessor")
+	f.want("t2 running, t3 running, t4 running, t5 ready placement")
 }
 
 func TestUpdateWithoutDeadlineOnlySaysThatItIsStalled(t *testing.T) {
@@ -166,12 +166,15 @@ func TestUpdateOfThreeReplicas(t *testing.T) {
 	f.report("t1@a running", "t2@a running", "t3@a running")
 	f.pass(time.Hour)
 	f.change(newImage)
+	f.want("t1 running, t2 running, t3 running, t4 ready placement")
+	f.report("t4@a ready")
 	f.want("t1 shutdown, t2 running, t3 running, t4 ready predecessor")
 	f.report("t1 shutdown", "t4@a running")
 	f.want("t2 running, t3 running, t4 running")
 	f.pass(5 * time.Second)
+	f.report("t5@a ready")
 	f.want("t2 shutdown, t3 running, t4 running, t5 ready predecessor")
-	f.report("t2 shutdown", "t5@a running")
+	f.report("t2 shutdown", "t5@a running", "t6@a ready")
 	f.want("t3 shutdown, t4 running, t5 running, t6 ready predecessor")
 	f.report("t3 shutdown", "t6@a running")
 	f.wantUpdate(api.UpdateStatus_UPDATING)

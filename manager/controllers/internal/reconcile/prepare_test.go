@@ -1,0 +1,115 @@
+package reconcile
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/api"
+)
+
+// preparing returns a service whose only task t1 runs on the node a, and whose stop-first update has created t2.
+func preparing(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
+	f := newFixture(t, options...)
+	f.report("t1@a running")
+	f.pass(time.Hour)
+	f.change(newImage)
+	f.want("t1 running, t2 ready placement")
+	return f
+}
+
+func TestOldTaskRunsUntilItsSuccessorIsPrepared(t *testing.T) {
+	f := preparing(t)
+	f.report("t2@a preparing")
+	f.pass(time.Hour)
+	f.want("t1 running, t2 ready placement")
+	f.report("t2 ready")
+	f.want("t1 shutdown, t2 ready predecessor")
+	f.report("t1 shutdown")
+	f.want("t2 running")
+	if id := f.task("t2").SlotState.Replaces; id != "" {
+		t.Errorf("it still counts on the room of %s", id)
+	}
+}
+
+func TestRejectedSuccessorStopsNothing(t *testing.T) {
+	f := preparing(t)
+	f.report("t2@a rejected")
+	f.wantUpdate(api.UpdateStatus_PAUSED)
+	f.want("t1 running, t3 ready restart_delay")
+	f.report("t3 unplaced")
+	f.pass(time.Hour)
+	f.want("t1 running, t3 ready placement")
+	f.report("t3@b ready", "t1 shutdown") // the image has been pushed
+	f.want("t3 running")
+
+	f = preparing(t, noRestart)
+	f.report("t2@a rejected")
+	f.pass(time.Hour)
+	f.want("t1 running, t2 shutdown final")
+	f.change(newImage)
+	f.want("t1 running, t3 ready placement")
+}
+
+func TestOldTaskOfAFailedUpdateIsKeptRunning(t *testing.T) {
+	for name, loss := range map[string]func(*fixture){
+		"it fails":            func(f *fixture) { f.report("t1 failed") },
+		"its node is down":    func(f *fixture) { f.nodeA(down) },
+		"its node is drained": func(f *fixture) { f.nodeA(func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := preparing(t)
+			f.report("t2@b rejected")
+			loss(f)
+			if got := f.task("t4").Spec.GetContainer().Image; got != "app:1" {
+				t.Errorf("the slot gets %s; tasks: %s", got, f)
+			}
+		})
+	}
+}
+
+func TestSuccessorWithoutANodeStopsTheOldTask(t *testing.T) {
+	f := preparing(t)
+	f.report("t2 unplaced")
+	f.want("t1 shutdown, t2 ready predecessor")
+}
+
+func TestUpdateIsTakenBackBeforeTheOldTaskStops(t *testing.T) {
+	f := preparing(t)
+	f.report("t2@a preparing")
+	f.change(func(s *api.ServiceSpec) { s.Task.GetContainer().Image = "app:1" })
+	f.want("t1 running, t2 shutdown")
+}
+
+// The successor may have the host port of the old task.
+func TestPreparedSuccessorNeverStartsFirst(t *testing.T) {
+	f := preparing(t)
+	f.report("t2@a preparing")
+	startFirst(&f.Service.Spec)
+	f.settle()
+	f.want("t1 running, t2 ready placement")
+	f.report("t2 ready")
+	f.want("t1 shutdown, t2 ready predecessor")
+}
+
+func TestRetryFollowsTheHomeOfTheOldTask(t *testing.T) {
+	f := newFixture(t, volume)
+	f.task("t1").SlotState.Home = "b"
+	f.report("t1@a running")
+	f.change(newImage)
+	f.pass(time.Hour)
+	f.report("t2@b rejected")
+	if home := f.task("t3").SlotState.Home; home != "a" {
+		t.Errorf("the home is %s, though the old task has written to its volume on a for an hour", home)
+	}
+}
+
+func TestScalingDownTakesTheSlotWithTheRejectedSuccessor(t *testing.T) {
+	f := newFixture(t, replicas(2))
+	f.report("t1@a running", "t2@b running")
+	f.pass(time.Hour)
+	f.change(newImage)
+	f.report("t3@a rejected")
+	replicas(1)(&f.Service.Spec)
+	f.settle()
+	f.want("t1 remove, t2 running")
+}
