@@ -82,9 +82,9 @@ func (c *situation) failsSoon() bool {
 	return i.Missing || (i.Exit != 0 || stopsServing) && i.Run < 60
 }
 
-// ranBefore returns the last period before this one whose spec was not rolled back automatically, or nil.
+// ranBefore returns the last period before this one whose spec was neither rolled back automatically nor rejected, or nil.
 func (c *situation) ranBefore() *situation {
-	if c.before != nil && c.before.updateFails() && c.before.rollsBack() {
+	if c.keptOldTasks() || c.before != nil && c.before.updateFails() && c.before.rollsBack() {
 		return c.before.ranBefore()
 	}
 	return c.before
