@@ -20,6 +20,7 @@ const (
 	startOne      = "create until running, one task"
 	startBeside   = "the same beside 10,000 pending tasks"
 	updateSix     = "rolling update of 6, until all run"
+	slowPull      = "no task runs, update with a pull of 5 s"
 	createMany    = "1,000 services, 16 clients"
 	listServices  = "`GET /services?status`, 1,000"
 	makePending   = "10,000 tasks until all are pending"
@@ -39,7 +40,7 @@ func BenchmarkBesideSwarm(b *testing.B) {
 	b.Run("holdfast", func(b *testing.B) { ours = measureHoldfast(b) })
 	table := "| | stock | Holdfast | ratio |\n|---|---:|---:|---:|\n"
 	for _, name := range []string{
-		startOne, startBeside, updateSix, createMany,
+		startOne, startBeside, updateSix, slowPull, createMany,
 		listServices, listServices + uncached, listServices + throughEngine,
 		makePending, listTasks, listTasks + uncached, listTasks + throughEngine,
 		scaleDown, leaderMemory,
@@ -70,7 +71,7 @@ func measureStock(b *testing.B) figures {
 		e.must("swarm", "join", "--token", engines[0].must("swarm", "join-token", "-q", "manager"), machines[0].IP+":2377")
 	}
 	api := newTimedAPI(b, engines[0].dir+"/docker.sock")
-	return measure(b, api, api, engines[0].process)
+	return measure(b, api, api, engines[0], engines[0].process)
 }
 
 func measureHoldfast(b *testing.B) figures {
@@ -84,7 +85,7 @@ func measureHoldfast(b *testing.B) figures {
 	}
 	atEngine := newTimedAPI(b, engines[0].dir+"/docker.sock")
 	testcluster.Wait(b, "the manager engine", func(context.Context) error { return atEngine.try("/services", nil, nil) })
-	return measure(b, newTimedAPI(b, socket), atEngine, m.processes[0])
+	return measure(b, newTimedAPI(b, socket), atEngine, engines[0], m.processes[0])
 }
 
 // medianOf returns the median of the seconds that some calls take.
@@ -99,7 +100,7 @@ func medianOf(n int, do func(i int)) float64 {
 	return all[n/2]
 }
 
-func measure(b *testing.B, api, atEngine timedAPI, leader *testcluster.Process) figures {
+func measure(b *testing.B, api, atEngine timedAPI, first *engine, leader *testcluster.Process) figures {
 	b.Helper()
 	f := figures{}
 	step := func(name string, n int, do func(int)) {
@@ -121,6 +122,7 @@ func measure(b *testing.B, api, atEngine timedAPI, leader *testcluster.Process) 
 		api.update("web", func(s *dockerswarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "app:2" })
 		api.await("web", 6, dockerswarm.TaskStateRunning, "app:2", 50*time.Millisecond)
 	})
+	f[slowPull] = downtimeOfSlowPull(b, api, first)
 	step(createMany, 1, func(int) {
 		var clients errgroup.Group
 		clients.SetLimit(16)

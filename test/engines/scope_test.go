@@ -183,28 +183,33 @@ func swarmKitCalls(conn *grpc.ClientConn) map[string]func(context.Context) error
 	}
 }
 
-// dialOn connects from a machine's network namespace. The thread returns to its own namespace instead of ending, because the processes
-// that it has started would end with it.
+// dialOn connects from a machine's network namespace.
 func dialOn(ctx context.Context, machine *testcluster.Machine, addr string) (net.Conn, error) {
+	return openOn(machine, func() (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, "tcp", addr) })
+}
+
+// openOn opens a socket in a machine's network namespace. The thread returns to its own namespace instead of ending, because the processes
+// that it has started would end with it.
+func openOn[S any](machine *testcluster.Machine, open func() (S, error)) (none S, err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	own, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	defer own.Close()
 	other, err := os.Open(filepath.Join("/run/netns", machine.Namespace()))
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	defer other.Close()
 	if err := unix.Setns(int(other.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, err
+		return none, err
 	}
 	defer func() {
 		if err := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); err != nil {
 			panic(err) // other tests would run in the wrong namespace
 		}
 	}()
-	return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	return open()
 }
