@@ -20,6 +20,9 @@ const (
 // DefaultRestartDelay is the pause before a restart if the restart policy names none.
 const DefaultRestartDelay = 5 * time.Second
 
+// DefaultVolumeDriver is the driver of a volume whose mount names none.
+const DefaultVolumeDriver = "local"
+
 // WithDefaults returns a copy of a service, with defaults for the values that its spec does not set.
 func WithDefaults(s *api.Service) *api.Service {
 	s = s.Copy()

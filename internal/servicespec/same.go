@@ -17,9 +17,9 @@ func SameWork(a, b *api.TaskSpec) bool {
 	case x.Equal(&y):
 		return true
 	case x.ForceUpdate != y.ForceUpdate, !SameImage(x.GetContainer().GetImage(), y.GetContainer().GetImage()):
-		return false // most updates end here, without the copies that meaning makes
+		return false // most updates end here, without the copies that withoutDefaults makes
 	}
-	return meaning(&x).Equal(meaning(&y))
+	return withoutDefaults(&x).Equal(withoutDefaults(&y))
 }
 
 // SameTasks reports whether tasks with two specs run the same, and on the same nodes.

@@ -1,6 +1,7 @@
 package servicespec_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -110,5 +111,71 @@ func TestSameWorkWithRestartPolicies(t *testing.T) {
 		if got := servicespec.SameWork(&api.TaskSpec{Restart: c.a}, &api.TaskSpec{Restart: c.b}); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+func TestSpelledOutDefaults(t *testing.T) {
+	type c = api.ContainerSpec
+	of := func(c c, restart *api.RestartPolicy) *api.TaskSpec {
+		return &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &c}, Restart: restart}
+	}
+	volume := func(d *api.Driver) *api.TaskSpec {
+		m := &api.Mount{Type: api.Mount_VOLUME, Source: "data", VolumeOptions: &api.Mount_VolumeOptions{DriverConfig: d}}
+		return of(c{Mounts: []*api.Mount{m}}, nil)
+	}
+	secret := func(name string) *api.TaskSpec {
+		return of(c{Secrets: []*api.SecretReference{{Target: &api.SecretReference_File{File: &api.FileTarget{Name: name}}}}}, nil)
+	}
+	config := func(name string) *api.TaskSpec {
+		return of(c{Configs: []*api.ConfigReference{{Target: &api.ConfigReference_File{File: &api.FileTarget{Name: name}}}}}, nil)
+	}
+	seccomp := func(mode api.Privileges_SeccompOpts_SeccompMode) *api.TaskSpec {
+		return of(c{Privileges: &api.Privileges{
+			Seccomp: &api.Privileges_SeccompOpts{Mode: mode}, Apparmor: &api.Privileges_AppArmorOpts{},
+		}}, nil)
+	}
+	plain, five := of(c{}, nil), &types.Duration{Seconds: 5}
+	unlimited := of(c{PidsLimit: -1}, nil)
+	unlimited.Resources = &api.ResourceRequirements{MemorySwappiness: &types.Int64Value{Value: -1}}
+	for name, pair := range map[string]struct {
+		a, b *api.TaskSpec
+		same bool
+	}{
+		"all that inspect fills in": {plain, &servicespec.WithDefaults(&api.Service{Spec: api.ServiceSpec{Task: *plain}}).Spec.Task, true},
+		"the delay after a failure": {
+			of(c{}, &api.RestartPolicy{Condition: api.RestartPolicy_ON_FAILURE}),
+			of(c{}, &api.RestartPolicy{Condition: api.RestartPolicy_ON_FAILURE, Delay: five}), true,
+		},
+		"no restarts":           {plain, of(c{}, &api.RestartPolicy{Condition: api.RestartPolicy_NONE, Delay: five}), false},
+		"another grace period":  {plain, of(c{StopGracePeriod: five}, nil), false},
+		"the image's check":     {plain, of(c{Healthcheck: &api.HealthConfig{Interval: &types.Duration{}}}, nil), true},
+		"no limits":             {plain, unlimited, true},
+		"the default profiles":  {plain, seccomp(api.Privileges_SeccompOpts_DEFAULT), true},
+		"no profile":            {plain, seccomp(api.Privileges_SeccompOpts_UNCONFINED), false},
+		"the driver local":      {volume(nil), volume(&api.Driver{Name: "local"}), true},
+		"another driver":        {volume(nil), volume(&api.Driver{Name: "nfs"}), false},
+		"options":               {volume(nil), volume(&api.Driver{Name: "local", Options: map[string]string{"o": "bind"}}), false},
+		"the path of a secret":  {secret("key"), secret("/run/secrets/key"), true},
+		"a secret elsewhere":    {secret("key"), secret("/key"), false},
+		"the path of a config":  {config("key"), config("/key"), true},
+		"the image's signal": {plain, of(c{StopSignal: "SIGTERM"}, nil), false},
+	} {
+		beforeA, beforeB := pair.a.Copy(), pair.b.Copy()
+		if got := servicespec.SameWork(pair.a, pair.b); got != pair.same || !pair.a.Equal(beforeA) || !pair.b.Equal(beforeB) {
+			t.Errorf("%s: got %v, and the specs are now %v and %v", name, got, pair.a, pair.b)
+		}
+	}
+}
+
+// Digests are stored. If that of a spec changed, a rollback would repeat a job that has completed.
+func TestDigestsKeepDefaults(t *testing.T) {
+	spec := &api.TaskSpec{
+		Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "migrate", StopGracePeriod: &types.Duration{Seconds: 10}}},
+		Restart: &api.RestartPolicy{Condition: api.RestartPolicy_ANY, Delay: &types.Duration{Seconds: 5}},
+	}
+	const released = "ac885bc1d77041ff7a7051ef26b71b2e"
+	work, err := servicespec.WorkDigest(spec)
+	if got := fmt.Sprintf("%x %x", work, servicespec.TaskDigest(spec)); got != released+" "+released || err != nil {
+		t.Errorf("got %s, %v, want %s twice", got, err, released)
 	}
 }
