@@ -276,3 +276,18 @@ func TestWithDefaults(t *testing.T) {
 func scaleJob(n uint64) func(*api.ServiceSpec) {
 	return func(s *api.ServiceSpec) { s.GetReplicatedJob().TotalCompletions = n }
 }
+
+func TestChangedNetworksInTheOlderFormReplaceTasks(t *testing.T) {
+	w := newWorld(t)
+	spec := serviceSpec("web")
+	spec.Networks = []*api.NetworkAttachmentConfig{{Target: "front"}}
+	s := w.service(spec)
+	scaled, err := w.updateService(s, func(s *api.ServiceSpec) { s.Networks[0].Target = "front"; s.GetReplicated().Replicas++ })
+	if err != nil || !scaled.Spec.Task.Equal(&s.Spec.Task) {
+		t.Fatalf("scaling has changed the task's spec: %v, %v", scaled, err)
+	}
+	detached, err := w.updateService(scaled, func(s *api.ServiceSpec) { s.Networks = nil })
+	if err != nil || detached.Spec.Task.Equal(&s.Spec.Task) {
+		t.Errorf("the tasks would keep their network: %v, %v", detached, err)
+	}
+}

@@ -150,6 +150,9 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 		return false, errkind.Field("spec.endpoint.mode", "cannot be changed with canaries, because engines cannot mix endpoint modes").
 			On(store.Services.Noun(), old.Spec.Annotations.Name).WithHint("make this change with --update-canary 0")
 	}
+	if from != Earlier && changesOnlyOldNetworks(&old.Spec, &s.Spec) {
+		s.Spec.Task.ForceUpdate++
+	}
 	version := next(tx)
 	from.setPreviousSpec(tx, old, s)
 	s.SpecVersion = &version
@@ -159,6 +162,13 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 		}
 	}
 	return true, allocate(tx, s)
+}
+
+// changesOnlyOldNetworks reports whether a service changes its networks in the older form, beside the task's spec. That would replace no
+// task, because tasks are compared with the task's spec.
+func changesOnlyOldNetworks(old, spec *api.ServiceSpec) bool {
+	same := servicespec.SameWork(&api.TaskSpec{Networks: old.Networks}, &api.TaskSpec{Networks: spec.Networks})
+	return !same && len(spec.Task.Networks) == 0 && servicespec.SameWork(&old.Task, &spec.Task)
 }
 
 // setPreviousSpec decides what a rollback of s returns to, and records it if canaries are dropped. s replaces old, and has another spec.
