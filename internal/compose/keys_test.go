@@ -238,7 +238,8 @@ func TestKeys(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
 			for _, w := range result.Warnings {
-				onlyConverted := strings.Contains(w, "cluster volumes") || strings.Contains(w, "create_host_path has no effect")
+				onlyConverted := strings.Contains(w, "cluster volumes") || strings.Contains(w, "create_host_path has no effect") ||
+					strings.Contains(w, "IPv6 does not work") || strings.Contains(w, "IPAM options have no effect")
 				if !strings.Contains(w, "MISSING") && !onlyConverted {
 					t.Errorf("a supported key causes a warning: %s", w)
 				}

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/specwarn"
 )
 
 const (
@@ -115,6 +116,9 @@ func (c *converter) network(key string, n types.NetworkConfig) (api.NetworkSpec,
 		spec.DriverConfig.Name = defaultNetworkDriver
 	}
 	spec.IPAM, err = ipam("networks."+key+".ipam", n.Ipam)
+	for _, warning := range specwarn.Network(&spec) {
+		c.report.warn("networks." + key + ": " + warning)
+	}
 	return spec, err
 }
 

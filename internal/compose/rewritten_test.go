@@ -74,9 +74,10 @@ func TestRewritesAreFoundEverywhere(t *testing.T) {
 			file := strings.ReplaceAll(c.file, "VALUE", written)
 			o := Options{Files: []string{"-"}, Stdin: strings.NewReader(file), Dir: dir, Env: []string{"NAME=other"}, Stack: "s"}
 			result, err := Load(t.Context(), o)
+			warnings := 1 + strings.Count(c.file, "ipam") // its options have no effect
 			if err != nil {
 				t.Errorf("%s: %v", file, err)
-			} else if len(result.Warnings) != 1 || !strings.HasSuffix(result.Warnings[0], rewriteWarning(c.place, written, used)) {
+			} else if len(result.Warnings) != warnings || !strings.HasSuffix(result.Warnings[0], rewriteWarning(c.place, written, used)) {
 				t.Errorf("%s: got %q, want %s", file, result.Warnings, c.place)
 			}
 		}

@@ -2,13 +2,11 @@ package specwarn
 
 import (
 	"iter"
-	"net"
 	"slices"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/constraint"
-	"holdfast/internal/kinds"
 )
 
 // Constraints warns about a service whose constraints no engine meets, which is mostly a typing error. It reads the nodes only for a
@@ -18,22 +16,10 @@ func Constraints(spec *api.ServiceSpec, nodes iter.Seq2[*api.Node, error]) []str
 	if len(texts) == 0 {
 		return nil
 	}
-	var engines []*api.Node
-	managers := map[string]bool{}
-	for n, err := range nodes {
-		if err != nil {
-			return nil
-		}
-		if host, _, err := net.SplitHostPort(n.ManagerStatus.GetAddr()); err == nil {
-			managers[host] = true
-		}
-		if kinds.IsWorker(n) {
-			engines = append(engines, n)
-		}
-	}
+	engines, managers, err := readEngines(nodes)
 	constraints := constraint.ParseSet(texts)
 	matches := func(n *api.Node) bool { return constraints.Matches(constraint.WithRole(n, managers)) }
-	if len(engines) == 0 || slices.ContainsFunc(engines, matches) {
+	if err != nil || len(engines) == 0 || slices.ContainsFunc(engines, matches) {
 		return nil
 	}
 	return []string{"no node meets the constraints " + strings.Join(texts, ", ")}

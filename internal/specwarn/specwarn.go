@@ -1,5 +1,5 @@
-// Package specwarn finds the parts of a service's spec that are accepted, but do not do what they ask for. ctl and the Docker API show the
-// same warnings.
+// Package specwarn finds the parts of a service's or network's spec that are accepted, but do not do what they ask for. ctl and the Docker
+// API show the same warnings.
 package specwarn
 
 import (
@@ -44,5 +44,5 @@ func Fields(s *api.ServiceSpec) (all []string) {
 		"create_host_path has no effect: engines do not create the source of a service's bind mount, so create it on each node")
 	warn(len(s.Task.ResourceReferences) > 0,
 		"resource_references have no effect: engines receive only the secrets and configs of the container")
-	return append(all, senseless(s)...)
+	return slices.Concat(all, senseless(s), droppedByEngines(s))
 }

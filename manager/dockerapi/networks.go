@@ -15,6 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
 	"holdfast/internal/filter"
+	"holdfast/internal/specwarn"
 	"holdfast/manager/dockerapi/convert"
 	"holdfast/manager/rules"
 )
@@ -197,7 +198,7 @@ func (s *Server) createNetwork(ctx context.Context, q *request) error {
 	if err := s.create(ctx, o); err != nil {
 		return err
 	}
-	return q.reply(http.StatusCreated, network.CreateResponse{ID: o.ID})
+	return q.reply(http.StatusCreated, network.CreateResponse{ID: o.ID, Warning: strings.Join(specwarn.Network(spec), "; ")})
 }
 
 func (s *Server) removeNetwork(ctx context.Context, q *request) error {

@@ -159,11 +159,17 @@ func (s *Server) updateService(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{Warnings: s.warnings(ctx, &old.Spec, &updated.Service.Spec)})
+	warnings := s.warnings(ctx, &old.Spec, &updated.Service.Spec)
+	if r.Spec != nil { // a rollback returns to what engines have kept
+		tasks := s.client.Tasks(ctx, &api.ListTasksRequest_Filters{ServiceIDs: []string{old.ID}})
+		warnings = append(warnings, specwarn.Changes(&old.Spec, &updated.Service.Spec, tasks)...)
+	}
+	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{Warnings: warnings})
 }
 
 func (s *Server) warnings(ctx context.Context, old, spec *api.ServiceSpec) []string {
-	return append(specwarn.Service(old, spec), specwarn.Socket(spec, s.client.Nodes(ctx, nil))...)
+	nodes := s.client.Nodes(ctx, nil)
+	return slices.Concat(specwarn.Service(old, spec), specwarn.Socket(spec, nodes), specwarn.Engines(spec, nodes))
 }
 
 func (s *Server) removeService(ctx context.Context, q *request) error {

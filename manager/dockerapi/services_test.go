@@ -37,3 +37,9 @@ func TestOwnFieldsOfServices(t *testing.T) {
 
 	f.want("POST /services/create", service("web", "nginx", `"Labels":{"holdfast.schedule":"@daily"}`), 201, "only jobs have a schedule")
 }
+
+func TestWarningsAboutNetworks(t *testing.T) {
+	f := start(t, manager.Config{})
+	f.want("POST /networks/create", `{"Name":"four","Driver":"overlay"}`, 201, `"Warning":""`)
+	f.want("POST /networks/create", `{"Name":"six","Driver":"overlay","EnableIPv6":true}`, 201, `"Warning":"IPv6 does not work`)
+}

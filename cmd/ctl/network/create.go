@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/internal/cli"
 	"holdfast/internal/kinds"
+	"holdfast/internal/specwarn"
 )
 
 type createOptions struct {
@@ -63,6 +64,9 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	r, err := c.Control().CreateNetwork(ctx, &api.CreateNetworkRequest{Spec: spec})
 	if err != nil {
 		return err
+	}
+	for _, warning := range specwarn.Network(spec) {
+		env.Notef("warning: network %s: %s", name, warning)
 	}
 	return command.PrintCreated(env, kinds.Network(), r.Network)
 }

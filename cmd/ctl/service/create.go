@@ -107,7 +107,7 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	if err != nil {
 		return err
 	}
-	warn(ctx, env, c, nil, &r.Service.Spec)
+	warn(ctx, env, c, nil, r.Service)
 	o.wait.For(r.Service.ID)
 	return command.PrintCreated(env, kinds.Service(), r.Service)
 }

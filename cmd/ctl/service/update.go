@@ -198,7 +198,7 @@ func changeService(
 		if err != nil {
 			return nil, err
 		}
-		warn(ctx, env, c, old, &r.Service.Spec)
+		warn(ctx, env, c, old, r.Service)
 		if !old.Task.Equal(&r.Service.Spec.Task) {
 			departure.Print(env, departure.ChangedVolumes(old, &r.Service.Spec), nil)
 			departure.Warn(ctx, env, c, s.ID, &r.Service.Spec)
@@ -207,10 +207,13 @@ func changeService(
 	})
 }
 
-// warn prints what has no effect in a stored spec. old is the spec that it has replaced, or nil.
-func warn(ctx context.Context, env *command.Env, c *client.Client, old, spec *api.ServiceSpec) {
-	nodes := c.Nodes(ctx, nil)
-	for _, warning := range slices.Concat(specwarn.Service(old, spec), specwarn.Socket(spec, nodes), specwarn.Constraints(spec, nodes)) {
+// warn prints what has no effect in the spec of a service. old is the spec that it has replaced, or nil.
+func warn(ctx context.Context, env *command.Env, c *client.Client, old *api.ServiceSpec, s *api.Service) {
+	spec, nodes, tasks := &s.Spec, c.Nodes(ctx, nil), c.Tasks(ctx, &api.ListTasksRequest_Filters{ServiceIDs: []string{s.ID}})
+	for _, warning := range slices.Concat(
+		specwarn.Service(old, spec), specwarn.Changes(old, spec, tasks),
+		specwarn.Socket(spec, nodes), specwarn.Constraints(spec, nodes), specwarn.Engines(spec, nodes),
+	) {
 		env.Notef("warning: service %s: %s", spec.Annotations.Name, warning)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
 	"holdfast/internal/compose"
+	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/servicelabel"
 )
@@ -25,10 +26,11 @@ import (
 func (f *files) acceptFor(
 	ctx context.Context, env *command.Env, c *client.Client, loaded *compose.Result,
 ) (*holdfast.DeployRequest, specs, error) {
-	stored, err := storedSpecs(ctx, c, loaded.Request.Name)
+	present, err := storedServices(ctx, c, loaded.Request.Name)
 	if err != nil {
 		return nil, nil, err
 	}
+	stored := specsOf(present)
 	if earlier := loaded.WithStackAsProject; earlier != nil && len(stored) > 0 {
 		networks, err := networkNames(ctx, c)
 		if err != nil {
@@ -53,7 +55,7 @@ func (f *files) acceptFor(
 		env.Notef("warning: %s", change)
 	}
 	stored.warnOfUnstuck(env, r)
-	return r, stored, nil
+	return r, stored, f.checkChanges(ctx, env, c, r, present)
 }
 
 // warnOfDepartures prints the warnings of departure.InDeployment.
@@ -176,11 +178,9 @@ func namesIn(spec *api.ServiceSpec, networks map[string]string) []string {
 
 func networkNames(ctx context.Context, c *client.Client) (map[string]string, error) {
 	names := map[string]string{}
-	for n, err := range c.Networks(ctx, nil) {
-		if err != nil {
-			return nil, err
-		}
+	networks, err := command.FindAs[*api.Network](ctx, c, kinds.Network(), holdfast.Selector{})
+	for _, n := range networks {
 		names[n.ID] = n.Spec.Annotations.Name
 	}
-	return names, nil
+	return names, err
 }

@@ -2,6 +2,7 @@ package stack
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -81,9 +82,9 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	var containers []*api.ContainerSpec
 	for i := range r.Services {
 		containers = append(containers, r.Services[i].Task.GetContainer())
-		nodes := c.Nodes(ctx, nil)
-		for _, warning := range append(specwarn.Socket(&r.Services[i], nodes), specwarn.Constraints(&r.Services[i], nodes)...) {
-			env.Notef("warning: service %s: %s", r.Services[i].Annotations.Name, warning)
+		spec, nodes := &r.Services[i], c.Nodes(ctx, nil)
+		for _, warning := range slices.Concat(specwarn.Socket(spec, nodes), specwarn.Constraints(spec, nodes), specwarn.Engines(spec, nodes)) {
+			env.Notef("warning: service %s: %s", spec.Annotations.Name, warning)
 		}
 	}
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {

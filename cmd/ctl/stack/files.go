@@ -30,7 +30,7 @@ func (f *files) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.strict, "strict", false,
 		"fail instead of printing a warning if a key in the files has no effect, if YAML changes an unquoted value, "+
 			"if an env file is not UTF-8, if the name or the path of a volume changes, if a running job would be stopped, "+
-			"or if a registry cannot be asked for a digest; later releases may refuse more")
+			"if a change would not take effect, or if a registry cannot be asked for a digest; later releases may refuse more")
 }
 
 // addPrune adds --prune. For a command without it, load returns a request that removes nothing.

@@ -16,11 +16,15 @@ type specs map[string]*api.ServiceSpec
 
 func storedSpecs(ctx context.Context, c *client.Client, stack string) (specs, error) {
 	services, err := storedServices(ctx, c, stack)
+	return specsOf(services), err
+}
+
+func specsOf(services []*api.Service) specs {
 	stored := specs{}
 	for _, s := range services {
 		stored[strings.ToLower(s.Spec.Annotations.Name)] = &s.Spec
 	}
-	return stored, err
+	return stored
 }
 
 func storedServices(ctx context.Context, c *client.Client, stack string) ([]*api.Service, error) {
