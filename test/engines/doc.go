@@ -32,6 +32,16 @@
 // scripts/vm, in an emulated machine that has Debian's kernel and no network card. The clock of the emulated machine advances with the
 // number of executed instructions, not with real time. Load on the host therefore causes no timeouts in that machine.
 //
+// # Settings
+//
+// TestSettings has a table with a row for each field of the specs of services and networks, and TestEveryFieldHasARow fails if one is
+// missing. A row creates a service with one value, changes it to another, and looks for the effect in the containers, in DNS or in the
+// placement. A field without an effect must cause a warning or an error. If this machine cannot show an effect, the row logs why.
+//
+// CI runs the groups of rows that have needed a fix or a warning, and make soak runs all. To run one group:
+//
+//	HOLDFAST_SOAK=1m go test ./test/engines -run 'TestSettings/mounts$' -v
+//
 // # Operator sequences
 //
 // TestSequences generates a random sequence of operator actions from a seed. It uses three real engines, on hosts that have two networks

@@ -67,7 +67,8 @@ type engine struct {
 	t       testing.TB
 	machine *testcluster.Machine
 	dir     string
-	dockerd string // path of the program
+	dockerd string   // path of the program
+	flags   []string // for dockerd
 	process *testcluster.Process
 	stopped bool // by the test; an engine that exits by itself fails the test
 }
@@ -85,11 +86,11 @@ const oldestEngine = "dockerd-20.10"
 
 func defaultEngine() string { return cmp.Or(os.Getenv("HOLDFAST_DOCKERD"), "dockerd") }
 
-func newEngineOf(t testing.TB, machine *testcluster.Machine, program string) *engine {
+func newEngineOf(t testing.TB, machine *testcluster.Machine, program string, flags ...string) *engine {
 	t.Helper()
 	dockerd := prereq.Program(t, program, engineRemedy)
 	prereq.Program(t, "docker", engineRemedy)
-	e := &engine{t: t, machine: machine, dir: testcluster.ShortDir(t), dockerd: dockerd}
+	e := &engine{t: t, machine: machine, dir: testcluster.ShortDir(t), dockerd: dockerd, flags: flags}
 	e.start()
 	return e
 }
@@ -107,7 +108,7 @@ func (e *engine) launch() {
 		e.removeTunnels()
 	}
 	args := []string{"--net=/run/netns/" + e.machine.Namespace(), "unshare", "--mount", "--uts", "env"}
-	command := []string{"../../scripts/engine", e.dir, e.hostname(), e.dockerd}
+	command := append([]string{"../../scripts/engine", e.dir, e.hostname(), e.dockerd}, e.flags...)
 	if !isFaithful() {
 		args = append(args, "GOGC=400")
 		// A sixth of the tests' time would go into iptables. Only the load balancers, which need IPVS, depend on the engine's rules.

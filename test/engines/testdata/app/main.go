@@ -12,6 +12,8 @@
 //	app poll URL…   ask all the time, each time the first one that answers, and print when nobody does
 //	app serve           answer with $VERSION and the hostname: at TCP ports 8080 and 8081, and UDP port 8080
 //	app send TARGET…    ask each target, such as udp/web:8080, again and again, and print each outcome
+//	app request TARGET  ask such a target once, and print the outcome
+//	app lookup NAME     print the IPv4 addresses of a name
 //
 // If the file /signals/stall exists, the next container that starts removes it, and never answers by HTTP.
 package main
@@ -32,6 +34,12 @@ import (
 func main() {
 	if run := map[string]func(){"describe": describe, "converse": converse}[strings.Join(os.Args[1:], " ")]; run != nil {
 		run()
+	}
+	if len(os.Args) == 3 {
+		if run := map[string]func(string){"request": requestOnce, "lookup": lookup}[os.Args[1]]; run != nil {
+			run(os.Args[2])
+			return
+		}
 	}
 	if len(os.Args) == 2 && os.Args[1] == "serve" {
 		serve(os.Getenv("VERSION"))

@@ -89,3 +89,21 @@ func request(target string) (string, error) {
 	}
 	return bufio.NewReader(c).ReadString('\n')
 }
+
+func requestOnce(target string) {
+	answer, err := request(target)
+	if err != nil {
+		answer = fmt.Sprintln("lost:", err)
+	}
+	fmt.Print(answer)
+}
+
+// lookup prints nothing for a name that does not resolve.
+func lookup(name string) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	addresses, _ := net.DefaultResolver.LookupIP(ctx, "ip4", name+".")
+	for _, address := range addresses {
+		fmt.Println(address)
+	}
+}
