@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	dockerswarm "github.com/moby/moby/api/types/swarm"
 
 	"holdfast/internal/registrytest"
+	"holdfast/test/testcluster"
 )
 
 const pullTime = 5 * time.Second
@@ -45,19 +47,44 @@ func (r *slowRegistry) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	r.Registry.ServeHTTP(w, request)
 }
 
-// downtimeOfSlowPull updates a service with one replica and default settings three times. It returns the median of the seconds from the
+// pullingSwarm makes an engine a stock swarm, and returns the socket of its API.
+func pullingSwarm(_ *testing.B, e *engine) string {
+	e.must("swarm", "init", "--advertise-addr", e.machine.IP)
+	return e.dir + "/docker.sock"
+}
+
+// pullingCluster does the same with a manager of Holdfast on the engine's machine.
+func pullingCluster(b *testing.B, e *engine) string {
+	b.Helper()
+	socket := filepath.Join(testcluster.ShortDir(b), "docker.sock")
+	m := newManagersWith(b, []*testcluster.Machine{e.machine}, map[int][]string{0: {"--listen-docker-api", "unix://" + socket}})
+	e.must("swarm", "join", "--token", strings.TrimSpace(m.ctl("cluster", "token", "worker", "-q")), e.machine.IP+":2377")
+	return socket
+}
+
+// measureSlowPull updates a service with one replica and default settings three times. It returns the median of the seconds from the
 // end of the old container to the start of the new one, as the engine has recorded them.
-func downtimeOfSlowPull(b *testing.B, api timedAPI, e *engine) float64 {
+//
+// It has a cluster of its own, because the engines of the other measurements pull no images.
+func measureSlowPull(b *testing.B, start func(*testing.B, *engine) (socket string)) float64 {
 	b.Helper()
 	const name, updates, poll = "pulled", 3, 250 * time.Millisecond
-	registry := newSlowRegistry(b, e)
-	api.call("/services/create", specOf(name, 1, "node.hostname=="+e.hostname()), nil)
-	api.await(name, 1, dockerswarm.TaskStateRunning, "app:1", poll)
-	for i := range updates {
-		image := fmt.Sprintf("%s/app:%d", registry.addr, i)
-		e.must("tag", "app:1", image)
+	e := newEngineOf(b, testcluster.NewMachines(b, 1)[0], wrappedEngine(b, "unset DOCKER_SERVICE_PREFER_OFFLINE_IMAGE", ""))
+	api, registry, built := newTimedAPI(b, start(b, e)), newSlowRegistry(b, e), e.image()
+	e.must("tag", built, "built") // keeps the image when its other tags are removed
+	push := func(version int) (image string) {
+		image = fmt.Sprintf("%s/app:%d", registry.addr, version)
+		e.must("tag", built, image)
 		e.must("push", image)
 		e.must("rmi", image)
+		return image
+	}
+	spec := specOf(name, 1)
+	spec.TaskTemplate.ContainerSpec.Image = push(0)
+	api.call("/services/create", spec, nil)
+	api.await(name, 1, dockerswarm.TaskStateRunning, spec.TaskTemplate.ContainerSpec.Image, poll)
+	for i := range updates {
+		image := push(i + 1)
 		registry.holdsNext.Store(true)
 		api.update(name, func(s *dockerswarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = image })
 		api.await(name, 1, dockerswarm.TaskStateRunning, image, poll)

@@ -35,9 +35,11 @@ type figures map[string]float64
 
 // BenchmarkBesideSwarm lets a stock swarm and then Holdfast do the same, on three machines that each have a manager and an engine.
 func BenchmarkBesideSwarm(b *testing.B) {
-	var stock, ours figures
+	stock, ours := figures{}, figures{}
 	b.Run("stock", func(b *testing.B) { stock = measureStock(b) })
 	b.Run("holdfast", func(b *testing.B) { ours = measureHoldfast(b) })
+	b.Run("stock-pull", func(b *testing.B) { stock[slowPull] = measureSlowPull(b, pullingSwarm) })
+	b.Run("holdfast-pull", func(b *testing.B) { ours[slowPull] = measureSlowPull(b, pullingCluster) })
 	table := "| | stock | Holdfast | ratio |\n|---|---:|---:|---:|\n"
 	for _, name := range []string{
 		startOne, startBeside, updateSix, slowPull, createMany,
@@ -71,7 +73,7 @@ func measureStock(b *testing.B) figures {
 		e.must("swarm", "join", "--token", engines[0].must("swarm", "join-token", "-q", "manager"), machines[0].IP+":2377")
 	}
 	api := newTimedAPI(b, engines[0].dir+"/docker.sock")
-	return measure(b, api, api, engines[0], engines[0].process)
+	return measure(b, api, api, engines[0].process)
 }
 
 func measureHoldfast(b *testing.B) figures {
@@ -85,7 +87,7 @@ func measureHoldfast(b *testing.B) figures {
 	}
 	atEngine := newTimedAPI(b, engines[0].dir+"/docker.sock")
 	testcluster.Wait(b, "the manager engine", func(context.Context) error { return atEngine.try("/services", nil, nil) })
-	return measure(b, newTimedAPI(b, socket), atEngine, engines[0], m.processes[0])
+	return measure(b, newTimedAPI(b, socket), atEngine, m.processes[0])
 }
 
 // medianOf returns the median of the seconds that some calls take.
@@ -100,7 +102,7 @@ func medianOf(n int, do func(i int)) float64 {
 	return all[n/2]
 }
 
-func measure(b *testing.B, api, atEngine timedAPI, first *engine, leader *testcluster.Process) figures {
+func measure(b *testing.B, api, atEngine timedAPI, leader *testcluster.Process) figures {
 	b.Helper()
 	f := figures{}
 	step := func(name string, n int, do func(int)) {
@@ -122,7 +124,6 @@ func measure(b *testing.B, api, atEngine timedAPI, first *engine, leader *testcl
 		api.update("web", func(s *dockerswarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "app:2" })
 		api.await("web", 6, dockerswarm.TaskStateRunning, "app:2", 50*time.Millisecond)
 	})
-	f[slowPull] = downtimeOfSlowPull(b, api, first)
 	step(createMany, 1, func(int) {
 		var clients errgroup.Group
 		clients.SetLimit(16)

@@ -225,7 +225,8 @@ func TestExecAfterTakeover(t *testing.T) {
 }
 
 // wrappedEngine returns a script that runs some commands in the engine's namespaces, and then the engine with more flags.
-func wrappedEngine(t *testing.T, commands, flags string) string {
+func wrappedEngine(t testing.TB, commands, flags string) string {
+	t.Helper()
 	script := filepath.Join(t.TempDir(), "dockerd")
 	text := fmt.Sprintf("#!/bin/sh -e\n%s\nexec %s %s \"$@\"\n", commands, prereq.Program(t, defaultEngine(), engineRemedy), flags)
 	if err := os.WriteFile(script, []byte(text), 0o700); err != nil {
