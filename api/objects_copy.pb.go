@@ -1080,6 +1080,7 @@ func (m *Release) CopyInto(c *Release) {
 			c.Homes[i] = m.Homes[i].Copy()
 		}
 	}
+	c.Undo = m.Undo.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -1125,6 +1126,84 @@ func (m *Release_Object) Copy() *Release_Object {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *Release_Object) CopyInto(c *Release_Object) {
 	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ReleaseUndo) Copy() *ReleaseUndo {
+	if m == nil {
+		return nil
+	}
+	c := new(ReleaseUndo)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ReleaseUndo) CopyInto(c *ReleaseUndo) {
+	*c = *m
+	c.DataIDs = slices.Clone(m.DataIDs)
+	c.Changes = bytes.Clone(m.Changes)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ReleaseChanges) Copy() *ReleaseChanges {
+	if m == nil {
+		return nil
+	}
+	c := new(ReleaseChanges)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ReleaseChanges) CopyInto(c *ReleaseChanges) {
+	*c = *m
+	c.Before = m.Before.Copy()
+	c.After = m.After.Copy()
+	if m.Replaced != nil {
+		c.Replaced = make(map[string]*ServiceSpec, len(m.Replaced))
+		for k, v := range m.Replaced {
+			n := v
+			n = v.Copy()
+			c.Replaced[k] = n
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *StackState) Copy() *StackState {
+	if m == nil {
+		return nil
+	}
+	c := new(StackState)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *StackState) CopyInto(c *StackState) {
+	*c = *m
+	if m.Services != nil {
+		c.Services = make(map[string]*ServiceSpec, len(m.Services))
+		for k, v := range m.Services {
+			n := v
+			n = v.Copy()
+			c.Services[k] = n
+		}
+	}
+	if m.Networks != nil {
+		c.Networks = make(map[string]*NetworkSpec, len(m.Networks))
+		for k, v := range m.Networks {
+			n := v
+			n = v.Copy()
+			c.Networks[k] = n
+		}
+	}
+	c.Secrets = maps.Clone(m.Secrets)
+	c.Configs = maps.Clone(m.Configs)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

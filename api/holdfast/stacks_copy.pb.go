@@ -108,6 +108,12 @@ func (m *DeployResponse) CopyInto(c *DeployResponse) {
 			c.Changes[i] = m.Changes[i].Copy()
 		}
 	}
+	if m.Kept != nil {
+		c.Kept = make([]*ObjectDiff, len(m.Kept))
+		for i := range m.Kept {
+			c.Kept[i] = m.Kept[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

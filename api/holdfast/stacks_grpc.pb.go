@@ -55,7 +55,7 @@ type StacksClient interface {
 	History(ctx context.Context, in *StackHistoryRequest, opts ...grpc.CallOption) (*StackHistoryResponse, error)
 	// GetRelease returns a release and the request that it was deployed from.
 	GetRelease(ctx context.Context, in *GetReleaseRequest, opts ...grpc.CallOption) (*GetReleaseResponse, error)
-	// Rollback deploys an earlier release again, as a new release.
+	// Rollback takes back the deployed release, or deploys an earlier one again. Either creates a new release.
 	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*DeployResponse, error)
 	// Compare returns the differences between two states of a stack: releases, the stored
 	// objects, or a request. It changes nothing.
@@ -174,7 +174,7 @@ type StacksServer interface {
 	History(context.Context, *StackHistoryRequest) (*StackHistoryResponse, error)
 	// GetRelease returns a release and the request that it was deployed from.
 	GetRelease(context.Context, *GetReleaseRequest) (*GetReleaseResponse, error)
-	// Rollback deploys an earlier release again, as a new release.
+	// Rollback takes back the deployed release, or deploys an earlier one again. Either creates a new release.
 	Rollback(context.Context, *RollbackRequest) (*DeployResponse, error)
 	// Compare returns the differences between two states of a stack: releases, the stored
 	// objects, or a request. It changes nothing.

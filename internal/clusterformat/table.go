@@ -21,6 +21,7 @@ func ofFormat5() Fields {
 		field[api.Task](5, "StartedLate", earlyExits),
 		field[api.SlotState](5, "MustStayUp", earlyExits),
 		field[api.SlotState](5, "Replaces", "the field slot_state.replaces"),
+		field[api.Release](5, "Undo", "the records of what releases have changed"),
 		field[api.UpdateStatus](5, "Dismissed", "dismissed updates"),
 	}
 }

@@ -16,15 +16,3 @@ func release() Description[*api.Release] {
 		},
 	}
 }
-
-// ReleaseOutcome is a stored release, or its summary in a stack's history.
-type ReleaseOutcome interface {
-	GetFailure() string
-	GetNeverPromoted() bool
-	GetAborted() bool
-}
-
-// IsSoundRelease reports whether the outcome of a release allows a rollback without a number to choose it.
-func IsSoundRelease(r ReleaseOutcome) bool {
-	return r.GetFailure() == "" && !r.GetNeverPromoted() && !r.GetAborted()
-}

@@ -7,7 +7,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -77,7 +76,7 @@ func (d *diff) everNamed(k *store.AnyTable, r *holdfast.DiffRequest) (string, er
 	}
 	for _, revision := range []uint64{d.to, d.from} {
 		for _, id := range ids {
-			if o, known := specAt(d.log, k, id, revision); known && o != nil && nameIn(d.who, r).Matches(k, o) {
+			if o, known := d.log.SpecAt(k, id, revision); known && o != nil && nameIn(d.who, r).Matches(k, o) {
 				return id, nil
 			}
 		}
@@ -107,26 +106,11 @@ func (d *diff) lastSpec(k *store.AnyTable, id string) (last uint64) {
 // specsOf returns the specs of an object in both revisions, in the order of the revisions. known is false if one of them is no longer
 // kept.
 func (d *diff) specsOf(k *store.AnyTable, id string) (n netChange, known bool) {
-	before, ok := specAt(d.log, k, id, min(d.from, d.to))
-	after, also := specAt(d.log, k, id, max(d.from, d.to))
+	before, ok := d.log.SpecAt(k, id, min(d.from, d.to))
+	after, also := d.log.SpecAt(k, id, max(d.from, d.to))
 	return netChange{kind: k, id: id, before: before, after: after}, ok && also
 }
 
-// specAt returns the spec that an object had at a revision, or nil if it did not exist. known is false if the version of that time is no
-// longer kept.
-func specAt(log store.Log, k *store.AnyTable, id string, revision uint64) (o state.Object, known bool) {
-	first := true
-	for v := range log.Versions(k, id) {
-		switch {
-		case v.Since() > revision: // before it there was none, unless versions are missing
-			return nil, !first || v.Number() == 1
-		case v.Until == 0 || v.Until > revision:
-			return v.Object, true
-		}
-		first = false
-	}
-	return nil, true
-}
 
 // FindRevision returns the revision of a time, or of a version of an object's spec.
 func (s *Server) FindRevision(ctx context.Context, r *holdfast.FindRevisionRequest) (*holdfast.FindRevisionResponse, error) {

@@ -81,7 +81,7 @@ func (s *Server) specsThen(ctx context.Context, k *store.AnyTable, compacted err
 	}
 	var specs []state.Object
 	for _, id := range log.ChangedSpecs(k, 0) {
-		if o, known := specAt(log, k, id, e.Seen); known && o != nil {
+		if o, known := log.SpecAt(k, id, e.Seen); known && o != nil {
 			specs = append(specs, o)
 		}
 	}

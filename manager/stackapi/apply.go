@@ -2,6 +2,7 @@ package stackapi
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api"
@@ -31,11 +32,13 @@ type deployment struct {
 	ownServices map[string]bool // IDs of the stack's services
 	unpromoted  bool            // the deployed release is pending, and a spec of it has not been promoted
 
-	// keepsRotations is set for an abort. A secret or config that was rotated since the release then stays in use.
-	keepsRotations bool
-	// undoesRelease is set for a rollback that only takes back the deployed release. The rotations before that are no part of it.
-	undoesRelease bool
-	way           wayBack
+	lineage *lineage
+	was     *snapshot // the stack when the transaction began; nil for a removal
+
+	// For a rollback: the release that it returns to. The other fields are set only if it takes changes back.
+	rollbackOf     uint64
+	takesBack      *api.ReleaseChanges
+	target, result objectSet // that release, and the stack after the rollback
 
 	// refs holds the objects that services may refer to, by the noun of their kind, then by their name in lower case.
 	refs map[string]map[string]ref
@@ -43,7 +46,7 @@ type deployment struct {
 	// The changes so far.
 	changes []*holdfast.StackChange
 	renamed map[string]renamed  // secrets and configs that gave their name to another one, by ID
-	updates []objectUpdate      // for the reply to a dry run
+	updates []objectUpdate      // for a reply that has the fields
 	gone    []*api.Service      // the services that were removed
 	homes   []*api.ServiceHomes // of those services
 	written int                 // number of objects that the transaction changes
@@ -71,6 +74,7 @@ func newDeployment(tx *store.Tx, stack string) *deployment {
 		tx: tx, stack: stack, releases: readReleases(tx, stack), ownServices: map[string]bool{}, renamed: map[string]renamed{},
 	}
 	d.released = usedBy(d.releases)
+	d.lineage = newLineage(tx, stack, d.releases, store.Verbatim(tx) || rules.Follows(tx) != "")
 	for o := range find(tx, store.Services, store.ByStack(stack)) {
 		d.ownServices[o.ID] = true
 		d.unpromoted = d.unpromoted || isUnpromoted(tx, d.releases.deployed(), o)
@@ -97,10 +101,8 @@ func (d *deployment) apply(p *plan) error {
 		func() (err error) { r.Secrets, err = secrets().applyData(d, p.secrets); return err },
 		func() (err error) { r.Configs, err = configs().applyData(d, p.configs); return err },
 		func() error { return d.applyVolumes(p.volumes, source) },
-		func() error { return d.restoreKept(p) },
 		func() error { return d.applyServices(p.services, source) },
 		func() error { return d.networks().removeOthers(d, p.networks, p.keepOthers) },
-		func() error { return d.checkTakenBack(&r) }, // before the retry, which a dry run leaves out
 		func() error { return d.retry(p.services) },
 		func() error { return d.writeRelease(p, &r) },
 	} {
@@ -137,28 +139,31 @@ func (d *deployment) applyNetworks(want wanted[api.NetworkSpec]) error {
 	return nil
 }
 
-// applyServices creates or updates the wanted services. It tries a service that is refused again after the others,
-// since one of these may release the port that it needs, or no longer depend on it. (Two services cannot exchange their ports.)
+// applyServices creates or updates the wanted services.
 func (d *deployment) applyServices(want wanted[api.ServiceSpec], source rules.Source) error {
-	specs := make([]*api.ServiceSpec, len(want.items))
-	waiting := make([]int, len(want.items))
-	for i := range want.items {
-		var err error
-		if specs[i], err = d.resolve(&want.items[i]); err != nil {
+	resolved := slices.Clone(want.items)
+	for i := range resolved {
+		spec, err := d.resolve(&resolved[i])
+		if err != nil {
 			return err
 		}
-		d.keepVolumes(specs[i])
-		waiting[i] = i
+		resolved[i].spec = *spec
 	}
+	return d.applyResolved(resolved, source)
+}
+
+// applyResolved creates or updates services whose specs refer to IDs. It tries a service that is refused again after the others,
+// since one of these may release the port that it needs, or no longer depend on it. (Two services cannot exchange their ports.)
+func (d *deployment) applyResolved(waiting []item[api.ServiceSpec], source rules.Source) error {
 	k := d.servicesFrom(source)
 	for pass := 1; len(waiting) > 0; pass++ {
-		var later []int
+		var later []item[api.ServiceSpec]
 		var refused error
-		for _, i := range waiting {
-			_, err := k.applyObject(d, want.items[i].path, specs[i])
+		for _, it := range waiting {
+			_, err := k.applyObject(d, it.path, &it.spec)
 			switch {
 			case errkind.Is(err, errkind.Refused):
-				later = append(later, i)
+				later = append(later, it)
 				if refused == nil {
 					refused = err
 				}
@@ -230,7 +235,7 @@ func (k kind[T, S]) updateObject(d *deployment, path string, have T, want *S, be
 	}
 	change := k.change(k.stagedOr(d, have, holdfast.StackChange_UPDATED), o)
 	d.wrote(change, o)
-	if d.dryRun && change.Action == holdfast.StackChange_UPDATED {
+	if (d.dryRun || d.takesBack != nil) && change.Action == holdfast.StackChange_UPDATED {
 		n := names{tx: d.tx}
 		d.updates = append(d.updates, objectUpdate{change, k.storedEntry(n, before), k.storedEntry(n, o)})
 	}

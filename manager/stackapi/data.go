@@ -124,12 +124,10 @@ func (k kind[T, S]) applyData(d *deployment, want wanted[S]) ([]api.Release_Obje
 // applyDataItem finds or creates one secret or config, and updates its name and labels.
 func (k kind[T, S]) applyDataItem(d *deployment, stored map[string][]T, it *item[S]) (T, error) {
 	var zero T
-	have := k.rotatedFor(d, it)
-	switch {
-	case have != zero:
-	case it.staged == "":
+	var have T
+	if it.staged == "" {
 		have = k.findEqual(stored, it)
-	default:
+	} else {
 		var err error
 		if have, err = k.findStaged(d, it); err != nil {
 			return zero, err

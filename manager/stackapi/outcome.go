@@ -1,6 +1,7 @@
 package stackapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ import (
 const gathering = 500 * time.Millisecond
 
 // Outcomes is a leader's task that finds out whether the newest release of each stack has succeeded or failed, and records that once. If an
-// atomic release has failed, it deploys the last one that succeeded again.
+// atomic release has failed, it takes that back.
 type Outcomes struct {
 	Stacks *Server
 	Store  Recorded
@@ -151,29 +152,29 @@ func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v finding
 	return err
 }
 
-// goBack deploys a release that has succeeded in place of a later one that has failed. If that is not possible, the failed one says why.
+// goBack takes back a release that has failed. If that is not possible, the failed one says why.
 func (o *Outcomes) goBack(ctx context.Context, tx store.ReadTx, stack string, all releases, now time.Time) error {
 	failed, good := all.deployed(), all.succeeded()
 	if good == nil {
 		return o.keep(ctx, failed, "the release to roll back to was removed")
 	}
 	message := fmt.Sprintf("release %d has failed: %s", failed.Number, failed.Failure)
-	rollBack := func(apply func(*deployment, *plan) error) error {
+	rollBack := func(follow func(*deployment, *way, *plan) error) error {
 		_, err := o.Stacks.rollBack(state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: message}), &holdfast.RollbackRequest{
-			Name: stack, Number: good.Number, Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: failed.Number},
-		}, apply)
+			Name: stack, Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: failed.Number},
+		}, follow)
 		return err
 	}
 
-	apply, running := (*deployment).applyUnlessJobsRun, begunJobs(tx, stack)
+	follow, running := (*deployment).followUnlessJobsRun, begunJobs(tx, stack)
 	giveUpAt := store.Time(failed.RollbackWait.GetSince()).Add(progress.RollbackPatience)
 	switch {
 	case store.FormatOf(tx) < store.FormatPromotions: // the wait could not be stored
-		apply = (*deployment).apply
+		follow = (*deployment).follow
 	case len(running) == 0:
 	case failed.RollbackWait == nil:
 		// If this part is refused, the whole rollback may still succeed later, and otherwise says why not.
-		if err := rollBack((*deployment).applyAroundJobs); err != nil && !wouldFailAgain(err) && !errkind.Is(err, errkind.OutOfSequence) {
+		if err := rollBack((*deployment).followAroundJobs); err != nil && !wouldFailAgain(err) && !errkind.Is(err, errkind.OutOfSequence) {
 			return err
 		}
 		return o.edit(ctx, failed, func(r *api.Release) { r.RollbackWait = &api.RollbackWait{Jobs: running, Since: store.Timestamp(now)} })
@@ -181,11 +182,11 @@ func (o *Outcomes) goBack(ctx context.Context, tx store.ReadTx, stack string, al
 		o.open[stack] = giveUpAt
 		return nil
 	default:
-		apply = (*deployment).apply
+		follow = (*deployment).follow
 		message = fmt.Sprintf("these jobs had not ended after %v: %s; %s", progress.RollbackPatience, strings.Join(running, ", "), message)
 	}
 
-	err := rollBack(apply)
+	err := rollBack(follow)
 	if errors.Is(err, errRunHasBegun) { // the change of its task makes this task run again
 		return nil
 	}
@@ -196,7 +197,7 @@ func (o *Outcomes) goBack(ctx context.Context, tx store.ReadTx, stack string, al
 	case errkind.Is(err, errkind.OutOfSequence): // somebody has deployed another release meanwhile
 		return nil
 	case wouldFailAgain(err):
-		return o.keep(ctx, failed, fmt.Sprintf("the stack cannot be rolled back to release %d: %v", good.Number, err))
+		return o.keep(ctx, failed, fmt.Sprintf("the stack cannot be rolled back to release %d: %v", cmp.Or(failed.Undo.GetReturnsTo(), good.Number), err))
 	}
 	return err
 }

@@ -25,7 +25,8 @@ const (
 
 // plan is a checked DeployRequest. It must not be changed, since a transaction may run twice.
 type plan struct {
-	recorded bool // docker has deployed the stack, and only its release is written
+	recorded bool  // docker has deployed the stack, and only its release is written
+	step     *step // what docker has done then; nil if the log no longer shows that
 
 	stack           string
 	services        wanted[api.ServiceSpec]

@@ -60,6 +60,10 @@ func Record(ctx context.Context, s Recorded, stack string, changed uint64) error
 	if err != nil {
 		return err
 	}
+	p := &plan{stack: stack, maxHistory: defaultMaxHistory, recorded: true}
+	if log, ok := store.LogOf(tx); ok && deployed != nil {
+		p.step = dockerStep(log, stack, deployed.Meta.CreatedVersion.Index, takeSnapshot(tx, stack))
+	}
 	_, err = s.Update(ctx, func(tx *store.Tx) error {
 		d := newDeployment(tx, stack)
 		if changed != 0 && d.releases.deployed().GetID() != deployed.GetID() { // somebody has deployed the stack meanwhile
@@ -71,7 +75,7 @@ func Record(ctx context.Context, s Recorded, stack string, changed uint64) error
 		// The stack still has what an atomic release has deployed, so the promise to take that back must not end here.
 		replaced := d.releases.deployed()
 		r.Atomic = replaced.GetAtomic() && replaced.SucceededAt == nil
-		return d.writeRelease(&plan{stack: stack, maxHistory: defaultMaxHistory, recorded: true}, &r)
+		return d.writeRelease(p, &r)
 	})
 	return err
 }

@@ -12,12 +12,12 @@ import (
 // replay finds out what a transaction that was committed before did to the objects of a stack, and which release was
 // deployed after it. It compares the states before and after the transaction. As the history is compacted, it finds
 // less: first only the IDs of removed objects, and later only the objects that still exist.
-func (s *Server) replay(stack string, result store.Result) (changes []*holdfast.StackChange, release uint64) {
+func (s *Server) replay(stack string, result store.Result) (changes []*holdfast.StackChange, release *api.Release) {
 	p := pastTxn{stack: stack, revision: result.Revision, changed: map[string]bool{}}
 	var err error
 	if p.after, err = s.store.At(result.Revision); err != nil {
 		if p.after, err = query.AtOrAfter(s.store, result.Revision); err != nil {
-			return nil, 0
+			return nil, nil
 		}
 		p.compacted = true
 	}
@@ -30,7 +30,7 @@ func (s *Server) replay(stack string, result store.Result) (changes []*holdfast.
 	ids, known := result.IDs, false
 	if n := len(all); n > 0 {
 		last := all[n-1]
-		release = last.Number
+		release = last
 		if !last.Uninstalled {
 			p.used = usedBy(all[n-1:])
 		}
@@ -55,6 +55,14 @@ func (s *Server) replay(stack string, result store.Result) (changes []*holdfast.
 		}
 	}
 	return p.changes, release
+}
+
+// rollbackIn returns the release to which a revision has returned by creating r, or 0. r may be nil.
+func rollbackIn(r *api.Release, revision uint64) uint64 {
+	if r.GetMeta().CreatedVersion.Index != revision {
+		return 0
+	}
+	return r.GetRollbackOf()
 }
 
 // pastTxn is a transaction that was committed before.

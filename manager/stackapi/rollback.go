@@ -11,7 +11,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
@@ -23,7 +22,7 @@ import (
 // transaction, which keeps all other writers waiting.
 var errDecode = errors.New("the release must be decoded first")
 
-// Rollback deploys the request of an earlier release again, as a new release.
+// Rollback takes back the deployed release, or deploys the request of an earlier one again. Either creates a new release.
 func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*holdfast.DeployResponse, error) {
 	if r.Name == "" {
 		return nil, errcode.Empty.At("name").On("stack", "")
@@ -37,7 +36,7 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 			return nil, err
 		}
 	}
-	return s.rollBack(ctx, r, (*deployment).apply)
+	return s.rollBack(ctx, r, (*deployment).follow)
 }
 
 // recordNow records what docker has just deployed, without waiting for more. Otherwise a rollback would take back the release before that.
@@ -47,7 +46,7 @@ func (s *Server) recordNow(ctx context.Context, stack string) error {
 		return err
 	}
 	log, ok := store.LogOf(tx)
-	if !ok || store.FormatOf(tx) < store.FormatPromotions || rules.Follows(tx) != "" {
+	if !ok || store.FormatOf(tx) < store.FormatPromotions || rules.Follows(tx) != "" || onlyScalesPending(tx, stack) {
 		return nil
 	}
 	concerns := func(c state.Change) bool { return slices.Contains(changed(c), stack) }
@@ -68,50 +67,37 @@ type viewed struct {
 
 func (v viewed) Root() store.ReadTx { return v.tx }
 
-// rollBack calls apply in a transaction, with the plan of the release that a request asks for.
+// rollBack calls follow in a transaction, with the way that a request asks for and the plan of its target.
 func (s *Server) rollBack(
-	ctx context.Context, r *holdfast.RollbackRequest, apply func(*deployment, *plan) error,
+	ctx context.Context, r *holdfast.RollbackRequest, follow func(*deployment, *way, *plan) error,
 ) (*holdfast.DeployResponse, error) {
 	var expect *uint64
 	if e, ok := r.Expect.(*holdfast.RollbackRequest_ExpectRelease); ok {
 		expect = &e.ExpectRelease
 	}
 	ctx = state.GoingBack(ctx)
-	var source *api.Release // the release that p deploys again
+	var source *api.Release // the release whose plan is p
 	var p *plan
-	var way wayBack
 	for {
-		var target *api.Release
+		var w *way
 		var recall bool
-		resp, err := s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) error {
+		resp, err := s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) (err error) {
 			if err := d.releases.checkExpected(d.stack, d.releases.expectation(expect, r.ExpectIgnoresRecorded)); err != nil {
 				return err
 			}
-			if now := d.releases.deployed().GetNumber(); way.from != now {
-				way = wayBack{from: now, searches: r.Number == 0}
-			}
-			d.way = way
-			var err error
-			if target, err = d.rollbackTarget(r.Number); err != nil {
+			if w, err = d.wayBack(r.Number); err != nil {
 				return err
 			}
-			if source == nil || source.ID != target.ID {
+			if source == nil || source.ID != w.target.ID {
 				recall = store.Verbatim(d.tx)
 				return errDecode
 			}
-			d.keepsRotations = r.Number == 0 && d.hasCanaries() || d.followsAbort()
-			d.undoesRelease = r.Number == 0 || d.request.Caller == leader.Caller
-			err = apply(d, p)
-			way = d.way
-			return explainRollback(err, source.Number)
+			return follow(d, w, p)
 		})
-		if errors.Is(err, errOtherWay) {
-			continue
-		}
 		if !errors.Is(err, errDecode) {
 			return resp, err
 		}
-		source = target
+		source = w.target
 		if p, err = s.planRollback(ctx, source, recall); err != nil {
 			return nil, err
 		}
@@ -161,41 +147,6 @@ func (k kind[T, S]) recall(tx store.ReadTx, specs []S, staged map[string]string)
 			delete(staged, name)
 		}
 	}
-}
-
-// rollbackTarget returns the release with a number. For 0, it returns the last release that was deployed before the
-// current one, has not failed, whose canaries were promoted, is not one of its scalings, and was not found to change nothing.
-func (d *deployment) rollbackTarget(n uint64) (*api.Release, error) {
-	if len(d.releases) == 0 && size(d.tx, d.stack, nil) == 0 {
-		return nil, notFound(d.stack)
-	}
-	if n != 0 {
-		return d.releases.numbered(d.stack, n)
-	}
-	now := d.releases.deployed()
-	if now == nil {
-		return nil, errkind.New(errkind.Refused, "no release is deployed, so there is no previous one").On("stack", d.stack).
-			WithHint("name the release to deploy by its number: ctl stack rollback %s --to NUMBER", d.stack)
-	}
-	if n := len(d.releases); n > 1 && d.releases[n-2].Aborted {
-		return nil, errkind.New(errkind.Refused, "release %d was already aborted", d.releases[n-2].Number).On("stack", d.stack).
-			WithHint("to deploy a particular release, find it with ctl stack history %s, and run ctl stack rollback %[1]s --to NUMBER", d.stack)
-	}
-	var found *api.Release
-	skipped := slices.Concat(d.way.skipped, d.scalings())
-	for _, r := range d.releases {
-		if r != now && !r.Uninstalled && kinds.IsSoundRelease(r) && !slices.Contains(skipped, r.Number) {
-			found = r
-		}
-	}
-	if n := len(d.way.skipped); n > 0 && (found == nil || n > maxSkipped) {
-		return nil, d.nothingToTakeBack(d.way.skipped[0])
-	}
-	if found == nil {
-		return nil, errkind.New(errkind.NotFound, "there is no release before release %d that was deployed without failing", now.Number).
-			On("stack", d.stack).WithHint("to list the releases: ctl stack history %s", d.stack)
-	}
-	return found, nil
 }
 
 // explainRollback turns the error for an invalid request into errkind.Refused. The request was valid when the release

@@ -2,15 +2,13 @@ package stackapi
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/jobs"
-	"holdfast/internal/localdata"
 	"holdfast/internal/task"
-	"holdfast/manager/rules"
+	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state/store"
 )
 
@@ -57,48 +55,28 @@ func withDependencies(tx store.ReadTx, names []string) map[string]bool {
 	return all
 }
 
-// applyUnlessJobsRun is apply for an automatic rollback that has seen no run.
-func (d *deployment) applyUnlessJobsRun(p *plan) error {
+// followUnlessJobsRun is follow for an automatic rollback that has seen no run.
+func (d *deployment) followUnlessJobsRun(w *way, p *plan) error {
 	if len(begunJobs(d.tx, d.stack)) > 0 {
 		return errRunHasBegun
 	}
-	return d.apply(p)
+	return d.follow(w, p)
 }
 
-// applyAroundJobs applies a plan to the services that no job with a begun run depends on. It writes no release, and removes no network,
-// secret or config.
-func (d *deployment) applyAroundJobs(p *plan) error {
-	spared := withDependencies(d.tx, begunJobs(d.tx, d.stack))
-	some := p.services
-	some.items = slices.DeleteFunc(slices.Clone(some.items), func(it item[api.ServiceSpec]) bool {
-		return spared[strings.ToLower(it.name)] || d.succeedsOneOf(spared, p, &it)
-	})
-	some.external = slices.Collect(maps.Keys(spared)) // these are not removed
-	for _, step := range []func() error{
-		func() error { return d.findExternal(p) },
-		func() error { return services().removeOthers(d, some, p.keepOthers) },
-		func() error { return d.applyNetworks(p.networks) },
-		func() error { _, err := secrets().applyData(d, p.secrets); return err },
-		func() error { _, err := configs().applyData(d, p.configs); return err },
-		func() error { return d.applyServices(some, rules.Earlier) },
-	} {
-		if err := step(); err != nil {
-			return err
-		}
+// followAroundJobs rolls back the services that no job with a begun run depends on. It writes no release, and removes no network, secret
+// or config.
+func (d *deployment) followAroundJobs(w *way, p *plan) error {
+	if w.changes == nil { // all services wait
+		return nil
 	}
-	return nil
+	return d.takeBack(d.wantedWithout(w.changes), p, &api.Release{}, withDependencies(d.tx, begunJobs(d.tx, d.stack)))
 }
 
-// succeedsOneOf reports whether a plan creates a service with the volumes of a spared one that it removes, as when it takes back a rename.
+// succeedsOneOf reports whether a new service has the volumes of a spared one that is not wanted, as when a rollback takes back a rename.
 // The two must not run on the same data at once.
-func (d *deployment) succeedsOneOf(spared map[string]bool, p *plan, it *item[api.ServiceSpec]) bool {
-	if services().named(d.tx, it.name) != nil {
-		return false
-	}
+func (d *deployment) succeedsOneOf(spared map[string]bool, wanted *api.StackState, spec *api.ServiceSpec) bool {
 	for name := range spared {
-		_, stays := p.services.paths[name]
-		other := services().named(d.tx, name).GetSpec()
-		if !stays && localdata.InCommon(&it.spec.Task, localdata.Heritable(&other.Task)) > 0 {
+		if other := d.was.services[name]; other != nil && wanted.Services[name] == nil && undo.ShareVolume(spec, &other.Spec) {
 			return true
 		}
 	}

@@ -15,8 +15,15 @@
 //  4. Server.deploy returns the changes. If the same request was committed before, replay finds
 //     out what it changed (replay.go).
 //
-// Rollback goes through the same steps with the request of an earlier release. Package rules validates the single
-// objects. No reply holds the data of a secret. The methods of a Server may be called concurrently.
+// A rollback to a numbered release goes through the same steps with the request of that release. Any other rollback takes back what the
+// deployed release has changed:
+//
+//  1. Each release stores its changes, and the release to return to (lineage.go). They include those of the failed releases just before
+//     it. step.go and snapshot.go read what the release itself has done.
+//  2. deployment.wayBack chooses the changes to take back, or refuses (way.go).
+//  3. Package undo computes the wanted state, and deployment.takeBack writes it (takeback.go).
+//
+// Package rules validates the single objects. No reply holds the data of a secret. The methods of a Server may be called concurrently.
 package stackapi
 
 import (
@@ -100,14 +107,12 @@ var errDryRun = errors.New("a dry run writes nothing")
 func (s *Server) deploy(
 	ctx context.Context, stack string, dryRun bool, run func(*deployment) error,
 ) (*holdfast.DeployResponse, error) {
-	d, result, err := s.update(ctx, stack, dryRun, run)
+	d, result, err := s.update(ctx, stack, dryRun, func(d *deployment) error {
+		d.was = takeSnapshot(d.tx, stack)
+		return run(d)
+	})
 	switch {
 	case dryRun && errors.Is(err, errDryRun):
-		for _, u := range d.updates {
-			if u.change.Fields, err = s.fields(u.before, u.after); err != nil {
-				return nil, err
-			}
-		}
 	case err != nil:
 		return nil, withHint(err, stack, hintParts)
 	case result.Given != nil:
@@ -116,9 +121,18 @@ func (s *Server) deploy(
 		}
 	case result.Replayed:
 		changes, release := s.replay(stack, result)
-		return &holdfast.DeployResponse{Revision: result.Revision, Changes: sorted(changes), Release: release}, nil
+		return &holdfast.DeployResponse{
+			Revision: result.Revision, Changes: sorted(changes), Release: release.GetNumber(), RollbackOf: rollbackIn(release, result.Revision),
+		}, nil
 	}
-	return &holdfast.DeployResponse{Revision: result.Revision, Changes: sorted(d.changes), Release: d.release}, nil
+	for _, u := range d.updates {
+		if u.change.Fields, err = s.fields(u.before, u.after); err != nil {
+			return nil, err
+		}
+	}
+	resp := &holdfast.DeployResponse{Revision: result.Revision, Changes: sorted(d.changes), Release: d.release, RollbackOf: d.rollbackOf}
+	resp.Kept, err = s.diff(d.target, d.result, false)
+	return resp, err
 }
 
 // update runs a change of a stack in a transaction. A dry run ends with errDryRun.

@@ -89,13 +89,15 @@ type dryRun struct {
 	Release  uint64            `json:"release,string"`
 	Revision uint64            `json:"revision,string"`
 	Objects  []past.ObjectDiff `json:"objects"`
+	// RollbackOf is the release that a rollback returns to.
+	RollbackOf uint64 `json:"rollbackOf,string,omitempty"`
 }
 
 // printDryRun prints what a deployment would change, in the format of diff.
 func printDryRun(env *command.Env, stack string, r *holdfast.DeployResponse) error {
 	objects := past.PlannedDiffs(r)
 	err := past.PrintObjectDiffs(env, objects, func(all []past.ObjectDiff) any {
-		return dryRun{Stack: stack, Release: r.Release, Revision: r.Revision, Objects: all}
+		return dryRun{Stack: stack, Release: r.Release, Revision: r.Revision, Objects: all, RollbackOf: r.RollbackOf}
 	})
 	if err != nil {
 		return err

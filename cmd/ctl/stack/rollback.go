@@ -9,6 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/rollout"
 )
 
@@ -24,8 +25,9 @@ func newRollback(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME",
 		Short: "Roll a stack back to an earlier release",
-		Long: "Roll a stack back to an earlier release. The default is the most recent earlier release that did not fail,\n" +
-			"whose canaries were promoted, and that changes something.\n" +
+		Long: "Roll a stack back to an earlier release. By default, this takes back only what the deployed release has\n" +
+			"changed, together with the releases just before it that did not succeed. Other changes stay.\n" +
+			"With --to, it deploys that release exactly as it was.\n" +
 			"The rollback is one transaction, and creates a new release.\n\n" + rollout.HelpRelease,
 		Example: "  ctl stack rollback shop\n  ctl stack rollback shop --to 3",
 		Args:    o.checkArgs,
@@ -62,7 +64,11 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 			warnOfDepartures(ctx, env, c, done, nil)
 			o.wait.ForRelease(name, done.Release)
 		}
-		return printDeployed(env, name, done, o.dryRun, false) // another rollback skips a failed release, and is refused after an abort
+		if err := printDeployed(env, name, done, o.dryRun, false); err != nil { // another rollback may be refused, or go further back
+			return err
+		}
+		o.explain(env, name, done, !o.dryRun)
+		return nil
 	}
 	if o.dryRun {
 		return change(ctx)
@@ -72,8 +78,24 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		if err != nil {
 			return false, err
 		}
-		return true, printDryRun(preview, name, planned)
+		err = printDryRun(preview, name, planned)
+		o.explain(preview, name, planned, false)
+		return true, err
 	}, change)
+}
+
+// explain says where a rollback without --to leads, and what it keeps. withFields adds what goes back, which a dry run has shown already.
+func (o *rollbackOptions) explain(env *command.Env, stack string, r *holdfast.DeployResponse, withFields bool) {
+	if o.to != 0 || r.RollbackOf == 0 { // managers of earlier releases do not say it
+		return
+	}
+	env.Notef("the stack returns to release %d", r.RollbackOf)
+	for _, change := range r.Changes {
+		if withFields && change.Kind == holdfast.Kind_KIND_SERVICE && len(change.Fields) > 0 {
+			env.Notef("goes back: service %s: %s", change.Name, past.FieldNames(change.Fields))
+		}
+	}
+	past.NoteKept(env, stack, r.RollbackOf, r.Kept)
 }
 
 // warnOfFailedRelease prints a warning if the release with a number has failed. If the history cannot be read, the rollback says why.

@@ -112,6 +112,9 @@ func (r *Rights) mayWriteRelease(change state.Change, all []state.Change) bool {
 	}
 	marked := *old
 	marked.Meta, marked.NeverPromoted, marked.Aborted = now.Meta, now.NeverPromoted, now.Aborted
+	if now.Undo == nil { // no rollback returns to such a release
+		marked.Undo = nil
+	}
 	return marked.Equal(now)
 }
 

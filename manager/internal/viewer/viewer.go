@@ -64,7 +64,7 @@ func hide(v reflect.Value) {
 		case *api.AcceptancePolicy_RoleAdmissionPolicy_Secret: // the hash of a password
 			m.Data = nil
 		case *api.Release: // the request has the Compose file, and the digest would confirm a guess
-			m.Request, m.Digest = nil, nil
+			m.Request, m.Digest, m.Undo = nil, nil, nil
 		case *holdfast.FieldDiff:
 			m.Lines = nil
 		case *holdfast.GetReleaseResponse:

@@ -77,6 +77,9 @@ const FormatDismissal = 5
 // FormatPreparation is the format in which a stop-first update prepares a new task before it stops the old one.
 const FormatPreparation = 5
 
+// FormatUndo is the format in which a release records what it has changed.
+const FormatUndo = 5
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

@@ -59,6 +59,22 @@ func (l Log) Version(t *AnyTable, id string, number uint64) (found Version, ok b
 	return Version{}, false
 }
 
+// SpecAt returns the spec that an object had at a revision, or nil if it did not exist. known is false if the version of that time is no
+// longer kept.
+func (l Log) SpecAt(t *AnyTable, id string, revision uint64) (o state.Object, known bool) {
+	first := true
+	for v := range l.Versions(t, id) {
+		switch {
+		case v.Since() > revision: // before it there was none, unless versions are missing
+			return nil, !first || v.Number() == 1
+		case v.Until == 0 || v.Until > revision:
+			return v.Object, true
+		}
+		first = false
+	}
+	return nil, true
+}
+
 // withoutStatus returns an object as it is in a Version.
 func (t *AnyTable) withoutStatus(o state.Object) state.Object {
 	return t.decode(record{id: o.GetID(), data: t.essence(t.encode(o))})

@@ -160,6 +160,25 @@ func InDeployment(ctx context.Context, c *client.Client, done *holdfast.DeployRe
 	return all, nil
 }
 
+// InRollback is InDeployment for the dry run of a rollback to a release. A service whose placement does not go back keeps its own.
+func InRollback(ctx context.Context, c *client.Client, stack string, target uint64, planned *holdfast.DeployResponse) ([]string, error) {
+	var specs []api.ServiceSpec
+	if target != 0 {
+		release, err := c.Stacks().GetRelease(ctx, &holdfast.GetReleaseRequest{Name: stack, Number: target})
+		if err != nil {
+			return nil, err
+		}
+		specs = release.Request.GetServices()
+	}
+	isPlacement := func(f holdfast.FieldDiff) bool { return strings.HasPrefix(f.Path, "spec.task.placement") }
+	specs = slices.DeleteFunc(specs, func(spec api.ServiceSpec) bool {
+		return slices.ContainsFunc(planned.Kept, func(kept *holdfast.ObjectDiff) bool {
+			return strings.EqualFold(kept.Name, spec.Annotations.Name) && slices.ContainsFunc(kept.Fields, isPlacement)
+		})
+	})
+	return InDeployment(ctx, c, planned, specs)
+}
+
 // Print prints warnings. The change goes ahead in any case, so an error is a warning, too.
 func Print(env *command.Env, warnings []string, err error) {
 	if err != nil {

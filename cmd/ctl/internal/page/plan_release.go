@@ -1,16 +1,16 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"slices"
+	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
 )
 
 // planRelease plans to deploy an earlier release of a stack again.
@@ -23,7 +23,7 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := planStackRollback(ctx, q, holdfast.RollbackRequest{Name: name, Number: number}, releases, number)
+	p, err := planStackRollback(ctx, q, holdfast.RollbackRequest{Name: name, Number: number}, releases)
 	if err != nil {
 		return nil, err
 	}
@@ -38,39 +38,30 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 	return p, nil
 }
 
-// planAbort plans to take back the pending release of a stack. Its request names no release, like that of "ctl stack rollback", because
-// only then do the managers keep the secrets that were rotated meanwhile.
+// planAbort plans to take back the pending release of a stack. Its request names no release, like that of "ctl stack rollback", so
+// that the managers keep what was changed by hand.
 func planAbort(ctx context.Context, q *request) (*plan, error) {
 	name, releases, err := askedStack(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	target := abortTarget(releases)
-	if target == nil {
+	if !canAbort(releases) {
 		return nil, errkind.New(errkind.Refused, "has no pending release that can be aborted").On("stack", name).
 			WithHint("to list the releases: ctl stack history %s", name)
 	}
-	p, err := planStackRollback(ctx, q, holdfast.RollbackRequest{Name: name}, releases, target.Number)
+	p, err := planStackRollback(ctx, q, holdfast.RollbackRequest{Name: name}, releases)
 	if err != nil {
 		return nil, err
 	}
 	p.Title, p.args = fmt.Sprintf("Abort release %d of %s", releases[len(releases)-1].Number, name), []string{"stack", "rollback", name}
-	p.Note = fmt.Sprintf("The stack returns to release %d. %s", target.Number, p.Note)
 	return p, nil
 }
 
-// abortTarget returns the release that an abort returns to. It returns nil if no release is pending, or if the managers would refuse.
-func abortTarget(releases []*holdfast.Release) *holdfast.Release {
+// canAbort reports whether a release is pending that replaces another, and is not itself a way back. Only the managers know where its
+// abort leads.
+func canAbort(releases []*holdfast.Release) bool {
 	n := len(releases)
-	if n < 2 || releases[n-1].Status != pending || releases[n-2].Aborted {
-		return nil
-	}
-	for _, r := range slices.Backward(releases[:n-1]) {
-		if r.Status != uninstalled && kinds.IsSoundRelease(r) {
-			return r
-		}
-	}
-	return nil
+	return n >= 2 && releases[n-1].Status == pending && releases[n-1].RollbackOf == 0
 }
 
 // askedStack returns the stack that the parameter name names, and its releases.
@@ -83,10 +74,8 @@ func askedStack(ctx context.Context, q *request) (string, []*holdfast.Release, e
 	return name, history.GetReleases(), err
 }
 
-// planStackRollback plans a rollback that deploys the release with the number target. The plan still needs its title and its command.
-func planStackRollback(
-	ctx context.Context, q *request, r holdfast.RollbackRequest, releases []*holdfast.Release, target uint64,
-) (*plan, error) {
+// planStackRollback plans a rollback with a dry run. The plan still needs its title and its command.
+func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackRequest, releases []*holdfast.Release) (*plan, error) {
 	expect := &holdfast.RollbackRequest_ExpectRelease{}
 	if n := len(releases); n > 0 && releases[n-1].Status != uninstalled {
 		expect.ExpectRelease = releases[n-1].Number
@@ -108,9 +97,12 @@ func planStackRollback(
 	}
 	// A service of the stack can change without a new release, so the changes themselves are compared.
 	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
-	release, err := q.client.Stacks().GetRelease(ctx, &holdfast.GetReleaseRequest{Name: r.Name, Number: target})
-	if err == nil {
-		p.Departures, err = departure.InDeployment(ctx, q.client, planned, release.Request.GetServices())
+	if r.Number == 0 && planned.RollbackOf != 0 { // managers of earlier releases do not say it
+		p.Note = fmt.Sprintf("The stack returns to release %d. %s", planned.RollbackOf, p.Note)
 	}
+	if kept := past.KeptFields(planned.Kept); len(kept) > 0 {
+		p.Note += " These later changes stay: " + strings.Join(kept, "; ") + "."
+	}
+	p.Departures, err = departure.InRollback(ctx, q.client, r.Name, cmp.Or(r.Number, planned.RollbackOf), planned)
 	return p, err
 }

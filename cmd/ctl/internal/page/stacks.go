@@ -187,7 +187,7 @@ func (v *stackView) offer(q *request, releases []*holdfast.Release) {
 	if len(held) > 0 && q.mayChange() {
 		v.Actions = append(v.Actions, link{"Promote…", address("do", "action", "promote-stack", "name", v.Name)})
 	}
-	if abortTarget(releases) != nil && q.mayGoBack() {
+	if canAbort(releases) && q.mayGoBack() {
 		v.Actions = append(v.Actions, link{"Abort…", address("do", "action", "abort", "name", v.Name)})
 	}
 }

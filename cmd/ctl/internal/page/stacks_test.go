@@ -22,21 +22,20 @@ func TestOutcomeOfRelease(t *testing.T) {
 	}
 }
 
-func TestAbortTarget(t *testing.T) {
+func TestCanAbort(t *testing.T) {
 	type releases = []*holdfast.Release
 	sound, waiting := &holdfast.Release{Status: "superseded"}, &holdfast.Release{Status: pending}
 	for name, c := range map[string]struct {
 		releases releases
-		want     *holdfast.Release
+		want     bool
 	}{
-		"no release":          {},
-		"the first release":   {releases: releases{waiting}},
-		"nothing pending":     {releases: releases{sound, {Status: "deployed"}}},
-		"an abort under way":  {releases: releases{sound, {Aborted: true}, waiting}},
-		"only a failed one":   {releases: releases{{Failure: "exit"}, waiting}},
-		"the newest good one": {releases{{}, sound, {Failure: "exit"}, {Status: uninstalled}, {NeverPromoted: true}, waiting}, sound},
+		"no release":         {},
+		"the first release":  {releases: releases{waiting}},
+		"nothing pending":    {releases: releases{sound, {Status: "deployed"}}},
+		"an abort under way": {releases: releases{sound, {Aborted: true}, {Status: pending, RollbackOf: 1}}},
+		"a pending release":  {releases{sound, waiting}, true},
 	} {
-		if got := abortTarget(c.releases); got != c.want {
+		if got := canAbort(c.releases); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -5,6 +5,9 @@ import (
 	"strings"
 
 	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+	"holdfast/internal/shell"
 )
 
 // ReleaseChanges returns what a release changed, such as "2 created, 1 updated (rollback to 3)".
@@ -46,4 +49,45 @@ func PlannedDiffs(r *holdfast.DeployResponse) []*holdfast.ObjectDiff {
 		objects = append(objects, d)
 	}
 	return objects
+}
+
+// maxNamedFields is how many fields of one object a summary names.
+const maxNamedFields = 6
+
+// KeptFields describes how a stack differs from the release to which it was rolled back, with one text for each object.
+func KeptFields(kept []*holdfast.ObjectDiff) (all []string) {
+	for _, o := range kept {
+		switch name := command.KindOf(o.Kind).Noun + " " + cli.Clean(o.Name); o.Action {
+		case holdfast.Action_ACTION_CREATE:
+			all = append(all, name+" (added)")
+		case holdfast.Action_ACTION_REMOVE:
+			all = append(all, name+" (removed)")
+		default:
+			all = append(all, name+": "+FieldNames(o.Fields))
+		}
+	}
+	return all
+}
+
+// FieldNames lists the paths of some fields. It leaves out their values, which may end up in the log of a pipeline.
+func FieldNames(fields []holdfast.FieldDiff) string {
+	var paths []string
+	for _, f := range fields[:min(len(fields), maxNamedFields)] {
+		paths = append(paths, cli.Clean(f.Path))
+	}
+	text := strings.Join(paths, ", ")
+	if more := len(fields) - len(paths); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// NoteKept says what a rollback keeps although the release to which it returns has it otherwise.
+func NoteKept(env *command.Env, stack string, release uint64, kept []*holdfast.ObjectDiff) {
+	for _, text := range KeptFields(kept) {
+		env.Notef("stays as it is: %s", text)
+	}
+	if len(kept) > 0 {
+		env.Notef("to deploy release %d exactly as it was: ctl stack rollback %s --to %[1]d", release, shell.Quote(stack))
+	}
 }

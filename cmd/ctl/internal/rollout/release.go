@@ -2,12 +2,17 @@ package rollout
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
 	"holdfast/internal/progress"
 )
@@ -56,6 +61,21 @@ func (r *release) judge() (over bool, news string, err error) {
 	return false, "", nil
 }
 
+// noteKept says what an automatic rollback has left as it was. The command fails anyway, so an error here is of no interest.
+func (r *release) noteKept(ctx context.Context, env *command.Env, c *client.Client) {
+	back, _ := r.neighbours()
+	if r.failed == nil || back == nil {
+		return
+	}
+	found, err := c.Stacks().Compare(ctx, &holdfast.CompareStackRequest{Name: r.stack, From: back.RollbackOf})
+	if err != nil {
+		return
+	}
+	// A release that was deployed without pruning does not have all objects.
+	kept := slices.DeleteFunc(found.Objects, func(o *holdfast.ObjectDiff) bool { return o.Action == holdfast.Action_ACTION_CREATE })
+	past.NoteKept(env, r.stack, back.RollbackOf, kept)
+}
+
 // rollbackNews says that the managers go back from a failed release, and if they have given up waiting for jobs.
 func rollbackNews(failed, back *api.Release) string {
 	news := fmt.Sprintf("release %d has failed; rolling back to release %d", failed.Number, back.RollbackOf)
@@ -75,7 +95,7 @@ func (r *release) advice(failed, next *api.Release) string {
 		return advice
 	}
 	for _, one := range r.all {
-		if one.Number < r.number && one.Failure == "" && !one.NeverPromoted {
+		if one.Number < r.number && one.SucceededAt != nil && !one.NeverPromoted {
 			return "the services were left as they are; to roll back: ctl stack rollback " + r.stack
 		}
 	}

@@ -95,7 +95,9 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			if !env.Quiet() {
 				waiter.logs = &releaseLogs{reader: c, byService: map[string]*taskLog{}}
 			}
-			return waiter.run(ctx, c)
+			err := waiter.run(ctx, c)
+			waiter.release.noteKept(ctx, env, c)
+			return err
 		case len(w.ids) > 0:
 			waiter := newWaiter(env, w.ids, since)
 			for _, id := range w.scaled {

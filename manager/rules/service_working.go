@@ -1,0 +1,24 @@
+package rules
+
+import (
+	"holdfast/api"
+	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
+	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/state/store"
+)
+
+// WorkingSpec returns the spec that a service really runs. That is the last one that was fully rolled out, if its update has failed or was
+// not promoted. Then isEarlier is set.
+func WorkingSpec(tx store.ReadTx, s *api.Service) (spec api.ServiceSpec, isEarlier bool) {
+	if s.PreviousSpec == nil || isRollback(s.UpdateStatus) || servicespec.AsksForRolledOut(s) {
+		return s.Spec, false
+	}
+	hasFailed := progress.HasFailed(s.UpdateStatus) || s.UpdateStatus.GetProgress().GetStalled()
+	earlierSpecRuns := hasFailed && s.RolledOut != nil
+	if !earlierSpecRuns && !versionrecord.AwaitsPromotion(tx, s) {
+		return s.Spec, false
+	}
+	spec, _ = lastRolledOut(s)
+	return KeepRotations(s, spec), true
+}
