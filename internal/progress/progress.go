@@ -17,6 +17,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -100,9 +101,21 @@ func isDone(s *api.Service, t *api.Task) bool {
 	return task.Complete(t) && (jobs.IsJob(&s.Spec) || mayEnd && task.UpToDate(s, t))
 }
 
-// IsStuck reports whether a task will never be as its service wants it, unless the controllers replace it at once.
+// IsStuck reports whether a task will never be as its service wants it, unless the controllers replace it at once. A task with an
+// earlier spec never is: an update replaces it, even if that has to wait first.
 func IsStuck(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
-	return (task.Unsupported(t) || task.Unreplaced(t)) && Counts(s, t, nodes) && !isDone(s, t)
+	return (task.Unsupported(t) || task.Unreplaced(t)) && Counts(s, t, nodes) && !isDone(s, t) && HasPresentSpec(s, t)
+}
+
+// HasPresentSpec reports whether a task says anything about the present spec of its service, or about the last run of its job.
+func HasPresentSpec(s *api.Service, t *api.Task) bool {
+	switch {
+	case jobs.IsJob(&s.Spec):
+		return task.OfRun(s, t)
+	case task.Assigned(t):
+		return task.UpToDate(s, t)
+	}
+	return servicespec.SameWork(&t.Spec, &s.Spec.Task) // it may have no ports yet
 }
 
 // usable reports whether a node gets new tasks.

@@ -234,9 +234,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 
 // waitsFor reports whether a service cannot go on because it depends on one of some others.
 func (s *subject) waitsFor(others []*subject) bool {
-	isHeldBack := s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY ||
-		slices.ContainsFunc(s.tasks, func(t *api.Task) bool { return task.Wanted(t) && t.SlotState.GetWait() == api.SlotState_DEPENDENCY })
-	return isHeldBack && slices.ContainsFunc(s.Spec.DependsOn, func(need *api.Dependency) bool {
+	return progress.AwaitsDependency(s.Service, s.tasks) && slices.ContainsFunc(s.Spec.DependsOn, func(need *api.Dependency) bool {
 		return slices.ContainsFunc(others, func(other *subject) bool { return strings.EqualFold(other.Spec.Annotations.Name, need.Service) })
 	})
 }
@@ -263,8 +261,14 @@ func (s *subject) deadline() time.Duration {
 
 // cause returns what was reported about the last task that has failed since the deployment, after a colon.
 func (t *trial) cause(s *subject) string {
+	// While an update waits, tasks are restarted with the earlier spec. After a rollback, the release's tasks are the ones with another spec.
+	state := s.UpdateStatus.GetState()
+	isUpdating := state == api.UpdateStatus_UPDATING || state == api.UpdateStatus_PAUSED
 	var last *api.Task
 	for _, one := range s.tasks {
+		if isUpdating && !progress.HasPresentSpec(s.Service, one) {
+			continue
+		}
 		if task.Exited(one) && one.Status.Err != "" && one.Meta.CreatedVersion.Index > t.release.Meta.CreatedVersion.Index &&
 			one.Meta.Version.Index > last.GetMeta().Version.Index {
 			last = one
