@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,74 +9,198 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/jobs"
+	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
+	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )
 
-// A job that is rolled back counts as complete again. But a spec that has waited for the job's later version needs what that version was to
-// do, such as a migration. The rollback of a stack does not come here, since it takes those specs back as well.
+// A spec that waits for a job needs the job's work, such as a migration. The controllers only see that the job is complete, which it also
+// is without tasks, or with an earlier spec. So a change that skips the work must stop the specs that wait for it. The same goes for an
+// ordinary service whose completion is awaited.
+//
+// Deployments and rollbacks of stacks do not come here, because they say what the job and the waiting services are to be together.
 
-// holdDependents keeps the services that wait for an incomplete job from going on when the job alone returns to an earlier spec.
-func holdDependents(tx *store.Tx, job *api.Service, earlier *api.ServiceSpec) error {
-	run := jobs.LastRun(job)
-	if run == nil || run.Outcome == api.JobRun_COMPLETE || servicespec.SameTasks(&job.Spec.Task, &earlier.Task) {
+// skip is a way in which a job can count as complete without its work.
+type skip struct {
+	happened string // completes "the job …"
+	// refusable means that the change is refused if it would start a service which has no update to pause.
+	refusable bool
+}
+
+// guardDependents keeps the services that wait for a job from starting if a change skips the job's work. old is nil if the job is
+// created, and s is nil if it is removed.
+func (from Source) guardDependents(tx *store.Tx, old, s *api.Service) error {
+	job := old
+	if job == nil {
+		job = s
+	}
+	dependents := awaiting(tx, job)
+	if len(dependents) == 0 || store.Verbatim(tx) || !allocator.Enabled(tx) {
 		return nil
 	}
-	dependents, _ := store.Services.FindAll(tx, store.ByDependency(job.Spec.Annotations.Name)) // the table has this index
-	for _, s := range dependents {
-		if err := holdDependent(tx, job, s); err != nil {
+	skipped := from.skipOf(tx, old, s)
+	if skipped == nil {
+		return nil
+	}
+	var updates []*api.Service
+	for _, d := range dependents {
+		tasks := tasksOf(tx, d)
+		switch {
+		case !progress.NeedsDependencies(d, tasks):
+		case d.RolledOut != nil && progress.IsPaused(d.UpdateStatus):
+		case d.RolledOut != nil && d.UpdateStatus.GetState() == api.UpdateStatus_UPDATING:
+			updates = append(updates, d)
+		case skipped.refusable && wantsToStart(d, tasks): // a pause holds nothing back if there is no earlier spec to keep
+			return refuseSkip(job, d)
+		}
+	}
+	for _, d := range updates { // only now, because the controllers commit their transaction even if a rollback is refused
+		if err := pauseFor(tx, job, d, skipped); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func holdDependent(tx *store.Tx, job, s *api.Service) error {
-	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
-	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !servicespec.SameWork(&t.Spec, &s.Spec.Task) })
-	hasRun := slices.ContainsFunc(tasks, func(t *api.Task) bool { return t.RunningAt != nil || task.Complete(t) })
-	updateWaits := s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING &&
-		s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY
-	taskWaits := slices.ContainsFunc(tasks, func(t *api.Task) bool {
-		return task.Wanted(t) && t.SlotState.GetWait() == api.SlotState_DEPENDENCY
-	})
-	// Otherwise the job has no version that is known to be too old.
-	jobHasCompleted := slices.ContainsFunc(job.JobRuns, func(r *api.JobRun) bool { return r.Outcome == api.JobRun_COMPLETE })
+// skipOf returns how a change skips the work that a job has yet to do, or nil if it does not.
+func (from Source) skipOf(tx store.ReadTx, old, s *api.Service) *skip {
+	var tasks []*api.Task
+	if old != nil {
+		if tasks = tasksOf(tx, old); hasDoneItsWork(old, tasks) {
+			return nil
+		}
+	}
 	switch {
-	case hasRun, servicespec.AsksForRolledOut(s): // this spec does not need the later version
+	case s == nil: // nothing tells later whether its successor does the same work. A refusal would break docker stack rm.
+		return &skip{happened: "was removed"}
+	case wantsNoTasks(s):
+		return &skip{happened: "was scaled to 0", refusable: true}
+	case old == nil:
 		return nil
-	case updateWaits:
-		return pauseFor(tx, job, s)
-	case taskWaits && jobHasCompleted: // a new service or a job has no update to pause
-		name := s.Spec.Annotations.Name
-		return errkind.New(errkind.Refused,
-			"the service %s waits for this version of the job, and would start although it has not completed", name).
-			On(store.Services.Noun(), job.Spec.Annotations.Name).
-			WithHint("deploy a job that completes, roll back the whole stack, or first roll back or remove %s", name)
+	case from == Earlier && !servicespec.SameTasks(&old.Spec.Task, &s.Spec.Task):
+		// A job that has never completed has no version that is known to be too old.
+		hasCompleted := slices.ContainsFunc(old.JobRuns, isCompleted) || slices.ContainsFunc(tasks, task.Complete)
+		return &skip{happened: "was rolled back", refusable: hasCompleted}
+	case returnsToCompletedWork(old, tasks, &s.Spec.Task):
+		return &skip{happened: "got an earlier image or spec", refusable: true}
+	case isCompleted(jobs.LastRun(s)): // a client has written the whole object
+		return &skip{happened: "was marked as complete", refusable: true}
 	}
 	return nil
 }
 
+// hasDoneItsWork reports whether a job, or a service that is meant to end, holds nobody up.
+func hasDoneItsWork(s *api.Service, tasks []*api.Task) bool {
+	if jobs.IsJob(&s.Spec) || wantsNoTasks(s) {
+		return isCompleted(jobs.LastRun(s)) || wantsNoTasks(s)
+	}
+	isDone := func(t *api.Task) bool { return task.Complete(t) && servicespec.SameWork(&t.Spec, &s.Spec.Task) }
+	return slices.ContainsFunc(tasks, isDone) && !slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && !isDone(t) })
+}
+
+// returnsToCompletedWork reports whether a new spec gives a job an image or a spec that has completed before. Any other spec may be a fix,
+// whose run counts.
+func returnsToCompletedWork(old *api.Service, tasks []*api.Task, spec *api.TaskSpec) bool {
+	var completed []*api.TaskSpec
+	for _, t := range tasks {
+		if task.Complete(t) {
+			completed = append(completed, &t.Spec)
+		}
+	}
+	// Failed attempts push completed tasks out of the history. The records of runs last longer, but have only digests.
+	hasCompleted := func(spec *api.TaskSpec) bool {
+		work, data := digestsOf(spec)
+		return slices.ContainsFunc(old.JobRuns, func(r *api.JobRun) bool {
+			return isCompleted(r) && bytes.Equal(r.SpecDigest, work) && bytes.Equal(r.DataDigest, data)
+		})
+	}
+	if old.PreviousSpec != nil && hasCompleted(&old.PreviousSpec.Task) {
+		completed = append(completed, &old.PreviousSpec.Task)
+	}
+	hasItsImage := func(other *api.TaskSpec) bool {
+		return mayBeSameImage(other.GetContainer().GetImage(), spec.GetContainer().GetImage())
+	}
+	if !hasItsImage(&old.Spec.Task) && slices.ContainsFunc(completed, hasItsImage) {
+		return true
+	}
+	isItsWork := func(other *api.TaskSpec) bool {
+		forced := *other
+		forced.ForceUpdate = spec.ForceUpdate // another attempt is no other work
+		return servicespec.SameWork(&forced, spec)
+	}
+	return !isItsWork(&old.Spec.Task) && (hasCompleted(spec) || slices.ContainsFunc(completed, isItsWork))
+}
+
+// mayBeSameImage compares two images by their names, unless both have a digest. Clients do not always resolve one.
+func mayBeSameImage(a, b string) bool {
+	nameA, _, pinnedA := strings.Cut(a, "@")
+	nameB, _, pinnedB := strings.Cut(b, "@")
+	if pinnedA && pinnedB {
+		return servicespec.SameImage(a, b)
+	}
+	return servicespec.SameImage(nameA, nameB)
+}
+
+// digestsOf returns what the record of a run with a spec has.
+func digestsOf(spec *api.TaskSpec) (work, data []byte) {
+	work, _ = servicespec.WorkDigest(spec) // the spec has been decoded from a message, so it can be encoded
+	return work, servicespec.DataDigest(spec)
+}
+
+func isCompleted(r *api.JobRun) bool { return r.GetOutcome() == api.JobRun_COMPLETE }
+
+func wantsNoTasks(s *api.Service) bool {
+	return (s.Spec.GetReplicated() != nil || s.Spec.GetReplicatedJob() != nil) && progress.WantedSlots(s) == 0
+}
+
+// wantsToStart reports whether a service has tasks that are to run, or is so new that the controllers have not created them yet.
+func wantsToStart(s *api.Service, tasks []*api.Task) bool {
+	return !jobs.Waits(s) && !wantsNoTasks(s) && (len(tasks) == 0 || slices.ContainsFunc(tasks, task.Wanted))
+}
+
+func tasksOf(tx store.ReadTx, s *api.Service) []*api.Task {
+	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
+	return tasks
+}
+
+func refuseSkip(job, waiting *api.Service) error {
+	name := waiting.Spec.Annotations.Name
+	return errkind.New(errkind.Refused,
+		"the service %s waits for this version of the job, and would start although it has not completed", name).
+		On(store.Services.Noun(), job.Spec.Annotations.Name).
+		WithHint("deploy a job that completes, roll back the whole stack, or first roll back or remove %s", name)
+}
+
 // pauseFor pauses the update of a service as a failed one, so that the next deployment tries it again.
-func pauseFor(tx *store.Tx, job, waiting *api.Service) error {
+func pauseFor(tx *store.Tx, job, waiting *api.Service, skipped *skip) error {
 	s := waiting.Copy()
 	was := s.UpdateStatus
 	s.UpdateStatus = &api.UpdateStatus{
 		State: api.UpdateStatus_PAUSED, StartedAt: was.StartedAt, FirstStartedAt: was.FirstStartedAt, Canary: was.Canary,
-		Message: fmt.Sprintf(
-			"update paused because the job %s was rolled back before it completed; deploy both again, or run ctl service rollback %s",
-			job.Spec.Annotations.Name, s.Spec.Annotations.Name),
+		Message: fmt.Sprintf("update paused because the job %s %s before it completed; deploy both again, or run ctl service rollback %s",
+			job.Spec.Annotations.Name, skipped.happened, s.Spec.Annotations.Name),
 	}
 	_, err := store.Services.Update(tx, s)
 	return err
 }
 
+// awaiting returns the services for which it matters whether a service is complete. A complete job meets every condition.
+func awaiting(tx store.ReadTx, s *api.Service) []*api.Service {
+	name := s.Spec.Annotations.Name
+	dependents, _ := store.Services.FindAll(tx, store.ByDependency(name)) // the table has this index
+	return slices.DeleteFunc(dependents, func(d *api.Service) bool { return !jobs.IsJob(&s.Spec) && !awaitsCompletion(d, name) })
+}
+
 // IsAwaitedAsComplete reports whether any service waits for the completion of the one with a name. That one is meant to end.
 func IsAwaitedAsComplete(tx store.ReadTx, name string) bool {
-	awaitsIt := func(need *api.Dependency) bool {
-		return need.GetCondition() == api.Dependency_COMPLETE && strings.EqualFold(need.Service, name)
-	}
 	dependents, _ := store.Services.FindAll(tx, store.ByDependency(name)) // the table has this index
-	return slices.ContainsFunc(dependents, func(s *api.Service) bool { return slices.ContainsFunc(s.Spec.DependsOn, awaitsIt) })
+	return slices.ContainsFunc(dependents, func(s *api.Service) bool { return awaitsCompletion(s, name) })
+}
+
+func awaitsCompletion(s *api.Service, name string) bool {
+	return slices.ContainsFunc(s.Spec.DependsOn, func(need *api.Dependency) bool {
+		return need.GetCondition() == api.Dependency_COMPLETE && strings.EqualFold(need.Service, name)
+	})
 }

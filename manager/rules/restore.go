@@ -27,10 +27,7 @@ func Restore(tx *store.Tx, t *store.AnyTable, version state.Object, rollback boo
 		again.Meta = api.Meta{}
 		return untyped(Earlier.createService(tx, again))
 	case isService:
-		if err := holdDependents(tx, now, &service.Spec); err != nil {
-			return nil, err
-		}
-		return untyped(Earlier.UpdateService(tx, now.ID, &now.Meta.Version, &service.Spec))
+		return untyped(Earlier.replaceSpec(tx, now.ID, &now.Meta.Version, &service.Spec, Earlier.storeAlone))
 	case old == nil && t.Kind() == holdfast.Kind_KIND_NODE:
 		return nil, errkind.New(errkind.Refused, "was removed").On(t.Noun(), name).WithHint("join the node to the cluster again")
 	case old == nil:

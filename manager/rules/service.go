@@ -24,10 +24,14 @@ const maxSpecBytes = store.MaxObjectBytes/2 - 64<<10
 
 // CreateService creates a service.
 func CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
-	return Declared.CreateService(tx, spec)
+	s, err := Declared.CreateService(tx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return s, Declared.guardDependents(tx, nil, s)
 }
 
-// CreateService creates a service with a spec from this source.
+// CreateService creates a service with a spec from this source, for a deployment.
 func (from Source) CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 	return from.CreateServiceAfter(tx, spec, nil)
 }
@@ -41,7 +45,11 @@ func (from Source) CreateServiceAfter(tx *store.Tx, spec *api.ServiceSpec, remov
 }
 
 func (from Source) createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
-	return from.create(tx, *given, nil)
+	s, err := from.create(tx, *given, nil)
+	if err != nil {
+		return nil, err
+	}
+	return s, from.guardDependents(tx, nil, s)
 }
 
 func (from Source) create(tx *store.Tx, s api.Service, removed []*api.ServiceHomes) (*api.Service, error) {
@@ -82,6 +90,15 @@ func allocate(tx *store.Tx, s *api.Service) error {
 	return errkind.Naming(allocator.New(tx).Service(s), store.Services.Noun(), s.Spec.Annotations.Name)
 }
 
+// storeAlone is storeService for a change outside a deployment. That leaves the other services as they are, so it must not start those that
+// wait for this one.
+func (from Source) storeAlone(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
+	if err := from.guardDependents(tx, old, s); err != nil {
+		return nil, err
+	}
+	return storeService(tx, old, s)
+}
+
 // storeService stores s in place of old, if the cluster's format has all of its fields.
 func storeService(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
 	if err := checkServiceFormat(tx, s); err != nil {
@@ -98,6 +115,9 @@ func RemoveService(tx *store.Tx, id string) (*api.Service, error) {
 	s, err := get(tx, store.Services, id)
 	if err == nil {
 		err = leaveHomes(tx, s)
+	}
+	if err == nil {
+		err = Edited.guardDependents(tx, s, nil)
 	}
 	if err != nil {
 		return nil, err

@@ -119,11 +119,8 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
 	}
-	if err := holdDependents(tx, old, &s.Spec); err != nil {
-		return nil, err
-	}
 	versionrecord.RecordRollback(tx, old, &s, version.GetIndex())
-	return storeService(tx, old, &s)
+	return Earlier.storeAlone(tx, old, &s)
 }
 
 // abort notes in s that it takes back the canaries of old. The service has no previous spec then, so that no client can spread them with

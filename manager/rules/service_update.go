@@ -22,11 +22,18 @@ import (
 // UpdateService replaces the spec of a service. The current spec must not have changed since version. An equal spec
 // changes nothing, except that a failed update resumes, a failed job runs again, and the status of a finished rollback is cleared.
 func UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
-	return Edited.UpdateService(tx, id, version, spec)
+	return Edited.replaceSpec(tx, id, version, spec, Edited.storeAlone)
 }
 
-// UpdateService replaces the spec of a service with one from this source.
+// UpdateService replaces the spec of a service with one from this source, for a deployment or a rotation.
 func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	return from.replaceSpec(tx, id, version, spec, storeService)
+}
+
+// storeFunc stores s in place of old.
+type storeFunc func(tx *store.Tx, old, s *api.Service) (*api.Service, error)
+
+func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec, save storeFunc) (*api.Service, error) {
 	old, err := typed[*api.Service](forUpdate(tx, store.Services.AnyTable, id, version))
 	if err != nil {
 		return nil, err
@@ -57,7 +64,7 @@ func (from Source) UpdateService(tx *store.Tx, id string, version *api.Version, 
 	} else if !changed && s.UpdateStatus == old.UpdateStatus {
 		return old, nil
 	}
-	return storeService(tx, old, &s)
+	return save(tx, old, &s)
 }
 
 // effect is what a change of the spec does to an unfinished update.
@@ -316,7 +323,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	return storeService(tx, old, &s)
+	return Edited.storeAlone(tx, old, &s)
 }
 
 // keepRecords gives s the fields of old that only the managers write.

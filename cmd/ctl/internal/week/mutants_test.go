@@ -124,7 +124,7 @@ func mutants() []mutant {
 		},
 		{
 			"the rollback of a job releases what waits for it", stacks, "deploy:migrate:broken rollback:service:job",
-			rules + "job_dependents.go", `run == nil`, true,
+			rules + "job_dependents.go", `skipped == nil`, true,
 		},
 		{
 			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s stop",
