@@ -6,7 +6,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -36,6 +35,7 @@ type waiter struct {
 	release  *release            // whose outcome is waited for, or nil to judge the services
 	logs     *releaseLogs        // may be nil
 	services map[string]*service // by ID
+	needed   dependencies
 	nodes    map[string]*api.Node
 	synced   map[holdfast.Kind]bool
 	lost     map[holdfast.Kind]error // why watches have no connection now
@@ -45,7 +45,7 @@ type waiter struct {
 func newWaiter(env *command.Env, ids []string, since uint64) *waiter {
 	w := &waiter{
 		env: env, screen: newScreen(env), services: map[string]*service{}, nodes: map[string]*api.Node{}, synced: map[holdfast.Kind]bool{},
-		lost: map[holdfast.Kind]error{},
+		lost: map[holdfast.Kind]error{}, needed: dependencies{watched: map[string]bool{}, found: map[string]*api.Service{}},
 	}
 	for _, id := range ids {
 		w.services[id] = newService(id, since)
@@ -78,7 +78,7 @@ func (w *waiter) selectors() map[holdfast.Kind]holdfast.Selector {
 // ends, and run prints that.
 func (w *waiter) run(ctx context.Context, c watcher) error {
 	watching, stop := context.WithCancel(ctx)
-	updates := make(chan update)
+	updates, ofDependencies := make(chan update), make(chan update)
 	var group sync.WaitGroup
 	for kind, selector := range w.selectors() {
 		group.Go(func() { follow(watching, c, kind, selector, updates) })
@@ -87,18 +87,28 @@ func (w *waiter) run(ctx context.Context, c watcher) error {
 	defer stop()
 	look := time.NewTimer(pause)
 	defer look.Stop()
-	for soon := true; ; {
+	soon := true
+	lookSoon := func() { // look once at what changes in the next moment
+		if !soon {
+			soon = true
+			look.Reset(pause)
+		}
+	}
+	for {
 		select {
+		case u := <-ofDependencies:
+			w.needed.apply(u)
+			lookSoon()
 		case u := <-updates:
 			if ctx.Err() == nil && u.end != nil {
 				return unknown(u.end)
 			}
 			w.apply(u, time.Now())
-			if !soon { // look once at what changes in the next moment
-				soon = true
-				look.Reset(pause)
-			}
+			lookSoon()
 		case <-look.C:
+			if selector, found := w.unwatchedDependencies(); found {
+				group.Go(func() { follow(watching, c, holdfast.Kind_KIND_SERVICE, selector, ofDependencies) })
+			}
 			w.logs.fetch(ctx, w.release, w.sorted())
 			again, err := w.look(time.Now())
 			if err != nil {
@@ -290,36 +300,36 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 		}
 		return w.screen.pause(), nil
 	}
+	again = w.judgeServices(now, timeout, longest)
+	w.screen.show(now, w.sorted(), w.nodes, again == 0)
+	return min(again, w.screen.pause()), nil
+}
+
+// judgeServices returns after how long to look again, or 0 if waiting is over for all services.
+func (w *waiter) judgeServices(now time.Time, timeout, longest time.Duration) (again time.Duration) {
+	someEnded := false
 	for _, s := range w.services {
 		if s.over {
 			continue
 		}
 		w.followDependencies(s)
-		if next := s.judge(now, w.nodes, timeout); !s.over {
-			again = cmp.Or(again, longest)
-			if !next.IsZero() {
-				again = min(again, max(next.Sub(now), time.Millisecond))
-			}
+		next := s.judge(now, w.nodes, timeout)
+		if name := w.failedDependency(s); name != "" && !s.over {
+			s.fail(w.nodes, "it waits for "+name+", which has failed")
+		}
+		if s.over {
+			someEnded = true
+			continue
+		}
+		again = cmp.Or(again, longest)
+		if !next.IsZero() {
+			again = min(again, max(next.Sub(now), time.Millisecond))
 		}
 	}
-	w.screen.show(now, w.sorted(), w.nodes, again == 0)
-	return min(again, w.screen.pause()), nil
-}
-
-// followDependencies notes how far the services are that a service depends on, so that it is not given up before them.
-func (w *waiter) followDependencies(s *service) {
-	s.waits = false
-	for _, d := range s.now.GetSpec().DependsOn {
-		for _, o := range w.services {
-			if !strings.EqualFold(o.name, d.Service) {
-				continue
-			}
-			s.waits = s.waits || !o.over
-			if o.moved.After(s.needs) {
-				s.needs = o.moved
-			}
-		}
+	if someEnded { // the services that depend on it may have been judged before it
+		return min(again, pause)
 	}
+	return again
 }
 
 func (w *waiter) sorted() []*service {
