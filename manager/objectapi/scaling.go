@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"holdfast/api"
-	"holdfast/api/holdfast"
 	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
@@ -25,32 +24,9 @@ func beforeScaling(tx store.ReadTx, now *api.Service) *api.Service {
 	return before
 }
 
-// skippedScalings returns a warning for each rollback of a committed transaction that has skipped a scaling. In Swarm, such a rollback
-// takes back the scaling, so the user may not expect other tasks.
-func (s *Server) skippedScalings(operations []*holdfast.Operation, revision uint64) (all []string) {
-	for _, o := range operations {
-		r := o.GetRestore()
-		if !r.GetRollback() || r.Number != 0 {
-			continue
-		}
-		if warning, isSkipped := s.skippedScaling(r.ID, revision); isSkipped {
-			all = append(all, warning)
-		}
-	}
-	return all
-}
-
-// skippedScaling returns the warning about the rollback of a service at a revision. It reads the change log, so that a repeated request
-// gets the same warning. There is no warning if that revision has been compacted.
-func (s *Server) skippedScaling(id string, revision uint64) (warning string, isSkipped bool) {
-	before, err := s.store.At(revision - 1)
-	if err != nil {
-		return "", false
-	}
-	after, err := s.store.At(revision)
-	if err != nil {
-		return "", false
-	}
+// skippedScaling returns a warning if the rollback of a service has skipped a scaling. In Swarm, such a rollback takes back the scaling, so
+// the user may not expect other tasks.
+func skippedScaling(before, after store.ReadTx, id string) (warning string, isSkipped bool) {
 	scaled, rolledBack := store.Services.Get(before, id), store.Services.Get(after, id)
 	if scaled == nil || rolledBack == nil || servicespec.SameButForReplicas(&scaled.Spec, &rolledBack.Spec) {
 		return "", false

@@ -34,6 +34,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 		return nil, err
 	}
 	var results []*holdfast.Object
+	var ofRestores []string
 	result, err := s.store.Update(ctx, func(tx *store.Tx) error {
 		if err := checkPreconditions(tx, who, r.Preconditions, lists); err != nil {
 			return err
@@ -41,6 +42,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 		var err error
 		results, err = s.run(tx, who, r, restored.choices(tx))
 		if err == nil && isDryRun {
+			ofRestores = restoreWarnings(r.Operations, restored.tx, tx)
 			return errDryRun
 		}
 		return err
@@ -53,11 +55,10 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 			return nil, err
 		}
 	}
-	reply := &holdfast.TxnResponse{Revision: result.Revision, Objects: results, Warnings: warnings(r.Operations)}
 	if !isDryRun {
-		reply.Warnings = append(reply.Warnings, s.skippedScalings(r.Operations, result.Revision)...)
+		ofRestores = s.committedRestoreWarnings(r.Operations, result.Revision)
 	}
-	return reply, nil
+	return &holdfast.TxnResponse{Revision: result.Revision, Objects: results, Warnings: append(warnings(r.Operations), ofRestores...)}, nil
 }
 
 // errDryRun ends a transaction whose operations have succeeded and must be undone.

@@ -22,6 +22,7 @@ import (
 
 type rollbackOptions struct {
 	to      target
+	dryRun  bool
 	wait    rollout.Wait
 	confirm command.Confirm
 }
@@ -36,13 +37,15 @@ func newRollback(env *command.Env) *cobra.Command {
 			"change was a scaling, a warning says how to take back only the scaling. If the service has no other spec to return\n" +
 			"to, the rollback takes back that scaling. A version that you name by its number also sets the number of replicas.\n" +
 			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
-		Example: "  ctl service rollback web\n  ctl service rollback web --to 3\n  ctl service rollback web --to stable",
-		Args:    usage.ExactArgs(1),
-		RunE:    o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
+		Example: "  ctl service rollback web\n  ctl service rollback web --to 3\n  ctl service rollback web --to stable\n" +
+			"  ctl service rollback web --dry-run",
+		Args: usage.ExactArgs(1),
+		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
 	}
 	o.wait.AddFlag(cmd.Flags())
 	o.confirm.AddFlag(cmd.Flags())
 	cmd.Flags().Var(&o.to, "to", "`NUMBER` of the version to roll back to, or \"stable\" for the last version that ran stably")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the version and what would change, without changing it")
 	return cmd
 }
 
@@ -56,29 +59,37 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 		// A script may run this after an automatic rollback, or twice.
 		if servicespec.SameButForReplicas(&stable.Object.GetService().Spec, &s.Spec) {
 			env.Notef("%s already has the spec of version %d, which is its last stable version", s.Spec.Annotations.Name, stable.Number)
+			if o.dryRun {
+				return past.PrintRollbackPlan(env, s, s, stable.Number)
+			}
 			o.wait.For(s.ID)
 			return command.PrintCreated(env, kinds.Service(), s)
 		}
 		r.Number, r.KeepReplicas = stable.Number, true
 	}
+	if o.dryRun {
+		planned, err := past.PlanRollback(ctx, env, c, r, name)
+		if err == nil {
+			warnOfEarlierData(ctx, env, c, planned)
+		}
+		return err
+	}
 	if err := past.RunRestore(ctx, env, c, kinds.Service(), r, &o.confirm, name); err != nil {
 		return err
 	}
-	warnOfEarlierData(ctx, env, c, r.ID)
+	// The rollback has succeeded in any case, so an error is left out.
+	if found, _ := command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{IDs: []string{r.ID}}); len(found) > 0 {
+		warnOfEarlierData(ctx, env, c, found[0])
+	}
 	o.wait.For(r.ID)
 	return nil
 }
 
-// warnOfEarlierData warns if a rollback has returned to secrets or configs whose names now belong to their successors. The rollback has
-// succeeded in any case, so errors are left out.
-func warnOfEarlierData(ctx context.Context, env *command.Env, c *client.Client, id string) {
-	found, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{IDs: []string{id}})
-	if err != nil || len(found) == 0 {
-		return
-	}
-	lines, _ := rollout.EarlierData(ctx, c, found[0])
+// warnOfEarlierData warns if a rollback returns to secrets or configs whose names now belong to their successors.
+func warnOfEarlierData(ctx context.Context, env *command.Env, c *client.Client, s *api.Service) {
+	lines, _ := rollout.EarlierData(ctx, c, s) // the rollback does not depend on this warning
 	for _, line := range lines {
-		env.Notef("warning: service %s: %s", found[0].Spec.Annotations.Name, line)
+		env.Notef("warning: service %s: %s", s.Spec.Annotations.Name, line)
 	}
 	if len(lines) > 0 {
 		env.Notef("a tool that looks up the name when it edits the service brings the newer content back; " +

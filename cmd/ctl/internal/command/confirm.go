@@ -29,7 +29,7 @@ func (f *Confirm) AddFlag(fs *pflag.FlagSet) {
 func (f *Confirm) Run(
 	ctx context.Context, env *Env, c *client.Client, show func(*Env) (bool, error), change func(context.Context) error,
 ) error {
-	follows, err := followsSwarm(ctx, c)
+	follows, err := FollowsSwarm(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,8 @@ func (e *Env) OnStandardError() *Env {
 	return &aside
 }
 
-func followsSwarm(ctx context.Context, c *client.Client) (bool, error) {
+// FollowsSwarm reports whether the cluster follows a Docker swarm.
+func FollowsSwarm(ctx context.Context, c *client.Client) (bool, error) {
 	for o, err := range Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}) {
 		if err != nil {
 			return false, err

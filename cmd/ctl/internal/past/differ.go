@@ -1,17 +1,16 @@
 package past
 
 import (
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/fielddiff"
 )
 
-// Differ compares resources as the managers do. The zero value is ready to use, and loads the descriptors when it first needs them.
+// Differ compares objects as the managers do. The zero value is ready to use, and loads the descriptors when it first needs them.
 type Differ struct{ differ *fielddiff.Differ }
 
-// Fields returns the fields in which two resources differ.
-func (d *Differ) Fields(before, after *api.Resource) ([]holdfast.FieldDiff, error) {
+// Fields returns the fields in which two objects of one kind differ.
+func (d *Differ) Fields(before, after fielddiff.Message) ([]holdfast.FieldDiff, error) {
 	if d.differ == nil {
 		files, err := descriptors.New()
 		if err != nil {

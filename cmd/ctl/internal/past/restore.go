@@ -127,22 +127,34 @@ func showRestore(ctx context.Context, env *command.Env, c *client.Client, k *kin
 	return len(diff.Objects) > 0, PrintObjectDiffs(env, diff.Objects, nil)
 }
 
-func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string) error {
-	done, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Restore{Restore: r}}}})
+// sendRestore runs a restore, followed by other operations. It prints the managers' warnings, and returns the object.
+func sendRestore(
+	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string, then ...*holdfast.Operation,
+) (*holdfast.Object, error) {
+	operations := append([]*holdfast.Operation{{Op: &holdfast.Operation_Restore{Restore: r}}}, then...)
+	done, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: operations})
 	if e, ok := errors.AsType[*errkind.Error](err); ok { // the user has not written the transaction
 		e.Field = strings.TrimPrefix(strings.TrimPrefix(e.Field, "operations[0].restore"), ".")
 	}
 	if err != nil {
-		return calling(err, k, r.ID, arg)
-	}
-	o, err := command.Unwrap(k, done.Objects[0])
-	if err != nil {
-		return err
+		return nil, calling(err, k, r.ID, arg)
 	}
 	for _, warning := range done.Warnings {
 		env.Notef("warning: %s", warning)
 	}
-	if s := done.Objects[0].GetService(); s != nil {
+	return done.Objects[0], nil
+}
+
+func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string) error {
+	restored, err := sendRestore(ctx, env, c, k, r, arg)
+	if err != nil {
+		return err
+	}
+	o, err := command.Unwrap(k, restored)
+	if err != nil {
+		return err
+	}
+	if s := restored.GetService(); s != nil {
 		warnOfFailedVersion(ctx, env, c, s, r.Number)
 		departure.Warn(ctx, env, c, s.ID, &s.Spec)
 		if wasRestored(s) && localdata.Matters(&s.Spec) && len(s.Homes) == 0 {
@@ -150,7 +162,7 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 				"to choose the node, add a constraint", localdata.Volumes(&s.Spec), k.Name(o))
 		}
 	}
-	if v := done.Objects[0].GetVolume(); v != nil && v.VolumeInfo == nil {
+	if v := restored.GetVolume(); v != nil && v.VolumeInfo == nil {
 		env.Notef("warning: only the settings of the volume %s are restored; its driver creates a new, empty disk", k.Name(o))
 	}
 	return command.PrintCreated(env, k, o)
