@@ -347,17 +347,20 @@ func TestAtomicNoWayBack(t *testing.T) {
 		w.data("other")
 		r := shop(set{"web": "good"})
 		r.ExternalConfigs = []string{"other"}
+		r.Services[0].Task.GetContainer().Configs = []*api.ConfigReference{{
+			ConfigName: "other", Target: &api.ConfigReference_File{File: &api.FileTarget{Name: "other"}},
+		}}
 		w.deploy(r)
 		time.Sleep(time.Minute)
 		r = shop(set{"web": "bad"})
 		r.Atomic = true
 		w.deploy(r)
 		w.update(func(tx *store.Tx) error {
-			_, err := rules.RemoveConfig(tx, w.config("other").ID)
+			_, err := store.Configs.Delete(tx, w.config("other").ID)
 			return err
 		})
 		time.Sleep(time.Minute)
-		const want = `the stack cannot be rolled back to release 1: external_configs[0]: config "other" is external and does not exist`
+		const want = `the stack cannot be rolled back to release 1: service shop_web`
 		if status, failure := w.outcome(); status != "failed" || !strings.Contains(failure, want) {
 			t.Errorf("%s: %s", status, failure)
 		}

@@ -311,13 +311,13 @@ func TestKeepOthers(t *testing.T) {
 		"config a_conf, config a_conf, config a_idle" {
 		t.Errorf("left: %s", got)
 	}
-	// A rollback to that release keeps other objects, too.
+	// A rollback takes back what the later release has done, whatever the earlier one has listed.
 	next := scaled("a", 2)
 	next.Services = append(next.Services, serviceSpec("a_third"))
 	f.deploy(next)
 	back := must(f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a"}))
 	if got := format(back.Changes); !strings.Contains(got, "created service a_more") ||
-		!strings.Contains(got, "unchanged service a_third") || strings.Contains(got, "removed service") {
+		!strings.Contains(got, "removed service a_third") || !strings.Contains(got, "unchanged service a_db") {
 		t.Errorf("got %s", got)
 	}
 }

@@ -90,6 +90,7 @@ func TestRollbackRefuses(t *testing.T) {
 	f.network("proxy", nil)
 	first := version(1)
 	first.ExternalNetworks = []string{"proxy"}
+	first.Services[1].Task.Networks = []*api.NetworkAttachmentConfig{{Target: "proxy"}}
 	f.deploy(first)
 	old := f.secret("a_key")
 	f.deploy(version(2))
@@ -116,31 +117,31 @@ func TestRollbackRefuses(t *testing.T) {
 	proxy := must(store.Networks.FindAll(f.store.Root(), store.ByName("proxy")))[0]
 	remove(func(tx *store.Tx) error { _, err := store.Networks.Delete(tx, proxy.ID); return err })
 	_, err = f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a"})
+	wantError(t, err, errkind.Refused, "", "service a_db", `"proxy"`, "release 1 cannot be deployed again")
+	_, err = f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a", Number: 1})
 	wantError(t, err, errkind.Refused, "external_networks[0]", `"proxy"`, "release 1 cannot be deployed again")
 	f.network("proxy", nil)
 
 	remove(func(tx *store.Tx) error { _, err := store.Secrets.Delete(tx, old.ID); return err })
 	_, err = f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a"})
+	wantError(t, err, errkind.Refused, "spec.task.container.secrets[0].secret_id", "service a_web", old.ID, "release 1")
+	_, err = f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a", Number: 1})
 	wantError(t, err, errkind.Refused, `staged_secrets["a_key"]`, "secret a_key", old.ID+" does not exist", "release 1")
 	f.wantVersion(2)
 }
 
 // Releases that differ only in their file change nothing.
-func TestRollbackSkipsFewEqualReleases(t *testing.T) {
-	for equal, found := range map[int]bool{1: true, 10: true, 11: false} {
-		f := newFixture(t)
+func TestRollbackSkipsEqualReleases(t *testing.T) {
+	for _, format := range []uint32{store.FormatUndo - 1, store.FormatUndo} {
+		f := inFormat(t, format)
 		f.deploy(version(1))
-		for n := range equal + 1 {
+		for n := range 12 {
 			r := version(2)
 			r.Compose, r.MaxHistory = strings.Repeat("#", n), 20
 			f.deploy(r)
 		}
-		_, err := f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a"})
-		if found {
-			f.wantVersion(1)
-		} else {
-			wantError(t, err, errkind.NotFound, "", "would change nothing")
-		}
+		f.rollBack()
+		f.wantVersion(1)
 	}
 }
 

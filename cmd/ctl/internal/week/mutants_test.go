@@ -40,7 +40,7 @@ func mutants() []mutant {
 	return []mutant{
 		{
 			"the abort of a release goes to an unpromoted one", stackCanary, "deploy deploy rollback",
-			"internal/kinds/release.go", `!r.GetNeverPromoted()`, true,
+			s + "lineage.go", `!l.hasWorked(base)`, false,
 		},
 		{
 			"a rollback goes to an unpromoted version", canary, "deploy deploy promote rollback",
@@ -84,7 +84,7 @@ func mutants() []mutant {
 		},
 		{
 			"the abort of a release undoes a rotation", stackCanary, "deploy rotate rollback",
-			s + "promotion.go", `!d.undoesRelease`, true,
+			s + "takeback.go", `w.changes == nil`, true,
 		},
 		{
 			"a release waits for those that wait for its database", tolerant, "deploy:db:unhealthy-crash:migrate",
@@ -96,7 +96,7 @@ func mutants() []mutant {
 		},
 		{
 			"a recorded release is a conflict", stacks, "deploy:docker:slowly",
-			s + "release.go", `!ignoresRecorded`, true,
+			s + "releases.go", `!ignoresRecorded`, true,
 		},
 		{
 			"an automatic rollback stops a migration", stacks, "deploy:worker:migrate:--atomic",
@@ -108,15 +108,15 @@ func mutants() []mutant {
 		},
 		{
 			"a rollback takes nothing back", stacks, "deploy rotate:file rollback",
-			s + "wayback.go", `d.written > 0`, true,
+			s + "way.go", `!undo.IsEmpty(w.changes)`, true,
 		},
 		{
 			"an abort leaves the canaries of a rotation", stackCanary, "rotate:file rollback",
-			s + "wayback.go", `len(held) == 0`, true,
+			s + "step.go", `!deploys(name)`, true,
 		},
 		{
 			"a rollback returns to a volume that was left", database, "move wait:20s deploy:worker rollback",
-			s + "mounts.go", `!d.undoesRelease`, true,
+			s + "takeback.go", `w.changes == nil`, true,
 		},
 		{
 			"a renamed database starts empty", database, "drain:n1 rename:-d",
