@@ -38,7 +38,7 @@ import (
 // ClusterID is the ID of the cluster.
 const ClusterID = "cluster"
 
-// Manager is a cluster of one manager. Its methods may be called concurrently, except Start, Stop and Elect.
+// Manager is a cluster of one manager. Its methods may be called concurrently, except Start, Stop, Elect and Upgrade.
 type Manager struct {
 	// Ahead is how far the manager's clock is ahead, and Latency how long each call takes to arrive. Both are in nanoseconds.
 	Ahead, Latency atomic.Int64
@@ -68,9 +68,15 @@ type process struct {
 // New founds a cluster with some engines that have joined, and starts its manager. The manager stops when the test ends.
 func New(t testing.TB, engines ...string) *Manager {
 	t.Helper()
+	return NewInFormat(t, store.Format, engines...)
+}
+
+// NewInFormat is like New, but the cluster has the given format until Upgrade is called. The format must be at least 4.
+func NewInFormat(t testing.TB, format uint32, engines ...string) *Manager {
+	t.Helper()
 	m := &Manager{t: t, metrics: metrics.New(), logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	m.store = storetest.NewLeader(t, "m", store.Options{ClusterID: ClusterID, Clock: m.now}).Auto(true).Store
-	_, err := m.store.Update(t.Context(), func(tx *store.Tx) error { return found(tx, engines) })
+	_, err := m.store.Update(t.Context(), func(tx *store.Tx) error { return found(tx, format, engines) })
 	m.check(err)
 	m.files, err = descriptors.New()
 	m.check(err)
@@ -89,10 +95,10 @@ func New(t testing.TB, engines ...string) *Manager {
 	return m
 }
 
-func found(tx *store.Tx, engines []string) error {
+func found(tx *store.Tx, format uint32, engines []string) error {
 	spec := rules.DefaultClusterSpec()
 	spec.Controllers = true
-	_, err := store.Clusters.Create(tx, &api.Cluster{ID: ClusterID, Format: store.Format, Spec: spec})
+	_, err := store.Clusters.Create(tx, &api.Cluster{ID: ClusterID, Format: format, Spec: spec})
 	self := leader.NewMember("manager", "manager")
 	self.ManagerStatus = &api.ManagerStatus{Addr: "192.0.2.1:2377"}
 	nodes := []*api.Node{self}
@@ -163,6 +169,29 @@ func (m *Manager) Elect() {
 		end()
 		leading.Wait()
 	}
+}
+
+// Upgrade does what the end of a rolling upgrade does: a new leader raises the cluster's format to the newest one.
+func (m *Manager) Upgrade() {
+	m.Elect()
+	_, err := m.store.Update(m.t.Context(), func(tx *store.Tx) error {
+		c := store.ClusterOf(tx).Copy()
+		c.Format = store.Format
+		_, err := store.Clusters.Update(tx, c)
+		return err
+	})
+	m.check(err)
+}
+
+// Content returns the data of the secret or config with an ID, and whether it exists. No API returns the data of a secret.
+func (m *Manager) Content(id string) (data []byte, found bool) {
+	if s := store.Secrets.Get(m.store.Root(), id); s != nil {
+		return s.Spec.Data, true
+	}
+	if c := store.Configs.Get(m.store.Root(), id); c != nil {
+		return c.Spec.Data, true
+	}
+	return nil, false
 }
 
 // WriteMetrics writes what Prometheus gets.

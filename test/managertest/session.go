@@ -50,7 +50,8 @@ func (m *Manager) Connect(node string, assign func(*api.AssignmentsMessage)) (*S
 		default:
 		}
 	}
-	request := &api.SessionRequest{SessionID: "earlier", Description: &api.NodeDescription{Hostname: node}}
+	resources := &api.Resources{NanoCPUs: 64e9, MemoryBytes: 64 << 30} // so that tasks with reservations find room
+	request := &api.SessionRequest{SessionID: "earlier", Description: &api.NodeDescription{Hostname: node, Resources: resources}}
 	go func() { s.end(s.server.Session(request, stream[*api.SessionMessage]{ctx: s.ctx, receive: first})) }()
 	select {
 	case s.id = <-ids:
