@@ -36,6 +36,7 @@ func is(image, behavior string) bool { return strings.HasSuffix(image, behavior)
 // container is what an engine has made of a task.
 type container struct {
 	service, slot, node, image, secret, volume string
+	mounts                                     []*api.Mount
 
 	desired, state, reported api.TaskState
 	started, ended           time.Time
@@ -113,7 +114,7 @@ func (w *world) assign(e *engine, m *api.AssignmentsMessage) {
 func (e *engine) create(t *api.Task) *container {
 	spec := t.Spec.GetContainer()
 	c := &container{
-		service: t.ServiceAnnotations.Name, slot: fmt.Sprint(t.Slot), node: e.name, image: spec.Image,
+		service: t.ServiceAnnotations.Name, slot: fmt.Sprint(t.Slot), node: e.name, image: spec.Image, mounts: spec.Mounts,
 		desired: t.DesiredState, state: api.TaskState_READY,
 	}
 	if t.Slot == 0 {

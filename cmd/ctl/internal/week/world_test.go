@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
 	"holdfast/internal/cli"
+	"holdfast/internal/clusterformat"
 	"holdfast/test/managertest"
 )
 
@@ -34,9 +35,11 @@ type world struct {
 	model
 }
 
-func newWorld(t *testing.T, s setting) *world {
+func newWorld(t *testing.T, s setting) *world { return newWorldInFormat(t, s, clusterformat.Newest) }
+
+func newWorldInFormat(t *testing.T, s setting, format uint32) *world {
 	names := []string{"n1", "n2", "n3"}
-	w := &world{t: t, manager: managertest.New(t, names...), began: time.Now(), model: newModel(s)}
+	w := &world{t: t, manager: managertest.NewInFormat(t, format, names...), began: time.Now(), model: newModel(s)}
 	w.docker = &http.Client{Transport: &http.Transport{DialContext: w.manager.DialDocker, DisableKeepAlives: true}}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
