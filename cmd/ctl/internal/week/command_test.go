@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 )
@@ -117,9 +116,10 @@ func (w *world) namedImage(a *action) string {
 // expect notes what a command allows, before it runs.
 func (w *world) expect(a *action, named string) {
 	w.note("%s", a.line)
-	if !slices.Contains(w.replicas, a.before.replicas) {
+	if !w.mayHaveReplicas(a.before.replicas) {
 		w.fail("the service has %d replicas, though nobody has scaled it", a.before.replicas)
 	}
+	w.replicas = append(w.replicas, a.before.replicas)
 	a.unpromoted = !w.mayRunEverywhere(a.before.image)
 	a.healthy = w.calm(time.Minute) && w.count(isGood) == w.room(a.before) && len(w.running(w.main())) == w.room(a.before) &&
 		is(a.before.image, good) && w.room(a.before) > 0
@@ -187,25 +187,6 @@ func (w *world) record(a *action) {
 	}
 	if a.code == 2 || strings.Contains(a.output, "not implemented") {
 		w.fail("the command is not understood: %s", a.line)
-	}
-}
-
-func (w *world) checkReplicas(a *action) {
-	toNumber := a.isRollback() && a.has("--to") && !a.has("stable")
-	mayScale := a.has("scale") || a.has("deploy") || toNumber || a.isRollback() && (a.has("stack") || a.isDocker())
-	mayScale = mayScale || a.mayTakeBackScaling()
-	w.atomic = w.atomic || a.has("--atomic")
-	switch {
-	case w.atomic: // the managers may roll the stack back at any time from now on
-		w.replicas = []int{0, 1, 2, 3, 4}
-	case a.has("deploy") && w.failureAction == "rollback": // as in Swarm, the automatic rollback takes back the whole update
-		w.replicas = append(w.replicas, 3)
-	case mayScale && w.kind == stack && w.failureAction == "rollback" && a.isRollback():
-		w.replicas = append(w.replicas, a.after.replicas)
-	case mayScale:
-		w.replicas = []int{a.after.replicas}
-	case !slices.Contains(w.replicas, a.after.replicas):
-		w.fail("the command has changed the replicas from %d to %d", a.before.replicas, a.after.replicas)
 	}
 }
 

@@ -14,7 +14,7 @@
 //   - A command that exits with 0 has done what it said, once the cluster has settled.
 //   - Only scaling, a deployment, a rollback to a numbered version and the rollback of a stack change the number of replicas. So does
 //     Docker's rollback, and the automatic rollback of an update that has changed them, as in Swarm. Any other rollback changes them
-//     only if it changes nothing else.
+//     only if it changes nothing else. The rollback after --atomic returns only to a number that a failed release has replaced.
 //   - Scaling does not bring back an image that had been replaced in all slots.
 //   - An image starts only after its migration has completed, unless the user has rolled it out by hand.
 //   - A database finds the volume and the node that it has written to last, unless the user has named a release with --to.

@@ -16,6 +16,7 @@ type model struct {
 	approved   map[string]bool      // the images that may run in all slots
 	deployedAt map[string]time.Time // when an image was first deployed
 	replicas   []int                // the numbers that the main service may have
+	replaced   []int                // the numbers that releases have replaced since the last one that succeeded
 
 	migrations     map[string][]string // the migrations that an image of the main service was deployed with
 	skipsMigration map[string]bool     // the images that the operator has rolled out by hand
