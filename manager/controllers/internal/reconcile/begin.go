@@ -84,8 +84,10 @@ func findEarlierSpec(slots []*slot) *api.RolledOut {
 		}
 		t := s.tasks[i]
 		found := &api.RolledOut{SpecVersion: t.SpecVersion, Endpoint: t.Endpoint.GetSpec()}
-		if t.Spec.Size() <= maxRolledOutBytes {
-			found.Task = &t.Spec
+		spec := t.Spec
+		spec.Placement = t.placement() // a change of the placement alone may have replaced no task
+		if spec.Size() <= maxRolledOutBytes {
+			found.Task = &spec
 		}
 		return found
 	}

@@ -24,8 +24,8 @@ const (
 // handovers is stage 2. It ends the handovers that are done, or no longer needed.
 //
 // In a handover, a running task (the incumbent) stays wanted while its successor is on the way. If the reason for it goes away, the
-// successor is dropped, and no container was restarted. Updates, drains, rebalancing and lost nodes use it. The reason follows from the state
-// of the incumbent and its node. Only a stop-first update stores it, in SlotState.Replaces, because the scheduler must know it, too.
+// successor is dropped, and no container was restarted. Updates, drains, rebalancing and lost nodes use it. The reason follows from the
+// state of the incumbent and its node. Only a stop-first update stores it, in SlotState.Replaces, because the scheduler must know it, too.
 //
 // In a stop-first slot, the successor cannot run before the incumbent has stopped. There the startGate stops the incumbent.
 type handovers struct {

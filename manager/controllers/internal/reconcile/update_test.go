@@ -181,3 +181,13 @@ func TestUpdateOfThreeReplicas(t *testing.T) {
 	f.pass(5 * time.Second)
 	f.wantUpdate(api.UpdateStatus_COMPLETED)
 }
+
+func TestEarlierSpecHasAPlacementThatReplacedNoTask(t *testing.T) {
+	f := newFixture(t)
+	f.report("t1@a running")
+	f.change(constrained)
+	f.change(newImage)
+	if got := f.Service.RolledOut.Task.Placement; !got.Equal(f.Service.Spec.Task.Placement) {
+		t.Errorf("a rollback would return to the placement %v", got)
+	}
+}
