@@ -49,9 +49,10 @@ func (from Source) guardDependents(tx *store.Tx, old, s *api.Service) error {
 		tasks := tasksOf(tx, d)
 		switch {
 		case !progress.NeedsDependencies(d, tasks):
-		case d.RolledOut != nil && progress.IsPaused(d.UpdateStatus):
-		case d.RolledOut != nil && d.UpdateStatus.GetState() == api.UpdateStatus_UPDATING:
+		// A held update still starts canaries.
+		case d.RolledOut != nil && (d.UpdateStatus.GetState() == api.UpdateStatus_UPDATING || progress.AwaitsPromotion(d.UpdateStatus)):
 			updates = append(updates, d)
+		case d.RolledOut != nil && progress.IsPaused(d.UpdateStatus):
 		case skipped.refusable && wantsToStart(d, tasks): // a pause holds nothing back if there is no earlier spec to keep
 			return refuseSkip(job, d)
 		}
@@ -68,7 +69,8 @@ func (from Source) guardDependents(tx *store.Tx, old, s *api.Service) error {
 func (from Source) skipOf(tx store.ReadTx, old, s *api.Service) *skip {
 	var tasks []*api.Task
 	if old != nil {
-		if tasks = tasksOf(tx, old); hasDoneItsWork(old, tasks) {
+		tasks = tasksOf(tx, old)
+		if hasDoneItsWork(old, tasks) {
 			return nil
 		}
 	}
@@ -89,6 +91,45 @@ func (from Source) skipOf(tx store.ReadTx, old, s *api.Service) *skip {
 		return &skip{happened: "was marked as complete", refusable: true}
 	}
 	return nil
+}
+
+// awaitsSkippedJob reports whether the paused update of a service must stay paused when it gets a spec by hand. That spec waits for the
+// same jobs, and the controllers would take a skipped one for complete.
+func awaitsSkippedJob(tx store.ReadTx, s *api.Service, spec *api.ServiceSpec) bool {
+	next := *s
+	next.Spec = *spec
+	if !progress.IsPaused(s.UpdateStatus) || s.RolledOut == nil || len(spec.DependsOn) == 0 {
+		return false
+	}
+	// An update creates no task until its dependencies are met. If it has, it was paused for another reason, which the spec may remove.
+	tasks := tasksOf(tx, s)
+	hasBegun := slices.ContainsFunc(tasks, func(t *api.Task) bool { return servicespec.SameWork(&t.Spec, &s.Spec.Task) })
+	if hasBegun || !progress.NeedsDependencies(&next, tasks) {
+		return false
+	}
+	return slices.ContainsFunc(spec.DependsOn, func(need *api.Dependency) bool {
+		found, _ := store.Services.FindAll(tx, store.ByName(need.Service)) // the table has this index
+		return len(found) > 0 && isSkipped(found[0])
+	})
+}
+
+// isSkipped reports whether a job has no tasks, or has returned to work from before its last run that failed or was stopped.
+func isSkipped(job *api.Service) bool {
+	if wantsNoTasks(job) {
+		return true
+	}
+	work, _ := digestsOf(&job.Spec.Task)
+	hasCompletedIt, skipped := false, false
+	for _, r := range slices.Backward(job.JobRuns) {
+		isItsWork := bytes.Equal(r.SpecDigest, work)
+		switch {
+		case isCompleted(r):
+			hasCompletedIt = hasCompletedIt || isItsWork
+		case r.Outcome != api.JobRun_RUNNING:
+			skipped = hasCompletedIt && !isItsWork
+		}
+	}
+	return skipped
 }
 
 // hasDoneItsWork reports whether a job, or a service that is meant to end, holds nobody up.
@@ -178,9 +219,12 @@ func pauseFor(tx *store.Tx, job, waiting *api.Service, skipped *skip) error {
 	s := waiting.Copy()
 	was := s.UpdateStatus
 	s.UpdateStatus = &api.UpdateStatus{
-		State: api.UpdateStatus_PAUSED, StartedAt: was.StartedAt, FirstStartedAt: was.FirstStartedAt, Canary: was.Canary,
+		State: api.UpdateStatus_PAUSED, StartedAt: was.StartedAt, FirstStartedAt: was.FirstStartedAt,
 		Message: fmt.Sprintf("update paused because the job %s %s before it completed; deploy both again, or run ctl service rollback %s",
 			job.Spec.Annotations.Name, skipped.happened, s.Spec.Annotations.Name),
+	}
+	if was.Canary.GetPromoted() {
+		s.UpdateStatus.Canary = was.Canary
 	}
 	_, err := store.Services.Update(tx, s)
 	return err

@@ -87,11 +87,11 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 	}
 	sameTasks := servicespec.SameTasksAndPorts(&before, spec)
 	switch {
-	case servicespec.OnlyScales(&before, spec) && pauseProtectsNothing(tx, old):
-		return supersedes
-	case servicespec.OnlyScales(&before, spec): // or an autoscaler would resume an update that has failed
-		return keeps
+	case servicespec.OnlyScales(&before, spec):
+		return effectOfScaling(tx, old)
 	case progress.IsPausedByUser(status) && sameTasks:
+		return keeps
+	case from == Edited && awaitsSkippedJob(tx, old, spec):
 		return keeps
 	case from == rotated && progress.IsPaused(status) && !progress.AwaitsPromotion(status): // canaries get the new data, and are held again
 		return keeps
@@ -101,6 +101,14 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 		return keeps
 	}
 	return supersedes
+}
+
+// effectOfScaling returns what a scaling does to an unfinished update. It never resumes one, or an autoscaler would retry a failed update.
+func effectOfScaling(tx *store.Tx, s *api.Service) effect {
+	if pauseProtectsNothing(tx, s) {
+		return supersedes
+	}
+	return keeps
 }
 
 // hasCanaries reports whether the unfinished update of a service has or had canaries.
