@@ -206,7 +206,7 @@ swarm2k: ## Run 95,000 tasks on 2,384 simulated engines, and print what that tak
 bench: bench-etcd bench-swarm bench-memory ## Run the three benchmarks below.
 
 .PHONY: bench-swarm
-bench-swarm: docker ## As root, compare with a stock swarm on the same engines, for about three minutes.
+bench-swarm: docker ## As root, compare with a stock swarm on the same engines, for about four minutes.
 	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench BesideSwarm -benchtime 1x -v ./test/engines
 
 .PHONY: bench-exec

@@ -111,7 +111,6 @@ func (d *diff) specsOf(k *store.AnyTable, id string) (n netChange, known bool) {
 	return netChange{kind: k, id: id, before: before, after: after}, ok && also
 }
 
-
 // FindRevision returns the revision of a time, or of a version of an object's spec.
 func (s *Server) FindRevision(ctx context.Context, r *holdfast.FindRevisionRequest) (*holdfast.FindRevisionResponse, error) {
 	if (r.At == nil) == (r.ID == "") {

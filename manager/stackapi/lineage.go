@@ -52,14 +52,15 @@ func (l *lineage) newRecord(r, replaced *api.Release, s *step) *undoRecord {
 		return &undoRecord{returnsTo: base.Number, onlyScales: true, changes: undo.Between(before, s.to)}
 	}
 
-	returnsTo, before := base.Number, s.before()
+	returnsTo, before := base.Number, s.before(nil)
 	if !l.hasWorked(base) {
 		failed := l.recordOf(base)
 		if failed == nil {
 			return nil
 		}
 		returnsTo = failed.returnsTo
-		before = undo.TakeBack(&api.ReleaseChanges{Before: failed.before(s.hasRunWith), After: failed.changes.After}, before)
+		changes := &api.ReleaseChanges{Before: failed.before(s.hasRunWith), After: failed.changes.After}
+		before = undo.TakeBack(changes, s.before(changes.After))
 	}
 	if r.RollbackOf != 0 { // it has just left the mounts of a failed release on purpose
 		return &undoRecord{returnsTo: returnsTo, changes: undo.Between(before, s.to)}
@@ -94,7 +95,8 @@ func (l *lineage) recordOf(r *api.Release) *undoRecord {
 
 // pastStep returns the step of a stored release, or nil if the history no longer shows it.
 func (l *lineage) pastStep(replaced, r *api.Release) *step {
-	since, revision := replaced.Meta.CreatedVersion.Index, r.Meta.CreatedVersion.Index
+	since := replaced.Meta.CreatedVersion.Index
+	revision := min(r.Meta.CreatedVersion.Index, l.log.Revision()) // a dry run may have recorded the release in this transaction
 	to := pastSnapshot(l.log, l.stack, revision)
 	if to == nil {
 		return nil
@@ -140,6 +142,9 @@ func (l *lineage) withoutScalings(r *api.Release) *api.Release {
 	}
 	return r
 }
+
+// isScaling reports whether a release only records scaling.
+func (l *lineage) isScaling(r *api.Release) bool { return l.withoutScalings(r) != r }
 
 // hasWorked reports whether a rollback may return to a release.
 func (l *lineage) hasWorked(r *api.Release) bool {

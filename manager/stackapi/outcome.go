@@ -197,7 +197,8 @@ func (o *Outcomes) goBack(ctx context.Context, tx store.ReadTx, stack string, al
 	case errkind.Is(err, errkind.OutOfSequence): // somebody has deployed another release meanwhile
 		return nil
 	case wouldFailAgain(err):
-		return o.keep(ctx, failed, fmt.Sprintf("the stack cannot be rolled back to release %d: %v", cmp.Or(failed.Undo.GetReturnsTo(), good.Number), err))
+		target := cmp.Or(failed.Undo.GetReturnsTo(), good.Number)
+		return o.keep(ctx, failed, fmt.Sprintf("the stack cannot be rolled back to release %d: %v", target, err))
 	}
 	return err
 }

@@ -23,7 +23,7 @@ func hasDroppedCanaries(r *api.Release, s *api.Service) bool {
 func (d *deployment) markUnpromoted(next *api.Release) *api.Release {
 	deployed := d.releases.deployed()
 	// Without controllers, a release never gets an outcome, and is complete once it is deployed.
-	aborted := next.RollbackOf != 0 && d.lineage.isJudged && isPending(deployed) && d.lineage.withoutScalings(deployed) == deployed
+	aborted := next.RollbackOf != 0 && d.lineage.isJudged && isPending(deployed) && !d.lineage.isScaling(deployed)
 	if !d.unpromoted && !aborted || !versionrecord.KeepsPromotions(d.tx) {
 		return nil
 	}

@@ -38,33 +38,44 @@ func allStacks(tx store.ReadTx) []string {
 // already, or if that is newer than the revision of the last change, unless this is 0. If the stack has no objects anymore, its release becomes an
 // uninstalled one. It changes nothing but releases.
 func Record(ctx context.Context, s Recorded, stack string, changed uint64) error {
-	tx := s.Root()
+	write, err := prepareRecord(s.Root(), stack, changed)
+	if write != nil {
+		_, err = s.Update(ctx, write)
+	}
+	return err
+}
+
+// prepareRecord returns the transaction of Record, or nil if there is nothing to write.
+func prepareRecord(tx store.ReadTx, stack string, changed uint64) (write func(*store.Tx) error, err error) {
 	deployed := readReleases(tx, stack).deployed()
 	if changed != 0 && deployed.GetMeta().CreatedVersion.Index > changed {
-		return nil
+		return nil, nil
 	}
 	rec := &recording{tx: tx, stack: stack, request: &holdfast.DeployRequest{Name: stack}}
 	rec.readAll()
 	if rec.objects == 0 {
-		return uninstalled(ctx, s, stack, deployed)
+		if deployed == nil {
+			return nil, nil
+		}
+		return func(tx *store.Tx) error { return markUninstalled(tx, stack) }, nil
 	}
 	release, err := newRelease(rec.request)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	release.Secrets, release.Configs = rec.secrets, rec.configs
 	if sameRelease(deployed, &release) {
-		return nil
+		return nil, nil
 	}
 	changes, err := rec.changes(deployed)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p := &plan{stack: stack, maxHistory: defaultMaxHistory, recorded: true}
 	if log, ok := store.LogOf(tx); ok && deployed != nil {
 		p.step = dockerStep(log, stack, deployed.Meta.CreatedVersion.Index, takeSnapshot(tx, stack))
 	}
-	_, err = s.Update(ctx, func(tx *store.Tx) error {
+	return func(tx *store.Tx) error {
 		d := newDeployment(tx, stack)
 		if changed != 0 && d.releases.deployed().GetID() != deployed.GetID() { // somebody has deployed the stack meanwhile
 			return nil
@@ -76,24 +87,17 @@ func Record(ctx context.Context, s Recorded, stack string, changed uint64) error
 		replaced := d.releases.deployed()
 		r.Atomic = replaced.GetAtomic() && replaced.SucceededAt == nil
 		return d.writeRelease(p, &r)
-	})
-	return err
+	}, nil
 }
 
-func uninstalled(ctx context.Context, s Recorded, stack string, deployed *api.Release) error {
-	if deployed == nil {
+func markUninstalled(tx *store.Tx, stack string) error {
+	now := readReleases(tx, stack).deployed()
+	if now == nil || size(tx, stack, nil) > 0 {
 		return nil
 	}
-	_, err := s.Update(ctx, func(tx *store.Tx) error {
-		now := readReleases(tx, stack).deployed()
-		if now == nil || size(tx, stack, nil) > 0 {
-			return nil
-		}
-		now = now.Copy()
-		now.Uninstalled = true
-		_, err := store.Releases.Update(tx, now)
-		return err
-	})
+	now = now.Copy()
+	now.Uninstalled = true
+	_, err := store.Releases.Update(tx, now)
 	return err
 }
 

@@ -31,41 +31,60 @@ func (s *Server) Rollback(ctx context.Context, r *holdfast.RollbackRequest) (*ho
 	if err := cmp.Or(who.CheckStack(r.Name), who.CheckHistory(r.MaxHistory)); err != nil {
 		return nil, err
 	}
-	if r.Number == 0 && r.ExpectIgnoresRecorded && !r.DryRun {
-		if err := s.recordNow(ctx, r.Name); err != nil {
+	if r.Number != 0 || !r.ExpectIgnoresRecorded {
+		return s.rollBack(ctx, r, (*deployment).follow)
+	}
+
+	// What docker has just deployed is recorded without waiting for more. Otherwise the rollback would take back the release before that.
+	record, err := s.pendingRecord(ctx, r.Name)
+	switch {
+	case err != nil:
+		return nil, err
+	case record != nil && r.DryRun:
+		dry := *s
+		dry.store = prefixed{s.store, record}
+		return dry.rollBack(ctx, r, (*deployment).follow)
+	case record != nil: // the caller's request ID belongs to the rollback
+		if _, err := s.store.Update(state.WithRequest(ctx, state.Request{Caller: leader.Caller}), record); err != nil {
 			return nil, err
 		}
 	}
 	return s.rollBack(ctx, r, (*deployment).follow)
 }
 
-// recordNow records what docker has just deployed, without waiting for more. Otherwise a rollback would take back the release before that.
-func (s *Server) recordNow(ctx context.Context, stack string) error {
+// pendingRecord returns the transaction that records the latest changes of Docker's clients as a release, or nil if there are none.
+func (s *Server) pendingRecord(ctx context.Context, stack string) (func(*store.Tx) error, error) {
 	tx, err := s.reader.Read(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	log, ok := store.LogOf(tx)
 	if !ok || store.FormatOf(tx) < store.FormatPromotions || rules.Follows(tx) != "" || onlyScalesPending(tx, stack) {
-		return nil
+		return nil, nil
 	}
 	concerns := func(c state.Change) bool { return slices.Contains(changed(c), stack) }
 	for revision := range log.ThroughDocker(readReleases(tx, stack).deployed().GetMeta().CreatedVersion.Index) {
 		if slices.ContainsFunc(revision.Changes, concerns) {
-			// The caller's request ID belongs to the rollback.
-			return Record(state.WithRequest(ctx, state.Request{Caller: leader.Caller}), viewed{s.store, tx}, stack, revision.Revision)
+			return prepareRecord(tx, stack, revision.Revision)
 		}
 	}
-	return nil
+	return nil, nil
 }
 
-// viewed implements Recorded with one view of a store.
-type viewed struct {
+// prefixed is a Store whose transactions all begin with the same write. A dry run thus sees that write, and discards it with its own.
+type prefixed struct {
 	Store
-	tx store.ReadTx
+	first func(*store.Tx) error
 }
 
-func (v viewed) Root() store.ReadTx { return v.tx }
+func (p prefixed) Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error) {
+	return p.Store.Update(ctx, func(tx *store.Tx) error {
+		if err := p.first(tx); err != nil {
+			return err
+		}
+		return fn(tx)
+	})
+}
 
 // rollBack calls follow in a transaction, with the way that a request asks for and the plan of its target.
 func (s *Server) rollBack(

@@ -81,7 +81,8 @@ func (s *snapshot) addNamesIn(spec *api.ServiceSpec) {
 
 func (k kind[T, S]) lookUp(tx store.ReadTx, names map[string]string, name string) {
 	var zero T
-	if name = strings.ToLower(name); names[name] != "" {
+	name = strings.ToLower(name)
+	if names[name] != "" {
 		return
 	}
 	if o := k.named(tx, name); o != zero {

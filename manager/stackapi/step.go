@@ -28,11 +28,16 @@ func stepBetween(from, to *snapshot, deploys func(service string) bool) *step {
 	return s
 }
 
-// before returns what has really run before the step.
-func (s *step) before() *api.StackState {
+// before returns what has really run before the step. The services that still have their specs from a failed release keep these, since
+// that release's own record takes them back more exactly. failed is the state after that release, or nil.
+func (s *step) before(failed *api.StackState) *api.StackState {
 	before := *s.from
 	before.Services = maps.Clone(before.Services)
-	maps.Copy(before.Services, s.working)
+	for name, working := range s.working {
+		if now := before.Services[name]; now != nil && !sameButForData(now, failed.GetServices()[name]) {
+			before.Services[name] = working
+		}
+	}
 	return &before
 }
 

@@ -81,24 +81,32 @@ func (d *deployment) checkNotTakenBack(r *api.Release) error {
 // wayPastEmpty is wayFrom for the newest release that has changed something. It does not go past one that has failed: that has failed
 // with the specs of a release that worked, so older specs are no remedy.
 func (d *deployment) wayPastEmpty(r *api.Release) (*way, error) {
-	first, err := d.wayFrom(r)
-	for w := first; err == nil; {
-		if w.changes == nil && w != first { // an older release is no target that anybody has asked for
-			break
-		}
-		if w.changes == nil || !undo.IsEmpty(w.changes) {
-			return w, nil
-		}
-		hasFailed := r.Failure != "" && d.lineage.withoutScalings(r) == r
-		if r = w.target; hasFailed || d.lineage.lastThatWorked(r) == nil {
-			break
-		}
-		w, err = d.wayFrom(r)
-	}
+	w, err := d.wayFrom(r)
 	if err != nil {
 		return nil, err
 	}
-	return nil, d.nothingToTakeBack(first.target.Number)
+	previous := w.target.Number
+	for w.changes != nil && d.isEmpty(r, w.changes) {
+		hasFailed := r.Failure != "" && !d.lineage.isScaling(r)
+		r = w.target
+		if hasFailed || d.lineage.recordOf(r) == nil {
+			return nil, d.nothingToTakeBack(previous)
+		}
+		w, err = d.wayFrom(r)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return w, nil
+}
+
+// isEmpty reports whether a release has changed nothing, or only records a scaling that somebody has taken back already.
+func (d *deployment) isEmpty(r *api.Release, c *api.ReleaseChanges) bool {
+	if d.lineage.isScaling(r) {
+		now := d.was.state()
+		c = undo.Between(undo.TakeBack(c, now), now)
+	}
+	return undo.IsEmpty(c)
 }
 
 // wayFrom returns the way that takes back a release.

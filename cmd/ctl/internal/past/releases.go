@@ -84,10 +84,12 @@ func FieldNames(fields []holdfast.FieldDiff) string {
 
 // NoteKept says what a rollback keeps although the release to which it returns has it otherwise.
 func NoteKept(env *command.Env, stack string, release uint64, kept []*holdfast.ObjectDiff) {
+	if len(kept) == 0 {
+		return
+	}
+	env.Notef("these changes stay, although release %d does not have them:", release)
 	for _, text := range KeptFields(kept) {
-		env.Notef("stays as it is: %s", text)
+		env.Notef("  %s", text)
 	}
-	if len(kept) > 0 {
-		env.Notef("to deploy release %d exactly as it was: ctl stack rollback %s --to %[1]d", release, shell.Quote(stack))
-	}
+	env.Notef("to deploy release %d exactly as it was: ctl stack rollback %s --to %[1]d", release, shell.Quote(stack))
 }

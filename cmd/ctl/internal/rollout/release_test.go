@@ -26,7 +26,7 @@ func TestRelease(t *testing.T) {
 			err: "release 2 has failed: no room", hint: "the services were left as they are; for details: ctl stack ps shop",
 		},
 		"failed": {
-			all: []api.Release{{Number: 1}, {Number: 2, Failure: "no room"}},
+			all: []api.Release{{Number: 1, SucceededAt: done}, {Number: 2, Failure: "no room"}},
 			err: "release 2 has failed: no room", hint: "the services were left as they are; to roll back: ctl stack rollback shop",
 		},
 		"replaced": {

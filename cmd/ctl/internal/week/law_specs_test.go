@@ -119,6 +119,22 @@ func (s *story) idleServices(all specs) string {
 	return strings.Join(lines, "\n")
 }
 
+// unfinishedUpdates returns the names of the services whose specs are not fully rolled out.
+func (s *story) unfinishedUpdates() (names []string) {
+	for service, err := range s.client.Services(s.t.Context(), nil) {
+		s.check(err)
+		if service.UpdateStatus.GetState() == api.UpdateStatus_UPDATING {
+			names = append(names, service.Spec.Annotations.Name)
+		}
+	}
+	return names
+}
+
+// hasRolledItselfBack reports whether a deployment has said that the failure action of a service has rolled it back.
+func (s *story) hasRolledItselfBack(name string) bool {
+	return strings.Contains(s.told(), "service "+name+": it was rolled back")
+}
+
 func mountAt(mounts []*api.Mount, target string) *api.Mount {
 	if i := slices.IndexFunc(mounts, func(m *api.Mount) bool { return m.Target == target }); i >= 0 {
 		return mounts[i]

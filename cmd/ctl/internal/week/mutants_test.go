@@ -108,7 +108,7 @@ func mutants() []mutant {
 		},
 		{
 			"a rollback takes nothing back", stacks, "deploy rotate:file rollback",
-			s + "way.go", `!undo.IsEmpty(w.changes)`, true,
+			s + "way.go", `d.isEmpty(r, w.changes)`, false,
 		},
 		{
 			"an abort leaves the canaries of a rotation", stackCanary, "rotate:file rollback",

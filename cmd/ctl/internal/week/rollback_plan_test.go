@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"holdfast/internal/clusterformat"
 )
 
 // wantSameAsDryRun runs a rollback as a dry run and for real. The dry run must change nothing, contain some words, and have the exit code
@@ -74,4 +76,25 @@ func TestDryRunOfAJobsRollbackNamesWhatWaits(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.wantSameAsDryRun("service rollback shop_migrate", "shop_api waits for this version")
 	})
+}
+
+func TestDryRunRightAfterAChangeThroughDocker(t *testing.T) {
+	for _, format := range []uint32{formatWithoutRecords, clusterformat.Newest} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorldInFormat(t, setting{}, format)
+			w.wantOutput("stack deploy -c - shop", shop("", "web:1-good"), "release 1")
+			w.wantOutput("stack deploy -c - shop", shop("", "web:2-good"), "release 2")
+			w.updateWithDocker("shop_db", "", func(spec map[string]any) {
+				if err := merge(spec, `{"TaskTemplate": {"ContainerSpec": {"Image": "db:2-good"}}}`); err != nil {
+					t.Fatal(err)
+				}
+			})
+			history := w.must("stack history shop -o json")
+			w.wantOutput("stack rollback shop --dry-run", "", "returns to release 2")
+			if after := w.must("stack history shop -o json"); after != history {
+				t.Errorf("the dry run has changed the history:\n%s", after)
+			}
+			w.wantSameAsDryRun("stack rollback shop", `"db:2-good" → "db:good"`)
+		})
+	}
 }

@@ -26,10 +26,11 @@ func withShop(t *testing.T, db string, test func(w *world)) {
 func TestRollbackSaysWhatItDoes(t *testing.T) {
 	withShop(t, "", func(w *world) {
 		w.must("service update --env-add TOKEN=hunter2 shop_db")
-		const target, stays = "the stack returns to release 1", "stays as it is: service shop_db: spec.task.container.env[TOKEN]"
+		const target, stays = "the stack returns to release 1", "does not have them:\n  service shop_db: spec.task.container.env[TOKEN]"
 		for _, c := range [][2]string{{" --dry-run", `"web:2-good" → "web:1-good"`}, {"", "goes back: service shop_web: "}} {
 			said := w.must("stack rollback shop" + c[0])
-			if !strings.Contains(said, target) || !strings.Contains(said, stays) || !strings.Contains(said, c[1]) || strings.Contains(said, "hunter2") {
+			saysAll := strings.Contains(said, target) && strings.Contains(said, stays) && strings.Contains(said, c[1])
+			if !saysAll || strings.Contains(said, "hunter2") {
 				t.Errorf("the command says:\n%s", said)
 			}
 		}
@@ -44,7 +45,8 @@ func TestRollbackStopsAtAnUpdateOfNoRelease(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withShop(t, "", func(w *world) {
 				w.ctl("service update "+flags+" shop_web", "")
-				w.wantOutput("stack rollback shop", "", "ctl service rollback shop_web; to deploy the current release again: ctl stack rollback shop --to 2")
+				w.wantOutput("stack rollback shop", "",
+					"ctl service rollback shop_web; to deploy the current release again: ctl stack rollback shop --to 2")
 
 				// A release replaces such an update, and its rollback does not bring it back.
 				w.ctl("stack deploy --atomic -c - shop", shop("", "web:4-crash"))

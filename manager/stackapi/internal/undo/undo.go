@@ -125,8 +125,8 @@ func withRotations(spec, deployed *api.ServiceSpec, after, now *api.StackState) 
 	spec = spec.Copy()
 	container, other := spec.Task.GetContainer(), new(deployed.GetTask()).GetContainer()
 	follow := func(id *string, name string, was, is map[string]string) {
-		if name = strings.ToLower(name); is[name] != "" && is[name] != was[name] {
-			*id = is[name]
+		if key := strings.ToLower(name); is[key] != "" && is[key] != was[key] {
+			*id = is[key]
 		}
 	}
 	for _, r := range container.GetSecrets() {
