@@ -17,11 +17,18 @@ type difference struct {
 	releases, scripts []string
 	command           string // how the arguments of ctl begin
 	what              string // a regular expression for finding.what
+	obsolete          string // a set-up line that waits for the wrong result, and that today's run therefore leaves out
 }
 
 // differences returns all allowed differences. Add one only if the earlier result was wrong. Otherwise, restore that result.
 func differences() []difference {
 	return []difference{
+		{
+			corrects: "a rollback returned to a release that had never succeeded, with an image that had already failed",
+			manual:   "no longer returns to a release that was replaced while it was pending",
+			releases: []string{"0.2.0", "0.3.0", "0.4.0", "0.5.0"}, scripts: []string{"release"},
+			command: "stack rollback --yes", what: `^(exit code|release shop\.7|service shop_web:\.spec\..*)$`, obsolete: "outcome shop.7 no luck",
+		},
 		{
 			corrects: "without controllers, a rollback marked the deployed release as aborted, so that the next rollback was refused",
 			manual:   "a rollback of a stack no longer marks the deployed release as aborted",

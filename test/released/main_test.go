@@ -35,7 +35,8 @@ func compareRuns(t *testing.T, release testcluster.Release, s *script) {
 	skipRevisions(current)
 	known := schemaOf(t, old)
 	before := s.run(t, release.Ctl(t), old, known)
-	now := s.run(t, filepath.Join(testcluster.Binaries(t), "ctl"), current, known)
+	allowed := differencesIn(release.Number, s.name)
+	now := s.withoutObsoleteLines(allowed).run(t, filepath.Join(testcluster.Binaries(t), "ctl"), current, known)
 
 	// If the set-up were broken, all commands would fail alike in both runs, and nothing would differ.
 	for _, r := range before {
@@ -44,7 +45,7 @@ func compareRuns(t *testing.T, release testcluster.Release, s *script) {
 		}
 	}
 
-	allowed, found := differencesIn(release.Number, s.name), compare(before, now)
+	found := compare(before, now)
 	for _, f := range found {
 		if !slices.ContainsFunc(allowed, func(d difference) bool { return d.covers(f) }) {
 			t.Errorf("line %d: %s\n%s is %s, but was %s", f.command.line, f.command.text, f.what, f.now, f.before)

@@ -1,6 +1,7 @@
 package released
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -42,6 +43,17 @@ func readScript(t *testing.T, file string) *script {
 		t.Fatalf("%s runs no ctl", file)
 	}
 	return s
+}
+
+// withoutObsoleteLines returns the script for today's run.
+func (s *script) withoutObsoleteLines(allowed []difference) *script {
+	today := *s
+	for _, d := range allowed {
+		if d.obsolete != "" {
+			today.text = bytes.Replace(today.text, []byte("\n"+d.obsolete+"\n"), []byte("\n"), 1)
+		}
+	}
+	return &today
 }
 
 // runCtl is the beginning of a line that runs ctl. It goes through a shell, because testscript does not reveal exit codes.
