@@ -67,7 +67,8 @@ func TestTurns(t *testing.T) {
 		{"a host port at home", scene{two, specs{startFirst, volume}, with{inUpdate, hostPort}}, "t1 prepares first HOST_PORT"},
 		{"another endpoint mode", scene{two, specs{startFirst}, with{inUpdate, otherMode}}, "t1 ENDPOINT_MODE, t2 ENDPOINT_MODE"},
 		{
-			"no room at home", scene{"1@a running old, 1 unplaced home=a", specs{startFirst, volume}, with{inUpdate, balances}},
+			"no room at home",
+			scene{"1@a running old, 1 unplaced home=a", specs{startFirst, volume}, with{inUpdate, balances}},
 			"t2 prepares first HOME",
 		},
 		{"no room anywhere", scene{"1@a running old, 1 unplaced", specs{startFirst}, with{inUpdate, balances}}, ""},
