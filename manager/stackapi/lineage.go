@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/internal/kinds"
 	"holdfast/manager/allocator"
 	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state/store"
@@ -20,9 +21,18 @@ type lineage struct {
 }
 
 func newLineage(tx *store.Tx, stack string, all releases, follows bool) *lineage {
-	return &lineage{
-		stack: stack, releases: all, log: tx.Committed(), isJudged: allocator.Enabled(tx), isExact: follows, derived: map[uint64]*undoRecord{},
+	isJudged := allocator.Enabled(tx) && hasEngine(tx)
+	return &lineage{stack: stack, releases: all, log: tx.Committed(), isJudged: isJudged, isExact: follows, derived: map[uint64]*undoRecord{}}
+}
+
+// hasEngine reports whether an engine has joined the cluster. Without one, every release stays pending.
+func hasEngine(tx store.ReadTx) bool {
+	for n := range find(tx, store.Nodes, store.All()) {
+		if kinds.IsWorker(n) {
+			return true
+		}
 	}
+	return false
 }
 
 // undoRecord is an api.ReleaseUndo that is not encoded.

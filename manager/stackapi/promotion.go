@@ -2,6 +2,7 @@ package stackapi
 
 import (
 	"holdfast/api"
+	"holdfast/manager/allocator"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )
@@ -23,7 +24,7 @@ func hasDroppedCanaries(r *api.Release, s *api.Service) bool {
 func (d *deployment) markUnpromoted(next *api.Release) *api.Release {
 	deployed := d.releases.deployed()
 	// Without controllers, a release never gets an outcome, and is complete once it is deployed.
-	aborted := next.RollbackOf != 0 && d.lineage.isJudged && isPending(deployed) && !d.lineage.isScaling(deployed)
+	aborted := next.RollbackOf != 0 && allocator.Enabled(d.tx) && isPending(deployed) && !d.lineage.isScaling(deployed)
 	if !d.unpromoted && !aborted || !versionrecord.KeepsPromotions(d.tx) {
 		return nil
 	}
