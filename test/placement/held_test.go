@@ -176,5 +176,17 @@ func (w *world) failMigration() {
 	w.work(3 * time.Minute)
 	w.checkServed()
 	w.deploy("repair the job", store.Services.Get(w.store.Root(), job.ID), &job.Spec)
+	w.resumeAfterSkippedJob()
 	w.settle()
+}
+
+// resumeAfterSkippedJob resumes the updates that were paused because a job was skipped. Another spec alone does not resume them.
+func (w *world) resumeAfterSkippedJob() {
+	for _, s := range w.services() {
+		if paused(s) && strings.HasPrefix(s.UpdateStatus.Message, "update paused because the job ") {
+			next := s.Copy()
+			next.UpdateStatus = progress.Resumed(s.UpdateStatus)
+			w.setStatus(next)
+		}
+	}
 }

@@ -184,6 +184,7 @@ func (w *world) resume() {
 			w.deploy("resume the update of "+name, s, next)
 		}
 	}
+	w.resumeAfterSkippedJob()
 	w.work(2 * time.Minute)
 	for _, s := range w.services() {
 		if next := s.Spec.Copy(); next.Update.GetCanary() > 0 {
