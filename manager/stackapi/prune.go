@@ -20,7 +20,7 @@ func (d *deployment) removeUnused(p *plan, kept, gone releases) error {
 	if isScoped := d.request.Check != nil; isScoped || p.recorded || store.Verbatim(d.tx) {
 		return nil
 	}
-	used, dropped := keptBy(kept), keptBy(gone)
+	used, dropped := neededData(kept, gone)
 	maps.Copy(used, volumeSecrets(d.tx))
 	if err := secrets().removeUnused(d, p.secrets, p.keepOthers, used, dropped); err != nil {
 		return err

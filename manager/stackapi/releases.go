@@ -35,15 +35,20 @@ func usedBy(some releases) map[string]bool {
 	return ids
 }
 
-// keptBy is usedBy with the secrets and configs that are needed to take the releases back.
-func keptBy(some releases) map[string]bool {
-	ids := usedBy(some)
-	for _, r := range some {
+// neededData returns the IDs of the secrets and configs that the kept releases need, and of those that other releases have needed. A
+// release needs what it takes to undo it only as long as the release that it returns to is kept.
+func neededData(kept, gone releases) (needed, dropped map[string]bool) {
+	needed, dropped = usedBy(kept), usedBy(gone)
+	for _, r := range slices.Concat(kept, gone) {
+		into := dropped
+		if slices.Contains(kept, r) && kept.find(r.Undo.GetReturnsTo()) != nil {
+			into = needed
+		}
 		for _, id := range r.Undo.GetDataIDs() {
-			ids[id] = true
+			into[id] = true
 		}
 	}
-	return ids
+	return needed, dropped
 }
 
 // deployed returns the release that is deployed, or nil.

@@ -199,3 +199,17 @@ func TestRollbackOfAReleaseThatWasStoredAfterItsChanges(t *testing.T) {
 	f.rollBack()
 	f.wantVersion(2)
 }
+
+func TestRecordKeepsNoSecretsWithoutItsTarget(t *testing.T) {
+	f := inFormat(t, store.FormatUndo)
+	f.deploy(version(1))
+	old, next := f.secret("a_key").ID, version(2)
+	next.MaxHistory = 1
+	f.deploy(next)
+	f.update(func(tx *store.Tx) error {
+		if store.Secrets.Get(tx, old) != nil {
+			t.Error("the secret of the removed release is kept")
+		}
+		return nil
+	})
+}
