@@ -128,7 +128,7 @@ func mutants() []mutant {
 		},
 		{
 			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s stop",
-			rules + "service_update.go", `pauseProtectsNothing(tx, old)`, false,
+			rules + "service_update.go", `pauseProtectsNothing(tx, s)`, false,
 		},
 		{
 			"scaling to zero promotes", canary, "deploy:-d stop",
