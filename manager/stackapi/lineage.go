@@ -70,7 +70,11 @@ func (l *lineage) newRecord(r, replaced *api.Release, s *step) *undoRecord {
 		}
 		returnsTo = failed.returnsTo
 		changes := &api.ReleaseChanges{Before: failed.before(s.hasRunWith), After: failed.changes.After}
-		before = undo.TakeBack(changes, s.before(changes.After))
+		before = s.before(changes.After)
+		if r.RollbackOf == 0 { // the failed release may have renamed a service, and only the new name tells which mounts it has used
+			before = undo.KeepUsedMounts(before, s.from.Services, s.hasRunWith)
+		}
+		before = undo.TakeBack(changes, before)
 	}
 	if r.RollbackOf != 0 { // it has just left the mounts of a failed release on purpose
 		return &undoRecord{returnsTo: returnsTo, changes: undo.Between(before, s.to)}

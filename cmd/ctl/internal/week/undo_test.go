@@ -99,3 +99,16 @@ func TestPendingRollbackIsNotTakenBackWithTheNextRelease(t *testing.T) {
 		w.wantRunning("shop_web", "web:1-good")
 	})
 }
+
+func TestRollbackOfARenameKeepsAUsedMount(t *testing.T) {
+	const renamed = "services:\n  pg: {image: 'db:crash', volumes: ['%s:/data']}\n  web: {image: '%s'}\nvolumes: {old: {}, new: {}}\n"
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, setting{})
+		w.wantOutput("stack deploy -c - shop", shop("volumes: ['old:/data']", "web:1-good")+"volumes: {old: {}}\n", "release 1")
+		w.ctl("stack deploy -c - shop", fmt.Sprintf(renamed, "old", "web:2-crash"))
+		w.must("service update -d --mount-add type=volume,target=/data,source=shop_new shop_pg")
+		time.Sleep(time.Minute)
+		w.wantOutput("stack deploy --atomic -c - shop", fmt.Sprintf(renamed, "new", "web:3-crash"), "back at release 1")
+		w.wantOutput("service inspect --format {{.Spec.TaskTemplate.ContainerSpec.Mounts}} shop_db", "", "shop_new")
+	})
+}
