@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -161,6 +162,8 @@ func (w *world) expectOfStack(a *action, named string) {
 	w.skipsMigration[named] = true
 	w.namedRelease = w.namedRelease || a.has("stack") && a.has("--to")
 	switch {
+	case a.has("restore") && (a.has("shop_"+firstName) || a.has("shop_"+secondName)):
+		w.twoDatabases = true
 	case a.has("resume"):
 		w.skipsMigration[a.before.image] = true
 	case a.isRollback() && a.has("stack"):
@@ -170,12 +173,32 @@ func (w *world) expectOfStack(a *action, named string) {
 	}
 }
 
+// checkHeldRelease checks that a release at its canaries can be aborted, and that no rollback returns to one that was replaced there.
+func (w *world) checkHeldRelease(a *action) {
+	if a.isPlainRollback() && a.has("stack") {
+		if w.heldRelease != "" && strings.Contains(a.output, "would change nothing") {
+			w.fail("the abort of release %s is refused", w.heldRelease)
+		}
+		if target := find(a.output, `returns to release (\d+)`); slices.Contains(w.unpromoted, target) {
+			w.fail("the stack returns to release %s, which was never promoted", target)
+		}
+	}
+	held := find(a.output, `release (\d+) stays pending: the updates of these services are held`)
+	if w.heldRelease != "" && held != "" && held != w.heldRelease {
+		w.unpromoted = append(w.unpromoted, w.heldRelease)
+	}
+	if w.promoteAfter == 0 { // a timer promotes without a command
+		w.heldRelease = held
+	}
+}
+
 // record adds the output of a command to the transcript, and collects its advice.
 func (w *world) record(a *action) {
 	for line := range strings.Lines(a.output) {
 		w.note("    %s", strings.TrimSpace(line))
 	}
 	w.note("    exit code %d", a.code)
+	w.checkHeldRelease(a)
 	w.advice = nil
 	for _, found := range regexp.MustCompile(`\bctl ((?:service|stack|node|secret) [^;,"\n)]+)`).FindAllStringSubmatch(a.output, -1) {
 		if !strings.HasPrefix(found[1], "node rm") { // it is meant for a node that is gone for good, and these always return

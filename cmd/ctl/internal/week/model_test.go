@@ -23,6 +23,9 @@ type model struct {
 
 	namedRelease bool      // a rollback of the stack has had --to
 	justDeployed bool      // the last command has deployed the stack, and has succeeded
+	twoDatabases bool      // a user has restored the database under its other name, so that each may have its own volume
+	heldRelease  string    // the number of the release that the last command has left at its canaries
+	unpromoted   []string  // the numbers of the releases that were replaced at their canaries
 	atomic       bool      // a deployment has had --atomic
 	aborted      bool      // the last change of the main service was an abort
 	seenStopped  time.Time // when a command last found the main service with no replicas

@@ -43,7 +43,7 @@ func (w *world) move() {
 
 // checkData checks that a container of the database finds what the earlier ones have written.
 func (w *world) checkData(c *container) {
-	if !w.hasVolume || w.namedRelease {
+	if !w.hasVolume || w.namedRelease || w.twoDatabases {
 		return
 	}
 	for _, o := range slices.Backward(w.containers) {
