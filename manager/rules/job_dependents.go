@@ -75,7 +75,7 @@ func (from Source) skipOf(tx store.ReadTx, old, s *api.Service) *skip {
 		}
 	}
 	switch {
-	case s == nil: // nothing tells later whether its successor does the same work. A refusal would break docker stack rm.
+	case s == nil: // a job that is created again may do other work. The removal is not refused, because docker stack rm needs it.
 		return &skip{happened: "was removed"}
 	case wantsNoTasks(s):
 		return &skip{happened: "was scaled to 0", refusable: true}

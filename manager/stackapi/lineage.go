@@ -71,7 +71,7 @@ func (l *lineage) newRecord(r, replaced *api.Release, s *step) *undoRecord {
 		returnsTo = failed.returnsTo
 		changes := &api.ReleaseChanges{Before: failed.before(s.hasRunWith), After: failed.changes.After}
 		before = s.before(changes.After)
-		if r.RollbackOf == 0 { // the failed release may have renamed a service, and only the new name tells which mounts it has used
+		if r.RollbackOf == 0 { // the failed release may have renamed a service, whose tasks can only be found by the new name
 			before = undo.KeepUsedMounts(before, s.from.Services, s.hasRunWith)
 		}
 		before = undo.TakeBack(changes, before)

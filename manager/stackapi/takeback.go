@@ -166,7 +166,7 @@ func (d *deployment) removeNetworksBesides(wanted *api.StackState) error {
 	return nil
 }
 
-// deployInstead deploys the target of a rollback as it was. It refuses to change a mount, because it cannot tell where the data is.
+// deployInstead deploys the target of a rollback as it was. It refuses to change a mount, because the place of the data is unknown.
 func (d *deployment) deployInstead(w *way, p *plan) error {
 	for i := range p.services.items {
 		it := &p.services.items[i]

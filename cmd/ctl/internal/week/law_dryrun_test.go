@@ -105,7 +105,7 @@ func contentOf(path string) (reference string, isContent bool) {
 // compareServiceRollback checks that the dry run of a service's rollback changes nothing, and names each field that the real run changes.
 func (s *story) compareServiceRollback(name string) {
 	before := s.storedSpecs()
-	dry := s.tell("service rollback --dry-run -o json "+name, "") // the table folds some fields
+	dry := s.tell("service rollback --dry-run -o json "+name, "") // the table omits some fields
 	s.violate(5, "a dry run has changed the stack", strings.Join(s.changes(before, s.storedSpecs()), "\n"))
 	if done := s.tell("service rollback -d "+name, ""); done.code != dry.code {
 		s.violate(5, "the exit codes differ", fmt.Sprintf("the dry run of the rollback of %s ends with %d: %s", name, dry.code, dry.output))
