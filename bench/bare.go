@@ -86,7 +86,7 @@ func (b *bare) start(ctx context.Context, dir, gogc string) error {
 
 func (b *bare) connect() (client, error) {
 	conn, err := dial(b.addr, grpc.WithTransportCredentials(b.keys.Client()))
-	return managerClient{ClientConn: conn}, err
+	return managerClient{ClientConnInterface: conn, Closer: conn}, err
 }
 
 // bareReplies returns the reply of each method: one object, or as many as the works ask for.

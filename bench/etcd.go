@@ -20,11 +20,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gogo/protobuf/types"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"holdfast/api"
 )
 
-// value is as long as a service with the filler.
-var value = filler + filler[:100] //nolint:gochecknoglobals // a constant
+// value is what etcd stores for each object: an encoded service, like those that Holdfast stores.
+var value = func() string { //nolint:gochecknoglobals // a constant
+	at, version := types.TimestampNow(), api.Version{Index: 100_000}
+	meta := api.Meta{Version: version, SpecVersion: version, CreatedAt: at, UpdatedAt: at}
+	data, err := (&api.Service{ID: strings.Repeat("i", 25), Meta: meta, Spec: *spec("new-000000001")}).Marshal()
+	if err != nil {
+		panic(err)
+	}
+	return string(data)
+}()
 
 // etcd is a cluster of etcd's own servers, which run in this program's binary.
 type etcd struct {
@@ -134,11 +145,6 @@ func (c etcdClient) put(ctx context.Context, name string) error {
 	return err
 }
 
-func (c etcdClient) together(ctx context.Context, name string) error {
-	_, err := c.create(ctx, name)
-	return err
-}
-
 func (c etcdClient) close() error { return c.Close() }
 
 func (c etcdClient) create(ctx context.Context, name string) (string, error) {
@@ -166,15 +172,30 @@ func (c etcdClient) get(ctx context.Context, key string) error {
 }
 
 func (c etcdClient) list(ctx context.Context, prefix string, n int) error {
+	r, err := c.withPrefix(ctx, prefix, n)
+	if err != nil {
+		return err
+	}
+	services := make([]api.Service, n)
+	for i, kv := range r.Kvs {
+		if err := services[i].Unmarshal(kv.Value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c etcdClient) listBytes(ctx context.Context, prefix string, n int) error {
+	_, err := c.withPrefix(ctx, prefix, n)
+	return err
+}
+
+func (c etcdClient) withPrefix(ctx context.Context, prefix string, n int) (*clientv3.GetResponse, error) {
 	r, err := c.Get(ctx, prefix, clientv3.WithPrefix())
 	if err == nil && len(r.Kvs) != n {
 		err = fmt.Errorf("listed %d, want %d", len(r.Kvs), n)
 	}
-	return err
-}
-
-func (c etcdClient) listBytes(ctx context.Context, prefix string, n int) error {
-	return c.list(ctx, prefix, n)
+	return r, err
 }
 
 func (c etcdClient) watch(ctx context.Context, prefix string, n int, seen func(int)) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,11 +21,13 @@ import (
 	hfclient "holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
+	"holdfast/internal/connection"
 )
 
 // holdfast is a cluster of managers. Without controllers, nothing but the clients writes to it, as with etcd.
 type holdfast struct {
 	controllers        bool
+	plain              bool // the clients are gRPC's generated ones, without request IDs and retries
 	old                bool // the program is that of an earlier commit
 	program, dir, gogc string
 	ports              []int
@@ -32,11 +35,14 @@ type holdfast struct {
 	log                *output
 	bundle             ca.Bundle
 	keys               *ca.Keychain
-	shared             *hfclient.Client // the clients are parts of one program
+	delay              time.Duration  // added to each round trip between the managers
+	proxies            []net.Listener // that add it, one in front of each manager
 }
 
-// withControllers names a cluster whose controllers also make a task for each service.
-const withControllers = "controllers"
+const (
+	withControllers = "controllers" // names a cluster whose controllers also make a task for each service
+	plainGRPC       = "grpc"        // names a cluster that is not called through Holdfast's client
+)
 
 func (h *holdfast) name() string {
 	switch {
@@ -44,19 +50,54 @@ func (h *holdfast) name() string {
 		return released
 	case h.controllers:
 		return withControllers
+	case h.plain:
+		return plainGRPC
 	}
 	return "holdfast"
 }
 
 func (h *holdfast) processes() []*exec.Cmd { return h.running }
-func (h *holdfast) stop() error            { return kill(h.running) }
+
+func (h *holdfast) stop() error {
+	err := kill(h.running)
+	for _, l := range h.proxies {
+		err = errors.Join(err, l.Close())
+	}
+	return err
+}
+
+// delayPeers puts a proxy in front of each manager, if the round trips are to be longer.
+func (h *holdfast) delayPeers() error {
+	for i := 0; h.delay > 0 && i < members; i++ {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return err
+		}
+		h.proxies = append(h.proxies, l)
+		go delay(l, h.addr(i), h.delay/2)
+	}
+	return nil
+}
+
+// advertised returns the address at which the other managers reach one.
+func (h *holdfast) advertised(i int) string {
+	if h.delay > 0 {
+		return h.proxies[i].Addr().String()
+	}
+	return h.addr(i)
+}
 
 func (h *holdfast) start(ctx context.Context, dir, gogc string) (err error) {
 	h.dir, h.gogc = dir, gogc
 	if h.ports, err = ports(members); err != nil {
 		return err
 	}
-	args := []string{"init", "--state-dir", h.state(0), "--advertise-remote-api", h.addr(0), fmt.Sprint("--no-controllers=", !h.controllers)}
+	if err := h.delayPeers(); err != nil {
+		return err
+	}
+	args := []string{
+		"init", "--state-dir", h.state(0), "--advertise-remote-api", h.advertised(0), fmt.Sprint("--no-controllers=", !h.controllers),
+	}
 	if out, err := exec.CommandContext(ctx, h.program, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
@@ -86,6 +127,7 @@ func (h *holdfast) addr(i int) string   { return fmt.Sprintf("127.0.0.1:%d", h.p
 func (h *holdfast) launch(i int, more ...string) error {
 	cmd, log, err := member(h.gogc, h.program, append([]string{
 		"--state-dir", h.state(i), "--listen-control-api", "unix://" + h.socket(i), "--listen-remote-api", h.addr(i),
+		"--advertise-remote-api", h.advertised(i),
 	}, more...)...)
 	h.running, h.log = append(h.running, cmd), log
 	return err
@@ -115,7 +157,8 @@ func (h *holdfast) introduce(ctx context.Context) (token string, err error) {
 }
 
 func dial(target string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
-	return grpc.NewClient(target, append(opts, grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New()), grpc.MaxCallRecvMsgSize(64<<20)))...)
+	calls := grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New()), grpc.MaxCallRecvMsgSize(64<<20))
+	return grpc.NewClient(target, append(append(opts, calls), connection.StaticWindows()...)...)
 }
 
 // ready waits until all members vote, and a client can read.
@@ -144,12 +187,7 @@ func (h *holdfast) restart(ctx context.Context) error {
 	if err := kill(h.running); err != nil {
 		return err
 	}
-	if h.shared != nil { // another manager may lead afterwards, and this client would measure forwarded calls
-		if err := h.shared.Close(); err != nil {
-			return err
-		}
-	}
-	h.running, h.shared = nil, nil
+	h.running = nil
 	for i := range members {
 		if err := os.Remove(h.socket(i)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
@@ -181,13 +219,16 @@ func (h *holdfast) connect() (client, error) {
 		}
 		members, err := hf.NewClusterClient(conn).Members(ctx, &hf.MembersRequest{})
 		for _, m := range members.GetMembers() {
-			if m.Leader && m.Addr == h.addr(i) {
-				if h.shared == nil {
-					if h.shared, err = hfclient.New(hfclient.Options{Endpoints: []string{m.Addr}, Certificate: h.bundle.Encode()}); err != nil {
-						return nil, err
-					}
+			switch {
+			case !m.Leader || m.Addr != h.advertised(i):
+			case h.plain:
+				return managerClient{ClientConnInterface: conn, Closer: conn}, nil
+			default:
+				own, err := hfclient.New(hfclient.Options{Endpoints: []string{h.addr(i)}, Certificate: h.bundle.Encode()})
+				if err != nil {
+					return nil, errors.Join(err, conn.Close())
 				}
-				return managerClient{conn, h.shared}, nil
+				return managerClient{ClientConnInterface: own.Conn(), Closer: own, own: own}, conn.Close()
 			}
 		}
 		errs = append(errs, err, conn.Close())
@@ -196,8 +237,9 @@ func (h *holdfast) connect() (client, error) {
 }
 
 type managerClient struct {
-	*grpc.ClientConn
-	shared *hfclient.Client
+	grpc.ClientConnInterface
+	io.Closer
+	own *hfclient.Client // nil for a plain connection
 }
 
 func (c managerClient) close() error { return c.Close() }
@@ -213,11 +255,6 @@ func spec(name string) *api.ServiceSpec {
 func (c managerClient) create(ctx context.Context, name string) (string, error) {
 	r, err := api.NewControlClient(c).CreateService(ctx, &api.CreateServiceRequest{Spec: spec(name)})
 	return r.GetService().GetID(), errkind.FromStatus(err)
-}
-
-func (c managerClient) together(ctx context.Context, name string) error {
-	_, err := c.shared.Control().CreateService(ctx, &api.CreateServiceRequest{Spec: spec(name)})
-	return err
 }
 
 func (c managerClient) put(ctx context.Context, name string) error {

@@ -1,8 +1,8 @@
-// Command bench measures Holdfast beside etcd: the same work with the same number of clients, in turn, in one run. Each
-// system has three members in processes of their own, with a real disk, mutual TLS and the same setting for the garbage
-// collector. Holdfast runs without controllers, except where the table says otherwise.
+// Command bench measures Holdfast beside etcd: the same work with the same number of clients, in short turns, in one run. Each system has
+// three members in processes of their own, with a real disk and mutual TLS, and is called through its own Go client. Holdfast runs without
+// controllers, except where the table says otherwise.
 //
-//	go run . -rounds 3 -time 5s            # all works
+//	go run .                               # all works
 //	go run . -works create -clients 1,256  # some
 //	go run . -release 74cf0c34             # beside an earlier commit instead of etcd
 //
@@ -14,6 +14,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -30,14 +31,18 @@ import (
 )
 
 type options struct {
-	rounds  int
-	time    time.Duration
-	works   []string
-	clients []int
-	objects int
-	gogc    string
-	out     string
-	release string
+	rounds   int
+	time     time.Duration
+	works    []string
+	systems  []string
+	clients  []int
+	objects  int
+	gogc     string
+	delay    time.Duration
+	out      string
+	profiles string
+	managerd string
+	release  string
 }
 
 func main() {
@@ -72,78 +77,72 @@ func run(ctx context.Context) error {
 		return err
 	}
 	var all results
-	for round := range o.rounds {
-		inTurn := slices.Clone(systems)
-		if round%2 == 1 {
-			slices.Reverse(inTurn)
+	for _, w := range works() {
+		if !slices.Contains(o.works, w.name) {
+			continue
 		}
-		for _, fresh := range inTurn {
-			name := fresh().name()
-			for i, works := range worksOf(name, o.works) {
-				own := o
-				own.works = works
-				if len(works) == 0 {
-					continue
-				}
-				if err := all.measure(ctx, fresh(), filepath.Join(dir, fmt.Sprintf("%s%d-%d", name, round, i)), own); err != nil {
-					return fmt.Errorf("%s: %w", name, err)
-				}
-			}
+		if err := all.measure(ctx, w, systems, dir, o); err != nil {
+			return fmt.Errorf("%s: %w", w.name, err)
 		}
 	}
 	return all.report(o)
 }
 
-// prepare builds the programs in dir. It returns a function for each system to measure, which returns a new cluster.
-func prepare(ctx context.Context, dir string, o options) ([]func() system, error) {
-	managerd, err := build(ctx, "..", "./cmd/managerd", filepath.Join(dir, "managerd"))
-	if err != nil {
-		return nil, err
+// prepare builds the programs in dir, and returns the systems to measure.
+func prepare(ctx context.Context, dir string, o options) (all []contender, err error) {
+	if o.managerd == "" {
+		if o.managerd, err = buildManagerd(ctx, "..", filepath.Join(dir, "managerd")); err != nil {
+			return nil, err
+		}
 	}
-	systems := []func() system{func() system { return &holdfast{program: managerd} }}
-	if o.release != "" {
-		old, err := buildRelease(ctx, o.release, dir)
-		return append(systems, func() system { return &holdfast{program: old, old: true} }), err
+	managers := func(h holdfast) func() system {
+		h.delay = o.delay
+		return func() system { return new(h) }
 	}
-	systems = append(systems, func() system { return &etcd{} }, func() system { return &bare{} })
-	if !slices.Contains(o.works, "create") {
-		return systems, nil
+	swarm := filepath.Join(dir, "swarmkit")
+	creates, basics := []string{"create"}, []string{"create", "transaction", "get", "list"}
+	all = []contender{
+		{managers(holdfast{program: o.managerd}), nil},
+		{func() system { return &etcd{} }, nil},
+		{managers(holdfast{program: o.managerd, controllers: true}), creates},
+		{managers(holdfast{program: o.managerd, plain: true}), basics},
+		{func() system { return &bare{} }, basics},
+		{func() system { return &swarmkit{program: swarm} }, creates},
 	}
-	swarm, err := build(ctx, "swarmkit", ".", filepath.Join(dir, "swarmkit"))
-	return append(systems,
-		func() system { return &swarmkit{program: swarm} },
-		func() system { return &holdfast{program: managerd, controllers: true} },
-	), err
-}
-
-// worksOf returns those of the chosen works that a system can do. Each list is for a cluster of its own.
-func worksOf(system string, chosen []string) [][]string {
-	only := func(works ...string) []string {
-		return slices.DeleteFunc(works, func(w string) bool { return !slices.Contains(chosen, w) })
+	all = slices.DeleteFunc(all, func(c contender) bool { return !slices.Contains(o.systems, c.cluster().name()) })
+	if slices.Contains(o.systems, "swarmkit") && slices.Contains(o.works, "create") {
+		if _, err := build(ctx, "swarmkit", swarm, "."); err != nil {
+			return nil, err
+		}
 	}
-	switch system {
-	case "swarmkit", withControllers:
-		return [][]string{only("create")}
-	case "bare":
-		return [][]string{only("create", "transaction", "get", "list")}
+	if o.release == "" {
+		return all, nil
 	}
-	return [][]string{slices.DeleteFunc(slices.Clone(chosen), func(w string) bool { return w == "memory" }), only("memory")}
+	old, err := buildRelease(ctx, o.release, dir)
+	return append(all, contender{managers(holdfast{program: old, old: true}), nil}), err
 }
 
 func parse() (options, error) {
 	var o options
-	var works, clients string
-	flag.IntVar(&o.rounds, "rounds", 3, "how often each system is measured")
-	flag.DurationVar(&o.time, "time", 3*time.Second, "how long each work runs in a round")
-	flag.StringVar(&works, "works", "create,put,together,transaction,get,list,watch,restart,typed,memory",
+	var chosen, systems, clients string
+	flag.IntVar(&o.rounds, "rounds", 10, "how often each system is measured; memory, full and strain have at most 3 rounds")
+	flag.DurationVar(&o.time, "time", time.Second, "how long a system works in a round")
+	flag.StringVar(&chosen, "works", "create,put,together,transaction,get,list,watch,restart,typed,memory",
 		"what to measure; there are also full, and strain, which must stand alone")
+	flag.StringVar(&systems, "systems", "", "which of "+allSystems+" to measure (default all, or holdfast with -release)")
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")
 	flag.IntVar(&o.objects, "objects", 20_000, "number of objects for list, get and restart, at least 10,000")
-	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of both systems; empty: their own")
+	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of all systems, except in the work memory; empty: their own")
+	flag.DurationVar(&o.delay, "round-trip", 0, "time to add to each round trip between Holdfast's managers")
 	flag.StringVar(&o.out, "out", "", "`DIRECTORY` for the figures and plots")
-	flag.StringVar(&o.release, "release", "", "compare with this `COMMIT` of Holdfast instead of other systems")
+	flag.StringVar(&o.profiles, "profiles", "", "`DIRECTORY` for CPU profiles of the managers")
+	flag.StringVar(&o.managerd, "managerd", "", "measure this `PROGRAM` instead of building the checkout")
+	flag.StringVar(&o.release, "release", "", "also measure this `COMMIT` of Holdfast, or the managerd at this path")
 	flag.Parse()
-	o.works = strings.Split(works, ",")
+	if systems == "" && o.release != "" {
+		systems = "holdfast"
+	}
+	o.works, o.systems = strings.Split(chosen, ","), strings.Split(cmp.Or(systems, allSystems), ",")
 	for _, text := range strings.Split(clients, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
@@ -151,11 +150,29 @@ func parse() (options, error) {
 		}
 		o.clients = append(o.clients, n)
 	}
-	if slices.Contains(o.works, "strain") && len(o.works) > 1 {
-		return o, errors.New("-works: strain kills members, so it cannot be combined with other works")
+	return o, o.check()
+}
+
+const allSystems = "holdfast,etcd," + withControllers + "," + plainGRPC + ",bare,swarmkit"
+
+func (o options) check() error {
+	for _, name := range o.works {
+		if !slices.ContainsFunc(works(), func(w work) bool { return w.name == name }) {
+			return fmt.Errorf("-works: there is no work %q", name)
+		}
 	}
-	if o.objects < listed {
-		return o, fmt.Errorf("-objects must be at least %d", listed)
+	for _, name := range o.systems {
+		if !slices.Contains(strings.Split(allSystems, ","), name) {
+			return fmt.Errorf("-systems: there is no system %q", name)
+		}
 	}
-	return o, nil
+	switch {
+	case slices.Contains(o.works, "strain") && len(o.works) > 1:
+		return errors.New("-works: strain has a table of its own, so it cannot be combined with other works")
+	case o.objects < listed:
+		return fmt.Errorf("-objects must be at least %d", listed)
+	case o.delay > 0 && !slices.Equal(o.systems, []string{"holdfast"}):
+		return errors.New("-round-trip delays only Holdfast, so it needs -release or -systems holdfast")
+	}
+	return nil
 }

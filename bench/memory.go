@@ -17,11 +17,7 @@ func (b *bench) memory(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	err = b.repeat(ctx, objects/2, clients, func(ctx context.Context, c client) error {
-		_, err := c.create(ctx, b.fresh())
-		return err
-	})
-	if err != nil {
+	if err := b.repeat(ctx, objects/2, clients, b.create); err != nil {
 		return err
 	}
 	if err := b.repeat(ctx, objects/2/perTxn, transactionClients, b.transaction); err != nil {

@@ -11,8 +11,12 @@ import (
 // released names the managers of an earlier commit.
 const released = "release"
 
-// buildRelease builds the managerd of a commit of this repository, in a folder of its own below dir.
+// buildRelease builds the managerd of a commit of this repository, in a folder of its own below dir. If commit is the path of a program
+// instead, it returns that.
 func buildRelease(ctx context.Context, commit, dir string) (string, error) {
+	if filepath.IsAbs(commit) {
+		return commit, nil
+	}
 	source, archive := filepath.Join(dir, "source"), filepath.Join(dir, "source.tar")
 	if err := os.Mkdir(source, 0o700); err != nil {
 		return "", err
@@ -25,5 +29,5 @@ func buildRelease(ctx context.Context, commit, dir string) (string, error) {
 			return "", fmt.Errorf("get the source of %s: %w\n%s", commit, err, out)
 		}
 	}
-	return build(ctx, source, "./cmd/managerd", filepath.Join(dir, "managerd-"+released))
+	return buildManagerd(ctx, source, filepath.Join(dir, "managerd-"+released))
 }

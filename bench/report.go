@@ -52,8 +52,9 @@ type table struct{ name, text string }
 func (r results) tables() (all []table) {
 	for _, c := range []struct{ name, other, own string }{
 		{"etcd", "etcd", "holdfast"},
-		{"swarmkit", "swarmkit", "holdfast"},
-		{"bare", "bare", "holdfast"},
+		{"grpc", "etcd", plainGRPC},
+		{"swarmkit", "swarmkit", plainGRPC},
+		{"bare", "bare", plainGRPC},
 		{"release", released, "holdfast"},
 		{"controllers", "etcd", withControllers},
 	} {
@@ -106,7 +107,7 @@ func (r results) report(o options) error {
 
 // compare writes a table of what another system does, too.
 func (r results) compare(b *strings.Builder, other, own string) {
-	fmt.Fprintf(b, "| workload | clients | %s, per second | Holdfast, per second | throughput ratio "+
+	fmt.Fprintf(b, "| workload | clients | %s, per second | Holdfast, per second | throughput ratio (range) "+
 		"| CPU seconds per 100,000: %[1]s, Holdfast | CPU ratio | MiB per member: %[1]s, Holdfast |\n", other)
 	b.WriteString("|---|---:|---:|---:|---:|---:|---:|---:|\n")
 	for _, k := range r.keys() {
@@ -119,17 +120,30 @@ func (r results) compare(b *strings.Builder, other, own string) {
 		memory := func(m measured) float64 { return m.Memory }
 		a, h := values(other, rate), values(own, rate)
 		ac, hc := values(other, cpu), values(own, cpu)
-		fmt.Fprintf(b, "| %s | %d | %s | %s | **%.2f** | %.1f, %.1f | %.2f | %.0f, %.0f |\n",
-			k.work, k.clients, a, h, h.median/a.median, ac.median, hc.median, hc.median/max(ac.median, 0.001),
-			values(other, memory).median, values(own, memory).median)
+		fmt.Fprintf(b, "| %s | %d | %s | %s | %s | %.1f, %.1f | %.2f | %.0f, %.0f |\n",
+			k.work, k.clients, short(a.median), short(h.median), r.ratios(other, own, k, rate), ac.median, hc.median,
+			hc.median/max(ac.median, 0.001), values(other, memory).median, values(own, memory).median)
 	}
+}
+
+// ratios divides each round's figure of one system by the other's of the same round, in which the machine was about as fast for both.
+func (r results) ratios(other, own string, k key, value func(measured) float64) spread {
+	theirs, ratios := r.of(other, k, value), r.of(own, k, value)
+	for i := range ratios {
+		ratios[i] /= theirs[i]
+	}
+	return spreadOf(ratios)
 }
 
 // String returns the median with the range.
 func (s spread) String() string {
-	digits := 0
-	if s.median < 10 {
-		digits = 2
+	return fmt.Sprintf("**%.2f** (%.2f–%.2f)", s.median, s.low, s.high)
+}
+
+// short formats a figure, with decimals only if it is small.
+func short(figure float64) string {
+	if figure < 10 {
+		return fmt.Sprintf("%.2f", figure)
 	}
-	return fmt.Sprintf("%.*f (%.*f–%.*f)", digits, s.median, digits, s.low, digits, s.high)
+	return fmt.Sprintf("%.0f", figure)
 }

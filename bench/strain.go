@@ -281,7 +281,7 @@ type strained struct {
 
 // compareStrain writes a table of the disturbances.
 func (r results) compareStrain(b *strings.Builder, other string) {
-	fmt.Fprintf(b, "| disturbance | 99th percentile, ms: %s, Holdfast | ratio | longest gap, ms: %[1]s, Holdfast | ratio "+
+	fmt.Fprintf(b, "| disturbance | 99th percentile, ms: %s, Holdfast | ratio (range) | longest gap, ms: %[1]s, Holdfast | ratio "+
 		"| MiB before and at the peak: %[1]s | MiB: Holdfast | most elections: %[1]s, Holdfast |\n", other)
 	b.WriteString("|---|---:|---:|---:|---:|---:|---:|---:|\n")
 	for _, k := range r.keys() {
@@ -293,8 +293,9 @@ func (r results) compareStrain(b *strings.Builder, other string) {
 		aBefore, hBefore := both(func(m measured) float64 { return m.Strain.MemoryBefore })
 		aPeak, hPeak := both(func(m measured) float64 { return m.Memory })
 		aElections, hElections := both(func(m measured) float64 { return float64(m.Strain.Elections) })
-		fmt.Fprintf(b, "| %s | %.1f, %.1f | **%.2f** | %.0f, %.0f | **%.2f** | %.0f, %.0f | %.0f, %.0f | %.0f, %.0f |\n",
-			k.work, a99.median, h99.median, h99.median/a99.median, aGap.median, hGap.median, hGap.median/aGap.median,
+		fmt.Fprintf(b, "| %s | %.1f, %.1f | %s | %.0f, %.0f | **%.2f** | %.0f, %.0f | %.0f, %.0f | %.0f, %.0f |\n",
+			k.work, a99.median, h99.median, r.ratios(other, "holdfast", k, func(m measured) float64 { return m.P99 }),
+			aGap.median, hGap.median, hGap.median/aGap.median,
 			aBefore.median, aPeak.median, hBefore.median, hPeak.median, aElections.high, hElections.high)
 	}
 }

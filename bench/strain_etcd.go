@@ -10,6 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"holdfast/internal/connection"
 )
 
 type etcdStrainer struct {
@@ -18,7 +20,10 @@ type etcdStrainer struct {
 }
 
 func (e *etcd) dial(endpoints ...string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: e.tls, DialTimeout: time.Second, Logger: zap.NewNop()})
+	return clientv3.New(clientv3.Config{
+		Endpoints: endpoints, TLS: e.tls, DialTimeout: time.Second, Logger: zap.NewNop(),
+		DialOptions: connection.StaticWindows(), // as Holdfast's client has them
+	})
 }
 
 func (e *etcd) strainer(context.Context) (strainer, error) {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,13 +36,11 @@ type client interface {
 	create(ctx context.Context, name string) (key string, err error)
 	// put is create without the check in systems that can do without it.
 	put(ctx context.Context, name string) error
-	// together is create for a program with many writes at once, where the system's Go client has something better.
-	together(ctx context.Context, name string) error
 	// createAll adds many objects in one transaction. It returns their keys.
 	createAll(ctx context.Context, names []string) (keys []string, err error)
 	get(ctx context.Context, key string) error // linearizable
 	list(ctx context.Context, prefix string, n int) error
-	// listBytes is list for a client that does not decode the objects. etcd's client never does.
+	// listBytes is list for a program that does not decode the objects.
 	listBytes(ctx context.Context, prefix string, n int) error
 	// watch calls seen for each event of n watchers that all match the objects with a prefix. It returns once they watch.
 	watch(ctx context.Context, prefix string, n int, seen func(events int)) error
@@ -51,9 +50,18 @@ type client interface {
 // filler makes an object about 512 bytes long.
 var filler = strings.Repeat("x", 350) //nolint:gochecknoglobals // a constant
 
+// buildManagerd builds the managerd of a source tree as make install does: with its profile, if it has one.
+func buildManagerd(ctx context.Context, source, program string) (string, error) {
+	const profile = "cmd/managerd/cpu.pgo"
+	if _, err := os.Stat(filepath.Join(source, profile)); err != nil {
+		return build(ctx, source, program, "./cmd/managerd")
+	}
+	return build(ctx, source, program, "-pgo", profile, "./cmd/managerd")
+}
+
 // build builds a command, in the folder of its module.
-func build(ctx context.Context, module, command, program string) (string, error) {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", program, command)
+func build(ctx context.Context, module, program string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-o", program}, args...)...)
 	cmd.Dir = module
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)

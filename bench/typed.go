@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -35,37 +36,41 @@ type banker interface {
 	bank(ctx context.Context) (bank, error)
 }
 
-// typed measures creates and transactions with a type of the program's own.
-func (b *bench) typed(ctx context.Context) error {
+// openBank creates the accounts, unless that is done.
+func (b *bench) openBank(ctx context.Context) (err error) {
+	if b.bank != nil {
+		return nil
+	}
 	system, ok := b.clients[0].(banker)
 	if !ok {
 		return fmt.Errorf("%s cannot store accounts", b.name())
 	}
-	store, err := system.bank(ctx)
-	if err != nil {
+	if b.bank, err = system.bank(ctx); err != nil {
 		return err
 	}
-	for _, n := range b.options.clients {
-		if err := b.load(ctx, "typed create", n, 1, func(ctx context.Context, _ client) error { return store.open(ctx, b.fresh()) }); err != nil {
-			return err
-		}
+	var opened atomic.Int64
+	return b.repeat(ctx, accounts, 64, func(ctx context.Context, _ client) error { return b.bank.open(ctx, accountName(int(opened.Add(1)))) })
+}
+
+func accountName(i int) string { return fmt.Sprint("account-", i%accounts) }
+
+// typedCreates measures creates with a type of the program's own.
+func (b *bench) typedCreates(ctx context.Context, clients int) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
 	}
-	name := func(i int) string { return fmt.Sprint("account-", i%accounts) }
-	for i := range accounts {
-		if err := store.open(ctx, name(i)); err != nil {
-			return err
-		}
+	return b.load(ctx, "typed create", clients, 1, func(ctx context.Context, _ client) error { return b.bank.open(ctx, b.fresh()) })
+}
+
+// transfers measures transactions with a type of the program's own.
+func (b *bench) transfers(ctx context.Context, clients int) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
 	}
-	for _, n := range []int{1, 64} {
-		err := b.load(ctx, "typed transfer", n, 1, func(ctx context.Context, _ client) error {
-			from := rand.N(accounts)
-			return store.transfer(ctx, name(from), name(from+1+rand.N(accounts-1)))
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return b.load(ctx, "typed transfer", clients, 1, func(ctx context.Context, _ client) error {
+		from := rand.N(accounts)
+		return b.bank.transfer(ctx, accountName(from), accountName(from+1+rand.N(accounts-1)))
+	})
 }
 
 type holdfastBank struct {
@@ -74,8 +79,8 @@ type holdfastBank struct {
 }
 
 func (c managerClient) bank(ctx context.Context) (bank, error) {
-	table, err := typed.Open[account](ctx, c.shared, "account")
-	return holdfastBank{c.shared, table}, err
+	table, err := typed.Open[account](ctx, c.own, "account")
+	return holdfastBank{c.own, table}, err
 }
 
 func (b holdfastBank) open(ctx context.Context, name string) error {

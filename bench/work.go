@@ -48,44 +48,37 @@ type bench struct {
 	results *results
 	keys    []string // of the listed objects
 	created atomic.Int64
+	bank    bank // nil until a typed work needs it
+	warmsUp bool // the turn is not counted
 }
 
-// measure does all works with one system.
-func (r *results) measure(ctx context.Context, s system, dir string, o options) (err error) {
-	if err := s.start(ctx, dir, o.gogc); err != nil {
-		return errors.Join(err, s.stop())
+// works returns all works, in the order in which they are measured.
+func works() []work {
+	just := func(steps ...step) func(options) []step { return func(options) []step { return steps } }
+	return []work{
+		{name: "create", steps: func(o options) []step { return forEach(o.clients, (*bench).creates) }},
+		{name: "put", steps: just((*bench).puts)},
+		{name: "together", steps: func(o options) []step { return forEach(o.clients, (*bench).together) }},
+		{name: "transaction", steps: just((*bench).transactions)},
+		{name: "get", steps: just((*bench).gets)},
+		{name: "list", steps: just((*bench).lists, (*bench).listsAsBytes)},
+		{name: "watch", steps: just((*bench).watches)},
+		{name: "full", steps: just((*bench).full), anew: true},
+		{name: "restart", steps: just((*bench).restarts)},
+		{name: "typed", steps: func(o options) []step {
+			return append(forEach(o.clients, (*bench).typedCreates), forEach([]int{1, 64}, (*bench).transfers)...)
+		}},
+		{name: "memory", steps: just((*bench).memory), anew: true},
+		{name: "strain", steps: just((*bench).strain), anew: true},
 	}
-	defer func() { err = errors.Join(err, s.stop()) }()
-	b := &bench{system: s, options: o, results: r}
-	if err := b.connect(); err != nil {
-		return err
+}
+
+// forEach returns a step for each number of clients.
+func forEach(clients []int, run func(b *bench, ctx context.Context, clients int) error) (steps []step) {
+	for _, n := range clients {
+		steps = append(steps, func(b *bench, ctx context.Context) error { return run(b, ctx, n) })
 	}
-	defer b.disconnect()
-	for _, work := range []struct {
-		name string
-		run  func(context.Context) error
-	}{
-		{"create", b.creates},
-		{"put", b.puts},
-		{"together", b.together},
-		{"transaction", b.transactions},
-		{"get", b.gets},
-		{"list", b.lists},
-		{"watch", b.watches},
-		{"full", b.full},
-		{"restart", b.restarts},
-		{"typed", b.typed},
-		{"memory", b.memory},
-		{"strain", b.strain},
-	} {
-		if !slices.Contains(o.works, work.name) {
-			continue
-		}
-		if err := work.run(ctx); err != nil {
-			return fmt.Errorf("%s: %w", work.name, err)
-		}
-	}
-	return nil
+	return steps
 }
 
 func (b *bench) connect() error {
@@ -114,6 +107,7 @@ func (b *bench) load(ctx context.Context, work string, clients, weight int, do f
 	}
 	times := make([][]time.Duration, clients)
 	var group errgroup.Group
+	profiled := b.profile(ctx, work, clients)
 	begin := time.Now()
 	for i := range clients {
 		group.Go(func() error {
@@ -142,31 +136,30 @@ func (b *bench) load(ctx context.Context, work string, clients, weight int, do f
 		Work: work, Clients: clients, Rate: n / took.Seconds(), P50: ms(all[len(all)/2]), P99: ms(all[len(all)*99/100]), Max: ms(all[len(all)-1]),
 		CPU: (after - cpu).Seconds() / n * 100_000, Memory: float64(memory) / (1 << 20),
 	})
-	return nil
+	return profiled()
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 func (b *bench) add(m measured) {
+	if b.warmsUp {
+		return
+	}
 	m.System = b.name()
 	*b.results = append(*b.results, m)
-	fmt.Printf("%-9s %-14s %5d clients %10.0f/s  p50 %8.2f ms  p99 %8.2f ms  max %7.1f ms  %6.1f CPU-s per 100,000  %6.0f MiB\n",
+	fmt.Printf("%-11s %-14s %5d clients %10.0f/s  p50 %8.2f ms  p99 %8.2f ms  max %7.1f ms  %6.1f CPU-s per 100,000  %6.0f MiB\n",
 		m.System, m.Work, m.Clients, m.Rate, m.P50, m.P99, m.Max, m.CPU, m.Memory)
 }
 
 func (b *bench) fresh() string { return fmt.Sprintf("new-%09d", b.created.Add(1)) }
 
-func (b *bench) creates(ctx context.Context) error {
-	for _, n := range b.options.clients {
-		err := b.load(ctx, "create", n, 1, func(ctx context.Context, c client) error {
-			_, err := c.create(ctx, b.fresh())
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+func (b *bench) creates(ctx context.Context, clients int) error {
+	return b.load(ctx, "create", clients, 1, b.create)
+}
+
+func (b *bench) create(ctx context.Context, c client) error {
+	_, err := c.create(ctx, b.fresh())
+	return err
 }
 
 // puts compares Holdfast's creates, which are always checked, with plain writes.
@@ -175,14 +168,9 @@ func (b *bench) puts(ctx context.Context) error {
 	return b.load(ctx, "put", clients, 1, func(ctx context.Context, c client) error { return c.put(ctx, b.fresh()) })
 }
 
-// together compares the writes of one program through Holdfast's client, which sends them together, with etcd's calls.
-func (b *bench) together(ctx context.Context) error {
-	for _, n := range b.options.clients {
-		if err := b.load(ctx, "together", n, 1, func(ctx context.Context, c client) error { return c.together(ctx, b.fresh()) }); err != nil {
-			return err
-		}
-	}
-	return nil
+// together makes all creates through one client, as the goroutines of one program do.
+func (b *bench) together(ctx context.Context, clients int) error {
+	return b.load(ctx, "together", clients, 1, func(ctx context.Context, _ client) error { return b.create(ctx, b.clients[0]) })
 }
 
 func (b *bench) transactions(ctx context.Context) error {
@@ -198,14 +186,14 @@ func (b *bench) transaction(ctx context.Context, c client) error {
 	return err
 }
 
-// fill creates the objects that are read.
+// fill creates the objects that are read, unless that is done.
 func (b *bench) fill(ctx context.Context) error {
 	if len(b.keys) > 0 {
 		return nil
 	}
 	b.keys = make([]string, b.objects)
 	var next atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
+	var group errgroup.Group
 	const writers = 16
 	for i := range writers {
 		group.Go(func() error {
@@ -237,7 +225,10 @@ func (b *bench) fill(ctx context.Context) error {
 			}
 		})
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return b.settle(ctx)
 }
 
 // settle waits until the members have nothing left to do from earlier works, such as a snapshot, so that reads are measured alone.
@@ -262,7 +253,7 @@ func (b *bench) settle(ctx context.Context) error {
 }
 
 func (b *bench) gets(ctx context.Context) error {
-	if err := errors.Join(b.fill(ctx), b.settle(ctx)); err != nil {
+	if err := b.fill(ctx); err != nil {
 		return err
 	}
 	const clients = 64
@@ -272,13 +263,14 @@ func (b *bench) gets(ctx context.Context) error {
 }
 
 func (b *bench) lists(ctx context.Context) error {
-	if err := errors.Join(b.fill(ctx), b.settle(ctx)); err != nil {
+	if err := b.fill(ctx); err != nil {
 		return err
 	}
-	err := b.load(ctx, "list", 1, listed, func(ctx context.Context, c client) error { return c.list(ctx, "list-", listed) })
-	if err != nil {
-		return err
-	}
+	return b.load(ctx, "list", 1, listed, func(ctx context.Context, c client) error { return c.list(ctx, "list-", listed) })
+}
+
+// listsAsBytes follows lists, which has created the objects.
+func (b *bench) listsAsBytes(ctx context.Context) error {
 	return b.load(ctx, "list as bytes", 1, listed, func(ctx context.Context, c client) error { return c.listBytes(ctx, "list-", listed) })
 }
 
@@ -334,12 +326,8 @@ func (b *bench) full(ctx context.Context) error {
 	if err := b.fill(ctx); err != nil {
 		return err
 	}
-	create := func(ctx context.Context, c client) error {
-		_, err := c.create(ctx, b.fresh())
-		return err
-	}
 	const clients = 256
-	if err := b.load(ctx, "create, full", clients, 1, create); err != nil {
+	if err := b.load(ctx, "create, full", clients, 1, b.create); err != nil {
 		return err
 	}
 	usual := b.time
@@ -352,7 +340,7 @@ func (b *bench) full(ctx context.Context) error {
 		times, err = syncs(b.time)
 		disk <- err
 	}()
-	if err := errors.Join(b.load(ctx, "writer, full", 1, 1, create), <-disk); err != nil {
+	if err := errors.Join(b.load(ctx, "writer, full", 1, 1, b.create), <-disk); err != nil {
 		return err
 	}
 	b.add(measured{Work: "the disk then", Clients: 1, Rate: float64(len(times)) / b.time.Seconds(), P50: ms(times[len(times)/2]), P99: ms(times[len(times)*99/100]), Max: ms(times[len(times)-1])})
