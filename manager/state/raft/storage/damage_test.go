@@ -1,6 +1,7 @@
 package storage_test
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -133,7 +134,7 @@ func TestEveryTruncation(t *testing.T) {
 					}
 					want := ""
 					for _, bound := range bounds {
-						if bound.size <= int64(cut) {
+						if lacksOnlyLength := zeros > 0 && bound.size-8 <= int64(cut); bound.size <= int64(cut) || lacksOnlyLength && want != "" {
 							want = bound.state
 						}
 					}
@@ -145,12 +146,6 @@ func TestEveryTruncation(t *testing.T) {
 					case want == "":
 						if err == nil {
 							t.Fatalf("cut at %d of %d, %d zeros: not refused", cut, len(b), zeros)
-						}
-					case err != nil && zeros > 0:
-						// Refused if the cut is not between two sectors, which no crash can cause.
-						wantDamage(t, err, path)
-						if cut%512 == 0 {
-							t.Fatalf("cut at %d of %d, %d zeros: %v", cut, len(b), zeros, err)
 						}
 					case err != nil || describe(s) != want:
 						t.Fatalf("cut at %d of %d: %v\n%swant\n%s", cut, len(b), err, describe(s), want)
@@ -183,7 +178,8 @@ func TestZeroSectors(t *testing.T) {
 			}
 			if to > start {
 				s, err := zeroed(max(from, start), min(to, int64(len(b))))
-				if err != nil || describe(s) != want || s.Dropped != int64(len(b))-start {
+				left := slices.Concat(b[start:max(from, start)], make([]byte, min(to, int64(len(b)))-max(from, start)), b[min(to, int64(len(b))):])
+				if err != nil || describe(s) != want || s.Dropped != int64(len(bytes.TrimRight(left, "\x00"))) {
 					t.Fatalf("zeros from %d to %d, batch at %d: %v", from, to, start, err)
 				}
 			}
@@ -243,7 +239,7 @@ func TestAfterClosingMark(t *testing.T) {
 	wantDamage(t, err, segmentPath(1))
 	m.WriteFile(storage.EndFile(dir), end) // as if that run had ended before it wrote log/end
 	s, err := storage.Verify(in(m, dir))
-	if err != nil || s.Dropped != smallest || s.Clean {
+	if err != nil || s.Dropped != 0 || s.Clean {
 		t.Fatal(err, s)
 	}
 }

@@ -161,6 +161,11 @@
 // What was appended since then can be cut off without being noticed here, and so can everything if the whole
 // folder is replaced by an older copy. The leader notices both, if it knows what the member has acknowledged.
 //
+// # Zeros
+//
+// The newest segment of an open log may end with zeros, which later batches replace. They are cut off before the next segment gets its
+// name, and by Close. Open cuts them off like a torn end, as earlier releases do, but does not report them.
+//
 // # Torn ends
 //
 // A crash can leave the last batch incomplete. Open drops such a torn end. A damaged batch is a torn end, with
@@ -168,8 +173,10 @@
 //
 //   - It is in the newest segment, beyond what was synced before the segment got its name, and beyond the
 //     offset in log/end.
-//   - Its end is missing, or one of its sectors, or the part of a sector that belongs to it, is all zero.
+//   - Its end is missing or has been left zero, or one of its sectors, or the part of a sector that belongs to it, is all zero.
 //   - No batch header after it says that it was synced.
+//
+// If such a batch lacks nothing but the length in its trailer, and zeros follow it, Open keeps it, and writes the length.
 //
 // # Damage
 //

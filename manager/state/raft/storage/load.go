@@ -103,12 +103,12 @@ func load(d Dir) (*loaded, error) {
 		return nil, err
 	}
 	ld.torn = int64(len(ld.tail.data)) - ld.tail.end
+	ld.state.Dropped = max(ld.tail.written()-ld.tail.end, 0)
 	ld.tail.data = nil
 	ld.segments[len(ld.segments)-1].size = ld.tail.end
 	ld.state.EndFile, ld.state.EndOffset, ld.state.Skipped = ld.tail.file, ld.tail.end, ld.damage
 	ld.state.Identity = ld.header.identity
 	ld.state.Clean = ld.tail.closed && ld.torn == 0
-	ld.state.Dropped = ld.torn
 	return ld, nil
 }
 

@@ -20,6 +20,7 @@ type Log struct {
 	segments []segment      // oldest first; the last one is being written
 	size     int64          // of the newest segment
 	synced   int64          // everything before this offset is synced
+	zeroedTo int64          // if this offset is above size, the file has zeros up to it
 	chain    uint32
 	pos      position
 	enc      encoder
@@ -106,23 +107,22 @@ func (l *Log) append(b *Batch) error {
 	if err := l.enc.batch(b); err != nil {
 		return err
 	}
-	return l.writeBatch(!b.NoSync)
+	if err := l.writeBatch(); err != nil {
+		return err
+	}
+	if err := l.writeZeros(int64(len(l.enc.buf))); err != nil || b.NoSync {
+		return err
+	}
+	return l.syncAll()
 }
 
 // writeBatch writes the encoded batch to the newest segment.
-func (l *Log) writeBatch(sync bool) error {
+func (l *Log) writeBatch() error {
 	crc := l.enc.finish(l.header, l.size, l.synced)
 	if err := l.write(l.enc.buf); err != nil {
 		return err
 	}
 	l.advance(int64(len(l.enc.buf)), crc)
-	if !sync {
-		return nil
-	}
-	if err := l.sync(); err != nil {
-		return err
-	}
-	l.synced = l.size
 	return nil
 }
 
@@ -141,6 +141,15 @@ func (l *Log) sync() error {
 	defer func() { l.metrics.syncTime.Add(int64(time.Since(began))) }()
 	l.metrics.syncs.Add(1)
 	return l.file.Sync()
+}
+
+// syncAll syncs the newest segment, and records that all its batches are durable.
+func (l *Log) syncAll() error {
+	if err := l.sync(); err != nil {
+		return err
+	}
+	l.synced = l.size
+	return nil
 }
 
 // advance records that a batch was written to the newest segment.
@@ -165,11 +174,8 @@ func (l *Log) updateMetrics() {
 // roll starts a new segment whose first batch contains b. The old segment is synced before the new one gets its
 // name, so the existence of the new one proves that the old one is complete.
 func (l *Log) roll(b *Batch) error {
-	if l.synced < l.size {
-		if err := l.sync(); err != nil {
-			return err
-		}
-		l.synced = l.size
+	if err := l.finishSegment(); err != nil {
+		return err
 	}
 	h := &segmentHeader{
 		identity:  l.header.identity,
@@ -253,14 +259,16 @@ func (l *Log) Close() error {
 		return l.err
 	}
 	err := l.err
-	if err == nil && l.synced < l.size {
-		err = l.sync()
-		l.synced = l.size
+	if err == nil {
+		err = l.finishSegment()
 	}
 	if err == nil {
 		l.enc.reset(0)
 		l.enc.close(l.enc.open(kindClosed, 0, 0, 0))
-		err = l.writeBatch(true)
+		err = l.writeBatch()
+	}
+	if err == nil {
+		err = l.syncAll()
 	}
 	if err == nil {
 		err = l.writeEnd()

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -162,7 +163,7 @@ func Open(d Dir, opts Options) (*Log, *State, error) {
 	}
 	l.metrics.dirSyncs.Add(1)
 	l.reader.damaged.Store(ld.damaged)
-	if err := l.startRun(ld.torn); err != nil {
+	if err := l.startRun(ld.torn, ld.tail.mended); err != nil {
 		if l.file != nil {
 			err = errors.Join(err, l.file.Close())
 		}
@@ -175,8 +176,8 @@ func Open(d Dir, opts Options) (*Log, *State, error) {
 // synced, with the first record of a new run after it, and syncs.
 //
 // A crash at any moment leaves a log that Open reads to the same state: the torn end was never synced, and the
-// bytes that are written again do not change.
-func (l *Log) startRun(torn int64) error {
+// bytes that are written again do not change, except for the length that mendLength has found missing.
+func (l *Log) startRun(torn, mended int64) error {
 	path := segmentPath(l.dir, l.header.number)
 	f, err := l.dir.FS.OpenAppend(path)
 	if err != nil {
@@ -197,6 +198,9 @@ func (l *Log) startRun(torn int64) error {
 	again := make([]byte, l.size-from)
 	if _, err := io.ReadFull(io.NewSectionReader(f, from, l.size-from), again); err != nil {
 		return fmt.Errorf("read %s again: %w", path, err)
+	}
+	if mended > 0 {
+		binary.LittleEndian.PutUint64(again[len(again)-trailerLengthSize:], uint64(mended))
 	}
 	if _, err := f.Seek(from, io.SeekStart); err != nil {
 		return err

@@ -83,7 +83,7 @@ func TestEntriesNoticesDamage(t *testing.T) {
 			must(t, l.Append(storage.Batch{Entries: ents(2, 4, 1)}))
 			data, err := fsys.ReadFile(segmentPath(1))
 			must(t, err)
-			if start+at >= len(data) {
+			if start+at >= int(l.Metrics().LastSize) {
 				return
 			}
 			if data[start+at] ^= 1; cut {

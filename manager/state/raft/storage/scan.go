@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 )
@@ -35,6 +36,7 @@ type scanner struct {
 	synced  int64  // everything before it is known to be synced; initialized by the caller
 	chain   uint32 // checksum of the checksums of header and batches
 	next    uint64 // sequence number of the next record
+	mended  int64  // length of the last batch, if the file lacks it in the trailer
 	closed  bool   // the last batch is the mark that Close writes
 }
 
@@ -51,6 +53,9 @@ func (s *scanner) scan(skip func(damage error), visit func(*record) error) error
 	}
 	for s.end < size {
 		h, found := s.batchAt(s.end)
+		if found != nil && s.mendLength() {
+			h, found = s.batchAt(s.end)
+		}
 		if found != nil {
 			damage := s.checkTorn(found)
 			if damage == nil || !s.seekBatch() {
@@ -68,6 +73,35 @@ func (s *scanner) scan(skip func(damage error), visit func(*record) error) error
 	}
 	return nil
 }
+
+// written returns the length of the data without the zeros at their end. A write into zeroed space that is interrupted leaves zeros where
+// a write that makes the file longer leaves nothing.
+func (s *scanner) written() int64 { return int64(len(bytes.TrimRight(s.data, "\x00"))) }
+
+// mendLength completes the batch at s.end if its write into zeros stopped in the last field, and reports whether it has done so. Such a
+// batch must not be dropped as torn: one flipped bit can make a synced batch look the same.
+func (s *scanner) mendLength() bool {
+	h, ok := s.headerAt(s.end)
+	end := s.end + int64(h.length) //nolint:gosec // checked by headerAt
+	if isInZeros := end < int64(len(s.data)); !ok || !s.last || s.end < s.minSize || !isInZeros {
+		return false
+	}
+	field, written := end-trailerLengthSize, s.written()
+	length := binary.LittleEndian.AppendUint64(nil, h.length)
+	if written < field || written > end || !bytes.HasPrefix(length, s.data[field:written]) {
+		return false
+	}
+	copy(s.data[field:], length)
+	if _, damage := s.batchAt(s.end); damage != nil {
+		clear(s.data[written:end])
+		return false
+	}
+	s.mended = end - s.end
+	return true
+}
+
+// trailerLengthSize is the size of the last field of a batch.
+const trailerLengthSize = 8
 
 // seekBatch advances to the next intact batch, and reports whether there is one.
 func (s *scanner) seekBatch() bool {
@@ -142,14 +176,14 @@ func (s *scanner) checkTorn(found *DamageError) error {
 	}
 	from := at + batchAlign
 	switch {
-	case ok && h.length > uint64(size-at):
+	case ok && (h.length > uint64(size-at) || s.written() < at+int64(h.length)-trailerLengthSize):
 		from = size // the end is missing
 	case ok:
 		from = at + int64(h.length)
 		if !zeroSector(s.data[:from], at) {
 			return found
 		}
-	case size-at < batchHeaderSize:
+	case s.written()-at < batchHeaderSize:
 		// the end is missing
 	default:
 		if to := min(nextSector(at), size); !allZero(s.data[at:to]) {

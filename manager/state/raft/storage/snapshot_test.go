@@ -96,7 +96,7 @@ func TestOS(t *testing.T) {
 	must(t, os.WriteFile(storage.EndFile(root), end, 0o600))
 	l, s, err := storage.Open(in(fsys, root), storage.Options{})
 	must(t, err)
-	if span(s) != "11-10 prev 3, term 3 commit 10, snap 10/3" || s.Clean || s.Dropped != 191 {
+	if span(s) != "11-10 prev 3, term 3 commit 10, snap 10/3" || s.Clean || s.Dropped != 185 { // without the zeros of its length
 		t.Fatal(span(s), s.Clean, s.Dropped)
 	}
 	must(t, l.Close())

@@ -75,7 +75,7 @@ type State struct {
 	PrevTerm uint64
 
 	Clean   bool  // the log ends with the mark that Close writes
-	Dropped int64 // bytes of a torn end that were dropped
+	Dropped int64 // bytes of a torn end that were dropped, not counting the zeros after it
 
 	// EndFile and EndOffset say where the log ends, and so where the dropped bytes began.
 	EndFile   string
