@@ -93,7 +93,8 @@ func (s *services) lead(ctx context.Context) error {
 	for s.leading.Acquire(ctx, 1) == nil {
 		err := s.leadUntilHandBack(ctx)
 		s.leading.Release(1)
-		if err != nil || s.member.Node.WaitFor(ctx, func() bool { return !handedback.Is(s.member.Cluster()) }) != nil || ctx.Err() != nil {
+		isAborted := func() bool { return !handedback.Is(s.member.Cluster()) }
+		if err != nil || s.member.Node.WaitForCluster(ctx, isAborted) != nil || ctx.Err() != nil {
 			return err
 		}
 		s.member.Logger.Warn("the hand-back was aborted; this manager accepts writes again")
@@ -107,7 +108,7 @@ func (s *services) leadUntilHandBack(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	leading, stop := context.WithCancel(ctx)
 	group.Go(func() error { return s.member.Lead(leading, s.leaderTasks) })
-	if s.member.Node.WaitFor(ctx, func() bool { return handedback.Is(s.member.Cluster()) }) == nil {
+	if s.member.Node.WaitForCluster(ctx, func() bool { return handedback.Is(s.member.Cluster()) }) == nil {
 		s.member.Logger.Warn("the cluster was handed back to Docker; this manager now serves only the cluster's history")
 	}
 	stop()
@@ -156,6 +157,7 @@ func (s *services) leaderTasks() []leader.Task {
 	if m.Clocks.Verdict().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
 		always = append(always, &controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Doubts: m.Clocks.Doubts})
 	}
+	controls := func(t leader.Task) leader.Task { return leader.While(func() bool { return m.Cluster().GetSpec().Controllers }, t) }
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},
 		leader.Roles{Store: m.Store},
@@ -166,13 +168,15 @@ func (s *services) leaderTasks() []leader.Task {
 		s.feeder,
 		s.handBack,
 		s.expiry,
-		&controllers.Services{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts, Confirmed: s.workers.Confirmed},
-		&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
-		&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID},
+		controls(&controllers.Services{
+			Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts, Confirmed: s.workers.Confirmed,
+		}),
+		controls(&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock}),
+		controls(&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID}),
 		&controllers.Volumes{
 			Store: m.Store, Driver: plugins.CSI{Dial: s.dialCSI}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
 			ConnectedFor: s.workers.ConnectedFor, Go: s.driverCalls.Go,
 		},
-		&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock},
+		controls(&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock}),
 	)
 }

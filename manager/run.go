@@ -209,7 +209,7 @@ func (m *Manager) makeBackups(ctx context.Context) error {
 // up. It waits, because a manager that joins has no cluster object yet. A trial copy leaves the real cluster's backup the newest.
 func (m *Manager) noteRefounding(ctx context.Context) error {
 	how := func() *api.Refounding { return m.member.Cluster().GetRefounding() }
-	if m.cfg.Backups != nil && m.member.Node.WaitFor(ctx, func() bool { return how() != nil && !how().Trial }) == nil {
+	if m.cfg.Backups != nil && m.member.Node.WaitForCluster(ctx, func() bool { return how() != nil && !how().Trial }) == nil {
 		m.cfg.Backups.Outdate(store.Time(how().GetAt()))
 	}
 	return nil
@@ -220,7 +220,7 @@ func (m *Manager) noteRefounding(ctx context.Context) error {
 func (m *Manager) noteRotations(ctx context.Context) error {
 	began, seen := m.cfg.clock(), time.Time{}
 	rotatedAt := func() time.Time { return store.Time(m.member.Cluster().GetRootCA().RotatedAt) }
-	for m.member.Node.WaitFor(ctx, func() bool { return rotatedAt().After(seen) }) == nil {
+	for m.member.Node.WaitForCluster(ctx, func() bool { return rotatedAt().After(seen) }) == nil {
 		seen = rotatedAt()
 		if seen.After(began) {
 			m.cfg.Logger.Warn("the root CA was rotated: engines will not trust a cluster restored from an earlier backup, " +

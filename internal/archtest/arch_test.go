@@ -44,7 +44,7 @@ func layers() [][]string {
 		{"manager/internal/viewer", "manager/internal/rights", "manager/internal/dockerview"},
 		{"manager/query"},
 		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},
-		{"manager/socket", "manager/internal/scratch", "manager/internal/clocks"},
+		{"manager/socket", "manager/internal/scratch", "manager/internal/rawio", "manager/internal/clocks"},
 		{"manager/state/raft", "manager/state/store"},
 		{"manager/state/raft/transport", "manager/state/raft/storage"},
 		{"manager/state/raft/membership"},

@@ -67,7 +67,7 @@ func options(creds credentials.TransportCredentials, maxBackoff time.Duration) [
 // StaticWindows returns the options for flow-control windows of a fixed size. Otherwise gRPC measures the connection to adapt them, which
 // costs both ends a ping for nearly every call. The window of a stream is how much it may hold for a program that has stopped reading.
 func StaticWindows() []grpc.DialOption {
-	const streamWindow, connectionWindow = 4 << 20, 16 << 20
+	const streamWindow, connectionWindow = 1 << 20, 16 << 20
 	return []grpc.DialOption{grpc.WithStaticStreamWindowSize(streamWindow), grpc.WithStaticConnWindowSize(connectionWindow)}
 }
 

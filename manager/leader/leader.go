@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
+	"golang.org/x/time/rate"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -33,6 +34,13 @@ const (
 )
 
 const maxRest = 3 * time.Second
+
+// A task that has been idle runs at once after each of the next burstRuns changes. Under a steady stream of writes, it then runs only once
+// in each runInterval, for all changes that have come together.
+const (
+	burstRuns   = 20
+	runInterval = 25 * time.Millisecond
+)
 
 // maxEvents limits the events that wait for a task. A task that falls behind does a full pass instead.
 const maxEvents = 16384
@@ -68,11 +76,24 @@ type Store interface {
 	ViewAndWatch(limit int, fn func(store.ReadTx) error, kinds ...holdfast.Kind) (*watch.Watcher, error)
 }
 
+// While returns a task for one that has nothing to do unless a condition holds. Meanwhile, only changes to the cluster make it run, so the
+// condition must depend on nothing else.
+func While(holds func() bool, t Task) Task { return conditional{t, holds} }
+
+type conditional struct {
+	Task
+	holds func() bool
+}
+
 // Run runs the tasks side by side for one term, until ctx ends.
 func Run(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) {
 	var group sync.WaitGroup
 	for _, t := range tasks {
-		r := runner{task: t, store: s, logger: logger.With("task", t.Name())}
+		r := runner{task: t, store: s, logger: logger.With("task", t.Name()), isOn: func() bool { return true }}
+		if c, ok := t.(conditional); ok {
+			r.isOn = c.holds
+		}
+		r.runs = rate.NewLimiter(rate.Every(runInterval), burstRuns)
 		r.backoff = backoff.ExponentialBackOff{InitialInterval: minBackoff, MaxInterval: maxBackoff, Multiplier: 2}
 		group.Go(func() { r.run(ctx) })
 	}
@@ -82,6 +103,8 @@ func Run(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) {
 // runner runs one task.
 type runner struct {
 	task    Task
+	isOn    func() bool
+	runs    *rate.Limiter
 	store   Store
 	logger  *slog.Logger
 	backoff backoff.ExponentialBackOff
@@ -94,7 +117,7 @@ func (r *runner) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if errors.Is(err, watch.ErrSlow) {
+		if err == nil || errors.Is(err, watch.ErrSlow) {
 			continue
 		}
 		r.failed(err)
@@ -107,9 +130,13 @@ func (r *runner) run(ctx context.Context) {
 }
 
 // follow runs the task for a full pass, and then whenever something happens. It returns when a run fails, too many
-// events are waiting, or ctx ends.
+// events are waiting, the task is turned on or off, or ctx ends.
 func (r *runner) follow(ctx context.Context) error {
-	w, err := r.store.ViewAndWatch(maxEvents, func(store.ReadTx) error { return nil }, r.task.Kinds()...)
+	kinds, wasOn := r.task.Kinds(), r.isOn()
+	if !wasOn {
+		kinds = []holdfast.Kind{holdfast.Kind_KIND_CLUSTER}
+	}
+	w, err := r.store.ViewAndWatch(maxEvents, func(store.ReadTx) error { return nil }, kinds...)
 	if err != nil {
 		return err
 	}
@@ -121,14 +148,17 @@ func (r *runner) follow(ctx context.Context) error {
 			return err
 		}
 		r.succeeded()
-		rest(ctx, time.Since(began))
+		if r.isOn() != wasOn {
+			return nil
+		}
+		rest(ctx, max(time.Since(began), r.runs.Reserve().Delay()))
 		if changes, err = wait(ctx, w, signal, again); err != nil {
 			return err
 		}
 	}
 }
 
-// rest pauses after a run for the time that it took, but not longer than maxRest. So a task that has much to do leaves the processor to
+// rest pauses after a run, at least for the time that it took, but not longer than maxRest. So a task that has much to do leaves the processor to
 // the callers, and more changes come together for its next run.
 func rest(ctx context.Context, took time.Duration) {
 	// No time passes under testing/synctest. There, timers that are due at once in several goroutines can crash Go 1.26's race detector.

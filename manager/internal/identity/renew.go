@@ -58,7 +58,7 @@ func (k *Keeper) KeepCertificate(ctx context.Context) error {
 		pause, cancel := context.WithTimeout(ctx, wait)
 		go cancelAt(pause, clockChanged, cancel)
 		failed := err != nil
-		err = k.Member.Node.WaitFor(pause, func() bool { return !failed && k.changedAt() != seen })
+		err = k.Member.Node.WaitForCluster(pause, func() bool { return !failed && k.changedAt() != seen })
 		cancel()
 		if err != nil && pause.Err() == nil {
 			return err

@@ -38,7 +38,7 @@ func (k *Keeper) Showing(ctx context.Context, key []byte) {
 // ConfirmShown tells the leader when this manager has shown a new unlock key, until ctx ends. It warns if nobody asks for the key.
 func (k *Keeper) ConfirmShown(ctx context.Context) error {
 	unshown := func() bool { return k.Member.Cluster().GetUnshownUnlockKey() != nil }
-	for k.Member.Node.WaitFor(ctx, unshown) == nil {
+	for k.Member.Node.WaitForCluster(ctx, unshown) == nil {
 		warning := time.AfterFunc(unshownPatience, func() {
 			k.self.Logger.Warn("the new unlock key does not take effect until it has been retrieved; run: ctl cluster unlock-key")
 		})

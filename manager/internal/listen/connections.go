@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"holdfast/ca"
+	"holdfast/manager/internal/rawio"
 )
 
 // How long a connection stays open after its calls are refused, so that those under way get their answer. Managers and manager engines
@@ -46,7 +47,7 @@ func (t *trackedConn) Close() error {
 
 // CloseWrite ends the sending direction of a TCP connection.
 func (t *trackedConn) CloseWrite() error {
-	if tcp, ok := t.Conn.(*net.TCPConn); ok {
+	if tcp, ok := t.Conn.(interface{ CloseWrite() error }); ok {
 		return tcp.CloseWrite()
 	}
 	return errors.ErrUnsupported
@@ -67,7 +68,7 @@ func (t tracking) Clone() credentials.TransportCredentials { return t }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (t tracking) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn := &trackedConn{Conn: raw, all: t.all}
+	conn := &trackedConn{Conn: rawio.Wrap(raw), all: t.all}
 	secured, info, err := t.TransportCredentials.ServerHandshake(conn)
 	if tls, _ := info.(credentials.TLSInfo); err == nil && len(tls.State.VerifiedChains) > 0 {
 		chain := tls.State.VerifiedChains[0]

@@ -66,7 +66,7 @@ func (m *Member) Evict(ctx context.Context, sweep func(func(ca.Identity, ca.Proo
 			m.Logger.Info("closed connections whose certificates are no longer accepted", "count", len(reasons), "first", reasons[0])
 		}
 		pause, cancel := context.WithTimeout(ctx, cmp.Or(again, evictInterval))
-		err := m.Node.WaitFor(pause, func() bool { return version() != seen })
+		err := m.Node.WaitForCluster(pause, func() bool { return version() != seen })
 		stopped := ctx.Err() != nil || err != nil && pause.Err() == nil
 		cancel()
 		if stopped {

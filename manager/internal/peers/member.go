@@ -25,6 +25,7 @@ import (
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clocks"
 	"holdfast/manager/internal/handedback"
+	"holdfast/manager/internal/rawio"
 	"holdfast/manager/metrics"
 	"holdfast/manager/proxy"
 	"holdfast/manager/state"
@@ -64,7 +65,7 @@ func (s *Self) Hello(ctx context.Context, addr string) (*holdfast.HelloResponse,
 }
 
 func (s *Self) dial(addr string) (*grpc.ClientConn, error) {
-	return connection.New(addr, s.Keys.Client(), time.Second)
+	return connection.New(addr, rawio.Client(s.Keys.Client()), time.Second, connection.StaticWindows()...)
 }
 
 // Member is a manager with its raft node and its store.
@@ -104,6 +105,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 	if m.Node, err = raft.Open(raft.Config{
 		Dir: dir, Logger: m.Logger, Build: build, Settings: m.settings,
 		CheckEntry: store.CheckEntry, CheckSnapshot: store.CheckSnapshot, Saving: counts.Saving,
+		ClusterVersion: func() uint64 { return m.Store.LastChanged(holdfast.Kind_KIND_CLUSTER, holdfast.Kind_KIND_NODE) },
 	}); err != nil {
 		return nil, errors.Join(err, m.Close())
 	}

@@ -78,6 +78,9 @@ type Config struct {
 	CheckSnapshot func(record []byte) error
 	// Saving is called before a snapshot is written, and the function that it returns once that has succeeded. It may be nil.
 	Saving func() (saved func())
+	// ClusterVersion returns a number that changes whenever an object changes that describes the cluster itself: see WaitForCluster. If it
+	// is nil, all objects count.
+	ClusterVersion func() uint64
 
 	Tick          time.Duration
 	ElectionTicks int

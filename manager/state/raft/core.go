@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -14,7 +15,7 @@ import (
 // Limits and intervals of the core.
 const (
 	heartbeatTicks      = 1
-	maxProposed         = 4        // entries proposed but not committed
+	maxProposed         = 4        // entries proposed but not committed, at most
 	maxPendingReads     = 4        // read indexes requested but not answered
 	maxEarlyReads       = 64       // read index requests from peers that a new leader holds until it is ready
 	maxMessageBytes     = 1 << 20  // of entries in one append message
@@ -28,7 +29,7 @@ const (
 // core is the deterministic part of a member: the raw raft node, and state that only the loop uses. Call its
 // methods to report events, then call ready until it returns no more effects.
 //
-// Besides events, it depends only on the machine and on peerProcess.
+// Besides events, it depends only on the machine, on peerProcess and on now.
 type core struct {
 	id            uint64
 	electionTicks int
@@ -36,6 +37,7 @@ type core struct {
 	log           *logView
 	machine       state.Machine
 	peerProcess   func(raftID uint64) uint64
+	now           func() time.Duration
 
 	clock   int             // ticks so far
 	refused map[uint64]bool // peers whose port has refused a connection since they were last heard from; never iterated
@@ -45,7 +47,7 @@ type core struct {
 	leader        uint64 // raft ID of the leader, or 0
 	leading       bool
 	ledTerm       uint64           // term in which this member leads, while leading is set
-	proposed      int              // entries of this leader that are not committed yet
+	window        window           // has the entries of this leader that are not committed yet
 	applied       uint64           // last applied index
 	stableCommit  uint64           // all entries up to this index are committed and on disk
 	appliedTerm   uint64           // term of the entry at applied
@@ -80,7 +82,9 @@ type coreConfig struct {
 	process uint64
 	// peerProcess identifies the current process of a peer, or returns 0 if it is not known.
 	peerProcess func(raftID uint64) uint64
-	logger      etcdraft.Logger
+	// now returns the time since some moment. It decides only how many entries are in flight.
+	now    func() time.Duration
+	logger etcdraft.Logger
 }
 
 // effects is what the loop must do after an event, in the order of the fields. The appends of successive
@@ -133,7 +137,7 @@ func newCore(cfg coreConfig) (*core, error) {
 	}
 	c := &core{
 		id: cfg.id, electionTicks: cfg.electionTicks, raw: raw, log: view, machine: cfg.machine,
-		peerProcess: cfg.peerProcess, heard: map[uint64]int{}, refused: map[uint64]bool{},
+		peerProcess: cfg.peerProcess, now: cfg.now, heard: map[uint64]int{}, refused: map[uint64]bool{},
 		applied: cfg.applied, appliedTerm: cfg.appliedTerm, reads: reads{process: cfg.process},
 	}
 	st := raw.BasicStatus()
@@ -250,7 +254,7 @@ func (c *core) updateLeadership() {
 	leads := st.RaftState == etcdraft.StateLeader
 	if c.leading && (!leads || c.ledTerm != c.term) {
 		c.machine.Lost(c.ledTerm)
-		c.leading, c.learnerChecks, c.proposed, c.earlyReads, c.failedSends = false, nil, 0, nil, nil
+		c.leading, c.learnerChecks, c.window, c.earlyReads, c.failedSends = false, nil, window{}, nil, nil
 		c.endChange(errChangeLost())
 		c.endTransfers(nil)
 	}

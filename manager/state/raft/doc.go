@@ -30,7 +30,7 @@
 //   - The reader reads old entries for followers that lag.
 //   - The scrubber reads the files back at a low rate. If one is damaged or missing, a new snapshot replaces it.
 //
-// core turns events into effects. It starts no goroutine, reads no clock, and never waits for the disk or the network.
+// core turns events into effects. It starts no goroutine, has no clock of its own, and never waits for the disk or the network.
 // It does call the store and the logger. Steps drives a whole node in the same way, step by step, for a simulator with its
 // own clock, network and disk.
 //

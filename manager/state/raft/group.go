@@ -37,6 +37,7 @@ func (n *Node) watchGroup() {
 	changed := elected || g.membersChanged || !slices.Equal(peers, g.peers)
 	g.clock, g.leader, g.term, g.membersChanged, g.peers = c.clock, c.leader, c.term, false, peers
 	if changed {
+		c.window.forget()
 		g.watchers.notify()
 	}
 }

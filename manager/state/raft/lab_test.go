@@ -344,9 +344,9 @@ func (l *lab) check() {
 			continue
 		}
 		c := m.node.core
-		if c.proposed < 0 || c.proposed > maxProposed || c.pendingAppends < 0 || c.pendingApplies < 0 || len(c.reads.asked) > maxPendingReads {
+		if len(c.window.inFlight) > maxProposed || c.pendingAppends < 0 || c.pendingApplies < 0 || len(c.reads.asked) > maxPendingReads {
 			l.t.Fatalf("member %d: %d entries in raft, %d appends, %d applies, %d reads asked",
-				m.id, c.proposed, c.pendingAppends, c.pendingApplies, len(c.reads.asked))
+				m.id, len(c.window.inFlight), c.pendingAppends, c.pendingApplies, len(c.reads.asked))
 		}
 	}
 }

@@ -15,7 +15,7 @@ func (c *core) propose() {
 	if c.transferring || c.diskStalled() { // raft would drop the entries, or they would be lost with the leadership
 		return
 	}
-	for c.leading && c.proposed < maxProposed {
+	for c.leading && c.window.hasRoom() {
 		data := c.machine.Next(c.term)
 		if data == nil {
 			return
@@ -24,15 +24,15 @@ func (c *core) propose() {
 			c.machine.Refused(c.term)
 			return
 		}
-		c.proposed++
+		c.window.proposed(c.now(), len(data))
 	}
 }
 
-// countCommitted subtracts this leader's committed entries from c.proposed.
+// countCommitted takes this leader's committed entries out of the window.
 func (c *core) countCommitted(entries []*pb.Entry) {
 	for _, e := range entries {
 		if c.leading && e.GetTerm() == c.term && e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 {
-			c.proposed = max(c.proposed-1, 0)
+			c.window.committed(c.now())
 		}
 	}
 }

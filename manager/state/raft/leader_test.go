@@ -182,8 +182,8 @@ func TestRefusedProposal(t *testing.T) {
 	lead.node.core.raw.TransferLeader(2) // without core's knowledge
 	lead.ledger.propose("x")
 	lead.node.core.propose()
-	if lead.ledger.refused != 1 || lead.node.core.proposed != 0 {
-		t.Errorf("refused %d, in raft %d", lead.ledger.refused, lead.node.core.proposed)
+	if lead.ledger.refused != 1 || len(lead.node.core.window.inFlight) != 0 {
+		t.Errorf("refused %d, in raft %d", lead.ledger.refused, len(lead.node.core.window.inFlight))
 	}
 }
 
@@ -197,8 +197,8 @@ func TestEntriesOfALostTermAreNotCounted(t *testing.T) {
 		lead.ledger.propose(fmt.Sprint("lost", i))
 	}
 	lead.work()
-	if lead.node.core.proposed != maxProposed {
-		t.Fatalf("%d in raft", lead.node.core.proposed)
+	if len(lead.node.core.window.inFlight) != maxProposed {
+		t.Fatalf("%d in raft", len(lead.node.core.window.inFlight))
 	}
 	l.tick(3 * DefaultElectionTicks)
 	// The timeouts are random, so the others may still be splitting their votes. Without a leader among them, the entries would not be lost.

@@ -105,7 +105,8 @@ func (n *network) start(t testing.TB, disk *memfs.FS, ident storage.Identity) *m
 	var err error
 	m.node, err = raft.Open(raft.Config{
 		Dir: on(disk), Logger: testLogger(),
-		Settings: func() raft.Settings { return raft.Settings{SnapshotInterval: 50, KeepEntries: 5} },
+		Settings:       func() raft.Settings { return raft.Settings{SnapshotInterval: 50, KeepEntries: 5} },
+		ClusterVersion: func() uint64 { return m.store.LastChanged(holdfast.Kind_KIND_NODE) },
 		Build: func(node *raft.Node, got storage.Identity) (state.Machine, raft.Transport, error) {
 			if got != ident {
 				t.Errorf("log is of %v, want %v", got, ident)

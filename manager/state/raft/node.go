@@ -54,6 +54,7 @@ type Node struct {
 	noLeader   atomic.Pointer[error] // why there is no leader; valid while leader is 0
 	applied    atomic.Uint64         // last applied index that raft knows of
 	watchers   watchers
+	cluster    cluster
 	group      group
 
 	leaderCalls leaderCalls
@@ -152,7 +153,7 @@ func (n *Node) turn() error {
 		wasReplayed := n.Replayed()
 		n.applied.Store(n.core.applied)
 		if !wasReplayed && n.Replayed() {
-			n.watchers.notify() // the applier has woken them before this, and on a quiet cluster nothing else would
+			n.notifyAll() // the applier has woken them before this, and on a quiet cluster nothing else would
 		}
 		n.setPeers()
 	}
@@ -185,7 +186,7 @@ func (n *Node) turn() error {
 	changed := n.leader.Swap(n.core.leader) != n.core.leader
 	n.leaderCalls.cancelExpired(n.core.clock, changed)
 	if changed {
-		n.watchers.notify()
+		n.notifyAll()
 	}
 	n.watchGroup()
 	return nil
@@ -194,8 +195,8 @@ func (n *Node) turn() error {
 // setPeers passes the applied membership to the transport if it has changed.
 func (n *Node) setPeers() {
 	at := n.machine.Applied()
-	if len(at.Peers) == len(n.peers) && (len(n.peers) == 0 || &at.Peers[0] == &n.peers[0]) {
-		return // the same list: a membership is never changed in place
+	if samePeers(at.Peers, n.peers) {
+		return
 	}
 	n.peers, n.group.membersChanged = at.Peers, true
 	n.transport.SetPeers(at.Peers)
@@ -220,7 +221,7 @@ func (n *Node) install(ctx context.Context, marker storage.Marker) error {
 // afterApply is called by the applier after each task.
 func (n *Node) afterApply(w applyTask) {
 	n.takeSnapshot(w)
-	n.watchers.notify()
+	n.notifyApplied(w)
 }
 
 // markStopped tells the store and all watchers that this node has stopped. Pending calls return because
@@ -229,7 +230,7 @@ func (n *Node) markStopped() {
 	n.machine.Stop()
 	n.leading.Store(false)
 	n.leader.Store(0)
-	n.watchers.notify()
+	n.notifyAll()
 	n.group.watchers.notify()
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -100,11 +101,12 @@ func (n *Node) load(st *storage.State) error {
 	}
 	n.snapshots.last, n.snapshots.queue = st.Snapshot.Index, newWorkQueue[state.Image]()
 	n.applied.Store(st.Snapshot.Index)
+	opened := time.Now()
 	n.core, err = newCore(coreConfig{
 		id: n.identity.RaftID, electionTicks: n.cfg.ElectionTicks, storage: n.memory,
 		applied: st.Snapshot.Index, appliedTerm: st.Snapshot.Term, machine: n.machine,
 		process: binary.BigEndian.Uint64(randomID()), peerProcess: n.transport.Process,
-		logger: raftLogger{n.cfg.Logger},
+		now: func() time.Duration { return time.Since(opened) }, logger: raftLogger{n.cfg.Logger},
 	})
 	return err
 }

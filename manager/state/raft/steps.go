@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"time"
 
 	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -28,6 +29,11 @@ func (n *Node) Steps() *Steps {
 			n.afterApply(w)
 		}
 		return n.applier.do(applyTask{install: &installTask{marker: marker, done: make(chan error, 1)}})
+	}
+	var readings time.Duration // they stand for the time between two ticks
+	n.core.now = func() time.Duration {
+		readings++
+		return time.Duration(n.core.clock)*n.cfg.Tick + readings*time.Millisecond
 	}
 	n.setPeers()
 	return &Steps{n}

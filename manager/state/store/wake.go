@@ -243,6 +243,16 @@ func (s *sleepers) wake(w *Waker, after uint64) {
 	w.c <- struct{}{} // does not block: only a sleeping waker gets a value, and only one
 }
 
+// LastChanged returns the last revision that changed an object of some kinds, or a later revision if that one is unknown.
+func (s *MemoryStore) LastChanged(kinds ...holdfast.Kind) (revision uint64) {
+	s.events.mu.Lock()
+	defer s.events.mu.Unlock()
+	for _, k := range kinds {
+		revision = max(revision, s.events.sleepers.changed[k])
+	}
+	return revision
+}
+
 // Entry is one revision of the log. It is cheaper than Revision, for readers of many revisions.
 type Entry struct{ e *logEntry }
 
