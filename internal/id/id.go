@@ -55,11 +55,16 @@ func NewName(noun string) string {
 func digitsOf(number [randomBytes]byte) (text [Length]byte) {
 	const digits = "0123456789abcdefghijklmnopqrstuvwxyz"
 	high, low := binary.BigEndian.Uint64(number[:8]), binary.BigEndian.Uint64(number[8:])
-	for i := Length - 1; i >= 0; i-- {
-		var digit uint64
-		low, digit = bits.Div64(high%base, low, base)
-		high, text[i] = high/base, digits[digit]
+	const partLength, partBase = 12, 4738381338321616896 // 36¹² fits into 64 bits, so there are only two slow divisions
+	for end := Length; end > 1; end -= partLength {
+		var part uint64
+		low, part = bits.Div64(high%partBase, low, partBase)
+		high /= partBase
+		for i := end - 1; i >= end-partLength; i-- {
+			part, text[i] = part/base, digits[part%base]
+		}
 	}
+	text[0] = digits[low]
 	return text
 }
 

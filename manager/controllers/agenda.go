@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -142,20 +143,26 @@ func concernedBy(tx store.ReadTx, c leader.Changes) concerned {
 		}
 	}
 	for name := range found.names {
-		dependents := find(tx, store.Services, store.ByDependency(name))
-		namesakes := find(tx, store.Services, store.ByName(name)) // such a service may wait for the tasks of a removed one
-		for _, s := range append(dependents, namesakes...) {
-			found.ofTasks[s.ID] = true
-		}
+		found.addServices(tx, store.ByDependency(name))
+		found.addServices(tx, store.ByName(name)) // such a service may wait for the tasks of a removed one
 	}
 	for id, stack := range found.stacks {
 		if store.Services.Version(tx, id) == 0 { // see view.formerUsers
-			for _, s := range find(tx, store.Services, store.ByStack(stack)) {
-				found.ofTasks[s.ID] = true
-			}
+			found.addServices(tx, store.ByStack(stack))
 		}
 	}
 	return found
+}
+
+// addServices adds the services that have a value in an index, without decoding them.
+func (c *concerned) addServices(tx store.ReadTx, by store.By) {
+	ids, err := store.Services.Versions(tx, by)
+	if err != nil { // impossible: services have these indexes
+		panic(fmt.Sprintf("controllers: %v", err))
+	}
+	for id := range ids {
+		c.ofTasks[id] = true
+	}
 }
 
 func (c *concerned) addTask(t *api.Task) {

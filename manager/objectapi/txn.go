@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -104,12 +105,14 @@ func checkTxn(who *rights.Rights, r *holdfast.TxnRequest) error {
 		}
 	}
 	for i, o := range r.Operations {
-		if err := checkOperation(who, fmt.Sprintf("operations[%d]", i), o); err != nil {
+		if err := checkOperation(who, operationPath(i), o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func operationPath(i int) string { return "operations[" + strconv.Itoa(i) + "]" }
 
 func checkOperation(who *rights.Rights, path string, o *holdfast.Operation) error {
 	switch o.GetOp().(type) {
@@ -147,7 +150,7 @@ func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, r
 		if err != nil {
 			return nil, err
 		}
-		path := fmt.Sprintf("operations[%d]", i)
+		path := operationPath(i)
 		if err := s.checkScope(tx, who, operation, restored[i].version); err != nil {
 			return nil, errkind.Within(err, path)
 		}

@@ -129,8 +129,23 @@ func (r *Receiver) Unknown(handle grpc.StreamHandler) grpc.StreamHandler {
 
 func (r *Receiver) unary(handle grpc.MethodHandler) grpc.MethodHandler {
 	return func(srv any, ctx context.Context, own func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+		growStack(false)
 		return handle(srv, ctx, r.newCall(ctx, true, own).receive, intercept)
 	}
+}
+
+// growStack makes room on the stack for a write, while that is cheap. Each garbage collection shrinks the stacks of the goroutines that wait
+// for calls. Otherwise they would grow again in the depth of the call, where there are many frames to move, and more than once.
+//
+//go:noinline
+func growStack(use bool) (last byte) {
+	if use { // never: only the size of the frame matters
+		var frame [12 << 10]byte
+		for _, b := range &frame {
+			last = b
+		}
+	}
+	return last
 }
 
 func (r *Receiver) stream(handle grpc.StreamHandler, many bool) grpc.StreamHandler {

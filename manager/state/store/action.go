@@ -48,7 +48,7 @@ func (b *batch) apply(c *StoreAction, revision uint64) (done change, err error) 
 	if !remove {
 		done.now = record{id: c.ID, data: c.Object, version: revision}
 	}
-	b.objects[objectKey{t.Kind(), c.ID}] = done.now
+	b.set(objectKey{t.Kind(), c.ID}, done.now)
 	for _, value := range c.Removed {
 		b.edit(t, indexKey(value, c.ID), false)
 	}

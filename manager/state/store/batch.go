@@ -16,6 +16,7 @@ type batch struct {
 	read    *memdb.Txn           // reads db
 	pages   map[*AnyTable]*page  // the last page that was read
 	objects map[objectKey]record // the newest version of each changed object
+	order   []objectKey          // of objects, as they came: IDs mostly rise, so that commit has little to sort
 	keys    indexes              // never changed
 	edits   [][]keyset.Edit      // of the keys, in the order of tables
 
@@ -27,7 +28,7 @@ type batch struct {
 func newBatch(r *root, changes int) batch {
 	return batch{
 		db: r.db, read: r.reader(), pages: map[*AnyTable]*page{}, objects: make(map[objectKey]record, changes),
-		keys: r.keys, edits: make([][]keyset.Edit, len(r.keys)), usage: r.usage,
+		order: make([]objectKey, 0, changes), keys: r.keys, edits: make([][]keyset.Edit, len(r.keys)), usage: r.usage,
 	}
 }
 
@@ -41,11 +42,24 @@ func (b *batch) get(t *AnyTable, id string) record {
 	return p.get(id)
 }
 
+// set makes r the newest version of an object.
+func (b *batch) set(key objectKey, r record) {
+	before := len(b.objects)
+	b.objects[key] = r
+	if isFirst := len(b.objects) > before; isFirst {
+		b.order = append(b.order, key)
+	}
+}
+
 // exists reports whether there is an object now.
 func (b *batch) exists(kind holdfast.Kind, id string) bool { return b.get(tableOf(kind), id).exists() }
 
 // edit adds or removes a key.
 func (b *batch) edit(t *AnyTable, key string, add bool) {
+	if b.edits[t.position] == nil {
+		const keysPerObject = 3 // as most have
+		b.edits[t.position] = make([]keyset.Edit, 0, keysPerObject*cap(b.order))
+	}
 	b.edits[t.position] = append(b.edits[t.position], keyset.Edit{Key: key, Remove: !add})
 }
 
@@ -75,9 +89,12 @@ func (b *batch) commit() (*memdb.MemDB, error) {
 		return b.db, nil
 	}
 	changed := map[*AnyTable][]record{}
-	for key, r := range b.objects {
+	for i, key := range b.order {
+		r, t := b.objects[key], tableOf(key.kind)
 		r.id = key.id // also of a removed object
-		t := tableOf(key.kind)
+		if changed[t] == nil {
+			changed[t] = make([]record, 0, len(b.order)-i)
+		}
 		changed[t] = append(changed[t], r)
 	}
 	next := b.db.Snapshot()

@@ -100,6 +100,9 @@ func (p *packer) compress() []byte {
 
 // compressObjects is like compress, for the objects. It returns nil if they are not worth compressing.
 func (p *packer) compressObjects() []byte {
+	if p.oldBytes == 0 { // the objects are all new, so the state has them anyway
+		return nil
+	}
 	p.plain = p.plain[:0]
 	for _, o := range p.objects {
 		if len(p.plain)+len(o) > maxCompressed {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"fmt"
 	"iter"
 	"strings"
@@ -67,10 +68,25 @@ const checkpointInterval = 64
 func (s *MemoryStore) Checkpoint() (revision uint64, hash []byte) {
 	r := s.root.Load()
 	revision = r.revision - r.revision%checkpointInterval
-	if e := r.log.entry(revision); e != nil {
-		return revision, e.hash
+	if revision <= r.log.floor {
+		return revision, nil
 	}
-	return revision, nil
+	// Each message to another member has the checkpoint. After large transactions it is in a block, which would be unpacked each time.
+	if last := s.checkpoint.Load(); last != nil && last.revision == revision {
+		return revision, last.hash
+	}
+	e := r.log.entry(revision)
+	if e == nil {
+		return revision, nil
+	}
+	s.checkpoint.Store(&checkpoint{revision, bytes.Clone(e.hash)})
+	return revision, e.hash
+}
+
+// checkpoint is a result of Checkpoint.
+type checkpoint struct {
+	revision uint64
+	hash     []byte
 }
 
 // ChangedSince returns the IDs of the objects that were created, changed or removed after a committed revision. In a transaction, these

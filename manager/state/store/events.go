@@ -74,6 +74,7 @@ func (s *MemoryStore) reset(next *root) {
 	defer s.events.mu.Unlock()
 	s.events.sleepers.replaced(s.root.Load().revision, next)
 	s.root.Store(next)
+	s.checkpoint.Store(nil)
 	s.events.growth.check(&next.log)
 	s.send(state.EventReset{Revision: next.revision})
 }

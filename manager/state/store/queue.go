@@ -152,7 +152,8 @@ func (q *queue) decode(encoded [][]byte) ([]*holdfast.Transaction, error) {
 		if all[i] != nil {
 			continue
 		}
-		all[i] = &holdfast.Transaction{}
+		const usualChange = 512 // bytes
+		all[i] = &holdfast.Transaction{Changes: make([]holdfast.ObjectChange, 0, min(len(data)/usualChange, MaxOperations))}
 		if err := all[i].Unmarshal(data); err != nil {
 			return nil, fmt.Errorf("decode transaction: %w", err)
 		}

@@ -100,6 +100,8 @@ type MemoryStore struct {
 	// distrusted is the revision of the last transaction that this leader has begun with a time that may be wrong.
 	distrusted atomic.Uint64
 
+	checkpoint atomic.Pointer[checkpoint] // the last one that was asked for
+
 	packer packer // used by Apply and Restore
 
 	events publisher

@@ -264,7 +264,26 @@ func (t *AnyTable) find(tx ReadTx, by By) iter.Seq[state.Object] {
 // no selector does that.
 func (t *AnyTable) scan(tx ReadTx, x *field, value string, prefix bool) iter.Seq[state.Object] {
 	v := tx.view()
+	if at := slices.Index(t.kept, x); at >= 0 && !prefix && t.nobodyHas(v, at, value) {
+		return func(func(state.Object) bool) {}
+	}
 	return t.merge(v, t.search(v, x, value, prefix), x, value, prefix, "")
+}
+
+// nobodyHas reports whether it is cheap to see that no object has a value in an index. Many searches of the rules find nothing, and would
+// spend most of their time preparing to merge results.
+func (t *AnyTable) nobodyHas(v view, at int, value string) bool {
+	begin := indexValue(at, value)
+	switch over := v.over.(type) {
+	case nil:
+	case aheadView:
+		if len(over.byValue[tableValue{t, begin}]) > 0 {
+			return false
+		}
+	default:
+		return false
+	}
+	return !v.root.keys[t.position].HasPrefix(begin + "\x00")
 }
 
 // search yields the records with a value in an index or, with prefix, those with a value that begins with it.

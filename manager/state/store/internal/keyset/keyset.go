@@ -56,6 +56,14 @@ func (s Set) From(first string) iter.Seq[[]byte] {
 	}
 }
 
+// HasPrefix reports whether any key begins with a prefix.
+func (s Set) HasPrefix(prefix string) bool {
+	for key := range s.From(prefix) {
+		return len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix
+	}
+	return false
+}
+
 // Count returns the number of keys that are at or above first, and below end. It unpacks only the leaves at the two ends of that range.
 func (s Set) Count(first, end string) (n int) {
 	var c cursor
