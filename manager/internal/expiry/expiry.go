@@ -36,6 +36,13 @@ import (
 // Message is the reason that the history shows for the removal of an expired resource.
 const Message = "the time to live has expired"
 
+// Other writes wait for a transaction that removes resources, so it removes only a few. If the removals fall behind by more than
+// maxLateness, they use full transactions, which get more done.
+const (
+	fewRemovals = 32
+	maxLateness = time.Second
+)
+
 // Store is the part of the store that a Server uses.
 type Store interface {
 	Root() store.ReadTx
@@ -171,7 +178,11 @@ func (s *Server) handleDue(tx *store.Tx) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.deadlines.enter(tx.Term(), tx)
-	for count, bytes := 0, 0; hasRoom(count, bytes); count++ {
+	most := fewRemovals
+	if wait, _ := s.deadlines.next(); wait < -maxLateness {
+		most = store.MaxOperations
+	}
+	for count, removed, bytes := 0, 0, 0; hasRoom(count, bytes) && removed < most; count++ {
 		d, ok := s.deadlines.takeDue()
 		if !ok {
 			break
@@ -186,6 +197,7 @@ func (s *Server) handleDue(tx *store.Tx) error {
 			tx.SetTimeLeft(r, left)
 			s.deadlines.schedule(d)
 		default:
+			removed++
 			if _, err := store.Resources.Delete(tx, d.id); err != nil {
 				return err
 			}

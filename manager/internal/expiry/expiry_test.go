@@ -179,13 +179,47 @@ func TestRemovalThatWasLostIsRepeated(t *testing.T) {
 
 func TestManyExpireAtOnce(t *testing.T) {
 	run(t, func(f *fixture) {
-		for i := range 2 * store.MaxOperations {
-			f.create(fmt.Sprint("other", i))
-		}
+		f.createMany(2)
+		before := f.Store.Root().Revision()
 		if got, left := f.lifetime(), store.Resources.Count(f.Store.Root(), ""); got != ttl || left != 0 {
 			f.t.Errorf("%d are left after %v", left, got)
 		}
+		if transactions := f.Store.Root().Revision() - before; transactions < 2*store.MaxOperations/32 {
+			f.t.Errorf("they were removed in %d transactions, for which other writes wait long", transactions)
+		}
 	})
+}
+
+// With slow commits, small transactions would fall further and further behind.
+func TestLateRemovalsUseFullTransactions(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.createMany(2)
+		time.Sleep(ttl - time.Millisecond)
+		synctest.Wait()
+		f.Auto(false)
+		for range 5 {
+			time.Sleep(time.Second)
+			synctest.Wait()
+			f.Commit()
+		}
+		if left := store.Resources.Count(f.Store.Root(), ""); left != 0 {
+			f.t.Errorf("%d are left after five commits", left)
+		}
+	})
+}
+
+// createMany creates full transactions of resources.
+func (f *fixture) createMany(transactions int) {
+	for range transactions {
+		f.write(func(tx *store.Tx) error {
+			for range store.MaxOperations {
+				if _, err := store.Resources.Create(tx, &api.Resource{TTL: types.DurationProto(ttl)}); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
 }
 
 func TestRemovalsAreBoundedInBytes(t *testing.T) {
