@@ -105,7 +105,7 @@ type Client struct {
 	cluster     atomic.Pointer[string] // ID of the cluster, from the first reply
 	asked       atomic.Bool            // a manager was asked for its revision
 	closed      atomic.Bool
-	// unconfirmed has the fields that are newer than the cluster's format was when the client last asked for it.
+	// unconfirmed has the fields that are newer than the cluster's format was when the client last learned it.
 	unconfirmed atomic.Pointer[clusterformat.Fields]
 }
 
@@ -196,13 +196,18 @@ func (c *Client) Support() holdfast.SupportClient { return holdfast.NewSupportCl
 // Revision returns the newest revision in any reply so far, or 0.
 func (c *Client) Revision() uint64 { return c.seen.Load() }
 
-// readTrailer keeps the newest revision and the cluster ID from the trailer of a reply. It
+// readTrailer keeps the newest revision, the format and the cluster ID from the trailer of a reply. It
 // fails if an earlier reply came from another cluster.
 func (c *Client) readTrailer(trailer metadata.MD) error {
 	for _, v := range trailer.Get(wire.Revision) {
 		if incarnation, revision, err := wire.ParseRevision(v); err == nil { // a newer manager may use another format
 			raise(&c.incarnation, incarnation)
 			c.sawRevision(revision)
+		}
+	}
+	for _, v := range trailer.Get(wire.ClusterFormat) { // it saves the search of each write for fields that the format may lack
+		if format, err := strconv.ParseUint(v, 10, 32); err == nil && c.cluster.Load() == nil {
+			c.unconfirmed.Store(new(clusterformat.NewerThan(uint32(format))))
 		}
 	}
 	for _, id := range trailer.Get(wire.Cluster) {

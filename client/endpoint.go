@@ -52,13 +52,13 @@ func newEndpoint(name string, certificate *certificate, dial func(context.Contex
 		return nil, errkind.Field("certificate", "is required to connect to %s", name).
 			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
 	}
-	conn, err := connection.New("passthrough:///"+name, creds, maxDialBackoff,
+	conn, err := connection.New("passthrough:///"+name, creds, maxDialBackoff, append(connection.StaticWindows(),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, name) }),
 		grpc.WithResolvers(certificate.resolverFor(name)),
 		grpc.WithAuthority(authority),
 		grpc.WithDisableRetry(), // the client retries itself, with a request ID
 		grpc.WithStatsHandler(sentTracker{}),
-	)
+	)...)
 	if err != nil {
 		return nil, errkind.Field("endpoints", "%q: %v", name, err)
 	}

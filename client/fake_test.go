@@ -50,6 +50,7 @@ type manager struct {
 	silent   bool // accepts connections but never answers
 	starting bool // answers every call with errkind.NoLeader
 	cluster  string
+	format   string // of the cluster; "" as in a release that does not send it
 }
 
 // received is a call that a manager received.
@@ -142,7 +143,7 @@ func (f *fake) answer(ctx context.Context, m *manager, method string, req any) (
 		return nil, errkind.Status(errkind.New(errkind.NoLeader, "this manager is starting")).Err()
 	}
 	if err := grpc.SetTrailer(ctx, metadata.Pairs(
-		wire.Revision, wire.FormatRevision(1, 42), wire.Cluster, m.cluster)); err != nil {
+		wire.Revision, wire.FormatRevision(1, 42), wire.Cluster, m.cluster, wire.ClusterFormat, m.format)); err != nil {
 		return nil, err
 	}
 	if c.method == "Check" {

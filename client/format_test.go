@@ -111,3 +111,19 @@ func TestFormatIsReadOnlyWhileItIsTooLow(t *testing.T) {
 		t.Errorf("the reads are %+v, want two of the present", reads)
 	}
 }
+
+func TestFirstReplyHasTheFormat(t *testing.T) {
+	canary := &api.UpdateServiceRequest{Spec: &api.ServiceSpec{Update: &api.UpdateConfig{Canary: 1}}}
+	for announced, wantQuestions := range map[string]int{"": 1, "2": 1, "3": 0, "99": 0} {
+		f, cl := oldLeader(t, new(uint32(3)))
+		f.managers["a"].format = announced
+		for _, request := range []*api.UpdateServiceRequest{{}, canary} {
+			if _, err := cl.Control().UpdateService(t.Context(), request); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := len(f.received("List")); got != wantQuestions {
+			t.Errorf("after a reply with the format %q, the client has asked %d times, want %d", announced, got, wantQuestions)
+		}
+	}
+}

@@ -17,6 +17,8 @@ import (
 const (
 	// few is the number of writes up to which each is sent at once, in a call of its own.
 	few = 4
+	// many is the number of waiting writes that are worth a call while others are still on their way.
+	many = 32
 	// maxTogetherBytes limits the writes that are sent together. A large write is sent alone.
 	maxTogetherBytes = 1 << 20
 	largeWrite       = 64 << 10
@@ -136,12 +138,14 @@ func (g *gatherer) fly(f *flight) {
 	}
 }
 
-// next ends the flight of some writes. It returns the next flight if others wait and few are on their way, or else nil.
+// next ends the flight of some writes. It returns the next flight if it is time for one, or else nil.
 func (g *gatherer) next(landed int) *flight {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.flying -= landed
-	if len(g.waiting) == 0 || g.flying >= few {
+	// With only one large flight at a time, the managers would be idle while the client handles its replies, and the other way round.
+	isWorthAnother := len(g.waiting) >= max(many, g.flying)
+	if len(g.waiting) == 0 || g.flying >= few && !isWorthAnother {
 		return nil
 	}
 	n, bytes := 0, 0

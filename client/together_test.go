@@ -206,3 +206,25 @@ func TestGivingUpTogether(t *testing.T) {
 		}
 	})
 }
+
+func TestManyWritesDoNotWaitForThoseOnTheirWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, []string{"a"}, func(*manager, received) (any, error) {
+			time.Sleep(time.Minute)
+			return nil, errkind.New(errkind.Exists, "is there")
+		})
+		cl := f.client(t, client.Options{Endpoints: []string{"unix:///a"}})
+		for range 200 {
+			go cl.Control().CreateService(t.Context(), &api.CreateServiceRequest{}) //nolint:errcheck // only the calls matter
+			synctest.Wait()
+		}
+		var sizes []int
+		for _, call := range f.received("Send") {
+			sizes = append(sizes, len(call.request.(*holdfast.SendRequest).Writes))
+		}
+		if want := []int{32, 36, 72}; !slices.Equal(sizes, want) {
+			t.Errorf("calls with %v writes are on their way, want %v", sizes, want)
+		}
+		time.Sleep(time.Hour)
+	})
+}

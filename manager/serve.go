@@ -43,6 +43,7 @@ import (
 	"holdfast/manager/receive"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state/raft/transport"
+	"holdfast/manager/state/store"
 	"holdfast/manager/support"
 	"holdfast/manager/watchapi"
 	"holdfast/manager/writeapi"
@@ -89,7 +90,8 @@ func (m *Manager) serve(s *services) (err error) {
 		Outdated: member.CheckProof, EngineRole: member.EngineRole, Removed: member.IsRemoved, WithLeader: member.Node.WithLeader,
 		HasLeader: func() bool { return member.HasLeader() && s.guard.Clear() },
 		Position:  member.Store.Position, CheckChanges: rights.Checker{Differ: fielddiff.New(s.files)}.Changes,
-		Audit: m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
+		Format: func() uint32 { return store.FormatOf(member.Store.Root()) },
+		Audit:  m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
 	s.expiry = expiry.New(member.Store)
@@ -110,12 +112,14 @@ func (m *Manager) serve(s *services) (err error) {
 		l.TooLarge, l.NoMemory = m.metrics.Counter(metrics.RequestSize), m.metrics.Counter(metrics.RequestMemory)
 		return receive.New(l)
 	}
-	// Messages between managers have their own limits, so that they never wait for clients. Logs wait for slow readers, and must not take
-	// the memory of other requests.
+	// Messages between managers have their own limits, so that they never wait for clients. Logs wait for slow readers, and copies for slow
+	// containers, so these must not take the memory of other requests.
 	requests, batches, lines := receiver(receive.Limits{}), receiver(receive.Limits{Message: listen.MaxMessage}), receiver(receive.Limits{})
+	copies := receiver(receive.Limits{AllDecoded: containerapi.MaxInputBytes})
 	m.servers = m.listeners.Servers(s.calls, engines.Calls{Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder}.Unary)
 	for _, server := range []*grpc.Server{m.servers.Control, m.servers.Remote} {
 		s.register(requests.Registrar(server))
+		holdfast.RegisterContainersServer(copies.Registrar(server), s.exec)
 		s.files.RegisterReflection(requests.Registrar(server))
 	}
 	holdfast.RegisterRaftServer(batches.Registrar(m.servers.Remote), transport.NewServer(member.Transport))
@@ -154,7 +158,6 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	api.RegisterResourceAllocatorServer(r, &dispatcher.Networks{Store: writes})
 	holdfast.RegisterWorkersServer(r, s.workers)
 	api.RegisterLogsServer(r, s.workers.Logs)
-	holdfast.RegisterContainersServer(r, s.exec)
 	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
 	holdfast.RegisterHomesServer(r, &controllers.Server{Store: writes})
 	holdfast.RegisterMigrationServer(r, s.handBack)

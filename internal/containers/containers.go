@@ -20,8 +20,14 @@ import (
 	"holdfast/errkind"
 )
 
-// ChunkSize is the most data in one message.
-const ChunkSize = 128 << 10
+const (
+	// ChunkSize is the most data in one message, except for those of SendArchive.
+	ChunkSize = 128 << 10
+	// maxArchiveChunk is the most data in one message of SendArchive.
+	maxArchiveChunk = 2 << 20
+	// archiveChunkTime is how long such a message may take. A manager limits that time, and holds memory for the message meanwhile.
+	archiveChunkTime = time.Second
+)
 
 // PathStatHeader is the header in which Docker's API describes a file, as JSON in base64.
 const PathStatHeader = "X-Docker-Container-Path-Stat"
@@ -102,9 +108,15 @@ func (s *Stream) Output() io.ReadCloser {
 
 // SendInput sends everything that r yields, and then the end of the input. It returns only the errors of r. If the operation has ended
 // before the input, Wait returns the reason.
-func (s *Stream) SendInput(r io.Reader) error {
+func (s *Stream) SendInput(r io.Reader) error { return s.sendAll(r, ChunkSize) }
+
+// SendArchive is SendInput for the archive of a copy. A manager's flow-control window is small, and opens only for a message that the
+// manager has begun to read, so each message takes a round trip. SendArchive therefore sends large ones.
+func (s *Stream) SendArchive(r io.Reader) error { return s.sendAll(InChunks(r), maxArchiveChunk) }
+
+func (s *Stream) sendAll(r io.Reader, maxChunk int) error {
 	ended := errors.New("the operation has ended")
-	err := Pump(r, func(data []byte) error {
+	err := pump(r, maxChunk, func(data []byte) error {
 		if !s.send(&holdfast.ContainerRequest{Input: data}) {
 			return ended
 		}
@@ -131,9 +143,13 @@ func (s *Stream) send(r *holdfast.ContainerRequest) bool {
 }
 
 // Pump calls send with each piece that r yields, until r ends. send must not keep the piece.
-func Pump(r io.Reader, send func([]byte) error) error {
-	for buffer := make([]byte, ChunkSize); ; {
-		n, err := r.Read(buffer)
+func Pump(r io.Reader, send func([]byte) error) error { return pump(r, ChunkSize, send) }
+
+// pump is Pump with pieces that grow from ChunkSize up to most, as long as they are sent quickly.
+func pump(r io.Reader, most int, send func([]byte) error) error {
+	for buffer, size := make([]byte, most), ChunkSize; ; {
+		began := time.Now()
+		n, err := r.Read(buffer[:size])
 		if n > 0 {
 			if err := send(buffer[:n]); err != nil {
 				return err
@@ -144,6 +160,12 @@ func Pump(r io.Reader, send func([]byte) error) error {
 		}
 		if err != nil {
 			return err
+		}
+		switch took := time.Since(began); {
+		case took > archiveChunkTime:
+			size = ChunkSize
+		case took < archiveChunkTime/2:
+			size = min(2*size, most)
 		}
 	}
 }

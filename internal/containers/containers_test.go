@@ -1,10 +1,13 @@
 package containers
 
 import (
+	"bytes"
 	"context"
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -61,4 +64,19 @@ func TestClosedConnection(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestArchiveChunksFollowTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var sizes []int
+		err := pump(InChunks(bytes.NewReader(make([]byte, 8320<<10))), maxArchiveChunk, func(data []byte) error {
+			if sizes = append(sizes, len(data)>>10); len(sizes) >= 7 {
+				time.Sleep(2 * archiveChunkTime)
+			}
+			return nil
+		})
+		if want := []int{128, 256, 512, 1024, 2048, 2048, 2048, 128, 128}; err != nil || !slices.Equal(sizes, want) {
+			t.Errorf("sent %v KiB, want %v: %v", sizes, want, err)
+		}
+	})
 }

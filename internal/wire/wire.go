@@ -48,6 +48,8 @@ const (
 	// Cluster is the ID of the manager's cluster, a trailer of every reply. A client may also
 	// send it as a header; then managers of other clusters refuse the call.
 	Cluster = "holdfast-cluster"
+	// ClusterFormat is a trailer of the replies to unary calls without a Cluster header. The cluster's format is at least this number.
+	ClusterFormat = "holdfast-cluster-format"
 	// BackupProblem is a header of GetBackup's reply. It says why the backup of a followed swarm cannot be exported.
 	BackupProblem = "holdfast-backup-problem-bin"
 )

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -46,6 +47,7 @@ type Interceptor struct {
 	WithLeader func(context.Context) (context.Context, context.CancelFunc)
 	Forward    Forwarder
 	Position   func() (incarnation, revision uint64) // of the state that Blocked looks at, and for the Revision trailer
+	Format     func() uint32                         // of the cluster, for the ClusterFormat trailer; may be nil
 	Calls      *Drain
 	Logger     *slog.Logger
 	// CheckChanges fails unless a caller with a scope may make the changes of a transaction. If it is nil, such callers cannot write.
@@ -100,6 +102,10 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 		return nil, err
 	}
 	ctx = WithCaller(ctx, caller)
+	// A client names the cluster in all calls after its first reply, so it gets this once.
+	if i.Format != nil && wire.Incoming(ctx, wire.Cluster) == "" {
+		trailer[wire.ClusterFormat] = []string{strconv.FormatUint(uint64(i.Format()), 10)}
+	}
 	if caller.Role == ManagerEngine || caller.via.Role == ManagerEngine {
 		i.awaitLeader(ctx)
 	}

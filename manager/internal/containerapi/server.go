@@ -28,6 +28,8 @@ import (
 const (
 	// maxStreams bounds the calls that a manager serves or forwards. Each holds about one chunk in each direction.
 	maxStreams = 256
+	// MaxInputBytes bounds the larger chunks of copies that all calls together hold. The server's receiver must enforce it.
+	MaxInputBytes = 64 << 20
 	// checkInterval is how often a call checks that it is still allowed.
 	checkInterval = 2 * time.Second
 )

@@ -20,7 +20,6 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/containers"
 )
 
 type cpOptions struct {
@@ -234,7 +233,7 @@ func (o *cpOptions) send(ctx context.Context, dir string, in io.Reader, what str
 	if err != nil {
 		return err
 	}
-	go sendInput(stream, containers.InChunks(in), what, cancel)
+	go sendInput(stream.SendArchive, in, what, cancel)
 	_, err = stream.Wait(io.Discard, io.Discard)
 	return causeOf(ctx, err)
 }

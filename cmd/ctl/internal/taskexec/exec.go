@@ -15,7 +15,6 @@ import (
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/containers"
 )
 
 // limitsHelp lists what exec, cp, top and stats need.
@@ -159,7 +158,7 @@ func (o *execOptions) execute(ctx context.Context, c *client.Client, t target, s
 		go followSize(ctx, o.env.Streams, o.request.Terminal, stream.Resize)
 	}
 	if o.request.Stdin {
-		go sendInput(stream, o.env.Streams.In, "the standard input", cancel)
+		go sendInput(stream.SendInput, o.env.Streams.In, "the standard input", cancel)
 	}
 	exit, err := stream.Wait(stdout, stderr)
 	if err == nil && exit == nil {
@@ -169,8 +168,8 @@ func (o *execOptions) execute(ctx context.Context, c *client.Client, t target, s
 }
 
 // sendInput ends an operation if its input cannot be read, so that a part is not taken for the whole.
-func sendInput(stream *containers.Stream, in io.Reader, what string, abort context.CancelCauseFunc) {
-	if err := stream.SendInput(in); err != nil {
+func sendInput(send func(io.Reader) error, in io.Reader, what string, abort context.CancelCauseFunc) {
+	if err := send(in); err != nil {
 		abort(inputError{fmt.Errorf("could not read %s: %w", what, err)})
 	}
 }
