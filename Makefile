@@ -14,6 +14,8 @@ export GO ?= go
 SOAK ?= 10m
 STRESS ?= 10m
 SWARM2K ?= 2384 95000
+# The CPU profile with which make install and make dist optimize managerd. PGO=off saves some minutes of compiling.
+export PGO ?= cmd/managerd/cpu.pgo
 PREFIX ?= /usr/local
 DIST ?= dist
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
@@ -48,20 +50,26 @@ build: ## Build bin/managerd and bin/ctl.
 	relay=$$(./scripts/relay bin/relay); $(GO) build "$$relay" -ldflags '$(STAMP)' -o bin/ ./cmd/managerd ./cmd/ctl
 
 .PHONY: all
-all: bin/share ## Build the programs, their man pages and their completion.
+all: bin/optimized ## Build the programs, their man pages and their completion.
 
 # Not phony, so that sudo make install needs no Go after make.
-bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -path '*/internal/page/*' \) -print) \
+bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -name '*.pgo' -o -path '*/internal/page/*' \) -print) \
 		$(wildcard docs/reference/*.md .git/logs/HEAD)
 	$(MAKE) --no-print-directory build $(TOOLS)/go-md2man
 	rm -rf $@ $@.tmp && ./scripts/share bin $(TOOLS)/go-md2man $@.tmp && mv $@.tmp $@
 
+# What make install installs. It is apart from bin/managerd, which make build replaces without the profile.
+bin/optimized: bin/share
+	rm -rf $@ $@.tmp && mkdir $@.tmp && cp bin/ctl $@.tmp
+	relay=$$(./scripts/relay bin/relay); $(GO) build "$$relay" -pgo '$(PGO)' -ldflags '$(STAMP)' -o $@.tmp/ ./cmd/managerd
+	mv $@.tmp $@
+
 .PHONY: install
 install: all ## Install the programs, systemd units, man pages and completion under DESTDIR and PREFIX (default /usr/local).
-	./scripts/install bin bin/share '$(DESTDIR)' '$(PREFIX)'
+	./scripts/install bin/optimized bin/share '$(DESTDIR)' '$(PREFIX)'
 
 .PHONY: dist
-dist: all $(TOOLS)/nfpm ## Make archives, packages and checksums in dist/. PLATFORMS=linux/amd64 makes fewer.
+dist: bin/share $(TOOLS)/nfpm ## Make archives, packages and checksums in dist/. PLATFORMS=linux/amd64 makes fewer.
 	LDFLAGS='$(STAMP)' ./scripts/dist '$(DIST)' $(TOOLS)/nfpm bin/share $(PLATFORMS)
 
 .PHONY: generate
@@ -218,8 +226,8 @@ bench-memory: ## Measure the memory of a small cluster after a long life, for ab
 	$(GO) test -timeout 30m -run '^$$' -bench SmallMachine -benchtime 1x ./test/workers
 
 .PHONY: bench-etcd
-bench-etcd: ## Compare the store with etcd, for about seven minutes. BENCH="-rounds 5 -time 10s" takes longer.
-	$(GO) -C bench run . $(or $(BENCH),-rounds 2 -time 2s)
+bench-etcd: ## Compare the store with etcd, for about a quarter of an hour. BENCH="-works create" takes less.
+	$(GO) -C bench run . $(BENCH)
 
 .PHONY: bench-strain
 bench-strain: ## Compare small writes beside disturbances with etcd, for about four minutes.
@@ -230,7 +238,14 @@ RELEASE ?= 983379b4
 
 .PHONY: bench-release
 bench-release: ## Compare the checkout with the last release, for about five minutes. Run it after a change to the write path.
-	$(GO) -C bench run . -release $(RELEASE) -rounds 7 -time 2s -works create,transaction,get,list $(BENCH)
+	$(GO) -C bench run . -release $(RELEASE) -works create,transaction,get,list $(BENCH)
+
+.PHONY: profile
+profile: build ## Measure the CPU profile again with which managerd is optimized, for about three minutes.
+	dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
+	$(GO) -C bench run . -managerd '$(CURDIR)/bin/managerd' -profiles "$$dir" -systems holdfast,controllers,grpc -rounds 2 -time 2s \
+		-clients 1,64 -works create,transaction,get,list,typed; \
+	$(GO) tool pprof -proto -output cmd/managerd/cpu.pgo "$$dir"/*.pprof
 
 .PHONY: bench-ui
 bench-ui: ## Measure the views of ctl ui with 1,000 services and 95,000 tasks, for about three minutes.

@@ -66,7 +66,8 @@ func takeTurns(ctx context.Context, benches []*bench, steps []step, o options) e
 	for _, s := range steps {
 		for round := range o.rounds + 1 {
 			for _, b := range inTurn(benches, round) {
-				if b.warmsUp, b.time = round == 0, o.time; b.warmsUp {
+				b.warmsUp, b.time = round == 0, o.time
+				if b.warmsUp {
 					b.time /= 2
 				}
 				if err := b.turn(ctx, s); err != nil {

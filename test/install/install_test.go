@@ -64,7 +64,7 @@ func TestMakeInstall(t *testing.T) {
 	commit, err := exec.CommandContext(t.Context(), "git", "-C", root, "rev-parse", "HEAD").Output()
 	prereq.Need(t, err, "use a clone of your own")
 	out := shell(t, dir, `git clone -q --depth 1 'file://`+root+`' source
-		make -s -C source install DESTDIR="$PWD/staged root" PREFIX=/opt/hf >/dev/null
+		make -s -C source install PGO=off DESTDIR="$PWD/staged root" PREFIX=/opt/hf >/dev/null
 		rm -rf source; cd 'staged root/opt/hf'
 		bin/ctl version; bin/managerd --version; grep ExecStart lib/systemd/system/*; zcat share/man/man1/*.gz | grep '^\.TH'
 		bash -n share/bash-completion/completions/ctl; find share -type f`)
