@@ -127,7 +127,7 @@ func parse() (options, error) {
 	var chosen, systems, clients string
 	flag.IntVar(&o.rounds, "rounds", 10, "how often each system is measured; memory, full and strain have at most 3 rounds")
 	flag.DurationVar(&o.time, "time", time.Second, "how long a system works in a round")
-	flag.StringVar(&chosen, "works", "create,put,together,transaction,get,list,watch,restart,typed,memory",
+	flag.StringVar(&chosen, "works", "create,put,together,transaction,get,list,watch,restart,typed,lock,memory",
 		"what to measure; there are also full, and strain, which must stand alone")
 	flag.StringVar(&systems, "systems", "", "which of "+allSystems+" to measure (default all, or holdfast with -release)")
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")

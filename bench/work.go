@@ -68,6 +68,7 @@ func works() []work {
 		{name: "typed", steps: func(o options) []step {
 			return append(forEach(o.clients, (*bench).typedCreates), forEach([]int{1, 64}, (*bench).transfers)...)
 		}},
+		{name: "lock", steps: func(options) []step { return forEach([]int{2, 100}, (*bench).handOvers) }},
 		{name: "memory", steps: just((*bench).memory), anew: true},
 		{name: "strain", steps: just((*bench).strain), anew: true},
 	}

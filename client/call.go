@@ -39,16 +39,18 @@ type call struct {
 	requestID string
 	fixedID   bool // requestID was set by the caller
 
-	start     time.Time
-	contact   time.Time // when a manager was last reached, or start
-	uncertain bool      // an attempt may have been done although no answer came
-	lost      int       // managers that were lost while they handled the call
-	lostAt    time.Time // when the last of them was lost
-	reported  bool      // the last loss was that of a leader, reported by a follower
-	endless   bool      // retry until the context ends
-	tried     []attempt // one per endpoint, in the order of the first attempts
-	failures  int       // number of failed attempts
-	waiting   notice
+	start             time.Time
+	contact           time.Time // when a manager was last reached, or start
+	uncertain         bool      // an attempt may have been done although no answer came
+	lost              int       // managers that were lost while they handled the call
+	lostAt            time.Time // when the last of them was lost
+	reported          bool      // the last loss was that of a leader, reported by a follower
+	impatient         bool      // leave a manager that has fallen silent
+	awaitsCertificate bool      // an endless call outlasts a certificate that is outdated, until its file is replaced
+	endless           bool      // retry until the context ends
+	tried             []attempt // one per endpoint, in the order of the first attempts
+	failures          int       // number of failed attempts
+	waiting           notice
 
 	// onRetry, if set, is called after each failure that will be retried.
 	onRetry func(e *endpoint, err error)
@@ -134,7 +136,7 @@ func (l *call) tryWithNewestCertificate(
 ) (sent bool, err error) {
 	for {
 		replacements := l.c.certificate.refresh()
-		sent, err = l.try(ctx, e, do)
+		sent, err = l.tryUntilSilent(ctx, e, do)
 		if err == nil {
 			return sent, nil
 		}
@@ -146,6 +148,21 @@ func (l *call) tryWithNewestCertificate(
 			l.onRetry(e, err)
 		}
 	}
+}
+
+// tryUntilSilent is try. An impatient call ends the attempt if the manager falls silent, and makes later calls begin at the next one.
+func (l *call) tryUntilSilent(ctx context.Context, e *endpoint, do func(context.Context, *endpoint) error) (sent bool, err error) {
+	if !l.impatient {
+		return l.try(ctx, e, do)
+	}
+	isSilent, err := e.silence.guard(ctx, func(ctx context.Context) (err error) {
+		sent, err = l.try(ctx, e, do)
+		return err
+	})
+	if isSilent {
+		l.c.avoid(e)
+	}
+	return sent, err
 }
 
 // try makes one attempt, and reports whether any of it was sent.
@@ -195,7 +212,7 @@ func (l *call) canRetry(ctx context.Context, e *endpoint, err error, sent bool) 
 			l.uncertain = true
 			l.countLost(false)
 		}
-	case kind == errkind.NoLeader:
+	case kind == errkind.NoLeader, l.endless && l.awaitsCertificate && l.c.AwaitsCertificate(errkind.FromStatus(err)):
 	case forgotten:
 		// Retry with a new ID, but only if no attempt can have been done: the old ID will never be accepted.
 		if l.fixedID || l.uncertain {
@@ -260,7 +277,7 @@ func (l *call) earlierError(endpoint string, err error) error {
 func (l *call) gaveUp() bool {
 	now := time.Now()
 	if l.endless {
-		return l.refused() && now.Sub(l.contact) >= l.c.opts.ConnectWait
+		return !l.awaitsCertificate && l.refused() && now.Sub(l.contact) >= l.c.opts.ConnectWait
 	}
 	if !slices.ContainsFunc(l.tried, func(a attempt) bool { return !a.refused }) && !l.uncertain {
 		return true

@@ -196,6 +196,9 @@ func (c *Client) Support() holdfast.SupportClient { return holdfast.NewSupportCl
 // Revision returns the newest revision in any reply so far, or 0.
 func (c *Client) Revision() uint64 { return c.seen.Load() }
 
+// Incarnation returns the newest incarnation of the cluster in any reply so far, or 0. A restore begins a new one.
+func (c *Client) Incarnation() uint64 { return c.incarnation.Load() }
+
 // readTrailer keeps the newest revision, the format and the cluster ID from the trailer of a reply. It
 // fails if an earlier reply came from another cluster.
 func (c *Client) readTrailer(trailer metadata.MD) error {
@@ -244,8 +247,8 @@ func (c *Client) expecting(ctx context.Context) context.Context {
 // prefer makes e the endpoint that calls try first.
 func (c *Client) prefer(e *endpoint) { c.preferred.Store(int64(slices.Index(c.endpoints, e))) }
 
-// avoid makes calls try the endpoint after e first. A manager that hangs keeps its connection for 15 seconds, and calls with a shorter
-// deadline would all end there.
+// avoid makes calls try the endpoint after e first. A manager that hangs keeps its connection for 15 seconds, and they would all wait
+// there.
 func (c *Client) avoid(e *endpoint) {
 	i := slices.Index(c.endpoints, e)
 	c.preferred.CompareAndSwap(int64(i), int64((i+1)%len(c.endpoints)))

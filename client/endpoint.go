@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
 
+	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/connection"
 )
@@ -36,7 +37,8 @@ type endpoint struct {
 	name string
 	conn *grpc.ClientConn
 
-	writes gatherer
+	writes  gatherer
+	silence *silence
 }
 
 func newEndpoint(name string, certificate *certificate, dial func(context.Context, string) (net.Conn, error)) (*endpoint, error) {
@@ -52,7 +54,8 @@ func newEndpoint(name string, certificate *certificate, dial func(context.Contex
 		return nil, errkind.Field("certificate", "is required to connect to %s", name).
 			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
 	}
-	conn, err := connection.New("passthrough:///"+name, creds, maxDialBackoff, append(connection.StaticWindows(),
+	e := &endpoint{name: name, silence: &silence{}}
+	conn, err := connection.New("passthrough:///"+name, listening{creds, e.silence}, maxDialBackoff, append(connection.StaticWindows(),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, name) }),
 		grpc.WithResolvers(certificate.resolverFor(name)),
 		grpc.WithAuthority(authority),
@@ -62,7 +65,13 @@ func newEndpoint(name string, certificate *certificate, dial func(context.Contex
 	if err != nil {
 		return nil, errkind.Field("endpoints", "%q: %v", name, err)
 	}
-	return &endpoint{name: name, conn: conn}, nil
+	e.conn, e.silence.probe = conn, e.probe
+	return e, nil
+}
+
+// probe makes the manager send something. A refusal does as well as an answer.
+func (e *endpoint) probe(ctx context.Context) {
+	e.conn.Invoke(ReadLocal(ctx), api.Health_Check_FullMethodName, &api.HealthCheckRequest{}, &api.HealthCheckResponse{}) //nolint:errcheck,gosec // see above
 }
 
 // connect waits until the endpoint is connected or has failed to connect; the next call on it

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"holdfast/errkind"
+	"holdfast/internal/wire"
 )
 
 const (
+	textRefused      = "the certificate is refused: it has expired, or was not issued by the cluster's current CA"
 	hintCheckOutcome = "check whether the change was made before you try again"
 )
 
@@ -21,6 +23,14 @@ func isRefusal(err error) bool {
 		"remote error: tls: bad certificate", "remote error: tls: unknown certificate", "remote error: tls: expired certificate",
 		"tls: failed to verify certificate",
 	}, func(text string) bool { return strings.Contains(err.Error(), text) })
+}
+
+// AwaitsCertificate reports whether a call has failed only because the certificate has expired or its CA was rotated, and the client has a
+// file from which it will read the next one. A revoked certificate does not count.
+func (c *Client) AwaitsCertificate(err error) bool {
+	isIn := func(text string) bool { return strings.Contains(err.Error(), text) } // managers of all releases use these words
+	return c.certificate.file != "" && errkind.Is(err, errkind.NotAllowed) &&
+		slices.ContainsFunc([]string{textRefused, wire.CertificateExpired, wire.CertificateRetired}, isIn)
 }
 
 // refused reports whether a manager has refused the certificate, and no other one was reached.
@@ -85,7 +95,7 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 	case ctx.Err() == context.Canceled:
 		e.Kind, e.Msg = errkind.Canceled, "canceled"
 	case l.refused():
-		e.Kind, e.Msg = errkind.NotAllowed, "the certificate is refused: it has expired, or was not issued by the cluster's current CA"
+		e.Kind, e.Msg = errkind.NotAllowed, textRefused
 		e.Hint = renewalHint(l.c.certificate.describe())
 	case len(l.tried) > 0 && !l.reached():
 		e.Kind, e.Msg = errkind.NoLeader, "cannot connect to any manager"

@@ -30,6 +30,10 @@ type WatchOptions struct {
 	// A manager that is behind answers with its own revision, and a request can be lost with its connection, so ask again if necessary.
 	AskProgress <-chan struct{}
 
+	// AwaitCertificate makes a watch that has begun outlast the expiry of the certificate in Options.CertificateFile, and the rotation of its
+	// CA. The watch reports a break, and continues once the file has been replaced.
+	AwaitCertificate bool
+
 	// OnConnect, if set, is called with the endpoint when the watch starts, and each time that
 	// it continues after a break. OnBreak, if set, is called at each break. Both are called
 	// between events, in the goroutine that runs the loop.
@@ -109,7 +113,7 @@ type Event struct {
 // Watch streams changes in the order of their revisions, each exactly once. The changes of one
 // revision follow each other.
 //
-// When the connection or the manager is lost, the watch continues through the next endpoint,
+// When the connection is lost, or the manager is silent for three seconds, the watch continues through the next endpoint,
 // exactly where it stopped, and retries until ctx ends. Only the first connection fails like any
 // other call if no manager can be reached. The watch ends with an error when ctx ends
 // (errkind.Canceled or errkind.DeadlineReached) or when a manager refuses it. errkind.OutOfRange
@@ -123,7 +127,8 @@ func (c *Client) Watch(ctx context.Context, opts WatchOptions) iter.Seq2[Event, 
 			c: c, opts: opts, yield: yield, position: opts.Start.position(),
 			call: newCall(c, false, ""), scope: newWatchScope(c.certificate, opts),
 		}
-		w.call.onRetry = w.streamLost
+		w.call.onRetry, w.call.impatient = w.streamLost, true
+		w.call.awaitsCertificate = opts.AwaitCertificate && c.certificate.file != ""
 		if err := w.call.run(ctx, w.run); err != nil {
 			yield(Event{}, w.finalError(ctx, err))
 		}

@@ -43,6 +43,19 @@ groups:
         annotations:
           summary: Manager {{ $labels.instance }} has found damaged or missing files since it started.
           description: The manager repairs them from memory. Its log names the files. Check the disk.
+      - alert: HoldfastDiskTooSmall
+        expr: holdfast_disk_free_bytes < 2 * holdfast_disk_needed_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Manager {{ $labels.instance }} has less than twice the space that its next snapshot needs.
+      - alert: HoldfastSnapshotDoesNotFit
+        expr: holdfast_disk_short > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Manager {{ $labels.instance }} lacks the space for its next snapshot.
+          description: While a majority of the managers lacks space, the cluster refuses writes that add data.
       - alert: HoldfastDiskAlmostFull
         expr: holdfast_disk_free_bytes / holdfast_disk_size_bytes < 0.1
         for: 5m

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -82,8 +83,14 @@ func Open(ctx context.Context, cfg Config) (*Manager, error) {
 	return m, nil
 }
 
-// withDiskHint names the next step if err is the system's error for a file in the state directory, and has no hint yet.
+// withDiskHint names the next step if the disk is full, or if err is the system's error for a file
+// in the state directory, and has no hint yet.
 func withDiskHint(err error, stateDir string) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
+			WithHint("the disk of %s is full: free some space outside of that directory, or enlarge the disk, and start the manager again",
+				shell.Quote(stateDir))
+	}
 	failed, ok := errors.AsType[*fs.PathError](err)
 	if !ok || errkind.Hint(err) != "" || !strings.HasPrefix(failed.Path, filepath.Clean(stateDir)) {
 		return err

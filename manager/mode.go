@@ -157,7 +157,9 @@ func (s *services) leaderTasks() []leader.Task {
 	if m.Clocks.Verdict().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
 		always = append(always, &controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Doubts: m.Clocks.Doubts})
 	}
-	controls := func(t leader.Task) leader.Task { return leader.While(func() bool { return m.Cluster().GetSpec().Controllers }, t) }
+	controls := func(t leader.Task) leader.Task {
+		return leader.While(func() bool { return m.Cluster().GetSpec().Controllers }, t)
+	}
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},
 		leader.Roles{Store: m.Store},

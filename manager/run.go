@@ -198,7 +198,7 @@ func (m *Manager) makeBackups(ctx context.Context) error {
 	if s == nil {
 		return nil
 	}
-	s.Clock, s.Logger, s.Write = m.cfg.clock, m.cfg.Logger, backupSender(m.member).Save
+	s.Clock, s.Logger, s.Write = m.cfg.clock, m.cfg.Logger, m.sparing(s.Dir, backupSender(m.member).Save)
 	if err := m.member.Node.WaitFor(ctx, m.member.Node.Replayed); err != nil { // until then, this is an older state
 		return nil //nolint:nilerr // this manager stops
 	}

@@ -103,6 +103,7 @@ func (m *Manager) serve(s *services) (err error) {
 	sources := metrics.Sources{
 		Store: member.Store, Node: member.Node, ClusterID: member.ClusterID, Certificate: member.Keys.Valid, Clock: m.cfg.clock,
 		StateDir: m.cfg.StateDir, Watches: s.watches.Open, ClockState: member.ClockState, Users: member.UserCertificates,
+		Space: member.Node.Space,
 	}
 	if m.cfg.Backups != nil {
 		sources.LastBackup, sources.BackupError = m.cfg.Backups.Last, m.cfg.Backups.Failure

@@ -136,6 +136,23 @@ func (m *Upkeep) CopyInto(c *Upkeep) {
 		c.LastBackup = &types.Timestamp{Seconds: m.LastBackup.Seconds, Nanos: m.LastBackup.Nanos, XXX_unrecognized: bytes.Clone(m.LastBackup.XXX_unrecognized)}
 	}
 	c.Clock = m.Clock.Copy()
+	c.Disk = m.Disk.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *DiskState) Copy() *DiskState {
+	if m == nil {
+		return nil
+	}
+	c := new(DiskState)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *DiskState) CopyInto(c *DiskState) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -278,7 +278,8 @@ func (c *Cache[T]) named(names []string) []*api.Resource {
 }
 
 // Err returns nil while the cache follows its table, and afterwards the reason why it has stopped: its context has ended, or the cluster
-// no longer accepts the client. A cache does not stop because the managers are unreachable: Stale reports that.
+// no longer accepts the client. A cache does not stop because the managers are unreachable, or while it waits for the file with its
+// certificate to be renewed: Stale reports that.
 func (c *Cache[T]) Err() error {
 	select {
 	case <-c.stopped:

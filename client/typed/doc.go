@@ -22,10 +22,11 @@
 //   - A context from client.ReadAt reads a past revision, and one from client.WithMessage gives writes a reason for the history.
 //   - Inside Atomically, all calls belong to one serializable transaction.
 //   - Inside Lead, the cluster refuses writes once another process has become the leader.
-//   - With the context of a Session, the cluster refuses writes once the session has ended.
+//   - With the context of a Session, such as that of a Mutex, the cluster refuses writes once the session has ended.
 //
-// Lead, sessions, caches and watches keep trying until their context ends, unless the managers refuse the certificate. A session outlasts
-// that for its time to live. Other calls give up after client.Options.ConnectWait if no manager can be reached at all.
+// Lead, locks, sessions, caches and watches keep trying until their context ends, unless the managers refuse the certificate. A session
+// outlasts that for its time to live. If the certificate has only expired, or its CA was rotated, Lead, caches and watches wait for
+// client.Options.CertificateFile to be replaced. Other calls give up after client.Options.ConnectWait if no manager can be reached at all.
 //
 // # Status
 //

@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/wire"
 )
 
 // Fences returns the preconditions that hold for as long as the sessions and leaderships in a context last. Tables add them to their
@@ -17,7 +18,8 @@ func Fences(ctx context.Context) []*holdfast.Precondition { return fencesIn(ctx)
 
 // fence is the item that stands for a session or a leadership. As an error, it says that the session or leadership has ended.
 type fence struct {
-	id string
+	id      string
+	created uint64 // revision
 	// version is the revision that the item of a leadership must keep. It is 0 for a session, whose item may change.
 	version uint64
 }
@@ -44,6 +46,12 @@ func (f fence) refusal() error { return &errkind.Error{Kind: errkind.Refused, Ms
 // admits reports whether the fence holds while its item exists with a version.
 func (f fence) admits(version uint64) bool { return f.version == 0 || f.version == version }
 
+// isInherited reports whether a client has learned that the cluster was restored since the item was created. The item may be in the backup,
+// while later writes of its session are not.
+func (f fence) isInherited(c *client.Client) bool {
+	return wire.IsInherited(f.created, c.Incarnation())
+}
+
 type fences []fence
 
 type fencesKey struct{}
@@ -69,7 +77,7 @@ func (all fences) with(more fences) fences {
 
 func (all fences) preconditions() (preconditions []*holdfast.Precondition) {
 	for _, f := range all {
-		p := &holdfast.Precondition{Kind: resources, ID: f.id, Test: &holdfast.Precondition_Exists{Exists: true}}
+		p := &holdfast.Precondition{Kind: resources, ID: f.id, Test: &holdfast.Precondition_Exists{Exists: true}, SameIncarnation: true}
 		if f.version != 0 {
 			p.Test = &holdfast.Precondition_Version{Version: f.version}
 		}
@@ -107,7 +115,7 @@ func (all fences) confirm(ctx context.Context, c *client.Client) error {
 	for _, f := range all {
 		found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: resources, ID: f.id})
 		switch {
-		case errkind.Is(err, errkind.NotFound), err == nil && !f.admits(found.Object.GetResource().Meta.Version.Index):
+		case errkind.Is(err, errkind.NotFound), f.isInherited(c), err == nil && !f.admits(found.Object.GetResource().Meta.Version.Index):
 			return f.refusal()
 		case err != nil:
 			return err

@@ -30,11 +30,23 @@ func (t *Table[T]) Watch(ctx context.Context, selector string, after uint64) ite
 // the action Synced and without an item marks their end, even if there are none.
 //
 // Follow keeps trying while no manager can be reached, and is no part of a transaction. It ends with an error when ctx ends, or with
-// errkind.OutOfRange if its position was compacted, even if the table has not changed since. An item whose JSON does not fit T comes
-// with an error and its position, and Follow continues.
+// errkind.OutOfRange if its position was compacted, even if the table has not changed since: see FollowOptions. An item whose JSON does
+// not fit T comes with an error and its position, and Follow continues.
 func (t *Table[T]) Follow(ctx context.Context, selector string, from Position) iter.Seq2[Change[T], error] {
+	return t.FollowWith(ctx, selector, from, FollowOptions{})
+}
+
+// FollowOptions are the options of FollowWith.
+type FollowOptions struct {
+	// OnProgress, if set, gets a later position about once a second while only other items change. Store it like that of a change. It
+	// keeps a quiet table's position from being compacted. It is called between the changes, in the goroutine that runs the loop.
+	OnProgress func(Position)
+}
+
+// FollowWith is Follow with options.
+func (t *Table[T]) FollowWith(ctx context.Context, selector string, from Position, opts FollowOptions) iter.Seq2[Change[T], error] {
 	return func(yield func(Change[T], error) bool) {
-		if err := (follower[T]{t, selector, yield}).run(ctx, from); err != nil {
+		if err := (follower[T]{t, selector, opts, yield}).run(ctx, from); err != nil {
 			yield(Change[T]{}, err)
 		}
 	}
@@ -44,6 +56,7 @@ func (t *Table[T]) Follow(ctx context.Context, selector string, from Position) i
 type follower[T any] struct {
 	table    *Table[T]
 	selector string
+	opts     FollowOptions
 	yield    func(Change[T], error) bool
 }
 
@@ -59,6 +72,7 @@ func (f follower[T]) run(ctx context.Context, from Position) error {
 		}
 	}
 	opts := client.WatchOptions{Kinds: []holdfast.Kind{resources}, Selector: f.table.selector(f.selector), Previous: true}
+	opts.Progress = f.opts.OnProgress != nil
 	switch {
 	case from == "":
 		opts.Initial = true
@@ -67,6 +81,7 @@ func (f follower[T]) run(ctx context.Context, from Position) error {
 	default:
 		opts.Start = client.After(at.revision)
 	}
+	reached := at.revision
 	for b, err := range batches(watchPatiently(ctx, f.table.c, opts)) {
 		if err != nil {
 			return err
@@ -75,6 +90,11 @@ func (f follower[T]) run(ctx context.Context, from Position) error {
 		switch {
 		case b.synced && opts.Initial:
 			goesOn = f.yieldInitial(b.revision, sortedResources(b.events))
+		case len(b.events) == 0:
+			if opts.Progress && b.revision > reached {
+				f.opts.OnProgress(After(b.revision))
+			}
+			goesOn = true
 		case b.revision == at.revision:
 			goesOn = f.yieldChanges(b.events, at.changes)
 		default:
@@ -83,6 +103,7 @@ func (f follower[T]) run(ctx context.Context, from Position) error {
 		if !goesOn {
 			break
 		}
+		reached = max(reached, b.revision)
 	}
 	return nil
 }

@@ -2,10 +2,10 @@ package typed
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
@@ -22,29 +22,41 @@ import (
 //
 // fn cannot notice the loss at once, for example while its process is suspended. So its writes through tables are fenced: once the
 // leadership has ended, the cluster refuses them with errkind.Refused. To fence effects outside of the cluster, use Term.
+//
+// If the leadership could not be given up at the end, the error is or contains errkind.UnknownOutcome, and the next leader waits for ttl.
 func Lead(ctx context.Context, c *client.Client, name string, ttl time.Duration, fn func(context.Context) error) error {
-	if err := checkSession(ctx, ttl); err != nil {
+	return lead(ctx, c, Item[published]{Name: name, TTL: ttl, Value: published{process: thisProcess()}}, fn)
+}
+
+// LeadAs is Lead for a process that publishes a value while it leads, such as its address. LeaderOf and FollowLeader return the value.
+func LeadAs[T any](ctx context.Context, c *client.Client, name string, ttl time.Duration, value T, fn func(context.Context) error) error {
+	encoded, err := marshal("value", value)
+	if err != nil {
 		return err
 	}
-	for {
-		leaders, err := openPatiently[process](ctx, c, scope.LeaderKind) // each time, because a restored cluster may lack the table
-		if err != nil {
-			return err
+	return lead(ctx, c, Item[published]{Name: name, TTL: ttl, Value: published{thisProcess(), encoded.Value}}, fn)
+}
+
+func lead(ctx context.Context, c *client.Client, item Item[published], fn func(context.Context) error) error {
+	if err := checkSession(ctx, item.TTL); err != nil {
+		return err
+	}
+	for hasBegun := false; ; {
+		leaders, err := openPatiently[published](ctx, c, scope.LeaderKind) // each time, because a restored cluster may lack the table
+		finished := false
+		if err == nil {
+			hasBegun = true
+			finished, err = campaign(ctx, leaders, item, fn)
 		}
-		claim, err := leaders.encode(Item[process]{Name: name, TTL: ttl, Value: thisProcess()})
-		if err != nil {
-			return err
-		}
-		finished, err := campaign(ctx, leaders, claim, fn)
-		switch {
-		case finished:
+		switch mayPass := isTemporary(err) || hasBegun && c.AwaitsCertificate(err); {
+		case finished, ctx.Err() != nil && errkind.Is(err, errkind.UnknownOutcome):
 			return err
 		case ctx.Err() != nil:
 			return ended(ctx, "the election has ended")
-		case err != nil && !isTemporary(err):
-			return err
-		case err != nil:
+		case mayPass:
 			pause(ctx, retryPause)
+		case err != nil:
+			return err
 		}
 	}
 }
@@ -61,23 +73,29 @@ func Term(ctx context.Context) uint64 {
 }
 
 // campaign waits for the name to be free, claims it, and runs fn. finished is true if fn has returned while it was the leader.
-func campaign(
-	ctx context.Context, leaders *Table[process], claim *api.Resource, fn func(context.Context) error,
-) (finished bool, err error) {
-	switch err := leaders.awaitVacancy(ctx, claim.Annotations.Name); {
+func campaign(ctx context.Context, leaders *Table[published], item Item[published], fn func(context.Context) error) (finished bool, err error) {
+	claim, err := leaders.encode(item)
+	if err != nil {
+		return false, err
+	}
+	switch err := leaders.awaitVacancy(ctx, item.Name); {
 	case errkind.Is(err, errkind.OutOfRange): // the cluster may have been restored, so the table is opened again
 		return false, nil
 	case err != nil:
 		return false, err
 	}
-	s, err := startSession(ctx, &lease{c: leaders.c, item: claim.Copy(), ttl: kinds.TTL(claim), isLeadership: true})
+	s, err := startSession(ctx, &lease{c: leaders.c, item: claim, ttl: kinds.TTL(claim), isLeadership: true})
 	if errkind.Is(err, errkind.Exists) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	defer s.Close() //nolint:errcheck // then the item will expire
+	defer func() {
+		if errResign := s.Close(); errResign != nil {
+			err = errors.Join(err, errMayBeHeld("the leadership", errResign))
+		}
+	}()
 	err = fn(s.Context())
 	if s.isLost(leaders.c, err) {
 		return false, nil
@@ -87,14 +105,10 @@ func campaign(
 
 // awaitVacancy returns when no item has a name.
 func (t *Table[T]) awaitVacancy(ctx context.Context, name string) error {
-	opts := client.WatchOptions{Kinds: []holdfast.Kind{resources}, Selector: t.selector(""), Initial: true}
-	opts.Selector.Names = []string{name}
-	for b, err := range batches(t.c.Watch(latest(ctx), opts)) {
-		switch {
-		case err != nil:
+	opts := client.WatchOptions{Kinds: []holdfast.Kind{resources}, Selector: t.Named(name).part.selector(""), Initial: true}
+	for b, err := range batches(watchPatiently(latest(ctx), t.c, opts)) {
+		if err != nil || b.last() == nil {
 			return err
-		case len(b.events) == 0 || b.events[len(b.events)-1].Action == holdfast.Action_ACTION_REMOVE:
-			return nil
 		}
 	}
 	return nil

@@ -123,7 +123,7 @@ func (t *Table[T]) request(selector string, bounds []Bound) *holdfast.ListReques
 }
 
 func (t *Table[T]) selector(text string) holdfast.Selector {
-	return holdfast.Selector{Where: kinds.OfResourceKind(t.kind, text)}
+	return holdfast.Selector{Where: kinds.OfResourceKind(t.kind, text), Names: t.only.Names, NamePrefixes: t.only.NamePrefixes}
 }
 
 // list calls each for the resources of a list until it returns false, and returns the revision that was read.

@@ -40,8 +40,9 @@ func openPatiently[T any](ctx context.Context, c *client.Client, kind string) (t
 	return t, err
 }
 
-// watchPatiently is Client.Watch, but keeps trying to make the first connection, too.
+// watchPatiently is Client.Watch, but keeps trying to make the first connection, too, and outlasts its certificate.
 func watchPatiently(ctx context.Context, c *client.Client, opts client.WatchOptions) iter.Seq2[client.Event, error] {
+	opts.AwaitCertificate = true
 	return func(yield func(client.Event, error) bool) {
 		err := keepTrying(ctx, func() error {
 			hasBegun := false

@@ -35,13 +35,16 @@ func thisProcess() process {
 // removes them when the session ends.
 //
 // The renewals stop when the session is closed, when the context that it was started with ends, or when it is lost. It is lost if its item
-// was removed, or if no renewal was confirmed for its time to live. A lost session never comes back, so start a new one. Always call Close.
+// was removed, if no renewal was confirmed for its time to live, or if the cluster was restored. A lost session never comes back, so start a
+// new one. Always call Close.
 type Session struct {
 	ctx      context.Context //nolint:containedctx // it is what a session offers
 	end      context.CancelCauseFunc
 	fence    fence
 	revision uint64
-	release  func() error // removes the items, once
+
+	closing sync.Mutex
+	release func() error // removes the items; nil once that has succeeded
 }
 
 // NewSession starts a session whose item is in the table "session". It keeps trying until ctx ends. ttl must be at least one second.
@@ -63,7 +66,8 @@ func NewSession(ctx context.Context, c *client.Client, ttl time.Duration) (*Sess
 // Hold creates an item, which must have a time to live, and starts a session that this item stands for. So the item can announce a worker,
 // or be a lock. Updates of the item do not end the session, but must not shorten its time to live. The session's ID is the ID of the item.
 //
-// Hold fails with errkind.Exists if the name is taken. While no manager answers, it keeps trying until ctx ends.
+// Hold fails with errkind.Exists if the name is taken. While no manager answers, it keeps trying until ctx ends. Only
+// errkind.UnknownOutcome leaves it open whether the item exists. It then expires.
 func (t *Table[T]) Hold(ctx context.Context, item Item[T]) (*Session, error) {
 	if err := checkSession(ctx, item.TTL); err != nil {
 		return nil, err
@@ -102,13 +106,18 @@ func checkSession(ctx context.Context, ttl time.Duration) error {
 	return nil
 }
 
-// startSession acquires a lease, and hands it to a goroutine that renews it. Only Close removes the item: when the context
-// ends, the holder may still be winding down, and no other process must take over yet.
+// startSession acquires a lease, and starts its session.
 func startSession(ctx context.Context, l *lease) (*Session, error) {
 	if err := l.acquire(ctx); err != nil {
 		return nil, err
 	}
-	s := &Session{fence: l.fence, revision: l.created}
+	return l.start(ctx), nil
+}
+
+// start hands an acquired lease to a goroutine that renews it. Only Close removes the item: when the context ends, the holder may still be
+// winding down, and no other process must take over yet.
+func (l *lease) start(ctx context.Context) *Session {
+	s := &Session{fence: l.fence, revision: l.fence.created}
 	s.ctx, s.end = context.WithCancelCause(withFences(ctx, s.fence))
 	renewing := make(chan struct{})
 	go func() {
@@ -116,11 +125,12 @@ func startSession(ctx context.Context, l *lease) (*Session, error) {
 		l.keepAlive(s.ctx)
 		s.end(s.fence.refusal())
 	}()
-	s.release = sync.OnceValue(func() error {
+	s.release = func() error {
 		<-renewing
-		return l.release(ctx)
-	})
-	return s, nil
+		_, err := l.release(ctx)
+		return err
+	}
+	return s
 }
 
 // ID returns the value for the field Session of the items that belong to the session.
@@ -137,11 +147,20 @@ func (s *Session) Context() context.Context { return s.ctx }
 // Inside Atomically, one write with this context fences the whole transaction.
 func (s *Session) Fence(ctx context.Context) context.Context { return withFences(ctx, s.fence) }
 
-// Close ends the session, and waits up to three seconds until its items are removed. If it fails, they expire with the session's time to
-// live. It works even if the session's context has ended, but needs the client to be open.
+// Close ends the session, and waits up to three seconds until its items are removed. If it fails, they may still exist: call it again, or
+// let them expire. It works even if the session's context has ended, but needs the client to be open.
 func (s *Session) Close() error {
 	s.end(nil)
-	return s.release()
+	s.closing.Lock()
+	defer s.closing.Unlock()
+	if s.release == nil {
+		return nil
+	}
+	err := s.release()
+	if err == nil {
+		s.release = nil
+	}
+	return err
 }
 
 // isLost reports whether the session is lost, as a renewal or an error of a fenced write has shown.

@@ -18,7 +18,8 @@ const resources = holdfast.Kind_KIND_RESOURCE
 type Table[T any] struct {
 	c      *client.Client
 	claims *claims
-	held   *sync.Map // has the IDs of the items that stand for sessions of Hold
+	held   *sync.Map         // has the IDs of the items that stand for sessions of Hold
+	only   holdfast.Selector // the names of a View; empty for a whole table
 	codec[T]
 }
 

@@ -59,3 +59,19 @@ func SyncDir(path string) error {
 	}
 	return errors.Join(dir.Sync(), dir.Close())
 }
+
+// MkdirAll is os.MkdirAll, and makes the names of the directories that it creates survive a crash.
+func MkdirAll(path string, perm os.FileMode) error {
+	path = filepath.Clean(path)
+	parent := filepath.Dir(path)
+	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) || parent == path {
+		return os.MkdirAll(path, perm)
+	}
+	if err := MkdirAll(parent, perm); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(path, perm); err != nil {
+		return err
+	}
+	return SyncDir(parent)
+}

@@ -54,6 +54,12 @@ const (
 	BackupProblem = "holdfast-backup-problem-bin"
 )
 
+// Why a manager refuses a certificate that only needs to be renewed. Clients recognize these words.
+const (
+	CertificateExpired = "has expired"
+	CertificateRetired = "was issued by a root CA that has been replaced"
+)
+
 // ThroughDocker is the Message of writes that come through Docker's API, whose clients cannot give one.
 const ThroughDocker = "through Docker's API"
 
@@ -208,4 +214,15 @@ func ParseRequestID(id string) (seen uint64, err error) {
 		return 0, errkind.Field(RequestID, "its revision %q is not a number", number)
 	}
 	return seen, nil
+}
+
+// IsInherited reports whether a revision is from before an incarnation of the cluster. The number of an incarnation is its first revision.
+// Earlier releases counted incarnations from 1 instead, and gave each 2^32 revisions.
+func IsInherited(revision, incarnation uint64) bool {
+	const countedBits = 32
+	first := incarnation
+	if isCounted := first < 1<<countedBits; isCounted {
+		first = (max(first, 1) - 1) << countedBits
+	}
+	return revision < first
 }

@@ -31,6 +31,7 @@ type view struct {
 	store   store.Status
 	node    raft.Status
 	log     storage.Metrics
+	space   raft.Space
 	until   time.Time      // when this manager's certificate expires
 	backup  *time.Time     // when the last good backup was made; nil if this manager makes none
 	failing *bool          // whether backups fail; nil if this manager makes none
@@ -137,6 +138,9 @@ func stateFamilies() []family {
 			func(v *view) float64 { return float64(v.node.Damages) }),
 		gauge("holdfast_disk_free_bytes", "Free space on the file system of the state directory.",
 			disk(func(d *unix.Statfs_t) uint64 { return d.Bavail })),
+		gauge("holdfast_disk_needed_bytes", "Free space that this manager needs for its next snapshot, with a reserve for the Raft log.",
+			one(func(v *view) float64 { return float64(v.space.Needed) })),
+		gauge("holdfast_disk_short", "Whether this manager lacks the space that it needs.", one(func(v *view) float64 { return truth(v.space.IsShort()) })),
 		gauge("holdfast_disk_size_bytes", "Size of the file system of the state directory.",
 			disk(func(d *unix.Statfs_t) uint64 { return d.Blocks })),
 		counter("holdfast_log_written_bytes_total", "Total bytes written to the Raft log.",
@@ -312,6 +316,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	}
 	if c.from.BackupError != nil {
 		v.failing = new(c.from.BackupError() != "")
+	}
+	if c.from.Space != nil {
+		v.space = c.from.Space()
 	}
 	v.streams, v.watchers = c.from.Watches()
 	v.wantedTasks, v.maxTasks = quota.Use(v.tx)

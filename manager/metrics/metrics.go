@@ -46,6 +46,7 @@ type Sources struct {
 	BackupError func() string    // why its backups fail, or ""; nil if it makes none
 	Clock       func() time.Time
 	ClockState  func() *holdfast.ClockState // may be nil
+	Space       func() raft.Space           // may be nil
 	Users       func() []UserCertificate    // one for each user; may be nil
 }
 

@@ -28,6 +28,9 @@ func checkPrecondition(who *rights.Rights, path string, p *holdfast.Precondition
 	if _, err := named(who, p); err != nil {
 		return errkind.Within(err, path)
 	}
+	if p.SameIncarnation && p.ID == "" {
+		return errkind.Field(path+".same_incarnation", "needs the ID of the object").On(k.Noun(), subject(p))
+	}
 	switch t := p.Test.(type) {
 	case *holdfast.Precondition_Exists:
 	case *holdfast.Precondition_Version:
@@ -71,6 +74,9 @@ func testPrecondition(tx *store.Tx, who *rights.Rights, p *holdfast.Precondition
 		return err
 	}
 	e := testVersion(now, p)
+	if e == nil && p.SameIncarnation && k.IsInherited(tx, p.ID) {
+		e = errkind.New(errkind.OutOfSequence, "is from before the cluster was restored")
+	}
 	if e == nil {
 		return nil
 	}

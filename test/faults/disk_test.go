@@ -15,6 +15,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
+	"holdfast/errkind"
 	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
@@ -31,8 +32,8 @@ func isReady(p *testcluster.Process) func(context.Context) error {
 
 const mountRemedy = "run make test as root, who can mount a small file system"
 
-// TestDiskFull fills the disk of a manager with writes. The manager must exit, and everything that it had
-// acknowledged must be there once the disk has more space.
+// TestDiskFull fills the disk of a manager with writes, and what the manager keeps free with a file. The manager must exit, and
+// everything that it had acknowledged must be there once the disk has more space.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Empty(t)
@@ -53,6 +54,11 @@ func TestDiskFull(t *testing.T) {
 	m.Start()
 	c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = 20 }) // so that snapshots meet the full disk too
 	acknowledged := fillDisk(t, m)
+	for i := 0; m.Running() && i < 10_000; i++ { // the manager may free some space meanwhile
+		os.WriteFile(filepath.Join(m.StateDir, fmt.Sprint("junk", i)), make([]byte, 24<<20), 0o600) //nolint:errcheck,gosec // it does not fit
+		extension := &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: fmt.Sprint("e", i)}, Description: strings.Repeat("x", 1000)}
+		m.NoRetryClient().Control().CreateExtension(testcluster.Context(t, testcluster.Timeout), extension) //nolint:errcheck,gosec // until it exits
+	}
 	code, err := m.Process.WaitExit(testcluster.Timeout)
 	if err != nil || code != 1 {
 		t.Fatalf("exit code %d, %v", code, err)
@@ -69,6 +75,8 @@ func TestDiskFull(t *testing.T) {
 		t.Errorf("exit code %d on a full disk", code)
 	} else if err != nil {
 		m.Kill()
+	} else if said := m.Process.Stderr(); !strings.Contains(said, "free some space") {
+		t.Errorf("on a full disk, it says: %s", said)
 	}
 	if err := syscall.Mount("", m.StateDir, "", syscall.MS_REMOUNT, "size=256m"); err != nil {
 		t.Fatal(err)
@@ -98,7 +106,7 @@ func checkConfigs(t *testing.T, m *testcluster.Member, acknowledged map[string]s
 	}
 }
 
-// fillDisk creates configs until the manager exits, and returns the names of the acknowledged ones by ID.
+// fillDisk creates configs until the manager refuses them, and returns the names of the acknowledged ones by ID.
 func fillDisk(t *testing.T, m *testcluster.Member) map[string]string {
 	t.Helper()
 	const writers = 4
@@ -115,9 +123,9 @@ func fillDisk(t *testing.T, m *testcluster.Member) map[string]string {
 					Annotations: api.Annotations{Name: name}, Data: data,
 				}})
 				switch {
-				case err != nil && retriable(err) && !m.Running():
+				case errkind.Is(err, errkind.Limit):
 					return nil
-				case err != nil && !retriable(err):
+				case err != nil && (!retriable(err) || !m.Running()):
 					return err
 				case err == nil:
 					all[w][r.Config.ID] = name

@@ -58,6 +58,11 @@
 //
 // The scripts in test/sim/testdata/scripts replay the disk faults of this list in the simulator.
 //
+// # Locks
+//
+// TestLockIsLinearizable checks the history of a typed.Mutex with Porcupine, while leaders are killed, paused and cut off, and holders
+// stall. As a control, the history of a second lock whose holders do not fence their writes must fail the check.
+//
 // # Transactions and history
 //
 // One test runs concurrent transactions through client/typed while it kills leaders, and checks their invariants at every revision. Another

@@ -179,7 +179,7 @@ func (y *year) fill() {
 	var disk syscall.Statfs_t
 	y.check(syscall.Statfs(m.StateDir, &disk))
 	y.check(os.WriteFile(junk, make([]byte, int64(disk.Bavail)*disk.Bsize-5<<20), 0o600))
-	y.alerts("DiskAlmostFull")
+	y.alerts("DiskAlmostFull", "DiskTooSmall", "SnapshotDoesNotFit")
 	if err := os.WriteFile(junk+"2", make([]byte, 10<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		y.t.Fatalf("the disk is not full: %v", err)
 	}

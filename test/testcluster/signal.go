@@ -45,3 +45,10 @@ func (m *Member) signal(s syscall.Signal) {
 		m.cluster.t.Fatalf("signal %v to %s: %v", s, m.Name, err)
 	}
 }
+
+// Connect cuts the network of a member from NewNetwork, or mends it. Its control socket stays. It does nothing without namespaces.
+func (m *Member) Connect(connected bool) {
+	if m.machine != nil {
+		m.machine.Connect(connected)
+	}
+}

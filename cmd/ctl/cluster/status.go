@@ -76,6 +76,7 @@ type memberStatus struct {
 	ClockProblem string `json:"clockProblem,omitempty"`
 
 	BackupError string `json:"backupError,omitempty"`
+	DiskProblem string `json:"diskProblem,omitempty"`
 }
 
 func newStatus(env *command.Env) *cobra.Command {
@@ -113,6 +114,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	}
 	noteClocks(env, r.Members)
 	noteBackups(env, r.Members)
+	noteDisks(env, r.Members)
 	if r.ReplacingAuthority {
 		env.Notef("%s", rotationText(r.OutdatedNodes))
 	}
@@ -198,6 +200,27 @@ func noteBackups(env *command.Env, members []*holdfast.Member) {
 	}
 }
 
+// noteDisks names the managers that lack disk space, or soon will.
+func noteDisks(env *command.Env, members []*holdfast.Member) {
+	for _, m := range members {
+		if problem := diskProblem(m.Upkeep.GetDisk()); problem != "" {
+			env.Notef("manager %s: %s", cli.Clean(m.Hostname), problem)
+		}
+	}
+}
+
+func diskProblem(d *holdfast.DiskState) string {
+	const mebibyte = 1 << 20
+	sizes := fmt.Sprintf("%d MiB are free, and %d MiB are needed", d.GetFreeBytes()/mebibyte, (d.GetNeededBytes()+mebibyte-1)/mebibyte)
+	switch {
+	case d.GetFreeBytes() < d.GetNeededBytes():
+		return "the next snapshot does not fit on its disk: " + sizes + "; while a majority lacks space, writes that add data are refused"
+	case d.GetFreeBytes() < 2*d.GetNeededBytes():
+		return "its disk will soon be too small for a snapshot: " + sizes
+	}
+	return ""
+}
+
 func followingText(f *holdfast.Following) string {
 	text := fmt.Sprintf("this cluster follows the Docker swarm %s, and has recorded the swarm's Raft log up to entry %d",
 		cli.Clean(f.Swarm), f.Index)
@@ -233,6 +256,7 @@ func toJSON(r *holdfast.StatusResponse) status {
 			JSON: member.ToJSON(m), MatchIndex: m.MatchIndex, State: m.State, StateHash: m.StateHash, Format: m.Format,
 			ClockProblem: clocktext.OfMember(m),
 			BackupError:  m.Upkeep.GetBackupError(),
+			DiskProblem:  diskProblem(m.Upkeep.GetDisk()),
 		})
 	}
 	return s

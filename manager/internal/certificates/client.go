@@ -10,6 +10,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
 	"holdfast/internal/scope"
+	"holdfast/internal/wire"
 	"holdfast/manager/state/store"
 )
 
@@ -103,9 +104,9 @@ func CheckProof(c *api.Cluster, who ca.Identity, p ca.Proof, now time.Time) erro
 	case c == nil || p.Expires.IsZero():
 		return nil
 	case now.After(p.Expires):
-		why = "has expired"
+		why = wire.CertificateExpired
 	case isRetired(&c.RootCA, p):
-		why = "was issued by a root CA that has been replaced"
+		why = wire.CertificateRetired
 	case isPerson && isRevoked(c, who.Name, p.Serial):
 		why = "was revoked"
 	default:

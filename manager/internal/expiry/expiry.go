@@ -26,6 +26,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
+	"holdfast/internal/scope"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/leader"
 	"holdfast/manager/query"
@@ -88,6 +89,10 @@ func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*ho
 		r, _ = o.(*api.Resource)
 		if r.TTL == nil {
 			return errkind.New(errkind.Refused, "has no time to live").On(store.Resources.Noun(), kinds.QualifiedName(r.Kind, r.Annotations.Name))
+		}
+		// Clients of earlier releases do not fence the renewals of their sessions.
+		if isSession := r.Kind == scope.SessionKind || r.Kind == scope.LeaderKind; isSession && tx.Inherited(r.Meta.CreatedVersion.Index) {
+			return errkind.New(errkind.Refused, "has ended, because the cluster was restored").On(r.Kind, r.Annotations.Name)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

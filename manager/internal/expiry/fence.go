@@ -40,7 +40,8 @@ func testFences(tx *store.Tx, who *rights.Rights, fences []*holdfast.Preconditio
 	for i, p := range fences {
 		table := store.TableOf(p.Kind)
 		now := who.Version(tx, table, p.ID)
-		if holds := now != 0 && (p.GetExists() || now == p.GetVersion()); !holds {
+		holds := now != 0 && (p.GetExists() || now == p.GetVersion())
+		if !holds || p.SameIncarnation && table.IsInherited(tx, p.ID) {
 			return &errkind.Error{
 				Kind: errkind.OutOfSequence, Object: table.Noun(), ID: p.ID, Field: fmt.Sprintf("preconditions[%d]", i),
 				Seen: p.GetVersion(), Now: now, Msg: "was changed or removed, so nothing was renewed",

@@ -38,6 +38,9 @@ import (
 // CallTimeout limits a short call to another manager.
 const CallTimeout = 3 * time.Second
 
+// silence is the time after which a peer counts as down. Peers report once a second at least.
+const silence = 2 * time.Second
+
 // Self is what a manager knows of itself before it is a member.
 type Self struct {
 	NodeID, Hostname string
@@ -97,7 +100,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 		m.Store, err = store.New(store.Options{
 			ClusterID: ident.ClusterID, Proposer: n, Clock: m.Clock, NewID: id.NewSequence(m.Clock).New, NewTxnID: id.NewTransaction,
 			Distrusts: m.Clocks.Distrusts, MaxPending: maxPending, Committed: counts.Committed, Full: counts.Counter(metrics.PendingWrites),
-			Admit: handedback.Admit,
+			Admit: handedback.Admit, AdmitRequest: m.admitWrite,
 		})
 		return m.Store, m.Transport, err
 	}
@@ -105,6 +108,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 	if m.Node, err = raft.Open(raft.Config{
 		Dir: dir, Logger: m.Logger, Build: build, Settings: m.settings,
 		CheckEntry: store.CheckEntry, CheckSnapshot: store.CheckSnapshot, Saving: counts.Saving,
+		Disk: diskOf(dir.Path), SpaceChanged: func() { m.Transport.ReportSoon() },
 		ClusterVersion: func() uint64 { return m.Store.LastChanged(holdfast.Kind_KIND_CLUSTER, holdfast.Kind_KIND_NODE) },
 	}); err != nil {
 		return nil, errors.Join(err, m.Close())
@@ -173,7 +177,6 @@ func (m *Member) Peers() (all []string) {
 
 // SilentPeers returns the addresses of the other managers that were not heard from for some time.
 func (m *Member) SilentPeers() (all []string) {
-	const silence = 2 * time.Second // peers report once a second at least
 	for _, p := range m.Store.Applied().Peers {
 		if h, _ := m.Transport.Heard(p.RaftID); p.RaftID != m.RaftID && time.Since(h.At) > silence {
 			all = append(all, cmp.Or(m.Transport.Addr(p.RaftID), p.Addr))

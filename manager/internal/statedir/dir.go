@@ -112,7 +112,7 @@ func lock(path string) (*Dir, error) {
 
 // takeLock creates the folder if necessary, and returns its lock file, which it has locked.
 func takeLock(path string) (*os.File, error) {
-	if err := os.MkdirAll(path, 0o700); err != nil {
+	if err := durable.MkdirAll(path, 0o700); err != nil {
 		return nil, errkind.Field("--state-dir", "cannot create the state directory: %v", err).
 			WithHint("use --state-dir to choose a directory that this user can write to")
 	}

@@ -26,6 +26,7 @@ type appender struct {
 	memory *entryLog // raft's view of the log
 	dir    storage.Dir
 	keep   func() Settings
+	isLow  func() bool // reports whether space is running out; may be nil
 
 	queue         *workQueue[appendTask]
 	id            uint64                                                 // of this member
@@ -214,7 +215,7 @@ func (a *appender) localSnapshot(marker storage.Marker) error {
 	if err != nil {
 		return err
 	}
-	upTo := a.compactIndex(a.memory.snapshotIndex(), a.log.Damaged())
+	upTo := a.compactIndex(a.memory.snapshotIndex(), a.log.Damaged() || a.isLow != nil && a.isLow())
 	a.memory.compact(upTo)
 	if err := a.log.Compact(upTo); err != nil {
 		return err
@@ -224,11 +225,11 @@ func (a *appender) localSnapshot(marker storage.Marker) error {
 }
 
 // compactIndex returns the index up to which the log is compacted after a snapshot. It keeps entries for slow
-// followers, within the limits of Settings, unless the log is damaged: the manager could not start again with the damaged
-// segment. It always keeps entries that raft does not know as applied, since raft searches them for membership changes.
-func (a *appender) compactIndex(snapshot uint64, damaged bool) uint64 {
+// followers, within the limits of Settings, unless keepsNone: the manager could not start again with a damaged segment, or needs
+// the space. It always keeps entries that raft does not know as applied, since raft searches them for membership changes.
+func (a *appender) compactIndex(snapshot uint64, keepsNone bool) uint64 {
 	last := min(snapshot, a.applied())
-	if damaged {
+	if keepsNone {
 		return last
 	}
 	s := a.keep()

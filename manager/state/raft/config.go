@@ -78,6 +78,10 @@ type Config struct {
 	CheckSnapshot func(record []byte) error
 	// Saving is called before a snapshot is written, and the function that it returns once that has succeeded. It may be nil.
 	Saving func() (saved func())
+	// Disk returns the free and the total bytes of Dir's file system. If it is nil, the node takes the disk for large enough.
+	Disk func() (free, size uint64, err error)
+	// SpaceChanged is called when the result of Space.IsShort has changed. It may be nil.
+	SpaceChanged func()
 	// ClusterVersion returns a number that changes whenever an object changes that describes the cluster itself: see WaitForCluster. If it
 	// is nil, all objects count.
 	ClusterVersion func() uint64

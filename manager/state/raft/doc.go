@@ -16,7 +16,7 @@
 //
 // # Goroutines
 //
-// Node.Run starts six goroutines. They pass work to each other in order, through queues that never block the
+// Node.Run starts seven goroutines. They pass work to each other in order, through queues that never block the
 // sender.
 //
 //   - The loop owns the raw raft node and everything in core. After each event it asks core for its effects
@@ -29,6 +29,7 @@
 //     calls of Apply.
 //   - The reader reads old entries for followers that lag.
 //   - The scrubber reads the files back at a low rate. If one is damaged or missing, a new snapshot replaces it.
+//   - The last one measures the disk, and asks for a snapshot early when space runs low. See Space.
 //
 // core turns events into effects. It starts no goroutine, has no clock of its own, and never waits for the disk or the network.
 // It does call the store and the logger. Steps drives a whole node in the same way, step by step, for a simulator with its

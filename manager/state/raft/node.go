@@ -59,6 +59,7 @@ type Node struct {
 
 	leaderCalls leaderCalls
 	snapshots   snapshots
+	space       space
 	damages     atomic.Uint64
 }
 
@@ -93,7 +94,7 @@ func (n *Node) Run(ctx context.Context) error {
 	group.Go(func() error { return n.appender.run(groupCtx) })
 	group.Go(func() error { return n.applier.run(groupCtx) })
 	group.Go(func() error { return n.loop(groupCtx) })
-	for _, run := range []func(context.Context){n.saver, n.memory.readAhead, n.scrubber} {
+	for _, run := range []func(context.Context){n.saver, n.memory.readAhead, n.scrubber, n.watchSpace} {
 		group.Go(func() error {
 			run(groupCtx)
 			return nil

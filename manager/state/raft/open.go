@@ -22,7 +22,7 @@ func Open(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, identity: st.Identity, log: log, committed: st.HardState.GetCommit(), torn: st.Dropped,
 		inbox: newInbox(), calls: newWorkQueue[func(*core)](),
-		wake: make(chan struct{}, 1), stopped: make(chan struct{}), failed: make(chan error, 1),
+		space: space{due: make(chan struct{}, 1)}, wake: make(chan struct{}, 1), stopped: make(chan struct{}), failed: make(chan error, 1),
 	}
 	if n.machine, n.transport, err = cfg.Build(n, st.Identity); err == nil {
 		err = n.load(st)
@@ -83,7 +83,7 @@ func (n *Node) load(st *storage.State) error {
 		queue: newWorkQueue[applyTask](), results: newWorkQueue[applyResult](), after: n.afterApply,
 	}
 	n.appender = &appender{
-		log: n.log, memory: n.memory, dir: n.cfg.Dir, keep: n.cfg.Settings, hard: st.HardState,
+		log: n.log, memory: n.memory, dir: n.cfg.Dir, keep: n.cfg.Settings, isLow: n.space.isLow.Load, hard: st.HardState,
 		id: n.identity.RaftID, send: n.transport.Send,
 		queue: newWorkQueue[appendTask](), responses: newWorkQueue[[]*pb.Message](),
 		checkReceived: n.applier.checkReceived, install: n.install, snapshotDone: n.snapshotDone, applied: n.applied.Load,

@@ -32,8 +32,12 @@ func (n *Node) takeSnapshot(w applyTask) {
 	s := &n.snapshots
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	before := s.since
 	for _, e := range w.message.GetEntries() {
 		s.since += uint64(len(e.GetData()))
+	}
+	if s.since/measureAfterBytes != before/measureAfterBytes {
+		n.space.measureSoon()
 	}
 	settings := n.cfg.Settings()
 	due := n.machine.Applied().Index-s.last >= settings.SnapshotInterval || s.since >= max(settings.SnapshotBytes, s.size/2)
@@ -88,7 +92,7 @@ func (n *Node) saveSnapshot(image state.Image, rest func(time.Duration)) bool {
 		n.cfg.Logger.Error("cannot remove old snapshots", "before", last, "err", err)
 		return false
 	}
-	marker, err := save(n.cfg.Dir, image, rest)
+	marker, err := save(n.snapshotDir(image.Applied().Index), image, rest)
 	if err != nil {
 		n.cfg.Logger.Error("snapshot failed", "index", marker.Index, "err", err)
 		return false
@@ -120,6 +124,7 @@ func (n *Node) snapshotDone(marker storage.Marker) {
 	}
 	n.cfg.Logger.Debug("snapshot is in place", "index", marker.Index, "received", marker.Received)
 	n.calls.put(func(c *core) { c.log.unreadable = false })
+	n.space.measureSoon()
 }
 
 // snapshotSize returns the size of a snapshot file, or 0 if it cannot be read. It only affects when the next
@@ -176,7 +181,7 @@ func (f ownFile) Read(p []byte) (int, error) {
 // raft after that.
 func (n *Node) ReceiveSnapshot(m *pb.Message, file io.Reader) error {
 	meta := m.GetSnapshot().GetMetadata()
-	w, err := storage.ReceiveSnapshot(n.cfg.Dir, meta.GetIndex(), meta.GetTerm())
+	w, err := storage.ReceiveSnapshot(n.snapshotDir(meta.GetIndex()), meta.GetIndex(), meta.GetTerm())
 	if err != nil {
 		return fmt.Errorf("receive snapshot at entry %d: %w", meta.GetIndex(), err)
 	}

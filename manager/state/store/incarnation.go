@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/wire"
 	"holdfast/manager/state"
 )
 
@@ -79,12 +80,15 @@ func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *ro
 }
 
 // Inherited reports whether a revision is of an earlier incarnation.
-func (tx *Tx) Inherited(revision uint64) bool {
-	first := tx.root.incarnation
-	if counted := first < 1<<incarnationBits; counted {
-		first = (first - 1) << incarnationBits
+func (tx *Tx) Inherited(revision uint64) bool { return wire.IsInherited(revision, tx.root.incarnation) }
+
+// IsInherited reports whether an object exists, and was created in an earlier incarnation.
+func (t *AnyTable) IsInherited(tx *Tx, id string) bool {
+	if wasNeverRefounded := !tx.Inherited(0); wasNeverRefounded {
+		return false
 	}
-	return revision < first
+	o := t.Get(tx, id)
+	return o != nil && tx.Inherited(o.GetMeta().CreatedVersion.Index)
 }
 
 // SameIncarnation reports whether two revisions are of one incarnation, if incarnations are counted.

@@ -26,6 +26,13 @@ const (
 	leaseReserve  = 4 << 20
 )
 
+// IsLease reports whether a resource is small and has a time to live.
+func IsLease(r *api.Resource) bool {
+	return r.TTL.Size() > 0 && resourceOverhead+contentOf(r) <= maxLeaseBytes
+}
+
+func contentOf(r *api.Resource) int { return r.Annotations.Size() + r.Payload.Size() + r.Status.Size() }
+
 // size is the size of some resources, or a change of that size.
 type size struct{ all, leases int }
 
@@ -73,7 +80,7 @@ func (u *usage) countEncoded(r record, sign int) {
 func (u *usage) follow(changes []state.Change) {
 	count := func(o state.Object, sign int) {
 		if r, ok := o.(*api.Resource); ok {
-			u.count(strings.ToLower(r.Kind), r.Annotations.Size()+r.Payload.Size()+r.Status.Size(), r.TTL.Size() > 0, sign)
+			u.count(strings.ToLower(r.Kind), contentOf(r), r.TTL.Size() > 0, sign)
 		}
 	}
 	for _, c := range changes {

@@ -26,6 +26,8 @@ type Options struct {
 	// Admit can refuse a transaction that has changed something, before that is proposed. It gets the cluster object as it was before the
 	// transaction, or nil. It runs under the write lock, and must not change its arguments. It may be nil.
 	Admit func(before *api.Cluster, changes []state.Change) error
+	// AdmitRequest is like Admit, for a rule that depends on who asks. It may be nil.
+	AdmitRequest func(r state.Request, changes []state.Change) error
 
 	MaxPending      int // uncommitted transactions; default 4096
 	MaxPendingBytes int // default 64 MiB

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/wire"
@@ -43,10 +44,7 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 			if err != nil || len(changelist) == 0 {
 				return nil, err
 			}
-			if err := s.opts.Admit(before, changelist); err != nil {
-				return nil, err
-			}
-			if err := tx.checkQuota(s.head.usage, changelist); err != nil {
+			if err := s.admit(tx, before, changelist); err != nil {
 				return nil, err
 			}
 			actions := tx.storeActions(changelist)
@@ -65,6 +63,19 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 		}
 		return res, err
 	}
+}
+
+// admit applies the rules that can refuse any transaction. before is the cluster object as it was before the transaction.
+func (s *MemoryStore) admit(tx *Tx, before *api.Cluster, changes []state.Change) error {
+	if err := s.opts.Admit(before, changes); err != nil {
+		return err
+	}
+	if s.opts.AdmitRequest != nil {
+		if err := s.opts.AdmitRequest(tx.request, changes); err != nil {
+			return err
+		}
+	}
+	return tx.checkQuota(s.head.usage, changes)
 }
 
 // measured returns the time if somebody measures writes.

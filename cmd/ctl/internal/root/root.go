@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/diff"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/complete"
+	"holdfast/cmd/ctl/internal/lock"
 	"holdfast/cmd/ctl/internal/resource"
 	"holdfast/cmd/ctl/internal/ui"
 	"holdfast/cmd/ctl/internal/usage"
@@ -79,6 +80,7 @@ func New(env *command.Env) *cobra.Command {
 		stack.New(env),
 		watch.New(env),
 		diff.New(env),
+		lock.New(env),
 		ui.New(env),
 		version.New(env),
 		complete.New(env),

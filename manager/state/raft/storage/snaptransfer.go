@@ -208,3 +208,20 @@ func removeSnapshots(d Dir, remove func(snapFile) bool) error {
 	}
 	return nil
 }
+
+// OtherSnapshotBytes returns the size of all files of snapshots, complete or not, except that of the snapshot at an index. It leaves out
+// files that it cannot read.
+func OtherSnapshotBytes(d Dir, index uint64) (bytes uint64) {
+	eachSnapshot(d, func(f snapFile) error { //nolint:errcheck,gosec // see above
+		if f.kind == snapNamed && f.index == index {
+			return nil
+		}
+		withFile(d.FS, filepath.Join(snapDir(d.Path), f.name), func(_ string, file File) error { //nolint:errcheck,gosec // see above
+			size, err := file.Size()
+			bytes += uint64(size) //nolint:gosec // a file's size
+			return err
+		})
+		return nil
+	})
+	return bytes
+}

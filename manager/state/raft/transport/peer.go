@@ -47,6 +47,7 @@ type peer struct {
 	ctx      context.Context //nolint:containedctx // of the peer's goroutine
 	cancel   context.CancelFunc
 	reported time.Time // when that goroutine last sent this member's upkeep
+	urged    uint64    // the transport's count of urgent reports at that time
 
 	mu       sync.Mutex
 	queue    []*pb.Message
@@ -286,9 +287,10 @@ func (p *peer) send(stream grpc.ClientStreamingClient[holdfast.Batch, holdfast.B
 
 // upkeep returns what to report of this member, or nil if it was reported in the last second.
 func (p *peer) upkeep() *holdfast.Upkeep {
-	if p.transport.cfg.Upkeep == nil || time.Since(p.reported) < time.Second {
+	urged := p.transport.urged.Load()
+	if p.transport.cfg.Upkeep == nil || time.Since(p.reported) < time.Second && urged == p.urged {
 		return nil
 	}
-	p.reported = time.Now()
+	p.reported, p.urged = time.Now(), urged
 	return p.transport.cfg.Upkeep()
 }

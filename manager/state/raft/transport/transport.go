@@ -86,9 +86,10 @@ type Config struct {
 
 // Transport sends messages and snapshots to peers.
 type Transport struct {
-	cfg  Config
-	node Node
-	addr atomic.Pointer[string] // see Advertise
+	urged atomic.Uint64 // calls of ReportSoon
+	cfg   Config
+	node  Node
+	addr  atomic.Pointer[string] // see Advertise
 
 	ctx    context.Context //nolint:containedctx // of the peers' goroutines, ended by Stop
 	cancel context.CancelFunc
@@ -292,6 +293,9 @@ func (t *Transport) Process(raftID uint64) uint64 {
 	h, _ := t.Heard(raftID)
 	return h.Process
 }
+
+// ReportSoon makes the next message to each peer carry this member's upkeep.
+func (t *Transport) ReportSoon() { t.urged.Add(1) }
 
 // Heard returns the last report of a peer. ok is false if there is none.
 func (t *Transport) Heard(raftID uint64) (h Heard, ok bool) {

@@ -1,0 +1,218 @@
+package faults
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"holdfast/api"
+	"holdfast/client"
+	"holdfast/client/typed"
+	"holdfast/errkind"
+	"holdfast/test/testcluster"
+)
+
+// lockStep is an operation of the holder with a fencing token.
+type lockStep struct {
+	does  string // "acquire", "write" or "end"
+	token uint64
+}
+
+// lockState has the token of the last holder.
+type lockState struct {
+	token  uint64
+	isHeld bool
+}
+
+// lockModel allows one holder at a time, in the order of the tokens, which is the order of the queue. Only the holder's writes succeed.
+func lockModel() porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return lockState{} },
+		Step: func(state, input, _ any) (bool, any) {
+			s, _ := state.(lockState)
+			switch step, _ := input.(lockStep); step.does {
+			case "acquire":
+				return !s.isHeld && step.token > s.token, lockState{step.token, true}
+			case "write":
+				return s == lockState{step.token, true}, s
+			default:
+				return s == lockState{step.token, true}, lockState{token: step.token}
+			}
+		},
+	}
+}
+
+// lockHistory is what the users of one lock have done.
+type lockHistory struct {
+	name     string
+	isFenced bool
+	began    time.Time
+	newest   atomic.Uint64 // token
+	turns    atomic.Int64
+	late     atomic.Int64 // writes of former holders that were answered
+
+	mu  sync.Mutex
+	ops []porcupine.Operation
+}
+
+func (h *lockHistory) now() int64 { return int64(time.Since(h.began)) }
+
+func (h *lockHistory) add(does string, token uint64, from, to int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ops = append(h.ops, porcupine.Operation{Input: lockStep{does, token}, Call: from, Return: to})
+}
+
+// turn takes the lock, writes, and releases it. Some holders stall instead: they lose their item, as through its expiry, and write only
+// when another one has the lock.
+func (h *lockHistory) turn(ctx context.Context, c *client.Client, m *typed.Mutex, table *typed.Table[uint64]) error {
+	asked := h.now()
+	held, err := m.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	token, acquired := held.Revision(), h.now()
+	h.add("acquire", token, asked, acquired)
+	h.newest.Store(token)
+	h.turns.Add(1)
+	stalls := rand.N(10) == 0
+	if stalls {
+		_, err := c.Control().RemoveResource(ctx, &api.RemoveResourceRequest{ResourceID: held.ID()})
+		for end := time.Now().Add(time.Second); err == nil && h.newest.Load() <= token && time.Now().Before(end); {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	writing, isLate, at := ctx, h.newest.Load() > token, h.now()
+	if h.isFenced {
+		writing = held.Fence(ctx)
+	}
+	err = table.Create(writing, typed.Item[uint64]{Name: fmt.Sprint(h.name, token), Value: token})
+	if err == nil {
+		h.add("write", token, at, h.now())
+	}
+	if isLate && (err == nil || errors.Is(err, typed.ErrLost)) {
+		h.late.Add(1)
+	}
+	closing := h.now()
+	wasHeld := !stalls && held.Context().Err() == nil
+	if held.Close() == nil && wasHeld {
+		h.add("end", token, closing, h.now())
+	} else { // it may have expired at any time, or will
+		h.add("end", token, asked, math.MaxInt64)
+	}
+	return nil
+}
+
+// The control uses a second lock in the same cluster, whose holders do not fence their writes.
+func TestLockIsLinearizable(t *testing.T) {
+	t.Parallel()
+	c := testcluster.NewNetwork(t, 3)
+	ctx, stop := context.WithCancel(testcluster.Context(t, 5*time.Minute))
+	fenced, control := &lockHistory{name: "fenced", isFenced: true, began: time.Now()}, &lockHistory{name: "control", began: time.Now()}
+	var users sync.WaitGroup
+	defer users.Wait()
+	defer stop()
+	for i, h := range []*lockHistory{fenced, fenced, fenced, fenced, fenced, control, control} {
+		conn := c.Client(c.Members[i%3], c.Members[(i+1)%3], c.Members[(i+2)%3])
+		table := openTable[uint64](t, conn, "result")
+		m, err := typed.NewMutex(ctx, conn, h.name, 2*time.Second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		users.Go(func() {
+			for ctx.Err() == nil {
+				if err := h.turn(ctx, conn, m, table); err != nil && ctx.Err() == nil && !errkind.Is(err, errkind.UnknownOutcome) {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	progress := func() {
+		goal := fenced.turns.Load() + 40
+		testcluster.Wait(t, "turns at the lock", func(context.Context) error {
+			if n := fenced.turns.Load(); n < goal || fenced.late.Load() == 0 || control.late.Load() == 0 {
+				return fmt.Errorf("%d of %d", n, goal)
+			}
+			return nil
+		})
+	}
+	for _, fault := range []struct{ begin, end func(*testcluster.Member) }{
+		{(*testcluster.Member).Kill, (*testcluster.Member).Start},
+		{(*testcluster.Member).Pause, (*testcluster.Member).Resume},
+		{func(m *testcluster.Member) { m.Connect(false) }, func(m *testcluster.Member) { m.Connect(true) }},
+	} {
+		progress()
+		leader := c.Leader()
+		fault.begin(leader)
+		progress()
+		fault.end(leader)
+	}
+	progress()
+	stop()
+	users.Wait()
+	for h, want := range map[*lockHistory]porcupine.CheckResult{fenced: porcupine.Ok, control: porcupine.Illegal} {
+		if got := porcupine.CheckOperationsTimeout(lockModel(), h.ops, time.Minute); got != want {
+			t.Errorf("the %d operations of the lock %s are %s, want %s", len(h.ops), h.name, got, want)
+		}
+	}
+}
+
+func TestCtlLock(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 1)
+	// hold returns once the script runs. It prints a line first.
+	hold := func(script string) (cmd *exec.Cmd, out *bufio.Reader, stderr *strings.Builder) {
+		cmd, stderr = c.CtlCommand(testcluster.Context(t, time.Minute), "lock", "--ttl", "2s", "door", "--", "sh", "-c", script), &strings.Builder{}
+		cmd.Stderr = stderr
+		pipe, err := cmd.StdoutPipe()
+		if err == nil {
+			err = cmd.Start()
+		}
+		out = bufio.NewReader(pipe)
+		if err == nil {
+			_, err = out.ReadString('\n')
+		}
+		if err != nil {
+			t.Fatal(err, stderr)
+		}
+		return cmd, out, stderr
+	}
+	if r := c.CtlInput("in", "lock", "door", "--", "sh", "-c", `cat; [ "$CTL_LOCK_REVISION" -gt 0 ] && exit 7`); r.Code != 7 || r.Out != "in" {
+		t.Errorf("got %+v", r)
+	}
+	for _, wrong := range [][]string{{"door", "true"}, {"door", "--", "no-such-program"}, {"--ttl", "0", "door", "--", "true"}} {
+		if r := c.Ctl(append([]string{"lock"}, wrong...)...); r.Code != 2 {
+			t.Errorf("%q: got %+v", wrong, r)
+		}
+	}
+
+	// After a signal, the lock is held until the command has ended.
+	first, _, _ := hold(`trap 'sleep 2; exit 5' TERM; echo; while :; do sleep 1; done`)
+	if r := c.Ctl("--timeout", "1s", "lock", "door", "--", "echo", "ran"); r.Code == 0 || r.Out != "" {
+		t.Errorf("while the lock is held, got %+v", r)
+	}
+	if err := errors.Join(first.Process.Signal(syscall.SIGTERM), first.Wait()); first.ProcessState.ExitCode() != 5 {
+		t.Errorf("after SIGTERM: %v", err)
+	}
+
+	second, out, stderr := hold(`trap '' TERM; echo; sleep 100; echo survived`)
+	c.Members[0].Pause()
+	defer c.Members[0].Resume()
+	rest, _ := out.ReadString('\n') // it ends once the child has, too
+	if err := second.Wait(); err == nil || rest != "" || !strings.Contains(stderr.String(), "the lock was lost") {
+		t.Errorf("without a manager: %v, %q, %s", err, rest, stderr)
+	}
+}

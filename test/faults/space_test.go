@@ -1,0 +1,168 @@
+package faults
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client/typed"
+	"holdfast/errkind"
+	"holdfast/internal/prereq"
+	"holdfast/test/testcluster"
+)
+
+// addOnSmallDisk adds a manager whose state directory is on a file system of its own. Its parent is the mount point.
+func addOnSmallDisk(t *testing.T, c *testcluster.Cluster, size string) *testcluster.Member {
+	t.Helper()
+	m := c.Add()
+	disk := m.StateDir
+	if err := os.Mkdir(disk, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	prereq.Need(t, syscall.Mount("tmpfs", disk, "tmpfs", 0, "size="+size), mountRemedy)
+	t.Cleanup(func() {
+		if err := syscall.Unmount(disk, syscall.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+	})
+	m.StateDir = filepath.Join(disk, "state")
+	return m
+}
+
+// occupy fills a manager's disk with another program's file, until only some bytes are free. It returns the path of that file.
+func occupy(t *testing.T, m *testcluster.Member, free int64) string {
+	t.Helper()
+	var disk syscall.Statfs_t
+	junk := filepath.Join(filepath.Dir(m.StateDir), "junk")
+	if err := errors.Join(syscall.Statfs(m.StateDir, &disk), os.WriteFile(junk, make([]byte, int64(disk.Bavail)*disk.Bsize-free), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return junk
+}
+
+func awaitStatus(t *testing.T, c *testcluster.Cluster, text string, want bool) {
+	t.Helper()
+	testcluster.Wait(t, "the status", func(context.Context) error {
+		if r := c.Ctl("cluster", "status"); r.Code != 0 || strings.Contains(r.Err, text) != want {
+			return fmt.Errorf("it has %q: %t, in %+v", text, !want, r)
+		}
+		return nil
+	})
+}
+
+func TestSmallDisksAreFilledAndCleanedUp(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Empty(t)
+	for range 3 {
+		addOnSmallDisk(t, c, "48m").Start()
+	}
+	ctx, conn, acknowledged := testcluster.Context(t, 3*time.Minute), c.Client(), map[string]string{}
+	write := func(name string) error {
+		data := make([]byte, 200<<10)
+		rand.Read(data)
+		r, err := conn.Control().CreateConfig(ctx, &api.CreateConfigRequest{Spec: &api.ConfigSpec{Annotations: api.Annotations{Name: name}, Data: data}})
+		if err == nil {
+			acknowledged[r.Config.ID] = name
+		}
+		return err
+	}
+
+	junk := occupy(t, c.Leader(), 4<<20)
+	awaitStatus(t, c, "manager "+c.Leader().Name+": the next snapshot does not fit", true)
+	if err := errors.Join(write("beside-one-full-manager"), os.Remove(junk)); err != nil {
+		t.Fatal(err)
+	}
+	awaitStatus(t, c, "snapshot", false)
+
+	// A refusal can end by itself while a snapshot frees the log. The disks are full once it lasts.
+	for i, refusedSince := 0, time.Now(); time.Since(refusedSince) < 2*time.Second; i++ {
+		switch err := write(fmt.Sprint("fill-", i)); {
+		case err == nil:
+			refusedSince = time.Now()
+		case errkind.Is(err, errkind.Limit) && strings.Contains(err.Error(), "lack disk space"):
+			time.Sleep(50 * time.Millisecond)
+		default:
+			t.Fatal(err)
+		}
+	}
+	if stored := len(acknowledged) * 200 >> 10; stored < 14 {
+		t.Errorf("disks of 48 MiB are full with %d MiB", stored)
+	}
+	for _, m := range c.Members {
+		m.Kill()
+		m.Launch()
+	}
+	for _, m := range c.Members {
+		m.WaitReady()
+	}
+	awaitStatus(t, c, "does not fit", true)
+	if err := typed.Lead(ctx, conn, "cleaner", time.Minute, func(context.Context) error { return nil }); err != nil {
+		t.Errorf("an election on full disks: %v", err)
+	}
+	checkConfigs(t, c.Members[0], acknowledged)
+
+	for id, name := range acknowledged {
+		if !strings.HasSuffix(name, "0") {
+			if r := c.Ctl("config", "rm", "--purge", name); r.Code != 0 {
+				t.Fatal(r.Err)
+			}
+			delete(acknowledged, id)
+		}
+	}
+	if _, err := conn.Cluster().Compact(ctx, &holdfast.CompactRequest{}); err != nil {
+		t.Fatal(err)
+	}
+	awaitStatus(t, c, "does not fit", false)
+	if err := write("after"); err != nil {
+		t.Fatal(err)
+	}
+	c.CheckSame()
+	checkConfigs(t, c.Members[0], acknowledged)
+}
+
+// Neither a snapshot from the leader nor a backup takes the space that the log needs.
+func TestWhatDoesNotFitIsNotWritten(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 1)
+	acknowledged := map[string]string{}
+	for i := range 40 {
+		data := make([]byte, 200<<10)
+		rand.Read(data)
+		spec := &api.ConfigSpec{Annotations: api.Annotations{Name: fmt.Sprint("c", i)}, Data: data}
+		r, err := c.Client().Control().CreateConfig(testcluster.Context(t, testcluster.Timeout), &api.CreateConfigRequest{Spec: spec})
+		if err != nil {
+			t.Fatal(err)
+		}
+		acknowledged[r.Config.ID] = spec.Annotations.Name
+	}
+	c.Configure(func(s *api.ClusterSpec) { s.Raft.LogEntriesForSlowFollowers = 1 })
+	c.Snapshot(10)
+	m := addOnSmallDisk(t, c, "48m")
+	if err := os.Mkdir(m.StateDir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	junk := occupy(t, m, 9<<20)
+	m.Launch()
+	awaitStatus(t, c, "the next snapshot does not fit", true)
+	if err := os.Remove(junk); err != nil {
+		t.Fatal(err)
+	}
+	m.WaitReady()
+	checkConfigs(t, m, acknowledged)
+
+	m.Stop()
+	occupy(t, m, 22<<20)
+	m.Args = []string{"--backup-dir", filepath.Join(filepath.Dir(m.StateDir), "backups"), "--backup-key", testcluster.NewBackupKey(t).Recipient}
+	m.Start()
+	awaitStatus(t, c, "the backup would take the space that the manager needs", true)
+	awaitStatus(t, c, "does not fit", false)
+}
