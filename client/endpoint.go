@@ -71,7 +71,7 @@ func newEndpoint(name string, certificate *certificate, dial func(context.Contex
 
 // probe makes the manager send something. A refusal does as well as an answer.
 func (e *endpoint) probe(ctx context.Context) {
-	e.conn.Invoke(ReadLocal(ctx), api.Health_Check_FullMethodName, &api.HealthCheckRequest{}, &api.HealthCheckResponse{}) //nolint:errcheck,gosec // see above
+	api.NewHealthClient(e.conn).Check(ReadLocal(ctx), &api.HealthCheckRequest{}) //nolint:errcheck,gosec // see above
 }
 
 // connect waits until the endpoint is connected or has failed to connect; the next call on it

@@ -29,13 +29,14 @@ func (m muted) Write(b []byte) (int, error) {
 // mutable returns a client of the managers a and b, and a flag that makes a fall silent.
 func mutable(t *testing.T, f *fake) (*client.Client, *atomic.Bool) {
 	isMuted := &atomic.Bool{}
-	c, err := client.New(client.Options{Endpoints: []string{"unix:///a", "unix:///b"}, Dial: func(ctx context.Context, name string) (net.Conn, error) {
+	dial := func(ctx context.Context, name string) (net.Conn, error) {
 		conn, err := f.dial(ctx, name)
 		if err == nil && name == "unix:///a" {
 			conn = muted{conn, isMuted}
 		}
 		return conn, err
-	}})
+	}
+	c, err := client.New(client.Options{Endpoints: []string{"unix:///a", "unix:///b"}, Dial: dial})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +69,8 @@ func TestCallLeavesASilentManagerButNotASlowOne(t *testing.T) {
 func TestWatchLeavesASilentManagerButNotAQuietOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, isMuted := mutable(t, newWatchFake(t, []string{"a", "b"}, func(_ *manager, s holdfast.Watch_WatchServer) error {
-			err := s.Send(&holdfast.WatchResponse{WatcherID: 1, Revision: 7, Message: &holdfast.WatchResponse_Created{Created: &holdfast.WatcherCreated{}}})
+			confirmed := &holdfast.WatchResponse_Created{Created: &holdfast.WatcherCreated{}}
+			err := s.Send(&holdfast.WatchResponse{WatcherID: 1, Revision: 7, Message: confirmed})
 			<-s.Context().Done()
 			return err
 		}))
@@ -76,7 +78,9 @@ func TestWatchLeavesASilentManagerButNotAQuietOne(t *testing.T) {
 		defer cancel()
 		began, connected := time.Now(), map[string]time.Duration{}
 		time.AfterFunc(time.Minute, func() { isMuted.Store(true) })
-		for range c.Watch(ctx, client.WatchOptions{OnConnect: func(endpoint string) { connected[endpoint] = time.Since(began) }}) { //nolint:revive // until ctx ends
+		opts := client.WatchOptions{OnConnect: func(endpoint string) { connected[endpoint] = time.Since(began) }}
+		if _, err := client.Collect(c.Watch(ctx, opts)); ctx.Err() == nil {
+			t.Errorf("the watch has ended early: %v", err)
 		}
 		if at := connected["unix:///b"]; connected["unix:///a"] != 0 || at < time.Minute || at > time.Minute+4*time.Second {
 			t.Errorf("connected after %v", connected)

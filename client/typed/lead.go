@@ -73,7 +73,9 @@ func Term(ctx context.Context) uint64 {
 }
 
 // campaign waits for the name to be free, claims it, and runs fn. finished is true if fn has returned while it was the leader.
-func campaign(ctx context.Context, leaders *Table[published], item Item[published], fn func(context.Context) error) (finished bool, err error) {
+func campaign(
+	ctx context.Context, leaders *Table[published], item Item[published], fn func(context.Context) error,
+) (finished bool, err error) {
 	claim, err := leaders.encode(item)
 	if err != nil {
 		return false, err

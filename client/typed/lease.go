@@ -66,8 +66,8 @@ func errMayBeHeld(what string, cause error) error {
 
 // create stores the item. If it fails, mayArrive says whether an attempt may have been committed, or still may be.
 //
-// A request can be delayed for any time. So each attempt requires that nothing has happened to the name since a revision before it. Once the
-// name has been taken, by this process or another, no earlier attempt can succeed, not even after the name is free again.
+// A request can be delayed for any time. So each attempt requires that nothing has happened to the name since a revision before it. Once
+// the name has been taken, by this process or another, no earlier attempt can succeed, not even after the name is free again.
 func (l *lease) create(ctx context.Context) (mayArrive bool, err error) {
 	l.renewed = time.Now() // no attempt is sent earlier
 	err = keepTrying(ctx, func() error {

@@ -229,7 +229,8 @@ func TestCacheAndLeadOutlastARotation(t *testing.T) {
 	check(t, err)
 	cluster := clusters.Clusters[0]
 	cluster.Spec.CAConfig.ForceRotate++
-	_, err = f.c.Control().UpdateCluster(f.ctx, &api.UpdateClusterRequest{ClusterID: cluster.ID, ClusterVersion: &cluster.Meta.Version, Spec: &cluster.Spec})
+	rotation := &api.UpdateClusterRequest{ClusterID: cluster.ID, ClusterVersion: &cluster.Meta.Version, Spec: &cluster.Spec}
+	_, err = f.c.Control().UpdateCluster(f.ctx, rotation)
 	check(t, err)
 	<-first.Done()
 	select {

@@ -35,8 +35,8 @@ func thisProcess() process {
 // removes them when the session ends.
 //
 // The renewals stop when the session is closed, when the context that it was started with ends, or when it is lost. It is lost if its item
-// was removed, if no renewal was confirmed for its time to live, or if the cluster was restored. A lost session never comes back, so start a
-// new one. Always call Close.
+// was removed, if no renewal was confirmed for its time to live, or if the cluster was restored. A lost session never comes back, so start
+// a new one. Always call Close.
 type Session struct {
 	ctx      context.Context //nolint:containedctx // it is what a session offers
 	end      context.CancelCauseFunc

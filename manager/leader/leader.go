@@ -158,8 +158,8 @@ func (r *runner) follow(ctx context.Context) error {
 	}
 }
 
-// rest pauses after a run, at least for the time that it took, but not longer than maxRest. So a task that has much to do leaves the processor to
-// the callers, and more changes come together for its next run.
+// rest pauses after a run, at least for the time that it took, but not longer than maxRest. So a task that has much to do leaves the
+// processor to the callers, and more changes come together for its next run.
 func rest(ctx context.Context, took time.Duration) {
 	// No time passes under testing/synctest. There, timers that are due at once in several goroutines can crash Go 1.26's race detector.
 	if took <= 0 {

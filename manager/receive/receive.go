@@ -134,8 +134,8 @@ func (r *Receiver) unary(handle grpc.MethodHandler) grpc.MethodHandler {
 	}
 }
 
-// growStack makes room on the stack for a write, while that is cheap. Each garbage collection shrinks the stacks of the goroutines that wait
-// for calls. Otherwise they would grow again in the depth of the call, where there are many frames to move, and more than once.
+// growStack makes room on the stack for a write, while that is cheap. Each garbage collection shrinks the stacks of the goroutines that
+// wait for calls. Otherwise they would grow again in the depth of the call, where there are many frames to move, and more than once.
 //
 //go:noinline
 func growStack(use bool) (last byte) {

@@ -57,7 +57,8 @@ func TestDiskFull(t *testing.T) {
 	for i := 0; m.Running() && i < 10_000; i++ { // the manager may free some space meanwhile
 		os.WriteFile(filepath.Join(m.StateDir, fmt.Sprint("junk", i)), make([]byte, 24<<20), 0o600) //nolint:errcheck,gosec // it does not fit
 		extension := &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: fmt.Sprint("e", i)}, Description: strings.Repeat("x", 1000)}
-		m.NoRetryClient().Control().CreateExtension(testcluster.Context(t, testcluster.Timeout), extension) //nolint:errcheck,gosec // until it exits
+		ctx := testcluster.Context(t, testcluster.Timeout)
+		m.NoRetryClient().Control().CreateExtension(ctx, extension) //nolint:errcheck,gosec // until it exits
 	}
 	code, err := m.Process.WaitExit(testcluster.Timeout)
 	if err != nil || code != 1 {

@@ -175,7 +175,8 @@ func TestCtlLock(t *testing.T) {
 	c := testcluster.New(t, 1)
 	// hold returns once the script runs. It prints a line first.
 	hold := func(script string) (cmd *exec.Cmd, out *bufio.Reader, stderr *strings.Builder) {
-		cmd, stderr = c.CtlCommand(testcluster.Context(t, time.Minute), "lock", "--ttl", "2s", "door", "--", "sh", "-c", script), &strings.Builder{}
+		cmd = c.CtlCommand(testcluster.Context(t, time.Minute), "lock", "--ttl", "2s", "door", "--", "sh", "-c", script)
+		stderr = &strings.Builder{}
 		cmd.Stderr = stderr
 		pipe, err := cmd.StdoutPipe()
 		if err == nil {

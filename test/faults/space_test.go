@@ -43,7 +43,11 @@ func occupy(t *testing.T, m *testcluster.Member, free int64) string {
 	t.Helper()
 	var disk syscall.Statfs_t
 	junk := filepath.Join(filepath.Dir(m.StateDir), "junk")
-	if err := errors.Join(syscall.Statfs(m.StateDir, &disk), os.WriteFile(junk, make([]byte, int64(disk.Bavail)*disk.Bsize-free), 0o600)); err != nil {
+	err := syscall.Statfs(m.StateDir, &disk)
+	if err == nil {
+		err = os.WriteFile(junk, make([]byte, int64(disk.Bavail)*disk.Bsize-free), 0o600)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	return junk
@@ -69,7 +73,8 @@ func TestSmallDisksAreFilledAndCleanedUp(t *testing.T) {
 	write := func(name string) error {
 		data := make([]byte, 200<<10)
 		rand.Read(data)
-		r, err := conn.Control().CreateConfig(ctx, &api.CreateConfigRequest{Spec: &api.ConfigSpec{Annotations: api.Annotations{Name: name}, Data: data}})
+		spec := &api.ConfigSpec{Annotations: api.Annotations{Name: name}, Data: data}
+		r, err := conn.Control().CreateConfig(ctx, &api.CreateConfigRequest{Spec: spec})
 		if err == nil {
 			acknowledged[r.Config.ID] = name
 		}
@@ -161,7 +166,8 @@ func TestWhatDoesNotFitIsNotWritten(t *testing.T) {
 
 	m.Stop()
 	occupy(t, m, 22<<20)
-	m.Args = []string{"--backup-dir", filepath.Join(filepath.Dir(m.StateDir), "backups"), "--backup-key", testcluster.NewBackupKey(t).Recipient}
+	backups := filepath.Join(filepath.Dir(m.StateDir), "backups")
+	m.Args = []string{"--backup-dir", backups, "--backup-key", testcluster.NewBackupKey(t).Recipient}
 	m.Start()
 	awaitStatus(t, c, "the backup would take the space that the manager needs", true)
 	awaitStatus(t, c, "does not fit", false)

@@ -42,7 +42,8 @@ func (m *Member) admitWrite(request state.Request, changes []state.Change) error
 	if short == nil || !addsData(changes) {
 		return nil
 	}
-	return errkind.New(errkind.Limit, "the cluster accepts no new data, because these managers lack disk space: %s", strings.Join(short, ", ")).
+	names := strings.Join(short, ", ")
+	return errkind.New(errkind.Limit, "the cluster accepts no new data, because these managers lack disk space: %s", names).
 		WithHint(`free space on their disks, or remove objects and compact the history; see "A disk is full" in operate/runbooks.md`)
 }
 

@@ -70,7 +70,8 @@ func (c conn) failed(op string, errno syscall.Errno) error {
 // call reads or writes a socket that does not block.
 func call(trap, fd uintptr, b []byte) (int, syscall.Errno) {
 	for {
-		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b))) //nolint:gosec // as syscall.Read does
+		//nolint:gosec // as syscall.Read does
+		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
 		if errno == 0 {
 			return int(n), 0 //nolint:gosec // at most len(b)
 		}

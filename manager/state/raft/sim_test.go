@@ -268,8 +268,8 @@ func (s *sim) end(lead *labMember) {
 		if !slices.Equal(m.ledger.entries, lead.ledger.entries) {
 			s.t.Fatalf("member %d applied %d entries, the leader %d, and they differ", m.id, len(m.ledger.entries), len(lead.ledger.entries))
 		}
-		if p.Learner || len(c.window.inFlight) != 0 || c.pendingAppends != 0 || c.pendingApplies != 0 || c.change != nil || c.pendingSnapshot != nil ||
-			len(c.transfers)+len(c.reads.asked)+len(c.reads.waiting)+len(c.reads.confirmed) != 0 {
+		if p.Learner || len(c.window.inFlight) != 0 || c.pendingAppends != 0 || c.pendingApplies != 0 || c.change != nil ||
+			c.pendingSnapshot != nil || len(c.transfers)+len(c.reads.asked)+len(c.reads.waiting)+len(c.reads.confirmed) != 0 {
 			s.t.Fatalf("member %d does not rest: learner %v, %d in raft, %d appends, %d applies, change %v, snapshot %v, %d transfers, reads %+v",
 				m.id, p.Learner, len(c.window.inFlight), c.pendingAppends, c.pendingApplies, c.change, c.pendingSnapshot, len(c.transfers), c.reads)
 		}

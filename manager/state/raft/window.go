@@ -15,9 +15,9 @@ const (
 // window decides how many entries a leader has in flight.
 //
 // Each entry costs every member a message, a sync and an apply, however few transactions it has. While the time of a commit is spent
-// waiting for the network or the disk, more entries in flight do no harm, and save their writers the wait for the entry before. Once commits
-// take several times as long as the fastest one, they queue for something that each entry uses up, usually the processors. Then fewer and
-// fuller entries get more done.
+// waiting for the network or the disk, more entries in flight do no harm, and save their writers the wait for the entry before. Once
+// commits take several times as long as the fastest one, they queue for something that each entry uses up, usually the processors. Then
+// fewer and fuller entries get more done.
 type window struct {
 	inFlight []proposal // oldest first
 

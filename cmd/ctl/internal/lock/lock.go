@@ -106,14 +106,18 @@ func (o *options) runHolding(held *typed.Session, cmd *exec.Cmd) error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("cannot run the command: %w", err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	var result error
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		result = cmd.Wait()
+	}()
 	for {
 		select {
 		case s := <-signals:
 			send(s)
-		case err := <-ended:
-			return exitOf(err)
+		case <-ended:
+			return exitOf(result)
 		case <-held.Context().Done():
 			stop(send, ended)
 			return &errkind.Error{Kind: errkind.Refused, Msg: "the lock was lost, so the command was stopped", Err: typed.ErrLost}
@@ -122,7 +126,7 @@ func (o *options) runHolding(held *typed.Session, cmd *exec.Cmd) error {
 }
 
 // stop ends a command, and whatever it has left in its process group.
-func stop(send func(os.Signal), ended <-chan error) {
+func stop(send func(os.Signal), ended <-chan struct{}) {
 	send(syscall.SIGTERM)
 	select {
 	case <-ended:
