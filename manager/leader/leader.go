@@ -35,8 +35,8 @@ const (
 
 const maxRest = 3 * time.Second
 
-// A task that has been idle runs at once after each of the next burstRuns changes. Under a steady stream of writes, it then runs only once
-// in each runInterval, for all changes that have come together.
+// With RunPaced, a task that has been idle runs at once after each of the next burstRuns changes. After those, it runs only once in each
+// runInterval, for all changes that have come together.
 const (
 	burstRuns   = 20
 	runInterval = 25 * time.Millisecond
@@ -86,14 +86,21 @@ type conditional struct {
 }
 
 // Run runs the tasks side by side for one term, until ctx ends.
-func Run(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) {
+func Run(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) { run(ctx, s, logger, rate.Inf, tasks) }
+
+// RunPaced is Run for a manager that serves clients. Under a steady stream of writes, each task pauses between its runs.
+func RunPaced(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) {
+	run(ctx, s, logger, rate.Every(runInterval), tasks)
+}
+
+func run(ctx context.Context, s Store, logger *slog.Logger, pace rate.Limit, tasks []Task) {
 	var group sync.WaitGroup
 	for _, t := range tasks {
 		r := runner{task: t, store: s, logger: logger.With("task", t.Name()), isOn: func() bool { return true }}
 		if c, ok := t.(conditional); ok {
 			r.isOn = c.holds
 		}
-		r.runs = rate.NewLimiter(rate.Every(runInterval), burstRuns)
+		r.runs = rate.NewLimiter(pace, burstRuns)
 		r.backoff = backoff.ExponentialBackOff{InitialInterval: minBackoff, MaxInterval: maxBackoff, Multiplier: 2}
 		group.Go(func() { r.run(ctx) })
 	}

@@ -2,6 +2,7 @@ package leader_test
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -19,11 +20,12 @@ func TestSteadyWritesShareRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := storetest.NewLeader(t, "m", store.Options{}).Auto(true)
 		var runs, seen atomic.Int64
-		defer start(t, s.Store, task{run: func(_ context.Context, c leader.Changes) (time.Duration, error) {
+		count := task{run: func(_ context.Context, c leader.Changes) (time.Duration, error) {
 			runs.Add(1)
 			seen.Add(int64(len(c.Objects)))
 			return 0, nil
-		}})()
+		}}
+		go leader.RunPaced(t.Context(), s.Store, slog.New(slog.DiscardHandler), count)
 		const writes = 1000
 		for range writes {
 			time.Sleep(time.Millisecond)

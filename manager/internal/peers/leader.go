@@ -46,7 +46,7 @@ func (m *Member) Lead(ctx context.Context, tasks func() []leader.Task) error {
 			defer end()
 			m.waitLeading(term, false)
 		})
-		leader.Run(term, m.Store, m.Logger, tasks()...)
+		leader.RunPaced(term, m.Store, m.Logger, tasks()...)
 		group.Wait()
 	}
 	return nil
