@@ -35,8 +35,8 @@ const (
 
 const maxRest = 3 * time.Second
 
-// With RunPaced, a task that has been idle runs at once after each of the next burstRuns changes. After those, it runs only once in each
-// runInterval, for all changes that have come together.
+// With RunPaced, a task that has been idle runs at once after each of the next burstRuns changes. After those, it runs only once in
+// each runInterval, for all changes that have come together.
 const (
 	burstRuns   = 20
 	runInterval = 25 * time.Millisecond
@@ -86,7 +86,9 @@ type conditional struct {
 }
 
 // Run runs the tasks side by side for one term, until ctx ends.
-func Run(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) { run(ctx, s, logger, rate.Inf, tasks) }
+func Run(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) {
+	run(ctx, s, logger, rate.Inf, tasks)
+}
 
 // RunPaced is Run for a manager that serves clients. Under a steady stream of writes, each task pauses between its runs.
 func RunPaced(ctx context.Context, s Store, logger *slog.Logger, tasks ...Task) {
