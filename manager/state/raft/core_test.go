@@ -279,6 +279,23 @@ func TestInboxIsBounded(t *testing.T) {
 
 // A few large entries fill the log like many small ones, so the snapshot interval also depends on bytes. But a
 // large snapshot is not written again after little new data.
+func TestAnInstalledSnapshotIsNotWrittenAgain(t *testing.T) {
+	l := newLab(t)
+	l.voters(1)
+	l.settings = Settings{SnapshotInterval: 1 << 40, SnapshotBytes: 1 << 40, KeepEntries: 1}
+	m := l.lead(1)
+	m.write("a")
+	l.settings.SnapshotInterval = 1 // as after an installation, the state is far ahead of the last snapshot
+	m.node.takeSnapshot(applyTask{install: &installTask{}})
+	if m.node.snapshots.writing {
+		t.Error("an installation has started a snapshot")
+	}
+	m.node.takeSnapshot(applyTask{})
+	if !m.node.snapshots.writing {
+		t.Error("no snapshot was due")
+	}
+}
+
 func TestSnapshotIsTakenByBytes(t *testing.T) {
 	l := newLab(t)
 	l.voters(1)

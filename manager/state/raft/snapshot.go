@@ -29,6 +29,9 @@ type snapshots struct {
 // takeSnapshot starts a snapshot if enough was applied since the last one, if w asks for one, or if the log has
 // a damaged segment to get rid of. It is called between two calls of Apply, so that the image is the state at one index.
 func (n *Node) takeSnapshot(w applyTask) {
+	if w.install != nil { // the state is that of a snapshot on disk, which the appender has yet to report as the last one
+		return
+	}
 	s := &n.snapshots
 	s.mu.Lock()
 	defer s.mu.Unlock()
