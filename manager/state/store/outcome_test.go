@@ -46,6 +46,36 @@ func TestRefused(t *testing.T) {
 	})
 }
 
+// An object that is created again goes on from its last generation, also if HEAD was rebuilt while its removal was not committed.
+func TestRefusedKeepsTheGenerationOfARemovedObject(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := storetest.NewLeader(t, "m", store.Options{})
+		const id = "0123456789abcdefghijklmno"
+		var generation uint64
+		create := func(tx *store.Tx) error {
+			o := service("a")
+			o.ID = id
+			created, err := store.Services.Create(tx, o)
+			generation = created.GetMeta().Generation
+			return err
+		}
+		begin(t.Context(), s, create)
+		s.Commit()
+		begin(t.Context(), s, func(tx *store.Tx) error { _, err := store.Services.Delete(tx, id); return err })
+		removal := s.Take()
+		begin(t.Context(), s, creating("refused"))
+		s.Take()
+		s.Store.Refused(1)
+		again := begin(t.Context(), s, create)
+		s.Apply(1, removal)
+		s.Commit()
+		again.committed(t, "again", 3)
+		if generation != 2 {
+			t.Errorf("generation %d, want 2", generation)
+		}
+	})
+}
+
 // A refusal concerns the last batch, even if the one before was committed meanwhile. If raft has accepted nothing else,
 // HEAD returns to ROOT.
 func TestRefusedWithNothingBefore(t *testing.T) {

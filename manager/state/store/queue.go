@@ -303,6 +303,9 @@ func (h *head) add(e *logEntry) {
 		if err != nil { // impossible: it was encoded before
 			panic(fmt.Sprintf("store: %v", err))
 		}
+		if c.New == nil {
+			now.last = c.Old.GetMeta().Generation
+		}
 		h.ahead.set(t, key, now)
 		next.keys = append(next.keys, key)
 	}
