@@ -86,11 +86,7 @@ func Open(ctx context.Context, cfg Config) (*Manager, error) {
 // withDiskHint names the next step if the disk is full, or if err is the system's error for a file
 // in the state directory, and has no hint yet.
 func withDiskHint(err error, stateDir string) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
-			WithHint("the disk of %s is full: free some space outside of that directory, or enlarge the disk, and start the manager again",
-				shell.Quote(stateDir))
-	}
+	err = withFullDiskHint(err, stateDir)
 	failed, ok := errors.AsType[*fs.PathError](err)
 	if !ok || errkind.Hint(err) != "" || !strings.HasPrefix(failed.Path, filepath.Clean(stateDir)) {
 		return err
@@ -98,6 +94,16 @@ func withDiskHint(err error, stateDir string) error {
 	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
 		WithHint("check that the disk is mounted and works, and that this user can read and write %s. "+
 			`If the file is lost, see "A disk is damaged" in operate/runbooks.md`, shell.Quote(failed.Path))
+}
+
+// withFullDiskHint names the next step if err says that the disk is full.
+func withFullDiskHint(err error, stateDir string) error {
+	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+		return err
+	}
+	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
+		WithHint("the disk of %s is full: free some space outside of that directory, or enlarge the disk, and start the manager again",
+			shell.Quote(stateDir))
 }
 
 // warnOfRefusals returns a function that logs refused certificates. Strangers can cause those, so it logs only a few.

@@ -31,7 +31,7 @@ type component func(context.Context) error
 // Run serves until ctx ends. Then it hands leadership over, lets the calls in progress finish, and stops. It returns
 // an error if the manager cannot continue: raft.ErrRemoved, a fault of the disk or the store, or a failed listener.
 func (m *Manager) Run(ctx context.Context) (err error) {
-	defer func() { err = errors.Join(err, m.close()) }()
+	defer func() { err = errors.Join(withFullDiskHint(err, m.cfg.StateDir), m.close()) }()
 	components, err := m.build()
 	if err == nil {
 		err = m.started()

@@ -68,6 +68,9 @@ func TestDiskFull(t *testing.T) {
 	if err != nil || !strings.Contains(text, "no space left on device") {
 		t.Errorf("error message %q, %v", text, err)
 	}
+	if said := m.Process.Stderr(); !strings.Contains(said, "free some space") {
+		t.Errorf("it stops without saying what to do: %s", said)
+	}
 	t.Logf("after %d configs: %s", len(acknowledged), text)
 
 	// While the disk is full, the manager may start or not, but it must not lose anything.
