@@ -57,7 +57,7 @@ var raftMutants = []mutant{
 		}},
 	},
 	{
-		name: "joined-read-index", seed: 22,
+		name: "joined-read-index", seed: 276,
 		wrong: "a read joins a read index that was requested before the read began",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/reads.go",
@@ -104,7 +104,7 @@ var raftMutants = []mutant{
 		}},
 	},
 	{
-		name: "snapshot-conf-state", seed: 2,
+		name: "snapshot-conf-state", seed: 160,
 		wrong: "the log names a local snapshot with the membership of a later index",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/snapshot.go",
@@ -185,7 +185,7 @@ var storageMutants = []mutant{
 		}},
 	},
 	{
-		name: "suffix-kept", seed: 237,
+		name: "suffix-kept", seed: 202,
 		wrong: "after a restart, the log still has entries that a received snapshot should have removed",
 		edits: []testcluster.Edit{{
 			File: "manager/state/raft/storage/position.go",
@@ -228,7 +228,7 @@ var callMutants = []mutant{
 		}},
 	},
 	{
-		name: "min-read", seed: 2,
+		name: "min-read", seed: 3,
 		wrong: "a read does not wait for the minimum revision that it asks for",
 		edits: []testcluster.Edit{{
 			File: "manager/call/reader.go",
@@ -253,5 +253,5 @@ var callMutants = []mutant{
 			isLeaderless`,
 		}},
 	},
-	{name: "at-compacted", seed: 1, wrong: "a read at a revision that the member has does not look for a compaction"}, // planted with at-read
+	{name: "at-compacted", seed: 84, wrong: "a read at a revision that the member has does not look for a compaction"}, // planted with at-read
 }

@@ -88,7 +88,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "kept-by-revision", seed: 11,
+		name: "kept-by-revision", seed: 10,
 		wrong: "the state kept for one transaction is published for another one with the same revision",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/apply.go",
@@ -131,7 +131,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "head-begun-anew", seed: 164,
+		name: "head-begun-anew", seed: 49,
 		wrong: "an answer is returned although HEAD was reset to ROOT after it was made",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/queue.go",
@@ -183,7 +183,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "unconfirmed-id", seed: 49,
+		name: "unconfirmed-id", seed: 17,
 		wrong: "a request ID that is newer than HEAD is refused without checking that this member is still the leader",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/update.go",
@@ -206,7 +206,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "error-at-once", seed: 10,
+		name: "error-at-once", seed: 3,
 		wrong: "the error of a function that saw uncommitted changes is returned at once",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/update.go",
@@ -233,7 +233,7 @@ var storeMutants = []mutant{
 		}},
 	},
 	{
-		name: "overtaken-after-jump", seed: 144,
+		name: "overtaken-after-jump", seed: 22,
 		wrong: "after a snapshot, a transaction that it contains is reported as overtaken",
 		edits: []testcluster.Edit{{
 			File: "manager/state/store/snapshot.go",
