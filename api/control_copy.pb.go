@@ -137,6 +137,7 @@ func (m *UpdateNodeResponse) Copy() *UpdateNodeResponse {
 func (m *UpdateNodeResponse) CopyInto(c *UpdateNodeResponse) {
 	*c = *m
 	c.Node = m.Node.Copy()
+	c.Warnings = slices.Clone(m.Warnings)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

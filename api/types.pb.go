@@ -1740,8 +1740,8 @@ type NodeStatus struct {
 	// From cluster format 4 on: the engine was ready at the takeover of its swarm, and has not connected to a manager since. A firewall may
 	// be in its way, so it becomes UNKNOWN instead of DOWN, and keeps its tasks. Values from clients are not stored.
 	Awaited bool `protobuf:"varint,1002,opt,name=awaited,proto3" json:"awaited,omitempty"`
-	// From cluster format 4 on: the engine has not connected since a restore, or since a new cluster was forced at a new address. It may not
-	// know where the managers are, so slots with local data wait for it even when it is DOWN. Values from clients are not stored.
+	// The engine has not connected since a restore, or since a new cluster was forced at a new address. It may not know where the managers
+	// are, so slots with local data wait for it even when it is DOWN. It is set in every cluster format. Values from clients are not stored.
 	Unheard          bool   `protobuf:"varint,1003,opt,name=unheard,proto3" json:"unheard,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -5865,7 +5865,8 @@ type VolumePublishStatus struct {
 	CSINodeID string `protobuf:"bytes,1000,opt,name=csi_node_id,json=csiNodeId,proto3" json:"csi_node_id,omitempty"`
 	// The revision that added this status, or at which the driver has last confirmed it. It is 0 until the driver has confirmed an
 	// attachment that is in doubt, such as one by Docker's managers. After a restore, it is the largest number until the node has
-	// reconnected. The state PENDING_PUBLISH then only means that the node may have got the volume after the backup.
+	// reconnected. The state PENDING_PUBLISH then only means that the node may have got the volume after the backup. While an
+	// attachment from the backup is being removed, it is the second largest number.
 	Revision         uint64 `protobuf:"varint,1001,opt,name=revision,proto3" json:"revision,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

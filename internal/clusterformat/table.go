@@ -23,6 +23,8 @@ func ofFormat5() Fields {
 		field[api.SlotState](5, "Replaces", "the field slot_state.replaces"),
 		field[api.Release](5, "Undo", "the records of what releases have changed"),
 		field[api.UpdateStatus](5, "Dismissed", "dismissed updates"),
+		field[api.LeftData](5, "OnNamesake", "the records of slots on a new node with their home's hostname"),
+		field[api.UpdateVolumeRequest](5, "AssumeDetachedFrom", "overrides of a volume's detachment"),
 	}
 }
 
