@@ -52,7 +52,6 @@ func ofFormat4() Fields {
 		field[api.Volume](4, "StaleMounts", volumeRecords),
 		field[api.Volume](4, "Refusals", volumeRecords),
 		field[api.NodeStatus](4, "Awaited", "the nodes that a takeover waits for"),
-		field[api.NodeStatus](4, "Unheard", "the nodes that a restore waits for"),
 		field[api.Service](4, "PreviousSpecAborted", promotions),
 		field[api.Service](4, "CanaryDroppedAt", promotions),
 		field[api.Service](4, "FailedCanary", promotions),

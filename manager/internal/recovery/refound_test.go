@@ -61,10 +61,11 @@ func TestNewIncarnationWaitsForItsEngines(t *testing.T) {
 		member holdfast.Peer
 		want   bool
 	}{
-		"a restore":                     {store.Format, holdfast.Peer{NodeID: "new", Addr: "old:1"}, true},
-		"forced at a new address":       {store.Format, holdfast.Peer{NodeID: "m", Addr: "new:1"}, true},
-		"forced in place":               {store.Format, holdfast.Peer{NodeID: "m", Addr: "old:1"}, false},
-		"a format that lacks the field": {store.FormatPlugins, holdfast.Peer{NodeID: "new", Addr: "new:1"}, false},
+		"a restore":               {store.Format, holdfast.Peer{NodeID: "new", Addr: "old:1"}, true},
+		"forced at a new address": {store.Format, holdfast.Peer{NodeID: "m", Addr: "new:1"}, true},
+		"forced in place":         {store.Format, holdfast.Peer{NodeID: "m", Addr: "old:1"}, false},
+		"a backup in format 3":    {store.FormatPlugins, holdfast.Peer{NodeID: "new", Addr: "new:1"}, true},
+		"a backup in format 1":    {1, holdfast.Peer{NodeID: "new", Addr: "new:1"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := storetest.New(t)
