@@ -167,6 +167,10 @@ func (p *program) forceCommand() *cobra.Command {
 			}
 			p.printf("\nThis manager is now the only manager of cluster %s. ", kept.ClusterID)
 			p.printNext(o.stateDir, kept.Addr, kept.Tokens.Manager)
+			if kept.Locked { // unlike a restore, this command keeps the locked data keys
+				p.printf("\nThe manager starts locked, and its start does not finish until you enter the unlock key in another terminal:\n\n" +
+					"    ctl cluster unlock\n")
+			}
 			p.printf("\nThe previous Raft log is in %s/raft.old. You need it to undo this command, "+
 				"so keep it until the cluster is healthy.\n", o.stateDir)
 			p.printLock(kept)
@@ -292,8 +296,8 @@ func (p *program) printEngines(k manager.Kept) {
 // printLock reminds of the unlock key, without which the only manager would not start again.
 func (p *program) printLock(k manager.Kept) {
 	if k.Locked {
-		p.printf("\nThe lost managers also knew the unlock key. Once this manager is running, rotate the key: " +
-			"ctl cluster unlock-key --rotate\n")
+		p.printf("\nOnce this manager is running, unlock each manager engine that has restarted: docker swarm unlock\n" +
+			"The lost managers also knew the unlock key, so rotate it afterwards: ctl cluster unlock-key --rotate\n")
 	}
 }
 

@@ -120,10 +120,17 @@ func (l *layout) replaceManager() {
 
 func (l *layout) forceNewCluster() {
 	steps, first, before := l.steps("Recover from the loss of quorum", 3), l.managers[0], l.containers()
+	l.lock()
 	for _, m := range l.managers {
 		m.run(steps[0])
 	}
-	printed := first.run(steps[1], "y")
+	for _, m := range l.managers {
+		m.run(steps[0], l.unlockKey)
+	}
+	printed := first.run(steps[1], l.unlockKey, "y")
+	first.says("ctl cluster unlock")
+	first.run(advice(l.t, printed, "ctl cluster unlock"), l.unlockKey)
+	first.says("managerd: ready")
 	first.run(advice(l.t, printed, "systemctl"))
 	for _, m := range l.managers[1:] {
 		m.run(steps[2])
@@ -238,6 +245,7 @@ func (l *layout) unlock() {
 	steps := l.steps("Unlock the cluster", 2)
 	l.managers[0].says("ctl cluster unlock")
 	l.managers[0].run(steps[0], l.unlockKey)
+	l.managers[0].prints("ctl node join-engine --manager 2>&1 | grep -o 'is locked'", "is locked")
 	for _, m := range l.managers {
 		m.run(steps[1], l.unlockKey)
 	}

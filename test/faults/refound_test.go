@@ -104,7 +104,7 @@ func TestForceLockedCluster(t *testing.T) {
 	if got := testcluster.Managerd(t, "", force...); got.Code == 0 || !strings.Contains(got.Err, "locked") {
 		t.Errorf("without the key: %+v", got)
 	}
-	if got := testcluster.Managerd(t, key, force...); got.Code != 0 {
+	if got := testcluster.Managerd(t, key, force...); got.Code != 0 || !strings.Contains(got.Out, "ctl cluster unlock\n") {
 		t.Fatalf("with the key: %+v", got)
 	}
 	left.Launch()

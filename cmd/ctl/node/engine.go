@@ -110,6 +110,11 @@ func memberOf(ctx context.Context, c *client.Client, e *engine.Engine, host stri
 	if err != nil || s.LocalNodeState == "inactive" {
 		return "", err
 	}
+	if s.LocalNodeState == "locked" { // it does not report its node, so it may well be this cluster's
+		return "", errkind.New(errkind.Refused, "is locked").On("engine", host).
+			WithHint("enter the unlock key with \"docker swarm unlock\", and repeat this command. " +
+				"If unlocking hangs, see \"Let an engine join again\" in operate/machines.md")
+	}
 	if s.NodeID != "" {
 		_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_NODE, ID: s.NodeID})
 		if !errkind.Is(err, errkind.NotFound) {
@@ -121,7 +126,7 @@ func memberOf(ctx context.Context, c *client.Client, e *engine.Engine, host stri
 		leave += " --force"
 	}
 	hint := "to leave that swarm, which stops the swarm's tasks on this engine: " + leave
-	if mayHaveAutolock := s.LocalNodeState == "pending" || s.LocalNodeState == "locked"; mayHaveAutolock {
+	if mayHaveAutolock := s.LocalNodeState == "pending"; mayHaveAutolock {
 		hint += ". " + ifLeaveHangs
 	}
 	return "", errkind.New(errkind.Refused, "is part of another swarm").On("engine", host).WithHint("%s", hint)
