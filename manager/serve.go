@@ -146,7 +146,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 		Node: m.Node, Store: m.Store, ClusterID: m.ClusterID, RaftID: m.RaftID, Clock: m.Clock, RandomID: id.NewNumber,
 		AppliedRevision: m.RevisionOf, Format: m.FormatOf, Version: m.VersionOf, Upkeep: m.UpkeepOf, StateHash: m.StateHash,
 		Following: s.mode.status, Advertise: m.Advertise, MovePeer: m.MovePeer, Hello: m.Hello, Migration: s.describeMigration,
-		IssuerOf: m.IssuerOf,
+		IssuerOf: m.IssuerOf, History: m.Store.Log,
 	}
 	api.RegisterRaftMembershipServer(r, clusterapi.NewMembership(cluster))
 	holdfast.RegisterClusterServer(r, clusterServer{clusterapi.New(cluster), backupSender(m)})

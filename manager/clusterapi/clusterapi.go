@@ -76,6 +76,8 @@ type Config struct {
 	MovePeer func(ctx context.Context, r *holdfast.UpdateMemberRequest) (*holdfast.UpdateMemberResponse, error)
 	// IssuerOf returns the key ID of the CA whose certificate a manager uses, or "". It may be nil.
 	IssuerOf func(nodeID string) string
+	// History returns the history of the store. It may be nil.
+	History func() store.Log
 
 	Clock func() time.Time
 	// Following describes the Docker swarm that the cluster follows, or returns nil.

@@ -83,10 +83,28 @@ func (m *Membership) checkRemoved(name string, peers []holdfast.Peer) error {
 		return nil
 	}
 	former, err := rules.FormerManagers(m.cfg.Store.Root(), peers, name)
-	if err == nil && len(former) == 0 {
+	if err == nil && len(former) == 0 && !m.awaitsReplacement(name, peers) {
 		err = errcode.NotFound.New().On("member", name).WithHint("--replace takes a hostname or a node ID from: ctl member ls")
 	}
 	return err
+}
+
+// awaitsReplacement reports whether a hostname or a node ID is that of a manager that a restore or a forced new cluster has left behind,
+// and that nobody has replaced yet. The leader has removed its node, so only the history knows it.
+func (m *Membership) awaitsReplacement(name string, peers []holdfast.Peer) bool {
+	hasReplacedIt := func(p holdfast.Peer) bool { return store.Nodes.Get(m.cfg.Store.Root(), p.NodeID).GetReplaced() == name }
+	if m.cfg.History == nil || slices.ContainsFunc(peers, hasReplacedIt) {
+		return false
+	}
+	history, nodes := m.cfg.History(), store.Nodes.AnyTable
+	for _, id := range slices.AppendSeq([]string{name}, history.OnceNamed(nodes, name)) {
+		for v := range history.Versions(nodes, id) {
+			if n, _ := v.Object.(*api.Node); v.Removal.GetActor() == leader.Caller && n.Spec.DesiredRole == api.NodeRole_MANAGER {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkLost fails if a member still runs.

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/kinds"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -95,21 +96,42 @@ func ensureNodes(tx *store.Tx, st raft.Status) error {
 		return err
 	}
 	for _, n := range nodes {
-		if n.ManagerStatus == nil || members[n.ID] {
-			continue
+		switch {
+		case members[n.ID]:
+		case isLeftBehind(tx, n):
+			_, err = rules.RemoveNode(tx, n.ID, false)
+		case n.ManagerStatus != nil:
+			err = dismiss(tx, n)
 		}
-		n = n.Copy()
-		n.ManagerStatus, n.Role, n.Spec.DesiredRole = nil, api.NodeRole_WORKER, api.NodeRole_WORKER
-		n.Certificate = api.Certificate{} // blocked below
-		n.Status.State, n.Status.Message = api.NodeStatus_DOWN, rules.Dismissed
-		if _, err := store.Nodes.Update(tx, n); err != nil {
-			return err
-		}
-		if err := certificates.BlockManager(tx, n); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// isLeftBehind reports whether a node that is no member's belongs to a manager from before a restore or a forced new cluster. Such a node
+// is removed, because it would hide the engine with the same hostname from "ctl node rm". It stays if a user's own controller has given
+// it tasks.
+func isLeftBehind(tx *store.Tx, n *api.Node) bool {
+	wasManager := n.ManagerStatus != nil || kinds.IsFormerManager(n)
+	if !wasManager || store.ClusterOf(tx).GetRefounding() == nil || !tx.Inherited(n.Meta.Version.Index) {
+		return false
+	}
+	tasks, err := store.Tasks.FindAll(tx, store.ByNodeID(n.ID))
+	return err == nil && len(tasks) == 0
+}
+
+// dismiss turns the node of a manager that was removed into one that is down.
+func dismiss(tx *store.Tx, n *api.Node) error {
+	n = n.Copy()
+	n.ManagerStatus, n.Role, n.Spec.DesiredRole = nil, api.NodeRole_WORKER, api.NodeRole_WORKER
+	n.Certificate = api.Certificate{} // blocked below
+	n.Status.State, n.Status.Message = api.NodeStatus_DOWN, rules.Dismissed
+	if _, err := store.Nodes.Update(tx, n); err != nil {
+		return err
+	}
+	return certificates.BlockManager(tx, n)
 }
 
 func ensureNode(tx *store.Tx, p holdfast.Peer, st raft.Status) error {

@@ -2,13 +2,16 @@ package leader_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/kinds"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
@@ -131,6 +134,44 @@ func TestTwoLeaders(t *testing.T) {
 			if got, revision := show(t, s.Store), s.Store.Root().Revision(); got != want || revision != 1 {
 				t.Errorf("at revision %d: %s, want %s", revision, got, want)
 			}
+		}
+	})
+}
+
+// A new incarnation keeps no node of an earlier manager, and refuses their certificates. Engines stay.
+func TestNodesAfterARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := storetest.New(t)
+		_, err := old.Update(t.Context(), func(tx *store.Tx) error {
+			var errs []error
+			collect := func(_ any, err error) { errs = append(errs, err) }
+			spec := api.ClusterSpec{Annotations: api.Annotations{Name: kinds.ClusterName}}
+			collect(store.Clusters.Create(tx, &api.Cluster{ID: "c", Spec: spec, Refounding: &api.Refounding{}}))
+			for _, id := range []string{"lost", "with-task"} {
+				n := leader.NewMember(id, id)
+				n.ManagerStatus, n.Status.State = &api.ManagerStatus{}, api.NodeStatus_READY
+				collect(store.Nodes.Create(tx, n))
+			}
+			for id, message := range map[string]string{"engine": "", "removed-before": kinds.Dismissed} {
+				status := api.NodeStatus{State: api.NodeStatus_DOWN, Message: message}
+				collect(store.Nodes.Create(tx, &api.Node{ID: id, Description: &api.NodeDescription{Hostname: id}, Status: status}))
+			}
+			collect(store.Tasks.Create(tx, &api.Task{NodeID: "with-task"}))
+			return errors.Join(errs...)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := storetest.NewLeader(t, "next", store.Options{}).Auto(true)
+		next.Restore(storetest.Save(t, old.Refound(peer(1))))
+		next.Elect(100)
+		defer start(t, next.Store, leader.Nodes{Raft: &group{}, Store: next.Store})()
+		synctest.Wait()
+		if got, want := show(t, next.Store), "engine WORKER DOWN, h1 MANAGER READY L, with-task WORKER DOWN"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+		if store.ClusterOf(next.Store.Root()).BlacklistedCertificates["lost"] == nil {
+			t.Error("the certificate of the lost manager is still accepted")
 		}
 	})
 }

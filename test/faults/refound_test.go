@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -48,13 +47,28 @@ func checkGoesOn(t *testing.T, c *testcluster.Cluster) {
 	if got := c.Ctl("watch", "services", "--from", "2", "--timeout", "10s"); got.Code == 0 || !strings.Contains(got.Err, "compacted") {
 		t.Errorf("a watch from before goes on: %+v", got)
 	}
-	c.Add().Start()
+	awaitOneNode(t, c)
+	// The nodes of the lost managers are gone, but --replace still tells their names from a typing error.
+	next := c.Add()
+	next.Args = []string{"--replace", "m9"}
+	next.Launch()
+	checkEnds(t, next, "--replace takes a hostname")
+	next.Args = []string{"--replace", "m2"}
+	next.Start()
 	if got := must(t, c, "member", "ls", "-q"); strings.Count(got, "\n") != 2 { //nolint:mnd // the restored one and the new one
 		t.Errorf("the members are\n%s", got)
 	}
-	if got := regexp.MustCompile(`(?m)^.*Down.*$`).FindAllString(must(t, c, "node", "ls"), -1); len(got) > 2 { //nolint:mnd // the managers that are gone
-		t.Errorf("the nodes are %q", got)
-	}
+}
+
+// awaitOneNode waits until the leader has removed the nodes of the managers that are gone, and so has blocked their certificates.
+func awaitOneNode(t *testing.T, c *testcluster.Cluster) {
+	t.Helper()
+	testcluster.Wait(t, "the nodes of the lost managers to be removed", func(context.Context) error {
+		if got := must(t, c, "node", "ls", "-o", "name"); strings.Count(got, "\n") != 1 {
+			return errors.New(got)
+		}
+		return nil
+	})
 }
 
 // history creates a service, and changes it.
@@ -115,7 +129,7 @@ func TestForceLockedCluster(t *testing.T) {
 		return nil
 	})
 	left.WaitReady()
-	must(t, c, "node", "rm", "m2") // by now, its certificate is blocked
+	awaitOneNode(t, c)
 	if must(t, c, "cluster", "unlock-key", "-q") != key {
 		t.Error("the only manager has locked itself with a key that nobody knows")
 	}

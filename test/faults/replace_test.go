@@ -113,9 +113,11 @@ func TestFormerManagersNode(t *testing.T) {
 	}}}); err != nil {
 		t.Fatal(err)
 	}
-	for want, args := range map[string][]string{engine.ID: {"update", "--label-add", "a=b"}, former.NodeID: {"rm"}} {
-		if got := must(t, c, append(append([]string{"node"}, args...), "-q", former.Name)...); strings.TrimSpace(got) != want {
-			t.Errorf("node %s means %s, want %s", args[0], got, want)
-		}
+	if got := must(t, c, "node", "update", "--label-add", "a=b", "-q", former.Name); strings.TrimSpace(got) != engine.ID {
+		t.Errorf("node update means %s, want %s", got, engine.ID)
+	}
+	got := c.Ctl("node", "rm", "-q", former.Name)
+	if strings.TrimSpace(got.Out) != former.NodeID || !strings.Contains(got.Err, "ctl node rm "+engine.ID) {
+		t.Errorf("node rm must remove %s, and name the engine that stays: %+v", former.NodeID, got)
 	}
 }

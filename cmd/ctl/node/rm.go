@@ -25,7 +25,18 @@ import (
 func newRm(env *command.Env) *cobra.Command {
 	var force bool
 	cmd := verbs.NewRmBy(env, kinds.Node(), func(ctx context.Context, c *client.Client, id string) error {
-		return remove(ctx, env, c, id, force)
+		hidden, err := enginesHiddenBy(ctx, c, id)
+		if err != nil {
+			return err
+		}
+		if err := remove(ctx, env, c, id, force); err != nil {
+			return err
+		}
+		for _, n := range hidden {
+			env.Notef("the node of the former manager was removed, but the engine on %s has its own node; to remove that too: ctl node rm %s",
+				n.Description.GetHostname(), n.ID)
+		}
+		return nil
 	})
 	cmd.Long = `Remove nodes that are down, and end their unfinished tasks. Sticky tasks then start on another node without their
 data, unless a ready node has the same hostname as the removed node.
@@ -39,6 +50,16 @@ machine's engine has the same hostname, this command removes the manager's node.
 refers to the engine's node.`
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "also remove nodes that are not down")
 	return cmd
+}
+
+// enginesHiddenBy returns the engines that have the hostname of a node, if that node is a manager's.
+func enginesHiddenBy(ctx context.Context, c *client.Client, id string) ([]*api.Node, error) {
+	n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), id)
+	if err != nil || kinds.IsWorker(n) || n.Description.GetHostname() == "" {
+		return nil, err
+	}
+	nodes, err := command.FindAs[*api.Node](ctx, c, kinds.Node(), holdfast.Selector{Names: []string{n.Description.Hostname}})
+	return slices.DeleteFunc(nodes, func(other *api.Node) bool { return !kinds.IsWorker(other) }), err
 }
 
 func remove(ctx context.Context, env *command.Env, c *client.Client, id string, force bool) error {
