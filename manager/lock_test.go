@@ -141,6 +141,21 @@ func TestPeersUnlock(t *testing.T) {
 	g.waitLocked(false, 2)
 }
 
+// Whoever turns autolock off may discard the key as soon as the call has returned.
+func TestAutolockIsOffOnReturn(t *testing.T) {
+	g := newGroup(t)
+	for through := range g.running {
+		g.update(through, true, nil)
+		g.waitLocked(true, 0, 1, 2)
+		g.update(through, false, nil)
+		for i := range g.running {
+			if strings.Contains(g.keysOnDisk(i), `"locked": true`) {
+				t.Errorf("after a call to manager %d, manager %d is still locked", through, i)
+			}
+		}
+	}
+}
+
 // After all managers were off, a person must unlock one of them, and that unlocks the others.
 func TestPersonUnlocks(t *testing.T) {
 	prereq.Long(t)

@@ -117,7 +117,8 @@ func (m *Manager) serve(s *services) (err error) {
 	// containers, so these must not take the memory of other requests.
 	requests, batches, lines := receiver(receive.Limits{}), receiver(receive.Limits{Message: listen.MaxMessage}), receiver(receive.Limits{})
 	copies := receiver(receive.Limits{AllDecoded: containerapi.MaxInputBytes})
-	m.servers = m.listeners.Servers(s.calls, engines.Calls{Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder}.Unary)
+	ofEngines := engines.Calls{Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder, AwaitUnlocked: member.AwaitUnlocked}
+	m.servers = m.listeners.Servers(s.calls, ofEngines.Unary)
 	for _, server := range []*grpc.Server{m.servers.Control, m.servers.Remote} {
 		s.register(requests.Registrar(server))
 		holdfast.RegisterContainersServer(copies.Registrar(server), s.exec)

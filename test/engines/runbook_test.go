@@ -122,7 +122,7 @@ func (l *layout) forceNewCluster() {
 	steps, first, before := l.steps("Recover from the loss of quorum", 3), l.managers[0], l.containers()
 	l.lock()
 	for _, m := range l.managers {
-		m.run(steps[0])
+		m.prints(`grep -c '"locked": true' /var/lib/holdfast/data-keys.json`, "1")
 	}
 	for _, m := range l.managers {
 		m.run(steps[0], l.unlockKey)
@@ -204,7 +204,13 @@ func (l *layout) moveAll() {
 		olds[h] = h.move()
 	}
 	l.changeAddresses(olds)
-	l.redirectWorkers(former, l.managers[0])
+	first := l.managers[0]
+	l.redirectWorkers(former, first)
+	l.allReady()
+	for _, w := range l.workers {
+		first.run(fmt.Sprintf("ctl node update --addr %s %s 2>&1 | grep 'does not answer at %[1]s'", w.ip, first.name))
+	}
+	first.prints(fmt.Sprintf("ctl node update --addr %s %s 2>&1 >/dev/null", first.ip, first.name), "")
 }
 
 // changeAddresses follows the runbook for hosts that had other addresses.

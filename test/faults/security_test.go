@@ -67,6 +67,27 @@ func TestKeysUnderLoad(t *testing.T) {
 	}
 }
 
+// Turning autolock off names the managers that still need the key, until they are back.
+func TestAutolockOffNamesLockedManagers(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 3)
+	must(t, c, "cluster", "update", "--autolock")
+	waitLocked(t, c)
+	down := c.Members[2]
+	down.Kill()
+	if got := c.Ctl("cluster", "update", "--autolock=false"); got.Code != 0 || !strings.Contains(got.Err, "without it: "+down.Name+";") {
+		t.Errorf("with a manager down: %+v", got)
+	}
+	down.Start()
+	if got := c.Ctl("cluster", "update", "--autolock=false"); got.Code != 0 || got.Err != "" {
+		t.Errorf("with all managers: %+v", got)
+	}
+	for _, m := range c.Members {
+		m.Kill()
+		managerd(t, "verify", "--state-dir", m.StateDir) // it fails if it needs a key
+	}
+}
+
 // waitLocked waits until the data keys of all members are encrypted.
 func waitLocked(t *testing.T, c *testcluster.Cluster) {
 	t.Helper()

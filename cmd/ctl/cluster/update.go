@@ -111,6 +111,9 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
+	if o.given(flagAutolock) && !o.autolock {
+		confirmUnlocked(ctx, env, c, updated.Meta.Version.Index)
+	}
 	if err := command.PrintCreated(env, kinds.Cluster(), updated); err != nil || !o.autolock {
 		return err
 	}

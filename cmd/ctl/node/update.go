@@ -67,22 +67,33 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
-	n, err := setOne(ctx, c, name, e)
+	n, warnings, err := setWithWarnings(ctx, c, name, e)
 	if err != nil {
 		return err
+	}
+	for _, warning := range warnings {
+		env.Notef("warning: %s", warning)
 	}
 	return command.PrintCreated(env, kinds.Node(), n)
 }
 
 // setOne changes a node.
 func setOne(ctx context.Context, c *client.Client, name string, e edit) (*api.Node, error) {
-	return command.Edit(ctx, c, kinds.Node(), name, func(n *api.Node) (*api.Node, error) {
+	n, _, err := setWithWarnings(ctx, c, name, e)
+	return n, err
+}
+
+// setWithWarnings is setOne for a change of the address, of which the managers may warn.
+func setWithWarnings(ctx context.Context, c *client.Client, name string, e edit) (n *api.Node, warnings []string, err error) {
+	n, err = command.Edit(ctx, c, kinds.Node(), name, func(n *api.Node) (*api.Node, error) {
 		e.apply(&n.Spec)
 		r, err := c.Control().UpdateNode(ctx, &api.UpdateNodeRequest{
 			NodeID: n.ID, NodeVersion: &n.Meta.Version, Spec: &n.Spec, ManagerEngineAddr: e.addr,
 		})
+		warnings = r.GetWarnings()
 		return r.GetNode(), err
 	})
+	return n, warnings, err
 }
 
 func (o *updateOptions) parse() (edit, error) {

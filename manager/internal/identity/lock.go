@@ -96,14 +96,17 @@ func (k *Keeper) wantedLock() (lock statedir.Lock, others []string, ok bool) {
 	return lock, others, true
 }
 
-// KeepLocked encrypts the data keys as the cluster's settings say, until ctx ends.
+// KeepLocked encrypts the data keys as the cluster's settings say, and reports when they need no unlock key, until ctx ends.
 func (k *Keeper) KeepLocked(ctx context.Context) error {
+	var sealed uint64 // the version of the cluster object whose lock is on disk
 	for {
 		var lock statedir.Lock
 		var others []string
+		var version uint64
 		err := k.Member.Node.WaitFor(ctx, func() (loaded bool) {
+			version = k.Member.Cluster().GetMeta().Version.Index // read first, so that the lock is at least as new
 			lock, others, loaded = k.wantedLock()
-			return loaded && k.dir.Vault.Differs(lock, others)
+			return loaded && (version != sealed || k.dir.Vault.Differs(lock, others))
 		})
 		if ctx.Err() != nil {
 			return nil
@@ -112,14 +115,21 @@ func (k *Keeper) KeepLocked(ctx context.Context) error {
 			return err
 		}
 		renewed, err := k.dir.Vault.Seal(lock, others)
-		switch {
-		case err != nil:
+		if err != nil {
 			k.self.Logger.Error("could not change the lock of this manager's state", "err", err)
 			select {
 			case <-time.After(lockRetry):
 			case <-ctx.Done():
 			}
-		case renewed:
+			continue
+		}
+		sealed = version
+		if lock.Key == nil {
+			k.Member.ReportUnlocked(version)
+		} else {
+			k.Member.ReportUnlocked(0)
+		}
+		if renewed {
 			k.self.Logger.Info("changed the lock of this manager's state", "locked", lock.Key != nil)
 			k.Member.Node.TakeSnapshot() // with the new data key, so that what was written with the old one is soon gone
 		}

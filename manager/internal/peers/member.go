@@ -86,6 +86,8 @@ type Member struct {
 	moved  chan struct{} // has a value if the address has changed
 	hashes hashComparison
 	users  certificates.InUse
+
+	unlockedVersion atomic.Uint64 // see holdfast.Upkeep
 }
 
 // Open loads the log in a state directory. The caller runs the node.

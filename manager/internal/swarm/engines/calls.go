@@ -24,21 +24,29 @@ import (
 )
 
 // Calls adapts the calls of manager engines, so that an engine's socket behaves like Holdfast's own Docker API. It also holds back
-// the reply to anybody's change of the unlock key until the engines have that key.
+// the reply to anybody's change of the unlock key until the engines have that key, and checks the new address of an engine.
 type Calls struct {
 	Store     *store.MemoryStore
 	ClusterID string
 	Feeder    *Feeder
+	// AwaitUnlocked waits for the managers to remove their locks. It is called when autolock was turned off.
+	AwaitUnlocked func(context.Context)
 }
 
 // Unary is a grpc.UnaryServerInterceptor. It must come after the one that finds out who calls.
 func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (reply any, err error) {
-	switch request.(type) {
+	switch r := request.(type) {
 	case *api.UpdateClusterRequest, *holdfast.ConfirmUnlockKeyRequest:
 		before := c.unlockKey()
 		defer func() {
-			if err == nil && !bytes.Equal(before, c.unlockKey()) {
-				c.Feeder.awaitUnlockKey(ctx)
+			if err == nil {
+				c.awaitChangeOfLock(ctx, before)
+			}
+		}()
+	case *api.UpdateNodeRequest:
+		defer func() {
+			if moved, ok := reply.(*api.UpdateNodeResponse); ok && err == nil && r.ManagerEngineAddr != "" {
+				moved.Warnings = c.Feeder.checkAddress(ctx, moved.Node)
 			}
 		}()
 	}
@@ -58,6 +66,18 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 		err = c.adaptReply(request, reply)
 	}
 	return reply, reworded(err)
+}
+
+// awaitChangeOfLock waits until a change of the unlock key has taken effect, if the key is no longer the given one.
+func (c Calls) awaitChangeOfLock(ctx context.Context, before []byte) {
+	now := c.unlockKey()
+	if bytes.Equal(before, now) {
+		return
+	}
+	if now == nil {
+		c.AwaitUnlocked(ctx)
+	}
+	c.Feeder.awaitUnlockKey(ctx)
 }
 
 // unlockKey returns the key that engines are fed, or nil.

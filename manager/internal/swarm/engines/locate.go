@@ -2,11 +2,15 @@ package engines
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/status"
+
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/hostaddr"
 	"holdfast/manager/leader"
@@ -81,13 +85,29 @@ func (f *Feeder) candidates(r *running) (addrs []string) {
 
 // answersAt reports whether the engine of a node, and no other, answers at an address.
 func (f *Feeder) answersAt(ctx context.Context, nodeID, addr string) bool {
+	return f.probe(ctx, nodeID, addr) == nil
+}
+
+// probe returns why the engine of a node does not answer at an address, or nil if it does.
+func (f *Feeder) probe(ctx context.Context, nodeID, addr string) error {
 	l, err := f.connect(nodeID, addr)
 	if err != nil {
-		return false
+		return err
 	}
 	defer l.Close() //nolint:errcheck // nothing was sent
 	_, err = l.cluster(ctx)
-	return err == nil
+	return err
+}
+
+// checkAddress returns a warning if a manager engine does not answer at its stored address. That is no error, since it may be down.
+func (f *Feeder) checkAddress(ctx context.Context, n *api.Node) (warnings []string) {
+	addr := n.GetManagerEngine().GetAddr()
+	err := f.probe(ctx, n.GetID(), addr)
+	if err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("the address was stored, but the engine of %s does not answer at %s: %s; "+
+		"check the address and the firewall, and that Docker is running and unlocked", store.Nodes.Name(n), addr, status.Convert(err).Message())}
 }
 
 // move stores the new address of an engine. Run then starts a feed to that address.

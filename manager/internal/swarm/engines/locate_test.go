@@ -3,6 +3,7 @@ package engines
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +51,35 @@ func TestEngineIsFoundBesideAManager(t *testing.T) {
 				time.Sleep(time.Minute)
 				if got := store.Nodes.Get(f.loop.Store.Root(), "engine").ManagerEngine.Addr; got != c.want {
 					t.Errorf("the engine's address is %s, want %s", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestNewAddressIsChecked(t *testing.T) {
+	const right, wrong = "192.0.2.1:2378", "192.0.2.9:2378"
+	for name, c := range map[string]struct {
+		asked, stored string
+		warns         bool
+	}{
+		"the engine answers":   {right, right, false},
+		"it does not":          {"192.0.2.9", wrong, true},
+		"only labels are sent": {"", wrong, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFed(t)
+				f.isAbsent = func(addr string) bool { return addr != right }
+				f.lead(1)
+				update := func(context.Context, any) (any, error) {
+					return &api.UpdateNodeResponse{Node: &api.Node{ID: "engine", ManagerEngine: &api.ManagerEngine{Addr: c.stored}}}, nil
+				}
+				calls := Calls{Store: f.loop.Store, ClusterID: clusterID, Feeder: f.feeder}
+				reply := must(calls.Unary(t.Context(), &api.UpdateNodeRequest{ManagerEngineAddr: c.asked}, nil, update))
+				got := strings.Join(reply.(*api.UpdateNodeResponse).Warnings, "")
+				if (got != "") != c.warns || c.warns && !strings.Contains(got, "does not answer at "+wrong+": refused") {
+					t.Errorf("the warning is %q", got)
 				}
 			})
 		})
