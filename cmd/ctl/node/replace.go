@@ -99,6 +99,9 @@ func replace(ctx context.Context, env *command.Env, c *client.Client, former, ne
 	}
 	if len(lost) > 0 {
 		env.Notef("the former node is kept, because these sticky tasks would start without their data: %s", cli.Clean(strings.Join(lost, ", ")))
+		env.Notef("to keep the data, let a machine that has it join with the hostname %s, and then run: ctl node rm %s",
+			former.Description.GetHostname(), former.ID)
+		env.Notef("to start the tasks without their data, run that command now")
 	} else if err := remove(ctx, env, c, former.ID, false); err != nil {
 		return err
 	}
