@@ -163,7 +163,8 @@ groups:
           summary: A task of service {{ $labels.service }} has left its local volumes on another node, and runs without that data.
           description: >-
             To go back to the data, run "ctl service home --back {{ $labels.service }}".
-            To continue without it, run "ctl service home --accept {{ $labels.service }}".
+            To continue without it, or if the machine has only joined again with its disk, run
+            "ctl service home --accept {{ $labels.service }}".
       - alert: HoldfastUpdateFailed
         expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state=~"update failed|rollback failed"}[2m]))
         labels: {severity: critical}

@@ -102,6 +102,22 @@ func Slots(left []*api.LeftData) (slots []uint64) {
 // NodeName returns what users call the node on which data was left. That node may have been removed.
 func NodeName(d *api.LeftData) string { return cmp.Or(d.GetHostname(), d.GetNodeID()) }
 
+// IsNamesake reports whether a node has the hostname of the one on which data was left, but is another node. n may be nil.
+func IsNamesake(n *api.Node, d *api.LeftData) bool {
+	return n.GetID() != d.GetNodeID() && d.GetHostname() != "" && n.GetDescription().GetHostname() == d.GetHostname()
+}
+
+// MayHaveAll reports whether all slots run on namesakes of the nodes that they have left. There is then nowhere to go back to.
+func MayHaveAll(left []*api.LeftData) bool {
+	return !slices.ContainsFunc(left, func(d *api.LeftData) bool { return !d.GetOnNamesake() })
+}
+
+// Doubt says that a slot runs on a namesake of the node that had its data.
+func Doubt(s *api.Service, d *api.LeftData) string {
+	return fmt.Sprintf("task %d has started on a new node with the hostname %s; unless that machine has kept its disk, the task runs "+
+		"without its earlier data in %s", d.GetSlot(), NodeName(d), Volumes(&s.Spec))
+}
+
 // Volumes names what a slot has on its home, such as "the volume data". A sticky service may have only bind mounts.
 func Volumes(spec *api.ServiceSpec) string {
 	switch names := task.LocalVolumes(&spec.Task); len(names) {
@@ -120,6 +136,10 @@ func Note(s *api.Service) string {
 	switch slots := Slots(left); {
 	case len(left) == 0:
 		return ""
+	case len(slots) == 1 && MayHaveAll(left):
+		return fmt.Sprintf("task %d may have an empty disk on the new %s: see ctl service home", slots[0], NodeName(left[0]))
+	case MayHaveAll(left):
+		return fmt.Sprintf("%d tasks may have an empty disk: see ctl service home", len(slots))
 	case len(slots) == 1:
 		return fmt.Sprintf("task %d has left its data on %s: see ctl service home", slots[0], NodeName(left[0]))
 	default:
@@ -144,6 +164,9 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, limi
 		lines = append(lines, fmt.Sprintf("data was left in %d more places", len(left)-limit))
 	}
 	name := shell.Quote(s.Spec.Annotations.Name)
+	if MayHaveAll(left) {
+		return append(lines, "check the data, and then end this report: ctl service home --accept "+name)
+	}
 	return append(lines, "to go back to that data: ctl service home --back "+name, "to go on without it: ctl service home --accept "+name)
 }
 
@@ -153,13 +176,17 @@ func describe(s *api.Service, d *api.LeftData, t *api.Task, nodes map[string]*ap
 	if nodes[d.GetNodeID()] == nil {
 		there += " (which was removed)"
 	}
-	hostname := nodes[t.GetNodeID()].GetDescription().GetHostname()
-	isThere := t.GetNodeID() == d.GetNodeID() || hostname != "" && hostname == d.GetHostname()
-	if isThere || d.GetDecision() == api.LeftData_GO_BACK {
+	here := nodes[t.GetNodeID()]
+	hostname, hasRun := here.GetDescription().GetHostname(), t != nil && (task.Running(t) || task.Complete(t))
+	isSentBack := d.GetDecision() == api.LeftData_GO_BACK
+	switch {
+	case !isSentBack && (d.GetOnNamesake() || hasRun && IsNamesake(here, d)): // before cluster format 5, only the task tells
+		return Doubt(s, d)
+	case isSentBack || t.GetNodeID() == d.GetNodeID() || IsNamesake(here, d):
 		return fmt.Sprintf("task %d is returning to %s on node %s", d.GetSlot(), Volumes(&s.Spec), NodeName(d))
 	}
 	line := fmt.Sprintf("task %d has left %s on node %s", d.GetSlot(), Volumes(&s.Spec), there)
-	if hostname != "" && (task.Running(t) || task.Complete(t)) {
+	if hostname != "" && hasRun {
 		line += fmt.Sprintf(", and runs without that data on %s; both nodes have data now", hostname)
 	}
 	return line

@@ -113,6 +113,10 @@ func (c choice) checkWayBack(places []*api.LeftData) error {
 	if heir := task.Heir(c.view.Node(d.NodeID), d.Hostname, slices.Values(c.view.Workers())); heir != nil {
 		nodeID = heir.ID
 	}
+	if d.OnNamesake && nodeID != d.NodeID {
+		return errkind.New(errkind.Refused, "task %d already runs on the node that has taken the place of %s", d.Slot, localdata.NodeName(d)).
+			WithHint("check its data, and then end the report: ctl service home --accept --slot %d %s", d.Slot, c.quotedName())
+	}
 	if c.view.Node(nodeID) == nil {
 		return errkind.New(errkind.Refused, "task %d cannot go back to node %s, which was removed", d.Slot, localdata.NodeName(d)).
 			WithHint("let that machine join again with the same hostname, and repeat the command")

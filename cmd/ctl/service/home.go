@@ -123,13 +123,27 @@ func listHomes(ctx context.Context, env *command.Env, c *client.Client, only uin
 	if err := printHomes(env, rows); err != nil {
 		return err
 	}
-	switch {
+	switch left := localdata.Left(s); {
 	case !localdata.HasHomes(&s.Spec) && len(rows) == 0:
 		env.Notef("%s has no homes, because it is global or has no local named volume", s.Spec.Annotations.Name)
-	case len(localdata.Left(s)) > 0 && env.HumanOutput():
-		env.Notef("to go back to the data that was left, add --back; to go on without it, add --accept")
+	case len(left) > 0 && env.HumanOutput():
+		adviseOnLeftData(env, s, left)
 	}
 	return nil
+}
+
+// adviseOnLeftData explains the rows in which both nodes have the same hostname, and says what the user can do.
+func adviseOnLeftData(env *command.Env, s *api.Service, left []*api.LeftData) {
+	for _, d := range left {
+		if d.OnNamesake {
+			env.Notef("%s", localdata.Doubt(s, d))
+		}
+	}
+	if localdata.MayHaveAll(left) {
+		env.Notef("check the data, and then add --accept to end this report")
+		return
+	}
+	env.Notef("to go back to the data that was left, add --back; to go on without it, add --accept")
 }
 
 func homeRows(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []*slotHome {

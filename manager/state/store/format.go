@@ -80,6 +80,9 @@ const FormatPreparation = 5
 // FormatUndo is the format in which a release records what it has changed.
 const FormatUndo = 5
 
+// FormatNamesakes is the format that records that a slot runs on a new node with the hostname of the node that had its data.
+const FormatNamesakes = 5
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

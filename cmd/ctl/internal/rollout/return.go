@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
+	"holdfast/internal/shell"
 	"holdfast/internal/task"
 )
 
@@ -48,6 +49,7 @@ func (r *Return) Wait(ctx context.Context, env *command.Env, c *client.Client) e
 				On(kinds.Service().Noun, s.Spec.Annotations.Name)
 		}
 		if onTheWay == 0 {
+			r.warnOfNamesakes(env, s, tasks)
 			return nil
 		}
 		select {
@@ -67,12 +69,23 @@ func (r *Return) count(s *api.Service, tasks []*api.Task, nodes map[string]*api.
 			continue
 		}
 		d := s.LeftData[i]
-		isThere := t.NodeID == d.NodeID || nodes[t.NodeID].GetDescription().GetHostname() == d.Hostname
-		if d.Decision == api.LeftData_UNDECIDED && task.Running(t) && !isThere {
-			astray++
-		} else {
+		switch runsElsewhere := d.Decision == api.LeftData_UNDECIDED && task.Running(t) && t.NodeID != d.NodeID; {
+		case !runsElsewhere:
 			onTheWay++
+		case !localdata.IsNamesake(nodes[t.NodeID], d): // on a namesake the slot has arrived, but its record stays
+			astray++
 		}
 	}
 	return onTheWay, astray
+}
+
+// warnOfNamesakes names the slots that have arrived on a new node with the hostname that they were sent to.
+func (r *Return) warnOfNamesakes(env *command.Env, s *api.Service, tasks []*api.Task) {
+	for _, t := range localdata.Newest(tasks) {
+		i := slices.IndexFunc(s.LeftData, func(d *api.LeftData) bool { return d.Slot == t.Slot })
+		if i >= 0 && slices.Contains(r.Slots, t.Slot) {
+			env.Notef("warning: %s; after you have checked the data: ctl service home --accept --slot %d %s",
+				localdata.Doubt(s, s.LeftData[i]), t.Slot, shell.Quote(s.Spec.Annotations.Name))
+		}
+	}
 }

@@ -24,3 +24,6 @@ func (f format) storesReplaces() bool { return uint32(f) >= store.FormatPreparat
 
 // storesLeftData reports whether Service.LeftData and SlotState.FormerHome may be written.
 func (f format) storesLeftData() bool { return uint32(f) >= store.FormatLeftData }
+
+// storesNamesakes reports whether LeftData.OnNamesake may be written.
+func (f format) storesNamesakes() bool { return uint32(f) >= store.FormatNamesakes }

@@ -20,6 +20,8 @@ const (
 //
 // A record begins when a task has run on another node than its slot's home. It ends when its node is the home again, or when a user has
 // given the data up. The records belong to the service, so that they outlast its tasks, and so that lists and metrics need no tasks.
+//
+// The heir of a home is another node, too. Engines report nothing that tells a machine that has joined again from one with a new disk.
 type leftData struct {
 	all      []*api.LeftData
 	hasGrown bool
@@ -58,7 +60,7 @@ func (l *leftData) notice(slots []*slot) {
 
 // add records that the slot of a task has data at a home, unless the task runs there.
 func (l *leftData) add(t *draft, left home) {
-	if !l.adds || left.id == "" || l.homes.isAt(t.NodeID, left) || l.decisionFor(t.Slot) != api.LeftData_UNDECIDED {
+	if !l.adds || left.id == "" || left.id == t.NodeID || l.decisionFor(t.Slot) != api.LeftData_UNDECIDED {
 		return
 	}
 	from, to := l.span(t.Slot)
@@ -67,8 +69,19 @@ func (l *leftData) add(t *draft, left home) {
 		return
 	}
 	hostname := cmp.Or(l.homes.nodes.Node(left.id).GetDescription().GetHostname(), left.hostname)
-	l.all = slices.Insert(slices.Clone(l.all), to, &api.LeftData{Slot: t.Slot, NodeID: left.id, Hostname: hostname})
+	l.all = slices.Insert(slices.Clone(l.all), to, l.seenFrom(t, &api.LeftData{Slot: t.Slot, NodeID: left.id, Hostname: hostname}))
 	l.hasGrown = true
+}
+
+// seenFrom returns a record that says whether the current task of its slot is on a namesake. A task that has not run changes nothing.
+func (l *leftData) seenFrom(t *draft, d *api.LeftData) *api.LeftData {
+	isOnNamesake := localdata.IsNamesake(l.homes.nodes.Node(t.NodeID), d)
+	if !l.homes.format.storesNamesakes() || !t.hasRun() || d.OnNamesake == isOnNamesake {
+		return d
+	}
+	d = d.Copy()
+	d.OnNamesake = isOnNamesake
+	return d
 }
 
 // span returns where the records of a slot begin and end.
@@ -119,7 +132,7 @@ func (l *leftData) remaining(table *slotTable) (kept []*api.LeftData) {
 			// The record stays until the slot has arrived, since the scheduler may yet find its home unfit.
 			kept = append(kept, &api.LeftData{Slot: d.Slot, NodeID: d.NodeID, Hostname: d.Hostname})
 		case !l.hasReturned(s.current, data):
-			kept = append(kept, d)
+			kept = append(kept, l.seenFrom(s.current, d))
 		}
 	}
 	return kept
@@ -127,5 +140,5 @@ func (l *leftData) remaining(table *slotTable) (kept []*api.LeftData) {
 
 // hasReturned reports whether a task has run with some data, and its successors will do so too.
 func (l *leftData) hasReturned(t *draft, data home) bool {
-	return l.homes.enabled && t.hasRun() && l.homes.of(t).id == t.NodeID && l.homes.isAt(t.NodeID, data)
+	return l.homes.enabled && t.hasRun() && l.homes.of(t).id == t.NodeID && t.NodeID == data.id
 }
