@@ -58,7 +58,7 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 	if c.Feeder.StandsIn && strings.HasPrefix(info.FullMethod, "/"+api.Control_ServiceDesc.ServiceName+"/") {
 		return nil, reworded(errkind.New(errkind.NoLeader, "the cluster is being handed back to Docker").WithHint("try again afterwards"))
 	}
-	if err = c.adaptRequest(caller.Name, request); err == nil {
+	if err = c.adaptRequest(ctx, caller.Name, request); err == nil {
 		reply, err = handle(ctx, request)
 	}
 	if err == nil {
@@ -97,7 +97,7 @@ func reworded(err error) error {
 }
 
 // adaptRequest changes a request. The version in an update makes sure that it is refused if the stored spec changes meanwhile.
-func (c Calls) adaptRequest(engineID string, request any) (err error) {
+func (c Calls) adaptRequest(ctx context.Context, engineID string, request any) (err error) {
 	tx := c.Store.Root()
 	switch r := request.(type) {
 	case *api.UpdateServiceRequest:
@@ -113,23 +113,10 @@ func (c Calls) adaptRequest(engineID string, request any) (err error) {
 	case *api.UpdateNodeRequest:
 		if old := store.Nodes.Get(tx, r.NodeID); old != nil && r.Spec != nil {
 			r.Spec = mergeNode(r.Spec, &old.Spec)
-			err = checkLastEngine(tx, old, r.Spec)
+			err = c.checkLastEngine(ctx, engineID, old, r.Spec)
 		}
 	}
 	return err
-}
-
-// checkLastEngine refuses a demotion after which no engine's socket would serve the swarm, as Docker does.
-func checkLastEngine(tx store.ReadTx, old *api.Node, spec *api.NodeSpec) error {
-	if !kinds.IsManagerEngine(old) || spec.DesiredRole == api.NodeRole_MANAGER {
-		return nil
-	}
-	managers, err := store.Nodes.FindAll(tx, store.ByRole(api.NodeRole_MANAGER))
-	if err != nil || slices.ContainsFunc(managers, func(n *api.Node) bool { return n.ID != old.ID && kinds.IsManagerEngine(n) }) {
-		return err
-	}
-	return errkind.New(errkind.Refused, "attempting to demote the last manager of the swarm").
-		WithHint("to run the cluster without a manager engine, use: ctl node demote %s", store.Nodes.Name(old))
 }
 
 // adaptReply changes a reply.
