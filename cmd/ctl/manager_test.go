@@ -53,6 +53,7 @@ func TestManagerScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
 			"assigned": assigned, "attached": attached, "joined": joined, "lost": lost, "newest": newest, "registry": cmdRegistry,
+			"machine": machine, "dockerd": dockerd,
 		},
 	})
 }
@@ -228,7 +229,7 @@ func (c committed) Read(ctx context.Context) (store.ReadTx, error) {
 
 func (c committed) Newest(context.Context) (store.ReadTx, error) { return c.Root(), nil }
 
-// clusterServer has only backups and the format, and no members.
+// clusterServer has only backups, the format and the manager engines that are down, and no members.
 type clusterServer struct {
 	unimplemented
 	*backup.Sender
@@ -236,7 +237,14 @@ type clusterServer struct {
 }
 
 func (c clusterServer) Status(context.Context, *holdfast.StatusRequest) (*holdfast.StatusResponse, error) {
-	return &holdfast.StatusResponse{Format: c.store.ClusterFormat()}, nil
+	r := &holdfast.StatusResponse{Format: c.store.ClusterFormat()}
+	managers, err := store.Nodes.FindAll(c.store.Root(), store.ByRole(api.NodeRole_MANAGER))
+	for _, n := range managers {
+		if n.ManagerEngine != nil && n.Status.State == api.NodeStatus_DOWN {
+			r.UnfedEngines = append(r.UnfedEngines, n.Description.GetHostname())
+		}
+	}
+	return r, err
 }
 
 func (clusterServer) Members(context.Context, *holdfast.MembersRequest) (*holdfast.MembersResponse, error) {

@@ -70,6 +70,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	for _, name := range []string{"CTL_SOCKET", "CTL_CERT", "CTL_CONTEXT", "XDG_CONFIG_HOME", "DOCKER_CONFIG", "CTL_RESOLVE_IMAGE"} {
 		environ = append(environ, name+"="+ts.Getenv(name))
 	}
+	environ = append(environ, "DOCKER_HOST="+ts.Getenv("DOCKER_HOST"))
 	if project := ts.Getenv("COMPOSE_PROJECT_NAME"); project != "" { // an empty value is not the same as none
 		environ = append(environ, "COMPOSE_PROJECT_NAME="+project)
 	}

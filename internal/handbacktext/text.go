@@ -35,7 +35,7 @@ func State(state string) string {
 // Unfed describes the manager engines that take no feed.
 func Unfed(names []string) string {
 	return "these manager engines are not receiving the leader's feed, so swarm commands do not work at their sockets: " +
-		strings.Join(names, ", ")
+		strings.Join(names, ", ") + ". If one has left the cluster, run this on its machine: ctl node join-engine --manager"
 }
 
 // Awaited describes the nodes that have not reached the managers, which are at addrs, since the takeover.

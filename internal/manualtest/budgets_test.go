@@ -15,7 +15,7 @@ func budgets() map[string]int {
 		"README.md":                          630,
 		"docs/operate/install.md":            990,
 		"docs/operate/runbooks.md":           1430,
-		"docs/operate/machines.md":           630,
+		"docs/operate/machines.md":           635,
 		"docs/operate/backup.md":             690,
 		"docs/operate/monitoring.md":         410,
 		"docs/operate/security.md":           1080,

@@ -109,6 +109,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 		return err
 	}
 	noteSwarm(env, r)
+	noteUnfed(ctx, env, c, r.UnfedEngines)
 	if problem := locktext.Pending(r.UnlockKeyPending).Problem(); problem != "" {
 		env.Notef("%s", problem)
 	}
@@ -174,9 +175,6 @@ func noteSwarm(env *command.Env, r *holdfast.StatusResponse) {
 	}
 	if r.HandBack != "" {
 		env.Notef("%s", handbacktext.State(r.HandBack))
-	}
-	if len(r.UnfedEngines) > 0 {
-		env.Notef("%s", cli.Clean(handbacktext.Unfed(r.UnfedEngines)))
 	}
 	if len(r.AwaitedNodes) > 0 {
 		env.Notef("%s", cli.Clean(handbacktext.AwaitedIn(r)))

@@ -41,6 +41,9 @@ func newJoinEngine(env *command.Env) *cobra.Command {
 		Long: `Join this machine's Docker Engine to the cluster, and wait until it is ready to run tasks. This is equivalent to
 "docker swarm join" with the token from "ctl cluster token worker".
 
+If the engine had left the cluster, it gets the labels of its former node, and that node is removed. A former node
+has the same hostname and IP address. For any other node, see "ctl node replace --help".
+
 With --manager, the engine becomes a manager engine, even if it has already joined. See "ctl node promote --help".`,
 		Example: "  ctl node join-engine --manager\n  ctl --context prod node join-engine",
 		Args:    usage.NoArgs,
@@ -90,7 +93,7 @@ func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host
 	if err != nil {
 		return err
 	}
-	return command.PrintCreated(env, kinds.Node(), n)
+	return command.PrintCreated(env, kinds.Node(), succeedFormerNodes(ctx, env, c, n))
 }
 
 // untilManager waits until an engine's socket serves the swarm.

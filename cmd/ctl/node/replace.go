@@ -29,7 +29,8 @@ An engine that leaves the cluster and joins again gets a new node without labels
 hostname, because any machine with the join token can claim a hostname. With this command, you confirm that both nodes
 are the same machine.
 
-With one argument, exactly two engines must have that hostname. Otherwise, pass the hostnames or IDs of both nodes.
+With one argument, two engines must have that hostname. Otherwise, pass the hostnames or IDs of both nodes. If only a
+ready engine has the hostname, for example after "ctl node join-engine", the command changes nothing.
 If both nodes have a label, the value of the new node is kept.`,
 		Example: "  ctl node replace worker-1",
 		Args:    cobra.MatchAll(usage.MinArgs(1), usage.MaxArgs(2)),
@@ -38,12 +39,20 @@ If both nodes have a label, the value of the new node is kept.`,
 			if err != nil {
 				return err
 			}
-			return replace(ctx, env, c, pair[0], pair[1])
+			if len(pair) == 1 { // runbooks run this command after join-engine, which may have done its work
+				env.Notef("the engine has no former node with this hostname, so nothing was changed")
+				return command.PrintCreated(env, kinds.Node(), pair[0])
+			}
+			n, err := replace(ctx, env, c, pair[0], pair[1])
+			if err != nil {
+				return err
+			}
+			return command.PrintCreated(env, kinds.Node(), n)
 		}),
 	}
 }
 
-// findPair returns the former node and the new one.
+// findPair returns the former node, if there is one, and the new one.
 func findPair(ctx context.Context, c *client.Client, args []string) (pair []*api.Node, err error) {
 	if len(args) == 1 {
 		return namesakes(ctx, c, args[0])
@@ -58,14 +67,14 @@ func findPair(ctx context.Context, c *client.Client, args []string) (pair []*api
 	return pair, nil
 }
 
-// namesakes returns the two engines that have a hostname, the older one first.
+// namesakes returns the two engines that have a hostname, the older one first, or the only one if that is ready.
 func namesakes(ctx context.Context, c *client.Client, hostname string) ([]*api.Node, error) {
 	nodes, err := command.FindAs[*api.Node](ctx, c, kinds.Node(), holdfast.Selector{Names: []string{hostname}})
 	if err != nil {
 		return nil, err
 	}
 	nodes = slices.DeleteFunc(nodes, func(n *api.Node) bool { return !kinds.IsWorker(n) })
-	if len(nodes) != 2 {
+	if isAlone := len(nodes) == 1 && isReady(nodes[0]); len(nodes) != 2 && !isAlone {
 		return nil, errkind.New(errkind.Refused, "two engines must have this hostname, but the number is %d", len(nodes)).
 			On("node", hostname).WithHint("find both nodes with ctl node ls, and run: ctl node replace FORMER NEW")
 	}
@@ -74,15 +83,16 @@ func namesakes(ctx context.Context, c *client.Client, hostname string) ([]*api.N
 }
 
 // replace copies the labels first, so that the command can be repeated if it is interrupted.
-func replace(ctx context.Context, env *command.Env, c *client.Client, former, next *api.Node) error {
+func replace(ctx context.Context, env *command.Env, c *client.Client, former, next *api.Node) (*api.Node, error) {
 	switch {
 	case !kinds.IsWorker(former) || !kinds.IsWorker(next):
-		return errkind.New(errkind.Refused, "both nodes must be Docker Engines").WithHint("to replace a manager, use: managerd join --replace")
+		return nil, errkind.New(errkind.Refused, "both nodes must be Docker Engines").
+			WithHint("to replace a manager, use: managerd join --replace")
 	case isReady(former):
-		return errkind.New(errkind.Refused, "is still ready, so it cannot be the former node").On("node", former.ID).
+		return nil, errkind.New(errkind.Refused, "is still ready, so it cannot be the former node").On("node", former.ID).
 			WithHint("if its engine has just left, try again in 20 seconds")
 	case !isReady(next):
-		return errkind.New(errkind.Refused, "is not ready, so it cannot be the new node").On("node", next.ID)
+		return nil, errkind.New(errkind.Refused, "is not ready, so it cannot be the new node").On("node", next.ID)
 	}
 	labels := maps.Clone(former.Spec.Annotations.Labels)
 	maps.DeleteFunc(labels, func(key, _ string) bool {
@@ -91,11 +101,11 @@ func replace(ctx context.Context, env *command.Env, c *client.Client, former, ne
 	})
 	n, err := setOne(ctx, c, next.ID, edit{add: labels})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	lost, err := stickySlotsAt(ctx, c, former.ID)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if len(lost) > 0 {
 		env.Notef("the former node is kept, because these sticky tasks would start without their data: %s", cli.Clean(strings.Join(lost, ", ")))
@@ -103,10 +113,10 @@ func replace(ctx context.Context, env *command.Env, c *client.Client, former, ne
 			former.Description.GetHostname(), former.ID)
 		env.Notef("to start the tasks without their data, run that command now")
 	} else if err := remove(ctx, env, c, former.ID, false); err != nil {
-		return err
+		return nil, err
 	}
 	if kinds.IsManagerEngine(former) && !kinds.IsManagerEngine(n) {
 		env.Notef("the former node was a manager engine; to make the new node one: ctl node promote %s", n.ID)
 	}
-	return command.PrintCreated(env, kinds.Node(), n)
+	return n, nil
 }

@@ -26,6 +26,9 @@ import (
 // Default is the socket of an engine that was installed as usual.
 const Default = "unix:///var/run/docker.sock"
 
+// DefaultPIDFile exists while that engine runs.
+const DefaultPIDFile = "/var/run/docker.pid"
+
 const defaultPort = 2377
 
 // Engine is a Docker Engine.
@@ -56,10 +59,21 @@ type Swarm struct {
 	Error            string
 }
 
+// Info is what an engine says about itself.
+type Info struct {
+	Name  string // its hostname
+	Swarm Swarm
+}
+
+// Info asks the engine about itself.
+func (e *Engine) Info(ctx context.Context) (info Info, _ error) {
+	err := e.call(ctx, http.MethodGet, "/info", nil, &info)
+	return info, err
+}
+
 // Swarm returns the engine's part in a swarm.
 func (e *Engine) Swarm(ctx context.Context) (Swarm, error) {
-	var info struct{ Swarm Swarm }
-	err := e.call(ctx, http.MethodGet, "/info", nil, &info)
+	info, err := e.Info(ctx)
 	return info.Swarm, err
 }
 
