@@ -23,6 +23,7 @@ func budgets() map[string]int {
 		"docs/swarm/docker.md":               620,
 		"docs/swarm/migrate.md":              1120,
 		"docs/swarm/follow.md":               400,
+		"docs/swarm/platforms.md":            340,
 		"docs/deploy/services.md":            1160,
 		"docs/deploy/stacks.md":              920,
 		"docs/deploy/ci.md":                  460,

@@ -113,6 +113,11 @@
 //
 // The tests do not include Portainer, Terraform or Ansible.
 //
+// # Platforms
+//
+// The tests in platforms_test.go run the commands of docs/swarm/platforms.md. Scripts stand in for the installers of Dokploy and CapRover,
+// and make the same docker calls. The platforms themselves do not run.
+//
 // # Runbooks
 //
 // TestRunbooks runs the numbered steps of docs/operate/runbooks.md and machines.md as they are printed, on real engines with the default

@@ -40,7 +40,8 @@ func newHost(t *testing.T, machine *testcluster.Machine, home string) *host {
 	h.must("tag", h.image(), "app:1")
 	at := func(name string) string { return filepath.Join(h.root, name) }
 	if err := errors.Join(os.Mkdir(at("lib"), 0o700), os.Mkdir(at("run"), 0o700), os.Symlink(h.dir+"/data", at("lib/docker")),
-		os.Symlink(h.dir+"/exec", at("run/docker")), os.Symlink(h.dir+"/docker.sock", at("run/docker.sock"))); err != nil {
+		os.Symlink(h.dir+"/exec", at("run/docker")), os.Symlink(h.dir+"/docker.sock", at("run/docker.sock")),
+		os.Symlink(h.dir+"/pid", at("run/docker.pid"))); err != nil {
 		t.Fatal(err)
 	}
 	return h
