@@ -301,12 +301,8 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := *given
+	s := unredacted(given, old)
 	keepRecords(old, &s)
-	keepCredentials(&s.Spec.Task, &old.Spec.Task)
-	if s.RolledOut != nil { // it is the reconciler's, and clients get it without its credentials
-		s.RolledOut = old.RolledOut
-	}
 	olderclient.MendService(tx, old, &s)
 	beginsAnew := progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus) && s.UpdateStatus.StartedAt == nil
 	if progress.IsPaused(old.UpdateStatus) && beginsAnew {
