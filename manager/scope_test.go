@@ -168,6 +168,8 @@ func TestScopedDeployments(t *testing.T) {
 			t.Errorf("%s: got %v, want a refusal with %q", name, err, c.refusal)
 		case c.refusal != "" && !managers[0].service("shop_web").Equal(before):
 			t.Errorf("%s: the refused deployment has changed the service", name)
+		case strings.Contains(errkind.Hint(err), "an admin must") && !strings.HasPrefix(errkind.Hint(err), "nothing was changed"):
+			t.Errorf("%s: the hint does not say that all of the deployment was refused: %s", name, errkind.Hint(err))
 		}
 	}
 }

@@ -209,7 +209,7 @@ func (k kind[T, S]) applyObject(d *deployment, path string, want *S) (T, error) 
 			d.updates = append(d.updates, objectUpdate{change, &entry{object: k.wrap(new(S))}, k.storedEntry(names{tx: d.tx}, o)})
 		}
 		return o, nil
-	case k.labels(have)[store.StackLabel] != d.stack:
+	case !k.belongsTo(d.stack, have):
 		return zero, k.nameTaken(path, have)
 	case k.wrap(k.spec(have)).Equal(k.wrap(want)):
 		d.unchanged(k.change(holdfast.StackChange_UNCHANGED, have))

@@ -18,7 +18,8 @@ import (
 
 // Compare returns the differences between two states of a stack.
 func (s *Server) Compare(ctx context.Context, r *holdfast.CompareStackRequest) (*holdfast.CompareStackResponse, error) {
-	if err := rights.Of(ctx).CheckStack(r.Name); err != nil {
+	who := rights.Of(ctx)
+	if err := who.CheckStack(r.Name); err != nil {
 		return nil, err
 	}
 	var requested *plan
@@ -48,9 +49,13 @@ func (s *Server) Compare(ctx context.Context, r *holdfast.CompareStackRequest) (
 	}
 	resp := &holdfast.CompareStackResponse{Revision: tx.Revision()}
 	if requested != nil {
+		secretErr, configErr := secrets().checkStaged(tx, r.Name, requested.secrets), configs().checkStaged(tx, r.Name, requested.configs)
+		if err := cmp.Or(secretErr, configErr); err != nil {
+			return nil, err
+		}
 		to := requestedObjects(tx, requested)
 		alignVolumes(tx, from, to, r.From == 0, false)
-		resp.Objects, err = s.diff(from, to, requested.keepOthers)
+		resp.Objects, err = s.diff(who, from, to, requested.keepOthers)
 		return resp, err
 	}
 	to, err := objectsOf(tx, r.Name, all, r.To)
@@ -58,7 +63,7 @@ func (s *Server) Compare(ctx context.Context, r *holdfast.CompareStackRequest) (
 		return nil, err
 	}
 	alignVolumes(tx, from, to, r.From == 0, r.To == 0)
-	resp.Objects, err = s.diff(from, to, false)
+	resp.Objects, err = s.diff(who, from, to, false)
 	return resp, err
 }
 
@@ -84,7 +89,7 @@ func objectsOf(tx store.ReadTx, stack string, all releases, number uint64) (obje
 
 // diff returns the differences between two states, sorted by kind and name. With keepOthers, objects that are missing
 // in the second state do not count as removed.
-func (s *Server) diff(from, to objectSet, keepOthers bool) ([]*holdfast.ObjectDiff, error) {
+func (s *Server) diff(who *rights.Rights, from, to objectSet, keepOthers bool) ([]*holdfast.ObjectDiff, error) {
 	var all []*holdfast.ObjectDiff
 	for _, kind := range sortedKeys(from, to) {
 		for _, name := range sortedKeys(from[kind], to[kind]) {
@@ -97,7 +102,7 @@ func (s *Server) diff(from, to objectSet, keepOthers bool) ([]*holdfast.ObjectDi
 				all = append(all, &holdfast.ObjectDiff{Kind: kind, ID: a.id, Name: a.name, Action: holdfast.Action_ACTION_REMOVE})
 			default:
 				ignoreSpelling(a, b)
-				fields, err := s.fields(a, b)
+				fields, err := s.fields(who, a, b)
 				if err != nil {
 					return nil, err
 				}
@@ -140,7 +145,7 @@ func ignoreSpelling(a, b *entry) {
 }
 
 // fields returns the fields in which an object differs between two states.
-func (s *Server) fields(a, b *entry) ([]holdfast.FieldDiff, error) {
+func (s *Server) fields(who *rights.Rights, a, b *entry) ([]holdfast.FieldDiff, error) {
 	var fields []holdfast.FieldDiff
 	if !a.object.Equal(b.object) {
 		found, err := s.differ.Diff(a.object, b.object, a.object, b.object)
@@ -152,26 +157,28 @@ func (s *Server) fields(a, b *entry) ([]holdfast.FieldDiff, error) {
 		}
 	}
 	add := func(path string, x, y data) {
-		if !x.equal(y) {
-			fields = append(fields, holdfast.FieldDiff{
-				Path: path, Secret: x.secret || y.secret, Old: quoted(x.digest(s.key)), New: quoted(y.digest(s.key)),
-			})
-		}
+		fields = append(fields, holdfast.FieldDiff{
+			Path: path, Secret: x.secret || y.secret, Old: quoted(x.digest(s.key)), New: quoted(y.digest(s.key)),
+		})
 	}
-	if !a.data.equal(b.data) { // the services that use the data get only its digests
-		add("data", a.data, b.data)
-		fields[len(fields)-1].Lines = a.data.linesTo(b.data)
+	if x, y := a.data.seenBy(who), b.data.seenBy(who); !x.equal(y) { // the services that use the data get only its digests
+		add("data", x, y)
+		fields[len(fields)-1].Lines = x.linesTo(y)
 	}
 	for _, u := range b.uses { // a secret or config may have the same name, but new data
 		before := slices.IndexFunc(a.uses, func(o use) bool { return o.noun == u.noun && strings.EqualFold(o.name, u.name) })
-		if before < 0 || a.uses[before].data.equal(u.data) {
+		if before < 0 {
+			continue
+		}
+		x, y := a.uses[before].data.seenBy(who), u.data.seenBy(who)
+		if x.equal(y) {
 			continue
 		}
 		path, err := s.differ.Path(b.object, u.path)
 		if err != nil {
 			return nil, err
 		}
-		add(path, a.uses[before].data, u.data)
+		add(path, x, y)
 	}
 	return fields, nil
 }

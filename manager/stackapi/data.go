@@ -113,7 +113,7 @@ func (k kind[T, S]) applyData(d *deployment, want wanted[S]) ([]api.Release_Obje
 	}
 	for _, name := range want.external {
 		o := k.table.Get(d.tx, refs[strings.ToLower(name)].id)
-		if k.labels(o)[store.StackLabel] == d.stack { // the release uses it like the others
+		if k.belongsTo(d.stack, o) { // the release uses it like the others
 			d.unchanged(k.change(holdfast.StackChange_UNCHANGED, o))
 			used = append(used, api.Release_Object{ID: o.GetID(), ObjectName: k.table.Name(o)})
 		}
@@ -129,7 +129,7 @@ func (k kind[T, S]) applyDataItem(d *deployment, stored map[string][]T, it *item
 		have = k.findEqual(stored, it)
 	} else {
 		var err error
-		if have, err = k.findStaged(d, it); err != nil {
+		if have, err = k.findStaged(d.tx, d.stack, it); err != nil {
 			return zero, err
 		}
 	}
@@ -185,7 +185,7 @@ func (k kind[T, S]) freeName(d *deployment, path, name string) (T, error) {
 	switch {
 	case o == zero:
 		return zero, nil
-	case k.labels(o)[store.StackLabel] != d.stack:
+	case !k.belongsTo(d.stack, o):
 		return zero, k.nameTaken(path, o)
 	}
 	if err := d.checkRoom(); err != nil {
@@ -219,22 +219,22 @@ func (k kind[T, S]) createData(tx *store.Tx, it *item[S], name string) (T, error
 }
 
 // findStaged returns the stored object that an item names by its ID.
-func (k kind[T, S]) findStaged(d *deployment, it *item[S]) (T, error) {
+func (k kind[T, S]) findStaged(tx store.ReadTx, stack string, it *item[S]) (T, error) {
 	var zero T
 	noun := k.table.Noun()
 	refuse := func(format string, args ...any) (T, error) {
 		return zero, errkind.Field(k.stagedPath(it.name), "%s %s %s", noun, it.staged, fmt.Sprintf(format, args...)).
 			On(noun, it.name).WithHint("deploy the stack from its Compose file")
 	}
-	o := k.table.Get(d.tx, it.staged)
+	o := k.table.Get(tx, it.staged)
 	if o == zero {
 		return refuse("does not exist")
 	}
-	switch stack := k.labels(o)[store.StackLabel]; {
-	case stack == "":
+	switch owner := k.labels(o)[store.StackLabel]; {
+	case owner == "":
 		return refuse("belongs to no stack")
-	case stack != d.stack:
-		return refuse("belongs to the stack %s", stack)
+	case !k.belongsTo(stack, o):
+		return refuse("belongs to the stack %s", owner)
 	case !strings.EqualFold(k.stackName(o), it.name):
 		return refuse("was staged for %s", k.stackName(o))
 	}
@@ -244,4 +244,20 @@ func (k kind[T, S]) findStaged(d *deployment, it *item[S]) (T, error) {
 			WithHint("leave out everything but the name and the labels")
 	}
 	return o, nil
+}
+
+// checkStaged refuses a request for a comparison if it names stored objects that a deployment would refuse. An object that was removed
+// is compared as one with unknown data.
+func (k kind[T, S]) checkStaged(tx store.ReadTx, stack string, want wanted[S]) error {
+	var zero T
+	for i := range want.items {
+		it := &want.items[i]
+		if k.table.Get(tx, it.staged) == zero {
+			continue
+		}
+		if _, err := k.findStaged(tx, stack, it); err != nil {
+			return within(err, "request", "", "")
+		}
+	}
+	return nil
 }

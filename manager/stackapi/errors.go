@@ -53,6 +53,16 @@ func withHint(err error, stack, hint string) error {
 	return at.On("stack", stack).WithHint("%s", hint)
 }
 
+// refusedAsWhole adds to the refusal of a scope that the permitted changes were not made either, since a deployment is one transaction.
+func refusedAsWhole(err error) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok || e.Kind != errkind.NotAllowed || e.Hint == "" {
+		return err
+	}
+	at := *e
+	return at.WithHint("nothing was changed; %s", e.Hint)
+}
+
 // nameTaken returns the error for a name that already belongs to an object outside of the stack.
 func (k kind[T, S]) nameTaken(path string, other T) error {
 	noun := k.table.Noun()

@@ -158,6 +158,9 @@ func (k kind[T, S]) named(tx store.ReadTx, name string) (found T) {
 // labels returns the labels of an object.
 func (k kind[T, S]) labels(o T) map[string]string { return k.annotations(k.spec(o)).Labels }
 
+// belongsTo reports whether an object is part of a stack. An object that a request names may be anybody's.
+func (k kind[T, S]) belongsTo(stack string, o T) bool { return k.labels(o)[store.StackLabel] == stack }
+
 // change describes what was done to an object.
 func (k kind[T, S]) change(action holdfast.StackChange_Action, o T) *holdfast.StackChange {
 	return &holdfast.StackChange{Action: action, Kind: k.table.Kind(), ID: o.GetID(), Name: k.table.Name(o)}

@@ -28,7 +28,7 @@ func (d *deployment) networks() kind[*api.Network, api.NetworkSpec] {
 func (d *deployment) revive(path string, want *api.NetworkSpec) (*api.Network, error) {
 	k := d.networks()
 	n := k.named(d.tx, want.Annotations.Name).Copy()
-	if !n.GetPendingDelete() || k.labels(n)[store.StackLabel] != d.stack {
+	if !n.GetPendingDelete() || !k.belongsTo(d.stack, n) {
 		return nil, nil
 	}
 	if err := d.checkRoom(); err != nil {

@@ -13,6 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/linediff"
 	"holdfast/internal/servicespec"
+	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )
 
@@ -45,15 +46,25 @@ type use struct {
 
 // data is what is known about the data of a secret or config.
 type data struct {
-	id     string // of the object, or "" if it is not stored yet
-	bytes  []byte
-	gone   bool // the object was removed, so bytes is unknown
-	secret bool
+	id      string           // of the object, or "" if it is not stored yet
+	owner   *api.Annotations // of the object, or nil if there is none
+	bytes   []byte
+	unknown bool // the object was removed, or is not the caller's
+	secret  bool
+}
+
+// seenBy returns the data as a caller may compare it. Of another stack's object, a scoped certificate learns only whether it is the same
+// object, because a digest or the absence of a difference would confirm a guess.
+func (d data) seenBy(who *rights.Rights) data {
+	if d.owner == nil || who.Owns(d.owner) {
+		return d
+	}
+	return data{id: d.id, secret: d.secret, unknown: true}
 }
 
 // equal reports whether the data is known to be the same.
 func (d data) equal(o data) bool {
-	return d.id != "" && d.id == o.id || !d.gone && !o.gone && bytes.Equal(d.bytes, o.bytes)
+	return d.id != "" && d.id == o.id || !d.unknown && !o.unknown && bytes.Equal(d.bytes, o.bytes)
 }
 
 // digest returns a short digest that distinguishes the data from other data, or "" if it is unknown. The digest of a
@@ -61,7 +72,7 @@ func (d data) equal(o data) bool {
 func (d data) digest(key []byte) string {
 	const length = 12
 	switch {
-	case d.gone:
+	case d.unknown:
 		return ""
 	case d.secret:
 		mac := hmac.New(sha256.New, key)
@@ -73,7 +84,7 @@ func (d data) digest(key []byte) string {
 
 // linesTo returns the lines in which other data differs, unless one of the two is secret or unknown.
 func (d data) linesTo(o data) []string {
-	if d.secret || o.secret || d.gone || o.gone {
+	if d.secret || o.secret || d.unknown || o.unknown {
 		return nil
 	}
 	return linediff.Lines(d.bytes, o.bytes)
@@ -119,9 +130,11 @@ func (k kind[T, S]) dataOf(id string, spec *S) data {
 	case k.data == nil:
 		return data{}
 	case spec == nil:
-		return data{id: id, secret: k.data.secret, gone: true}
+		return data{id: id, secret: k.data.secret, unknown: true}
+	case id == "":
+		return data{secret: k.data.secret, bytes: *k.data.data(spec)}
 	}
-	return data{id: id, secret: k.data.secret, bytes: *k.data.data(spec)}
+	return data{id: id, owner: k.annotations(spec), secret: k.data.secret, bytes: *k.data.data(spec)}
 }
 
 // serviceEntry returns the entry of a service.

@@ -187,7 +187,7 @@ func (k kind[T, S]) referred(r *recording, ref reference) (name string, own bool
 	switch {
 	case o == zero:
 		return ref.requested(), false
-	case k.labels(o)[store.StackLabel] != r.stack:
+	case !k.belongsTo(r.stack, o):
 		return k.table.Name(o), false
 	}
 	return k.stackName(o), true

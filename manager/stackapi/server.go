@@ -114,7 +114,7 @@ func (s *Server) deploy(
 	switch {
 	case dryRun && errors.Is(err, errDryRun):
 	case err != nil:
-		return nil, withHint(err, stack, hintParts)
+		return nil, withHint(refusedAsWhole(err), stack, hintParts)
 	case result.Given != nil:
 		for _, c := range d.changes {
 			c.ID = cmp.Or(result.Given[c.ID], c.ID)
@@ -125,13 +125,14 @@ func (s *Server) deploy(
 			Revision: result.Revision, Changes: sorted(changes), Release: release.GetNumber(), RollbackOf: rollbackIn(release, result.Revision),
 		}, nil
 	}
+	who := rights.Of(ctx)
 	for _, u := range d.updates {
-		if u.change.Fields, err = s.fields(u.before, u.after); err != nil {
+		if u.change.Fields, err = s.fields(who, u.before, u.after); err != nil {
 			return nil, err
 		}
 	}
 	resp := &holdfast.DeployResponse{Revision: result.Revision, Changes: sorted(d.changes), Release: d.release, RollbackOf: d.rollbackOf}
-	resp.Kept, err = s.diff(d.target, d.result, false)
+	resp.Kept, err = s.diff(who, d.target, d.result, false)
 	return resp, err
 }
 

@@ -118,7 +118,7 @@ func (k kind[T, S]) withNames(d *deployment, ofTarget wanted[S], names map[strin
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		o := k.table.Get(d.tx, names[name])
-		if o == zero || k.labels(o)[store.StackLabel] != d.stack { // if a service needs one that is gone, its update says so
+		if o == zero || !k.belongsTo(d.stack, o) { // if a service needs one that is gone, its update says so
 			continue
 		}
 		it, isListed := inTarget[name]

@@ -51,7 +51,8 @@ func (r *Rights) needsAdmin(changes ...string) error {
 	if len(r.scope.Stacks) == 0 {
 		return e.WithHint("its scope is: %s", scope.Describe(r.scope))
 	}
-	return e.WithHint("nothing was changed; an admin must make these changes. This certificate may change only the tags and digests of "+
+	// Only the caller knows whether its command has made other changes before: docker updates one service at a time.
+	return e.WithHint("an admin must make these changes. This certificate may change only the tags and digests of "+
 		"images and the number of replicas, restart, promote and roll back, within its scope: %s", scope.Describe(r.scope))
 }
 

@@ -142,7 +142,7 @@ func (r *Rights) CheckLogs(tx store.ReadTx, s *api.LogSelector) error {
 		services = append(services, store.Tasks.Get(tx, id).ServiceAnnotations)
 	}
 	for _, service := range services {
-		if !r.deploys(service.Labels[kinds.StackLabel]) {
+		if !r.Owns(&service) {
 			return r.lacks("read the logs of the service %s", service.Name)
 		}
 	}

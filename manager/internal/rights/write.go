@@ -15,6 +15,12 @@ import (
 
 func (r *Rights) deploys(stack string) bool { return slices.Contains(r.scope.Stacks, stack) }
 
+// Owns reports whether an object belongs to a stack that the caller may deploy. It is the one check for every object that a request
+// reaches through an ID or a name.
+func (r *Rights) Owns(object *api.Annotations) bool {
+	return r == nil || r.deploys(object.Labels[kinds.StackLabel])
+}
+
 // CheckStack refuses a stack that the caller may not deploy.
 func (r *Rights) CheckStack(name string) error {
 	if r == nil || r.deploys(name) {
@@ -45,7 +51,7 @@ func (r *Rights) CheckInStack(tx store.ReadTx, t *store.AnyTable, id string) err
 	if r == nil {
 		return nil
 	}
-	if o := t.Get(tx, id); o != nil && !r.deploys(o.Annotated().Labels[kinds.StackLabel]) {
+	if o := t.Get(tx, id); o != nil && !r.Owns(o.Annotated()) {
 		return r.lacks("change the %s %.100s", t.Noun(), o.Annotated().Name)
 	}
 	return nil
@@ -74,7 +80,7 @@ func (r *Rights) CheckWrite(o state.Object) error {
 			return r.lacks("write the kind %.100s", o.Annotations.Name)
 		}
 	case *api.Service:
-		if !r.deploys(o.Spec.Annotations.Labels[kinds.StackLabel]) {
+		if !r.Owns(&o.Spec.Annotations) {
 			return r.lacks("change the service %.100s", o.Spec.Annotations.Name)
 		}
 	default:
