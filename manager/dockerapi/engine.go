@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/enginesocket"
 	"holdfast/manager/call"
+	"holdfast/manager/dockerapi/convert"
 )
 
 // askTimeout is how long the engine may take for its part of an answer. One that hangs must not keep people from the cluster.
@@ -41,6 +42,10 @@ func (q *request) noEngine() error {
 	if q.caller.IsViewer() {
 		return failure(http.StatusNotFound, "page not found: %v", q.errLimited())
 	}
+	return errNoEngine()
+}
+
+func errNoEngine() error {
 	return failure(http.StatusNotFound,
 		"page not found: this Holdfast manager serves only the swarm endpoints of the Docker API; "+
 			"to serve the other endpoints, start it with --docker-engine")
@@ -83,18 +88,23 @@ func (s *Server) passOn(ctx context.Context, q *request) (err error) {
 	return err
 }
 
-// get sends the engine a request with the client's query. It uses the client's version or, if the engine refuses that, the engine's own.
+// get sends the engine a request with the client's query.
 func (q *request) get(ctx context.Context, path string) (*http.Response, error) {
 	if q.engine == nil {
 		return nil, q.noEngine()
 	}
+	return q.engine.get(ctx, q.version, url.URL{Path: path, RawQuery: q.URL.RawQuery}, http.Header{})
+}
+
+// get asks for a path with its query. It uses the client's version or, if the engine refuses that, the engine's own.
+func (e *engine) get(ctx context.Context, version convert.Version, at url.URL, header http.Header) (*http.Response, error) {
 	refusal := &httpError{}
-	for _, prefix := range []string{"/v" + q.version.String(), ""} {
-		r := &http.Request{Header: http.Header{}, URL: &url.URL{Scheme: "http", Host: "engine", Path: prefix + path, RawQuery: q.URL.RawQuery}}
-		reply, err := q.engine.transport.RoundTrip(r.WithContext(ctx)) // the errors of an http.Client would have the URL
+	for _, prefix := range []string{"/v" + version.String(), ""} {
+		r := &http.Request{Header: header, URL: &url.URL{Scheme: "http", Host: "engine", Path: prefix + at.Path, RawQuery: at.RawQuery}}
+		reply, err := e.transport.RoundTrip(r.WithContext(ctx)) // the errors of an http.Client would have the URL
 		if err != nil {
-			q.engine.logger.Warn("the Docker Engine does not answer", "socket", q.engine.path, "err", err)
-			return nil, q.engine.unreachable(err)
+			e.logger.Warn("the Docker Engine does not answer", "socket", e.path, "err", err)
+			return nil, e.unreachable(err)
 		}
 		if reply.StatusCode == http.StatusOK {
 			return reply, nil

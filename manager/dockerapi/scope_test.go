@@ -142,6 +142,8 @@ func accessTable() map[string]access {
 		"POST /exec/{name}/resize":       engine,
 		"GET /exec/{name}/json":          engine,
 
+		"GET /distribution/{name...}": {served, hidden, refused, refused}, // see TestDeployerLooksUpImages
+
 		"/": engine,
 	}
 }
@@ -156,17 +158,22 @@ func requestsFor(pattern string) []string {
 	case "GET /events":
 		return []string{"GET /events?since=1&until=2"}
 	}
-	return []string{strings.NewReplacer("{name}", "absent", "{$}", "").Replace(pattern)}
+	return []string{strings.NewReplacer("{name}", "absent", "{name...}", "absent/json", "{$}", "").Replace(pattern)}
+}
+
+// answer is like open, and reads the reply.
+func (f *front) answer(line, body string, headers ...string) (status int, text string) {
+	reply := must(f.open(line, body, headers...))
+	defer reply.Body.Close()
+	return reply.StatusCode, string(must(io.ReadAll(reply.Body)))
 }
 
 func (f *front) verdict(line, body string) (v verdict, answer string) {
-	reply := must(f.open(line, body))
-	defer reply.Body.Close()
-	answer = string(must(io.ReadAll(reply.Body)))
+	status, answer := f.answer(line, body)
 	switch {
-	case reply.StatusCode == http.StatusForbidden:
+	case status == http.StatusForbidden:
 		return refused, answer
-	case reply.StatusCode == http.StatusNotFound && (strings.Contains(answer, "may only read") || strings.Contains(answer, "lacks the right")):
+	case status == http.StatusNotFound && (strings.Contains(answer, "may only read") || strings.Contains(answer, "lacks the right")):
 		return hidden, answer
 	}
 	return served, answer
@@ -254,6 +261,8 @@ func TestDeployerRoutes(t *testing.T) {
 		} {
 			if got, answer := ci.updateWith("/services/"+c.stack+"_web", c.spec); got != refused || !strings.Contains(answer, c.refusal) {
 				t.Errorf("%s is %s, want a refusal with %q: %s", c.spec, got, c.refusal, answer)
+			} else if strings.Contains(answer, "nothing was changed") { // docker may have updated other services before
+				t.Errorf("%s: the refusal speaks for the whole command: %s", c.spec, answer)
 			}
 		}
 		ci.want("GET /services/blog_web/logs?stdout=1", "", 200, "lacks the right to read the logs of the service blog_web")
@@ -267,5 +276,26 @@ func TestDeployerRoutes(t *testing.T) {
 	}
 	if n := requests.Load(); n != 0 {
 		t.Errorf("%d requests have reached the engine", n)
+	}
+}
+
+// docker swarm join-token must fail if it gets no token. Other clients still read the rest of the swarm.
+func TestJoinTokensOfLimitedCertificates(t *testing.T) {
+	t.Parallel()
+	addr := testcluster.ReservePort(t)
+	f := start(t, manager.Config{Docker: manager.Docker{Listen: []string{"tcp://" + addr}}})
+	const refusal = "lacks the right to read the join tokens"
+	for _, c := range []struct {
+		certificate ca.Bundle
+		status      int
+		answer      string
+	}{{f.person("jane", false), 200, "SWMTKN"}, {f.person("joe", true), 403, refusal}, {f.scoped("ci", deployerScope()), 403, refusal}} {
+		caller := f.as(addr, c.certificate)
+		status, answer := caller.answer("GET /swarm", "", "User-Agent", "Docker-Client/28.5.2 (linux)")
+		if status != c.status || !strings.Contains(answer, c.answer) {
+			t.Errorf("got status %d, want %d with %q", status, c.status, c.answer)
+		}
+		caller.want("GET /swarm", "", 200, "BEGIN CERTIFICATE")
+		caller.want("GET /info", "", 200, "BEGIN CERTIFICATE")
 	}
 }

@@ -177,6 +177,8 @@ func (s *Server) routes() []route {
 		{"POST /exec/{name}/resize", s.forExec(s.resizeExec), viewers | always | endless},
 		{"GET /exec/{name}/json", s.forExec(s.inspectExec), viewers | always | endless},
 
+		{"GET /distribution/{name...}", s.inspectImage, viewers | always | endless}, // it leaves all but deployers to passOn
+
 		{"/", s.passOn, viewers | always | endless}, // it has no engine for viewers
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/moby/moby/api/types/swarm"
@@ -21,7 +22,15 @@ func (s *Server) cluster(ctx context.Context, q *request) (*api.Cluster, error) 
 	return r.GetCluster(), err
 }
 
+// inspectSwarm answers viewers without the join tokens, since dashboards need the rest. The docker CLI is refused instead: its command
+// swarm join-token would print an empty token and succeed, and nothing in the request says which command has sent it.
 func (s *Server) inspectSwarm(ctx context.Context, q *request) error {
+	if isCLI := strings.HasPrefix(q.UserAgent(), "Docker-Client/"); isCLI && q.caller.IsViewer() {
+		err := errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to read the join tokens", q.caller.Name).
+			WithHint("to read the CA's certificate: docker info --format '{{.Swarm.Cluster.TLSInfo.TrustRoot}}'")
+		s.auditRefusal(q, err)
+		return err
+	}
 	c, err := s.cluster(ctx, q)
 	if err != nil {
 		return err

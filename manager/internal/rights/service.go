@@ -92,6 +92,18 @@ func takeImage(s, wanted *api.ServiceSpec) {
 	}
 }
 
+// CheckImage refuses to look an image up unless the caller could deploy it to one of the services. The scope thus reaches no registry
+// and no repository that an admin has not given to its stacks.
+func (r *Rights) CheckImage(image string, services []*api.Service) error {
+	couldRun := func(s *api.Service) bool {
+		return r.Owns(&s.Spec.Annotations) && sameRepository(s.Spec.Task.GetContainer().GetImage(), image)
+	}
+	if r == nil || slices.ContainsFunc(services, couldRun) {
+		return nil
+	}
+	return r.lacks("look up the image %.300s, whose repository no service of its stacks uses", image)
+}
+
 // sameRepository reports whether two images are in one repository. An image ID is in none: it names any image that a node has.
 func sameRepository(a, b string) bool {
 	repository := func(image string) string {
