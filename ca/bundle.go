@@ -83,8 +83,13 @@ func (c Certificate) HasKeyOf(request []byte) bool {
 // trusted roots.
 func (b Bundle) Encode() []byte { return bytes.Join([][]byte{b.Key, b.Chain, b.Roots}, nil) }
 
-// ParseBundle reads what Encode returned. Roots are the certificates that have signed themselves.
+// ParseBundle reads what Encode returned, even if its lines were joined or indented, as in the variables of CI systems. Roots are the
+// certificates that have signed themselves.
 func ParseBundle(data []byte) (Bundle, error) {
+	data, err := restoreLines(data)
+	if err != nil {
+		return Bundle{}, err
+	}
 	var b Bundle
 	for {
 		var block *pem.Block

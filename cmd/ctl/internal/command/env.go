@@ -30,7 +30,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/errkind"
 	"holdfast/internal/apijson"
 	"holdfast/internal/cli"
 	"holdfast/internal/descriptors"
@@ -217,7 +216,7 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 		Dial: e.Dial, OnWait: e.onWait(cmd), OnWrite: e.onWrite,
 	})
 	if err != nil {
-		return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
+		return setupError(err)
 	}
 	err = do(ctx, c, args)
 	suggest(ctx, c, err)

@@ -96,9 +96,18 @@ func (e *Env) Remote() (addrs []string, certificate []byte, err error) {
 	}
 	c, err := client.New(client.Options{Endpoints: addrs, Certificate: certificate})
 	if err != nil {
-		return nil, nil, &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
+		return nil, nil, setupError(err)
 	}
 	return addrs, certificate, c.Close()
+}
+
+// setupError returns the error for options that client.New has refused. An expired certificate is no mistake in the command line: it is
+// refused like a revoked one.
+func setupError(err error) error {
+	if errkind.Is(err, errkind.NotAllowed) {
+		return err
+	}
+	return &cli.UsageError{Msg: err.Error(), Hint: errkind.Hint(err)}
 }
 
 // withPort gives the managers' default port to an address that has none.
