@@ -56,6 +56,9 @@ func pin(m mode, services []Service, resolve resolver) ([]string, error) {
 				s.set(images[i], answer)
 			}
 		}
+		if answer.PlatformsErr != nil {
+			r.withoutPlatforms(images[i], answer.PlatformsErr)
+		}
 	}
 	return r.lines(), nil
 }

@@ -24,7 +24,7 @@ func specOf(image string) *api.ServiceSpec {
 }
 
 // fakeRegistry answers with the digest NEW and the platform "new", and fails for the tags that begin with "down". The tag "bare" has
-// no platforms. It appends the images to asked.
+// no platforms, and those of "half" cannot be read. It appends the images to asked.
 func fakeRegistry(asked *[]string) resolver {
 	return func(images []reference.Named) (answers []registry.Answer, _ error) {
 		for _, image := range images {
@@ -34,6 +34,8 @@ func fakeRegistry(asked *[]string) resolver {
 				answer = registry.Answer{Err: errors.New("down")}
 			} else if strings.Contains(image.String(), ":bare") {
 				answer.Platforms = nil
+			} else if strings.Contains(image.String(), ":half") {
+				answer.Platforms, answer.PlatformsErr = nil, errors.New("down")
 			}
 			answers = append(answers, answer)
 		}
@@ -60,6 +62,7 @@ func TestPin(t *testing.T) {
 		{"same image without platforms", always, "a:bare@NEW", "", "a:bare", "a:bare@NEW", "old", "", true},
 		{"failure", always, "a:1@OLD", "", "a:down", "a:down", "", "nodes may run different images", true},
 		{"failure for a pinned tag", always, "a:down@OLD", "", "a:down", "a:down@OLD", "old", "the previous digest is kept", true},
+		{"failure for the platforms", always, "", "", "a:half", "a:half@NEW", "", "cannot look up the platforms of a:half: down", true},
 		{"failure for a digest", always, "", "", "a:down@OLD", "a:down@OLD", "", "cannot look up the platforms", true},
 
 		{"new service", changed, "", "", "a:1", "a:1@NEW", "new", "", true},

@@ -29,12 +29,17 @@ func (r *report) kept(image reference.Named) {
 func (r *report) failed(image reference.Named, pinned bool, err error) {
 	switch {
 	case hasDigest(image):
-		r.add("warning: cannot look up the platforms of ", image, fmt.Sprintf(": %v", err))
+		r.withoutPlatforms(image, err)
 	case pinned:
 		r.add("warning: cannot resolve ", image, fmt.Sprintf(", so the previous digest is kept: %v", err))
 	default:
 		r.add("warning: cannot resolve ", image, fmt.Sprintf(", so nodes may run different images under one tag: %v", err))
 	}
+}
+
+// withoutPlatforms reports an image whose digest is known, but whose platforms could not be read.
+func (r *report) withoutPlatforms(image reference.Named, err error) {
+	r.add("warning: cannot look up the platforms of ", image, fmt.Sprintf(": %v", err))
 }
 
 func (r *report) add(before string, image reference.Named, after string) {

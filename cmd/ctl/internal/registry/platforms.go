@@ -26,8 +26,6 @@ func platformsOf(manifest *remote.Descriptor) ([]*api.Platform, error) {
 			all = append(all, platform(entry.Platform))
 		}
 		return all, nil
-	case manifest.MediaType == types.DockerManifestSchema2:
-		return configuredPlatform(manifest), nil
 	case manifest.MediaType == types.OCIManifestSchema1: // docker records no platform for it
 		return nil, nil
 	}
@@ -35,18 +33,17 @@ func platformsOf(manifest *remote.Descriptor) ([]*api.Platform, error) {
 	return nil, errors.New("the response is not an image manifest in a supported format")
 }
 
-// configuredPlatform returns the platform in the configuration of a single image, or nil if that cannot be read. The configuration
-// is often on another host, and the digest is useful without it.
-func configuredPlatform(manifest *remote.Descriptor) []*api.Platform {
+// configuredPlatform returns the platform in the configuration of a single image.
+func configuredPlatform(manifest *remote.Descriptor) ([]*api.Platform, error) {
 	image, err := manifest.Image()
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	config, err := image.ConfigFile()
 	if err != nil || config.OS+config.Architecture == "" {
-		return nil
+		return nil, err
 	}
-	return []*api.Platform{platform(&v1.Platform{OS: config.OS, Architecture: config.Architecture})}
+	return []*api.Platform{platform(&v1.Platform{OS: config.OS, Architecture: config.Architecture})}, nil
 }
 
 func platform(p *v1.Platform) *api.Platform {

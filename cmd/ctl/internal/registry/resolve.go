@@ -31,6 +31,8 @@ type Answer struct {
 	Digest    string // of the index, if the image has several platforms
 	Platforms []*api.Platform
 	Err       error // it contains no credentials, and does not name the image
+	// PlatformsErr is like Err, for a lookup that has found the digest, but not the platforms.
+	PlatformsErr error
 }
 
 // Resolve looks up images, each of which must have a tag or a digest, and returns the answers in the same order. It asks all
@@ -79,6 +81,8 @@ func (c *Config) resolveAt(ctx context.Context, transport http.RoundTripper, dom
 			*l.answer = answer
 			if err != nil {
 				l.answer.Err = failure(ctx, domain, err, credentialsErr, certsErr)
+			} else if answer.PlatformsErr != nil {
+				l.answer.PlatformsErr = failure(ctx, domain, answer.PlatformsErr, credentialsErr, certsErr)
 			}
 			silence.Reset(patience)
 			return nil
@@ -106,8 +110,9 @@ func remoteOptions(transport http.RoundTripper, domain string, stored credential
 			Username: stored.Username, Password: stored.Password, IdentityToken: stored.IdentityToken, RegistryToken: stored.RegistryToken,
 		})
 	}
+	transport = allowPrivateStorage(allowOwnRealm(transport, domain), domain)
 	return []remote.Option{
-		remote.WithAuth(auth), remote.WithTransport(allowOwnRealm(transport, domain)), remote.WithUserAgent("holdfast-ctl"),
+		remote.WithAuth(auth), remote.WithTransport(transport), remote.WithUserAgent("holdfast-ctl"),
 		remote.WithRetryBackoff(remote.Backoff{Duration: 200 * time.Millisecond, Steps: 2}), // the default waits for 4 seconds
 	}
 }
@@ -126,11 +131,13 @@ func inspect(ctx context.Context, image reference.Named, options []remote.Option
 		return Answer{}, err
 	}
 	manifest.MediaType = withoutParameters(manifest.MediaType)
-	platforms, err := platformsOf(manifest)
-	if err != nil {
+	answer := Answer{Digest: manifest.Digest.String()}
+	if manifest.MediaType == types.DockerManifestSchema2 { // its platform is in a blob, and the digest is useful without that
+		answer.Platforms, answer.PlatformsErr = configuredPlatform(manifest)
+	} else if answer.Platforms, err = platformsOf(manifest); err != nil {
 		return Answer{}, err
 	}
-	return Answer{Digest: manifest.Digest.String(), Platforms: platforms}, nil
+	return answer, nil
 }
 
 // withoutParameters returns the media type in a Content-Type header, to which some registries and proxies add a charset.
