@@ -71,8 +71,10 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 		environ = append(environ, name+"="+ts.Getenv(name))
 	}
 	environ = append(environ, "DOCKER_HOST="+ts.Getenv("DOCKER_HOST"))
-	if project := ts.Getenv("COMPOSE_PROJECT_NAME"); project != "" { // an empty value is not the same as none
-		environ = append(environ, "COMPOSE_PROJECT_NAME="+project)
+	for _, name := range []string{"COMPOSE_PROJECT_NAME", "TOKEN"} {
+		if value := ts.Getenv(name); value != "" { // an empty value is not the same as none
+			environ = append(environ, name+"="+value)
+		}
 	}
 	code := run(args[1:], streams, environ, clock)
 	if strconv.Itoa(code) != args[0] {

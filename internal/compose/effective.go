@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"holdfast/internal/jsonvalue"
 )
 
 // effective returns a Compose file with everything that is in the request: merged, with
@@ -31,8 +33,7 @@ func (c *converter) effective() (string, error) {
 		}
 		text, err := json.Marshal(map[string]any{name: section})
 		if err == nil {
-			// YAML treats this character as a line break, JSON does not.
-			text, err = yaml.JSONToYAML(bytes.ReplaceAll(text, []byte("\u0085"), []byte(`\u0085`)))
+			text, err = yaml.JSONToYAML([]byte(jsonvalue.ForYAML(string(text)))) // it parses the JSON as YAML
 		}
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", name, err)

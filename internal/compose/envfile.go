@@ -130,22 +130,16 @@ func includedEnvFault(name, message string, environment map[string]string) error
 
 // readServiceFiles adds the variables of env_file and the labels of label_file to the services.
 // Variables and labels of the service itself take precedence, and later files over earlier ones.
-func readServiceFiles(project *types.Project) error {
-	env := project.Environment.Resolve
+func readServiceFiles(project *types.Project, pass *passing) error {
 	for _, key := range sortedKeys(project.Services) {
 		s := project.Services[key]
-		variables, labels := types.Mapping{}, types.Labels{}
-		for i, f := range s.EnvFiles {
-			at := fmt.Sprintf("services.%s.env_file[%d]", key, i)
-			if f.Format != "" && f.Format != "raw" {
-				return fmt.Errorf("%s.format: %q is not supported, only raw is", at, f.Format)
-			}
-			found, err := readLines(f.Path, env)
-			if err != nil && (bool(f.Required) || !errors.Is(err, fs.ErrNotExist)) {
-				return fmt.Errorf("%s: %w", at, err)
-			}
-			maps.Copy(variables, found)
+		variables, err := pass.variables(key, s.Environment, func(env lookUp) (types.Mapping, error) {
+			return readEnvFilesOf(key, s.EnvFiles, env)
+		})
+		if err != nil {
+			return err
 		}
+		labels := types.Labels{}
 		for i, name := range s.LabelFiles {
 			found, err := readLines(name, types.Mapping{}.Resolve)
 			if err != nil {
@@ -154,11 +148,27 @@ func readServiceFiles(project *types.Project) error {
 			maps.Copy(labels, found)
 		}
 		maps.Copy(labels, s.Labels)
-		s.Environment = variables.ToMappingWithEquals().OverrideBy(s.Environment.Resolve(env))
-		s.Labels, s.EnvFiles, s.LabelFiles = labels, nil, nil
+		s.Environment, s.Labels, s.EnvFiles, s.LabelFiles = variables, labels, nil, nil
 		project.Services[key] = s
 	}
 	return nil
+}
+
+// readEnvFilesOf returns the variables in the env files of a service.
+func readEnvFilesOf(service string, files []types.EnvFile, env lookUp) (types.Mapping, error) {
+	variables := types.Mapping{}
+	for i, f := range files {
+		at := fmt.Sprintf("services.%s.env_file[%d]", service, i)
+		if f.Format != "" && f.Format != "raw" {
+			return nil, fmt.Errorf("%s.format: %q is not supported, only raw is", at, f.Format)
+		}
+		found, err := readLines(f.Path, env)
+		if err != nil && (bool(f.Required) || !errors.Is(err, fs.ErrNotExist)) {
+			return nil, fmt.Errorf("%s: %w", at, err)
+		}
+		maps.Copy(variables, found)
+	}
+	return variables, nil
 }
 
 // readLines reads lines of the form KEY=VALUE like `docker stack deploy`: quotes, $ and # are

@@ -20,6 +20,9 @@ func checkLinkedJSON(name string, content []byte) (warnings []string, _ error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // compose-go reports this fault
 	}
+	if err := checkLinkedStrings(name, text); err != nil {
+		return nil, err
+	}
 	cleaned, warnings, err := jsonvalue.CleanFile(name, text)
 	if err != nil || cleaned == text {
 		return nil, err
@@ -29,6 +32,23 @@ func checkLinkedJSON(name string, content []byte) (warnings []string, _ error) {
 	}
 	return nil, fmt.Errorf("%s:%d: YAML would misread this comment, and a file that include or extends names is read as YAML; "+
 		`begin each comment with " #", or remove it`, name, lineOfForeignComment(text, cleaned))
+}
+
+// checkLinkedStrings refuses JSON with a string that YAML cannot read, or reads as another one.
+func checkLinkedStrings(name, text string) error {
+	respelled := jsonvalue.ForYAML(text)
+	if respelled == text {
+		return nil
+	}
+	if parsed := parseAll(text); parsed != nil && slices.EqualFunc(parsed, parseAll(respelled), sameNodes) {
+		return nil
+	}
+	lines, line := strings.Split(text, "\n"), 0
+	for respelledLines := strings.Split(respelled, "\n"); lines[line] == respelledLines[line]; {
+		line++
+	}
+	return fmt.Errorf("%s:%d: YAML would misread a string in this line, and a file that include or extends names is read as YAML; "+
+		`write \/ as /, a surrogate pair as its character, and a control character as \uXXXX`, name, line+1)
 }
 
 // parseAll returns the YAML documents of a text, or nil if one of them is not well-formed.

@@ -74,6 +74,10 @@ type Result struct {
 	// WithStackAsProject is the result with the stack's name for COMPOSE_PROJECT_NAME, whatever the environment
 	// and the files say. Earlier releases have deployed that. It is nil if it is the same.
 	WithStackAsProject *Result
+
+	// These are for KeepEarlierValues.
+	earlier   []earlierValue
+	converter *converter
 }
 
 // Strict returns an error that lists all ignored keys, rewritten values and misread env files, or nil if there are none.
@@ -143,7 +147,8 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 	supportedKeys().prune(model, "", rep.ignored)
 	written.warnOfRewrites(model, rep)
 	written.warnOfIncludedEnvFiles(rep)
-	project, err := decode(model, details)
+	pass := newPassing(details, name, written)
+	project, err := decode(model, details, pass)
 	if err != nil {
 		return nil, written.explain(err)
 	}
@@ -158,6 +163,7 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 	}
 	return &Result{
 		Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Rewritten: distinct(rep.rewrites), Misread: distinct(rep.envFiles),
+		earlier: pass.earlier, converter: c,
 	}, nil
 }
 
@@ -224,7 +230,7 @@ func (o Options) read(name, dir string, rep *report) ([]byte, error) {
 	for _, warning := range warnings {
 		rep.warn(warning)
 	}
-	return []byte(text), err
+	return []byte(jsonvalue.ForYAML(text)), err
 }
 
 func under(dir, name string) string {

@@ -47,8 +47,8 @@ func loaderOptions(d types.ConfigDetails, project *projectName, rep *report) fun
 }
 
 // decode converts the pruned tree to a project, and reads env_file and label_file.
-func decode(model map[string]any, d types.ConfigDetails) (*types.Project, error) {
-	project := &types.Project{WorkingDir: d.WorkingDir, Environment: d.Environment}
+func decode(model map[string]any, d types.ConfigDetails, pass *passing) (*types.Project, error) {
+	project := &types.Project{WorkingDir: d.WorkingDir, Environment: pass.shell}
 	err := guard(d.ConfigFiles, func() error {
 		if err := splitCommands(model); err != nil {
 			return err
@@ -56,7 +56,7 @@ func decode(model map[string]any, d types.ConfigDetails) (*types.Project, error)
 		if err := loader.Transform(model, project); err != nil {
 			return err
 		}
-		return readServiceFiles(project)
+		return readServiceFiles(project, pass)
 	})
 	return project, err
 }

@@ -49,7 +49,7 @@ func variablesOf(service map[string]any, shell types.Mapping) map[string]string 
 	if own.DecodeMapstructure(service["environment"]) != nil {
 		return all
 	}
-	for name, value := range own.Resolve(shell.Resolve) {
+	for name, value := range passedThrough(own, shell) {
 		all[name] = ""
 		if value != nil {
 			all[name] = *value

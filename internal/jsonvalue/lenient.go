@@ -21,6 +21,7 @@ type cleaner struct {
 	cleaned    []byte
 	first      map[extra]int // the offset at which each kind of extra occurs first
 	separators []int         // the offsets of the document markers that follow a value
+	quoted     []int         // the offsets of the strings
 
 	depth    int  // of the open brackets
 	last     byte // the last byte that is neither white space nor an extra, or 0
@@ -53,6 +54,7 @@ func (c *cleaner) step(at int) int {
 		c.token(at)
 	}
 	if rest[0] == '"' {
+		c.quoted = append(c.quoted, at)
 		return stringLength(rest)
 	}
 	return 1

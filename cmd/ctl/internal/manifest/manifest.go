@@ -62,7 +62,7 @@ func Parse(file, text string) (all []Resource, warnings []string, err error) {
 	if text, warnings, err = jsonvalue.CleanFile(file, text); err != nil {
 		return nil, nil, err
 	}
-	all, err = parseCleaned(file, text)
+	all, err = parseCleaned(file, jsonvalue.ForYAML(text))
 	return all, warnings, err
 }
 
