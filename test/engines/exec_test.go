@@ -98,6 +98,9 @@ func (s *execSite) checkCopies(i int) {
 	s.expect(cp("mkdir OUT/real && ln -s real OUT/own && CP WEB:/renamed OUT/own && cmp data OUT/real/renamed"), 0, "^$")
 	s.expect(cp("ln -s real OUT-link && CP OUT-link WEB:/to-real && CP WEB:/to-real OUT/copied && CP WEB:/app OUT/copied"), 6,
 		"copied is a symbolic link that an earlier copy has created")
+	s.expect(cp("CP WEB:/dev/shm OUT"), 6, "/dev/shm is in the tmpfs mount /dev")
+	s.expect(cp("mkdir -p OUT/top/dev && cp data OUT/top/dev && CP OUT/top/. WEB:/ && tar -czC OUT/top dev | CP - WEB:/"), 0,
+		"^(warning: the container does not see what is copied to the tmpfs mount /dev,.*\n){2}$")
 	s.expect(cp("CP WEB:/missing OUT"), 7, "/missing")
 	s.expect(cp("CP data WEB:/missing/file"), 7, "/missing")
 	s.expect(cp("CP tree WEB:/app"), 1, "a directory cannot be copied onto the file /app")
@@ -138,7 +141,7 @@ func (s *execSite) checkRelay(i int) {
 	s.eventually(events+" | cut -d. -f1 | sort -u", 0, "^web\n$")
 }
 
-// TestCopyFromEndedTask copies from the only task of a node after it has failed. The task has a config and a secret.
+// TestCopyFromEndedTask copies from the only task of a node after it has failed. The task has a config, a secret and a tmpfs.
 func TestCopyFromEndedTask(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
@@ -146,13 +149,15 @@ func TestCopyFromEndedTask(t *testing.T) {
 	image := s.engines[0].must("images", "--quiet", "--no-trunc")
 	s.expect("ctl service rm web && echo site | ctl config create site - && echo key | ctl secret create key -", 0, "")
 	s.expect("ctl service create -d --name once --restart-condition none --config source=site,target=/conf/site --secret key "+
-		image+" exit", 0, "")
+		"--mount type=tmpfs,target=/srv/reports "+image+" exit", 0, "")
 	s.eventually("ctl service cp once.1:/app copy && cmp copy "+testcluster.Binaries(t)+"/app", 0, "which has ended")
 	s.expect("ctl task cp $(docker service ps -q once):/app by-id && cmp copy by-id", 0, "^$")
 	s.expect("ctl service cp copy once.1:/", 7, "no running task")
 	s.expect("ctl service cp once.1:/run/secrets/key key", 6, "is the secret key")
 	s.expect("ctl service cp once.1:/conf . && find conf", 0, "skipped site, which is the config site.*\nconf\n$")
 	s.expect("ctl service cp once.1:/conf - 2>/dev/null | tar -t", 0, "^conf/\n$")
+	s.expect("ctl service cp once.1:/srv/reports .", 6, "is in the tmpfs mount /srv/reports")
+	s.expect("ctl service cp once.1:/srv . && find srv", 0, "skipped the files in the tmpfs mount /srv/reports.*\nsrv\n")
 }
 
 // TestExecEnds covers the refusals, and each way in which a stream ends before its command.

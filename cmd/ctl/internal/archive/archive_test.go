@@ -169,13 +169,14 @@ func TestOmit(t *testing.T) {
 	for _, top := range []string{"top/", "./", "/"} {
 		data := archiveOf(t, top, top+"d/", top+"d/f", top+"f", top+"\xff")
 		var filtered bytes.Buffer
-		check(t, Omit(&filtered, bytes.NewReader(data), []string{"d/f"}))
+		omits := func(name string) bool { return name == "d/f" }
+		check(t, Omit(&filtered, bytes.NewReader(data), omits))
 		dir := t.TempDir()
 		check(t, Extract(&filtered, dir, true, nil))
 		if got := describe(t, dir); got != "d drwxr-xr-x, f -rwxr-xr-x new, \xff -rwxr-xr-x new" {
 			t.Errorf("%s: got %q", top, got)
 		}
-		if Omit(io.Discard, io.MultiReader(bytes.NewReader(data), iotest.ErrReader(io.ErrClosedPipe)), nil) == nil {
+		if Omit(io.Discard, io.MultiReader(bytes.NewReader(data), iotest.ErrReader(io.ErrClosedPipe)), omits) == nil {
 			t.Errorf("%s: an error at the end of the stream was lost", top)
 		}
 	}

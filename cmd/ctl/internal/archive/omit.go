@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"strings"
 )
 
 // Omit copies the archive of a directory without some of its entries. The names are relative to the top directory, and use slashes.
 // Omit reads r to its end, because only the end of a stream says whether the archive is complete.
-func Omit(w io.Writer, r io.Reader, names []string) error {
+func Omit(w io.Writer, r io.Reader, omits func(name string) bool) error {
 	in, out := tar.NewReader(r), tar.NewWriter(w)
 	for {
 		h, err := in.Next()
@@ -22,7 +21,7 @@ func Omit(w io.Writer, r io.Reader, names []string) error {
 			return fmt.Errorf("read the archive: %w", err)
 		}
 		_, name, _ := strings.Cut(h.Name, "/")
-		if slices.Contains(names, path.Clean(name)) {
+		if omits(path.Clean(name)) {
 			continue
 		}
 		h.Format = tar.FormatPAX // it can hold whatever the reader has accepted

@@ -42,7 +42,8 @@ copied into it. To copy only the contents of a directory, end the source with "/
 write a tar archive.
 
 The copies belong to root in the container, and to you on this machine. You can also copy from a task that has ended, as
-long as its node keeps the container. Configs and secrets cannot be copied, and neither can files in a tmpfs mount.
+long as its node keeps the container. An engine cannot copy configs, secrets, or the files in /dev, /proc, /sys and
+tmpfs mounts. ctl refuses such a path, and warns if a directory contains one.
 
 ctl writes nothing outside the destination. It skips devices, and removes the setuid and setgid bits. A copied symbolic
 link gets the date 1991-01-01, by which later copies recognize it and refuse to follow it.
@@ -132,8 +133,16 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	if nameInside(source) == "." {
 		source = strings.TrimSuffix(path.Join("/", source), "/") + "/." // so that the archive has a top directory
 	}
-	mounted, err := mountedBelow(mountedFiles(o.target.spec), source, o.links(ctx))
+	links := o.links(ctx)
+	all, err := mountsOf(o.target.spec, links)
 	if err != nil {
+		return err
+	}
+	resolved, err := links.resolveSource(source)
+	if err != nil {
+		return err
+	}
+	if err := all.checkReadable(resolved, source); err != nil {
 		return err
 	}
 	begin := &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_CopyFrom{CopyFrom: &holdfast.ContainerPath{Path: source}}}
@@ -143,7 +152,7 @@ func (o *cpOptions) download(ctx context.Context, source, destination string) (e
 	}
 	output := stream.Output()
 	defer output.Close()
-	in := o.without(mounted, output)
+	in := o.without(all, resolved, output)
 	defer in.Close()
 	if destination == "-" {
 		_, err := io.Copy(o.env.Streams.Out, in)
@@ -169,18 +178,24 @@ func (o *cpOptions) save(in io.Reader, destination, name string, source fs.FileM
 	return err
 }
 
-// without returns an archive without the mounted files, and tells the user about them.
-func (o *cpOptions) without(mounted []mountedFile, in io.Reader) io.ReadCloser {
-	if len(mounted) == 0 {
+// without returns the archive of a source without what lies beneath the hidden mounts, and tells the user about these.
+func (o *cpOptions) without(all mounts, source string, in io.Reader) io.ReadCloser {
+	hidden := all.hiddenIn(source)
+	if len(hidden) == 0 {
 		return io.NopCloser(in)
 	}
-	var names []string
-	for _, f := range mounted {
-		o.env.Notef("skipped %s, which is %s; an engine cannot copy configs or secrets", f.path, f.what)
-		names = append(names, f.path)
+	for _, m := range hidden {
+		if m.kind == hiddenDir {
+			o.env.Notef("skipped the files in %s, which an engine cannot copy", m.what)
+			continue
+		}
+		relative := strings.TrimPrefix(strings.TrimPrefix(m.path, source), "/")
+		o.env.Notef("skipped %s, which is %s; an engine cannot copy configs or secrets", relative, m.what)
 	}
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(archive.Omit(w, in, names)) }()
+	go func() {
+		w.CloseWithError(archive.Omit(w, in, func(name string) bool { return all.hides(path.Join(source, name)) }))
+	}()
 	return r
 }
 
@@ -190,10 +205,7 @@ func (o *cpOptions) skipped(name string) {
 
 func (o *cpOptions) upload(ctx context.Context, source, destination string) (err error) {
 	if source == "-" {
-		if err := checkWritable(o.target.spec, destination, o.links(ctx)); err != nil {
-			return err
-		}
-		return o.send(ctx, destination, o.env.Streams.In, "the standard input")
+		return o.sendChecked(ctx, destination, ".", o.env.Streams.In, "the standard input")
 	}
 	name := nameInside(filepath.ToSlash(source))
 	if o.followLink {
@@ -215,13 +227,45 @@ func (o *cpOptions) upload(ctx context.Context, source, destination string) (err
 	case isNew || !stat.Mode.IsDir():
 		dir, name = path.Split(path.Join("/", dir))
 	}
-	if err := checkWritable(o.target.spec, path.Join(dir, name), o.links(ctx)); err != nil {
-		return err
-	}
 	r, w := io.Pipe()
 	defer r.Close()
 	go func() { w.CloseWithError(archive.Pack(w, source, name, o.skipped)) }()
-	return o.send(ctx, dir, r, source)
+	return o.sendChecked(ctx, dir, name, r, source)
+}
+
+// sendChecked is send for an archive whose top entry has a name, or "." for any entries. It refuses a destination in a hidden mount, and
+// warns of the hidden mounts that entries go to.
+func (o *cpOptions) sendChecked(ctx context.Context, dir, name string, in io.Reader, what string) error {
+	links, destination := o.links(ctx), path.Join(dir, name)
+	all, err := mountsOf(o.target.spec, links)
+	if err != nil {
+		return err
+	}
+	resolvedDir, err := links.resolve(dir)
+	if err != nil {
+		return err
+	}
+	resolved, err := links.resolve(destination)
+	if err != nil {
+		return err
+	}
+	if err := all.checkWritable(resolved, destination); err != nil {
+		return err
+	}
+	isHit := map[mount]bool{}
+	in, finish := archive.Watch(in, func(entry string) {
+		if at := path.Join(resolvedDir, entry); all.hides(at) {
+			isHit[all.holding(at)] = true
+		}
+	})
+	err = o.send(ctx, dir, in, what)
+	isUnknown := finish() != nil // the engine knows more formats, such as xz
+	for _, m := range all.hiddenIn(resolvedDir) {
+		if err == nil && (isHit[m] || isUnknown) {
+			o.env.Notef("warning: the container does not see what is copied to %s, because an engine cannot copy files there", m.what)
+		}
+	}
+	return err
 }
 
 // send extracts an archive into a directory of the container.

@@ -10,98 +10,122 @@ import (
 	"holdfast/errkind"
 )
 
-// mountedFile is a config or a secret in a container. An engine copies files without these mounts, so it sends what lies beneath one: an
-// empty file, or the file of the image.
-type mountedFile struct {
+// An engine copies files with only the volumes and bind mounts of a container. In place of any other mount, it reads and writes what lies
+// beneath: an empty file or directory, or the files of the image.
+
+// mountKind says what an engine's copy does with a mount.
+type mountKind int
+
+const (
+	copied     mountKind = iota // a volume or a bind mount
+	hiddenFile                  // a config or a secret
+	hiddenDir                   // a tmpfs, or a file system of the kernel
+)
+
+// mount is a mount of a container.
+type mount struct {
+	kind mountKind
 	what string // such as "the config site"
-	path string
+	path string // absolute, and without links
 }
 
-// mountedFiles returns the configs and secrets of a container, at the paths that an engine gives them.
-func mountedFiles(spec *api.ContainerSpec) (all []mountedFile) {
-	add := func(what, defaultDir string, target *api.FileTarget) {
+// mounts are all mounts of a container. No two have the same path.
+type mounts []mount
+
+// mountsOf returns the mounts of a container, at the paths that an engine gives them.
+func mountsOf(spec *api.ContainerSpec, links *linkResolver) (mounts, error) {
+	var own mounts
+	for _, m := range spec.GetMounts() {
+		kind := copied
+		if m.Type == api.Mount_TMPFS {
+			kind = hiddenDir
+		}
+		own = append(own, mount{kind, "the " + strings.ToLower(m.Type.String()) + " mount " + m.Target, m.Target})
+	}
+	addFile := func(what, defaultDir string, target *api.FileTarget) {
 		switch {
 		case target == nil: // a credential spec is not a file
 		case path.IsAbs(target.Name):
-			all = append(all, mountedFile{what, target.Name})
+			own = append(own, mount{hiddenFile, what, target.Name})
 		default:
-			all = append(all, mountedFile{what, path.Join(defaultDir, target.Name)})
+			own = append(own, mount{hiddenFile, what, path.Join(defaultDir, target.Name)})
 		}
 	}
 	for _, c := range spec.GetConfigs() {
-		add("the config "+c.ConfigName, "/", c.GetFile())
+		addFile("the config "+c.ConfigName, "/", c.GetFile())
 	}
 	for _, s := range spec.GetSecrets() {
-		add("the secret "+s.SecretName, "/run/secrets", s.GetFile())
+		addFile("the secret "+s.SecretName, "/run/secrets", s.GetFile())
 	}
-	return all
-}
-
-// mountedBelow returns the files that are inside a source, with paths that are relative to it. It fails if the source is one of the files.
-func mountedBelow(files []mountedFile, source string, links *linkResolver) (below []mountedFile, _ error) {
-	if len(files) == 0 {
-		return nil, nil
+	all := mounts{ // every container has these
+		{hiddenDir, "the tmpfs mount /dev", "/dev"},
+		{hiddenDir, "the mount /proc", "/proc"},
+		{hiddenDir, "the mount /sys", "/sys"},
 	}
-	dir, name := path.Split(source) // a link at the end of the source is copied as a link
-	dir, err := links.resolve(dir)
-	if err != nil {
-		return nil, err
-	}
-	resolved := path.Join(dir, name)
-	for _, f := range files {
-		at, err := links.resolve(f.path)
-		if err != nil {
+	for _, m := range own {
+		var err error
+		if m.path, err = links.resolve(m.path); err != nil {
 			return nil, err
 		}
-		if at == resolved {
-			return nil, errkind.New(errkind.Refused, "%s is %s, and an engine cannot copy configs or secrets", source, f.what).
-				WithHint("print the file with exec and cat instead")
-		}
-		relative, isInside := strings.CutPrefix(at, strings.TrimSuffix(resolved, "/")+"/")
-		if isInside {
-			below = append(below, mountedFile{f.what, relative})
-		}
+		all = append(slices.DeleteFunc(all, func(beneath mount) bool { return beneath.path == m.path }), m)
 	}
-	return below, nil
+	return all, nil
 }
 
-// checkWritable fails if a container would not see what is copied to a path. An engine writes beneath configs, secrets and tmpfs mounts.
-func checkWritable(spec *api.ContainerSpec, destination string, links *linkResolver) error {
-	const sharedMemory = "/dev/shm"
-	covers := mountedFiles(spec)
-	for _, m := range spec.GetMounts() {
-		if m.Type == api.Mount_TMPFS {
-			covers = append(covers, mountedFile{"in the tmpfs mount " + m.Target, m.Target})
+// holding returns the innermost mount that has a path. For the container's own files, that is the zero mount, which is copied.
+func (all mounts) holding(at string) (found mount) {
+	for _, m := range all {
+		if isWithin(at, m.path) && len(m.path) > len(found.path) {
+			found = m
 		}
 	}
-	if isWithin(path.Join("/", destination), sharedMemory) { // other destinations need no lookup for it
-		covers = append(covers, mountedFile{"in the tmpfs mount " + sharedMemory, sharedMemory})
-	}
-	for _, cover := range covers {
-		at, err := links.resolve(cover.path)
-		if err != nil {
-			return err
-		}
-		resolved, err := links.resolve(destination)
-		if err != nil {
-			return err
-		}
-		if isWithin(resolved, at) && !isInOtherMount(spec, resolved, at) {
-			return errkind.New(errkind.Refused, "%s is %s, which an engine cannot copy files to", destination, cover.what)
-		}
+	return found
+}
+
+// leadsToCopied reports whether a volume or a bind mount is at or below a path.
+func (all mounts) leadsToCopied(at string) bool {
+	return slices.ContainsFunc(all, func(m mount) bool { return m.kind == copied && isWithin(m.path, at) })
+}
+
+// hides reports whether an engine's copy and the container have different files at a path. Both have the directories to mount on.
+func (all mounts) hides(at string) bool {
+	m := all.holding(at)
+	return m.kind == hiddenFile || m.kind == hiddenDir && at != m.path && !all.leadsToCopied(at)
+}
+
+// hiddenIn returns the mounts whose files are missing in the copy of a path.
+func (all mounts) hiddenIn(at string) mounts {
+	around := all.holding(at)
+	return slices.DeleteFunc(slices.Clone(all), func(m mount) bool { return m.kind == copied || m != around && !isWithin(m.path, at) })
+}
+
+// checkReadable fails if an engine can copy nothing of a source. given is the source as the user wrote it.
+func (all mounts) checkReadable(at, given string) error {
+	switch m := all.holding(at); {
+	case m.kind == hiddenFile:
+		return errkind.New(errkind.Refused, "%s is %s, and an engine cannot copy configs or secrets", given, m.what).
+			WithHint("print the file with exec and cat instead")
+	case m.kind == hiddenDir && !all.leadsToCopied(at):
+		return errkind.New(errkind.Refused, "%s is in %s, which an engine cannot copy files from", given, m.what).
+			WithHint("read the files with exec and cat or tar instead")
 	}
 	return nil
 }
 
-// isInOtherMount reports whether a path is in a volume or a bind mount that is mounted at or below a directory.
-func isInOtherMount(spec *api.ContainerSpec, at, dir string) bool {
-	return slices.ContainsFunc(spec.GetMounts(), func(m *api.Mount) bool {
-		target := path.Clean(m.Target)
-		return m.Type != api.Mount_TMPFS && isWithin(target, dir) && isWithin(at, target)
-	})
+// checkWritable fails if a container would not see what is copied to a destination. given is the destination as the user wrote it.
+func (all mounts) checkWritable(at, given string) error {
+	switch m := all.holding(at); m.kind {
+	case hiddenFile:
+		return errkind.New(errkind.Refused, "%s is %s, which an engine cannot copy files to", given, m.what)
+	case hiddenDir:
+		return errkind.New(errkind.Refused, "%s is in %s, which an engine cannot copy files to", given, m.what)
+	}
+	return nil
 }
 
-func isWithin(at, dir string) bool { return at == dir || strings.HasPrefix(at, dir+"/") }
+func isWithin(at, dir string) bool {
+	return at == dir || strings.HasPrefix(at, strings.TrimSuffix(dir, "/")+"/")
+}
 
 // linkResolver resolves the symbolic links in the paths of a container. A file often has two paths, as in /run and /var/run.
 type linkResolver struct {
@@ -124,11 +148,18 @@ func (r *linkResolver) resolve(at string) (string, error) {
 			if errkind.Is(err, errkind.NotFound) { // the copy itself reports a missing source
 				target = next
 			} else if err != nil {
-				return "", fmt.Errorf("could not check %s for configs and secrets: %w", at, err)
+				return "", fmt.Errorf("could not check %s for mounts: %w", at, err)
 			}
 			r.known[next] = target
 		}
 		resolved = r.known[next]
 	}
 	return resolved, nil
+}
+
+// resolveSource is like resolve, but keeps a link at the end, which is copied as a link.
+func (r *linkResolver) resolveSource(source string) (string, error) {
+	dir, name := path.Split(source)
+	dir, err := r.resolve(dir)
+	return path.Join(dir, name), err
 }

@@ -10,61 +10,105 @@ import (
 	"holdfast/errkind"
 )
 
-func TestMountedBelow(t *testing.T) {
+// testMounts returns the mounts and the links of a container that has every kind of mount.
+func testMounts(t *testing.T) (mounts, *linkResolver) {
+	t.Helper()
 	config := func(name, at string) *api.ConfigReference {
 		return &api.ConfigReference{ConfigName: name, Target: &api.ConfigReference_File{File: &api.FileTarget{Name: at}}}
 	}
-	files := mountedFiles(&api.ContainerSpec{
+	links := newLinkResolver(func(at string) (string, error) {
+		err := map[string]error{"/missing": errkind.New(errkind.NotFound, "no file"), "/broken": errkind.New(errkind.Refused, "fault")}[at]
+		targets := map[string]string{"/var/run": "/run", "/etc/localtime": "/usr/UTC", "/c": "/cache", "/shm": "/dev/shm"}
+		return cmp.Or(targets[at], at), err
+	})
+	all, err := mountsOf(&api.ContainerSpec{
+		Mounts: []*api.Mount{
+			{Type: api.Mount_TMPFS, Target: "/cache/"},
+			{Type: api.Mount_VOLUME, Target: "/c/a/kept"},
+			{Type: api.Mount_TMPFS, Target: "/cache/a/kept/tmp"},
+			{Type: api.Mount_TMPFS, Target: "/srv/reports"},
+			{Type: api.Mount_BIND, Target: "/sys"},
+		},
 		Configs: []*api.ConfigReference{
 			config("site", "/etc/nginx/nginx.conf"), config("top", "top"), config("zone", "/etc/localtime"), {ConfigName: "no file"},
 		},
 		Secrets: []*api.SecretReference{{SecretName: "key", Target: &api.SecretReference_File{File: &api.FileTarget{Name: "key"}}}},
-	})
-	follow := func(at string) (string, error) {
-		err := map[string]error{"/missing": errkind.New(errkind.NotFound, "no file"), "/broken": errkind.New(errkind.Refused, "fault")}[at]
-		return cmp.Or(map[string]string{"/var/run": "/run", "/etc/localtime": "/usr/UTC"}[at], at), err
+	}, links)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return all, links
+}
+
+func TestMountsOfSource(t *testing.T) {
+	all, links := testMounts(t)
 	for source, want := range map[string]string{
 		"/etc/nginx/nginx.conf": "is the config site",
 		"etc/x/../../top":       "is the config top",
 		"/usr/UTC":              "is the config zone",
 		"/run/secrets/key":      "is the secret key",
 		"/var/run/secrets/key":  "is the secret key",
-		"/etc":                  "[{the config site nginx/nginx.conf}] <nil>",
-		"/var/run/.":            "[{the secret key secrets/key}] <nil>",
-		"/var/run/":             "[{the secret key secrets/key}] <nil>",
-		"/.":                    "{the config top top} {the config zone usr/UTC} {the secret key run/secrets/key}] <nil>",
-		"/var/run":              "[] <nil>",
-		"/etc/ngin":             "[] <nil>",
-		"/missing/file":         "[] <nil>",
+		"/srv/reports":          "is in the tmpfs mount /srv/reports",
+		"/srv/reports/.":        "is in the tmpfs mount /srv/reports",
+		"/c/file":               "is in the tmpfs mount /cache",
+		"/shm/file":             "is in the tmpfs mount /dev",
+		"/proc/1/status":        "is in the mount /proc",
+		"/etc":                  "[/etc/nginx/nginx.conf]",
+		"/var/run/.":            "[/run/secrets/key]",
+		"/var/run/":             "[/run/secrets/key]",
+		"/srv":                  "[/srv/reports]",
+		"/cache/a":              "[/cache /cache/a/kept/tmp]",
+		"/cache/a/kept":         "[/cache/a/kept/tmp]",
+		"/.":                    "[/dev /proc /cache /cache/a/kept/tmp /srv/reports /etc/nginx/nginx.conf /top /usr/UTC /run/secrets/key]",
+		"/sys/kernel":           "[]",
+		"/var/run":              "[]",
+		"/etc/ngin":             "[]",
+		"/missing/file":         "[]",
 		"/broken/file":          "fault",
 	} {
-		below, err := mountedBelow(files, source, newLinkResolver(follow))
-		if got := fmt.Sprint(below, " ", err); !strings.Contains(got, want) {
+		at, err := links.resolveSource(source)
+		var hidden []string
+		for _, m := range all.hiddenIn(at) {
+			hidden = append(hidden, m.path)
+		}
+		got := fmt.Sprint(hidden)
+		if err := cmp.Or(err, all.checkReadable(at, source)); err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", source, got, want)
 		}
 	}
 }
 
-func TestCheckWritable(t *testing.T) {
-	spec := &api.ContainerSpec{
-		Mounts:  []*api.Mount{{Type: api.Mount_TMPFS, Target: "/cache/"}, {Type: api.Mount_VOLUME, Target: "/cache/kept"}},
-		Secrets: []*api.SecretReference{{SecretName: "key", Target: &api.SecretReference_File{File: &api.FileTarget{Name: "key"}}}},
-	}
-	follow := func(at string) (string, error) {
-		return cmp.Or(map[string]string{"/var/run": "/run", "/c": "/cache"}[at], at), nil
-	}
+func TestMountsOfDestination(t *testing.T) {
+	all, links := testMounts(t)
 	for destination, want := range map[string]string{
 		"/cache":               "is in the tmpfs mount /cache",
 		"/c/a/b":               "is in the tmpfs mount /cache",
-		"dev/shm/f":            "is in the tmpfs mount /dev/shm",
+		"/cache/a/kept/tmp/f":  "is in the tmpfs mount /cache/a/kept/tmp",
+		"dev/shm/f":            "is in the tmpfs mount /dev",
+		"/shm/f":               "is in the tmpfs mount /dev",
 		"/var/run/secrets/key": "is the secret key",
-		"/cache/kept/f":        "<nil>",
+		"/cache/a/kept/f":      "<nil>",
 		"/cached":              "<nil>",
 		"/":                    "<nil>",
 	} {
-		if got := fmt.Sprint(checkWritable(spec, destination, newLinkResolver(follow))); !strings.Contains(got, want) {
+		at, err := links.resolve(destination)
+		if got := fmt.Sprint(cmp.Or(err, all.checkWritable(at, destination))); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", destination, got, want)
+		}
+	}
+}
+
+func TestHiddenEntries(t *testing.T) {
+	all, _ := testMounts(t)
+	for entry, want := range map[string]bool{
+		"/srv": false, "/srv/reports": false, "/srv/reports/today": true, "/top": true,
+		"/cache/a": false, "/cache/b": true, "/cache/a/kept/f": false, "/cache/a/kept/tmp/f": true,
+	} {
+		if got := all.hides(entry); got != want {
+			t.Errorf("%s is hidden: %v, want %v", entry, got, want)
 		}
 	}
 }
