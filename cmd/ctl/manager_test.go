@@ -54,6 +54,7 @@ func TestManagerScripts(t *testing.T) {
 			"ctl": cmdCtl, "exits": exits, "engine": engine, "released": released, "outcome": outcome, "updating": updating, "homes": homes,
 			"assigned": assigned, "attached": attached, "joined": joined, "lost": lost, "newest": newest, "registry": cmdRegistry,
 			"machine": machine, "dockerd": dockerd,
+			"detaching": detaching,
 		},
 	})
 }
@@ -181,6 +182,23 @@ func attached(ts *testscript.TestScript, _ bool, args []string) {
 				return err
 			}
 			v.PublishStatus = append(v.PublishStatus, &api.VolumePublishStatus{NodeID: nodes[0].ID, State: api.VolumePublishStatus_PUBLISHED})
+		}
+		_, err = store.Volumes.Update(tx, v)
+		return err
+	})
+	ts.Check(err)
+}
+
+// detaching implements "detaching VOLUME", which lets the attachments of a cluster volume wait for its driver.
+func detaching(ts *testscript.TestScript, _ bool, args []string) {
+	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
+		volumes, err := store.Volumes.FindAll(tx, store.ByName(args[0]))
+		if err != nil {
+			return err
+		}
+		v := volumes[0].Copy()
+		for _, status := range v.PublishStatus {
+			status.State = api.VolumePublishStatus_PENDING_UNPUBLISH
 		}
 		_, err = store.Volumes.Update(tx, v)
 		return err

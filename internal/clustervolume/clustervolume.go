@@ -53,7 +53,7 @@ func countUsed(o *api.Volume) (n int) {
 // IsUsed reports whether the driver has attached a volume to a node, and not detached it yet. After a restore, other nodes have a status
 // only because they might have got the volume.
 func IsUsed(status *api.VolumePublishStatus) bool {
-	if IsRestored(status) {
+	if status.GetRevision() == Restored {
 		return status.State == api.VolumePublishStatus_PUBLISHED
 	}
 	return status.GetState() != api.VolumePublishStatus_PENDING_PUBLISH

@@ -10,8 +10,12 @@ import (
 // node has reconnected. It is no field of its own, because a backup with cluster format 3 needs it too.
 const Restored = math.MaxUint64
 
+// RestoredInUse takes the place of Restored when a status that the backup had as attached leaves the state PUBLISHED. It tells that status
+// from those of the nodes that only may have got the volume. An earlier manager treats it as any other status that is being removed.
+const RestoredInUse = Restored - 1
+
 // IsRestored reports whether a status waits for its node after a restore, or for its removal. status may be nil.
-func IsRestored(status *api.VolumePublishStatus) bool { return status.GetRevision() == Restored }
+func IsRestored(status *api.VolumePublishStatus) bool { return status.GetRevision() >= RestoredInUse }
 
 // IsExclusive reports whether the use of a volume on one node can rule out its use on another one.
 func IsExclusive(v *api.Volume) bool {
@@ -41,10 +45,11 @@ func AfterRestore(old *api.Volume, nodes []*api.Node) *api.Volume {
 		}
 	}
 	for _, status := range v.PublishStatus {
-		if status.State != api.VolumePublishStatus_PUBLISHED {
-			status.State = api.VolumePublishStatus_PENDING_PUBLISH
+		state := api.VolumePublishStatus_PENDING_PUBLISH
+		if IsUsed(status) { // also if the volume was on its way out, since the driver had not detached it yet
+			state = api.VolumePublishStatus_PUBLISHED
 		}
-		status.Revision, status.Message = Restored, ""
+		status.State, status.Revision, status.Message = state, Restored, ""
 	}
 	return v
 }

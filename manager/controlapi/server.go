@@ -100,23 +100,26 @@ func create[T kinds.Typed[T]](ctx context.Context, s *Server, t *store.Table[T],
 func update[T kinds.Typed[T]](
 	ctx context.Context, s *Server, t *store.Table[T], id string, version *api.Version, change func(T),
 ) (T, error) {
-	return write(ctx, s, t, func(tx *store.Tx) (o T, err error) {
-		old, err := query.ByID(tx, t.AnyTable, id)
-		if err != nil {
-			return o, err
-		}
-		if version == nil {
-			return o, errcode.Empty.At(t.Noun()+"_version").On(t.Noun(), id)
-		}
-		o = old.(T).Copy() //nolint:errcheck // the table's type
-		change(o)
-		meta := o.GetMeta()
-		meta.Version = *version
-		o.SetMeta(meta)
-		made, err := rules.Update(tx, o, true)
-		o, _ = made.(T)
+	return write(ctx, s, t, func(tx *store.Tx) (T, error) { return updateIn(tx, t, id, version, change) })
+}
+
+// updateIn is update within a transaction.
+func updateIn[T kinds.Typed[T]](tx *store.Tx, t *store.Table[T], id string, version *api.Version, change func(T)) (o T, err error) {
+	old, err := query.ByID(tx, t.AnyTable, id)
+	if err != nil {
 		return o, err
-	})
+	}
+	if version == nil {
+		return o, errcode.Empty.At(t.Noun()+"_version").On(t.Noun(), id)
+	}
+	o = old.(T).Copy() //nolint:errcheck // the table's type
+	change(o)
+	meta := o.GetMeta()
+	meta.Version = *version
+	o.SetMeta(meta)
+	made, err := rules.Update(tx, o, true)
+	o, _ = made.(T)
+	return o, err
 }
 
 // maxReplyBytes is the maximum size of the objects in a list. Clients accept messages of 64 MiB; the rest is for the

@@ -31,12 +31,18 @@ func (s *Server) GetVolume(ctx context.Context, req *api.GetVolumeRequest) (*api
 	return &api.GetVolumeResponse{Volume: o}, nil
 }
 
-// UpdateVolume replaces the labels and the availability of a volume.
+// UpdateVolume replaces the labels and the availability of a volume, and ends the wait for a detachment if the request says so.
 func (s *Server) UpdateVolume(ctx context.Context, req *api.UpdateVolumeRequest) (*api.UpdateVolumeResponse, error) {
 	if req.Spec == nil {
 		return nil, errcode.Empty.At("spec").On(store.Volumes.Noun(), req.VolumeID)
 	}
-	o, err := update(ctx, s, store.Volumes, req.VolumeID, req.VolumeVersion, func(o *api.Volume) { o.Spec = *req.Spec })
+	o, err := write(ctx, s, store.Volumes, func(tx *store.Tx) (*api.Volume, error) {
+		v, err := updateIn(tx, store.Volumes, req.VolumeID, req.VolumeVersion, func(o *api.Volume) { o.Spec = *req.Spec })
+		if err != nil || req.AssumeDetachedFrom == "" {
+			return v, err
+		}
+		return rules.AssumeDetached(tx, req.VolumeID, req.AssumeDetachedFrom)
+	})
 	if err != nil {
 		return nil, err
 	}

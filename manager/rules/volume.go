@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -86,6 +87,22 @@ func ForgetVolume(tx *store.Tx, id string) (*api.Volume, error) {
 		return nil, err
 	}
 	return store.Volumes.Delete(tx, id)
+}
+
+// AssumeDetached ends the wait for a driver to detach a volume from a node. The caller vouches that it is no longer attached there.
+func AssumeDetached(tx *store.Tx, id, nodeID string) (*api.Volume, error) {
+	old, err := get(tx, store.Volumes, id)
+	if err != nil {
+		return nil, err
+	}
+	if clustervolume.StatusOn(old, nodeID).GetState() != api.VolumePublishStatus_PENDING_UNPUBLISH {
+		return nil, errkind.New(errkind.Refused, "is not waiting for its driver to detach it from node %s", nodeID).
+			On(store.Volumes.Noun(), old.Spec.Annotations.Name).
+			WithHint("a node that has the volume must first unmount it, or be removed")
+	}
+	v := old.Copy()
+	v.PublishStatus = slices.DeleteFunc(v.PublishStatus, func(s *api.VolumePublishStatus) bool { return s.NodeID == nodeID })
+	return store.Volumes.Update(tx, v)
 }
 
 func checkVolumeSpec(tx store.ReadTx, spec *api.VolumeSpec) error {

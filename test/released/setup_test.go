@@ -24,7 +24,7 @@ func (r *run) setUpCommands() map[string]func(*testscript.TestScript, bool, []st
 		"newest":   func([]string) {}, // a new cluster has the newest format
 		"homes":    func([]string) {}, // only the managers write them
 		"updating": r.updating, "assigned": r.assigned, "joined": r.joined, "lost": r.lost, "attached": r.attached,
-		"engine": r.startEngine, "released": r.released, "outcome": r.outcome,
+		"engine": r.startEngine, "released": r.released, "outcome": r.outcome, "detaching": r.detaching,
 	} {
 		all[name] = func(_ *testscript.TestScript, _ bool, args []string) { do(args) }
 	}
@@ -89,6 +89,15 @@ func (r *run) attached(args []string) {
 		statuses = append(statuses, &api.VolumePublishStatus{NodeID: node.ID, State: api.VolumePublishStatus_PUBLISHED})
 	}
 	r.change(holdfast.Kind_KIND_VOLUME, args[0], func(o *holdfast.Object) { o.GetVolume().PublishStatus = statuses })
+}
+
+// detaching implements "detaching VOLUME", which lets the attachments of a cluster volume wait for its driver.
+func (r *run) detaching(args []string) {
+	r.change(holdfast.Kind_KIND_VOLUME, args[0], func(o *holdfast.Object) {
+		for _, status := range o.GetVolume().PublishStatus {
+			status.State = api.VolumePublishStatus_PENDING_UNPUBLISH
+		}
+	})
 }
 
 // released implements "released RELEASE", which waits for a release such as shop.1.

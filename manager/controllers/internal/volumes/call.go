@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/clustervolume"
+	"holdfast/internal/shell"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -101,13 +102,23 @@ func (c call) make(ctx context.Context, d Driver, tx store.ReadTx, v *api.Volume
 	case c.verb == attach:
 		a.context, a.err = d.Attach(ctx, v, status.CSINodeID, secrets)
 	case c.verb == detach && !isShared(v, status):
-		a.err = d.Detach(ctx, v, status.CSINodeID, secrets)
-		// Most of these nodes never had the volume. If one does, the driver refuses to attach it elsewhere.
-		if clustervolume.IsRestored(status) && grpcstatus.Code(a.err) == codes.NotFound {
-			a.err = nil
-		}
+		a.err = judgeDetachment(v, status, d.Detach(ctx, v, status.CSINodeID, secrets))
 	}
 	return a
+}
+
+// judgeDetachment returns the failure that a driver's answer to a detachment means, or nil. In CSI, NOT_FOUND does not say that the volume
+// is detached, and it may never change. So a user must decide, unless the node has its status only because of a restore: most of those
+// nodes never had the volume.
+func judgeDetachment(v *api.Volume, status *api.VolumePublishStatus, err error) error {
+	switch {
+	case grpcstatus.Code(err) != codes.NotFound:
+		return err
+	case !clustervolume.IsUsed(status):
+		return nil
+	}
+	return fmt.Errorf("%w; the volume may still be attached (if it is not: ctl volume update --assume-detached %s %s)",
+		err, status.NodeID, shell.Quote(v.Spec.Annotations.Name))
 }
 
 // isShared reports whether detaching a volume for one status would take it from another one. A machine that has joined again is a new node,

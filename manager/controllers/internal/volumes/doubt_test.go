@@ -2,14 +2,20 @@ package volumes
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
+
 	"holdfast/api"
 	"holdfast/internal/clustervolume"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -64,4 +70,66 @@ func TestAfterARestore(t *testing.T) {
 			}
 		})
 	}
+}
+
+// forgetful is a driver that knows no node.
+type forgetful struct{ Driver }
+
+func (forgetful) Detach(context.Context, *api.Volume, string, map[string]string) error {
+	return grpcstatus.Error(codes.NotFound, "no such node")
+}
+
+// NOT_FOUND ends only the statuses of nodes that were not known to have the volume. The others wait for a user.
+func TestNotFoundIsNoDetachment(t *testing.T) {
+	restoredAgain := func(s *scene) { beginRemoval(s.volume.PublishStatus[0], detaching); restored(s) }
+	for name, c := range map[string]struct {
+		scene []change
+		want  string
+	}{
+		"without a restore":      {[]change{on("a", attached), aIsRemoved}, "a detaching"},
+		"the node is removed":    {[]change{on("a", attached), restored, aIsRemoved}, "a detaching"},
+		"the node has unmounted": {[]change{on("a", attached), restored}, "a detaching"},
+		"it was being unmounted": {[]change{on("a", unmounting), restored, aIsRemoved}, "a detaching"},
+		"it was being detached":  {[]change{on("a", detaching), restored}, "a detaching"},
+		"restored twice":         {[]change{on("a", attached), restored, restoredAgain}, "a detaching"},
+		"no node had it":         {[]change{restored, aIsRemoved}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStore(t, c.scene...)
+			v := detachWith(t, s, forgetful{})
+			if got := statuses(v); got != c.want {
+				t.Fatalf("got %q, want %q", got, c.want)
+			}
+			const override = "ctl volume update --assume-detached a data"
+			if why := clustervolume.Failure(v); strings.Contains(why, override) != (c.want != "") {
+				t.Errorf("the volume says %q", why)
+			}
+			_, err := s.Update(t.Context(), func(tx *store.Tx) error { _, err := rules.AssumeDetached(tx, "v", "a"); return err })
+			if left := statuses(store.Volumes.Get(s.Root(), "v")); (err == nil) != (c.want != "") || left != "" {
+				t.Errorf("after the override: %q, %v", left, err)
+			}
+		})
+	}
+}
+
+// detachWith takes a volume that no task needs as far as a driver lets it. All engines are connected, and unmount at once.
+func detachWith(t *testing.T, s *store.MemoryStore, d Driver) *api.Volume {
+	t.Helper()
+	_, err := s.Update(t.Context(), func(tx *store.Tx) error {
+		v := step(tx, "v", now, sightings{connectedFor: func(string) time.Duration { return time.Hour }}).volume
+		for _, status := range v.PublishStatus {
+			if status.State == unmounting {
+				status.State = detaching
+			}
+		}
+		_, err := store.Volumes.Update(tx, v)
+		for _, c := range callsFor(v) {
+			err = errors.Join(err, c.record(tx, c.make(t.Context(), d, tx, store.Volumes.Get(tx, "v"))))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return store.Volumes.Get(s.Root(), "v")
 }

@@ -86,7 +86,7 @@ func (w *world) advance(v *api.Volume, status *api.VolumePublishStatus, holders,
 	if until := w.release(v, status, holders, waiters); now.Before(until) {
 		next = until
 	} else if !until.IsZero() {
-		status.State, status.Message = unmounting, ""
+		beginRemoval(status, unmounting)
 	}
 	if at := w.confirmAt(v, status, now); now.Before(at) {
 		next = earliest(next, at)
@@ -121,13 +121,13 @@ func (w *world) release(v *api.Volume, status *api.VolumePublishStatus, holders,
 		return from
 	case w.node(status.NodeID) == nil:
 		w.noteStaleMount(v, status)
-		status.State, status.Message = detaching, ""
+		beginRemoval(status, detaching)
 		return from
 	case clustervolume.IsRestored(status) && status.State != attached:
 		w.giveUp(v, status)
 		return from
 	case status.State == attaching && !isNeeded:
-		status.State, status.Message = detaching, ""
+		beginRemoval(status, detaching)
 		return from
 	case status.State != attached || isNeeded:
 		return from
@@ -142,6 +142,14 @@ func (w *world) release(v *api.Volume, status *api.VolumePublishStatus, holders,
 		}
 	}
 	return from
+}
+
+// beginRemoval moves a status to the state unmounting or detaching. After a restore, it keeps the fact that the backup had the attachment.
+func beginRemoval(status *api.VolumePublishStatus, state api.VolumePublishStatus_State) {
+	if clustervolume.IsRestored(status) && clustervolume.IsUsed(status) {
+		status.Revision = clustervolume.RestoredInUse
+	}
+	status.State, status.Message = state, ""
 }
 
 // earliest returns the earlier of two times, of which the first may be zero.
