@@ -37,10 +37,10 @@ func Parse(text string) (Constraint, *errkind.Error) {
 	c := Constraint{Key: strings.TrimSpace(text[:at]), Value: strings.TrimSpace(text[at+2:]), Negated: text[at] == '!'}
 	switch {
 	case !consistsOf(c.Key, letters+digits+"_-.") || !consistsOf(c.Key[:1], letters+"_"):
-		return Constraint{}, errkind.New(errkind.Invalid, "%q: the key %q is not valid", text, c.Key).
+		return Constraint{}, errcode.ConstraintKey.New(text, c.Key).
 			WithHint("start with a letter or _, then use letters, digits, _ - and .")
 	case !consistsOf(c.Value, letters+digits+spaces+valueMarks):
-		return Constraint{}, errkind.New(errkind.Invalid, "%q: the value %q is not valid", text, c.Value).
+		return Constraint{}, errcode.ConstraintValue.New(text, c.Value).
 			WithHint("use letters, digits, spaces and any of %s", valueMarks)
 	}
 	return c, nil

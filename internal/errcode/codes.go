@@ -47,6 +47,20 @@ const (
 	NodeIsMember        Code = "NODE_IS_MEMBER"
 	NodeIsManagerEngine Code = "NODE_IS_MANAGER_ENGINE"
 	NodeNotDown         Code = "NODE_NOT_DOWN"
+	InvalidToken        Code = "INVALID_TOKEN"
+	NoToken             Code = "NO_TOKEN"
+	Missing             Code = "MISSING"
+	NotAttachable       Code = "NOT_ATTACHABLE"
+	OutsideSubnet       Code = "OUTSIDE_SUBNET"
+	ReservedLabel       Code = "RESERVED_LABEL"
+	IngressDriver       Code = "INGRESS_DRIVER"
+	PredefinedNetwork   Code = "PREDEFINED_NETWORK"
+	WrongDataName       Code = "WRONG_DATA_NAME"
+	InvalidTemplate     Code = "INVALID_TEMPLATE"
+	ConstraintKey       Code = "CONSTRAINT_KEY"
+	ConstraintValue     Code = "CONSTRAINT_VALUE"
+	VolumeInUse         Code = "VOLUME_IN_USE"
+	SecretNotFound      Code = "SECRET_NOT_FOUND"
 )
 
 type definition struct {
@@ -110,5 +124,19 @@ func definitions() []definition {
 		{NodeIsMember, refused, "is a manager and still a member of the cluster"},
 		{NodeIsManagerEngine, refused, "is a cluster manager, and must be demoted to worker before removal"},
 		{NodeNotDown, refused, "is not down"},
+		{InvalidToken, invalid, "is not a valid join token of this cluster"},
+		{NoToken, errkind.NotAllowed, "a certificate request requires a join token or the node's current certificate"},
+		{Missing, invalid, "is missing"},
+		{NotAttachable, errkind.NotAllowed, "is not attachable, so only services can use it"},
+		{OutsideSubnet, invalid, "{1} is not within the subnet {2}"},
+		{ReservedLabel, invalid, "the label {1} is reserved"},
+		{IngressDriver, invalid, "an ingress network cannot have the driver {1}"},
+		{PredefinedNetwork, refused, "is predefined and cannot be removed"},
+		{WrongDataName, invalid, "{1} {2} has the name {3}, not {4}"},
+		{InvalidTemplate, invalid, "the template cannot be expanded: {1}"},
+		{ConstraintKey, invalid, "{1q}: the key {2q} is not valid"},
+		{ConstraintValue, invalid, "{1q}: the value {2q} is not valid"},
+		{VolumeInUse, refused, "is used by the task {1}"},
+		{SecretNotFound, invalid, "secret {1} not found"},
 	}
 }

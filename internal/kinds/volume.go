@@ -39,8 +39,7 @@ func volumeNodes(o *api.Volume) []string {
 func checkVolume(v View, old, now *api.Volume) error {
 	if now == nil {
 		for t := range v.Having(holdfast.Kind_KIND_TASK, "volume", old.ID) {
-			return errkind.New(errkind.Refused, "is used by the task %s", t.GetID()).
-				WithHint("remove or change the services that use it first")
+			return errcode.VolumeInUse.New(t.GetID()).WithHint("remove or change the services that use it first")
 		}
 		return nil
 	}
@@ -55,6 +54,8 @@ func checkVolume(v View, old, now *api.Volume) error {
 	switch {
 	case now.Spec.Driver.GetName() == "":
 		return errcode.Empty.At("spec.driver.name")
+	case now.Spec.AccessMode == nil:
+		return errcode.Empty.At("spec.access_mode").WithHint("set either block or mount")
 	case now.Spec.AccessMode.GetAccessType() == nil:
 		return errcode.Empty.At("spec.access_mode.access_type").WithHint("set either block or mount")
 	}
@@ -67,7 +68,7 @@ func checkVolume(v View, old, now *api.Volume) error {
 			found = true
 		}
 		if !found {
-			return errkind.Field("spec.secrets", "secret %s not found", s.Secret).WithHint("create the secret first")
+			return errcode.SecretNotFound.At("spec.secrets", s.Secret).WithHint("create the secret first")
 		}
 	}
 	return nil

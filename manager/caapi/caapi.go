@@ -14,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
@@ -198,8 +199,7 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 	case ca.SameToken(tokens.Worker, r.Token):
 		owner.Name, owner.Role = tx.NewID(), ca.Worker
 	case r.Token != "":
-		return owner, errkind.Field("token", "is not a valid join token of this cluster").
-			WithHint("ctl cluster token prints the current tokens")
+		return owner, errcode.InvalidToken.At("token").WithHint("ctl cluster token prints the current tokens")
 	case isReturning(caller, r):
 		owner.Name, owner.Role = r.NodeID, ca.Manager
 		return owner, checkReturning(tx, c, r, now)
@@ -209,7 +209,7 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 			owner.Role = ca.Manager
 		}
 	case caller.Role != ca.Manager:
-		return owner, errkind.New(errkind.NotAllowed, "a certificate request requires a join token or the node's current certificate")
+		return owner, errcode.NoToken.New()
 	}
 	return owner, nil
 }

@@ -62,8 +62,7 @@ func attachable(tx store.ReadTx, target string) (*api.Network, error) {
 		n, _ = named.(*api.Network) // as the table says
 	}
 	if !n.Spec.Attachable {
-		return nil, errkind.New(errkind.NotAllowed, "is not attachable, so only services can use it").On(store.Networks.Noun(), n.Spec.Annotations.Name).
-			WithHint("create it with --attachable")
+		return nil, errcode.NotAttachable.New().On(store.Networks.Noun(), n.Spec.Annotations.Name).WithHint("create it with --attachable")
 	}
 	return n, nil
 }

@@ -78,7 +78,7 @@ func (q *request) logOptions() (*api.LogSubscriptionOptions, error) {
 		o.Streams = append(o.Streams, api.LogStreamStderr)
 	}
 	if len(o.Streams) == 0 {
-		return nil, failure(statusEngineFault, "you must choose at least one stream: stdout or stderr")
+		return nil, failure(statusEngineFault, "Bad parameters: you must choose at least one stream: stdout or stderr")
 	}
 	if tail := q.query.Get("tail"); tail != "" && tail != "all" {
 		n, err := strconv.ParseInt(tail, 10, 32)

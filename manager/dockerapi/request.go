@@ -61,7 +61,7 @@ func (q *request) strictFlag(name string) (bool, error) {
 	text := q.query.Get(name)
 	set, err := strconv.ParseBool(text)
 	if err != nil && text != "" {
-		return false, failure(http.StatusBadRequest, "invalid value for %s: %q is neither true nor false", name, text)
+		return false, failure(http.StatusBadRequest, "invalid value for %s: %s is neither true nor false", name, text)
 	}
 	return set, nil
 }

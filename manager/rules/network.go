@@ -128,7 +128,7 @@ func RemoveNetwork(tx *store.Tx, id string) (*api.Network, error) {
 	}
 	name := n.Spec.Annotations.Name
 	if IsPredefined(n) {
-		return nil, errkind.New(errkind.Refused, "is predefined and cannot be removed").On(store.Networks.Noun(), name)
+		return nil, errcode.PredefinedNetwork.New().On(store.Networks.Noun(), name)
 	}
 	usesIt := func(s *api.Service) bool { return slices.Contains(inuse.Networks(s), id) }
 	if err := notUsedByServices(tx, store.ByNetworkID(id), usesIt); err != nil {
@@ -211,7 +211,7 @@ func checkNetworkSpec(tx store.ReadTx, s *api.NetworkSpec) error {
 		return err
 	}
 	if _, ok := s.Annotations.Labels[predefinedLabel]; ok {
-		return errkind.Field("spec.annotations.labels", "the label %s is reserved", predefinedLabel)
+		return errcode.ReservedLabel.At("spec.annotations.labels", predefinedLabel)
 	}
 	if err := checkDriver("spec.driver_config", s.DriverConfig); err != nil {
 		return err
@@ -230,8 +230,7 @@ func checkIngress(tx store.ReadTx, s *api.NetworkSpec) error {
 		return errcode.IngressAttachable.At("spec.attachable")
 	}
 	if s.DriverConfig != nil && s.DriverConfig.Name != overlay {
-		return errkind.Field("spec.driver_config.name", "an ingress network cannot have the driver %s",
-			s.DriverConfig.Name).WithHint("use %s", overlay)
+		return errcode.IngressDriver.At("spec.driver_config.name", s.DriverConfig.Name).WithHint("use %s", overlay)
 	}
 	networks, err := store.Networks.Find(tx, store.All())
 	if err != nil {
@@ -288,7 +287,7 @@ func checkPool(at string, c *api.IPAMConfig) error {
 			return errkind.Field(at+".range", "%q is not a range", c.Range).WithHint("use a form such as 10.0.9.128/25")
 		}
 		if !subnet.Contains(r.Addr()) || r.Bits() < subnet.Bits() {
-			return errkind.Field(at+".range", "%s is not within the subnet %s", c.Range, c.Subnet)
+			return errcode.OutsideSubnet.At(at+".range", c.Range, c.Subnet)
 		}
 	}
 	if c.Gateway != "" {
@@ -297,7 +296,7 @@ func checkPool(at string, c *api.IPAMConfig) error {
 			return errkind.Field(at+".gateway", "%q is not an IP address", c.Gateway)
 		}
 		if !subnet.Contains(g) {
-			return errkind.Field(at+".gateway", "%s is not within the subnet %s", c.Gateway, c.Subnet)
+			return errcode.OutsideSubnet.At(at+".gateway", c.Gateway, c.Subnet)
 		}
 	}
 	return nil

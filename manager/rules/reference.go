@@ -61,7 +61,7 @@ func checkReferences[T kinds.Typed[T]](tx store.ReadTx, path string, t *store.Ta
 				WithHint("create the %s first", noun)
 		}
 		if t.Name(o) != r.name && !slices.Contains(FormerNames(o.Annotated()), r.name) {
-			return errkind.Field(at+noun+"_name", "%s %s has the name %s, not %s", noun, r.id, t.Name(o), r.name)
+			return errcode.WrongDataName.At(at+noun+"_name", noun, r.id, t.Name(o), r.name)
 		}
 		if r.file == nil {
 			continue

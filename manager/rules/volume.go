@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/clustervolume"
+	"holdfast/internal/errcode"
 	"holdfast/internal/inuse"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
@@ -68,7 +69,7 @@ func removeVolume(tx *store.Tx, id string) (*api.Volume, error) {
 	}
 	for _, t := range users {
 		if isRestarting := task.Failed(t) && task.Wanted(t); !task.Ended(t) || isRestarting {
-			return nil, errkind.New(errkind.Refused, "is used by the task %s", kinds.TaskName(t)).
+			return nil, errcode.VolumeInUse.New(kinds.TaskName(t)).
 				On(store.Volumes.Noun(), v.Spec.Annotations.Name).
 				WithHint("remove or change the services that use it, and wait until their tasks have stopped")
 		}

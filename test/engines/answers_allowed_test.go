@@ -33,8 +33,9 @@ func errorDifferences() []difference {
 		// Swarm lists the users of an object in a random order, or names any one of them.
 		{"", at(`^error (secret|config|network) in use \.message$`), sameUpTo("service")},
 		{"", at(`^error .* without a version \.message$`), sameUpTo("version ''")},
+		{"", at(`^error template .*\.message$`), sameUpTo("failed:")}, // the rest comes from Go's library
 		{atManagerd, at(`^error .*\.prefix$`), values(`.*`, `""`)},
-		{atManagerd, at(`^error second init \.message$`), sameUpTo("already part of a swarm.")},
+		{atManagerd, at(`^error second (init|join) \.message$`), sameUpTo("already part of a swarm.")},
 		{atManagerd, at(`^error unknown network of a service status$`), values(`404|500`, `400`)},
 		{atManagerd, at(`^error last manager `), values(`.*`, ``)}, // it is not provoked, because it would succeed
 	}

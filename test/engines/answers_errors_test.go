@@ -1,10 +1,14 @@
 package engines
 
 import (
+	"context"
 	"encoding/base64"
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
+
+	"holdfast/test/testcluster"
 )
 
 // grpcPrefix is what an engine puts before the errors of its manager.
@@ -37,6 +41,14 @@ func provokeErrors(s *askedSite) {
 	}
 	if s.isCurrent() {
 		s.refused("no IPv4", "POST /networks/create", `{"Name":"x","Driver":"overlay","EnableIPv4":false}`)
+		for name, pool := range map[string]string{
+			"no subnet":               `"Gateway":"10.8.0.1"`,
+			"address range elsewhere": `"Subnet":"10.8.0.0/24","IPRange":"10.7.0.0/25"`,
+			"gateway elsewhere":       `"Subnet":"10.8.0.0/24","Gateway":"10.7.0.1"`,
+		} {
+			s.refused(name, "POST /networks/create", `{"Name":"x","Driver":"overlay","IPAM":{"Config":[{`+pool+`}]}}`)
+		}
+		provokeVolumeErrors(s)
 	}
 	if s.kind != atManagerd {
 		s.refused("last manager", "POST /nodes/<worker1>/update?version=", `{"Role":"worker","Availability":"active"}`)
@@ -44,6 +56,58 @@ func provokeErrors(s *askedSite) {
 	for _, r := range serviceFaults() {
 		s.refused(r[0], "POST /services/create", serviceJSON("x", r[1], r[2], r[3]))
 	}
+}
+
+func provokeVolumeErrors(s *askedSite) {
+	volume := func(name, spec string) string {
+		return `{"Name":"` + name + `","Driver":"csi","ClusterVolumeSpec":{` + spec + `}}`
+	}
+	const create, mounted = "POST /volumes/create", `"AccessMode":{"MountVolume":{}}`
+	if status, answer := s.send(create, volume("shared", mounted)); status != http.StatusCreated {
+		s.t.Fatalf("%s: %s: %d %v", s.kind, create, status, answer)
+	}
+	for _, r := range [][3]string{
+		{"exists", create, volume("shared", mounted)},
+		{"without a name", create, volume("", mounted)},
+		{"without an access mode", create, volume("x", "")},
+		{"without an access type", create, volume("x", `"AccessMode":{}`)},
+		{"with an unknown secret", create, volume("x", mounted+`,"Secrets":[{"Key":"a","Secret":"missing"}]`)},
+		{"unknown", "PUT /volumes/missing?version=1", `{"Spec":{"Availability":"drain"}}`},
+	} {
+		s.refused("volume "+r[0], r[1], r[2])
+	}
+}
+
+// provokeWorkerErrors records the refusals that an engine gets while it joins, and as a worker. It joins at the site's address, so a
+// manager engine forwards its calls. It must be gone before there are tasks, whose statuses would count its node.
+func provokeWorkerErrors(s *askedSite) {
+	const join = "POST /swarm/join"
+	w, token := s.at(s.outsider), s.docker("swarm join-token -q worker")
+	joinWith := func(token string) string {
+		return fmt.Sprintf(`{"ListenAddr":"0.0.0.0:2377","RemoteAddrs":[%q],"JoinToken":%q,"Availability":"drain"}`, s.addr, token)
+	}
+	s.change("closed", "POST /networks/create", `{"Name":"closed","Driver":"overlay"}`)
+	w.change("worker", join, joinWith(token))
+	id := s.outsider.node()
+	s.ids["<worker2>"] = id
+	testcluster.Wait(s.t, "the worker", func(context.Context) error {
+		if _, n := s.send("GET /nodes/"+id, ""); text(n, "Status", "State") != "ready" {
+			return fmt.Errorf("the node is %v", n)
+		}
+		return nil
+	})
+	s.refused("removal of a ready worker", "DELETE /nodes/<worker2>", "")
+	for _, network := range []string{"closed", "missing"} {
+		w.change("on "+network, "POST /containers/create", `{"Image":"app:1","HostConfig":{"NetworkMode":"`+network+`"}}`)
+		w.refused("container on the network "+network, "POST /containers/<on "+network+">/start", "")
+	}
+	w.change("worker", "POST /swarm/leave", "")
+	s.change("worker", "DELETE /nodes/<worker2>?force=1", "")
+
+	withoutSecret := token[:strings.LastIndex(token, "-")+1]
+	w.refused("join with a wrong secret", join, joinWith(withoutSecret+strings.Repeat("0", len(token)-len(withoutSecret))))
+	w.refused("join with a malformed token", join, joinWith("odd"))
+	w.refused("join without a token", join, joinWith(""))
 }
 
 func provokeDataErrors(s *askedSite, kind, name string) {
@@ -90,6 +154,19 @@ func otherFaults() [][3]string {
 		{"heartbeat", "POST /swarm/update?version=", `{"Dispatcher":{"HeartbeatPeriod":-1}}`},
 		{"renamed swarm", "POST /swarm/update?version=", `{"Name":"x"}`},
 		{"not locked", "POST /swarm/unlock", `{"UnlockKey":"SWMKEY-1-x"}`},
+		{"swarm without a version", "POST /swarm/update", `{}`},
+		{"CA protocol", "POST /swarm/update?version=", `{"CAConfig":{"ExternalCAs":[{"Protocol":"odd","URL":"https://ca"}]}}`},
+		{"token rotation", "POST /swarm/update?rotateWorkerToken=odd&version=", `{}`},
+		{"node without a role", "POST /nodes/<worker1>/update?version=", `{"Availability":"active"}`},
+		{"node without an availability", "POST /nodes/<worker1>/update?version=", `{"Role":"manager"}`},
+		{"update of an unknown node", "POST /nodes/missing/update?version=1", `{` + manager + `"active"}`},
+		{"update of an unknown service", "POST /services/missing/update?version=1", serviceJSON("missing", "", "", "")},
+		{"logs of an unknown service", "GET /services/missing/logs?stdout=1", ""},
+		{"logs of an unknown task", "GET /tasks/missing/logs?stdout=1", ""},
+		{"logs without a stream", "GET /services/least/logs", ""},
+		{"no container", create, `{"Name":"x","TaskTemplate":{}}`},
+		{"secret driver without a name", "POST /secrets/create", `{"Name":"x","Driver":{"Options":{"a":"b"}}}`},
+		{"second join", "POST /swarm/join", `{"ListenAddr":"0.0.0.0:2399","RemoteAddrs":["127.0.0.1:1"]}`},
 		{"second init", "POST /swarm/init", `{"ListenAddr":"0.0.0.0:2399"}`},
 	}
 }
@@ -104,6 +181,9 @@ func networkFaults() [][3]string {
 		network("predefined network", `"Name":"host"`),
 		network("second ingress network", `"Name":"x","Ingress":true`),
 		network("attachable ingress network", `"Name":"x","Ingress":true,"Attachable":true`),
+		network("reserved label", `"Name":"x","Labels":{"com.docker.swarm.predefined":"true"}`),
+		{"ingress driver", "POST /networks/create", `{"Name":"x","Driver":"macvlan","Scope":"swarm","Ingress":true}`},
+		{"removal of a predefined network", "DELETE /networks/host", ""},
 		{"network in use", "DELETE /networks/back", ""},
 		{"ingress network in use", "DELETE /networks/<ingress>", ""},
 	}
@@ -113,6 +193,7 @@ func networkFaults() [][3]string {
 func serviceFaults() [][4]string {
 	const port, file = `{"TargetPort":80,"PublishedPort":9000}`, `"File":{"Name":"a","UID":"0","GID":"0"}`
 	const secret, mount = `{"SecretID":"<key>","SecretName":"key",` + file + `}`, `{"Type":"volume","Target":"/a"}`
+	const minusOne = "18446744073709551615" // as an unsigned number
 	return [][4]string{
 		{"ingress port in use", publishes(8000, "ingress")},
 		{"host port in use", publishes(8001, "ingress")},
@@ -142,6 +223,23 @@ func serviceFaults() [][4]string {
 		{"unknown secret of a service", "", "", `"Secrets":[{"SecretID":"x","SecretName":"missing",` + file + `}]`},
 		{"unknown config of a service", "", "", `"Configs":[{"ConfigID":"x","ConfigName":"missing",` + file + `}]`},
 		{"secret twice", "", "", `"Secrets":[` + secret + "," + secret + `]`},
+		{"secret under another name", "", "", `"Secrets":[{"SecretID":"<key>","SecretName":"other",` + file + `}]`},
+		{"config under another name", "", "", `"Configs":[{"ConfigID":"<conf>","ConfigName":"other",` + file + `}]`},
+		{"secret without a file", "", "", `"Secrets":[{"SecretID":"<key>","SecretName":"key"}]`},
+		{"config without a file", "", "", `"Configs":[{"ConfigID":"<conf>","ConfigName":"conf"}]`},
+		{"secret without a file name", "", "", `"Secrets":[{"SecretID":"<key>","SecretName":"key","File":{}}]`},
+		{"config without a file name", "", "", `"Configs":[{"ConfigID":"<conf>","ConfigName":"conf","File":{}}]`},
+		{"template in a variable", "", "", `"Env":["A={{.Odd}}"]`},
+		{"template in the hostname", "", "", `"Hostname":"{{.Odd}}"`},
+		{"template in a mount", "", "", `"Mounts":[{"Type":"volume","Source":"{{.Odd}}","Target":"/a"}]`},
+		{"mount type", "", "", `"Mounts":[{"Type":"odd","Target":"/a"}]`},
+		{"mount propagation", "", "", `"Mounts":[{"Type":"bind","Source":"/a","Target":"/a","BindOptions":{"Propagation":"odd"}}]`},
+		{"constraint key", "", `"Placement":{"Constraints":["1==a"]}`},
+		{"constraint value", "", `"Placement":{"Constraints":["ab==%"]}`},
+		{"runtime", "", `"Runtime":"odd"`},
+		{"negative replicas", `"Mode":{"Replicated":{"Replicas":` + minusOne + `}}`},
+		{"negative concurrency", `"Mode":{"ReplicatedJob":{"MaxConcurrent":` + minusOne + `}}`},
+		{"negative completions", `"Mode":{"ReplicatedJob":{"TotalCompletions":` + minusOne + `}}`},
 		{"secret without an ID", "", "", `"Secrets":[{"SecretName":"key",` + file + `}]`},
 	}
 }

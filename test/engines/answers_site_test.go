@@ -41,23 +41,31 @@ type askedSite struct {
 	ids     map[string]string // by placeholder
 	answers answers
 	events  io.Reader
+
+	outsider *engine // on a second machine; it is in no swarm
+	addr     string  // at which it can join
 }
 
 func newAskedSite(t *testing.T, kind socketKind) *askedSite {
 	t.Helper()
-	s := &askedSite{kind: kind, answers: answers{}}
+	machines := testcluster.NewMachines(t, 2)
+	ip := machines[0].IP
+	s := &askedSite{site: newSite(t, machines), kind: kind, addr: ip + ":2377", answers: answers{}}
+	s.outsider = s.engines[1]
 	if kind == atStock {
-		s.site = newStockSite(t, 1)
+		s.engines[0].must("swarm", "init", "--advertise-addr", ip)
 	} else {
-		s.site = newManagerEngineSite(t)
+		newManagersWith(t, machines[:1], s.managerFlags())
+		s.awaitAPI()
+		s.engines[0].must("swarm", "join", "--listen-addr", ip+":2378", "--token", s.docker("swarm join-token -q manager"), s.addr)
 	}
 	if kind == atEngine {
+		s.addr = ip + ":2378"
+	}
+	if kind != atManagerd {
 		s.dir = s.engines[0].dir
 	}
-	s.client = &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", s.dir+"/docker.sock")
-	}}}
-	t.Cleanup(s.client.CloseIdleConnections)
+	s.client = clientAt(t, s.dir)
 	testcluster.Wait(t, "one node that leads", func(context.Context) error {
 		const format = "{{.Status}} {{.ManagerStatus}} {{len .EngineVersion | lt 0}}"
 		if out, err := (&engine{dir: s.dir}).docker("node", "ls", "--format", format); out != "Ready Leader true" {
@@ -70,16 +78,20 @@ func newAskedSite(t *testing.T, kind socketKind) *askedSite {
 	return s
 }
 
-// newManagerEngineSite starts a managerd and a manager engine on one machine. The site's socket is that of the managerd.
-func newManagerEngineSite(t *testing.T) *site {
-	t.Helper()
-	machines := testcluster.NewMachines(t, 1)
-	s := newSite(t, machines)
-	newManagersWith(t, machines, s.managerFlags())
-	s.awaitAPI()
-	ip := machines[0].IP
-	s.engines[0].must("swarm", "join", "--listen-addr", ip+":2378", "--token", s.docker("swarm join-token -q manager"), ip+":2377")
-	return s
+// clientAt returns a client of the API whose socket is in a directory.
+func clientAt(t *testing.T, dir string) *http.Client {
+	c := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "unix", dir+"/docker.sock")
+	}}}
+	t.Cleanup(c.CloseIdleConnections)
+	return c
+}
+
+// at returns a site that sends its requests to an engine, and records the answers with those of s.
+func (s *askedSite) at(e *engine) *askedSite {
+	other := *s
+	other.client = clientAt(s.t, e.dir)
+	return &other
 }
 
 // isCurrent reports whether the engine has version 28 or later.

@@ -31,6 +31,7 @@ func TestAnswersBesideStockSwarm(t *testing.T) {
 		defer r.save(want)
 	}
 	for _, step := range []func(*askedSite){
+		provokeWorkerErrors,
 		(*askedSite).watch, createObjects, changeServices, awaitServices, provokeErrors, removeObjects, (*askedSite).countEvents,
 	} {
 		for _, s := range sites {

@@ -73,7 +73,7 @@ func (r *reader) taskSpec(at string, t *swarm.TaskSpec) api.TaskSpec {
 	case t.NetworkAttachmentSpec != nil:
 		r.fail(errkind.Field(at+".NetworkAttachmentSpec", "cannot be set for a service").WithHint(hint))
 	case t.ContainerSpec == nil:
-		r.fail(errkind.Field(at+".ContainerSpec", "is missing").WithHint(hint))
+		r.fail(errcode.Missing.At(at + ".ContainerSpec").WithHint(hint))
 	}
 	c := r.container(at+".ContainerSpec", cmp.Or(t.ContainerSpec, &swarm.ContainerSpec{}))
 	c.PidsLimit = orZero(orZero(t.Resources).Limits).Pids

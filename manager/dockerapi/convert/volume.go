@@ -104,7 +104,7 @@ func VolumeSpec(in *volume.CreateRequest) (*api.VolumeSpec, error) {
 	r, s := &reader{}, orZero(in.ClusterVolumeSpec)
 	out := &api.VolumeSpec{
 		Annotations: api.Annotations{Name: in.Name, Labels: in.Labels}, Driver: &api.Driver{Name: in.Driver, Options: in.DriverOpts},
-		Group: s.Group, AccessMode: r.accessMode(at+".AccessMode", orZero(s.AccessMode)),
+		Group: s.Group, AccessMode: r.accessMode(at+".AccessMode", s.AccessMode),
 		Availability: choose[api.VolumeSpec_VolumeAvailability](r, at+".Availability", s.Availability),
 		Secrets:      each(s.Secrets, func(s volume.Secret) *api.VolumeSecret { return &api.VolumeSecret{Key: s.Key, Secret: s.Secret} }),
 	}
@@ -119,7 +119,10 @@ func VolumeSpec(in *volume.CreateRequest) (*api.VolumeSpec, error) {
 	return out, r.err
 }
 
-func (r *reader) accessMode(at string, m volume.AccessMode) *api.VolumeAccessMode {
+func (r *reader) accessMode(at string, m *volume.AccessMode) *api.VolumeAccessMode {
+	if m == nil {
+		return nil
+	}
 	out := &api.VolumeAccessMode{
 		Scope:   chooseFrom[api.VolumeAccessMode_Scope](r, at+".Scope", volumeScopes(), m.Scope),
 		Sharing: chooseFrom[api.VolumeAccessMode_Sharing](r, at+".Sharing", volumeSharings(), m.Sharing),

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/errcode"
 	"holdfast/manager/internal/validate"
 )
 
@@ -96,7 +97,7 @@ func (x *expansion) expand(text, field string, args ...any) string {
 		why := strings.TrimLeft(strings.TrimPrefix(err.Error(), "template:"), " :")
 		why = strings.ReplaceAll(why, `executing "" `, "")
 		why, _, _ = strings.Cut(strings.Join(strings.Fields(why), " "), " in type ")
-		x.err = errkind.Field(at, "the template cannot be expanded: %.200s", why).
+		x.err = errcode.InvalidTemplate.At(at, fmt.Sprintf("%.200s", why)).
 			WithHint(`it can use .Service.ID, .Service.Name, .Service.Labels, .Node.ID, .Node.Hostname, ` +
 				`.Node.Platform.OS, .Node.Platform.Architecture, .Task.ID, .Task.Name, .Task.Slot and join; ` +
 				`a literal {{ is written {{"{{"}}`)

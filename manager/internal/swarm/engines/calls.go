@@ -52,7 +52,11 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 	}
 	caller := call.CallerFrom(ctx)
 	if caller.Role != call.ManagerEngine {
-		return handle(ctx, request)
+		reply, err = handle(ctx, request)
+		if isShownByEngine(request) && !errkind.Is(err, errkind.NoLeader) { // the manager that has forwarded the call acts on that kind
+			err = reworded(err)
+		}
+		return reply, err
 	}
 	// The engine's users would take the stand-in for their manager, and its state is discarded if the hand-back is interrupted.
 	if c.Feeder.StandsIn && strings.HasPrefix(info.FullMethod, "/"+api.Control_ServiceDesc.ServiceName+"/") {
@@ -78,6 +82,18 @@ func (c Calls) awaitChangeOfLock(ctx context.Context, before []byte) {
 		c.AwaitUnlocked(ctx)
 	}
 	c.Feeder.awaitUnlockKey(ctx)
+}
+
+// isShownByEngine reports whether an engine of any role makes a request for its user, who then sees the error: docker swarm join, and
+// docker run with an overlay network.
+func isShownByEngine(request any) bool {
+	switch r := request.(type) {
+	case *api.IssueNodeCertificateRequest:
+		return r.NodeID == "" // a managerd names its node
+	case *api.AttachNetworkRequest:
+		return true
+	}
+	return false
 }
 
 // unlockKey returns the key that engines are fed, or nil.
