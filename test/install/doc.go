@@ -7,7 +7,7 @@
 //
 // In make soak, TestPackageUnderSystemd runs the .deb under a real systemd. It boots Debian 12 in namespaces, from a temporary directory.
 // It then installs, starts, reloads, upgrades and purges the package. It also tests log rotation, scheduled backups, and booting with a
-// locked manager.
+// late or locked manager beside Debian's Docker Engine.
 //
 // No test installs the .rpm, or runs ctl on macOS or Windows.
 package install

@@ -24,12 +24,13 @@ import (
 const patience = 3 * time.Minute
 
 // initScript runs as PID 1 of new namespaces, and hands over to the systemd in the directory $1. The kernel's settings are read-only
-// there, no disk is visible, and the capabilities that reach beyond a namespace are dropped.
+// there, except for those of its own network. No disk is visible, and the capabilities that reach beyond a namespace are dropped.
 const initScript = `
 mount --make-rprivate /
 mount --bind "$1" "$1"; cd "$1"
 mount -t proc proc proc
 for name in sys sysrq-trigger; do if [ -e proc/$name ]; then mount --bind -o ro proc/$name proc/$name; fi; done
+mount -t proc proc mnt; mount --bind mnt/sys/net proc/sys/net; umount mnt
 mount -t sysfs -o ro sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs dev
@@ -40,6 +41,9 @@ export PATH=/usr/sbin:/usr/bin; hash -r
 umount --lazy /mnt
 exec setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio,-syslog,-mac_admin,-audit_control,-audit_read,-bpf \
 	env -i container=holdfast-test /lib/systemd/systemd --unit=multi-user.target`
+
+// engineSettings let the machine's engine run without kernel modules and D-Bus, on any file system.
+const engineSettings = `{"iptables": false, "storage-driver": "vfs", "exec-opts": ["native.cgroupdriver=cgroupfs"]}`
 
 // machine is a Debian system in a temporary directory, with systemd as PID 1 of its own namespaces. Its only network is loopback.
 type machine struct {
@@ -61,6 +65,7 @@ func newMachine(t *testing.T) *machine {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("debian-root: %v\n%s", err, out)
 	}
+	shell(t, m.root, "mkdir -p etc/docker; echo '"+engineSettings+"' >etc/docker/daemon.json")
 	t.Cleanup(func() {
 		if m.systemd == nil {
 			return

@@ -32,6 +32,7 @@ func TestPackageUnderSystemd(t *testing.T) {
 		{"ctl without sudo", ctlWithoutSudo},
 		{"reload", reload},
 		{"backups outside the sandbox", backupsOutsideSandbox},
+		{"a boot with a late manager", lateManager},
 		{"a locked boot", lockedBoot},
 		{"upgrade", upgrade},
 		{"a manager of the earlier release", earlierManager},
@@ -92,12 +93,27 @@ func backupsOutsideSandbox(m *machine) {
 	m.run(`sed -i '$d' /etc/default/holdfast; systemctl restart holdfast`)
 }
 
+// lateManager checks that a standalone container on an overlay network returns, although the manager starts later than an engine waits.
+func lateManager(m *machine) {
+	const running = `docker inspect --format 'running: {{.State.Running}}' proxy`
+	m.run(`systemctl start docker; ctl node join-engine --manager
+		tar -ch /usr/bin/sleep $(ldd /usr/bin/sleep | grep -o '/[^ ]*') | docker import - sleep
+		docker network create --driver overlay --attachable front
+		docker run --detach --name proxy --restart always --stop-signal KILL --network front sleep /usr/bin/sleep infinity
+		mkdir /etc/systemd/system/holdfast.service.d
+		printf '[Service]\nExecStartPre=/bin/sleep 30\n' >/etc/systemd/system/holdfast.service.d/late.conf`)
+	m.cutPower()
+	m.boot()
+	m.run(`rm -r /etc/systemd/system/holdfast.service.d; systemctl daemon-reload; `+running, "running: true")
+	m.run(`docker rm --force proxy; ctl node leave-engine --yes`)
+}
+
 func lockedBoot(m *machine) {
 	m.run(`ctl cluster update --autolock >/dev/null; ctl cluster unlock-key -q >/root/unlock-key`)
 	m.run(`timeout 60 sh -c 'until grep -q "locked.: true" /var/lib/holdfast/data-keys.json; do sleep 0.1; done'; systemctl stop holdfast`)
 	m.cutPower()
 	m.boot()
-	m.run(`systemctl status holdfast`, "active (running)", "ctl cluster unlock")
+	m.run(`systemctl is-active docker; systemctl status holdfast`, "active (running)", "ctl cluster unlock")
 	const unlock = `ctl cluster unlock </root/unlock-key`
 	m.run(unlock)
 	m.await(`systemctl status holdfast | grep 'Serving at'`)
@@ -105,6 +121,8 @@ func lockedBoot(m *machine) {
 	// After the boot, a restart must wait for as long as the manager is locked, which is twice the limit of a boot here.
 	m.run(`timeout 20 systemctl restart holdfast || echo "exit code $?"; systemctl is-active holdfast || true`,
 		"exit code 124\n", "activating\n")
+	// Docker must not wait for that restart.
+	m.run(`timeout 60 systemctl restart docker; systemctl is-active holdfast || true`, "activating\n")
 	m.await(`test -S /run/holdfast/control.sock`)
 	rotate(m)
 	m.run(unlock + `; systemctl start holdfast; ctl cluster update --autolock=false`)
