@@ -36,7 +36,7 @@ func budgets() map[string]int {
 		"docs/program/other-languages.md":    470,
 		"docs/reference/orchestration.md":    4150,
 		"docs/reference/compose.md":          1220,
-		"docs/reference/differences.md":      1410,
+		"docs/reference/differences.md":      1420,
 		"docs/reference/consistency.md":      2020,
 		"docs/reference/recovery.md":         1230,
 		"docs/reference/access.md":           1100,

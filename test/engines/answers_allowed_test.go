@@ -34,6 +34,7 @@ func errorDifferences() []difference {
 		{"", at(`^error (secret|config|network) in use \.message$`), sameUpTo("service")},
 		{"", at(`^error .* without a version \.message$`), sameUpTo("version ''")},
 		{"", at(`^error template .*\.message$`), sameUpTo("failed:")}, // the rest comes from Go's library
+		{"", at(`^error volume exists (status|\.prefix)$`), values(`500|.*Unknown.*`, `409|.*AlreadyExists.*`)},
 		{atManagerd, at(`^error .*\.prefix$`), values(`.*`, `""`)},
 		{atManagerd, at(`^error second (init|join) \.message$`), sameUpTo("already part of a swarm.")},
 		{atManagerd, at(`^error unknown network of a service status$`), values(`404|500`, `400`)},

@@ -99,7 +99,8 @@ func TestPlatformsOnNewCluster(t *testing.T) {
 	p.first.run("docker kill dokploy-traefik\n" + p.guide.startProxy)
 	p.serve()
 
-	if _, err := p.first.try("sh " + quote(p.scripts+"/dokploy.sh")); err == nil || !strings.Contains(err.Error(), "address already in use") {
+	_, err := p.first.try("sh " + quote(p.scripts+"/dokploy.sh"))
+	if err == nil || !strings.Contains(err.Error(), "address already in use") {
 		t.Fatalf("the unchanged installer: %v", err)
 	}
 	p.mendDeparture("has left the cluster")

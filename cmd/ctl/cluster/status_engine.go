@@ -60,8 +60,10 @@ func departureOf(ctx context.Context, c *client.Client, s engine.Swarm) string {
 	if s.NodeID == "" { // it is locked, or still starts
 		return ""
 	}
-	if _, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_NODE, ID: s.NodeID}); errkind.Is(err, errkind.NotFound) {
-		return "has left the cluster for another swarm; to stop that swarm's tasks here and join again: docker swarm leave --force && " + rejoin
+	_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_NODE, ID: s.NodeID})
+	if errkind.Is(err, errkind.NotFound) {
+		return "has left the cluster for another swarm; to stop that swarm's tasks here and join again: " +
+			"docker swarm leave --force && " + rejoin
 	}
 	return ""
 }

@@ -46,7 +46,7 @@ func nameWordings() []wording {
 	return []wording{
 		{"service", "", errcode.NameTaken, codes.AlreadyExists, taken + ": service {id} already exists"},
 		{"network", "", errcode.NameTaken, codes.AlreadyExists, "network with name {id} already exists: " + taken},
-		{"volume", "", errcode.NameTaken, codes.Unknown, taken + ": volume {id} already exists"},
+		{"volume", "", errcode.NameTaken, codes.AlreadyExists, taken + ": volume {id} already exists"},
 		{"", "", errcode.NameTaken, codes.AlreadyExists, "{object} {id} already exists: " + taken},
 		{"service", nameField, errcode.ImmutableValue, codes.Unimplemented, "renaming services is not supported" + andOwn},
 		{data, "", errcode.OnlyLabelsChange, invalid, "only updates to Labels are allowed" + andOwn},
@@ -86,6 +86,7 @@ func networkWordings() []wording {
 	const (
 		port     = "published_port"
 		pool     = "invalid network config:\n"
+		outside  = "parent subnet {2} doesn't contain "
 		reserved = "label {1} is for internally created predefined networks and cannot be applied by users"
 	)
 	return []wording{
@@ -99,8 +100,8 @@ func networkWordings() []wording {
 		{"network", "", errcode.ReservedLabel, codes.PermissionDenied, reserved},
 		{"network", "", errcode.PredefinedNetwork, codes.PermissionDenied, "{id} is a pre-defined network and cannot be removed"},
 		{"network", "", errcode.NotAttachable, codes.PermissionDenied, "network {id} not manually attachable"},
-		{"network", "range", errcode.OutsideSubnet, invalid, pool + "invalid ip-range {1}: parent subnet {2} doesn't contain ip-range"},
-		{"network", "gateway", errcode.OutsideSubnet, invalid, pool + "invalid gateway {1}: parent subnet {2} doesn't contain this address"},
+		{"network", "range", errcode.OutsideSubnet, invalid, pool + "invalid ip-range {1}: " + outside + "ip-range"},
+		{"network", "gateway", errcode.OutsideSubnet, invalid, pool + "invalid gateway {1}: " + outside + "this address"},
 		{"network", "subnet", errcode.Empty, invalid, pool + "invalid subnet : invalid CIDR block notation" + andOwn},
 		{"service", "", errcode.NoIngress, refused, "service needs ingress network, but no ingress network is present"},
 		{"service", "networks.target", errcode.AttachedToIngress, invalid, "Service cannot be explicitly attached to the ingress network {1q}"},
