@@ -34,7 +34,8 @@ func dockerd(ts *testscript.TestScript, _ bool, args []string) {
 	l, err := net.Listen("unix", ts.MkAbs(args[0]))
 	ts.Check(err)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"Name":%q,"Swarm":{"LocalNodeState":%q,"NodeID":%q,"ControlAvailable":true}}`, args[1], args[2], args[3])
+		const info = `{"Name":%q,"Swarm":{"LocalNodeState":%q,"NodeID":%q,"ControlAvailable":true}}`
+		fmt.Fprintf(w, info, args[1], args[2], args[3]) //nolint:errcheck // ctl would report a broken answer
 	})}
 	var group sync.WaitGroup
 	group.Go(func() { server.Serve(l) }) //nolint:errcheck // it returns after Close
