@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clocktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/prereq"
 	"holdfast/manager"
 	"holdfast/manager/state/store"
@@ -42,7 +42,7 @@ func (g *group) viewClocks(through grpc.ClientConnInterface) clockView {
 	status, _ := holdfast.NewClusterClient(through).Status(ctx, &holdfast.StatusRequest{}) // it fails during an election
 	v := clockView{leader: -1}
 	for _, m := range status.GetMembers() {
-		if v.problems += clocktext.OfMember(m); m.Reachable {
+		if v.problems += clusterstate.ClockProblemOf(m); m.Reachable {
 			v.reachable++
 		}
 		if m.Leader {

@@ -10,12 +10,12 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/shell"
 	"holdfast/manager/caapi"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
 	"holdfast/manager/follow/member"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/following"
@@ -93,7 +93,7 @@ func (s *services) lead(ctx context.Context) error {
 	for s.leading.Acquire(ctx, 1) == nil {
 		err := s.leadUntilHandBack(ctx)
 		s.leading.Release(1)
-		isAborted := func() bool { return !handedback.Is(s.member.Cluster()) }
+		isAborted := func() bool { return !clusterstate.IsHandedBack(s.member.Cluster()) }
 		if err != nil || s.member.Node.WaitForCluster(ctx, isAborted) != nil || ctx.Err() != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (s *services) leadUntilHandBack(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	leading, stop := context.WithCancel(ctx)
 	group.Go(func() error { return s.member.Lead(leading, s.leaderTasks) })
-	if s.member.Node.WaitForCluster(ctx, func() bool { return handedback.Is(s.member.Cluster()) }) == nil {
+	if s.member.Node.WaitForCluster(ctx, func() bool { return clusterstate.IsHandedBack(s.member.Cluster()) }) == nil {
 		s.member.Logger.Warn("the cluster was handed back to Docker; this manager now serves only the cluster's history")
 	}
 	stop()
@@ -118,7 +118,7 @@ func (s *services) leadUntilHandBack(ctx context.Context) error {
 // describeMigration returns the state of a hand-back, and the manager engines that should take a feed and do not.
 func (s *services) describeMigration() (handBack string, unfed []string) {
 	c := s.member.Cluster()
-	if !handedback.Is(c) && !s.mode.follows {
+	if !clusterstate.IsHandedBack(c) && !s.mode.follows {
 		unfed = s.feeder.Unfed()
 	}
 	return string(handback.StateOf(c)), unfed

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
-	"holdfast/manager/internal/handedback"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"
@@ -186,7 +186,7 @@ func (m *Manager) checkOwnLog(ctx context.Context) error {
 }
 
 func (m *Manager) checkHandedBack() error {
-	if handedback.Is(m.member.Cluster()) {
+	if clusterstate.IsHandedBack(m.member.Cluster()) {
 		return m.cfg.IfHandedBack
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/cli"
-	"holdfast/internal/handbacktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )
@@ -45,8 +45,8 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 			case dryRun:
 				planned, err := o.Plan(cmd.Context())
 				if err == nil {
-					p.printLines(handbacktext.Plan(planned.Plan))
-					err = handbacktext.CheckCanaries(planned.Plan.HeldCanaries, o.Accept)
+					p.printLines(clusterstate.HandBackPlan(planned.Plan))
+					err = clusterstate.CheckCanaries(planned.Plan.HeldCanaries, o.Accept)
 				}
 				return err
 			}
@@ -55,18 +55,18 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 				return err
 			}
 			done, err := manager.HandBack(cmd.Context(), o, logger, func(r *holdfast.HandBackResponse) error {
-				p.printLines(handbacktext.Plan(r))
-				if err := handbacktext.CheckCanaries(r.HeldCanaries, o.Accept); err != nil {
+				p.printLines(clusterstate.HandBackPlan(r))
+				if err := clusterstate.CheckCanaries(r.HeldCanaries, o.Accept); err != nil {
 					return err
 				}
-				if err := p.confirm(handbacktext.Question, yes); err != nil {
+				if err := p.confirm(clusterstate.HandBackQuestion, yes); err != nil {
 					return err
 				}
 				p.printf("Waiting up to two minutes for the workers to connect.\n")
 				return nil
 			})
 			if err == nil {
-				p.printLines(handbacktext.Done(done))
+				p.printLines(clusterstate.HandBackDone(done))
 			}
 			return err
 		},
@@ -79,7 +79,7 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 	f.StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the backup's passphrase (default: prompt for it)")
 	f.BoolVar(&o.Force, "force", false,
 		"continue even if the engines have seen a newer state; with --abort, even if they may have accepted the hand-back")
-	f.StringSliceVar(&o.Accept, "accept", nil, handbacktext.AcceptUsage)
+	f.StringSliceVar(&o.Accept, "accept", nil, clusterstate.AcceptUsage)
 	f.BoolVar(&dryRun, "dry-run", false, "only show what would happen")
 	f.BoolVar(&abort, "abort", false, "undo an unfinished hand-back, so that the manager can start again")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "abort")
@@ -88,7 +88,7 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 }
 
 func (p *program) abortHandBack(ctx context.Context, o manager.HandBackOptions, yes bool) error {
-	if err := p.confirm(handbacktext.AbortQuestion, yes); err != nil {
+	if err := p.confirm(clusterstate.AbortQuestion, yes); err != nil {
 		return err
 	}
 	if err := o.Abort(ctx); err != nil {

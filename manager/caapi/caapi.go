@@ -14,13 +14,13 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/errcode"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -97,7 +97,7 @@ func (s *Server) GetUnlockKey(ctx context.Context, _ *api.GetUnlockKeyRequest) (
 	r.UnlockKey, r.OlderKeys = clusterkeys.UnlockKeys(c)
 	switch {
 	case caller.Role == ca.Manager: // no person sees the key
-	case caller.Role == call.ManagerEngine && !forPerson, handedback.Is(c): // an engine locks itself with this key, or has done so
+	case caller.Role == call.ManagerEngine && !forPerson, clusterstate.IsHandedBack(c): // an engine locks itself with this key, or has done so
 		r.UnlockKey = clusterkeys.KeyInForce(c)
 	case c.UnshownUnlockKey != nil && s.cfg.Showing != nil:
 		s.cfg.Showing(ctx, r.UnlockKey)

@@ -19,12 +19,11 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/errcode"
 	"holdfast/internal/kinds"
-	"holdfast/internal/locktext"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/certificates"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
@@ -126,7 +125,7 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 	}
 	return &holdfast.StatusResponse{
 		HandBack: handBack, UnfedEngines: unfed, AwaitedNodes: heldNodes(s.cfg.Store.Root()),
-		UnlockKeyPending:   string(locktext.Of(store.ClusterOf(s.cfg.Store.Root()))),
+		UnlockKeyPending:   string(clusterstate.PendingKeyOf(store.ClusterOf(s.cfg.Store.Root()))),
 		ReplacingAuthority: replacing, OutdatedNodes: outdated, Networks: networks, WantedTasks: wanted, MaxTasks: limit,
 		ResourceQuotas: store.ResourceQuotas(s.cfg.Store.Root()),
 		ClusterID:      s.cfg.ClusterID, Leader: st.Leader, Term: st.Term,
@@ -137,7 +136,7 @@ func (s *Server) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 
 // heldNodes returns the hostnames of the nodes that have not connected since the takeover.
 func heldNodes(tx store.ReadTx) (names []string) {
-	if c := store.ClusterOf(tx); c.GetTakeOver() == nil || handedback.Is(c) {
+	if c := store.ClusterOf(tx); c.GetTakeOver() == nil || clusterstate.IsHandedBack(c) {
 		return nil
 	}
 	for o := range store.Nodes.After(tx, "") {

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/handbacktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/kinds"
 	"holdfast/manager/state/store"
 )
@@ -44,5 +44,5 @@ func hold(tx *store.Tx, n *api.Node) {
 		addrs = append(addrs, p.Addr)
 	}
 	slices.Sort(addrs)
-	setState(tx, n, api.NodeStatus_UNKNOWN, handbacktext.Awaited([]string{store.Nodes.Name(n)}, addrs))
+	setState(tx, n, api.NodeStatus_UNKNOWN, clusterstate.Awaited([]string{store.Nodes.Name(n)}, addrs))
 }

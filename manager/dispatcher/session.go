@@ -11,10 +11,10 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/state/store"
 )
 
@@ -41,7 +41,7 @@ func (s *Server) Session(r *api.SessionRequest, stream api.Dispatcher_SessionSer
 		return err
 	}
 	switch n := store.Nodes.Get(tx, caller.Name); {
-	case handedback.Is(s.cluster(tx)):
+	case clusterstate.IsHandedBack(s.cluster(tx)):
 		return s.redirect(tx, r.SessionID, stream)
 	case n == nil:
 		return s.farewell(tx, caller.Name, stream)
@@ -149,7 +149,7 @@ func (s *Server) redirect(tx store.ReadTx, lastID string, stream api.Dispatcher_
 	if err == nil {
 		err = stream.Send(&api.SessionMessage{SessionID: lastID, Managers: managers})
 	}
-	return cmp.Or(err, handedback.Refusal())
+	return cmp.Or(err, clusterstate.ErrHandedBack())
 }
 
 // sessionMessage returns what a worker must know of the cluster.
@@ -159,8 +159,8 @@ func (s *Server) sessionMessage(tx store.ReadTx, own *session) (*api.SessionMess
 		return nil, errkind.New(errkind.NotFound, "node not registered").On(store.Nodes.Noun(), own.node)
 	}
 	c := s.cluster(tx)
-	if handedback.Is(c) { // the worker goes to one of the engines
-		return nil, handedback.Refusal()
+	if clusterstate.IsHandedBack(c) { // the worker goes to one of the engines
+		return nil, clusterstate.ErrHandedBack()
 	}
 	m := &api.SessionMessage{
 		SessionID: own.id, Node: outgoingNode(n, c), NetworkBootstrapKeys: c.NetworkBootstrapKeys, RootCA: c.RootCA.CACert,

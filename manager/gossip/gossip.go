@@ -23,9 +23,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/kinds"
 	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/state/store"
 )
 
@@ -156,7 +156,7 @@ func (g *Gossip) step(tx store.ReadTx) {
 		return
 	}
 	problem := ""
-	if handedback.Is(c) || g.isBesideEngine(tx) {
+	if clusterstate.IsHandedBack(c) || g.isBesideEngine(tx) {
 		problem = errors.Join(errors.New("the gossip port is reserved for the Docker Engine"), g.leave()).Error()
 	} else if err := g.takePart(tx, keys); err != nil {
 		problem = err.Error()

@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/internal/locktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
@@ -209,7 +209,7 @@ func upkeepFamilies() []family {
 		gauge("holdfast_user_certificate_used_timestamp_seconds", "When a user's certificate in use was last shown to this manager.",
 			users(func(c UserCertificate) float64 { return float64(c.UsedAt.Unix()) }), "user"),
 		gauge("holdfast_unlock_key_pending", "1 while nobody has retrieved the newest unlock key, and otherwise 0.", func(v *view, emit emit) {
-			if locktext.Of(v.cluster) != locktext.None {
+			if clusterstate.PendingKeyOf(v.cluster) != clusterstate.NoKeyPending {
 				emit(1)
 			} else {
 				emit(0)

@@ -11,7 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
-	"holdfast/internal/handbacktext"
+	"holdfast/internal/clusterstate"
 )
 
 func newHandBack(env *command.Env) *cobra.Command {
@@ -34,7 +34,7 @@ If no managers are running, use "managerd hand-back" instead.`,
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be lost")
 	cmd.Flags().BoolVar(&abort, "abort", false, "cancel a hand-back that no engine has accepted, and keep using Holdfast")
 	cmd.Flags().BoolVar(&force, "force", false, "with --abort, demote the engines that have accepted the state or do not respond")
-	cmd.Flags().StringSliceVar(&accept, "accept", nil, handbacktext.AcceptUsage)
+	cmd.Flags().StringSliceVar(&accept, "accept", nil, clusterstate.AcceptUsage)
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
 		switch {
 		case abort:
@@ -46,19 +46,19 @@ If no managers are running, use "managerd hand-back" instead.`,
 		if err != nil {
 			return err
 		}
-		if err := printLines(env, handbacktext.Plan(r)); err != nil {
+		if err := printLines(env, clusterstate.HandBackPlan(r)); err != nil {
 			return err
 		}
-		if err := handbacktext.CheckCanaries(r.HeldCanaries, accept); err != nil || dryRun {
+		if err := clusterstate.CheckCanaries(r.HeldCanaries, accept); err != nil || dryRun {
 			return err
 		}
-		if err := env.Ask(ctx, handbacktext.Question, yes); err != nil {
+		if err := env.Ask(ctx, clusterstate.HandBackQuestion, yes); err != nil {
 			return err
 		}
 		if r, err = c.Migration().HandBack(ctx, &holdfast.HandBackRequest{Accept: accept}); err != nil {
 			return err
 		}
-		return printLines(env, handbacktext.Done(r))
+		return printLines(env, clusterstate.HandBackDone(r))
 	})
 	return cmd
 }
@@ -75,7 +75,7 @@ func abortHandBack(ctx context.Context, env *command.Env, c *client.Client, aske
 	if err := printLines(env, []string{plan}); err != nil || asked.DryRun {
 		return err
 	}
-	if err := env.Ask(ctx, handbacktext.AbortQuestion, yes); err != nil {
+	if err := env.Ask(ctx, clusterstate.AbortQuestion, yes); err != nil {
 		return err
 	}
 	if r, err = c.HandBacks().Abort(ctx, asked); err != nil {

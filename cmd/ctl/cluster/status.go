@@ -13,10 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/member"
 	"holdfast/internal/cli"
-	"holdfast/internal/clocktext"
-	"holdfast/internal/handbacktext"
-	"holdfast/internal/locktext"
-	"holdfast/internal/quotatext"
+	"holdfast/internal/clusterstate"
 )
 
 // status is the output with -o json. All keys are present, even if their value is zero.
@@ -110,7 +107,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	}
 	noteSwarm(env, r)
 	noteUnfed(ctx, env, c, r.UnfedEngines)
-	if problem := locktext.Pending(r.UnlockKeyPending).Problem(); problem != "" {
+	if problem := clusterstate.PendingKey(r.UnlockKeyPending).Problem(); problem != "" {
 		env.Notef("%s", problem)
 	}
 	noteClocks(env, r.Members)
@@ -129,7 +126,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	}
 	for _, q := range r.ResourceQuotas {
 		if q.UsedBytes >= q.QuotaBytes/100*warning {
-			env.Notef("%s", quotatext.Use(q))
+			env.Notef("%s", clusterstate.QuotaUse(q))
 		}
 	}
 	for _, n := range r.Networks {
@@ -174,16 +171,16 @@ func noteSwarm(env *command.Env, r *holdfast.StatusResponse) {
 		env.Notef("%s", followingText(f))
 	}
 	if r.HandBack != "" {
-		env.Notef("%s", handbacktext.State(r.HandBack))
+		env.Notef("%s", clusterstate.HandBackState(r.HandBack))
 	}
 	if len(r.AwaitedNodes) > 0 {
-		env.Notef("%s", cli.Clean(handbacktext.AwaitedIn(r)))
+		env.Notef("%s", cli.Clean(clusterstate.AwaitedIn(r)))
 	}
 }
 
 func noteClocks(env *command.Env, members []*holdfast.Member) {
 	for _, m := range members {
-		if problem := clocktext.OfMember(m); problem != "" {
+		if problem := clusterstate.ClockProblemOf(m); problem != "" {
 			env.Notef("manager %s: %s", cli.Clean(m.Hostname), problem)
 		}
 	}
@@ -252,7 +249,7 @@ func toJSON(r *holdfast.StatusResponse) status {
 	for _, m := range r.Members {
 		s.Members = append(s.Members, memberStatus{
 			JSON: member.ToJSON(m), MatchIndex: m.MatchIndex, State: m.State, StateHash: m.StateHash, Format: m.Format,
-			ClockProblem: clocktext.OfMember(m),
+			ClockProblem: clusterstate.ClockProblemOf(m),
 			BackupError:  m.Upkeep.GetBackupError(),
 			DiskProblem:  diskProblem(m.Upkeep.GetDisk()),
 		})

@@ -12,7 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/handbacktext"
+	"holdfast/internal/clusterstate"
 )
 
 // noteUnfed names the manager engines that take no feed. An engine leaves without notice, so the managers cannot tell one that has left
@@ -25,7 +25,7 @@ func noteUnfed(ctx context.Context, env *command.Env, c *client.Client, names []
 		}
 	}
 	if len(names) > 0 {
-		env.Notef("%s", cli.Clean(handbacktext.Unfed(names)))
+		env.Notef("%s", cli.Clean(clusterstate.Unfed(names)))
 	}
 }
 

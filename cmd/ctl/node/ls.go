@@ -12,7 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/internal/cli"
-	"holdfast/internal/handbacktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/kinds"
 )
 
@@ -61,7 +61,7 @@ func noteHeld(env *command.Env, nodes []*api.Node, members []*holdfast.Member) {
 		}
 	}
 	if len(status.AwaitedNodes) > 0 {
-		env.Notef("%s", cli.Clean(handbacktext.AwaitedIn(status)))
+		env.Notef("%s", cli.Clean(clusterstate.AwaitedIn(status)))
 	}
 }
 

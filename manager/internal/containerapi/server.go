@@ -17,10 +17,10 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/enginesocket"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/relay"
 	"holdfast/manager/state/store"
 )
@@ -145,8 +145,8 @@ func (s *Server) checkAllowed() error {
 	case s.cfg.Follows:
 		return errkind.New(errkind.Refused, "a follower cannot reach containers, because the engines are connected to Docker's managers").
 			WithHint("use the node's own engine instead: ssh NODE docker exec -it CONTAINER COMMAND")
-	case handedback.Is(c):
-		return handedback.Refusal()
+	case clusterstate.IsHandedBack(c):
+		return clusterstate.ErrHandedBack()
 	case c.GetFormat() < store.FormatExec:
 		return errkind.New(errkind.Refused, "exec, cp, top and stats need cluster format %d, but the cluster uses format %d",
 			store.FormatExec, c.GetFormat()).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")

@@ -8,7 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/clocktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager/internal/clocks"
 	"holdfast/manager/state/store"
 )
@@ -60,7 +60,7 @@ func (m *Member) checkClock() clocks.Verdict {
 	v, changed := m.Clocks.Check(voters, peers)
 	switch {
 	case changed && !v.Trusted:
-		m.Logger.Warn("this manager does not trust its clock: " + clocktext.Problem(m.ClockState()))
+		m.Logger.Warn("this manager does not trust its clock: " + clusterstate.ClockProblem(m.ClockState()))
 	case changed && !was.Trusted:
 		m.Logger.Info("this manager trusts its clock again")
 	}

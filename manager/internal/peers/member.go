@@ -24,7 +24,6 @@ import (
 	"holdfast/manager/call"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clocks"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/rawio"
 	"holdfast/manager/metrics"
 	"holdfast/manager/proxy"
@@ -102,7 +101,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 		m.Store, err = store.New(store.Options{
 			ClusterID: ident.ClusterID, Proposer: n, Clock: m.Clock, NewID: id.NewSequence(m.Clock).New, NewTxnID: id.NewTransaction,
 			Distrusts: m.Clocks.Distrusts, MaxPending: maxPending, Committed: counts.Committed, Full: counts.Counter(metrics.PendingWrites),
-			Admit: handedback.Admit, AdmitRequest: m.admitWrite,
+			Admit: AdmitUnlessHandedBack, AdmitRequest: m.admitWrite,
 		})
 		return m.Store, m.Transport, err
 	}

@@ -10,7 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/quotatext"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager/state"
 )
 
@@ -136,7 +136,7 @@ func unsigned(bytes int) uint64 { return uint64(max(bytes, 0)) } //nolint:gosec 
 func errQuota(q *holdfast.QuotaUse) error {
 	return &errkind.Error{
 		Kind: errkind.Limit, Max: fmt.Sprintf("%d bytes", q.QuotaBytes),
-		Msg: "the write would exceed a quota: " + quotatext.Use(q), Hint: quotatext.Hint(q),
+		Msg: "the write would exceed a quota: " + clusterstate.QuotaUse(q), Hint: clusterstate.QuotaHint(q),
 	}
 }
 

@@ -8,10 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/clocktext"
-	"holdfast/internal/handbacktext"
-	"holdfast/internal/locktext"
-	"holdfast/internal/quotatext"
+	"holdfast/internal/clusterstate"
 )
 
 // nearlyFull is the part of a limit, in percent, from which its use is a problem. "ctl cluster status" has the same.
@@ -100,20 +97,20 @@ func memberState(m *holdfast.Member) state {
 // migration returns the problems with a hand-back and with the manager engines.
 func migration(status *holdfast.StatusResponse) (all []problem) {
 	if status.HandBack != "" {
-		all = append(all, problem{state{warn, status.HandBack}, link{Text: "Hand-back"}, []string{handbacktext.State(status.HandBack)}})
+		all = append(all, problem{state{warn, status.HandBack}, link{Text: "Hand-back"}, []string{clusterstate.HandBackState(status.HandBack)}})
 	}
 	if names := status.UnfedEngines; len(names) > 0 {
-		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{handbacktext.Unfed(names)}})
+		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{clusterstate.Unfed(names)}})
 	}
 	if len(status.AwaitedNodes) > 0 {
-		all = append(all, problem{state{bad, "not connected"}, link{Text: "Takeover"}, []string{handbacktext.AwaitedIn(status)}})
+		all = append(all, problem{state{bad, "not connected"}, link{Text: "Takeover"}, []string{clusterstate.AwaitedIn(status)}})
 	}
 	return all
 }
 
 // pendingKey returns a problem if nobody has retrieved the newest unlock key.
 func pendingKey(status *holdfast.StatusResponse) []problem {
-	text := locktext.Pending(status.UnlockKeyPending).Problem()
+	text := clusterstate.PendingKey(status.UnlockKeyPending).Problem()
 	if text == "" {
 		return nil
 	}
@@ -123,7 +120,7 @@ func pendingKey(status *holdfast.StatusResponse) []problem {
 // wrongClocks returns a problem for each manager that does not trust its clock.
 func wrongClocks(status *holdfast.StatusResponse) (all []problem) {
 	for _, m := range status.Members {
-		if why := clocktext.OfMember(m); why != "" {
+		if why := clusterstate.ClockProblemOf(m); why != "" {
 			all = append(all, problem{state{warn, "wrong clock"}, link{Text: "Manager " + m.Hostname}, []string{why}})
 		}
 	}
@@ -140,7 +137,7 @@ func limits(status *holdfast.StatusResponse) (all []problem) {
 	add("Task limit", status.WantedTasks, status.MaxTasks, "the services ask for %d tasks, and the limit is %d")
 	for _, q := range status.ResourceQuotas {
 		if q.UsedBytes >= q.QuotaBytes/100*nearlyFull {
-			all = append(all, problem{state{warn, "nearly full"}, link{Text: "Resource quota"}, []string{quotatext.Use(q)}})
+			all = append(all, problem{state{warn, "nearly full"}, link{Text: "Resource quota"}, []string{clusterstate.QuotaUse(q)}})
 		}
 	}
 	for _, n := range status.Networks {

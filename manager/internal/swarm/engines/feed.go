@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/manager/internal/handedback"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/watch"
@@ -61,8 +61,8 @@ func (f *feed) run(ctx context.Context) error {
 		return err
 	}
 	defer w.Stop() //nolint:errcheck // it fails only if the store was closed
-	if handedback.Is(store.Clusters.Get(tx, f.ClusterID)) {
-		return handedback.Refusal()
+	if clusterstate.IsHandedBack(store.Clusters.Get(tx, f.ClusterID)) {
+		return clusterstate.ErrHandedBack()
 	}
 	if err := f.catchUp(ctx, tx); err != nil {
 		return err

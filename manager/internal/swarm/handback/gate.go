@@ -8,12 +8,12 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/constraint"
 	"holdfast/internal/display"
 	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
-	"holdfast/internal/locktext"
 	"holdfast/internal/progress"
 	"holdfast/internal/shell"
 	"holdfast/internal/task"
@@ -80,12 +80,12 @@ func enginesWithout(tx store.ReadTx, need plugins.Need) (hostnames []string) {
 func warnings(tx store.ReadTx) []string {
 	const staysHalfDone = "; Docker leaves it paused, but gives the new spec to each task that is added or restarted"
 	all := append(resourceWarnings(tx), volumeWarnings(tx)...)
-	switch locktext.Of(store.ClusterOf(tx)) {
-	case locktext.Unlocked:
+	switch clusterstate.PendingKeyOf(store.ClusterOf(tx)) {
+	case clusterstate.Unlocked:
 		all = append(all, "autolock is turned off, because nobody has retrieved the unlock key")
-	case locktext.FormerKey:
+	case clusterstate.FormerKey:
 		all = append(all, "Docker gets the former unlock key, because nobody has retrieved the new one")
-	case locktext.None:
+	case clusterstate.NoKeyPending:
 	}
 	for o := range store.Services.After(tx, "") {
 		s, _ := o.(*api.Service)

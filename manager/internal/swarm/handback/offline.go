@@ -14,10 +14,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/handbacktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/shell"
 	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
@@ -68,7 +67,7 @@ func (o Offline) load() (p Planned, err error) {
 		if p.state, p.Addr, err = read(p.Dir, o.UnlockKey); err != nil {
 			return p, err
 		}
-		p.begun = handedback.Is(clusterOf(p.state))
+		p.begun = clusterstate.IsHandedBack(clusterOf(p.state))
 		if p.begun {
 			p.UnlockKey = clusterkeys.KeyInForce(clusterOf(p.state))
 			return p, nil
@@ -120,7 +119,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 	}
 	defer func() { err = errors.Join(err, g.Close()) }()
 	p.Plan = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
-	if handedback.Is(cluster) {
+	if clusterstate.IsHandedBack(cluster) {
 		return p, nil
 	}
 	if err := check(ctx, tx, g); err != nil {
@@ -141,7 +140,7 @@ func (p Planned) Begin() error {
 	if p.begun {
 		return nil
 	}
-	if err := handbacktext.CheckCanaries(p.Plan.HeldCanaries, p.offline.Accept); err != nil {
+	if err := clusterstate.CheckCanaries(p.Plan.HeldCanaries, p.offline.Accept); err != nil {
 		return err
 	}
 	if err := os.RemoveAll(p.Dir); err != nil {
@@ -172,7 +171,7 @@ func (o Offline) Abort(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !p.begun && handedback.Is(clusterOf(p.state)) {
+	if !p.begun && clusterstate.IsHandedBack(clusterOf(p.state)) {
 		return errkind.New(errkind.Refused, "this hand-back was started while the managers were running").
 			WithHint("start the managers, and run: ctl cluster hand-back --abort")
 	}

@@ -16,9 +16,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/handbacktext"
+	"holdfast/internal/clusterstate"
 	"holdfast/internal/kinds"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -71,7 +70,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	switch {
 	case StateOf(c) == Found:
 		err = errFound()
-	case !handedback.Is(c):
+	case !clusterstate.IsHandedBack(c):
 		if err = check(ctx, tx, g); err == nil {
 			err = s.checkFeeds(ctx)
 		}
@@ -80,7 +79,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 		return nil, err
 	}
 	reply = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
-	if !handedback.Is(c) {
+	if !clusterstate.IsHandedBack(c) {
 		reply.HeldCanaries = heldCanaries(tx)
 	}
 	if s.HasSession == nil {
@@ -89,7 +88,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	if r.DryRun {
 		return reply, nil
 	}
-	if !handedback.Is(c) {
+	if !clusterstate.IsHandedBack(c) {
 		if reply.Missed, err = s.commit(ctx, g, r.Accept); err != nil {
 			return nil, err
 		}
@@ -175,7 +174,7 @@ func (s *Server) write(ctx context.Context, g engines.Group, accepted []string, 
 		if !slices.Equal(now.Names(), g.Names()) {
 			return errkind.New(errkind.Refused, "the manager engines have just changed").WithHint("try again")
 		}
-		if err := handbacktext.CheckCanaries(heldCanaries(tx), accepted); err != nil {
+		if err := clusterstate.CheckCanaries(heldCanaries(tx), accepted); err != nil {
 			return err
 		}
 		c := store.Clusters.Get(tx, s.ClusterID).Copy()

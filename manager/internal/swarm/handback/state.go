@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/manager/internal/handedback"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -68,7 +68,7 @@ func (s *Server) Run(ctx context.Context, _ leader.Changes) (again time.Duration
 // DockerLeads ends all writes, because the engine of a node is in a swarm that has this cluster's state. Docker would never see them.
 func (s *Server) DockerLeads(ctx context.Context, nodeID string) error {
 	return s.set(ctx, "node "+nodeID+" shows that Docker leads the swarm", func(c *api.Cluster) {
-		if !handedback.Is(c) {
+		if !clusterstate.IsHandedBack(c) {
 			c.HandBack = &api.HandBack{Index: 1}
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/internal/handedback"
+	"holdfast/manager/internal/peers"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
@@ -16,7 +16,7 @@ import (
 func newServer(t *testing.T, h *api.HandBack) *Server {
 	t.Helper()
 	const clusterID = "test"
-	s := &Server{Store: storetest.NewLoop(t, store.Options{ClusterID: clusterID, Admit: handedback.Admit}).Store, ClusterID: clusterID}
+	s := &Server{Store: storetest.NewLoop(t, store.Options{ClusterID: clusterID, Admit: peers.AdmitUnlessHandedBack}).Store, ClusterID: clusterID}
 	if _, err := s.Store.Update(t.Context(), func(tx *store.Tx) error {
 		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, HandBack: h})
 		return err

@@ -9,9 +9,9 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/clusterstate"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/handedback"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/internal/swarm/engines"
@@ -71,7 +71,7 @@ func history(dir *statedir.Dir, unlockKey func() ([]byte, error)) (s *store.Memo
 		return s, err
 	}
 	what := "is not a follower's state directory"
-	if dir.IsHandedBack() || handedback.Is(store.Clusters.Get(s.Root(), dir.ClusterID())) {
+	if dir.IsHandedBack() || clusterstate.IsHandedBack(store.Clusters.Get(s.Root(), dir.ClusterID())) {
 		what = "belongs to a cluster that was handed back to Docker"
 	}
 	return nil, errkind.Field("--state-dir", "%s %s", dir.Path(), what).WithHint("use an empty state directory")

@@ -1,5 +1,4 @@
-// Package quotatext describes the use of a resource quota, in the same words for errors, ctl and the web UI.
-package quotatext
+package clusterstate
 
 import (
 	"fmt"
@@ -9,8 +8,8 @@ import (
 	"holdfast/api/holdfast"
 )
 
-// Use returns a sentence that says how much of a quota is in use.
-func Use(q *holdfast.QuotaUse) string {
+// QuotaUse returns a sentence that says how much of a quota is in use.
+func QuotaUse(q *holdfast.QuotaUse) string {
 	subject := "the cluster's resources"
 	if q.Kind != "" {
 		subject = "the resources of kind " + q.Kind
@@ -19,8 +18,8 @@ func Use(q *holdfast.QuotaUse) string {
 	return fmt.Sprintf("%s use %s, and their quota is %s", subject, used, quota)
 }
 
-// Hint returns what to do when a quota is reached.
-func Hint(q *holdfast.QuotaUse) string {
+// QuotaHint returns what to do when a quota is reached.
+func QuotaHint(q *holdfast.QuotaUse) string {
 	value := "SIZE"
 	if q.Kind != "" {
 		value = q.Kind + "=SIZE"

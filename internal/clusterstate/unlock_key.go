@@ -1,23 +1,22 @@
-// Package locktext describes an unlock key that nobody has retrieved yet, for ctl and the web UI.
-package locktext
+package clusterstate
 
 import "holdfast/api"
 
-// Pending says what protects the managers while nobody has retrieved the newest unlock key.
-type Pending string
+// PendingKey says what protects the managers while nobody has retrieved the newest unlock key.
+type PendingKey string
 
 // The values of holdfast.StatusResponse.UnlockKeyPending.
 const (
-	None      Pending = ""
-	Unlocked  Pending = "unlocked"
-	FormerKey Pending = "former-key"
+	NoKeyPending PendingKey = ""
+	Unlocked     PendingKey = "unlocked"
+	FormerKey    PendingKey = "former-key"
 )
 
-// Of returns the state of a cluster's unlock key. c may be nil.
-func Of(c *api.Cluster) Pending {
+// PendingKeyOf returns the state of a cluster's unlock key. c may be nil.
+func PendingKeyOf(c *api.Cluster) PendingKey {
 	switch unshown := c.GetUnshownUnlockKey(); {
 	case unshown == nil, c.GetHandBack().GetIndex() != 0: // Docker has got the key that was in force
-		return None
+		return NoKeyPending
 	case len(unshown.Former) == 0:
 		return Unlocked
 	}
@@ -25,9 +24,9 @@ func Of(c *api.Cluster) Pending {
 }
 
 // Problem returns a sentence for the operator, or "" if there is nothing to do.
-func (p Pending) Problem() string {
+func (p PendingKey) Problem() string {
 	switch p {
-	case None:
+	case NoKeyPending:
 		return ""
 	case Unlocked:
 		return "autolock is enabled, but the managers stay unlocked until you retrieve the unlock key: ctl cluster unlock-key"

@@ -1,5 +1,4 @@
-// Package handbacktext has what ctl and managerd both print about a hand-back and a takeover.
-package handbacktext
+package clusterstate
 
 import (
 	"fmt"
@@ -10,8 +9,8 @@ import (
 	"holdfast/errkind"
 )
 
-// Question is asked after the plan.
-const Question = "Hand the cluster back to Docker?"
+// HandBackQuestion is asked after the plan.
+const HandBackQuestion = "Hand the cluster back to Docker?"
 
 // AbortQuestion is asked before a hand-back is aborted.
 const AbortQuestion = "Abort the hand-back and keep using Holdfast?"
@@ -19,8 +18,8 @@ const AbortQuestion = "Abort the hand-back and keep using Holdfast?"
 // AcceptUsage describes the flag --accept.
 const AcceptUsage = "continue even though the update of the service with this `NAME` is held at the canary stage; can be repeated"
 
-// State describes a state of a hand-back, as holdfast.StatusResponse names it.
-func State(state string) string {
+// HandBackState describes a state of a hand-back, as holdfast.StatusResponse names it.
+func HandBackState(state string) string {
 	switch state {
 	case "announcing":
 		return "a hand-back to Docker is in progress: the workers are receiving the addresses of the manager engines"
@@ -66,8 +65,8 @@ func CheckCanaries(held, accepted []string) error {
 		WithHint("run ctl service promote or ctl service rollback for each service, or add: --accept %s", strings.Join(open, ","))
 }
 
-// Plan returns the lines about a dry run.
-func Plan(r *holdfast.HandBackResponse) []string {
+// HandBackPlan returns the lines about a dry run.
+func HandBackPlan(r *holdfast.HandBackResponse) []string {
 	lines := []string{
 		fmt.Sprintf("The managers of the swarm will be %s. History, releases and client certificates are not transferred.",
 			strings.Join(r.Managers, ", ")),
@@ -84,8 +83,8 @@ func Plan(r *holdfast.HandBackResponse) []string {
 	return lines
 }
 
-// Done returns the lines about the result.
-func Done(r *holdfast.HandBackResponse) []string {
+// HandBackDone returns the lines about the result.
+func HandBackDone(r *holdfast.HandBackResponse) []string {
 	lines := []string{
 		"Docker now manages the swarm. Stop and disable every managerd. If the Holdfast package is installed, run this on each machine:",
 		"", "    systemctl disable --now holdfast",

@@ -1,5 +1,4 @@
-// Package clocktext describes a wrong clock. A manager's log, ctl and the page use the same words.
-package clocktext
+package clusterstate
 
 import (
 	"fmt"
@@ -10,16 +9,16 @@ import (
 	"holdfast/api/holdfast"
 )
 
-// OfMember is Problem for a member of the cluster. What an unreachable one has reported last is no longer news.
-func OfMember(m *holdfast.Member) string {
+// ClockProblemOf is ClockProblem for a member of the cluster. What an unreachable one has reported last is no longer news.
+func ClockProblemOf(m *holdfast.Member) string {
 	if !m.Reachable {
 		return ""
 	}
-	return Problem(m.Upkeep.GetClock())
+	return ClockProblem(m.Upkeep.GetClock())
 }
 
-// Problem says why a manager does not trust its clock, or returns "" if it does. c may be nil.
-func Problem(c *holdfast.ClockState) string {
+// ClockProblem says why a manager does not trust its clock, or returns "" if it does. c may be nil.
+func ClockProblem(c *holdfast.ClockState) string {
 	if !c.GetDistrusted() {
 		return ""
 	}
