@@ -1,8 +1,8 @@
 package ca
 
 import (
+	"holdfast/internal/display"
 	"holdfast/internal/scope"
-	"holdfast/internal/shell"
 )
 
 // RenewalHint says how to create another certificate for a user, with the same rights. Without its flags, the command would make an admin
@@ -15,5 +15,5 @@ func RenewalHint(user Identity, encodedScope string) string {
 	case Scoped:
 		flags = scope.Flags(scope.Decode(encodedScope)) + " "
 	}
-	return "create a new certificate on a manager: ctl cluster client-cert " + flags + shell.Quote(user.Name)
+	return "create a new certificate on a manager: ctl cluster client-cert " + flags + display.ShellWord(user.Name)
 }

@@ -20,7 +20,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/internal/wire"
 )
 
@@ -117,7 +117,7 @@ func startFake(t *testing.T, names []string, f *fake) *fake {
 		}
 		f.managers[name] = m
 		done := make(chan error, 1)
-		go func() { done <- grpcserver.Serve(m.server, m.listener) }()
+		go func() { done <- connection.Serve(m.server, m.listener) }()
 		t.Cleanup(func() {
 			m.server.Stop()
 			if err := <-done; err != nil {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"holdfast/errkind"
-	"holdfast/internal/devdir"
+	"holdfast/internal/settings"
 	"holdfast/manager/socket"
 )
 
@@ -76,7 +76,7 @@ func Launch(ctx context.Context, cfg Config) (*Running, error) {
 func openEmbedded(ctx context.Context, cfg Config) (*Manager, error) {
 	usesDefaultSocket := cfg.Control == ""
 	cfg.embedded = true
-	cfg.Control = cmp.Or(cfg.Control, devdir.Socket(cfg.StateDir))
+	cfg.Control = cmp.Or(cfg.Control, settings.DevSocket(cfg.StateDir))
 	cfg.Remote = cmp.Or(cfg.Remote, "127.0.0.1:0")
 	if err := cfg.check(); err != nil {
 		return nil, err

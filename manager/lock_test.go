@@ -21,8 +21,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/devdir"
 	"holdfast/internal/prereq"
+	"holdfast/internal/settings"
 	"holdfast/manager"
 )
 
@@ -171,7 +171,7 @@ func TestPersonUnlocks(t *testing.T) {
 		defer close(done)
 		g.start(0, 1, 2)
 	}()
-	socket := dial(t, "unix://"+devdir.Socket(g.configs[0].StateDir), insecure.NewCredentials())
+	socket := dial(t, "unix://"+settings.DevSocket(g.configs[0].StateDir), insecure.NewCredentials())
 	eventually(t, func() bool {
 		_, err := api.NewControlClient(socket).ListClusters(t.Context(), &api.ListClustersRequest{})
 		return strings.Contains(errkind.FromStatus(err).Error(), "locked")
@@ -287,7 +287,7 @@ func TestUnshownKeyLocksNobodyOut(t *testing.T) {
 			g.start(0)
 		}()
 		eventually(t, func() bool {
-			socket := dial(t, "unix://"+devdir.Socket(cfg.StateDir), insecure.NewCredentials())
+			socket := dial(t, "unix://"+settings.DevSocket(cfg.StateDir), insecure.NewCredentials())
 			_, err := holdfast.NewClusterClient(socket).Unlock(t.Context(), &holdfast.UnlockRequest{Key: key})
 			return err == nil
 		})

@@ -19,7 +19,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/access"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi"
 	"holdfast/manager/internal/dockerserver"
@@ -93,7 +93,7 @@ func withDiskHint(err error, stateDir string) error {
 	}
 	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
 		WithHint("check that the disk is mounted and works, and that this user can read and write %s. "+
-			`If the file is lost, see "A disk is damaged" in operate/runbooks.md`, shell.Quote(failed.Path))
+			`If the file is lost, see "A disk is damaged" in operate/runbooks.md`, display.ShellWord(failed.Path))
 }
 
 // withFullDiskHint names the next step if err says that the disk is full.
@@ -103,7 +103,7 @@ func withFullDiskHint(err error, stateDir string) error {
 	}
 	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
 		WithHint("the disk of %s is full: free some space outside of that directory, or enlarge the disk, and start the manager again",
-			shell.Quote(stateDir))
+			display.ShellWord(stateDir))
 }
 
 // warnOfRefusals returns a function that logs refused certificates. Strangers can cause those, so it logs only a few.
@@ -210,7 +210,7 @@ func (m *Manager) openLog(ctx context.Context, self *peers.Self) error {
 		return errkind.Field("--state-dir", "%s contains no manager state", path).
 			WithHint("if this manager has run before, check that its disk is mounted. "+
 				"Create a new cluster with: managerd init --state-dir %s, or join one with managerd join, "+
-				"or with --join-addr and --join-token", shell.Quote(path))
+				"or with --join-addr and --join-token", display.ShellWord(path))
 	case !hasLog && m.cfg.Token == "":
 		return errkind.Field("--join-token", "is required to join a cluster").WithHint("get it on a manager with: ctl cluster token manager -q")
 	case other:

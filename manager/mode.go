@@ -11,7 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/clusterstate"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 	"holdfast/manager/caapi"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
@@ -81,7 +81,7 @@ func (m *mode) run(ctx context.Context) error {
 		return errkind.Field("--state-dir", "%s is not a follower's state directory", m.stateDir).WithHint("use another state directory")
 	case !m.fits():
 		return errkind.Field("--state-dir", "%s is the state directory of a follower of a Docker swarm", m.stateDir).
-			WithHint("start the follower with: managerd follow --state-dir %s", shell.Quote(m.stateDir))
+			WithHint("start the follower with: managerd follow --state-dir %s", display.ShellWord(m.stateDir))
 	case m.follows:
 		return m.follower(ctx)
 	}

@@ -10,7 +10,6 @@ import (
 	gogo "github.com/gogo/protobuf/proto"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state/store"
@@ -132,7 +131,7 @@ func (d storeDump) json(message any) json.RawMessage {
 	if message == nil {
 		return nil
 	}
-	data, err := apijson.New(d.files).Marshal(message.(gogo.Message))
+	data, err := descriptors.NewJSON(d.files).Marshal(message.(gogo.Message))
 	noError(d.t, err)
 	return data
 }

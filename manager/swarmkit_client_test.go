@@ -13,8 +13,8 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
+	"holdfast/internal/compat"
 	"holdfast/internal/descriptors"
-	"holdfast/internal/ownfields"
 	"holdfast/internal/wire"
 	"holdfast/manager"
 )
@@ -47,7 +47,7 @@ func checkSwarmKitClient[T any, P specOf[T]](
 	check(err)
 	knowing := metadata.AppendToOutgoingContext(t.Context(), wire.Format, strconv.Itoa(wire.KnownFormat))
 	isSet := map[int]bool{}
-	paths := ownfields.Own(kind.Descriptor())
+	paths := compat.OwnFields(kind.Descriptor())
 	for spec, update := range specs {
 		want, err := update(knowing, spec)
 		check(err)
@@ -59,7 +59,7 @@ func checkSwarmKitClient[T any, P specOf[T]](
 		for i, path := range paths {
 			isSet[i] = isSet[i] || path.IsSet(m)
 		}
-		ownfields.Forget(m)
+		compat.ForgetOwnFields(m)
 		data, err = proto.Marshal(m)
 		check(err)
 		check(sent.Unmarshal(data))

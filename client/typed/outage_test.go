@@ -21,7 +21,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/codec"
 	"holdfast/internal/connection"
-	"holdfast/internal/grpcserver"
 	"holdfast/manager"
 )
 
@@ -43,7 +42,7 @@ func (f *fixture) detour() *detour {
 	d.manager, err = connection.New("unix://"+f.socket, insecure.NewCredentials(), time.Second)
 	check(f.t, err)
 	server := grpc.NewServer(grpc.ForceServerCodecV2(codec.New()), grpc.UnknownServiceHandler(d.handle))
-	go grpcserver.Serve(server, l) //nolint:errcheck // the calls would fail
+	go connection.Serve(server, l) //nolint:errcheck // the calls would fail
 	d.Client, err = client.New(client.Options{Endpoints: []string{"unix://" + socket}})
 	check(f.t, err)
 	f.t.Cleanup(func() {

@@ -5,11 +5,11 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/reference"
+	"holdfast/internal/manualtest"
 )
 
 func TestReference(t *testing.T) {
 	ctl := root.New(&command.Env{Clock: clock})
 	ctl.Long += "\n" + root.ExitCodes
-	reference.Check(t, ctl, "../../docs/reference/ctl.md")
+	manualtest.CheckCommands(t, ctl, "../../docs/reference/ctl.md")
 }

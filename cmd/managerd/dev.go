@@ -13,8 +13,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/devdir"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
+	"holdfast/internal/settings"
 	"holdfast/manager"
 	"holdfast/manager/receive"
 )
@@ -32,7 +32,7 @@ flags, and ctl finds it automatically. It listens on loopback only, and keeps it
 			p.started = true
 			own := stateDir == ""
 			if own {
-				stateDir = devdir.Folder(os.Getenv)
+				stateDir = settings.DevDir(os.Getenv)
 				if stateDir == "" {
 					return errkind.Field("--state-dir", "is required, because neither HOME nor XDG_STATE_HOME is set")
 				}
@@ -40,7 +40,7 @@ flags, and ctl finds it automatically. It listens on loopback only, and keeps it
 			return p.dev(cmd, stateDir, own)
 		},
 	}
-	cmd.Flags().StringVar(&stateDir, "state-dir", "", "state directory (default: "+devdir.Folder(func(name string) string {
+	cmd.Flags().StringVar(&stateDir, "state-dir", "", "state directory (default: "+settings.DevDir(func(name string) string {
 		return map[string]string{"HOME": "~"}[name]
 	})+")")
 	return cmd
@@ -61,7 +61,7 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 	}
 	o := options{
 		anonymous: receive.DefaultStrangerLimits(),
-		stateDir:  stateDir, control: "unix://" + devdir.Socket(stateDir), remote: remote,
+		stateDir:  stateDir, control: "unix://" + settings.DevSocket(stateDir), remote: remote,
 		hostname: "dev", logLevel: "warn", logFormat: "text",
 	}
 	docker := "unix://" + filepath.Join(stateDir, "docker.sock")
@@ -80,7 +80,7 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 		}
 		export := ""
 		if !own {
-			export = fmt.Sprintf("    export CTL_SOCKET=%s\n", shell.Quote("unix://"+r.Control))
+			export = fmt.Sprintf("    export CTL_SOCKET=%s\n", display.ShellWord("unix://"+r.Control))
 		}
 		p.printf(`%s
 
@@ -94,7 +94,7 @@ Holdfast is running with one manager on this machine. In another terminal, try:
     docker -H %s service ls
 
 Press Ctrl-C to stop it. Its state is kept in %s; remove that directory to start over.
-`, r, export, shell.Quote(docker), stateDir)
+`, r, export, display.ShellWord(docker), stateDir)
 	}
 	ctx := cmd.Context()
 	if !signal.Ignored(syscall.SIGHUP) { // unlike a service, a trial cluster ends with its terminal

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 	"holdfast/manager"
 	"holdfast/manager/follow/member"
 )
@@ -187,6 +187,6 @@ func (p *program) leaveSwarm(ctx context.Context, stateDir string) error {
 		}
 	}
 	p.printf("Left the swarm. The recorded history is kept in %s. To read it, run: managerd follow --state-dir %[1]s\n",
-		shell.Quote(stateDir))
+		display.ShellWord(stateDir))
 	return nil
 }

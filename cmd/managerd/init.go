@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
-	"holdfast/internal/jointext"
-	"holdfast/internal/shell"
+	"holdfast/internal/cli"
+	"holdfast/internal/display"
 	"holdfast/manager"
 )
 
@@ -69,12 +69,12 @@ directory may mean that a disk is not mounted.`,
 // printNext says how to start the manager of a cluster that has only this one, and how others join it at addr.
 func (p *program) printNext(stateDir, addr, token string) {
 	p.printf("To start its first manager:\n\n%s\nOnce it is running, other managers can join. %s",
-		startCommands(stateDir), jointext.Manager(addr, token))
+		startCommands(stateDir), cli.HowToAddManager(addr, token))
 }
 
 // startCommands returns the lines that start the manager of a folder, by hand and as the package's service.
 func startCommands(stateDir string) string {
-	byHand := fmt.Sprintf("    managerd --state-dir %s\n", shell.Quote(stateDir))
+	byHand := fmt.Sprintf("    managerd --state-dir %s\n", display.ShellWord(stateDir))
 	if stateDir != defaultStateDir {
 		return byHand
 	}

@@ -11,7 +11,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/apijson"
 	"holdfast/internal/cli"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/display"
@@ -82,7 +81,7 @@ func (p *program) printObjects(s *api.StoreSnapshot) error {
 	for _, c := range public.Clusters {
 		c.RootCA.JoinTokens = api.JoinTokens{} // Redact has made a copy
 	}
-	converter := apijson.New(files)
+	converter := descriptors.NewJSON(files)
 	printer := cli.Printer{Out: p.stdout, Encode: func(any) ([]byte, error) { return converter.Marshal(public) }}
 	return printer.JSON(public)
 }

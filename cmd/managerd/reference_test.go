@@ -3,9 +3,9 @@ package main
 import (
 	"testing"
 
-	"holdfast/internal/reference"
+	"holdfast/internal/manualtest"
 )
 
 func TestReference(t *testing.T) {
-	reference.Check(t, (&program{}).rootCommand(), "../../docs/reference/managerd.md")
+	manualtest.CheckCommands(t, (&program{}).rootCommand(), "../../docs/reference/managerd.md")
 }

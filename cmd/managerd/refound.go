@@ -16,10 +16,9 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/devdir"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/settings"
-	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )
@@ -201,7 +200,7 @@ func (p *program) agree(k manager.Kept, question string, yes bool) error {
 }
 
 func (p *program) printTrial(stateDir string) error {
-	socket, err := filepath.Abs(devdir.Socket(stateDir))
+	socket, err := filepath.Abs(settings.DevSocket(stateDir))
 	if err != nil {
 		return err
 	}
@@ -210,7 +209,7 @@ Restored a trial copy in %[1]s. The copy has its own CA, so connect ctl to its c
 
     managerd --state-dir %[1]s --listen-gossip none --listen-control-api %[2]s
     ctl --socket %[2]s service ls
-`, shell.Quote(stateDir), shell.Quote("unix://"+socket))
+`, display.ShellWord(stateDir), display.ShellWord("unix://"+socket))
 	return nil
 }
 

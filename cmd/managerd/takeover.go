@@ -16,9 +16,9 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/display"
 	"holdfast/internal/hostaddr"
 	"holdfast/internal/settings"
-	"holdfast/internal/shell"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 	"holdfast/manager/follow/member"
@@ -116,7 +116,7 @@ func (p *program) takeOverCommand() *cobra.Command {
 			}
 			storeOnce(cfg, cmd.Flags())
 			cfg.Ready = func(r manager.Ready) {
-				p.printf(tookOver+"%s\n", r.Remote, shell.Quote(o.stateDir), notStored(cmd.Flags()), r)
+				p.printf(tookOver+"%s\n", r.Remote, display.ShellWord(o.stateDir), notStored(cmd.Flags()), r)
 			}
 			return serve(cmd.Context(), cfg)
 		},
@@ -140,7 +140,7 @@ func (p *program) serveAgain(ctx context.Context, cfg manager.Config) error {
 	cfg.Ready = func(r manager.Ready) { p.printf("%s\n", r) }
 	cfg.IfHandedBack = errkind.Field("--state-dir", "%s belongs to a cluster that was handed back to Docker", cfg.StateDir).
 		WithHint("to take over the swarm again, use an empty state directory. To read the history, or to finish or abort the hand-back, "+
-			"run: managerd --state-dir %s --listen-remote-api %s", shell.Quote(cfg.StateDir), cfg.Remote)
+			"run: managerd --state-dir %s --listen-remote-api %s", display.ShellWord(cfg.StateDir), cfg.Remote)
 	return serve(ctx, cfg)
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/testinput"
 )
@@ -121,7 +120,7 @@ func render(t *testing.T, result *Result) []byte {
 	}
 	shown := *result.Request
 	shown.Compose = ""
-	request, err := apijson.New(files).Marshal(&shown)
+	request, err := descriptors.NewJSON(files).Marshal(&shown)
 	if err != nil {
 		t.Fatal(err)
 	}

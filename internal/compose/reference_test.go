@@ -7,7 +7,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"holdfast/internal/reference"
+	"holdfast/internal/manualtest"
 	"holdfast/internal/servicelabel"
 )
 
@@ -45,5 +45,5 @@ func TestReference(t *testing.T) {
 	if err := page.Execute(&b, map[string]any{"Sections": keySections(supportedKeys(), ""), "Labels": labels}); err != nil {
 		t.Fatal(err)
 	}
-	reference.CheckText(t, b.String(), "../../docs/reference/compose-keys.md")
+	manualtest.CheckText(t, b.String(), "../../docs/reference/compose-keys.md")
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/schedule"
 	"holdfast/internal/servicelabel"
+	"holdfast/internal/servicespec"
 )
 
 // The labels of swarm-cronjob, a program that starts services of Docker's swarm on a schedule.
@@ -57,7 +57,7 @@ func (c *converter) cronjob(f *firstError, at func(string) string, labels types.
 	if enabled := f.boolean(at(cronjobEnable), labels[cronjobEnable]); !enabled {
 		return nil, 0
 	}
-	if r := spec.GetReplicated(); !jobs.IsJob(spec) && (r == nil || r.Replicas > 0) {
+	if r := spec.GetReplicated(); !servicespec.IsJob(spec) && (r == nil || r.Replicas > 0) {
 		f.fail("%s: only jobs and services with 0 replicas can have a schedule", at(cronjobSchedule))
 	}
 	cron, replicas := labels[cronjobSchedule], uint64(1)

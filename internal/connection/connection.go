@@ -1,4 +1,4 @@
-// Package connection creates all gRPC client connections: to managers, to manager engines and to the managers of a followed swarm.
+// Package connection creates all client connections: to managers, to Docker Engines and to the managers of a followed swarm.
 //
 //	conn, err := connection.New("192.0.2.10:2377", creds, time.Second)
 package connection

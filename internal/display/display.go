@@ -1,4 +1,4 @@
-// Package display turns values into the short texts that tables, messages and index keys show: a state, a port, a time or an age.
+// Package display turns values into the short texts that tables, messages and index keys show, such as a port, an age or a shell word.
 package display
 
 import (

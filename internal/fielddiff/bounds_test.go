@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/apijson"
+	"holdfast/internal/descriptors"
 	"holdfast/internal/fielddiff"
 )
 
 // If too many fields differ, whole messages are returned, starting with the most deeply nested ones.
 func TestTooMany(t *testing.T) {
 	all := files(t)
-	d, converter := fielddiff.New(all), apijson.New(all)
+	d, converter := fielddiff.New(all), descriptors.NewJSON(all)
 	labels := func(n int, value string) map[string]string {
 		m := map[string]string{}
 		for i := range n {

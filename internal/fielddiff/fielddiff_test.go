@@ -12,7 +12,6 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/fielddiff"
 )
@@ -230,10 +229,10 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-// Values, and whole messages too, look the same as in the output of apijson.
+// Values, and whole messages too, look the same as in the output of descriptors.JSON.
 func TestValuesAreProtobufJSON(t *testing.T) {
 	all := files(t)
-	d, converter := fielddiff.New(all), apijson.New(all)
+	d, converter := fielddiff.New(all), descriptors.NewJSON(all)
 	spec := api.TaskSpec{
 		Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{
 			Image: "a\u2028<&>\x01\t", Command: []string{"x", "y\\"}, Labels: map[string]string{"b": "2", "a": "1"},
@@ -271,7 +270,7 @@ func TestValuesAreProtobufJSON(t *testing.T) {
 			want = map[string]any{"false": false, "0": 0.0}[f.New]
 		}
 		if want != nil && !reflect.DeepEqual(got, want) || want == nil && f.New != `"0"` && !strings.HasPrefix(f.New, `"`) {
-			t.Errorf("%s is %s, apijson has %v", f.Path, f.New, want)
+			t.Errorf("%s is %s, descriptors.JSON has %v", f.Path, f.New, want)
 		}
 	}
 }

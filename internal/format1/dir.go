@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"holdfast/errkind"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 )
 
 const (
@@ -58,7 +58,7 @@ func Read(dir string) (*State, error) {
 	}
 	if !Holds(dir) {
 		return nil, errkind.New(errkind.Invalid, "%s holds no readable state in log format 1", dir).
-			WithHint("a directory in the current format needs no migration; check it with: managerd verify --state-dir %s", shell.Quote(dir))
+			WithHint("a directory in the current format needs no migration; check it with: managerd verify --state-dir %s", display.ShellWord(dir))
 	}
 	lock, err := os.Open(filepath.Join(dir, "lock"))
 	if err == nil {

@@ -16,7 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/apijson"
+	"holdfast/internal/descriptors"
 	"holdfast/internal/id"
 )
 
@@ -98,7 +98,7 @@ func (r *Release) Uses() []string {
 
 // Request returns what was deployed. Its StagedSecrets and StagedConfigs have the names of objects, where today's have IDs.
 // Errors never quote the body, since environment variables may hold passwords.
-func (r *Release) Request(converter apijson.Converter) (*holdfast.DeployRequest, error) {
+func (r *Release) Request(converter descriptors.JSON) (*holdfast.DeployRequest, error) {
 	if len(r.Body) == 0 || r.Body[0] != bodyGzip || !r.intact() {
 		return nil, damaged("its body is incomplete or does not match its digest")
 	}

@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/display"
 	"holdfast/internal/servicelabel"
-	"holdfast/internal/shell"
 	"holdfast/internal/task"
 )
 
@@ -37,7 +37,7 @@ func Matters(spec *api.ServiceSpec) bool {
 // Unheard says why a slot waits for a node after a restore, and how to end the wait.
 func Unheard(node string) string {
 	return fmt.Sprintf("the slot's data is on node %s, which has not connected since the cluster was restored or recovered; "+
-		"redirect its engine to a manager, or start without the data: ctl node drain --detach %s", node, shell.Quote(node))
+		"redirect its engine to a manager, or start without the data: ctl node drain --detach %s", node, display.ShellWord(node))
 }
 
 // Heritable returns the local volumes that a service with another name can use as well. A template can make a volume the service's own.
@@ -163,7 +163,7 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, limi
 	if len(left) > limit {
 		lines = append(lines, fmt.Sprintf("data was left in %d more places", len(left)-limit))
 	}
-	name := shell.Quote(s.Spec.Annotations.Name)
+	name := display.ShellWord(s.Spec.Annotations.Name)
 	if MayHaveAll(left) {
 		return append(lines, "check the data, and then end this report: ctl service home --accept "+name)
 	}

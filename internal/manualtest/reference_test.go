@@ -14,8 +14,6 @@ import (
 	"strings"
 	"testing"
 	"text/template"
-
-	"holdfast/internal/reference"
 )
 
 func TestReference(t *testing.T) {
@@ -30,7 +28,7 @@ func TestReference(t *testing.T) {
 		if err := page.Execute(&text, nil); err != nil {
 			t.Fatal(err)
 		}
-		reference.CheckText(t, text.String(), filepath.Join(root, "docs", "reference", name+".md"))
+		CheckText(t, text.String(), filepath.Join(root, "docs", "reference", name+".md"))
 	}
 }
 

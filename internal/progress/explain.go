@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/localdata"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -18,9 +18,9 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	replicas := ReplicasOf(s, slices.Values(tasks), nodes)
 	left := localdata.Explain(s, tasks, nodes, maxReasons)
 	switch {
-	case jobs.Waits(s) && replicas.Running > 0:
+	case servicespec.JobWaits(s) && replicas.Running > 0:
 		return slices.Concat(Runs(s), []string{summary(s, tasks, replicas)}, left)
-	case jobs.Waits(s):
+	case servicespec.JobWaits(s):
 		return append(Runs(s), left...)
 	}
 	lines := append([]string{summary(s, tasks, replicas)}, Runs(s)...)
@@ -63,7 +63,7 @@ func leftVolumes(tasks []*api.Task, nodes map[string]*api.Node) (all []string) {
 
 // summary puts the numbers of tasks into words.
 func summary(s *api.Service, tasks []*api.Task, r Replicas) string {
-	if jobs.IsJob(&s.Spec) {
+	if servicespec.IsJob(&s.Spec) {
 		total := s.Spec.GetReplicatedJob().GetTotalCompletions()
 		if s.Spec.GetGlobalJob() != nil {
 			total = r.Completed + count(tasks, func(t *api.Task) bool { return task.Current(t) && !task.Complete(t) && !ofEarlierRun(s, t) })
@@ -95,7 +95,7 @@ func Unmoved(tasks []*api.Task) (all []string) {
 // LacksSlots reports whether a replicated service or a running job has fewer slots than it asks for. Only the managers know whether the
 // cluster's task limit is the reason. The tasks must be sorted as by task.Sort.
 func LacksSlots(s *api.Service, tasks []*api.Task) bool {
-	return occupiedSlots(tasks) < WantedSlots(s) && !jobs.Waits(s)
+	return occupiedSlots(tasks) < WantedSlots(s) && !servicespec.JobWaits(s)
 }
 
 // LargeChange is the number of slots above which a change of a service takes turns with other large changes.

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -21,7 +21,7 @@ func RollbackWaits(w *api.RollbackWait) string {
 
 // Runs says how the last run of a job has ended, and when the next one is due.
 func Runs(s *api.Service) (lines []string) {
-	if last := jobs.LastRun(s); last != nil {
+	if last := servicespec.LastJobRun(s); last != nil {
 		at := display.Time(last.EndedAt)
 		switch last.Outcome {
 		case api.JobRun_COMPLETE:
@@ -35,7 +35,7 @@ func Runs(s *api.Service) (lines []string) {
 		lines = append(lines, "the schedule is suspended")
 	case s.NextRun != nil:
 		lines = append(lines, "the next run is due at "+display.Time(s.NextRun))
-	case len(lines) == 0 && jobs.Waits(s):
+	case len(lines) == 0 && servicespec.JobWaits(s):
 		lines = append(lines, "the job has never run; to run it now: ctl service update --force "+s.Spec.Annotations.Name)
 	}
 	return lines
@@ -43,5 +43,5 @@ func Runs(s *api.Service) (lines []string) {
 
 // clearing returns the number of tasks of earlier runs that must end before the tasks of the present one start.
 func clearing(s *api.Service, tasks []*api.Task) uint64 {
-	return count(tasks, func(t *api.Task) bool { return jobs.Runs(s) && ofEarlierRun(s, t) && task.OnNode(t) })
+	return count(tasks, func(t *api.Task) bool { return servicespec.JobRuns(s) && ofEarlierRun(s, t) && task.OnNode(t) })
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
@@ -34,7 +33,7 @@ func (c Count) String() string { return fmt.Sprintf("%d out of %d tasks", c.Good
 
 // Of counts the tasks of a service. nodes has the nodes by ID.
 func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count) {
-	if s.Spec.Schedule != nil && !jobs.Runs(s) { // the job is as it should be, and runs when it is due
+	if s.Spec.Schedule != nil && !servicespec.JobRuns(s) { // the job is as it should be, and runs when it is due
 		return Count{}
 	}
 	hasGood := map[task.Slot]bool{} // a slot may have two tasks while one takes over from the other
@@ -58,7 +57,7 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 	default:
 		c.Wanted = len(hasGood)
 	}
-	if jobs.LastRun(s).GetOutcome() == api.JobRun_COMPLETE { // it may have other tasks than that, after scaling or a rollback
+	if servicespec.LastJobRun(s).GetOutcome() == api.JobRun_COMPLETE { // it may have other tasks than that, after scaling or a rollback
 		c.Good, c.Others = c.Wanted, 0
 	}
 	return c
@@ -85,20 +84,20 @@ func OfScaling(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) Co
 func Counts(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 	everywhere := s.Spec.GetGlobal() != nil || s.Spec.GetGlobalJob() != nil
 	return task.Current(t) && (!everywhere || usable(nodes[t.NodeID])) &&
-		(!jobs.IsJob(&s.Spec) || task.OfRun(s, t))
+		(!servicespec.IsJob(&s.Spec) || task.OfRun(s, t))
 }
 
 // IsGood reports whether a task has the present spec of its service, and runs. Tasks of a job must be complete instead, and others may be if
 // they are not to be started again then.
 func IsGood(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
-	return task.Up(t, nodes[t.NodeID]) && !jobs.IsJob(&s.Spec) && task.UpToDate(s, t) || isDone(s, t)
+	return task.Up(t, nodes[t.NodeID]) && !servicespec.IsJob(&s.Spec) && task.UpToDate(s, t) || isDone(s, t)
 }
 
 // isDone reports whether a task has done its work, and is not started again.
 func isDone(s *api.Service, t *api.Task) bool {
 	r := s.Spec.Task.Restart
 	mayEnd := r != nil && r.Condition != api.RestartPolicy_ANY && !task.StoppedServing(t)
-	return task.Complete(t) && (jobs.IsJob(&s.Spec) || mayEnd && task.UpToDate(s, t))
+	return task.Complete(t) && (servicespec.IsJob(&s.Spec) || mayEnd && task.UpToDate(s, t))
 }
 
 // IsStuck reports whether a task will never be as its service wants it, unless the controllers replace it at once. A task with an
@@ -110,7 +109,7 @@ func IsStuck(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 // HasPresentSpec reports whether a task says anything about the present spec of its service, or about the last run of its job.
 func HasPresentSpec(s *api.Service, t *api.Task) bool {
 	switch {
-	case jobs.IsJob(&s.Spec):
+	case servicespec.IsJob(&s.Spec):
 		return task.OfRun(s, t)
 	case task.Assigned(t):
 		return task.UpToDate(s, t)
@@ -212,7 +211,7 @@ func Failures(s *api.Service, tasks []*api.Task, counts func(*api.Task) bool) (m
 // Stay returns how long the tasks of a service must stay up, once all are as wanted. Nothing has to if no tasks are wanted, or if a job is
 // complete.
 func Stay(s *api.Service, c Count) time.Duration {
-	if c.Wanted == 0 && s.Spec.GetReplicated() != nil || c.Wanted > 0 && jobs.IsJob(&s.Spec) {
+	if c.Wanted == 0 && s.Spec.GetReplicated() != nil || c.Wanted > 0 && servicespec.IsJob(&s.Spec) {
 		return 0
 	}
 	return Monitor(s)

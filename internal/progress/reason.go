@@ -8,9 +8,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -109,7 +109,7 @@ func needsReason(s *api.Service, t, newest *api.Task, nodes map[string]*api.Node
 	case task.Ended(t) && ofEarlierRun(s, t):
 		return false
 	case task.Up(t, node):
-		return !jobs.IsJob(&s.Spec) && !task.UpToDate(s, t)
+		return !servicespec.IsJob(&s.Spec) && !task.UpToDate(s, t)
 	}
 	return !isDone(s, t)
 }

@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -15,7 +15,7 @@ type Replicas struct{ Running, Desired, Completed uint64 }
 
 // ReplicasOf counts the tasks of a service. nodes has at least the nodes that are down, by ID.
 func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api.Node) (r Replicas) {
-	job, wanted := jobs.IsJob(&s.Spec), map[string]bool{}
+	job, wanted := servicespec.IsJob(&s.Spec), map[string]bool{}
 	for t := range tasks {
 		if ofEarlierRun(s, t) {
 			continue
@@ -39,12 +39,12 @@ func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api
 		total := mode.ReplicatedJob.GetTotalCompletions()
 		// A job that was scaled down has more complete tasks than it asks for, and one that was rolled back may have none.
 		r.Completed = min(r.Completed, total)
-		if jobs.LastRun(s).GetOutcome() == api.JobRun_COMPLETE {
+		if servicespec.LastJobRun(s).GetOutcome() == api.JobRun_COMPLETE {
 			r.Completed = total
 		}
 		r.Desired = min(mode.ReplicatedJob.GetMaxConcurrent(), total-r.Completed)
 	}
-	if jobs.Waits(s) {
+	if servicespec.JobWaits(s) {
 		r.Desired = 0
 	}
 	return r

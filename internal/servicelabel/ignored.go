@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/spelling"
+	"holdfast/internal/display"
 )
 
 const prefix = "holdfast."
@@ -72,7 +72,7 @@ func misspelt(label string) string {
 	if len(label) <= len(prefix) || ofOtherObjects || slices.Contains(known(), label) {
 		return ""
 	}
-	guess := spelling.DidYouMean(label[:min(len(label), longest)], known())
+	guess := display.DidYouMean(label[:min(len(label), longest)], known())
 	if guess == "" && !strings.HasPrefix(strings.ToLower(label), prefix) {
 		return ""
 	}

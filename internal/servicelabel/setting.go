@@ -19,7 +19,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/schedule"
 	"holdfast/internal/servicespec"
 )
@@ -72,11 +71,11 @@ func settings() []setting {
 // unfit returns why the setting means nothing for a service, or "".
 func (o setting) unfit(s *api.ServiceSpec) string {
 	switch {
-	case strings.HasPrefix(o.label, Schedule) && !jobs.IsJob(s):
+	case strings.HasPrefix(o.label, Schedule) && !servicespec.IsJob(s):
 		return "only jobs have a schedule; use the mode replicated-job or global-job"
 	case strings.HasPrefix(o.label, Schedule+".") && s.Schedule == nil:
 		return "the label " + Schedule + " is missing"
-	case slices.Contains([]string{ProgressDeadline, Canary, PromoteAfter}, o.label) && jobs.IsJob(s):
+	case slices.Contains([]string{ProgressDeadline, Canary, PromoteAfter}, o.label) && servicespec.IsJob(s):
 		return "a job has no rolling updates"
 	}
 	return ""

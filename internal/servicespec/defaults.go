@@ -6,7 +6,6 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 )
 
 // The defaults for values that a spec does not set. They are the same as SwarmKit's. They are filled in when a client
@@ -38,7 +37,7 @@ func WithDefaults(s *api.Service) *api.Service {
 	case r.Delay == nil:
 		r.Delay = types.DurationProto(DefaultRestartDelay)
 	}
-	if jobs.IsJob(spec) { // a job has no rollout
+	if IsJob(spec) { // a job has no rollout
 		return s
 	}
 	spec.Update = rolloutWithDefaults(spec.Update)

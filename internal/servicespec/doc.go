@@ -1,4 +1,4 @@
-// Package servicespec knows what the spec of a service means: its defaults, and whether two specs ask for the same tasks.
+// Package servicespec knows what the spec of a service means: its defaults, its jobs, and whether two specs ask for the same tasks.
 //
 //	if !servicespec.SameWork(&t.Spec, &s.Spec.Task) { ... } // the task must be replaced
 //

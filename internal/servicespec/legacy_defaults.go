@@ -7,7 +7,6 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 )
 
 // Release 0.4.0 changed some defaults to those of Swarm. The earlier ones protect a service, so a service that was created with them keeps
@@ -53,7 +52,7 @@ func SpecInEffect(c *api.Cluster, s *api.Service) api.ServiceSpec {
 func WithLegacyDefaults(spec api.ServiceSpec) api.ServiceSpec {
 	spec.RestartMaxDelay = cmp.Or(spec.RestartMaxDelay, types.DurationProto(legacyRestartMaxDelay))
 	spec.StartDeadline = cmp.Or(spec.StartDeadline, types.DurationProto(legacyStartDeadline))
-	if !jobs.IsJob(&spec) { // a job has no rollout
+	if !IsJob(&spec) { // a job has no rollout
 		spec.Update, spec.Rollback = withLegacyDeadline(spec.Update), withLegacyDeadline(spec.Rollback)
 	}
 	return spec

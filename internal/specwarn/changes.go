@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
@@ -26,7 +25,7 @@ func Changes(old, spec *api.ServiceSpec, tasks iter.Seq2[*api.Task, error]) []st
 	}
 	all := slices.Concat(changedAliases(old, spec), changedVolumeOptions(old, spec))
 	keepsTasks := servicespec.SameWork(&old.Task, &spec.Task) && servicespec.SamePorts(old.Endpoint, spec.Endpoint)
-	if !keepsTasks || jobs.IsJob(spec) {
+	if !keepsTasks || servicespec.IsJob(spec) {
 		return all
 	}
 	for _, stale := range slices.Concat(changedTemplates(old, spec), changedPlacement(old, spec, tasks)) {

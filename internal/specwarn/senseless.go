@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 )
 
 // senseless returns the warnings about what is accepted only because a stock swarm accepts it.
@@ -24,7 +24,7 @@ func senseless(s *api.ServiceSpec) (all []string) {
 		applies bool
 		text    string
 	}{
-		{jobs.IsJob(s) && s.Rollback != nil, "the rollback config has no effect: a job has no tasks to replace"},
+		{servicespec.IsJob(s) && s.Rollback != nil, "the rollback config has no effect: a job has no tasks to replace"},
 		{
 			s.Rollback.GetFailureAction() == api.UpdateConfig_ROLLBACK,
 			"the failure action rollback has no effect in the rollback config: a failed rollback pauses",

@@ -2,8 +2,8 @@ package verdict
 
 import (
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 )
 
 // maxExits is the number of tasks that may exit in one slot before the rollout of a spec counts as failed.
@@ -17,7 +17,7 @@ func OfRollout(s *api.Service) State {
 		return UpdateFailed
 	case progress.HasFailed(u):
 		return RollbackFailed
-	case jobs.IsJob(&s.Spec) && jobs.LastRun(s).GetOutcome() == api.JobRun_FAILED:
+	case servicespec.IsJob(&s.Spec) && servicespec.LastJobRun(s).GetOutcome() == api.JobRun_FAILED:
 		return RunFailed
 	case progress.AwaitsPromotion(u):
 		return Canary

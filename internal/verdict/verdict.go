@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -101,7 +101,7 @@ const (
 
 // shortfallOf judges the tasks that stand for the slots now. The tasks must be sorted as by task.Sort.
 func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) shortfall {
-	if jobs.Waits(s) {
+	if servicespec.JobWaits(s) {
 		return none
 	}
 	found := none
@@ -127,7 +127,7 @@ func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) 
 			found = starting
 		}
 	}
-	if progress.LacksSlots(s, tasks) && !jobs.IsJob(&s.Spec) { // a job makes its slots one after the other
+	if progress.LacksSlots(s, tasks) && !servicespec.IsJob(&s.Spec) { // a job makes its slots one after the other
 		return troubled
 	}
 	return found
@@ -135,7 +135,7 @@ func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) 
 
 // HasLetDown reports whether a task is being replaced because of a fault that its successor may have, too.
 func HasLetDown(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
-	if jobs.IsJob(&s.Spec) {
+	if servicespec.IsJob(&s.Spec) {
 		return task.Failed(t) && task.OfRun(s, t)
 	}
 	return task.Exited(t) && task.UpToDate(s, t) || task.Lost(t, nodes[t.NodeID])
@@ -170,7 +170,7 @@ func atRest(s *api.Service, r progress.Replicas) State {
 		return Running
 	case s.Spec.Schedule != nil:
 		return Scheduled
-	case r.Completed > 0 && (r.Desired > 0 || jobs.IsJob(&s.Spec)):
+	case r.Completed > 0 && (r.Desired > 0 || servicespec.IsJob(&s.Spec)):
 		return Complete
 	}
 	return NoTasks

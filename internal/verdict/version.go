@@ -7,7 +7,6 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
@@ -23,7 +22,7 @@ const (
 // update or its run has, or if most of its tasks keep exiting. It is stable if its update is over, none of its tasks keeps exiting, and
 // most of them have been running for the monitor period.
 func OfVersion(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (_ api.VersionRecord_Outcome, reason string) {
-	if jobs.IsJob(&s.Spec) {
+	if servicespec.IsJob(&s.Spec) {
 		return ofJobVersion(s)
 	}
 	rollout := OfRollout(s)
@@ -42,7 +41,7 @@ func OfVersion(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (_ api.
 
 // ofJobVersion judges a job by its last run, unless that run began with an earlier spec.
 func ofJobVersion(s *api.Service) (_ api.VersionRecord_Outcome, reason string) {
-	run, changed := jobs.LastRun(s), s.Meta.SpecAt
+	run, changed := servicespec.LastJobRun(s), s.Meta.SpecAt
 	if changed == nil {
 		changed = s.Meta.UpdatedAt
 	}

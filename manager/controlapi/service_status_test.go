@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -33,7 +33,7 @@ func TestWhyAgreesWithLs(t *testing.T) {
 		}
 		ls, why := resp.Statuses[0], strings.Join(progress.Explain(s, tasks, nodes), "\n")
 		want := fmt.Sprintf(`^%d of %d tasks are running`, ls.RunningTasks, ls.DesiredTasks)
-		if jobs.IsJob(&s.Spec) {
+		if servicespec.IsJob(&s.Spec) {
 			want = fmt.Sprintf(`^%d of \d+ tasks are complete, %d run`, ls.CompletedTasks, ls.RunningTasks)
 		}
 		if !regexp.MustCompile(want).MatchString(why) {
@@ -66,7 +66,7 @@ func (r *fixture) drawService(seed uint64) (s *api.Service, tasks []*api.Task) {
 		if strings.HasPrefix(mode, "replicated") {
 			t.Slot = 1 + random.Uint64N(4)
 		}
-		if jobs.IsJob(spec) {
+		if servicespec.IsJob(spec) {
 			t.JobIteration = &api.Version{Index: random.Uint64N(2)}
 		}
 		r.write(func(tx *store.Tx) (err error) {

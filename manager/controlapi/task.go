@@ -6,7 +6,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/errcode"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
@@ -116,7 +115,7 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	if progress.IsDismissed(s.UpdateStatus) { // the docker CLI counts only these tasks, and new slots get the spec from before the update
 		return true
 	}
-	ofLastRun := jobs.IsJob(&s.Spec) && s.JobStatus != nil && task.OfRun(s, t) // a new spec does not always begin a run
+	ofLastRun := servicespec.IsJob(&s.Spec) && s.JobStatus != nil && task.OfRun(s, t) // a new spec does not always begin a run
 	if ofLastRun || t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {
 		return true
 	}

@@ -9,9 +9,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/errcode"
 	"holdfast/internal/localdata"
-	"holdfast/internal/shell"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -92,7 +92,7 @@ func (c choice) names(d *api.LeftData) bool {
 	return (c.Slot == 0 || c.Slot == d.Slot) && (c.Node == "" || c.Node == d.NodeID || strings.EqualFold(c.Node, d.Hostname))
 }
 
-func (c choice) quotedName() string { return shell.Quote(c.service.Spec.Annotations.Name) }
+func (c choice) quotedName() string { return display.ShellWord(c.service.Spec.Annotations.Name) }
 
 // checkWayBack fails unless a slot can go back to exactly one place. Otherwise its task would be stopped for nothing.
 func (c choice) checkWayBack(places []*api.LeftData) error {

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 
 	"holdfast/api"
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -28,7 +27,7 @@ func recorded(t *testing.T) (tasks map[string]*api.Task, attached []*api.Network
 	if err != nil {
 		t.Fatal(err)
 	}
-	convert := apijson.New(files)
+	convert := descriptors.NewJSON(files)
 	tasks = map[string]*api.Task{}
 	for d := json.NewDecoder(bytes.NewReader(data)); ; {
 		var m struct {

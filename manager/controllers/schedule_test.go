@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -155,7 +155,7 @@ func TestFailedJob(t *testing.T) {
 				if got := w.states(theJob); got != c.tasks {
 					t.Errorf("there are %s, want %s", got, c.tasks)
 				}
-				if last := jobs.LastRun(w.theJob()); last.Outcome != api.JobRun_FAILED || last.Message != c.why {
+				if last := servicespec.LastJobRun(w.theJob()); last.Outcome != api.JobRun_FAILED || last.Message != c.why {
 					t.Errorf("%v: %q, want %q", last.Outcome, last.Message, c.why)
 				}
 			})

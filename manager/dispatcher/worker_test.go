@@ -18,7 +18,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/manager/call"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/leader"
@@ -80,7 +80,7 @@ func newFixture(t *testing.T) *fixture {
 	api.RegisterDispatcherServer(server, d)
 	api.RegisterResourceAllocatorServer(server, &dispatcher.Networks{Store: s})
 	l := bufconn.Listen(1 << 16)
-	go func() { running <- grpcserver.Serve(server, l) }()
+	go func() { running <- connection.Serve(server, l) }()
 	conn, err := grpc.NewClient("passthrough:///memory",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New())))

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/enginesocket"
+	"holdfast/internal/connection"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi/convert"
 )
@@ -30,7 +30,7 @@ type engine struct {
 }
 
 func newEngine(path string, logger *slog.Logger) *engine {
-	return &engine{path: path, logger: logger, transport: enginesocket.Transport(path)}
+	return &engine{path: path, logger: logger, transport: connection.ToEngine(path)}
 }
 
 func (e *engine) unreachable(err error) error {

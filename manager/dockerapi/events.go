@@ -15,14 +15,14 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/filter"
+	"holdfast/internal/selector"
 	"holdfast/manager/state/store"
 )
 
 // eventStream sends the events of the cluster, and those of the engine between them.
 type eventStream struct {
 	client       *client.Client
-	filters      filter.Args
+	filters      selector.Filters
 	since, until time.Time         // may be zero
 	hostnames    map[string]string // of nodes, by ID
 

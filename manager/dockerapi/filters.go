@@ -9,18 +9,18 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/filter"
+	"holdfast/internal/selector"
 )
 
 // parseFilters reads both forms: {"name":["x"]} and {"name":{"x":true}}. If keys are given, it refuses others.
-func parseFilters(text string, keys ...string) (filter.Args, error) {
-	f := filter.Args{}
+func parseFilters(text string, keys ...string) (selector.Filters, error) {
+	f := selector.Filters{}
 	if text != "" && json.Unmarshal([]byte(text), &f) != nil {
 		var sets map[string]map[string]bool
 		if json.Unmarshal([]byte(text), &sets) != nil {
 			return nil, failure(http.StatusBadRequest, "invalid filter")
 		}
-		f = filter.Args{}
+		f = selector.Filters{}
 		for key, set := range sets {
 			f[key] = slices.Sorted(maps.Keys(set))
 		}
@@ -33,12 +33,12 @@ func parseFilters(text string, keys ...string) (filter.Args, error) {
 	return f, nil
 }
 
-func (q *request) filters(keys ...string) (filter.Args, error) {
+func (q *request) filters(keys ...string) (selector.Filters, error) {
 	return parseFilters(q.query.Get("filters"), keys...)
 }
 
 // enums returns the values of a key as those of an enum.
-func enums[E ~int32](f filter.Args, key string, numbers map[string]int32) (all []E, _ error) {
+func enums[E ~int32](f selector.Filters, key string, numbers map[string]int32) (all []E, _ error) {
 	for _, value := range f[key] {
 		n, ok := numbers[strings.ToUpper(value)]
 		if !ok {

@@ -14,7 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
-	"holdfast/internal/filter"
+	"holdfast/internal/selector"
 	"holdfast/internal/specwarn"
 	"holdfast/manager/dockerapi/convert"
 	"holdfast/manager/rules"
@@ -69,7 +69,7 @@ func (s *Server) listNetworks(ctx context.Context, q *request) error {
 }
 
 // networkFilter returns a test for all filters but the type.
-func (s *Server) networkFilter(ctx context.Context, q *request, f filter.Args) (func(*network.Network) bool, error) {
+func (s *Server) networkFilter(ctx context.Context, q *request, f selector.Filters) (func(*network.Network) bool, error) {
 	used := map[string]bool{}
 	for i, text := range f["dangling"] {
 		dangling, err := strconv.ParseBool(text)

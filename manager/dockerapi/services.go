@@ -12,9 +12,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/filter"
 	"holdfast/internal/id"
 	"holdfast/internal/kinds"
+	"holdfast/internal/selector"
 	"holdfast/internal/servicelabel"
 	"holdfast/internal/specwarn"
 	"holdfast/manager/dockerapi/convert"
@@ -82,13 +82,13 @@ func listedService(encoded []byte, version convert.Version) (*listed, error) {
 }
 
 // withRuntimes leaves the objects that have one of the runtimes to list. The manager has no index for that, so each page would decode all.
-func withRuntimes(all []*listed, f filter.Args) []*listed {
+func withRuntimes(all []*listed, f selector.Filters) []*listed {
 	wanted := runtimes(f)
 	return slices.DeleteFunc(all, func(l *listed) bool { return !slices.Contains(wanted, l.runtime) })
 }
 
 // runtimes returns the runtimes to list. Clients that name none expect only containers.
-func runtimes(f filter.Args) []string {
+func runtimes(f selector.Filters) []string {
 	if len(f["runtime"]) == 0 {
 		return []string{string(swarm.RuntimeContainer)}
 	}

@@ -14,7 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/clustervolume"
-	"holdfast/internal/filter"
+	"holdfast/internal/selector"
 	"holdfast/manager/dockerapi/convert"
 )
 
@@ -78,7 +78,7 @@ func onlyLocal(volumes []any) []any {
 
 // volumeFilter returns a test for the filters. A cluster volume is never dangling: it has no container between two tasks, and scripts
 // remove whatever that filter lists.
-func volumeFilter(f filter.Args) (func(*api.Volume) bool, error) {
+func volumeFilter(f selector.Filters) (func(*api.Volume) bool, error) {
 	dangling := false
 	for i, text := range f["dangling"] {
 		var err error

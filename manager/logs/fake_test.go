@@ -25,7 +25,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/manager/call"
 	"holdfast/manager/logs"
 	"holdfast/manager/state/store"
@@ -82,7 +82,7 @@ func (f *fixture) serve(name string) *manager {
 	}))
 	l := bufconn.Listen(1 << 16)
 	running := make(chan error, 1)
-	go func() { running <- grpcserver.Serve(m.server, l) }()
+	go func() { running <- connection.Serve(m.server, l) }()
 	var err error
 	m.conn, err = grpc.NewClient("passthrough:///"+name,
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }),

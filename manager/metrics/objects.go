@@ -5,10 +5,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )
@@ -103,7 +103,7 @@ func lastSuccess(h *serviceHealth, emit emit) {
 			return
 		}
 	}
-	if jobs.IsJob(&h.Spec) {
+	if servicespec.IsJob(&h.Spec) {
 		emit(0)
 	}
 }
@@ -119,7 +119,7 @@ func nextRun(s *api.Service) *types.Timestamp {
 // skippedRuns returns the number of runs that a job's active run has displaced. A skipped run moves the time of the next one, so that time
 // alone does not show that a job hangs.
 func skippedRuns(s *api.Service) (n int) {
-	if !jobs.Runs(s) {
+	if !servicespec.JobRuns(s) {
 		return 0
 	}
 	for s.JobRuns[n].Outcome == api.JobRun_SKIPPED {

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"sigs.k8s.io/yaml"
 
-	"holdfast/internal/reference"
+	"holdfast/internal/manualtest"
 )
 
 // TestReference generates the page of the metrics and the alerts. The template can define a note for each of them, under its name.
@@ -47,7 +47,7 @@ func TestReference(t *testing.T) {
 	if err := page.Execute(&text, map[string]any{"Metrics": metrics, "Alerts": alerts}); err != nil {
 		t.Fatal(err)
 	}
-	reference.CheckText(t, text.String(), "../../docs/reference/metrics.md")
+	manualtest.CheckText(t, text.String(), "../../docs/reference/metrics.md")
 }
 
 type metricRow struct {

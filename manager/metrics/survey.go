@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/internal/verdict"
 	"holdfast/manager/state/store"
@@ -119,7 +119,7 @@ func (s *survey) count(service *api.Service) (r progress.Replicas, err error) {
 	// In the other modes, the tasks that have not ended stand for the wanted ones.
 	r.Desired = r.Running
 	for state := range api.TaskState_name {
-		if api.TaskState(state) >= api.TaskState_RUNNING || jobs.Waits(service) {
+		if api.TaskState(state) >= api.TaskState_RUNNING || servicespec.JobWaits(service) {
 			continue
 		}
 		n, err := s.in(service, api.TaskState(state))

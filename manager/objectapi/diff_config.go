@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/linediff"
+	"holdfast/internal/fielddiff"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
 )
@@ -24,8 +24,8 @@ func replacedData(ctx context.Context, log store.Log, c *api.Config, revision ui
 		return nil
 	}
 	return []holdfast.FieldDiff{{
-		Path: "spec.data", Old: strconv.Quote(linediff.Digest(before.Spec.Data)), New: strconv.Quote(linediff.Digest(c.Spec.Data)),
-		Lines: linediff.Lines(before.Spec.Data, c.Spec.Data),
+		Path: "spec.data", Old: strconv.Quote(fielddiff.Digest(before.Spec.Data)), New: strconv.Quote(fielddiff.Digest(c.Spec.Data)),
+		Lines: fielddiff.Lines(before.Spec.Data, c.Spec.Data),
 	}}
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 )
 
 // dial serves a fixture. It returns a client, and a channel with the result of each stream's handler.
@@ -31,7 +31,7 @@ func dial(t *testing.T, f *fixture) (holdfast.ObjectsClient, <-chan error) {
 	holdfast.RegisterObjectsServer(server, f.Server)
 	listener := bufconn.Listen(1 << 16)
 	done := make(chan error, 1)
-	go func() { done <- grpcserver.Serve(server, listener) }()
+	go func() { done <- connection.Serve(server, listener) }()
 	conn, err := grpc.NewClient("passthrough:bufconn",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),

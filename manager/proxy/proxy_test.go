@@ -19,7 +19,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/internal/wire"
 	"holdfast/manager/proxy"
 )
@@ -60,7 +60,7 @@ func serve(t *testing.T, register func(*grpc.Server), o ...grpc.ServerOption) fu
 	s := grpc.NewServer(append(o, grpc.ForceServerCodecV2(codec.New()))...)
 	register(s)
 	done := make(chan error, 1)
-	go func() { done <- grpcserver.Serve(s, l) }()
+	go func() { done <- connection.Serve(s, l) }()
 	t.Cleanup(func() {
 		s.Stop()
 		if err := <-done; err != nil {

@@ -21,7 +21,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/manager/receive"
 )
 
@@ -81,7 +81,7 @@ func bubble(t *testing.T, test func(t *testing.T, f *fixture)) {
 		holdfast.RegisterObjectsServer(r, f)
 		holdfast.RegisterWatchServer(r, f)
 		served := make(chan error, 1)
-		go func() { served <- grpcserver.Serve(server, f.listener) }()
+		go func() { served <- connection.Serve(server, f.listener) }()
 		defer func() {
 			server.Stop()
 			if err := <-served; err != nil {

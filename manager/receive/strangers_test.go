@@ -22,7 +22,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/manager/receive"
 )
 
@@ -57,7 +57,7 @@ func newSecured(t *testing.T, s *receive.Strangers) secured {
 	api.RegisterControlServer(r, f)
 	holdfast.RegisterWatchServer(r, f)
 	served := make(chan error, 1)
-	go func() { served <- grpcserver.Serve(server, f.listener) }()
+	go func() { served <- connection.Serve(server, f.listener) }()
 	t.Cleanup(func() {
 		server.Stop()
 		if err := <-served; err != nil {

@@ -7,7 +7,6 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
-	"holdfast/internal/jobs"
 	"holdfast/internal/schedule"
 	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/jobrun"
@@ -28,7 +27,7 @@ func checkSchedule(tx store.ReadTx, spec *api.ServiceSpec) error {
 	if s == nil {
 		return nil
 	}
-	if !jobs.IsJob(spec) {
+	if !servicespec.IsJob(spec) {
 		return errkind.Field("spec.schedule", "is for jobs only").WithHint("create a service with the mode replicated-job or global-job")
 	}
 	zone, err := schedule.Zone(s.TimeZone)
@@ -47,7 +46,7 @@ func checkSchedule(tx store.ReadTx, spec *api.ServiceSpec) error {
 
 // createRuns completes a new service. A job runs at once, unless it has a schedule.
 func createRuns(tx *store.Tx, s *api.Service) {
-	if !jobs.IsJob(&s.Spec) {
+	if !servicespec.IsJob(&s.Spec) {
 		return
 	}
 	s.JobStatus, s.JobRuns, s.NextRun = &api.JobStatus{JobIteration: &api.Version{}}, nil, jobrun.Next(&s.Spec, tx.Now())
@@ -59,7 +58,7 @@ func createRuns(tx *store.Tx, s *api.Service) {
 // changeRuns completes a job whose spec replaces that of old. A job runs when its tasks change. One with a schedule runs only when it is
 // due, or when that is forced.
 func (from Source) changeRuns(tx *store.Tx, old, s *api.Service, forced bool) error {
-	if !jobs.IsJob(&s.Spec) {
+	if !servicespec.IsJob(&s.Spec) {
 		return nil
 	}
 	if !s.Spec.Schedule.Equal(old.Spec.Schedule) {
@@ -71,7 +70,7 @@ func (from Source) changeRuns(tx *store.Tx, old, s *api.Service, forced bool) er
 		}
 		return nil
 	}
-	last := jobs.LastRun(s)
+	last := servicespec.LastJobRun(s)
 	complete := last != nil && last.Outcome == api.JobRun_COMPLETE
 	switch {
 	case changesWork(old, &s.Spec.Task):
@@ -85,9 +84,9 @@ func (from Source) changeRuns(tx *store.Tx, old, s *api.Service, forced bool) er
 // changeWork begins a run with a new spec. Nobody who rotates a secret or goes back to an earlier version wants to repeat work that is
 // complete, such as a migration.
 func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
-	complete := jobs.LastRun(old).GetOutcome() == api.JobRun_COMPLETE
+	complete := servicespec.LastJobRun(old).GetOutcome() == api.JobRun_COMPLETE
 	// A manager of format 3 takes any run with a digest for a completed one.
-	if complete || from != rotated && jobs.LastRun(old) != nil && versionrecord.KeepsPromotions(tx) {
+	if complete || from != rotated && servicespec.LastJobRun(old) != nil && versionrecord.KeepsPromotions(tx) {
 		if err := recordSpecDigest(tx, old, s); err != nil {
 			return err
 		}
@@ -102,7 +101,7 @@ func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
 		return nil
 	}
 	why := "not repeated: the job was rolled back to a spec that had completed"
-	if jobs.Runs(old) {
+	if servicespec.JobRuns(old) {
 		why += "; the run with the later spec was stopped"
 	}
 	jobrun.Begin(s, nil, tx.Now()) // it ends the last run, and makes its tasks history
@@ -135,7 +134,7 @@ func runsWithSpec(s *api.Service) ([]*api.JobRun, error) {
 
 // recordSpecDigest notes in the last run of a job with which spec it ran, before that spec is replaced.
 func recordSpecDigest(tx *store.Tx, old, s *api.Service) (err error) {
-	run := jobs.LastRun(s)
+	run := servicespec.LastJobRun(s)
 	if store.FormatOf(tx) < store.FormatCanaries || len(run.SpecDigest) > 0 {
 		return nil
 	}
@@ -155,13 +154,13 @@ func repeatsWithDocker(old, s *api.Service) bool {
 	hasBegun := !s.JobStatus.GetJobIteration().Equal(old.JobStatus.GetJobIteration())
 	scaled := completions(&s.Spec) != completions(&old.Spec)
 	scheduled := s.Spec.Schedule != nil || old.Spec.Schedule != nil // removing a schedule asks for fewer runs, not for one more
-	return jobs.IsJob(&s.Spec) && !scheduled && !inStack && !hasBegun && !scaled
+	return servicespec.IsJob(&s.Spec) && !scheduled && !inStack && !hasBegun && !scaled
 }
 
 // changesWork reports whether a job must run with a new spec for its tasks. Deploying with another tool never starts it again. Fresh
 // registry credentials do, unless its work is complete.
 func changesWork(old *api.Service, spec *api.TaskSpec) bool {
-	complete := jobs.LastRun(old).GetOutcome() == api.JobRun_COMPLETE
+	complete := servicespec.LastJobRun(old).GetOutcome() == api.JobRun_COMPLETE
 	sameLogin := spec.GetContainer().GetPullOptions().Equal(old.Spec.Task.GetContainer().GetPullOptions())
 	return !servicespec.SameTasks(spec, &old.Spec.Task) || !complete && !sameLogin
 }

@@ -8,7 +8,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
@@ -87,7 +86,7 @@ func (from Source) skipOf(tx store.ReadTx, old, s *api.Service) *skip {
 		return &skip{happened: "was rolled back", refusable: hasCompleted}
 	case returnsToCompletedWork(old, tasks, &s.Spec.Task):
 		return &skip{happened: "got an earlier image or spec", refusable: true}
-	case isCompleted(jobs.LastRun(s)): // a client has written the whole object
+	case isCompleted(servicespec.LastJobRun(s)): // a client has written the whole object
 		return &skip{happened: "was marked as complete", refusable: true}
 	}
 	return nil
@@ -134,8 +133,8 @@ func isSkipped(job *api.Service) bool {
 
 // hasDoneItsWork reports whether a job, or a service that is meant to end, holds nobody up.
 func hasDoneItsWork(s *api.Service, tasks []*api.Task) bool {
-	if jobs.IsJob(&s.Spec) || wantsNoTasks(s) {
-		return isCompleted(jobs.LastRun(s)) || wantsNoTasks(s)
+	if servicespec.IsJob(&s.Spec) || wantsNoTasks(s) {
+		return isCompleted(servicespec.LastJobRun(s)) || wantsNoTasks(s)
 	}
 	isDone := func(t *api.Task) bool { return task.Complete(t) && servicespec.SameWork(&t.Spec, &s.Spec.Task) }
 	return slices.ContainsFunc(tasks, isDone) && !slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && !isDone(t) })
@@ -198,7 +197,7 @@ func wantsNoTasks(s *api.Service) bool {
 
 // wantsToStart reports whether a service has tasks that are to run, or is so new that the controllers have not created them yet.
 func wantsToStart(s *api.Service, tasks []*api.Task) bool {
-	return !jobs.Waits(s) && !wantsNoTasks(s) && (len(tasks) == 0 || slices.ContainsFunc(tasks, task.Wanted))
+	return !servicespec.JobWaits(s) && !wantsNoTasks(s) && (len(tasks) == 0 || slices.ContainsFunc(tasks, task.Wanted))
 }
 
 func tasksOf(tx store.ReadTx, s *api.Service) []*api.Task {
@@ -234,7 +233,7 @@ func pauseFor(tx *store.Tx, job, waiting *api.Service, skipped *skip) error {
 func awaiting(tx store.ReadTx, s *api.Service) []*api.Service {
 	name := s.Spec.Annotations.Name
 	dependents, _ := store.Services.FindAll(tx, store.ByDependency(name)) // the table has this index
-	return slices.DeleteFunc(dependents, func(d *api.Service) bool { return !jobs.IsJob(&s.Spec) && !awaitsCompletion(d, name) })
+	return slices.DeleteFunc(dependents, func(d *api.Service) bool { return !servicespec.IsJob(&s.Spec) && !awaitsCompletion(d, name) })
 }
 
 // IsAwaitedAsComplete reports whether any service waits for the completion of the one with a name. That one is meant to end.

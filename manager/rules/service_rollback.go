@@ -6,7 +6,6 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
@@ -113,7 +112,7 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	s.UpdateStatus = &api.UpdateStatus{
 		State: api.UpdateStatus_ROLLBACK_STARTED, Message: "manually requested rollback", StartedAt: store.Timestamp(tx.Now()),
 	}
-	if jobs.IsJob(&s.Spec) { // it has no tasks to replace
+	if servicespec.IsJob(&s.Spec) { // it has no tasks to replace
 		s.UpdateStatus = nil
 	}
 	if err := allocate(tx, &s); err != nil {

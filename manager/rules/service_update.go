@@ -6,7 +6,6 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicelabel"
@@ -59,7 +58,7 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 	if from == Earlier {
 		versionrecord.RecordRollback(tx, old, &s, 0)
 	}
-	if jobs.AwaitsRetry(old) && jobs.AwaitsRetry(&s) {
+	if servicespec.JobAwaitsRetry(old) && servicespec.JobAwaitsRetry(&s) {
 		jobrun.Begin(&s, nil, tx.Now())
 	} else if !changed && s.UpdateStatus == old.UpdateStatus {
 		return old, nil

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/linediff"
+	"holdfast/internal/fielddiff"
 	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
@@ -79,7 +79,7 @@ func (d data) digest(key []byte) string {
 		mac.Write(d.bytes)
 		return hex.EncodeToString(mac.Sum(nil))[:length]
 	}
-	return linediff.Digest(d.bytes)
+	return fielddiff.Digest(d.bytes)
 }
 
 // linesTo returns the lines in which other data differs, unless one of the two is secret or unknown.
@@ -87,7 +87,7 @@ func (d data) linesTo(o data) []string {
 	if d.secret || o.secret || d.unknown || o.unknown {
 		return nil
 	}
-	return linediff.Lines(d.bytes, o.bytes)
+	return fielddiff.Lines(d.bytes, o.bytes)
 }
 
 // names looks up the names and the data of the objects that services refer to.

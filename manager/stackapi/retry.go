@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )
@@ -57,9 +57,9 @@ func (d *deployment) isDown(s *api.Service) (bool, error) {
 		return progress.HasFailed(s.UpdateStatus), nil
 	case s.RolledOut != nil && progress.IsUnfinished(s.UpdateStatus): // the update decides about its tasks
 		return false, nil
-	case jobs.Waits(s):
-		return jobs.AwaitsRetry(s), nil
-	case jobs.Runs(s) && hasBegun(d.tx, s): // it may take any time, and must not start over
+	case servicespec.JobWaits(s):
+		return servicespec.JobAwaitsRetry(s), nil
+	case servicespec.JobRuns(s) && hasBegun(d.tx, s): // it may take any time, and must not start over
 		return false, nil
 	case d.releases.deployed().GetFailure() == "", s.Spec.Schedule != nil, progress.IsRollback(s.UpdateStatus):
 		return false, nil

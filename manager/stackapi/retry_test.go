@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/state/store"
 )
@@ -37,7 +37,7 @@ func TestJobIsDeployedAgain(t *testing.T) {
 		w.deploy(same)
 		w.control("shop_job", func(s *api.Service) { jobrun.End(s, c.outcome, "", time.Now()) })
 		w.deploy(c.next)
-		if s := w.service("shop_job"); jobs.Runs(s) != c.runs {
+		if s := w.service("shop_job"); servicespec.JobRuns(s) != c.runs {
 			t.Errorf("%s: the runs are %v", name, s.JobRuns)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state/store"
@@ -21,7 +21,7 @@ var errRunHasBegun = errors.New("the run of a job has begun")
 // begunJobs returns the names of the jobs of a stack whose runs go on, and may have started a container.
 func begunJobs(tx store.ReadTx, stack string) (names []string) {
 	for _, s := range services().ofStack(tx, stack) {
-		if jobs.Runs(s) && hasBegun(tx, s) {
+		if servicespec.JobRuns(s) && hasBegun(tx, s) {
 			names = append(names, s.Spec.Annotations.Name)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/internal/verdict"
 	"holdfast/manager/state/store"
@@ -131,8 +131,8 @@ func (t *trial) judge() finding {
 				why = fmt.Sprintf("a task is stuck in the state %s: %s", display.Word(stuck.Status.State),
 					cmp.Or(stuck.Status.Err, stuck.Status.Message))
 			}
-		case jobs.AwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
-			why = "its run has failed: " + jobs.LastRun(s.Service).Message
+		case servicespec.JobAwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
+			why = "its run has failed: " + servicespec.LastJobRun(s.Service).Message
 		case !s.count.Reached():
 			late = append(late, s)
 		default:
@@ -154,7 +154,7 @@ func (s *subject) says(why string) string {
 
 // isUndone reports whether the service was rolled back since the deployment, or its update was paused: retry lets paused ones begin anew.
 func (t *trial) isUndone(s *subject) bool {
-	if jobs.IsJob(&s.Spec) { // a job has no update status
+	if servicespec.IsJob(&s.Spec) { // a job has no update status
 		isLaterRollback := func(r *api.VersionRecord) bool { return r.Rollback && r.Revision > t.release.Meta.CreatedVersion.Index }
 		return slices.ContainsFunc(s.VersionRecords, isLaterRollback)
 	}
@@ -217,7 +217,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 	}
 	failures = nil
 	for _, s := range late {
-		if jobs.IsJob(&s.Spec) && slices.ContainsFunc(s.tasks, t.isUp) { // that may take any time, and others may wait for it
+		if servicespec.IsJob(&s.Spec) && slices.ContainsFunc(s.tasks, t.isUp) { // that may take any time, and others may wait for it
 			return nil
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/internal/wire"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -66,7 +66,7 @@ func newFixture(t testing.TB, cfg watchapi.Config) *fixture {
 	api.RegisterWatchServer(s, watchapi.NewSwarm(f.server))
 	l := bufconn.Listen(1 << 16)
 	served := make(chan error, 1)
-	go func() { served <- grpcserver.Serve(s, l) }()
+	go func() { served <- connection.Serve(s, l) }()
 	conn, err := grpc.NewClient("passthrough:///memory",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/reference"
+	"holdfast/internal/manualtest"
 )
 
 const referenceHead = `# Differences of the orchestrator
@@ -54,5 +54,5 @@ func TestReference(t *testing.T) {
 	for _, trade := range tradeOffs() {
 		fmt.Fprintf(&page, "| `%s` | %s | %s |\n", trade.name, trade.gain, trade.cost)
 	}
-	reference.CheckText(t, page.String(), "../../docs/reference/orchestrator-differences.md")
+	manualtest.CheckText(t, page.String(), "../../docs/reference/orchestrator-differences.md")
 }

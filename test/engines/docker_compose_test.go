@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/testinput"
 	"holdfast/test/testcluster"
@@ -97,7 +96,7 @@ func (w *walk) specs() map[string]string {
 			if err != nil {
 				w.t.Fatal(err)
 			}
-			data, err := apijson.New(files).Marshal(o.Value().(proto.Message))
+			data, err := descriptors.NewJSON(files).Marshal(o.Value().(proto.Message))
 			if err != nil {
 				w.t.Fatal(err)
 			}

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
+	"holdfast/internal/compat"
 	"holdfast/internal/descriptors"
-	"holdfast/internal/ownfields"
 	"holdfast/internal/prereq"
 	"holdfast/test/testcluster"
 )
@@ -57,7 +57,7 @@ func checkFull(t *testing.T, spec *api.ServiceSpec) {
 	if data, err := spec.Marshal(); err != nil || proto.Unmarshal(data, m) != nil {
 		t.Fatalf("the spec cannot be encoded and decoded: %v", err)
 	}
-	for _, path := range ownfields.All(kind.Descriptor()) {
+	for _, path := range compat.AllFields(kind.Descriptor()) {
 		var names []string
 		for _, f := range path {
 			names = append(names, string(f.Name()))

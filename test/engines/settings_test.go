@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"holdfast/internal/compat"
 	"holdfast/internal/descriptors"
-	"holdfast/internal/ownfields"
 	"holdfast/internal/prereq"
 	"holdfast/internal/servicespec"
 )
@@ -74,7 +74,7 @@ func (s setting) paths() (all []string) {
 // specField is a field without fields of its own.
 type specField struct {
 	of   protoreflect.MessageDescriptor
-	path ownfields.Path
+	path compat.FieldPath
 }
 
 // specFields returns the fields of the specs of services and networks, by their names in the table.
@@ -91,7 +91,7 @@ func specFields(t *testing.T) map[string]specField {
 			t.Fatal(err)
 		}
 		last := ""
-		for _, path := range ownfields.All(kind.Descriptor()) { // a field follows those below it
+		for _, path := range compat.AllFields(kind.Descriptor()) { // a field follows those below it
 			var names []string
 			for _, f := range path {
 				names = append(names, string(f.Name()))

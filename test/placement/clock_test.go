@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/prereq"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -85,7 +85,7 @@ func decidesNothingFinal(before, after store.ReadTx) string {
 	for o := range store.Services.After(after, "") {
 		s, _ := o.(*api.Service)
 		old := store.Services.Get(before, s.ID)
-		if run := jobs.LastRun(s); old != nil && run.GetDueAt() != nil && !run.Iteration.Equal(jobs.LastRun(old).GetIteration()) {
+		if run := servicespec.LastJobRun(s); old != nil && run.GetDueAt() != nil && !run.Iteration.Equal(servicespec.LastJobRun(old).GetIteration()) {
 			return fmt.Sprintf("%s has run by its schedule", s.Spec.Annotations.Name)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -99,7 +99,7 @@ func (w *world) checkServed() {
 		return
 	}
 	for _, s := range w.services() {
-		if jobs.IsJob(&s.Spec) || s.Spec.Sticky || s.Spec.NodeLoss != nil {
+		if servicespec.IsJob(&s.Spec) || s.Spec.Sticky || s.Spec.NodeLoss != nil {
 			continue
 		}
 		tasks := find(tx, store.ByServiceID(s.ID))

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -30,7 +30,7 @@ func (w *world) reschedule(s *api.ServiceSpec) string {
 func (w *world) suspend() {
 	for _, s := range w.services() {
 		late := w.now.Sub(store.Time(s.NextRun))
-		switch waits := jobs.Runs(s) && s.Spec.Schedule.GetOverlap() == api.Schedule_WAIT; {
+		switch waits := servicespec.JobRuns(s) && s.Spec.Schedule.GetOverlap() == api.Schedule_WAIT; {
 		case s.Spec.Schedule == nil || s.Spec.Schedule.Suspended:
 			continue
 		case late > 10*time.Second && !waits:
@@ -97,7 +97,7 @@ func runsAsDue(before, after store.ReadTx) string {
 		}
 		run := s.JobRuns[0]
 		left := store.Time(s.NextRun).Sub(store.Time(run.StartedAt))
-		skipped := run.Outcome == api.JobRun_SKIPPED && jobs.Runs(old) && s.Spec.Schedule.Overlap == api.Schedule_SKIP
+		skipped := run.Outcome == api.JobRun_SKIPPED && servicespec.JobRuns(old) && s.Spec.Schedule.Overlap == api.Schedule_SKIP
 		switch {
 		case !run.DueAt.Equal(old.NextRun), began != 1 && !skipped:
 			return fmt.Sprintf("%s was due at %v, and then there is %v", name, old.NextRun, run)

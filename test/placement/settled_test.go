@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/state/store"
 )
@@ -43,8 +43,8 @@ func saysWhy(tx store.ReadTx, t *api.Task) bool {
 
 func (w *world) missingOf(s *api.Service) string {
 	want, tx := w.capacity(s), w.store.Root()
-	if jobs.IsJob(&s.Spec) {
-		switch run := jobs.LastRun(s); {
+	if servicespec.IsJob(&s.Spec) {
+		switch run := servicespec.LastJobRun(s); {
 		case run == nil, run.Outcome == api.JobRun_FAILED && s.Spec.Task.Restart != nil: // it has never been due, or is not tried again
 			return ""
 		case run.Outcome != api.JobRun_COMPLETE:

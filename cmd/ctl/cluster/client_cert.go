@@ -18,7 +18,7 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 )
 
 // defaultTTL is short, because a lost certificate can be used until somebody notices.
@@ -174,7 +174,7 @@ func writeForDocker(env *command.Env, dir string, b ca.Bundle) error {
 	}
 	if env.HumanOutput() {
 		return env.Printf("Wrote %s. Use it with: export DOCKER_CERT_PATH=%s DOCKER_TLS_VERIFY=1 DOCKER_HOST=tcp://MANAGER:PORT",
-			dir, shell.Quote(dir))
+			dir, display.ShellWord(dir))
 	}
 	return env.Printf("%s", dir)
 }

@@ -14,7 +14,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/backupfile"
 	"holdfast/internal/cli"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 	"holdfast/internal/wire"
 )
 
@@ -106,7 +106,7 @@ func (p *protection) keyFlag() string {
 	case len(p.recipients)+len(p.recipientFiles) > 0:
 		return "--identity-file key.txt "
 	case p.passphraseFile != "":
-		return "--passphrase-file " + shell.Quote(p.passphraseFile) + " "
+		return "--passphrase-file " + display.ShellWord(p.passphraseFile) + " "
 	}
 	return ""
 }
@@ -146,7 +146,7 @@ func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, fi
 	if !env.HumanOutput() {
 		return printSnapshot(env, file, size, r.Header, contents)
 	}
-	arguments := keyFlag + shell.QuoteFile(file)
+	arguments := keyFlag + display.ShellFile(file)
 	if err := env.Printf("Saved revision %d to %s (%s, encrypted). To see what is in it:\n\n    ctl cluster snapshot inspect %s\n",
 		r.Header.Revision, cli.Clean(file), bytesText(size), arguments); err != nil {
 		return err

@@ -17,7 +17,6 @@ import (
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/jointext"
 )
 
 // token is a join token, as -o json prints it.
@@ -113,8 +112,8 @@ func printJoin(ctx context.Context, env *command.Env, c *client.Client, t token)
 	join := fmt.Sprintf("docker swarm join --token %s %s --listen-addr 0.0.0.0:%d", t.Token, through, engine.Port(addrs))
 	const where = "run this on a machine with a Docker Engine:\n\n    "
 	if t.Role == "worker" {
-		return env.Printf("%s", strings.TrimSuffix("\nTo add a worker, "+where+join+"\n"+jointext.Loopback(through), "\n"))
+		return env.Printf("%s", strings.TrimSuffix("\nTo add a worker, "+where+join+"\n"+cli.LoopbackNote(through), "\n"))
 	}
 	return env.Printf("\n%s\nTo add only a manager engine, which accepts swarm commands but has no vote, %s%s",
-		jointext.Manager(through, t.Token), where, join)
+		cli.HowToAddManager(through, t.Token), where, join)
 }

@@ -13,9 +13,9 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/constraint"
+	"holdfast/internal/display"
 	"holdfast/internal/hostaddr"
 	"holdfast/internal/kinds"
-	"holdfast/internal/shell"
 )
 
 // succeedFormerNodes replaces the nodes that an engine has left behind with its present node, and returns that node. The engine has joined
@@ -106,7 +106,7 @@ func notePinned(ctx context.Context, env *command.Env, c *client.Client, formerI
 			if parsed, _ := constraint.Parse(text); parsed == (constraint.Constraint{Key: "node.id", Value: formerID}) {
 				env.Notef("warning: a service can run only on the former node; to move it: "+
 					"ctl service update --constraint-rm %s --constraint-add node.id==%s %s",
-					cli.Clean(shell.Quote(text)), nextID, cli.Clean(shell.Quote(s.Spec.Annotations.Name)))
+					cli.Clean(display.ShellWord(text)), nextID, cli.Clean(display.ShellWord(s.Spec.Annotations.Name)))
 			}
 		}
 	}

@@ -17,9 +17,9 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/cli"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
+	"holdfast/internal/servicespec"
 )
 
 type homeOptions struct {
@@ -93,7 +93,7 @@ func (o *homeOptions) choose(ctx context.Context, env *command.Env, c *client.Cl
 	switch {
 	case o.accept && len(r.Slots) == 0:
 		env.Notef("nothing to accept: no such task has left its data")
-	case o.back && jobs.IsJob(&s.Spec):
+	case o.back && servicespec.IsJob(&s.Spec):
 		env.Notef("the next run of %s goes back to its data", s.Spec.Annotations.Name)
 	case o.back:
 		returning = &rollout.Return{ServiceID: s.ID, Slots: r.Slots}

@@ -16,10 +16,10 @@ import (
 	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/cli"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/verdict"
 )
 
@@ -90,7 +90,7 @@ func replicas(o kinds.Object, status *docker.Status, confirmed bool) string {
 func addRuns(notes map[string]string, services []kinds.Object) {
 	for _, o := range services {
 		s := o.(*api.Service) //nolint:errcheck // it is a list of services
-		if notes[s.ID] != "" || s.Spec.Schedule == nil && jobs.LastRun(s).GetOutcome() != api.JobRun_FAILED {
+		if notes[s.ID] != "" || s.Spec.Schedule == nil && servicespec.LastJobRun(s).GetOutcome() != api.JobRun_FAILED {
 			continue
 		}
 		if lines := progress.Runs(s); len(lines) > 0 {

@@ -15,8 +15,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 )
 
 func newRuns(env *command.Env) *cobra.Command {
@@ -34,7 +34,7 @@ With -q, only the numbers of the runs that have started are printed.`,
 			if err != nil {
 				return err
 			}
-			if !jobs.IsJob(&s.Spec) {
+			if !servicespec.IsJob(&s.Spec) {
 				return errkind.New(errkind.Invalid, "is not a job").On("service", s.Spec.Annotations.Name).WithHint("to see its tasks: ctl service ps %s", cli.Clean(args[0]))
 			}
 			runs := slices.Clone(s.JobRuns)

@@ -7,7 +7,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/internal/cli"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 )
 
 // printDeployed prints what a deployment changed, or would change in a dry run. canRollBack says whether a rollback would undo it.
@@ -38,7 +38,7 @@ func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse, can
 		noun := command.KindOf(ch.Kind).Noun
 		removed = append(removed, noun+" "+ch.Name)
 		if ch.Kind == holdfast.Kind_KIND_SERVICE {
-			restores = append(restores, "ctl service restore "+shell.Quote(ch.Name))
+			restores = append(restores, "ctl service restore "+display.ShellWord(ch.Name))
 		}
 	}
 	if len(removed) == 0 {
@@ -46,7 +46,7 @@ func noteRemoved(env *command.Env, stack string, r *holdfast.DeployResponse, can
 	}
 	env.Notef("removed objects that are not part of this release: %s", strings.Join(removed, ", "))
 	if canRollBack {
-		env.Notef("to roll back to the previous release: ctl stack rollback %s", shell.Quote(stack))
+		env.Notef("to roll back to the previous release: ctl stack rollback %s", display.ShellWord(stack))
 		return
 	}
 	for _, restore := range restores {

@@ -11,7 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/errkind"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -49,7 +49,7 @@ func begunJobs(ctx context.Context, c *client.Client, stack string) (ids []strin
 		return nil, err
 	}
 	for _, s := range services {
-		if !jobs.Runs(s) || s.Spec.Schedule != nil {
+		if !servicespec.JobRuns(s) || s.Spec.Schedule != nil {
 			continue
 		}
 		tasks, err := rollout.TasksOf(ctx, c, holdfast.Selector{ServiceIDs: []string{s.ID}})

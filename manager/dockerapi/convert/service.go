@@ -13,7 +13,6 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/servicespec"
 )
 
@@ -45,7 +44,7 @@ func Service(s *api.Service, v Version) DockerService {
 			out.UpdateStatus.State = swarm.UpdateState(strings.ToLower(u.State.String()))
 		}
 	}
-	if jobs.IsJob(&s.Spec) { // the docker CLI panics at a job without a status
+	if servicespec.IsJob(&s.Spec) { // the docker CLI panics at a job without a status
 		out.JobStatus = &swarm.JobStatus{
 			JobIteration:  swarm.Version{Index: s.JobStatus.GetJobIteration().GetIndex()},
 			LastExecution: orZero(showTime(s.JobStatus.GetLastExecution())),
@@ -76,7 +75,7 @@ func ServiceSpec(in *DockerServiceSpec, stored *api.ServiceSpec, v Version) (*ap
 	}
 	asked := in.ServiceSpec
 	asked.TaskTemplate.Networks = askedNetworks(in, &shown, v)
-	if v < jobsSince && asked.Mode == (swarm.ServiceMode{}) && stored != nil && jobs.IsJob(stored) {
+	if v < jobsSince && asked.Mode == (swarm.ServiceMode{}) && stored != nil && servicespec.IsJob(stored) {
 		asked.Mode = shown.Mode
 	}
 	var r reader

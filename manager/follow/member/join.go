@@ -12,7 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/manager/state/raft/storage"
 )
 
@@ -92,7 +92,7 @@ func enter(ctx context.Context, cfg *Config, addr string, b ca.Bundle) error {
 	}
 	s := (&server{swarm: c.Owner.Cluster, roster: r}).grpc(cfg.Logger, keys) // the leader calls back
 	served := make(chan error, 1)
-	go func() { served <- grpcserver.Serve(s, l) }()
+	go func() { served <- connection.Serve(s, l) }()
 	resp, err := callJoin(ctx, addr, keys, cfg.Advertise)
 	s.Stop()
 	if err = errors.Join(err, <-served); err != nil {

@@ -12,7 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
 )
@@ -118,7 +118,7 @@ func (m *Member) Run(outer context.Context) (err error) {
 	group, ctx := errgroup.WithContext(outer)
 	s := &server{swarm: m.identity.ClusterID, roster: m.roster, forward: m.forward, inbox: m.inbox, assembling: make(chan struct{}, 1)}
 	g := s.grpc(m.cfg.Logger, m.keys)
-	group.Go(func() error { return grpcserver.Serve(g, l) })
+	group.Go(func() error { return connection.Serve(g, l) })
 	group.Go(func() error {
 		<-ctx.Done()
 		g.Stop()

@@ -21,7 +21,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 )
 
 // world has a leader that repeats what it is asked, and a member that passes calls on to it.
@@ -74,7 +74,7 @@ func (w *world) serve(s *grpc.Server) (addr string) {
 		w.t.Fatal(err)
 	}
 	done := make(chan error, 1)
-	go func() { done <- grpcserver.Serve(s, l) }()
+	go func() { done <- connection.Serve(s, l) }()
 	w.t.Cleanup(func() {
 		s.Stop()
 		if err := <-done; err != nil {

@@ -18,7 +18,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/clusterstate"
-	"holdfast/internal/enginesocket"
+	"holdfast/internal/connection"
 	"holdfast/internal/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/relay"
@@ -64,7 +64,7 @@ type Server struct {
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, streams: make(chan struct{}, maxStreams)}
 	if cfg.LocalEngine != "" {
-		s.local = enginesocket.Transport(cfg.LocalEngine)
+		s.local = connection.ToEngine(cfg.LocalEngine)
 	}
 	return s
 }

@@ -13,7 +13,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/connection"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/state/raft"
@@ -207,6 +207,6 @@ func errDisplaced(dir *statedir.Dir, why statedir.Displacement) error {
 		Hint: fmt.Sprintf("keep %[1]s: it may have changes that no other manager has. To join the other managers, "+
 			"use a new state directory. "+
 			"To continue with this state instead, stop the other managers permanently, and run: managerd reinstate --state-dir %[1]s",
-			shell.Quote(dir.Path())),
+			display.ShellWord(dir.Path())),
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/schedule"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -46,8 +46,8 @@ func Begin(s *api.Service, due *types.Timestamp, now time.Time) {
 
 // End ends the run of a job, if one goes on.
 func End(s *api.Service, outcome api.JobRun_Outcome, why string, now time.Time) {
-	if jobs.Runs(s) {
-		run := jobs.LastRun(s)
+	if servicespec.JobRuns(s) {
+		run := servicespec.LastJobRun(s)
 		next := run.Copy()
 		next.Outcome, next.Message, next.EndedAt = outcome, why, store.Timestamp(now)
 		Change(s, run, next)
@@ -64,7 +64,7 @@ func Change(s *api.Service, from, to *api.JobRun) {
 func Add(s *api.Service, run *api.JobRun) {
 	s.JobRuns = append([]*api.JobRun{run}, s.JobRuns...)
 	if last := len(s.JobRuns) - 1; last == maxRuns {
-		if s.JobRuns[last] == jobs.LastRun(s) {
+		if s.JobRuns[last] == servicespec.LastJobRun(s) {
 			last--
 		}
 		s.JobRuns = slices.Delete(s.JobRuns, last, last+1)

@@ -16,7 +16,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 	"holdfast/internal/version"
 	"holdfast/internal/wire"
 	"holdfast/manager/internal/statedir"
@@ -56,7 +56,7 @@ func (l *Listeners) Starting(nodeID, clusterID string, keys *statedir.Vault) (st
 			services.RegisterService(unlockOnly(), s)
 		}
 		s.servers = append(s.servers, server)
-		s.group.Go(func() error { return grpcserver.Serve(server, l) })
+		s.group.Go(func() error { return connection.Serve(server, l) })
 	}
 	return sync.OnceValue(s.stop), nil
 }

@@ -11,7 +11,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/format1"
 	"holdfast/manager/state/store"
@@ -42,7 +41,7 @@ func convert(t *testing.T, old *format1.State, exported []*format1.Release, want
 
 func TestObjectsAreAsTheOldCtlShowedThem(t *testing.T) {
 	s := convert(t, must(format1.Read(fixtures+"member")), nil, "service odd is kept, but its spec.task.container.env[0]")
-	converter, count := apijson.New(must(descriptors.New())), 0
+	converter, count := descriptors.NewJSON(must(descriptors.New())), 0
 	for line := range bytes.Lines(must(os.ReadFile(fixtures + "member.json"))) {
 		var shown holdfast.Object
 		if err := converter.Unmarshal(line, &shown); err != nil {

@@ -10,7 +10,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 	"holdfast/internal/format1"
 	"holdfast/internal/id"
@@ -42,7 +41,7 @@ func (c *conversion) convertReleases(exported []*format1.Release) error {
 			c.notef("The state directory contains only release %[2]d of stack %[1]s. If --release-driver stored the other releases, "+
 				"migrate again with --releases.", stack, all[0].Number)
 		}
-		c.convertStack(all, apijson.New(files))
+		c.convertStack(all, descriptors.NewJSON(files))
 	}
 	return nil
 }
@@ -65,7 +64,7 @@ func addExported(stacks map[string][]*format1.Release, exported []*format1.Relea
 
 // convertStack converts the releases of one stack, oldest first. Format 1 stored which one was deployed. Now that is the one with the
 // highest number, unless it is uninstalled.
-func (c *conversion) convertStack(all []*format1.Release, converter apijson.Converter) {
+func (c *conversion) convertStack(all []*format1.Release, converter descriptors.JSON) {
 	deployed := slices.IndexFunc(all, (*format1.Release).Deployed)
 	for i, old := range all {
 		if deployed >= 0 && i > deployed {
@@ -97,7 +96,7 @@ func (c *conversion) convertStack(all []*format1.Release, converter apijson.Conv
 	}
 }
 
-func (c *conversion) convertRequest(r *api.Release, old *format1.Release, converter apijson.Converter) error {
+func (c *conversion) convertRequest(r *api.Release, old *format1.Release, converter descriptors.JSON) error {
 	request, err := old.Request(converter)
 	if err != nil {
 		return err

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicelabel"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -76,7 +76,7 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 	if slices.EqualFunc(s.Homes, old.Homes, func(a, b *api.SlotHome) bool { return a.GetSlot() == b.Slot && a.GetNodeID() == b.NodeID }) {
 		s.Homes = old.Homes
 	}
-	if len(s.JobRuns) == len(old.JobRuns) && jobs.LastRun(s).GetOutcome() == jobs.LastRun(old).GetOutcome() {
+	if len(s.JobRuns) == len(old.JobRuns) && servicespec.LastJobRun(s).GetOutcome() == servicespec.LastJobRun(old).GetOutcome() {
 		s.JobRuns = old.JobRuns
 	}
 	if was := old.UpdateStatus; progress.IsUnfinished(was) && progress.IsUnfinished(s.UpdateStatus) {

@@ -25,7 +25,7 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/internal/clustervolume"
-	"holdfast/internal/enginesocket"
+	"holdfast/internal/connection"
 )
 
 // Capability is what a plugin is for, as in its manifest and in the description of a node.
@@ -129,7 +129,7 @@ func (d *Dialer) describe(ctx context.Context, name string) (p description, _ er
 		return p, errMissing
 	}
 	r := &http.Request{Header: http.Header{}, URL: &url.URL{Scheme: "http", Host: "engine", Path: "/plugins/" + name + "/json"}}
-	reply, err := enginesocket.Transport(d.Engine).RoundTrip(r.WithContext(ctx))
+	reply, err := connection.ToEngine(d.Engine).RoundTrip(r.WithContext(ctx))
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, errMissing
 	} else if err != nil {

@@ -10,9 +10,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/hostaddr"
 	"holdfast/internal/id"
-	"holdfast/internal/shell"
 	"holdfast/manager/backup"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/statedir"
@@ -95,7 +95,7 @@ func restorable(s *store.MemoryStore, file string) (*api.Cluster, error) {
 	case clusters[0].Follows != "":
 		return nil, errkind.New(errkind.Refused, "%s is a follower's backup of a Docker swarm, "+
 			"and cannot be restored as a Holdfast cluster", file).
-			WithHint("recreate the swarm with: managerd export-swarm %s /var/lib/docker/swarm", shell.QuoteFile(file))
+			WithHint("recreate the swarm with: managerd export-swarm %s /var/lib/docker/swarm", display.ShellFile(file))
 	}
 	return clusters[0], nil
 }

@@ -8,7 +8,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/display"
 	"holdfast/internal/kinds"
-	"holdfast/internal/shell"
 	"holdfast/manager/internal/relay/tunnel"
 )
 
@@ -20,7 +19,7 @@ func (l launch) failure(s *api.TaskStatus) error {
 	switch {
 	case code == tunnel.ExitNoEngine, strings.Contains(s.Err, "bind source path does not exist"), strings.Contains(s.Err, "absolute path"):
 		return errkind.New(errkind.Refused, "the engine's socket is not at %s", socketOf(l.node)).
-			WithHint("set the socket's path: ctl node update --label-add %s=PATH %s", SocketLabel, shell.Quote(kinds.Node().Name(l.node)))
+			WithHint("set the socket's path: ctl node update --label-add %s=PATH %s", SocketLabel, display.ShellWord(kinds.Node().Name(l.node)))
 	case strings.Contains(s.Err, "user namespaces are enabled"):
 		return errkind.New(errkind.Refused, "its engine uses userns-remap, so a container cannot use the engine's socket").WithHint(hintSSH)
 	case code == tunnel.ExitDenied:

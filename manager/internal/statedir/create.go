@@ -6,9 +6,9 @@ import (
 	"os"
 
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/durable"
 	"holdfast/internal/settings"
-	"holdfast/internal/shell"
 )
 
 // Command is a command of managerd that fills an empty state directory.
@@ -93,7 +93,7 @@ func (d *Dir) checkEmpty() error {
 			return errkind.New(errkind.Exists, "state directory %s is not empty: it contains %s", d.path, e.Name()).
 				WithHint("a new cluster needs an empty state directory. To start the manager whose state is there, run: "+
 					"managerd --state-dir %s",
-					shell.Quote(d.path))
+					display.ShellWord(d.path))
 		}
 	}
 	return nil

@@ -14,9 +14,9 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/durable"
 	"holdfast/internal/id"
-	"holdfast/internal/shell"
 	"holdfast/manager/state/raft/storage"
 )
 
@@ -145,7 +145,7 @@ func checkPrivate(path string) error {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) != os.Geteuid() {
 		return errkind.Field("--state-dir", "%s belongs to the user with ID %d, but managerd is running as user %d",
 			path, s.Uid, os.Geteuid()).
-			WithHint("run managerd as the owner, or change the owner with: chown -R %d %s", os.Geteuid(), shell.QuoteFile(path))
+			WithHint("run managerd as the owner, or change the owner with: chown -R %d %s", os.Geteuid(), display.ShellFile(path))
 	}
 	const private = 0o700
 	if info.Mode().Perm()&^private == 0 {

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/durable"
 	"holdfast/internal/format1"
 	"holdfast/internal/settings"
-	"holdfast/internal/shell"
 )
 
 // migratingFile is in a state directory from before Migrate's first write until after its last one.
@@ -24,11 +24,11 @@ func CheckMigrated(path string) error {
 	if format1.Holds(path) {
 		return errkind.New(errkind.Refused, "%s holds the state of an earlier release, in log format 1", path).
 			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW (see docs/reference/earlier-releases.md)",
-				shell.QuoteFile(path))
+				display.ShellFile(path))
 	}
 	if isMigrating(path) {
 		return errkind.New(errkind.Refused, "the migration to %s has not finished", path).
-			WithHint("run it again: managerd migrate OLD %s", shell.QuoteFile(path))
+			WithHint("run it again: managerd migrate OLD %s", display.ShellFile(path))
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
@@ -66,7 +65,7 @@ func KeepsPromotions(tx *store.Tx) bool {
 // later release has changed other services, and has failed.
 func failsWithItsStack(tx store.ReadTx, s *api.Service) bool {
 	stack := s.Spec.Annotations.Labels[store.StackLabel]
-	if stack == "" || jobs.IsJob(&s.Spec) || progress.HasFailed(s.UpdateStatus) {
+	if stack == "" || servicespec.IsJob(&s.Spec) || progress.HasFailed(s.UpdateStatus) {
 		return false
 	}
 	var newest, succeeded *api.Release

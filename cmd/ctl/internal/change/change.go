@@ -4,9 +4,9 @@ package change
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/jobs"
+	"holdfast/internal/display"
 	"holdfast/internal/progress"
-	"holdfast/internal/shell"
+	"holdfast/internal/servicespec"
 )
 
 // DrainFormat is the first cluster format that has NodeSpec.Drain.
@@ -80,12 +80,12 @@ func refused(s *api.Service, why string) error {
 // that was stopped.
 func Restart(s *api.Service) error {
 	switch name := s.Spec.Annotations.Name; {
-	case jobs.IsJob(&s.Spec):
+	case servicespec.IsJob(&s.Spec):
 		return errkind.New(errkind.Refused, "is a job, which can be run but not restarted").On("service", name).
-			WithHint("to run it now: ctl service update --force %s", shell.Quote(name))
+			WithHint("to run it now: ctl service update --force %s", display.ShellWord(name))
 	case progress.IsPaused(s.UpdateStatus):
 		return errkind.New(errkind.Refused, "has a paused update, which a restart would continue").On("service", name).
-			WithHint("resume, promote or roll back the update first; to see its state: ctl service why %s", shell.Quote(name))
+			WithHint("resume, promote or roll back the update first; to see its state: ctl service why %s", display.ShellWord(name))
 	}
 	s.Spec.Task.ForceUpdate++
 	return nil

@@ -30,7 +30,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/apijson"
 	"holdfast/internal/cli"
 	"holdfast/internal/descriptors"
 )
@@ -295,9 +294,9 @@ func (e *Env) check() error {
 // encoder returns a function that encodes a protobuf message, or any other value, as JSON. It loads the descriptors
 // when the first message is encoded.
 func encoder() func(any) ([]byte, error) {
-	converter := sync.OnceValues(func() (apijson.Converter, error) {
+	converter := sync.OnceValues(func() (descriptors.JSON, error) {
 		files, err := descriptors.New()
-		return apijson.New(files), err
+		return descriptors.NewJSON(files), err
 	})
 	return func(v any) ([]byte, error) {
 		message, ok := v.(gogo.Message)

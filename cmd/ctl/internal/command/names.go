@@ -17,8 +17,8 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
-	"holdfast/internal/spelling"
 )
 
 const (
@@ -115,7 +115,7 @@ func suggest(ctx context.Context, c *client.Client, err error) {
 		}
 		noun, _, _ := strings.Cut(e.Object, " or ")
 		if known, err := names(ctx, c, noun, ""); err == nil && !slices.Contains(known, e.ID) { // otherwise the error stands as it is
-			e.Hint = spelling.DidYouMean(e.ID, known)
+			e.Hint = display.DidYouMean(e.ID, known)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"holdfast/cmd/ctl/internal/contexts"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/devdir"
 	"holdfast/internal/hostaddr"
+	"holdfast/internal/settings"
 	"holdfast/internal/textfile"
 )
 
@@ -176,12 +176,12 @@ func (e *Env) currentContext() (contexts.Context, error) {
 // defaultSocket returns the socket of the user's own `managerd dev` if there is one, else that of the
 // machine's manager.
 func (e *Env) defaultSocket() string {
-	folder := devdir.Folder(func(name string) string {
+	folder := settings.DevDir(func(name string) string {
 		value, _ := e.Lookup(name)
 		return value
 	})
 	if folder != "" {
-		if socket := devdir.Socket(folder); filepath.IsAbs(socket) && exists(socket) {
+		if socket := settings.DevSocket(folder); filepath.IsAbs(socket) && exists(socket) {
 			return "unix://" + socket
 		}
 	}

@@ -19,10 +19,10 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/servicelabel"
-	"holdfast/internal/shell"
 	"holdfast/internal/task"
 )
 
@@ -38,7 +38,7 @@ func Warning(spec *api.ServiceSpec, slots []uint64, node, why string) string {
 	if why != "" {
 		node += ", which is " + why
 	}
-	remedy := ": ctl service update --sticky " + shell.Quote(spec.Annotations.Name)
+	remedy := ": ctl service update --sticky " + display.ShellWord(spec.Annotations.Name)
 	if spec.Annotations.Labels[kinds.StackLabel] != "" { // the next deployment would take the flag back
 		remedy = ", as --sticky does, add " + servicelabel.Sticky + "=true to deploy.labels in the Compose file"
 	}

@@ -20,7 +20,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/enginesocket"
+	"holdfast/internal/connection"
 )
 
 // Default is the socket of an engine that was installed as usual.
@@ -47,7 +47,7 @@ func New(host string) (*Engine, error) {
 		}
 	}
 	e := &Engine{host: host}
-	e.http.Transport = enginesocket.Transport(path)
+	e.http.Transport = connection.ToEngine(path)
 	return e, nil
 }
 

@@ -15,15 +15,15 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/cmd/ctl/internal/values"
-	"holdfast/internal/filter"
 	"holdfast/internal/kinds"
+	"holdfast/internal/selector"
 )
 
 // Filter is the flag --filter. Values of the same key are ORed, different keys are ANDed. Each label counts as a key of its own.
 type Filter struct {
 	kind  *kinds.Kind
 	keys  map[string]matcher
-	given filter.Args // the key of a label is label=NAME
+	given selector.Filters // the key of a label is label=NAME
 }
 
 // matcher reports whether an object passes the value of a filter.
@@ -33,7 +33,7 @@ var _ pflag.Value = (*Filter)(nil)
 
 // AddFlag adds --filter for objects of a kind.
 func (f *Filter) AddFlag(fs *pflag.FlagSet, k *kinds.Kind) {
-	f.kind, f.keys, f.given = k, filterKeys(k), filter.Args{}
+	f.kind, f.keys, f.given = k, filterKeys(k), selector.Filters{}
 	fs.VarP(f, "filter", "f", "filter by `KEY=VALUE` (keys: "+strings.Join(f.Keys(), ", ")+
 		"); name and id match a prefix; label takes KEY or KEY=VALUE; "+
 		"filters on the same key or label are ORed, and all others are ANDed")
@@ -189,5 +189,5 @@ func equals(text func(kinds.Object) string) matcher {
 }
 
 func labelled(labels func(kinds.Object) map[string]string) matcher {
-	return func(o kinds.Object, v string) bool { return filter.HasLabel(labels(o), v) }
+	return func(o kinds.Object, v string) bool { return selector.HasLabel(labels(o), v) }
 }

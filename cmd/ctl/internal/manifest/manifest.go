@@ -18,9 +18,9 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/display"
 	"holdfast/internal/jsonvalue"
 	"holdfast/internal/kinds"
-	"holdfast/internal/spelling"
 )
 
 // Resource is a resource in a file.
@@ -156,7 +156,7 @@ func setField(r *api.Resource, key string, value any) (err error) {
 	case "id", "meta", "sessionId":
 	default:
 		known := []string{"kind", "name", "labels", "ttl", "value", "status"}
-		return fmt.Errorf("unknown field; %s", cmp.Or(spelling.DidYouMean(key, known), "the valid fields are "+strings.Join(known, ", ")))
+		return fmt.Errorf("unknown field; %s", cmp.Or(display.DidYouMean(key, known), "the valid fields are "+strings.Join(known, ", ")))
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 )
 
 // plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if Seen is the same.
@@ -51,7 +51,7 @@ func preview(ctx context.Context, q *request) (v confirmView, err error) {
 	}
 	v.Address, v.Command = address("do", pairs...), "ctl"
 	for _, arg := range slices.Concat(q.server.cfg.TargetFlags, v.args) {
-		v.Command += " " + shell.Quote(arg)
+		v.Command += " " + display.ShellWord(arg)
 	}
 	return v, nil
 }

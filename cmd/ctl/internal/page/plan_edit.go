@@ -9,8 +9,8 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
+	"holdfast/internal/servicespec"
 )
 
 // editPlan returns the plan that replaces an object.
@@ -62,7 +62,7 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 		if err := change.Restart(next); err != nil {
 			return nil, err
 		}
-	case jobs.IsJob(&s.Spec):
+	case servicespec.IsJob(&s.Spec):
 		next.Spec.Task.ForceUpdate++
 	default:
 		return nil, errkind.New(errkind.Refused, "is not a job").On("service", name)
@@ -74,7 +74,7 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 	p.Title, p.Note = "Restart "+name, "A rolling update replaces all tasks, following the service's update settings."
 	if action == "run" {
 		p.Title, p.Note = "Run "+name+" now", "A new run of the job starts."
-		if jobs.LastRun(s) != nil && jobs.LastRun(s).Outcome == api.JobRun_RUNNING {
+		if servicespec.LastJobRun(s) != nil && servicespec.LastJobRun(s).Outcome == api.JobRun_RUNNING {
 			// The user must have read this warning, also if the schedule started the run after the plan was shown.
 			p.Note, p.Seen = "The job is running. That run is stopped, and a new run starts.", p.Seen+" running"
 		}

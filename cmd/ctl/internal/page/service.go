@@ -8,7 +8,6 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
 	"holdfast/internal/servicespec"
@@ -108,7 +107,7 @@ func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 		v.Actions = append(v.Actions, link{"Resume…", address("do", "action", "resume", "id", s.ID)})
 	case v.Updating:
 		v.Actions = append(v.Actions, link{"Pause…", address("do", "action", "pause", "id", s.ID)})
-	case jobs.IsJob(&s.Spec):
+	case servicespec.IsJob(&s.Spec):
 		v.Actions = append(v.Actions, link{"Run now…", address("do", "action", "run", "id", s.ID)})
 	default:
 		v.Actions = append(v.Actions, link{"Restart…", address("do", "action", "restart", "id", s.ID)})
@@ -152,7 +151,7 @@ func runsOf(s *api.Service) (rows []runRow) {
 			row.State.Level = busy
 		case run.Outcome == api.JobRun_COMPLETE:
 			row.State.Level = good
-		case run.Outcome == api.JobRun_FAILED && run == jobs.LastRun(s):
+		case run.Outcome == api.JobRun_FAILED && run == servicespec.LastJobRun(s):
 			row.State.Level = bad
 		}
 		rows = append(rows, row)

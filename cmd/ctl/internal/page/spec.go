@@ -14,7 +14,6 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/display"
 	"holdfast/internal/kinds"
-	"holdfast/internal/shell"
 )
 
 // setting is a part of a service's spec, such as its mounts.
@@ -89,7 +88,7 @@ func plain(texts ...string) (values []settingValue) {
 func commandLine(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
-		quoted[i] = shell.Quote(word)
+		quoted[i] = display.ShellWord(word)
 	}
 	return strings.Join(quoted, " ")
 }

@@ -7,7 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 )
 
 // ReleaseChanges returns what a release changed, such as "2 created, 1 updated (rollback to 3)".
@@ -91,5 +91,5 @@ func NoteKept(env *command.Env, stack string, release uint64, kept []*holdfast.O
 	for _, text := range KeptFields(kept) {
 		env.Notef("  %s", text)
 	}
-	env.Notef("to deploy release %d exactly as it was: ctl stack rollback %s --to %[1]d", release, shell.Quote(stack))
+	env.Notef("to deploy release %d exactly as it was: ctl stack rollback %s --to %[1]d", release, display.ShellWord(stack))
 }

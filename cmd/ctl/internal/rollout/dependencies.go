@@ -6,8 +6,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 )
 
 // dependencies are the services that the awaited ones depend on. The command may not have changed them, so they have watches of their own.
@@ -77,7 +77,7 @@ func (w *waiter) failedDependency(s *service) string {
 			}
 		}
 		for _, o := range w.needed.found {
-			if strings.EqualFold(o.Spec.Annotations.Name, d.Service) && jobs.AwaitsRetry(o) {
+			if strings.EqualFold(o.Spec.Annotations.Name, d.Service) && servicespec.JobAwaitsRetry(o) {
 				return o.Spec.Annotations.Name
 			}
 		}
@@ -87,5 +87,5 @@ func (w *waiter) failedDependency(s *service) string {
 
 // holdsUpOthers reports whether a service that has not converged meets no dependency on it. One good task of a server is enough.
 func (s *service) holdsUpOthers(nodes map[string]*api.Node) bool {
-	return s.now != nil && (jobs.IsJob(&s.now.Spec) || s.count(nodes).Good == 0)
+	return s.now != nil && (servicespec.IsJob(&s.now.Spec) || s.count(nodes).Good == 0)
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
 
@@ -23,7 +23,7 @@ func (s *service) progress(nodes map[string]*api.Node) string {
 			earlier++
 		}
 	}
-	if earlier == 0 || s.scaled || jobs.IsJob(&s.now.Spec) {
+	if earlier == 0 || s.scaled || servicespec.IsJob(&s.now.Spec) {
 		return c.String()
 	}
 	// "0 out of 3 tasks" would read as an outage.

@@ -11,10 +11,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/display"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
-	"holdfast/internal/shell"
 	"holdfast/internal/task"
 )
 
@@ -85,7 +85,7 @@ func (r *Return) warnOfNamesakes(env *command.Env, s *api.Service, tasks []*api.
 		i := slices.IndexFunc(s.LeftData, func(d *api.LeftData) bool { return d.Slot == t.Slot })
 		if i >= 0 && slices.Contains(r.Slots, t.Slot) {
 			env.Notef("warning: %s; after you have checked the data: ctl service home --accept --slot %d %s",
-				localdata.Doubt(s, s.LeftData[i]), t.Slot, shell.Quote(s.Spec.Annotations.Name))
+				localdata.Doubt(s, s.LeftData[i]), t.Slot, display.ShellWord(s.Spec.Annotations.Name))
 		}
 	}
 }

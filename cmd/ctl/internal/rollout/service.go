@@ -10,9 +10,9 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/internal/verdict"
 )
@@ -71,10 +71,10 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 	case s.isScheduled(), s.awaitsPromotion() && !s.scaled:
 		s.end(nil)
 		return now
-	case jobs.Waits(s.now) && verdict.OfRollout(s.now) == verdict.RunFailed:
+	case servicespec.JobWaits(s.now) && verdict.OfRollout(s.now) == verdict.RunFailed:
 		s.fail(nodes, "its run has failed")
 		return now
-	case jobs.Waits(s.now):
+	case servicespec.JobWaits(s.now):
 		s.end(nil)
 		return now
 	}
@@ -180,9 +180,9 @@ func (s *service) patience(nodes map[string]*api.Node, timeout time.Duration) (d
 	for _, t := range s.tasks {
 		switch {
 		case !task.Current(t):
-		case jobs.IsJob(&s.now.Spec) && task.Up(t, nodes[t.NodeID]): // it may take any time
+		case servicespec.IsJob(&s.now.Spec) && task.Up(t, nodes[t.NodeID]): // it may take any time
 			return 0, false
-		case progress.IsStuck(s.now, t, nodes) && (!jobs.IsJob(&s.now.Spec) || task.Unsupported(t)): // a job goes on with its other tasks
+		case progress.IsStuck(s.now, t, nodes) && (!servicespec.IsJob(&s.now.Spec) || task.Unsupported(t)): // a job goes on with its other tasks
 			return progress.Monitor(s.now), true
 		case task.Held(t), task.Starting(t):
 			d = busyFactor * timeout

@@ -15,9 +15,9 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/progress"
+	"holdfast/internal/servicespec"
 )
 
 // pause is the time between two looks at the services while many things change.
@@ -239,7 +239,7 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 		}
 		if s.name == o.ID { // it is seen for the first time
 			s.name, s.rollingBack = o.Spec.Annotations.Name, progress.IsRollback(o.UpdateStatus)
-			s.runs = jobs.Runs(o) && jobs.LastRun(o).DueAt == nil
+			s.runs = servicespec.JobRuns(o) && servicespec.LastJobRun(o).DueAt == nil
 		}
 		s.now = o
 	case *api.Task:

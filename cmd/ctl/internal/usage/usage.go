@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/internal/cli"
-	"holdfast/internal/spelling"
+	"holdfast/internal/display"
 )
 
 // Group returns a command that only has subcommands.
@@ -33,7 +33,7 @@ func NeedsCommand(cmd *cobra.Command, args []string) error {
 		}
 	}
 	e := usage(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
-	e.Hint = cmp.Or(elsewhere(cmd, args[0]), spelling.DidYouMean(args[0], known), e.Hint)
+	e.Hint = cmp.Or(elsewhere(cmd, args[0]), display.DidYouMean(args[0], known), e.Hint)
 	return e
 }
 
@@ -96,7 +96,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 	if isUnknown {
 		var known []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
-		e.Hint = cmp.Or(spelling.DidYouMean("--"+unknown.GetSpecifiedName(), known), e.Hint)
+		e.Hint = cmp.Or(display.DidYouMean("--"+unknown.GetSpecifiedName(), known), e.Hint)
 	}
 	return e
 }

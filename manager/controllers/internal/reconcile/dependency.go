@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 )
@@ -47,10 +46,10 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 		return Unmet{}
 	}
 
-	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && (!jobs.IsJob(&s.Spec) || task.OfRun(s, t)) })
+	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && (!servicespec.IsJob(&s.Spec) || task.OfRun(s, t)) })
 	found := Unmet{Why: why, NeedsRoom: !hasTasks}
 	if need.Condition == api.Dependency_COMPLETE {
-		found.SparesRestarts = jobs.AwaitsRetry(s) // nothing will run a failed job again
+		found.SparesRestarts = servicespec.JobAwaitsRetry(s) // nothing will run a failed job again
 	} else {
 		// A task with an earlier spec is up, and only the new one is missing.
 		found.SparesRestarts = slices.ContainsFunc(tasks, func(t *api.Task) bool { return isUp(t, need, c) })
@@ -96,7 +95,7 @@ func isUp(t *api.Task, need *api.Dependency, c Cluster) bool {
 
 // isComplete reports whether tasks with the service's present spec have done their work in all of its slots, of which it may have none.
 func isComplete(s *api.Service, tasks []*api.Task) bool {
-	if jobs.LastRun(s).GetOutcome() == api.JobRun_COMPLETE { // after a rollback, such a run may have no tasks
+	if servicespec.LastJobRun(s).GetOutcome() == api.JobRun_COMPLETE { // after a rollback, such a run may have no tasks
 		return true
 	}
 	slots, complete := map[task.Slot]bool{}, map[task.Slot]bool{}
@@ -123,12 +122,12 @@ func isComplete(s *api.Service, tasks []*api.Task) bool {
 // runsForEver reports whether a service restarts tasks that have done their work. One without tasks does not.
 func runsForEver(s *api.Service) bool {
 	mode, policy := s.Spec.GetReplicated(), s.Spec.Task.Restart
-	return !jobs.IsJob(&s.Spec) && (mode == nil || mode.Replicas > 0) && (policy == nil || policy.Condition == api.RestartPolicy_ANY)
+	return !servicespec.IsJob(&s.Spec) && (mode == nil || mode.Replicas > 0) && (policy == nil || policy.Condition == api.RestartPolicy_ANY)
 }
 
 // isPresent reports whether a task belongs to the present run of a job, or has the present spec of its service.
 func isPresent(s *api.Service, t *api.Task) bool {
-	if jobs.IsJob(&s.Spec) {
+	if servicespec.IsJob(&s.Spec) {
 		return task.OfRun(s, t)
 	}
 	return servicespec.SameWork(&t.Spec, &s.Spec.Task)

@@ -12,7 +12,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -47,7 +47,7 @@ func withoutTasks(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 	for _, option := range options {
 		option(&f.Service.Spec)
 	}
-	if jobs.IsJob(&f.Service.Spec) {
+	if servicespec.IsJob(&f.Service.Spec) {
 		f.Service.JobStatus, f.Service.JobRuns = &api.JobStatus{JobIteration: &api.Version{Index: 1}}, []*api.JobRun{{}}
 	}
 	return f

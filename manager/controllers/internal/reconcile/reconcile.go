@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/jobrun"
 )
@@ -76,7 +75,7 @@ func (p *pass) runJob() {
 	p.service.Homes = p.homes.remember(p.service.Homes, vacated) // the next run needs the data of the last one
 
 	switch {
-	case !jobs.Runs(&p.service):
+	case !servicespec.JobRuns(&p.service):
 		j.closeRun(p.slots.all, p.editor())
 	case earlierRunHasEnded: // otherwise the run waits, because two runs never overlap
 		// These are stages 2, 3 and 5. A job has no rollout, and its tasks are not moved while they work.

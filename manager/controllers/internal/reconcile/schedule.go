@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/state/store"
 )
@@ -24,7 +24,7 @@ func followSchedule(s *api.Service, c clock) (wakeAt time.Time) {
 	case due == nil: // only the time of the next run is missing
 	case slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return due.Equal(r.DueAt) }):
 		// It has had its run, under a clock that was ahead.
-	case !jobs.Runs(s) || schedule.Overlap == api.Schedule_REPLACE:
+	case !servicespec.JobRuns(s) || schedule.Overlap == api.Schedule_REPLACE:
 		jobrun.Begin(s, due, c.now)
 	case schedule.Overlap == api.Schedule_WAIT: // it stays due until the run that goes on has ended
 		return time.Time{}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/jobs"
 	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
@@ -29,7 +28,7 @@ func newServiceSpec(s *api.Service, legacyDefaults bool) *serviceSpec {
 	return spec
 }
 
-func (s *serviceSpec) isJob() bool { return jobs.IsJob(&s.ServiceSpec) }
+func (s *serviceSpec) isJob() bool { return servicespec.IsJob(&s.ServiceSpec) }
 
 // isGlobal reports whether the service or job has one slot on each node.
 func (s *serviceSpec) isGlobal() bool { return s.GetGlobal() != nil || s.GetGlobalJob() != nil }

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/clustervolume"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 	"holdfast/internal/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -118,7 +118,7 @@ func judgeDetachment(v *api.Volume, status *api.VolumePublishStatus, err error) 
 		return nil
 	}
 	return fmt.Errorf("%w; the volume may still be attached (if it is not: ctl volume update --assume-detached %s %s)",
-		err, status.NodeID, shell.Quote(v.Spec.Annotations.Name))
+		err, status.NodeID, display.ShellWord(v.Spec.Annotations.Name))
 }
 
 // isShared reports whether detaching a volume for one status would take it from another one. A machine that has joined again is a new node,

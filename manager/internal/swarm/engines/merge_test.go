@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
+	"holdfast/internal/compat"
 	"holdfast/internal/descriptors"
-	"holdfast/internal/ownfields"
 	"holdfast/manager/rules"
 )
 
@@ -59,12 +59,12 @@ func checkMerge[T any, P spec[T]](t *testing.T, name protoreflect.Name, base P, 
 		p := P(new(T))
 		return must(p, p.Unmarshal(must(proto.Marshal(m))))
 	}
-	paths := ownfields.Own(d)
+	paths := compat.OwnFields(d)
 	for _, path := range paths {
 		m := dynamicpb.NewMessage(d)
 		set(must(m, proto.Unmarshal(must(base.Marshal()), m)), path)
 		stored, want := typed(m), typed(m)
-		ownfields.Forget(m)
+		compat.ForgetOwnFields(m)
 		sent := typed(m)
 		if sent.Equal(stored) {
 			t.Errorf("%s was not set", path[len(path)-1].FullName())

@@ -11,11 +11,10 @@ import (
 	"holdfast/internal/clusterstate"
 	"holdfast/internal/constraint"
 	"holdfast/internal/display"
-	"holdfast/internal/jobs"
 	"holdfast/internal/kinds"
 	"holdfast/internal/localdata"
 	"holdfast/internal/progress"
-	"holdfast/internal/shell"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/swarm/engines"
@@ -92,7 +91,7 @@ func warnings(tx store.ReadTx) []string {
 		spec := &s.Spec
 		for text, applies := range map[string]bool{
 			"its schedule is lost":                                    spec.Schedule != nil,
-			"it has not run yet, and would run now":                   jobs.IsJob(spec) && len(s.JobRuns) == 0,
+			"it has not run yet, and would run now":                   servicespec.IsJob(spec) && len(s.JobRuns) == 0,
 			"its dependencies are lost":                               len(spec.DependsOn) > 0,
 			"its slots no longer stay on their nodes":                 spec.Sticky,
 			"the record of the data that its tasks have left is lost": len(localdata.Left(s)) > 0,
@@ -104,7 +103,7 @@ func warnings(tx store.ReadTx) []string {
 			"its legacy defaults are lost":                            s.LegacyDefaults,
 			"Docker continues its update":                             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 
-			"its last run has failed, and Docker may run it again":   jobs.LastRun(s).GetOutcome() == api.JobRun_FAILED,
+			"its last run has failed, and Docker may run it again":   servicespec.LastJobRun(s).GetOutcome() == api.JobRun_FAILED,
 			"its update is held at the canary stage" + staysHalfDone: progress.AwaitsPromotion(s.UpdateStatus),
 			"its update is paused" + staysHalfDone:                   progress.IsPaused(s.UpdateStatus) && !progress.AwaitsPromotion(s.UpdateStatus),
 		} {
@@ -157,7 +156,7 @@ func volumeWarnings(tx store.ReadTx) (all []string) {
 		if need.Capability == plugins.CSIController {
 			all = append(all, fmt.Sprintf("Docker cannot move the volumes of the driver %s until a volume was created with it; "+
 				"after the hand-back, run: docker volume create -d %s --type mount probe && docker volume rm probe",
-				need.Plugin, shell.Quote(need.Plugin)))
+				need.Plugin, display.ShellWord(need.Plugin)))
 		}
 	}
 	return all

@@ -15,7 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/clusterstate"
-	"holdfast/internal/shell"
+	"holdfast/internal/display"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/recovery"
@@ -208,7 +208,7 @@ func CheckDirectory(dir *statedir.Dir) error {
 	}
 	return errkind.Field("--state-dir", "%s belongs to a cluster that was handed back to Docker", dir.Path()).
 		WithHint("to take over the swarm again, use an empty state directory. If the hand-back has failed, repeat it, "+
-			"or abort it to keep using Holdfast: managerd hand-back --abort --state-dir %s", shell.Quote(dir.Path()))
+			"or abort it to keep using Holdfast: managerd hand-back --abort --state-dir %s", display.ShellWord(dir.Path()))
 }
 
 // visit returns the manager engines of a state, which the caller closes.

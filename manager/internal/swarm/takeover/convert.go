@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/constraint"
-	"holdfast/internal/jobs"
+	"holdfast/internal/servicespec"
 	"holdfast/internal/task"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/rules"
@@ -107,7 +107,7 @@ func convertNode(n *api.Node, members []*api.Node) {
 
 // convertJob gives a job a run that goes on. The controllers end it if its tasks have ended.
 func convertJob(s *api.Service) {
-	if jobs.IsJob(&s.Spec) {
+	if servicespec.IsJob(&s.Spec) {
 		s.JobStatus = cmp.Or(s.JobStatus, &api.JobStatus{})
 		s.JobStatus.JobIteration = cmp.Or(s.JobStatus.JobIteration, &api.Version{})
 		s.JobRuns = []*api.JobRun{{Iteration: s.JobStatus.JobIteration, StartedAt: cmp.Or(s.JobStatus.LastExecution, s.Meta.CreatedAt)}}

@@ -23,7 +23,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -206,7 +206,7 @@ func (a *endpoint) listen() *endpoint {
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		if err := grpcserver.Serve(s, l); err != nil {
+		if err := connection.Serve(s, l); err != nil {
 			a.world.t.Error(err)
 		}
 	}()

@@ -15,7 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/internal/codec"
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 )
 
 // Serve starts a server that runs until the test ends, and returns a client of it.
@@ -26,7 +26,7 @@ func Serve(t *testing.T, s holdfast.WatchServer) *client.Client {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second})) // as managers do
 	holdfast.RegisterWatchServer(g, s)
 	served := make(chan error, 1)
-	go func() { served <- grpcserver.Serve(g, l) }()
+	go func() { served <- connection.Serve(g, l) }()
 	c, err := client.New(client.Options{
 		Endpoints: []string{"unix:///m"},
 		Dial:      func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) },

@@ -1,4 +1,4 @@
-package apijson_test
+package descriptors_test
 
 import (
 	"bytes"
@@ -11,17 +11,16 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/apijson"
 	"holdfast/internal/descriptors"
 )
 
-func converter(t testing.TB) apijson.Converter {
+func converter(t testing.TB) descriptors.JSON {
 	t.Helper()
 	files, err := descriptors.New()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return apijson.New(files)
+	return descriptors.NewJSON(files)
 }
 
 func service() *api.Service {

@@ -1,5 +1,4 @@
-// Package linediff shows which lines of a config have changed.
-package linediff
+package fielddiff
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package grpcserver_test
+package connection_test
 
 import (
 	"testing"
@@ -6,13 +6,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
-	"holdfast/internal/grpcserver"
+	"holdfast/internal/connection"
 )
 
 func TestStopBeforeServeIsNoFailure(t *testing.T) {
 	s := grpc.NewServer()
 	s.Stop()
-	if err := grpcserver.Serve(s, bufconn.Listen(1)); err != nil {
+	if err := connection.Serve(s, bufconn.Listen(1)); err != nil {
 		t.Error(err)
 	}
 }
@@ -23,7 +23,7 @@ func TestFailureOfTheListenerIsReturned(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := grpcserver.Serve(s, l); err == nil {
+	if err := connection.Serve(s, l); err == nil {
 		t.Error("serving on a closed listener succeeds")
 	}
 }

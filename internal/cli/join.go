@@ -1,5 +1,4 @@
-// Package jointext has the commands that ctl and managerd both print for adding a manager.
-package jointext
+package cli
 
 import (
 	"fmt"
@@ -7,8 +6,8 @@ import (
 	"holdfast/internal/hostaddr"
 )
 
-// Manager returns the paragraphs that say how a manager joins the one at an address. They end with a newline.
-func Manager(addr, token string) string {
+// HowToAddManager returns the paragraphs that say how a manager joins the one at an address. They end with a newline.
+func HowToAddManager(addr, token string) string {
 	return fmt.Sprintf(`To add a manager, run this as root on a machine with an empty state directory:
 
     echo %[2]s | managerd join %[1]s%[3]s
@@ -18,11 +17,11 @@ func Manager(addr, token string) string {
 Without systemd, run this instead. It shows the token in the process list, unless you use --join-token-file:
 
     managerd --join-addr %[1]s --join-token %[2]s%[3]s
-%[4]s`, addr, token, listenFlag(addr), Loopback(addr))
+%[4]s`, addr, token, listenFlag(addr), LoopbackNote(addr))
 }
 
-// Loopback returns a paragraph for a manager that other machines cannot join, or "". It begins and ends with a newline.
-func Loopback(addr string) string {
+// LoopbackNote returns a paragraph for a manager that other machines cannot join, or "". It begins and ends with a newline.
+func LoopbackNote(addr string) string {
 	if !hostaddr.IsLoopback(hostaddr.Host(addr)) {
 		return ""
 	}

@@ -1,5 +1,4 @@
-// Package spelling finds the words that a user may have meant.
-package spelling
+package display
 
 import (
 	"slices"

@@ -1,6 +1,4 @@
-// Package reference writes and checks the generated pages of the manual. It makes the page of a command line from its cobra commands, and
-// the man pages are built from that page.
-package reference
+package manualtest
 
 import (
 	"fmt"
@@ -11,13 +9,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// UpdateVariable makes Check and CheckText write the page, if it is set in the environment.
+// This file writes and checks the generated pages of the manual. It makes the page of a command line from its cobra commands, and
+// the man pages are built from that page.
+
+// UpdateVariable makes CheckCommands and CheckText write the page, if it is set in the environment.
 const UpdateVariable = "HOLDFAST_UPDATE_REFERENCE"
 
-// Check fails if a file is not the page of a program.
-func Check(t *testing.T, root *cobra.Command, file string) {
+// CheckCommands fails if a file is not the page of a program.
+func CheckCommands(t *testing.T, root *cobra.Command, file string) {
 	t.Helper()
-	CheckText(t, Page(root), file)
+	CheckText(t, CommandPage(root), file)
 }
 
 // CheckText fails if a file does not have the wanted text. Call it from a test named TestReference, which make generate and make lint run.
@@ -33,8 +34,8 @@ func CheckText(t *testing.T, want, file string) {
 	}
 }
 
-// Page returns the Markdown for a program and all its commands that are not hidden.
-func Page(root *cobra.Command) string {
+// CommandPage returns the Markdown for a program and all its commands that are not hidden.
+func CommandPage(root *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n\n<!-- Generated from the commands' help by make generate. -->\n", root.Name())
 	section(&b, root)

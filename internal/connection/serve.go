@@ -1,5 +1,4 @@
-// Package grpcserver runs a gRPC server that another goroutine stops.
-package grpcserver
+package connection
 
 import (
 	"errors"
