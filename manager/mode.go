@@ -18,8 +18,8 @@ import (
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/plugins"
-	"holdfast/manager/internal/swarm/following"
 	"holdfast/manager/internal/swarm/handback"
+	"holdfast/manager/internal/swarm/mirror"
 	"holdfast/manager/leader"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/stackapi"
@@ -50,7 +50,7 @@ type writeStore interface {
 func (m *Manager) chooseMode() *mode {
 	chosen := &mode{member: m.member, stateDir: m.cfg.StateDir, writes: m.member.Store, status: func() *holdfast.Following { return nil }}
 	if cfg := m.cfg.Follow; cfg != nil {
-		f := following.New(m.member, member.Config{
+		f := mirror.NewFollower(m.member, member.Config{
 			Dir: SwarmDir(m.cfg.StateDir), Listen: cfg.Listen, Advertise: cfg.Advertise, Keys: m.dir.Vault.Keys(),
 		}, cfg.Join, cfg.Token)
 		chosen.follows, chosen.writes, chosen.status, chosen.follower = true, f.Store, f.Status, f.Run

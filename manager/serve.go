@@ -34,9 +34,8 @@ import (
 	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/internal/swarm/engines"
-	"holdfast/manager/internal/swarm/following"
 	"holdfast/manager/internal/swarm/handback"
-	"holdfast/manager/internal/viewer"
+	"holdfast/manager/internal/swarm/mirror"
 	"holdfast/manager/internal/workers"
 	"holdfast/manager/metrics"
 	"holdfast/manager/objectapi"
@@ -91,7 +90,7 @@ func (m *Manager) serve(s *services) (err error) {
 		HasLeader: func() bool { return member.HasLeader() && s.guard.Clear() },
 		Position:  member.Store.Position, CheckChanges: rights.Checker{Differ: fielddiff.New(s.files)}.Changes,
 		Format: func() uint32 { return store.FormatOf(member.Store.Root()) },
-		Audit:  m.audit.Handled, ForViewer: viewer.Redact, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
+		Audit:  m.audit.Handled, ForViewer: rights.RedactForViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
 	s.expiry = expiry.New(member.Store)
@@ -186,6 +185,6 @@ func backupSender(m *peers.Member) *backup.Sender {
 	}
 	return &backup.Sender{
 		Store: m.Store, ClusterID: m.ClusterID, Version: version.Read().Version, Clock: m.Clock, Wait: wait,
-		Check: func() error { return following.CheckExport(m.Store.Root()) },
+		Check: func() error { return mirror.CheckExport(m.Store.Root()) },
 	}
 }

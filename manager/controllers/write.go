@@ -9,7 +9,6 @@ import (
 	"holdfast/api"
 	"holdfast/internal/task"
 	"holdfast/manager/controllers/internal/reconcile"
-	"holdfast/manager/internal/split"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -19,7 +18,7 @@ import (
 // writeSteps writes the steps that are still valid, in as few transactions as they fit in.
 func writeSteps(ctx context.Context, s Store, steps []step) (tooLarge error) {
 	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller})
-	err := split.Writer[step]{
+	err := store.Splitter[step]{
 		Most: maxEdits, Weight: func(s step) int { return len(s.slot.Tasks) },
 		Write: func(part []step) error { return writeBatch(ctx, s, part) },
 		TooLarge: func(s step, err error) error { // the other services go on
@@ -32,7 +31,7 @@ func writeSteps(ctx context.Context, s Store, steps []step) (tooLarge error) {
 
 // writeInParts calls write for all items, in as few transactions as they fit in.
 func writeInParts[T any](ctx context.Context, s Store, items []T, write func(*store.Tx, []T) error) error {
-	return split.Writer[T]{Most: maxEdits, Write: func(part []T) error {
+	return store.Splitter[T]{Most: maxEdits, Write: func(part []T) error {
 		_, err := s.Update(state.WithRequest(ctx, state.Request{Caller: leader.Caller}), func(tx *store.Tx) error { return write(tx, part) })
 		return err
 	}}.All(items)

@@ -9,7 +9,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/kinds"
 	"holdfast/internal/task"
-	"holdfast/manager/internal/split"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -91,7 +90,7 @@ func (l *Leader) write(ctx context.Context, why string, changes []change) error 
 	const weightBytes = store.MaxTransactionBytes / 2 / store.MaxOperations
 	ctx = state.WithRequest(ctx, state.Request{Caller: leader.Caller, Message: why})
 	weight := func(c change) int { return 1 + c.size/weightBytes }
-	return split.Writer[change]{Most: store.MaxOperations, Weight: weight, Write: func(part []change) error {
+	return store.Splitter[change]{Most: store.MaxOperations, Weight: weight, Write: func(part []change) error {
 		_, err := l.Store.Update(ctx, func(tx *store.Tx) error {
 			for _, c := range part {
 				if err := c.do(tx); err != nil {

@@ -12,7 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/manager/dockerapi/convert"
-	"holdfast/manager/internal/swarm/machines"
+	"holdfast/manager/internal/dockerview"
 )
 
 func (s *Server) listNodes(ctx context.Context, q *request) error {
@@ -45,17 +45,17 @@ func (s *Server) inspectNode(ctx context.Context, q *request) error {
 }
 
 // machineView returns which managers are shown as the manager engine on their machine, and the nodes of all managers.
-func (s *Server) machineView(ctx context.Context) (machines.View, []*api.Node, error) {
+func (s *Server) machineView(ctx context.Context) (dockerview.Machines, []*api.Node, error) {
 	managers, err := client.Collect(s.client.Nodes(ctx, &api.ListNodesRequest_Filters{Roles: []api.NodeRole{api.NodeRole_MANAGER}}))
-	return machines.Of(managers), managers, err
+	return dockerview.MachinesOf(managers), managers, err
 }
 
 // showNode returns the function that converts nodes. Tools ask the node "self" about its machine, so a manager beside a plain worker shows
 // what that reports.
-func (s *Server) showNode(ctx context.Context, q *request) (func(*api.Node) swarm.Node, machines.View, error) {
+func (s *Server) showNode(ctx context.Context, q *request) (func(*api.Node) swarm.Node, dockerview.Machines, error) {
 	c, err := s.cluster(ctx, q)
 	if err != nil {
-		return nil, machines.View{}, err
+		return nil, dockerview.Machines{}, err
 	}
 	ctx = client.ReadLocal(ctx)
 	view, managers, err := s.machineView(ctx)

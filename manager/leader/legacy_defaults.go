@@ -7,7 +7,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/servicespec"
-	"holdfast/manager/internal/split"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -43,7 +42,7 @@ func (l LegacyDefaults) Run(ctx context.Context, _ Changes) (time.Duration, erro
 		}
 	}
 	ctx = state.WithRequest(ctx, state.Request{Caller: Caller, Message: "existing services keep their defaults after the upgrade"})
-	err := split.Writer[string]{Most: perTransaction, Write: func(part []string) error {
+	err := store.Splitter[string]{Most: perTransaction, Write: func(part []string) error {
 		_, err := l.Store.Update(ctx, func(tx *store.Tx) error { return recordLegacyDefaults(tx, part) })
 		return err
 	}}.All(ids)

@@ -10,7 +10,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/rights"
-	"holdfast/manager/internal/viewer"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -313,7 +312,7 @@ func shownTo(ctx context.Context, o state.Object) (state.Object, error) {
 	if !call.CallerFrom(ctx).IsViewer() {
 		return o, nil
 	}
-	redacted, err := viewer.Redact(o)
+	redacted, err := rights.RedactForViewer(o)
 	o, _ = redacted.(state.Object)
 	return o, err
 }

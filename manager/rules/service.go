@@ -10,7 +10,6 @@ import (
 	"holdfast/internal/errcode"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/quota"
-	"holdfast/manager/internal/spectemplate"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
@@ -156,7 +155,7 @@ func checkServiceSpec(tx store.ReadTx, id string, spec *api.ServiceSpec) error {
 		func() error { return validate.Annotations("spec.annotations", &spec.Annotations, validate.DNSName()) },
 		func() error { return checkTaskSpec(tx, "spec.task", &spec.Task, true) },
 		func() error {
-			return spectemplate.Check("spec.task.container", &spec.Annotations, spec.Task.GetContainer())
+			return validate.Templates("spec.task.container", &spec.Annotations, spec.Task.GetContainer())
 		},
 		func() error { return checkMode(spec) },
 		func() error { return checkSchedule(tx, spec) },

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/manager/internal/caclient"
+	"holdfast/manager/internal/certificates"
 )
 
 func newKeychain() *ca.Keychain { return ca.NewKeychain(time.Now) }
@@ -27,7 +27,7 @@ func withConn(addr string, creds credentials.TransportCredentials, fn func(grpc.
 
 // enroll gets the first certificate of a new manager.
 func enroll(ctx context.Context, addr, token string) (ca.Bundle, error) {
-	var swarm caclient.Manager = func(as credentials.TransportCredentials, use func(grpc.ClientConnInterface) error) error {
+	var swarm certificates.RemoteCA = func(as credentials.TransportCredentials, use func(grpc.ClientConnInterface) error) error {
 		return withConn(addr, as, use)
 	}
 	b, err := swarm.Enroll(ctx, newKeychain(), api.IssueNodeCertificateRequest{Token: token, Availability: api.NodeSpec_DRAIN})
@@ -39,7 +39,7 @@ func enroll(ctx context.Context, addr, token string) (ca.Bundle, error) {
 
 // renew gets a certificate for a key, with the certificate before.
 func renew(ctx context.Context, conn grpc.ClientConnInterface, key []byte) ([]byte, error) {
-	chain, err := caclient.Request(ctx, conn, key, api.IssueNodeCertificateRequest{Availability: api.NodeSpec_DRAIN})
+	chain, err := certificates.RemoteRequest(ctx, conn, key, api.IssueNodeCertificateRequest{Availability: api.NodeSpec_DRAIN})
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/id"
-	"holdfast/manager/internal/caclient"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"
@@ -100,11 +99,11 @@ func (i *Identity) enroll(ctx context.Context, token string) error {
 	if i.self.Keys.Valid().Until.After(i.self.Clock()) && ca.CheckRoot(token, b.Roots) == nil {
 		return nil // from an attempt to join that was interrupted
 	}
-	if caclient.At(i.self.JoinAddr).IsEngine(ctx) { // it would pass the request on, and the node of a manager that cannot join would stay
+	if certificates.RemoteAt(i.self.JoinAddr).IsEngine(ctx) { // it would pass the request on, and the node of a manager that cannot join would stay
 		return errkind.Field("--join-addr", "is the address of a Docker Engine, but a manager must join through another Holdfast manager").
 			WithHint("ctl cluster token manager prints the address to use; if Docker still manages that swarm, use managerd take-over")
 	}
-	b, err = caclient.At(i.self.JoinAddr).Enroll(ctx, i.self.Keys, api.IssueNodeCertificateRequest{Token: token, NodeID: i.self.NodeID})
+	b, err = certificates.RemoteAt(i.self.JoinAddr).Enroll(ctx, i.self.Keys, api.IssueNodeCertificateRequest{Token: token, NodeID: i.self.NodeID})
 	if err != nil {
 		return err
 	}
@@ -121,7 +120,7 @@ func (i *Identity) OfOtherCluster(ctx context.Context, token string) (bool, erro
 	// run: this one is no new member.
 	ctx, cancel := context.WithTimeout(ctx, peers.CallTimeout)
 	defer cancel()
-	root, unreachable := caclient.At(i.self.JoinAddr).Root(ctx, ca.FirstContact())
+	root, unreachable := certificates.RemoteAt(i.self.JoinAddr).Root(ctx, ca.FirstContact())
 	return unreachable == nil && ca.CheckRoot(token, root) == nil, nil
 }
 
@@ -135,9 +134,9 @@ func (i *Identity) returnToCluster(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	root, err := caclient.At(addr).LaterRoot(ctx, b.Roots)
+	root, err := certificates.RemoteAt(addr).LaterRoot(ctx, b.Roots)
 	if err != nil { // a manager of an earlier release has the proof in its certificate
-		root, err = caclient.At(addr).Root(ctx, i.self.Keys.Anonymous())
+		root, err = certificates.RemoteAt(addr).Root(ctx, i.self.Keys.Anonymous())
 	}
 	if err != nil || bytes.Equal(root, b.Roots) {
 		return err
@@ -147,7 +146,7 @@ func (i *Identity) returnToCluster(ctx context.Context, addr string) error {
 	if err := next.Replace(ca.Bundle{Roots: root}); err != nil {
 		return err
 	}
-	b.Chain, err = caclient.At(addr).Certificate(ctx, next.Anonymous(), b.Key, api.IssueNodeCertificateRequest{NodeID: i.self.NodeID})
+	b.Chain, err = certificates.RemoteAt(addr).Certificate(ctx, next.Anonymous(), b.Key, api.IssueNodeCertificateRequest{NodeID: i.self.NodeID})
 	if err == nil {
 		err = i.use(b)
 	}

@@ -13,7 +13,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/manager/internal/caclient"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )
@@ -163,7 +162,7 @@ func (k *Keeper) recorded(b ca.Bundle) bool {
 // old one can renew the certificate, too.
 func (k *Keeper) renewThroughLeader(ctx context.Context, b ca.Bundle) error {
 	err := k.Member.ThroughAny(ctx, func(ctx context.Context, addr string) (err error) {
-		b.Chain, err = caclient.At(addr).Certificate(ctx, k.self.Keys.Client(), b.Key, api.IssueNodeCertificateRequest{})
+		b.Chain, err = certificates.RemoteAt(addr).Certificate(ctx, k.self.Keys.Client(), b.Key, api.IssueNodeCertificateRequest{})
 		return err
 	})
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package rights enforces the scopes of client certificates.
+// Package rights enforces the scopes of client certificates, and hides from viewers what they must not see.
 //
 // Package access decides which methods a scope may call. The services behind these methods ask the caller's Rights what it may see, and
 // treat everything else as if it did not exist:

@@ -1,4 +1,4 @@
-// Package validate checks values that need nothing but themselves to be judged: names, durations, containers, placements and resources.
+// Package validate checks values that need nothing but themselves to be judged: names, containers, templates, placements and resources.
 //
 //	err := validate.Annotations("spec.annotations", &spec.Annotations, validate.DNSName())
 //

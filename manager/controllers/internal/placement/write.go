@@ -9,14 +9,13 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/taskreason"
 	"holdfast/manager/allocator"
-	"holdfast/manager/internal/split"
 	"holdfast/manager/state/store"
 )
 
 // write stores decisions, in one transaction if they fit. v is the view that they were made from. stale is true if some
 // were left out because the store has changed since.
 func (s *summary) write(ctx context.Context, to Store, v *view, decisions []decision) (stale bool, err error) {
-	parts := split.Writer[decision]{Most: len(decisions)} // nodes and networks change with the tasks, so they may not fit
+	parts := store.Splitter[decision]{Most: len(decisions)} // nodes and networks change with the tasks, so they may not fit
 	parts.Write = func(part []decision) error {
 		var w *writer
 		if _, err := to.Update(ctx, func(tx *store.Tx) error {

@@ -19,7 +19,6 @@ import (
 	"holdfast/manager/call"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/dockerview"
-	"holdfast/manager/internal/swarm/machines"
 	"holdfast/manager/state/store"
 )
 
@@ -169,10 +168,10 @@ func (c Calls) adaptReply(request, reply any) error {
 }
 
 // nodeView returns the function that shows a node to Docker's clients.
-func (c Calls) nodeView() (func(*api.Node) *api.Node, machines.View, error) {
+func (c Calls) nodeView() (func(*api.Node) *api.Node, dockerview.Machines, error) {
 	tx := c.Store.Root()
 	managers, err := store.Nodes.FindAll(tx, store.ByRole(api.NodeRole_MANAGER))
-	view, root := machines.Of(managers), store.Clusters.Get(tx, c.ClusterID).GetRootCA()
+	view, root := dockerview.MachinesOf(managers), store.Clusters.Get(tx, c.ClusterID).GetRootCA()
 	return func(n *api.Node) *api.Node {
 		n = view.Show(n)
 		if kinds.IsWorker(n) {

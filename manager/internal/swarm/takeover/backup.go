@@ -9,7 +9,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/version"
 	"holdfast/manager/backup"
-	"holdfast/manager/internal/scratch"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -21,7 +20,7 @@ func (a *attempt) saveBackup(ctx context.Context) error {
 		return err
 	}
 	a.Step("Saving a backup as " + file)
-	return scratch.With(ctx, a.mirror.Store, func(ctx context.Context, s *store.MemoryStore) error {
+	return withScratchCopy(ctx, a.mirror.Store, func(ctx context.Context, s *store.MemoryStore) error {
 		if _, err := s.Update(ctx, a.noteMembers); err != nil {
 			return err
 		}

@@ -12,7 +12,6 @@ import (
 	"holdfast/internal/task"
 	"holdfast/manager/controllers"
 	"holdfast/manager/internal/plugins"
-	"holdfast/manager/internal/scratch"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )
@@ -27,7 +26,7 @@ type Finding struct {
 // examine returns what Holdfast cannot run, and what its controllers would do to containers.
 func examine(ctx context.Context, c converted, dial plugins.DialFunc) (all []Finding, err error) {
 	all = append(unsupported(c.Root(), c.cluster), unreachable(ctx, c.Root(), dial)...)
-	err = scratch.With(ctx, c.MemoryStore, func(ctx context.Context, s *store.MemoryStore) error {
+	err = withScratchCopy(ctx, c.MemoryStore, func(ctx context.Context, s *store.MemoryStore) error {
 		if err := settle(ctx, s, c.cluster.ID); err != nil {
 			return err
 		}

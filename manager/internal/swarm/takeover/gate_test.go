@@ -9,7 +9,6 @@ import (
 	"holdfast/api"
 	"holdfast/manager/follow"
 	"holdfast/manager/internal/plugins"
-	"holdfast/manager/internal/scratch"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -81,7 +80,7 @@ func TestGate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := scratch.With(t.Context(), empty, func(ctx context.Context, s *store.MemoryStore) error {
+		if err := withScratchCopy(t.Context(), empty, func(ctx context.Context, s *store.MemoryStore) error {
 			if err := (follow.Importer{Store: s}).Restore(ctx, 600, swarm); err != nil {
 				return err
 			}

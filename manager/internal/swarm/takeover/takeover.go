@@ -28,7 +28,6 @@ import (
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/plugins"
 	"holdfast/manager/internal/recovery"
-	"holdfast/manager/internal/scratch"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/internal/swarm/mirror"
@@ -110,7 +109,7 @@ func (o Options) withCopy(ctx context.Context, followed *store.MemoryStore, use 
 			return err
 		}
 	}
-	return scratch.With(ctx, followed, func(ctx context.Context, s *store.MemoryStore) error {
+	return withScratchCopy(ctx, followed, func(ctx context.Context, s *store.MemoryStore) error {
 		a := &attempt{Options: o, source: source, mirror: &mirror.Copy{Importer: follow.Importer{Store: s}, Swarm: rules.Follows(s.Root())}}
 		if err := a.sync(ctx); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package spectemplate
+package validate
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package spectemplate
+package validate
 
 import (
 	"errors"
@@ -10,8 +10,12 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/errcode"
-	"holdfast/manager/internal/validate"
 )
+
+// This file checks the Go templates in the spec of a service, such as {{.Task.Slot}} in a hostname.
+//
+// Engines expand them. A manager expands them beforehand with sample values, so that a mistake is refused and does not fail every task. The
+// work that a template may cause is bounded.
 
 // maxTemplate is the maximum size of a template.
 const maxTemplate = 64 << 10
@@ -29,9 +33,9 @@ type templateContext struct {
 	Task struct{ ID, Name, Slot string }
 }
 
-// Check refuses templates that a worker could not expand, by expanding them for a made-up task. The container
+// Templates refuses templates that a worker could not expand, by expanding them for a made-up task. The container
 // must have passed checkContainer. It is nil for other runtimes.
-func Check(at string, service *api.Annotations, c *api.ContainerSpec) error {
+func Templates(at string, service *api.Annotations, c *api.ContainerSpec) error {
 	x := expansion{at: at, service: service}
 	x.expand(c.GetHostname(), "hostname")
 	for i, env := range c.GetEnv() {
@@ -54,7 +58,7 @@ func Check(at string, service *api.Annotations, c *api.ContainerSpec) error {
 	if x.err != nil {
 		return x.err
 	}
-	return errkind.Within(validate.Mounts("mounts", mounts), at) // expanded targets may be equal
+	return errkind.Within(Mounts("mounts", mounts), at) // expanded targets may be equal
 }
 
 // expansion expands the templates of one service and keeps the first error.

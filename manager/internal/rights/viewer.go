@@ -1,5 +1,4 @@
-// Package viewer removes from replies what people who may only read must not see.
-package viewer
+package rights
 
 import (
 	"encoding/json"
@@ -13,15 +12,17 @@ import (
 	"holdfast/api/holdfast"
 )
 
+// This file removes from replies what people who may only read must not see.
+
 // message is a reply that can be copied.
 type message interface {
 	Marshal() ([]byte, error)
 	Unmarshal(data []byte) error
 }
 
-// Redact returns a copy of a reply without what viewers may not see: the data of configs, and join tokens. It goes
+// RedactForViewer returns a copy of a reply without what viewers may not see: the data of configs, and join tokens. It goes
 // through the whole reply, so that no service has to think of it. Only who renders an object as text must redact it first.
-func Redact(reply any) (any, error) {
+func RedactForViewer(reply any) (any, error) {
 	m, ok := reply.(message)
 	if !ok { // of gRPC's own services, or from the leader, which has removed it
 		return reply, nil

@@ -1,6 +1,4 @@
-// Package machines shows Docker's clients one node for each machine. A managerd and the manager engine beside it are two nodes to Holdfast,
-// and one to tools that expect the manager to run tasks.
-package machines
+package dockerview
 
 import (
 	"cmp"
@@ -10,17 +8,20 @@ import (
 	"holdfast/internal/kinds"
 )
 
-// View knows which managers are shown as the engine on their machine.
-type View struct {
+// This file shows Docker's clients one node for each machine. A managerd and the manager engine beside it are two nodes to Holdfast,
+// and one to tools that expect the manager to run tasks.
+
+// Machines knows which managers are shown as the engine on their machine.
+type Machines struct {
 	engines  []*api.Node
 	engineOf map[string]*api.Node // by the ID of a managerd
 	leads    string               // ID of the engine on the leader's machine
 	lost     map[string]bool      // IDs of the engines beside a managerd that is unreachable
 }
 
-// Of returns the view for the nodes with the role of a manager.
-func Of(managers []*api.Node) View {
-	v := View{engines: slices.DeleteFunc(slices.Clone(managers), func(n *api.Node) bool { return !kinds.IsManagerEngine(n) })}
+// MachinesOf returns the view for the nodes with the role of a manager.
+func MachinesOf(managers []*api.Node) Machines {
+	v := Machines{engines: slices.DeleteFunc(slices.Clone(managers), func(n *api.Node) bool { return !kinds.IsManagerEngine(n) })}
 	// An engine that has left and joined again has an older node that is down.
 	slices.SortFunc(v.engines, func(a, b *api.Node) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Meta.CreatedVersion.GetIndex(), a.Meta.CreatedVersion.GetIndex()))
@@ -48,7 +49,7 @@ func rank(n *api.Node) int {
 }
 
 // beside returns the manager engine on a machine, or nil. One that has not joined yet has no status to show in the manager's place.
-func (v View) beside(hostname, addr string) *api.Node {
+func (v Machines) beside(hostname, addr string) *api.Node {
 	for _, e := range v.engines {
 		if e.ManagerEngine.RaftID != 0 && kinds.SameMachine(e, hostname, addr) {
 			return e
@@ -58,15 +59,15 @@ func (v View) beside(hostname, addr string) *api.Node {
 }
 
 // ID returns the ID of the node that is shown for a node.
-func (v View) ID(id string) string { return cmp.Or(v.engineOf[id].GetID(), id) }
+func (v Machines) ID(id string) string { return cmp.Or(v.engineOf[id].GetID(), id) }
 
 // Hides reports whether a node is left out of lists, since another one stands for its machine.
-func (v View) Hides(n *api.Node) bool {
+func (v Machines) Hides(n *api.Node) bool {
 	return v.engineOf[n.ID] != nil || kinds.IsFormerManager(n) && v.beside(n.Description.GetHostname(), "") != nil
 }
 
 // Show returns the node of a machine, with the status of a manager if it is a manager engine.
-func (v View) Show(n *api.Node) *api.Node {
+func (v Machines) Show(n *api.Node) *api.Node {
 	n = cmp.Or(v.engineOf[n.ID], n)
 	if !kinds.IsManagerEngine(n) || n.ManagerEngine.RaftID == 0 {
 		return n

@@ -1,5 +1,4 @@
-// Package caclient gets roots and certificates from the CA of a manager, be that Holdfast's or Docker's.
-package caclient
+package certificates
 
 import (
 	"bytes"
@@ -18,16 +17,18 @@ import (
 	"holdfast/internal/wire"
 )
 
+// This file gets roots and certificates from the CA of a manager, be that Holdfast's or Docker's.
+
 const (
 	statusTimeout = 5 * time.Second // of one question whether a certificate is ready
 	statusPause   = 200 * time.Millisecond
 )
 
-// Manager calls use with a connection to a manager, which has the credentials.
-type Manager func(as credentials.TransportCredentials, use func(grpc.ClientConnInterface) error) error
+// RemoteCA calls use with a connection to a manager, which has the credentials.
+type RemoteCA func(as credentials.TransportCredentials, use func(grpc.ClientConnInterface) error) error
 
-// At returns the manager at an address.
-func At(addr string) Manager {
+// RemoteAt returns the manager at an address.
+func RemoteAt(addr string) RemoteCA {
 	return func(as credentials.TransportCredentials, use func(grpc.ClientConnInterface) error) error {
 		conn, err := connection.New(addr, as, time.Second)
 		if err != nil {
@@ -38,7 +39,7 @@ func At(addr string) Manager {
 }
 
 // Root asks for the cluster's root. With ca.FirstContact anybody may answer: check the root before using it.
-func (m Manager) Root(ctx context.Context, as credentials.TransportCredentials) (root []byte, err error) {
+func (m RemoteCA) Root(ctx context.Context, as credentials.TransportCredentials) (root []byte, err error) {
 	err = m(as, func(conn grpc.ClientConnInterface) error {
 		resp, err := api.NewCAClient(conn).GetRootCACertificate(ctx, &api.GetRootCACertificateRequest{})
 		root = resp.GetCertificate()
@@ -48,7 +49,7 @@ func (m Manager) Root(ctx context.Context, as credentials.TransportCredentials) 
 }
 
 // IsEngine reports whether a Docker Engine answers. Every release of managerd names its cluster in a trailer, and no engine passes that on.
-func (m Manager) IsEngine(ctx context.Context) bool {
+func (m RemoteCA) IsEngine(ctx context.Context) bool {
 	var trailer metadata.MD
 	err := m(ca.FirstContact(), func(conn grpc.ClientConnInterface) error {
 		_, err := api.NewCAClient(conn).GetRootCACertificate(ctx, &api.GetRootCACertificateRequest{}, grpc.Trailer(&trailer))
@@ -58,7 +59,7 @@ func (m Manager) IsEngine(ctx context.Context) bool {
 }
 
 // LaterRoot asks for the cluster's root, and fails unless that is a trusted one, or has replaced one.
-func (m Manager) LaterRoot(ctx context.Context, trusted []byte) (root []byte, err error) {
+func (m RemoteCA) LaterRoot(ctx context.Context, trusted []byte) (root []byte, err error) {
 	err = m(ca.FirstContact(), func(conn grpc.ClientConnInterface) error {
 		resp, err := api.NewCAClient(conn).GetRootCACertificate(ctx, &api.GetRootCACertificateRequest{})
 		if err != nil {
@@ -72,7 +73,7 @@ func (m Manager) LaterRoot(ctx context.Context, trusted []byte) (root []byte, er
 
 // Enroll gets a node's first certificate, for a new key. It trusts nobody but the owner of the root whose digest is in the token, and
 // gives that root to keys.
-func (m Manager) Enroll(ctx context.Context, keys *ca.Keychain, r api.IssueNodeCertificateRequest) (b ca.Bundle, err error) {
+func (m RemoteCA) Enroll(ctx context.Context, keys *ca.Keychain, r api.IssueNodeCertificateRequest) (b ca.Bundle, err error) {
 	if b.Roots, err = m.Root(ctx, ca.FirstContact()); err != nil {
 		return b, err
 	}
@@ -90,18 +91,18 @@ func (m Manager) Enroll(ctx context.Context, keys *ca.Keychain, r api.IssueNodeC
 }
 
 // Certificate is Request, on a connection of its own.
-func (m Manager) Certificate(
+func (m RemoteCA) Certificate(
 	ctx context.Context, as credentials.TransportCredentials, key []byte, r api.IssueNodeCertificateRequest,
 ) (chain []byte, err error) {
 	err = m(as, func(conn grpc.ClientConnInterface) error {
-		chain, err = Request(ctx, conn, key, r)
+		chain, err = RemoteRequest(ctx, conn, key, r)
 		return err
 	})
 	return chain, err
 }
 
-// Request gets a certificate for a key. Holdfast answers with it, and a swarm must be asked until it is signed.
-func Request(ctx context.Context, conn grpc.ClientConnInterface, key []byte, r api.IssueNodeCertificateRequest) (chain []byte, err error) {
+// RemoteRequest gets a certificate for a key. Holdfast answers with it, and a swarm must be asked until it is signed.
+func RemoteRequest(ctx context.Context, conn grpc.ClientConnInterface, key []byte, r api.IssueNodeCertificateRequest) (chain []byte, err error) {
 	if r.CSR, err = ca.Request(key); err != nil {
 		return nil, err
 	}

@@ -1,11 +1,11 @@
-package split_test
+package store_test
 
 import (
 	"fmt"
 	"testing"
 
 	"holdfast/errkind"
-	"holdfast/manager/internal/split"
+	"holdfast/manager/state/store"
 )
 
 func TestAll(t *testing.T) {
@@ -23,7 +23,7 @@ func TestAll(t *testing.T) {
 		"nothing is to be done": {nil, false, false, "<nil>"},
 	} {
 		got := ""
-		w := split.Writer[int]{Most: 4, Write: func(part []int) error {
+		w := store.Splitter[int]{Most: 4, Write: func(part []int) error {
 			sum := 0
 			for _, n := range part {
 				sum += n

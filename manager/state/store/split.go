@@ -1,10 +1,9 @@
-// Package split writes many changes in as few transactions as they fit in.
-package split
+package store
 
 import "holdfast/errkind"
 
-// Writer writes items in order, in parts.
-type Writer[T any] struct {
+// Splitter writes many items in order, in as few transactions as they fit in.
+type Splitter[T any] struct {
 	// Write writes a part in one transaction. If that fails with errkind.Limit, smaller parts are tried.
 	Write func(part []T) error
 	// Most is the weight of a part at the first try.
@@ -16,7 +15,7 @@ type Writer[T any] struct {
 }
 
 // All writes all items, and stops at the first error.
-func (w Writer[T]) All(items []T) error {
+func (w Splitter[T]) All(items []T) error {
 	for most := w.Most; len(items) > 0; {
 		n, weight := 0, 0
 		for ; n < len(items) && weight < most; n++ {

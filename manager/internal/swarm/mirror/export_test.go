@@ -1,4 +1,4 @@
-package following
+package mirror
 
 import (
 	"testing"

@@ -1,5 +1,4 @@
-// Package scratch makes copies of a store that commit their writes in memory, without Raft.
-package scratch
+package takeover
 
 import (
 	"context"
@@ -11,11 +10,13 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// proposer is a cluster of one member.
-type proposer chan struct{}
+// This file makes copies of a store that commit their writes in memory, without Raft.
+
+// scratchProposer is a cluster of one member.
+type scratchProposer chan struct{}
 
 // Wake implements state.Proposer.
-func (p proposer) Wake() {
+func (p scratchProposer) Wake() {
 	select {
 	case p <- struct{}{}:
 	default:
@@ -23,11 +24,11 @@ func (p proposer) Wake() {
 }
 
 // ReadIndex implements state.Proposer.
-func (proposer) ReadIndex(ctx context.Context) error { return ctx.Err() }
+func (scratchProposer) ReadIndex(ctx context.Context) error { return ctx.Err() }
 
-// With calls use with a copy of a store. Its context ends if a write cannot be applied.
-func With(ctx context.Context, original *store.MemoryStore, use func(context.Context, *store.MemoryStore) error) error {
-	wake := make(proposer, 1)
+// withScratchCopy calls use with a copy of a store. Its context ends if a write cannot be applied.
+func withScratchCopy(ctx context.Context, original *store.MemoryStore, use func(context.Context, *store.MemoryStore) error) error {
+	wake := make(scratchProposer, 1)
 	s, err := original.Fork(store.Options{Proposer: wake, Clock: time.Now, NewID: id.New, NewTxnID: id.NewTransaction})
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package machines
+package dockerview
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 )
 
-func TestView(t *testing.T) {
+func TestMachines(t *testing.T) {
 	node := func(id, hostname string) *api.Node {
 		return &api.Node{ID: id, Role: api.NodeRole_MANAGER, Description: &api.NodeDescription{Hostname: hostname}}
 	}
@@ -40,7 +40,7 @@ func TestView(t *testing.T) {
 		"two on one engine": {[]*api.Node{engine("e", "a", "", 1, ready), managerd("o", "a", "10.0.0.1", false)}, "e:leader"},
 	} {
 		all := append([]*api.Node{leader}, c.others...)
-		view := Of(all)
+		view := MachinesOf(all)
 		var listed []string
 		for _, n := range all {
 			switch s := view.Show(n).ManagerStatus; {

@@ -1,5 +1,4 @@
-// Package following runs a manager whose cluster follows a Docker swarm.
-package following
+package mirror
 
 import (
 	"context"
@@ -17,7 +16,6 @@ import (
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/peers"
-	"holdfast/manager/internal/swarm/mirror"
 )
 
 // Follower copies the swarm's objects into a manager's store.
@@ -28,12 +26,12 @@ type Follower struct {
 	manager     *peers.Member
 	cfg         member.Config
 	join, token string
-	swarm       atomic.Pointer[mirror.Source] // nil while this manager does not follow
+	swarm       atomic.Pointer[Source] // nil while this manager does not follow
 	hasState    chan struct{}
 }
 
-// New returns a follower. It gets a certificate through a manager of the swarm with a token, unless join is empty. New completes cfg.
-func New(m *peers.Member, cfg member.Config, join, token string) *Follower {
+// NewFollower returns a follower. It gets a certificate through a manager of the swarm with a token, unless join is empty. It completes cfg.
+func NewFollower(m *peers.Member, cfg member.Config, join, token string) *Follower {
 	f := &Follower{manager: m, cfg: cfg, join: join, token: token, hasState: make(chan struct{})}
 	f.Store = &follow.Store{MemoryStore: m.Store, ClusterID: m.ClusterID, Leader: f.leader}
 	f.cfg.Store, f.cfg.Logger = f.Store.Importer(), m.Logger
@@ -70,7 +68,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	if err := member.Resign(ctx, cfg); err != nil {
 		return err
 	}
-	swarm, err := mirror.Open(cfg.Dir, m.Logger)
+	swarm, err := Open(cfg.Dir, m.Logger)
 	if err != nil {
 		return err
 	}
@@ -78,7 +76,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	defer f.swarm.Store(nil)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return swarm.Run(ctx) })
-	(&mirror.Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger, ready)
+	(&Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger, ready)
 	err = group.Wait()
 	if errors.Is(err, member.ErrRemoved) {
 		m.Logger.Warn("this follower no longer follows the swarm, but still serves the recorded history", "err", err)
