@@ -8,7 +8,6 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
@@ -22,7 +21,7 @@ type createOptions struct {
 	name    string
 	mode    string
 	refs    references
-	resolve pin.Flag
+	resolve registry.PinFlag
 	auth    registry.Flag
 	wait    rollout.Wait
 }
@@ -97,7 +96,7 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	if err := o.auth.Apply(ctx, env, container(spec)); err != nil {
 		return err
 	}
-	if err := o.resolve.Apply(ctx, env, pin.Service{Spec: spec}); err != nil {
+	if err := o.resolve.Apply(ctx, env, registry.Service{Spec: spec}); err != nil {
 		return err
 	}
 	if err := noteMissing(ctx, env, c, spec); err != nil {

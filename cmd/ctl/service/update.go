@@ -10,7 +10,6 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
@@ -28,7 +27,7 @@ type updateOptions struct {
 	rollback bool
 	// clearLegacy is --clear-legacy-defaults.
 	clearLegacy bool
-	resolve     pin.Flag
+	resolve     registry.PinFlag
 	auth        registry.Flag
 	wait        rollout.Wait
 }
@@ -111,7 +110,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 			}
 		}
 		if o.edits.fs.Changed("image") {
-			if err := o.resolve.Apply(ctx, env, pin.Service{Spec: spec, Stored: stored}); err != nil {
+			if err := o.resolve.Apply(ctx, env, registry.Service{Spec: spec, Stored: stored}); err != nil {
 				return err
 			}
 		}
@@ -167,7 +166,7 @@ func (o *updateOptions) checkResolve(env *command.Env) error {
 		return err
 	}
 	if o.resolve.Requested() && !o.edits.fs.Changed("image") {
-		return cli.Usagef("--%s requires --image; to pin the current tag, pass the current image to --image", pin.FlagName)
+		return cli.Usagef("--%s requires --image; to pin the current tag, pass the current image to --image", registry.PinFlagName)
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/pin"
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
@@ -23,7 +22,7 @@ type deployOptions struct {
 	files
 	releaseFlags
 	atomic  bool
-	resolve pin.Flag
+	resolve registry.PinFlag
 	auth    registry.Flag
 	wait    rollout.Wait
 }

@@ -11,7 +11,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/past"
-	"holdfast/cmd/ctl/internal/pin"
+	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
@@ -23,7 +23,7 @@ const uninstalled = "uninstalled"
 type diffOptions struct {
 	files
 	from, to uint64
-	resolve  pin.Flag
+	resolve  registry.PinFlag
 }
 
 func newDiff(env *command.Env) *cobra.Command {
@@ -112,7 +112,7 @@ func (o *diffOptions) check(fs *pflag.FlagSet) error {
 		}
 		return nil
 	}
-	for _, flag := range []string{"env-file", "profile", "strict", "prune", pin.FlagName} {
+	for _, flag := range []string{"env-file", "profile", "strict", "prune", registry.PinFlagName} {
 		if fs.Changed(flag) {
 			return cli.Usagef("--%s requires a Compose file, -c FILE", flag)
 		}

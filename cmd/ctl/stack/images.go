@@ -5,14 +5,14 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/pin"
+	"holdfast/cmd/ctl/internal/registry"
 )
 
 // pinImages adds digests to the images of a request. The release stores the request, so a rollback brings these digests back.
-func pinImages(ctx context.Context, env *command.Env, stored specs, flag *pin.Flag, r *holdfast.DeployRequest) error {
-	services := make([]pin.Service, len(r.Services))
+func pinImages(ctx context.Context, env *command.Env, stored specs, flag *registry.PinFlag, r *holdfast.DeployRequest) error {
+	services := make([]registry.Service, len(r.Services))
 	for i := range r.Services {
-		services[i] = pin.Service{Spec: &r.Services[i], Stored: stored.named(&r.Services[i]), FromFile: true}
+		services[i] = registry.Service{Spec: &r.Services[i], Stored: stored.named(&r.Services[i]), FromFile: true}
 	}
 	return flag.Apply(ctx, env, services...)
 }

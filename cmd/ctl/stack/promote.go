@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/promotion"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 )
@@ -35,11 +35,11 @@ func runPromote(ctx context.Context, env *command.Env, c *client.Client, wait *r
 	if err != nil {
 		return err
 	}
-	held, err := promotion.HeldIn(ctx, c, name)
+	held, err := change.HeldIn(ctx, c, name)
 	if err != nil {
 		return err
 	}
-	if err := promotion.Run(ctx, c, held); err != nil {
+	if err := change.PromoteAll(ctx, c, held); err != nil {
 		return err
 	}
 	for _, s := range held {

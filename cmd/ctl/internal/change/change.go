@@ -1,4 +1,4 @@
-// Package change has the changes to objects that both a command and "ctl ui" make. Its functions edit an object, and send nothing.
+// Package change has the changes to objects that both a command and "ctl ui" make. Functions without a client only edit an object.
 package change
 
 import (

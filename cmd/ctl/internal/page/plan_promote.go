@@ -9,7 +9,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/cmd/ctl/internal/promotion"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/internal/kinds"
 	"holdfast/internal/servicespec"
@@ -28,7 +27,7 @@ func planPromoteStack(ctx context.Context, q *request) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	held, err := promotion.HeldIn(ctx, q.client, name)
+	held, err := change.HeldIn(ctx, q.client, name)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +40,7 @@ func planPromotion(ctx context.Context, q *request, noun, name string, held []*a
 	p := &plan{
 		Title: "Promote the canaries of " + name, Note: "Only the canaries have this change so far. All other tasks will get it, too.",
 		Back: address(noun, "name", name), args: []string{noun, "promote", name},
-		run: func(ctx context.Context) error { return promotion.Run(ctx, q.client, held) },
+		run: func(ctx context.Context) error { return change.PromoteAll(ctx, q.client, held) },
 	}
 	for _, s := range held {
 		spreading, err := spreadingChange(ctx, q, s)

@@ -1,4 +1,6 @@
-// Package registry finds the credentials for the registries of images where "docker login" has stored them: in the configuration file of
+// Package registry pins images to digests, and sends their credentials along.
+//
+// It finds the credentials for the registries of images where "docker login" has stored them: in the configuration file of
 // Docker, or in a credential helper that this file names. It also uses them to ask registries for the digests of images.
 //
 //	c, err := registry.Load(env.Environ, env.Lookup)

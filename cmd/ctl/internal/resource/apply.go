@@ -11,7 +11,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/manifest"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
@@ -64,7 +63,7 @@ A file that is named .json must be JSON. Comments, trailing commas and a leading
 }
 
 // read returns the resources in all files.
-func (o *applyOptions) read(env *command.Env) (all []manifest.Resource, err error) {
+func (o *applyOptions) read(env *command.Env) (all []declared, err error) {
 	if len(o.files) == 0 {
 		return nil, cli.Usagef("--file is required")
 	}
@@ -79,7 +78,7 @@ func (o *applyOptions) read(env *command.Env) (all []manifest.Resource, err erro
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the resources: %w", err)
 		}
-		found, warnings, err := manifest.Parse(name, text)
+		found, warnings, err := parseManifest(name, text)
 		if err != nil {
 			return nil, err
 		}
@@ -88,10 +87,10 @@ func (o *applyOptions) read(env *command.Env) (all []manifest.Resource, err erro
 		}
 		all = append(all, found...)
 	}
-	return all, manifest.CheckUnique(all)
+	return all, checkUnique(all)
 }
 
-func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []manifest.Resource, dryRun bool) error {
+func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []declared, dryRun bool) error {
 	p, err := command.Retry(func() (*plan, error) {
 		p, err := newPlan(ctx, c, wanted)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/manifest"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
 	"holdfast/internal/jsonvalue"
@@ -23,13 +22,13 @@ type plan struct {
 
 // step creates or updates a resource, or creates an extension.
 type step struct {
-	source manifest.Resource
+	source declared
 	before *api.Resource // nil for a new object
 	after  kinds.Object
 }
 
 // newPlan compares the wanted resources with those in the cluster. Its reads need not show one revision, since the transaction checks them.
-func newPlan(ctx context.Context, c *client.Client, wanted []manifest.Resource) (*plan, error) {
+func newPlan(ctx context.Context, c *client.Client, wanted []declared) (*plan, error) {
 	if err := c.CheckResourceFormat(ctx); err != nil {
 		return nil, err
 	}
@@ -50,7 +49,7 @@ func newPlan(ctx context.Context, c *client.Client, wanted []manifest.Resource) 
 	return p, nil
 }
 
-func (p *plan) addExtension(ctx context.Context, c *client.Client, w manifest.Resource) error {
+func (p *plan) addExtension(ctx context.Context, c *client.Client, w declared) error {
 	_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: w.Kind})
 	if !errkind.Is(err, errkind.NotFound) {
 		return err
@@ -60,7 +59,7 @@ func (p *plan) addExtension(ctx context.Context, c *client.Client, w manifest.Re
 	return nil
 }
 
-func (p *plan) addResource(ctx context.Context, c *client.Client, w manifest.Resource) error {
+func (p *plan) addResource(ctx context.Context, c *client.Client, w declared) error {
 	name := w.Annotations.Name
 	found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, ResourceKind: w.Kind, Name: name})
 	if err != nil && !errkind.Is(err, errkind.NotFound) {

@@ -1,4 +1,4 @@
-package manifest
+package resource
 
 import (
 	"encoding/json"

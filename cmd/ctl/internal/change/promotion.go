@@ -1,8 +1,4 @@
-// Package promotion promotes updates that are held after their canaries, for "ctl stack promote" and for the web UI.
-//
-//	held, err := promotion.HeldIn(ctx, c, "shop")
-//	err = promotion.Run(ctx, c, held)
-package promotion
+package change
 
 import (
 	"context"
@@ -11,7 +7,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/kinds"
@@ -32,13 +27,13 @@ func HeldIn(ctx context.Context, c *client.Client, stack string) ([]*api.Service
 	return held, nil
 }
 
-// Run promotes the updates of services in one transaction. It fails if a service has changed since it was read, because its canary may
+// PromoteAll promotes the updates of services in one transaction. It fails if a service has changed since it was read, because its canary may
 // just have failed.
-func Run(ctx context.Context, c *client.Client, held []*api.Service) error {
+func PromoteAll(ctx context.Context, c *client.Client, held []*api.Service) error {
 	request := &holdfast.TxnRequest{KeysOnly: true}
 	for _, s := range held {
 		promoted := s.Copy()
-		if err := change.Promote(promoted); err != nil {
+		if err := Promote(promoted); err != nil {
 			return err
 		}
 		update := &holdfast.Update{Object: &holdfast.Object{Target: &holdfast.Object_Service{Service: promoted}}}

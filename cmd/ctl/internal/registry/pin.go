@@ -1,4 +1,4 @@
-package pin
+package registry
 
 import (
 	"slices"
@@ -6,7 +6,6 @@ import (
 	"github.com/distribution/reference"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/internal/kinds"
 )
 
@@ -18,7 +17,7 @@ type Service struct {
 }
 
 // resolver looks up images, and returns the answers in the same order.
-type resolver func([]reference.Named) ([]registry.Answer, error)
+type resolver func([]reference.Named) ([]Answer, error)
 
 // pin sets the images and platforms of services, and returns the messages for the user. It calls resolve at most once, and names
 // each image once, so that all services with the same tag get the same digest.
@@ -94,7 +93,7 @@ func (s Service) unchanged(image, stored reference.Named) bool {
 }
 
 // set pins the image as docker does: in its short form, with a tag, and with a digest unless it has one already.
-func (s Service) set(image reference.Named, answer registry.Answer) {
+func (s Service) set(image reference.Named, answer Answer) {
 	pinned := reference.FamiliarString(image)
 	if !hasDigest(image) {
 		pinned += "@" + answer.Digest

@@ -1,4 +1,4 @@
-package pin
+package registry
 
 import (
 	"fmt"
@@ -22,7 +22,7 @@ type message struct {
 
 // kept reports a tag that stays pinned although the user has not asked for that.
 func (r *report) kept(image reference.Named) {
-	r.add("keeping the pinned digest of ", image, "; to get the newest image: --"+FlagName+" always")
+	r.add("keeping the pinned digest of ", image, "; to get the newest image: --"+PinFlagName+" always")
 }
 
 // failed reports an image that could not be resolved. pinned says whether its service has a digest all the same.

@@ -1,14 +1,4 @@
-// Package pin implements --resolve-image: it pins the images of services to digests, so that all nodes run the same image and a
-// rollback brings the old image back.
-//
-//	var f pin.Flag
-//	f.AddFlag(cmd.Flags())
-//	…
-//	if err := f.Check(env); err != nil {
-//		return err
-//	}
-//	err := f.Apply(ctx, env, pin.Service{Spec: spec, Stored: &service.Spec})
-package pin
+package registry
 
 import (
 	"context"
@@ -20,14 +10,24 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 )
 
-// FlagName is the name of the flag that selects the mode.
-const FlagName = "resolve-image"
+// This file implements --resolve-image: it pins the images of services to digests, so that all nodes run the same image and a
+// rollback brings the old image back.
+//
+//	var f registry.PinFlag
+//	f.AddFlag(cmd.Flags())
+//	…
+//	if err := f.Check(env); err != nil {
+//		return err
+//	}
+//	err := f.Apply(ctx, env, registry.Service{Spec: spec, Stored: &service.Spec})
+
+// PinFlagName is the name of the flag that selects the mode.
+const PinFlagName = "resolve-image"
 
 // variable sets the mode if no flag does.
 const variable = "CTL_RESOLVE_IMAGE"
@@ -45,8 +45,8 @@ const (
 	verbatim mode = "verbatim"
 )
 
-// Flag is the flag --resolve-image, with the environment variable that sets its default.
-type Flag struct {
+// PinFlag is the flag --resolve-image, with the environment variable that sets its default.
+type PinFlag struct {
 	// Strict makes Apply fail if a tag cannot be resolved.
 	Strict bool
 
@@ -57,22 +57,22 @@ type Flag struct {
 }
 
 // AddFlag adds --resolve-image.
-func (f *Flag) AddFlag(fs *pflag.FlagSet) {
+func (f *PinFlag) AddFlag(fs *pflag.FlagSet) {
 	f.flags = fs
-	fs.StringVar(&f.value, FlagName, string(never),
+	fs.StringVar(&f.value, PinFlagName, string(never),
 		"`WHEN` to pin images to the digests in their registries; overrides $"+variable+": always|changed|never")
 }
 
 // AddServiceFlags adds --resolve-image, and the flag --no-resolve-image of "docker service".
-func (f *Flag) AddServiceFlags(fs *pflag.FlagSet) {
+func (f *PinFlag) AddServiceFlags(fs *pflag.FlagSet) {
 	f.AddFlag(fs)
 	fs.BoolVar(&f.verbatim, "no-resolve-image", false, "use the image exactly as written: do not ask the registry, and do not keep a digest")
 }
 
 // Check determines the mode from the flags and the environment. It must be called before Requested and Apply.
-func (f *Flag) Check(env *command.Env) error {
-	source, value := "--"+FlagName, f.value
-	if !f.flags.Changed(FlagName) {
+func (f *PinFlag) Check(env *command.Env) error {
+	source, value := "--"+PinFlagName, f.value
+	if !f.flags.Changed(PinFlagName) {
 		source = "$" + variable
 		value, _ = env.Lookup(variable)
 		if value == "" || f.verbatim {
@@ -87,7 +87,7 @@ func (f *Flag) Check(env *command.Env) error {
 	f.mode = mode(choices[n])
 	switch {
 	case f.verbatim && f.mode != never:
-		return cli.Usagef("--no-resolve-image and --%s %s cannot be used together", FlagName, f.mode)
+		return cli.Usagef("--no-resolve-image and --%s %s cannot be used together", PinFlagName, f.mode)
 	case f.verbatim:
 		f.mode = verbatim
 	case source == "":
@@ -97,16 +97,16 @@ func (f *Flag) Check(env *command.Env) error {
 }
 
 // Requested reports whether the command line itself asks for digests.
-func (f *Flag) Requested() bool {
-	return f.flags.Changed(FlagName) && (f.mode == always || f.mode == changed)
+func (f *PinFlag) Requested() bool {
+	return f.flags.Changed(PinFlagName) && (f.mode == always || f.mode == changed)
 }
 
 // Apply sets the images and platforms of services. An image that cannot be resolved causes a warning, and with
 // Strict also an error.
-func (f *Flag) Apply(ctx context.Context, env *command.Env, services ...Service) error {
+func (f *PinFlag) Apply(ctx context.Context, env *command.Env, services ...Service) error {
 	var unresolved []string
-	notes, err := pin(f.mode, services, func(images []reference.Named) ([]registry.Answer, error) {
-		config, err := registry.Load(env.Environ, env.Lookup)
+	notes, err := pin(f.mode, services, func(images []reference.Named) ([]Answer, error) {
+		config, err := Load(env.Environ, env.Lookup)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package manifest_test
+package resource
 
 import (
 	"encoding/json"
@@ -6,16 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/cmd/ctl/internal/manifest"
 	"holdfast/internal/jsonvalue"
 	"holdfast/internal/kinds"
 )
 
 // parse returns the resources in a file, or its error, as text.
 func parse(text string) string {
-	all, _, err := manifest.Parse("f", text)
+	all, _, err := parseManifest("f", text)
 	if err == nil {
-		err = manifest.CheckUnique(all)
+		err = checkUnique(all)
 	}
 	if err != nil {
 		return err.Error()
@@ -93,7 +92,7 @@ func FuzzParse(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		all, _, _ := manifest.Parse("f", text)
+		all, _, _ := parseManifest("f", text)
 		for _, r := range all {
 			if r.Kind == "" || r.Annotations.Name == "" || !jsonvalue.Is(r.Payload) || !json.Valid(r.Payload.Value) {
 				t.Errorf("%q gives %v", text, r.Resource)

@@ -1,9 +1,4 @@
-// Package manifest reads the JSON and YAML files of ctl resource apply.
-//
-//	resources, warnings, err := manifest.Parse("widgets.yml", text)
-//
-// Values keep what the user has written: numbers keep all digits, and dates and words such as "no" remain text.
-package manifest
+package resource
 
 import (
 	"cmp"
@@ -23,14 +18,20 @@ import (
 	"holdfast/internal/kinds"
 )
 
-// Resource is a resource in a file.
-type Resource struct {
+// This file reads the JSON and YAML files of ctl resource apply.
+//
+//	resources, warnings, err := parseManifest("widgets.yml", text)
+//
+// Values keep what the user has written: numbers keep all digits, and dates and words such as "no" remain text.
+
+// declared is a resource in a file.
+type declared struct {
 	*api.Resource
 	Position string // such as "widgets.yml:12"
 }
 
 // FullName returns KIND/NAME.
-func (r Resource) FullName() string { return kinds.QualifiedName(r.Kind, r.Annotations.Name) }
+func (r declared) FullName() string { return kinds.QualifiedName(r.Kind, r.Annotations.Name) }
 
 // document is what a file says about one resource, in the form that jsonvalue.Decode returns.
 type document struct {
@@ -57,8 +58,8 @@ func errTooDeep(line int) error {
 	return errorAt(line, "the value is nested more than %d levels deep", jsonvalue.MaxDepth)
 }
 
-// Parse returns the resources in the text of a file. Warnings and errors begin with the file's name.
-func Parse(file, text string) (all []Resource, warnings []string, err error) {
+// parseManifest returns the resources in the text of a file. Warnings and errors begin with the file's name.
+func parseManifest(file, text string) (all []declared, warnings []string, err error) {
 	if text, warnings, err = jsonvalue.CleanFile(file, text); err != nil {
 		return nil, nil, err
 	}
@@ -66,7 +67,7 @@ func Parse(file, text string) (all []Resource, warnings []string, err error) {
 	return all, warnings, err
 }
 
-func parseCleaned(file, text string) ([]Resource, error) {
+func parseCleaned(file, text string) ([]declared, error) {
 	read := readYAML
 	if isJSON(text) {
 		read = readJSON
@@ -80,7 +81,7 @@ func parseCleaned(file, text string) ([]Resource, error) {
 	if len(documents) == 0 {
 		return nil, fmt.Errorf("%s: the file contains no resources", file)
 	}
-	all := make([]Resource, len(documents))
+	all := make([]declared, len(documents))
 	for i, d := range documents {
 		all[i].Position = fmt.Sprintf("%s:%d", file, d.line)
 		if all[i].Resource, err = resourceOf(d.tree); err != nil {
@@ -90,8 +91,8 @@ func parseCleaned(file, text string) ([]Resource, error) {
 	return all, nil
 }
 
-// CheckUnique fails if a resource is given twice.
-func CheckUnique(all []Resource) error {
+// checkUnique fails if a resource is given twice.
+func checkUnique(all []declared) error {
 	first := map[string]string{}
 	for _, r := range all {
 		key := strings.ToLower(r.FullName())

@@ -1,4 +1,4 @@
-package pin
+package registry
 
 import (
 	"errors"
@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/internal/kinds"
 )
 
@@ -26,12 +25,12 @@ func specOf(image string) *api.ServiceSpec {
 // fakeRegistry answers with the digest NEW and the platform "new", and fails for the tags that begin with "down". The tag "bare" has
 // no platforms, and those of "half" cannot be read. It appends the images to asked.
 func fakeRegistry(asked *[]string) resolver {
-	return func(images []reference.Named) (answers []registry.Answer, _ error) {
+	return func(images []reference.Named) (answers []Answer, _ error) {
 		for _, image := range images {
 			*asked = append(*asked, reference.FamiliarString(image))
-			answer := registry.Answer{Digest: expand("NEW"), Platforms: []*api.Platform{{Os: "new"}}}
+			answer := Answer{Digest: expand("NEW"), Platforms: []*api.Platform{{Os: "new"}}}
 			if strings.Contains(image.String(), ":down") {
-				answer = registry.Answer{Err: errors.New("down")}
+				answer = Answer{Err: errors.New("down")}
 			} else if strings.Contains(image.String(), ":bare") {
 				answer.Platforms = nil
 			} else if strings.Contains(image.String(), ":half") {
