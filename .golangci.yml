@@ -40,7 +40,7 @@ linters:
           msg: "only commands print: log, or return an error"
         - pattern: \.Skip(f|Now)?$
           pkg: ^testing$
-          msg: "nothing is skipped in silence: use internal/prereq"
+          msg: "nothing is skipped in silence: use internal/testsupport/prereq"
         - pattern: ^testing\.Short$
           pkg: ^testing$
           msg: "nothing is skipped in silence: use prereq.Short"
@@ -71,10 +71,10 @@ linters:
         path-except: ^manager/state/store/
       - linters: [forbidigo]
         text: only commands print
-        path: ^(cmd|internal/cli|bench|examples)/
+        path: ^(cmd|internal/terminal/cli|bench|examples)/
       - linters: [forbidigo]
         text: nothing is skipped in silence
-        path: ^internal/prereq/
+        path: ^internal/testsupport/prereq/
       - linters: [forbidigo]
         text: apply is deterministic|only commands print
         path: _test\.go$

@@ -84,7 +84,7 @@ check-generate: $(GENERATORS) ## Fail if the generated code of api/ is out of da
 .PHONY: check-manual
 check-manual: ## Fail if a generated page is out of date, a page is over its budget, or a link is broken.
 	$(GO) test -count=1 -run '^TestReference$$' $(REFERENCES)
-	$(GO) test -count=1 ./internal/manualtest
+	$(GO) test -count=1 ./internal/testsupport/manualtest
 
 .PHONY: fmt
 fmt: $(TOOLS)/gofumpt ## Format the Go code.
@@ -101,8 +101,8 @@ vet: ## Run go vet, which is a part of lint, and needs no tool.
 
 .PHONY: check-api
 check-api: $(TOOLS)/apicheck ## Fail if an exported Go name of a release is gone or has changed.
-	$(TOOLS)/apicheck . internal/compat/testdata/interfaces/go
-	$(TOOLS)/apicheck contrib internal/compat/testdata/interfaces/go-contrib
+	$(TOOLS)/apicheck . internal/testsupport/compat/testdata/interfaces/go
+	$(TOOLS)/apicheck contrib internal/testsupport/compat/testdata/interfaces/go-contrib
 
 .PHONY: check-tidy
 check-tidy: ## Fail if the go.mod of the main module, or of a module that uses it, is not tidy.

@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	hf "holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // bare does the least that the others must do, and nothing else: its replies are ready, and nobody checks rights or specs. Before it

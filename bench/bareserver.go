@@ -16,7 +16,7 @@ import (
 	"holdfast/api"
 	hf "holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager/receive"
 )
 

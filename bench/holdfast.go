@@ -20,8 +20,8 @@ import (
 	"holdfast/ca"
 	hfclient "holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 )
 
 // holdfast is a cluster of managers. Without controllers, nothing but the clients writes to it, as with etcd.

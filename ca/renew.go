@@ -1,8 +1,8 @@
 package ca
 
 import (
-	"holdfast/internal/display"
 	"holdfast/internal/scope"
+	"holdfast/internal/terminal/display"
 )
 
 // RenewalHint says how to create another certificate for a user, with the same rights. Without its flags, the command would make an admin

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 )
 
 const (

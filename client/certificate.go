@@ -16,7 +16,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
 )
 
 // certificateCheckInterval is how often calls look whether the certificate's file was replaced. A refused call looks at once.

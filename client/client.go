@@ -44,9 +44,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clusterformat"
-	"holdfast/internal/id"
-	"holdfast/internal/wire"
+	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/model/id"
+	"holdfast/internal/rpc/wire"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 )
 
 func abc() []string { return []string{"a", "b", "c"} }

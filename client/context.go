@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 )
 
 type requestIDKey struct{}

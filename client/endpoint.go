@@ -17,7 +17,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clusterformat"
-	"holdfast/internal/wire"
+	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/rpc/wire"
 )
 
 // resourceFormat is the first cluster format whose managers all know resource_kind and start_name in requests.

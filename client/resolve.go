@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
 )
 
 // maxListed is the number of candidates that an error about an ambiguous name lists.

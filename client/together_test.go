@@ -13,7 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 )
 
 // crowd is 20 writes at once. Managers answer the first few only after release.

@@ -3,7 +3,7 @@ package client
 import (
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/scope"
 )
 

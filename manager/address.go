@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/ca"
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/host/settings"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/listen"
 )

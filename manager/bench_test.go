@@ -25,7 +25,7 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager"
 	"holdfast/manager/state/raft"
 )

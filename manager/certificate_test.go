@@ -19,8 +19,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/prereq"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 	"holdfast/test/testcluster"
 )

@@ -14,8 +14,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clusterstate"
-	"holdfast/internal/prereq"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 	"holdfast/manager/state/store"
 )

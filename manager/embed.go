@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"holdfast/errkind"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
 	"holdfast/manager/socket"
 )
 

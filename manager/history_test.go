@@ -10,7 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager"
 )
 

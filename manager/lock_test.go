@@ -21,8 +21,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/prereq"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 )
 

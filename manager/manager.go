@@ -19,7 +19,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/access"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi"
 	"holdfast/manager/internal/dockerserver"

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clusterstate"
-	"holdfast/internal/display"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/caapi"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"

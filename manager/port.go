@@ -3,8 +3,8 @@ package manager
 import (
 	"net"
 
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/host/settings"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/receive"
 )

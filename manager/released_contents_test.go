@@ -10,7 +10,7 @@ import (
 	gogo "github.com/gogo/protobuf/proto"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/descriptors"
+	"holdfast/internal/encoding/descriptors"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state/store"
 )

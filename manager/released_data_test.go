@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/backup"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/state/store"

@@ -9,9 +9,9 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/compat"
-	"holdfast/internal/connection"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/rpc/connection"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/state/store"
 )
 

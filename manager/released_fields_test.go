@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/clusterformat"
-	"holdfast/internal/compat"
+	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

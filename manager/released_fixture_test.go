@@ -14,7 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/client"
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/state/raft/storage"

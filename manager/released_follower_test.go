@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/state/raft/storage"

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager"
 )
 

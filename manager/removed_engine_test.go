@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager"
 	"holdfast/manager/call"
 )

@@ -16,7 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/client"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )

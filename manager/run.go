@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/internal/incarnation"
 	"holdfast/manager/internal/peers"

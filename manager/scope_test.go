@@ -14,7 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"

@@ -16,8 +16,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/wire"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager"
 )
 

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
-	"holdfast/internal/compat"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/wire"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/rpc/wire"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/jsonvalue"
+	"holdfast/internal/encoding/jsonvalue"
 )
 
 func TestChangeIsOfStatus(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 // follow returns the next n changes after a position.

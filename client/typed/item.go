@@ -12,8 +12,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/kinds"
 )
 
 // Item is a value with its name.

@@ -11,8 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 const (

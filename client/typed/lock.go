@@ -11,7 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 )
 
 // lockKind is the table with an item for each holder and each waiter of a Mutex. Its name is that of the lock, a slash and a random ID.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gogo/protobuf/types"
 
-	"holdfast/internal/jsonvalue"
+	"holdfast/internal/encoding/jsonvalue"
 )
 
 // merge applies the difference between two encodings of a Go value, before and after, to the stored JSON from which it was decoded.

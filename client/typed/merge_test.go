@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/jsonvalue"
+	"holdfast/internal/encoding/jsonvalue"
 )
 
 type part struct {

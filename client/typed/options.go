@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 )
 
 // header returns the value that the managers would see for a header of a call with ctx, or "".

@@ -19,8 +19,8 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager"
 )
 

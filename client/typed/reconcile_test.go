@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/jsonvalue"
+	"holdfast/internal/encoding/jsonvalue"
 )
 
 // offline returns a cache that follows no cluster. Its index has each value.

@@ -18,8 +18,8 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/wire"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/wire"
 )
 
 func (f *fixture) session() *typed.Session {

@@ -18,7 +18,7 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/jsonvalue"
+	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/manager"
 )
 

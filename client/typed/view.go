@@ -8,7 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // View is a part of a table, chosen by the names of its items. The manager sends its watches and caches nothing about other items.

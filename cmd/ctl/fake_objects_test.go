@@ -12,7 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/selector"
+	"holdfast/internal/model/selector"
 )
 
 // objectsServer is the fake's Objects service.

@@ -15,7 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/complete"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 func main() {

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/manualtest"
+	"holdfast/internal/testsupport/manualtest"
 )
 
 func TestReference(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 )
 
 // TestReleasedJSONFields checks the structs with JSON tags. It reads the source, because most of them are not exported.

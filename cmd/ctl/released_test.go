@@ -13,8 +13,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/cli"
-	"holdfast/internal/compat"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager"
 )
 

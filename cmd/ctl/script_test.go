@@ -15,7 +15,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 func TestMain(m *testing.M) {

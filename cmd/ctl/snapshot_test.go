@@ -9,7 +9,7 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 	"holdfast/manager/follow"
 	"holdfast/manager/state/store/storetest"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/host/settings"
 	"holdfast/manager"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
 	"holdfast/manager"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 	"holdfast/manager/receive"
 )

@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 	"holdfast/manager/follow"

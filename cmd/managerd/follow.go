@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 	"holdfast/manager/follow/member"
 )

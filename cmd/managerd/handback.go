@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/cli"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/terminal/cli"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )

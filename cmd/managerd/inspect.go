@@ -11,11 +11,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/follow/swarmdir"
 )
 

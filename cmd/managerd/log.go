@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"holdfast/errkind"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 	"holdfast/manager/support"
 )
 

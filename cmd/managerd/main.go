@@ -27,7 +27,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 	"holdfast/internal/version"
 )
 

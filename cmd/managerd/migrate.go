@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 	"holdfast/manager"
 )
 

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"holdfast/internal/manualtest"
+	"holdfast/internal/testsupport/manualtest"
 )
 
 func TestReference(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 )
 
 func TestReleasedCommands(t *testing.T) {

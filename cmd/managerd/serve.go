@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
 	"holdfast/internal/version"
 	"holdfast/manager"
 	"holdfast/manager/backup"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
 	"holdfast/manager"
 )
 

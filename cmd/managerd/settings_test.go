@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"holdfast/internal/prereq"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

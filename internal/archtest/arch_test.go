@@ -48,7 +48,7 @@ func layers() [][]string {
 		{"manager/state/raft", "manager/state/store"},
 		{"manager/state/raft/transport", "manager/state/raft/storage"},
 		{"manager/state/raft/membership"},
-		{"internal/clusterstate"},
+		{"internal/model/clusterstate"},
 		{"manager/state"},
 		{"watch"},
 		{"client/typed"},

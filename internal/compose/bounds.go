@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // maxDepth is how deeply a Compose file may nest. Its keys need 9 levels, and compose-go's time grows with the square of the depth.

@@ -10,7 +10,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // deploy converts services.KEY.deploy, and services.KEY.restart, an older form of deploy.restart_policy.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"holdfast/internal/descriptors"
-	"holdfast/internal/testinput"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/testsupport/testinput"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -30,8 +30,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/textfile"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/host/textfile"
 )
 
 // Options select what Load reads.

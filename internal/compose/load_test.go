@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/specwarn"
+	"holdfast/internal/orchestration/specwarn"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"holdfast/internal/manualtest"
-	"holdfast/internal/servicelabel"
+	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/testsupport/manualtest"
 )
 
 // keySection is a row in the table of supported keys.

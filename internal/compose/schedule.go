@@ -9,10 +9,10 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/schedule"
-	"holdfast/internal/servicelabel"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/schedule"
+	"holdfast/internal/orchestration/servicelabel"
 )
 
 // The labels of swarm-cronjob, a program that starts services of Docker's swarm on a schedule.

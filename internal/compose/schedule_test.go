@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // Labels give jobs a schedule, and also those of swarm-cronjob do.

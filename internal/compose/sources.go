@@ -9,7 +9,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
 )
 
 // sources has the Compose files as the user wrote them, with the files that they include or extend. compose-go keeps neither the

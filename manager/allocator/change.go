@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // Respecify returns a network with another spec, or nil if engines would have to create it anew for that. They cannot change a network, but

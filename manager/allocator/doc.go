@@ -14,8 +14,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 

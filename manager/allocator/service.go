@@ -2,8 +2,8 @@ package allocator
 
 import (
 	"holdfast/api"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 

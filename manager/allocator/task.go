@@ -5,9 +5,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -17,7 +17,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/backup"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

@@ -6,7 +6,7 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/backupfile"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/manager/state"
 )
 

@@ -3,8 +3,8 @@ package caapi
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/kinds"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 

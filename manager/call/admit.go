@@ -8,8 +8,8 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/rpc/wire"
 	"holdfast/internal/scope"
-	"holdfast/internal/wire"
 )
 
 // admit returns the class of a method, and who calls it. It fails if the caller may not call the method, or expects

@@ -16,8 +16,8 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/rpc/wire"
 	"holdfast/internal/scope"
-	"holdfast/internal/wire"
 	"holdfast/manager/socket"
 )
 

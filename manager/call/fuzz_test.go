@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/ca"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 )
 

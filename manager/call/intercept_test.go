@@ -17,7 +17,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
 )

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"

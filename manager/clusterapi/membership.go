@@ -10,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/call"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"

@@ -7,7 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

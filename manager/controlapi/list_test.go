@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
-	"holdfast/internal/verdict"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/store"
 )

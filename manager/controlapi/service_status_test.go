@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

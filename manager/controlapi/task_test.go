@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/leader"

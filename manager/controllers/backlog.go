@@ -3,7 +3,7 @@ package controllers
 import (
 	"slices"
 
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 )
 
 // A plan holds decoded tasks and the revision that it was made from, until it is written. Plans can be made faster than they are

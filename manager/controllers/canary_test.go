@@ -7,7 +7,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -9,10 +9,10 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/errcode"
-	"holdfast/internal/localdata"
-	"holdfast/internal/task"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

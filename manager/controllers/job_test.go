@@ -11,7 +11,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/state/store"
 )

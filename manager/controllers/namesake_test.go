@@ -10,7 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/localdata"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/manager/controllers"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

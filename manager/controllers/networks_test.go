@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/allocator"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )

@@ -2,7 +2,7 @@ package controllers
 
 import (
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/state/store"
 )

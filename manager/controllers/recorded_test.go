@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"holdfast/api"
-	"holdfast/internal/descriptors"
+	"holdfast/internal/encoding/descriptors"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/errcode"
-	"holdfast/internal/task"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/state/store"
 )

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

@@ -7,7 +7,7 @@ import (
 	"maps"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"

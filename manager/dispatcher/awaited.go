@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/clusterstate"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 

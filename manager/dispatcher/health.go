@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/task"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/taskreason"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )

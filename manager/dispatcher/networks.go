@@ -5,7 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/allocator"
 	"holdfast/manager/call"
 	"holdfast/manager/query"

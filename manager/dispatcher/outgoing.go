@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // outgoing returns a task as it is sent to an engine. An engine crashes on a task that lacks some fields, and again whenever it starts,

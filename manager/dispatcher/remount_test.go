@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
+	"holdfast/internal/model/clustervolume"
 	"holdfast/manager/state/store"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/id"
-	"holdfast/internal/task"
+	"holdfast/internal/model/id"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -11,9 +11,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clusterstate"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
 )

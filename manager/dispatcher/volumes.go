@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/clustervolume"
+	"holdfast/internal/model/clustervolume"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/containers"
+	"holdfast/internal/rpc/containers"
 )
 
 // forContainer returns a handler that reaches a task's container on any node. Containers of this manager's own engine, and names that

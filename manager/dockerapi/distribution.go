@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/rights"
 )

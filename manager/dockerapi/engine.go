@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi/convert"
 )

@@ -15,7 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/selector"
+	"holdfast/internal/model/selector"
 	"holdfast/manager/state/store"
 )
 

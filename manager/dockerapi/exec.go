@@ -18,7 +18,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/containers"
+	"holdfast/internal/rpc/containers"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/selector"
+	"holdfast/internal/model/selector"
 )
 
 // parseFilters reads both forms: {"name":["x"]} and {"name":{"x":true}}. If keys are given, it refuses others.

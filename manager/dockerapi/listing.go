@@ -13,8 +13,8 @@ import (
 
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/encoding/protofield"
 	"holdfast/manager/dockerapi/convert"
 )
 

@@ -13,9 +13,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/selector"
-	"holdfast/internal/specwarn"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/selector"
+	"holdfast/internal/orchestration/specwarn"
 	"holdfast/manager/dockerapi/convert"
 	"holdfast/manager/rules"
 )

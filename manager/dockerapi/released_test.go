@@ -3,7 +3,7 @@ package dockerapi
 import (
 	"testing"
 
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/dockerapi/convert"
 )
 

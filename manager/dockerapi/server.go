@@ -25,7 +25,7 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi/convert"
 )

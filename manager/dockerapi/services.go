@@ -12,11 +12,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
-	"holdfast/internal/selector"
-	"holdfast/internal/servicelabel"
-	"holdfast/internal/specwarn"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/selector"
+	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/orchestration/specwarn"
 	"holdfast/manager/dockerapi/convert"
 	"holdfast/manager/internal/dockerview"
 )

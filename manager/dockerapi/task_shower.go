@@ -9,8 +9,8 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/dockerapi/convert"
 	"holdfast/manager/internal/dockerview"
 )

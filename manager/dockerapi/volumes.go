@@ -13,8 +13,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/selector"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/selector"
 	"holdfast/manager/dockerapi/convert"
 )
 

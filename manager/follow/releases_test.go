@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/descriptors"
+	"holdfast/internal/encoding/descriptors"
 	"holdfast/manager/leader"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state"

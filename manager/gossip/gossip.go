@@ -23,8 +23,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clusterstate"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
 )

@@ -3,7 +3,7 @@ package gossip
 import (
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/protofield"
 )
 
 // Types of messages that engines send each other. Those about the contents of networks never come here.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

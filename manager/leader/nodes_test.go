@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
+	"holdfast/internal/orchestration/constraint"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

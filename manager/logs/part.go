@@ -5,8 +5,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/id"
-	"holdfast/internal/logtail"
+	"holdfast/internal/model/id"
+	"holdfast/internal/rpc/logtail"
 )
 
 // part is what a reader gets from one worker.

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )

@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/state/store"
 )
 

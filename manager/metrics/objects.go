@@ -4,11 +4,11 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/metrics"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"sigs.k8s.io/yaml"
 
-	"holdfast/internal/manualtest"
+	"holdfast/internal/testsupport/manualtest"
 )
 
 // TestReference generates the page of the metrics and the alerts. The template can define a note for each of them, under its name.

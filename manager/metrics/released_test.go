@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/metrics"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"

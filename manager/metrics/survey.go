@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/state/store"
 )
 

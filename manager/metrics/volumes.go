@@ -2,9 +2,9 @@ package metrics
 
 import (
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/display"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/display"
 )
 
 // volumeFamilies returns the metrics of single cluster volumes.

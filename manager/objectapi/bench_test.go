@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/encoding"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/fielddiff"
+	"holdfast/internal/encoding/fielddiff"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
 )

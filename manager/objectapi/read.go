@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"

@@ -13,7 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/jsonvalue"
+	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

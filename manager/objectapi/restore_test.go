@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )

@@ -13,9 +13,9 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/errcode"
-	"holdfast/internal/fielddiff"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"

@@ -9,7 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/descriptors"
+	"holdfast/internal/encoding/descriptors"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/query"
 	"holdfast/manager/state"

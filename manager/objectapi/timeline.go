@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"

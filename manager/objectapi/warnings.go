@@ -6,8 +6,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/kinds"
 )
 
 // warnings returns what is accepted in some operations, but is probably a mistake.

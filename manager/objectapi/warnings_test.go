@@ -7,7 +7,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/jsonvalue"
+	"holdfast/internal/encoding/jsonvalue"
 )
 
 func TestJSONWithoutTypeURLGetsAWarning(t *testing.T) {

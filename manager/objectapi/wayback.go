@@ -5,8 +5,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )

@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/wire"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/wire"
 )
 
 // Config configures a Proxy. All fields but Sending and NodeID are required.

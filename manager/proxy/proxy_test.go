@@ -18,9 +18,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
-	"holdfast/internal/wire"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/proxy"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -10,7 +10,7 @@ package query
 import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/query"
 )
 

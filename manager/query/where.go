@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/selector"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/selector"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

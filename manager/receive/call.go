@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager/socket"
 )
 

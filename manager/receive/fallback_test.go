@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // The context of these calls has no stream of gRPC that could be read.

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // Window is the number of bytes that a client may send before the server reads them. Servers must set it as their

@@ -20,8 +20,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/receive"
 )
 

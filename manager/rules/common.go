@@ -2,8 +2,8 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

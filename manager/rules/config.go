@@ -2,7 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/state/store"
 )
 

@@ -4,8 +4,8 @@ import (
 	"net"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/constraint"
 	"holdfast/manager/state/store"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/inuse"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/inuse"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )

@@ -7,9 +7,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )

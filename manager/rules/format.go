@@ -3,7 +3,7 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/clusterformat"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"
 )

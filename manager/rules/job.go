@@ -6,9 +6,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/schedule"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/schedule"
 	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/internal/versionrecord"

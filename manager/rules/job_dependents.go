@@ -8,9 +8,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )

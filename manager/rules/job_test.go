@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

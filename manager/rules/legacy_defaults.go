@@ -3,7 +3,7 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/state/store"
 )
 

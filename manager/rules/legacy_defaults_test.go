@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

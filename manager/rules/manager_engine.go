@@ -9,8 +9,8 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/kinds"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 

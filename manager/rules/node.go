@@ -5,8 +5,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/olderclient"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"

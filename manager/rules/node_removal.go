@@ -8,9 +8,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/kinds"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/taskreason"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/state/store"
 )

@@ -8,8 +8,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
-	"holdfast/internal/wire"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -2,7 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"

@@ -8,9 +8,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/olderclient"
 	"holdfast/manager/internal/validate"
 	"holdfast/manager/state/store"

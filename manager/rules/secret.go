@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/state/store"
 )
 

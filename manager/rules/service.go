@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/quota"
 	"holdfast/manager/internal/validate"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/localdata"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/manager/state/store"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/servicelabel"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/manager/internal/olderclient"
 	"holdfast/manager/state/store"
 )

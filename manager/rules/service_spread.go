@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )

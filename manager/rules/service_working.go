@@ -2,8 +2,8 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state/store"
 )

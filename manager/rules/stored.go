@@ -2,7 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

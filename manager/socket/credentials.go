@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc/credentials"
 
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 )
 
 // tlsRecord is the first byte of a TLS connection. HTTP/2 without TLS begins with a 'P'.

@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/fielddiff"
+	"holdfast/internal/encoding/fielddiff"
 	"holdfast/manager/allocator"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"

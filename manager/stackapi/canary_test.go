@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 

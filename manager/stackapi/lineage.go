@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/allocator"
 	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state/store"

@@ -11,8 +11,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )

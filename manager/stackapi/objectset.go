@@ -11,8 +11,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/fielddiff"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/state/store"
 )

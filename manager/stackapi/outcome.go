@@ -12,7 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"

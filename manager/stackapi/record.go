@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/leader"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state"

@@ -9,7 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )

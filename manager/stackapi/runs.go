@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state/store"
 )

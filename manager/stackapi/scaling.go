@@ -2,7 +2,7 @@ package stackapi
 
 import (
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )

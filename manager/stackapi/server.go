@@ -34,8 +34,8 @@ import (
 	"strings"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/fielddiff"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/encoding/fielddiff"
 	"holdfast/manager/internal/rights"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

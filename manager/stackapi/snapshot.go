@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state/store"

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/descriptors"
+	"holdfast/internal/encoding/descriptors"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

@@ -10,12 +10,12 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -7,7 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clustervolume"
+	"holdfast/internal/model/clustervolume"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

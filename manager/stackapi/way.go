@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/internal/versionrecord"
 	"holdfast/manager/leader"
 	"holdfast/manager/stackapi/internal/undo"

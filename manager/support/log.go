@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"holdfast/internal/diagnosis"
+	"holdfast/internal/rpc/diagnosis"
 )
 
 // Bounds of the lines that are kept, in bytes.

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/diagnosis"
+	"holdfast/internal/rpc/diagnosis"
 	"holdfast/internal/version"
 )
 

@@ -21,9 +21,9 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/diagnosis"
-	"holdfast/internal/errcode"
-	"holdfast/internal/wire"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/rpc/diagnosis"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state/store"
 )
 

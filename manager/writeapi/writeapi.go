@@ -12,8 +12,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/wire"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/receive"
 	"holdfast/manager/state/store"

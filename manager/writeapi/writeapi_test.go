@@ -13,7 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/state/store"

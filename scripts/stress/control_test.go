@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 func compileOne(t *testing.T, patches []patch, dir string) testPackage {

@@ -38,7 +38,7 @@ type hook struct {
 
 // idPatches lets IDs spell words.
 func idPatches() []patch {
-	return []patch{{"holdfast/internal/id", []hook{{"id.go", "New", ""}, {"id.go", "Scatter", ""}, {"id.go", "*Sequence.New", ""}}}}
+	return []patch{{"holdfast/internal/model/id", []hook{{"id.go", "New", ""}, {"id.go", "Scatter", ""}, {"id.go", "*Sequence.New", ""}}}}
 }
 
 // delayPatches lets the runtime delay goroutines wherever they can affect each other. Atomic operations are compiled inline and cannot

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 func TestHooksKeepTheLines(t *testing.T) {
@@ -41,7 +41,7 @@ func TestMisfitIsExplained(t *testing.T) {
 		"gone.go":                      {"gone.go", "New", ""},
 		"compile the changed packages": {"id.go", "New", "gone()"},
 	} {
-		err := extendOverlay(t.Context(), filepath.Join(t.TempDir(), "overlay.json"), []patch{{"holdfast/internal/id", []hook{h}}})
+		err := extendOverlay(t.Context(), filepath.Join(t.TempDir(), "overlay.json"), []patch{{"holdfast/internal/model/id", []hook{h}}})
 		if err == nil || !strings.Contains(err.Error(), "does not fit") || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%v: got %v, want an error about %q", h, err, cause)
 		}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/test/differential/world"
 )
 

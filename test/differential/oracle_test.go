@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/differential/world"
 )
 

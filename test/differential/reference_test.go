@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/manualtest"
+	"holdfast/internal/testsupport/manualtest"
 )
 
 const referenceHead = `# Differences of the orchestrator

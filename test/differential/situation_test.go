@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/test/differential/world"
 )
 

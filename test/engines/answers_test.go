@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 // TestAnswersBesideStockSwarm sends the same requests to a stock swarm, to a manager engine and to the socket of a managerd. It compares

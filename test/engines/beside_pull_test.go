@@ -14,7 +14,7 @@ import (
 
 	dockerswarm "github.com/moby/moby/api/types/swarm"
 
-	"holdfast/internal/registrytest"
+	"holdfast/internal/testsupport/registrytest"
 	"holdfast/test/testcluster"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/testinput"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/testsupport/testinput"
 	"holdfast/test/testcluster"
 )
 

@@ -3,7 +3,7 @@ package engines
 import (
 	"testing"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 // withEachCLI runs a test with each docker CLI that scripts/programs unpacks.

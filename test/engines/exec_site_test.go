@@ -19,7 +19,7 @@ import (
 	"github.com/creack/pty"
 	"golang.org/x/term"
 
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/test/testcluster"
 )
 

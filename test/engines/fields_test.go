@@ -16,9 +16,9 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
-	"holdfast/internal/compat"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/prereq"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/testsupport/compat"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/test/testcluster"
 )
 

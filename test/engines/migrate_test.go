@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

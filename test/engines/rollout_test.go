@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

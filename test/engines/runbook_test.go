@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

@@ -19,8 +19,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/codec"
-	"holdfast/internal/prereq"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

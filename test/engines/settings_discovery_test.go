@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/test/testcluster"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 )
 
 func (x *trial) service() *api.Service {

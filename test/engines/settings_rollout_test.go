@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 )
 
 // rolloutKind is "update" or "rollback". Both have the same settings.

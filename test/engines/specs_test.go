@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 // variants calls use for each spec that differs from a document in one place: without it, empty, with an odd value, or listed twice.

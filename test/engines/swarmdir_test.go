@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager/follow/swarmdir"
 	"holdfast/test/testcluster"
 )

@@ -12,8 +12,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/prereq"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/testsupport/prereq"
 )
 
 // spellings has ways to write the keys of a service. PORT stands for a number that no other service has.

@@ -8,7 +8,7 @@ import (
 
 	dockerswarm "github.com/moby/moby/api/types/swarm"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/clusterformat"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

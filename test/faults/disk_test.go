@@ -16,7 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

@@ -16,7 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

@@ -13,7 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/test/testcluster"
 )
 

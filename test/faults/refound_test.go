@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
 	"holdfast/test/testcluster"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/test/testcluster"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/test/testcluster"
 )
 

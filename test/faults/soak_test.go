@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

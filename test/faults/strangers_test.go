@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/test/testcluster"
 )
 

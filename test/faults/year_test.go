@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/internal/version"
 	"holdfast/manager/backup"
 	"holdfast/manager/state/store"

@@ -8,7 +8,7 @@ import (
 
 	"filippo.io/age"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 

@@ -16,7 +16,7 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/internal/access"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager/call"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/prereq"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager/state/store"
 )
 

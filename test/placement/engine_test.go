@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -13,8 +13,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/task"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
 	"holdfast/manager/state/store"
 )

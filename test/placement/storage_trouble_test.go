@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

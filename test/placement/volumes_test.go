@@ -9,7 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

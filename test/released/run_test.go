@@ -17,7 +17,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/registrytest"
+	"holdfast/internal/testsupport/registrytest"
 	"holdfast/test/testcluster"
 	"holdfast/test/workers"
 )

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/proxy"
 	"holdfast/manager/state"

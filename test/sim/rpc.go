@@ -21,7 +21,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager/call"
 	"holdfast/manager/proxy"
 	"holdfast/manager/socket"

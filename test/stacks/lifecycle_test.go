@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"holdfast/internal/prereq"
-	"holdfast/internal/testinput"
+	"holdfast/internal/testsupport/prereq"
+	"holdfast/internal/testsupport/testinput"
 	"holdfast/test/testcluster"
 )
 

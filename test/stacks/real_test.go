@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/testinput"
+	"holdfast/internal/testsupport/testinput"
 	"holdfast/test/testcluster"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 // maxSocket is the size of a unix socket's path in the kernel, with the final zero byte.

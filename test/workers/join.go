@@ -15,7 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // The names that an engine expects in the certificate of a manager, before and after it has a certificate of its own.

@@ -3,7 +3,7 @@
 //   - for each message, the methods Copy and CopyInto, which use no reflection;
 //   - for each object of the store, the interface StoreObject;
 //   - for each message that holds an object of any kind, methods to get and set it;
-//   - in internal/kinds, the list of all kinds.
+//   - in internal/model/kinds, the list of all kinds.
 //
 // It takes the same M options as gogo's plugins. It must get the same files as protoc-gen-gogofaster,
 // because it uses the field names and types of the code that plugin generates.

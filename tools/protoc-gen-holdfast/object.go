@@ -155,7 +155,7 @@ func (p *copier) beside(other generator.Object, name string) string {
 }
 
 const (
-	registryPackage = "holdfast/internal/kinds"
+	registryPackage = "holdfast/internal/model/kinds"
 	registryMessage = "Object"
 )
 

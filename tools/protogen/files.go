@@ -44,7 +44,7 @@ func findProtos(root string) (map[string][]string, error) {
 // findGenerated returns the names of the existing generated files.
 func findGenerated(root string) ([]string, error) {
 	var out []string
-	for _, folder := range []string{"api", "internal/kinds"} {
+	for _, folder := range []string{"api", "internal/model/kinds"} {
 		names, err := find(root, folder, ".pb.go")
 		if err != nil {
 			return nil, err

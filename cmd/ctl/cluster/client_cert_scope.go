@@ -5,8 +5,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
 	"holdfast/internal/scope"
+	"holdfast/internal/terminal/cli"
 )
 
 const scopeHelp = `With --read-kind and --write-kind, the certificate can use the resources of these kinds, and sees nothing else.

@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // New returns the command "cluster" with its subcommands.

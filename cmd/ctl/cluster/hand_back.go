@@ -10,8 +10,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/terminal/cli"
 )
 
 func newHandBack(env *command.Env) *cobra.Command {

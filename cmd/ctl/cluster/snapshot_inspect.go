@@ -15,9 +15,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/backupfile"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/terminal/cli"
 )
 
 // snapshot is a backup, as -o json prints it.

@@ -12,10 +12,10 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/backupfile"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
-	"holdfast/internal/wire"
+	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/rpc/wire"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // protection says how a backup is encrypted.

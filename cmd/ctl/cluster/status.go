@@ -12,8 +12,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/member"
-	"holdfast/internal/cli"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/terminal/cli"
 )
 
 // status is the output with -o json. All keys are present, even if their value is zero.

@@ -11,8 +11,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/terminal/cli"
 )
 
 // noteUnfed names the manager engines that take no feed. An engine leaves without notice, so the managers cannot tell one that has left

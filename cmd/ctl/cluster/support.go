@@ -17,8 +17,8 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/member"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/diagnosis"
+	"holdfast/internal/rpc/diagnosis"
+	"holdfast/internal/terminal/cli"
 	"holdfast/internal/version"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/cli"
-	"holdfast/internal/diagnosis"
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
+	"holdfast/internal/rpc/diagnosis"
+	"holdfast/internal/terminal/cli"
 )
 
 // bundle is what "ctl cluster support" has collected, and what it could not.

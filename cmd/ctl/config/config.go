@@ -7,7 +7,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/data"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // New returns the command "config" with its subcommands.

@@ -9,7 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/data"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newCreate(env *command.Env) *cobra.Command {

@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/contexts"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // New returns the command "context" with its subcommands.

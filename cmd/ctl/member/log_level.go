@@ -12,8 +12,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
-	"holdfast/internal/diagnosis"
+	"holdfast/internal/rpc/diagnosis"
+	"holdfast/internal/terminal/cli"
 )
 
 // logLevel is the level of one manager, as -o json prints it.

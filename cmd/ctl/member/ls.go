@@ -9,7 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/listing"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 func newLs(env *command.Env) *cobra.Command {

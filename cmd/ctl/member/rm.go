@@ -10,7 +10,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 func newRm(env *command.Env) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 func newUpdate(env *command.Env) *cobra.Command {

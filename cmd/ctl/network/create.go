@@ -13,9 +13,9 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
-	"holdfast/internal/specwarn"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/specwarn"
+	"holdfast/internal/terminal/cli"
 )
 
 type createOptions struct {

@@ -9,7 +9,7 @@ import (
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // New returns the command "network" with its subcommands.

@@ -9,8 +9,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 func newRm(env *command.Env) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // confirmDepartures makes a command warn if it moves tasks away from their local volumes. On a terminal, it also asks, unless --yes is

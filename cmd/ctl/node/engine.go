@@ -15,8 +15,8 @@ import (
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/kinds"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/model/kinds"
 )
 
 // ifLeaveHangs is the way out for an engine that the managers refuse. Its unlock waits for them, and holds a lock that leaving needs.

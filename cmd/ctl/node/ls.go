@@ -11,9 +11,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/listing"
-	"holdfast/internal/cli"
-	"holdfast/internal/clusterstate"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 func newLs(env *command.Env) *cobra.Command {

@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/task"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newPs(env *command.Env) *cobra.Command {

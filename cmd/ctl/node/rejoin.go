@@ -11,11 +11,11 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/constraint"
-	"holdfast/internal/display"
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/kinds"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/constraint"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // succeedFormerNodes replaces the nodes that an engine has left behind with its present node, and returns that node. The engine has joined

@@ -17,9 +17,9 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/verbs"
 	"holdfast/errkind"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 )
 
 func newRm(env *command.Env) *cobra.Command {

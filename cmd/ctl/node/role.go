@@ -12,8 +12,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 )
 
 func newPromote(env *command.Env) *cobra.Command {

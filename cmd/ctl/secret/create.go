@@ -10,7 +10,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/data"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newCreate(env *command.Env) *cobra.Command {

@@ -11,9 +11,9 @@ import (
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 type createOptions struct {

@@ -11,7 +11,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/values"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 const dependsOnUsage = "start after the service `NAME[:CONDITION]` is running (the default), healthy or complete"

@@ -11,8 +11,8 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/servicelabel"
+	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/terminal/cli"
 )
 
 // edit changes a spec. It may be called several times, with a new spec each time.

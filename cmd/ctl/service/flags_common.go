@@ -9,7 +9,7 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 )
 
 // common adds the flags that create and update share.

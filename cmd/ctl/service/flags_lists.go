@@ -10,8 +10,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
+	"holdfast/internal/model/kinds"
 )
 
 // listEdit changes a spec by the values of a flag that may be repeated.

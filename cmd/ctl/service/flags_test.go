@@ -12,7 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/values"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // flagCases are the flags of a create, those of an update after it, and a part of the spec's JSON, without quotes.

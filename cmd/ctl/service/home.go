@@ -16,10 +16,10 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/terminal/cli"
 )
 
 type homeOptions struct {

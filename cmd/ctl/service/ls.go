@@ -15,12 +15,12 @@ import (
 	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/cli"
 )
 
 func newLs(env *command.Env) *cobra.Command {

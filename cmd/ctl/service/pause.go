@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newPause(env *command.Env) *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/task"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newPs(env *command.Env) *cobra.Command {

@@ -14,8 +14,8 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 func newRebalance(env *command.Env) *cobra.Command {

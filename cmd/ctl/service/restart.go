@@ -12,7 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newRestart(env *command.Env) *cobra.Command {

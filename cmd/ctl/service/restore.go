@@ -6,7 +6,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // newRestore returns the command "restore". It waits by default only on a terminal, because scripts rely on its returning at once.

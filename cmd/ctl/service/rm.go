@@ -11,7 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newRm(env *command.Env) *cobra.Command {

@@ -15,9 +15,9 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/verdict"
 )
 
 type rollbackOptions struct {

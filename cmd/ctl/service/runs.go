@@ -13,10 +13,10 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 func newRuns(env *command.Env) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"holdfast/cmd/ctl/internal/taskexec"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // New returns the command "service" with its subcommands.

@@ -15,9 +15,9 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
-	"holdfast/internal/specwarn"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/specwarn"
+	"holdfast/internal/terminal/cli"
 )
 
 type updateOptions struct {

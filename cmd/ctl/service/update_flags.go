@@ -8,7 +8,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // removals are the -rm flags that refer to other objects, with the names or IDs that they were given.

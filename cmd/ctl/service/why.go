@@ -11,8 +11,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
-	"holdfast/internal/verdict"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/cli"
 )
 
 func newWhy(env *command.Env) *cobra.Command {

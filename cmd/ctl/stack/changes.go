@@ -6,8 +6,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/past"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // printDeployed prints what a deployment changed, or would change in a dry run. canRollBack says whether a rollback would undo it.

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // unnamed is the stack name that is used if none is given.

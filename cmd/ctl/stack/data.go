@@ -15,9 +15,9 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
 	"holdfast/internal/compose"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
-	"holdfast/internal/servicelabel"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/servicelabel"
 )
 
 // A service that gets another volume starts without its data, and looks healthy. This file keeps a deployment from doing that unnoticed.

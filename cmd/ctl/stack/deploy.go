@@ -15,7 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/specwarn"
+	"holdfast/internal/orchestration/specwarn"
 )
 
 type deployOptions struct {

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // newReplaced returns a hidden command that only says what replaces it. "export" and "import" moved releases between release drivers.

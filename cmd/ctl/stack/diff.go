@@ -14,7 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/registry"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // uninstalled is the status of the last release of a stack that was removed.

@@ -13,7 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/cli"
 	"holdfast/internal/compose"
+	"holdfast/internal/terminal/cli"
 )
 
 // files are the flags for Compose files.

@@ -11,8 +11,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
-	"holdfast/internal/verdict"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/cli"
 )
 
 type historyOptions struct {

@@ -12,8 +12,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/specwarn"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/specwarn"
 )
 
 // checkChanges warns about each change of a request that would not take effect. With --strict, it refuses the request. It compares the

@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/task"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // servicesPage is the number of services in one request for tasks.

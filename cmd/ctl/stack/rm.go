@@ -15,8 +15,8 @@ import (
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/cli"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/cli"
 )
 
 type rmOptions struct {

@@ -14,7 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/service"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 func newServices(env *command.Env) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // namespace is the label with the name of the stack that an object belongs to.

@@ -8,7 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // specs are the specs of a stack's services, by their names in lower case.

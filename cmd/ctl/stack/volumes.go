@@ -10,7 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // noteKeptVolumes names the volumes that a removed stack has left behind, because they may cost money until somebody removes them.

@@ -12,8 +12,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/errkind"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
 )
 
 type lsOptions struct {

@@ -16,9 +16,9 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/cmd/ctl/internal/listing"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // Ps completes a command that lists the tasks which find returns for its arguments.

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 	"holdfast/internal/version"
 )
 

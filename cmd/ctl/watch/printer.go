@@ -11,10 +11,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/past"
-	"holdfast/internal/cli"
-	"holdfast/internal/id"
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 // nameWidth is the initial width of the NAME column. Names that come later may be longer.

@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/cmd/ctl/internal/past"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 type options struct {

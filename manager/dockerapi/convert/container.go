@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 func showContainer(c *api.ContainerSpec) *swarm.ContainerSpec {

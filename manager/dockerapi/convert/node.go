@@ -6,7 +6,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 // Node shows a node. cluster may be nil.

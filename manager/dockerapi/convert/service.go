@@ -13,7 +13,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 )
 
 // DockerServiceSpec is Docker's spec with the place where old clients have the networks.

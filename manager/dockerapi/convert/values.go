@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 // reader turns Docker's types into ours. It notes the first fault and goes on.

@@ -8,8 +8,8 @@ import (
 	"github.com/moby/moby/api/types/volume"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/errcode"
 )
 
 // Docker's words for these enums are not derived from their names. Each list is in the order of its enum.

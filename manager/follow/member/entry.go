@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // Limits of what is decoded. An entry has at most 1.5 MiB in SwarmKit, and a snapshot has the whole state.

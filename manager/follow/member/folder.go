@@ -9,7 +9,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 	"holdfast/manager/state/raft/storage"
 )
 

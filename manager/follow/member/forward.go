@@ -11,7 +11,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // With these, SwarmKit's managers name the caller whose call they pass on. They believe them from managers only.

@@ -12,7 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/state/raft/storage"
 )
 

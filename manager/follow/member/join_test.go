@@ -15,7 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager/state/raft/storage"
 )
 

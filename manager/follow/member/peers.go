@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"holdfast/api"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 )
 
 // Limits of what is sent. Messages that are dropped do no harm: the leader asks again.

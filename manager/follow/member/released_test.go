@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"holdfast/internal/compat"
+	"holdfast/internal/testsupport/compat"
 )
 
 // Package manager tests the rest of a follower's directory, but cannot see the roster.

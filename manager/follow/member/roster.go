@@ -13,7 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 )
 
 // roster is what this member knows of the others, on disk: where they are, and whose certificates are not valid any more. Its methods may be

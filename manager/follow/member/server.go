@@ -16,9 +16,9 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
-	"holdfast/internal/errcode"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/receive"
 )
 

@@ -20,8 +20,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 )
 
 // world has a leader that repeats what it is asked, and a member that passes calls on to it.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"holdfast/errkind"
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 )
 
 // checkEmpty fails unless a folder is empty, or does not exist.

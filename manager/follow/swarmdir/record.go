@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/protofield"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"holdfast/api"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // maxDecoded is how much memory one snapshot or entry may take.

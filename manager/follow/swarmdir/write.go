@@ -16,7 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/internal/certificates"
 )
 

@@ -8,9 +8,9 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/rpc/wire"
 	"holdfast/internal/scope"
-	"holdfast/internal/wire"
 	"holdfast/manager/state/store"
 )
 

@@ -13,8 +13,8 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/connection"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/connection"
+	"holdfast/internal/rpc/wire"
 )
 
 // This file gets roots and certificates from the CA of a manager, be that Holdfast's or Docker's.

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/state/store"
 )

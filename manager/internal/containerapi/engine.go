@@ -14,8 +14,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/containers"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/rpc/containers"
 	"holdfast/manager/state/store"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/containers"
+	"holdfast/internal/rpc/containers"
 )
 
 // exitPatience is how long a command may still be reported as running after its output has ended.

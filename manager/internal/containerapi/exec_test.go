@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/containers"
+	"holdfast/internal/rpc/containers"
 )
 
 func split(t *testing.T, data []byte) (stdout, stderr string, err error) {

@@ -11,11 +11,11 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/errcode"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/containers"
+	"holdfast/internal/rpc/containers"
 )
 
 // stream is the caller's end of a call. Several goroutines may send, and one may receive.

@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 func TestDockersWordsDoNotDependOnOurs(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 // Error returns the gRPC code and the text of an error for Docker's clients. If a Docker swarm has the same error, the code is the

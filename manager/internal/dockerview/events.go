@@ -2,7 +2,7 @@ package dockerview
 
 import (
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // HasEvent reports whether Docker's clients get an event for the update of an object. They get none if the managers have only recorded

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // This file shows Docker's clients one node for each machine. A managerd and the manager engine beside it are two nodes to Holdfast,

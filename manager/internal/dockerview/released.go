@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/errcode"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 // Managers of release 0.4.0 and earlier send errors without codes, and tasks have no codes before cluster format 4. The functions here

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 // Service returns a service with Swarm's message for a completed rollback. The reason for an automatic rollback follows that message.

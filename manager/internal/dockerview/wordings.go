@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"

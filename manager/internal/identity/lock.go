@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/peers"
 	"holdfast/manager/internal/statedir"

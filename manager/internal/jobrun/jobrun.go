@@ -8,8 +8,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/schedule"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/schedule"
 	"holdfast/manager/state/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net"
 
 	"holdfast/errkind"
-	"holdfast/internal/hostaddr"
+	"holdfast/internal/host/hostaddr"
 )
 
 // Advertised returns the HOST:PORT at which others reach a manager that listens on listen. If that is every address of

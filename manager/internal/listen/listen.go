@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 	"holdfast/manager/call"
 	"holdfast/manager/receive"
 	"holdfast/manager/socket"

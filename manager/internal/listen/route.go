@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net"
 
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/host/settings"
 )
 
 // sourceFor returns the IP address from which this machine reaches a HOST:PORT. A UDP socket gets it when it is connected, and nothing

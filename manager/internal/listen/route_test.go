@@ -3,7 +3,7 @@ package listen
 import (
 	"testing"
 
-	"holdfast/internal/settings"
+	"holdfast/internal/host/settings"
 )
 
 // A manager keeps the address that it has had on the cluster's network, as long as its machine has that address.

@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/format1"
+	"holdfast/internal/recovery/format1"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/rules"

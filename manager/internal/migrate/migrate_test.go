@@ -11,12 +11,12 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/format1"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/recovery/format1"
 	"holdfast/manager/state/store"
 )
 
-const fixtures = "../../../internal/format1/testdata/"
+const fixtures = "../../../internal/recovery/format1/testdata/"
 
 func must[T any](value T, err error) T {
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/format1"
-	"holdfast/internal/id"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/model/id"
+	"holdfast/internal/recovery/format1"
 	"holdfast/manager/stackapi"
 	"holdfast/manager/state/store"
 )

@@ -6,7 +6,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/format1"
+	"holdfast/internal/recovery/format1"
 	"holdfast/manager/state/store"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicelabel"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/manager/state/store"
 )
 

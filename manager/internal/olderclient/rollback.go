@@ -2,7 +2,7 @@ package olderclient
 
 import (
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/state/store"
 )
 

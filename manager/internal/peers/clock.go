@@ -8,7 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/internal/clocks"
 	"holdfast/manager/state/store"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/ca"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/metrics"

@@ -2,7 +2,7 @@ package peers
 
 import (
 	"holdfast/api"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/state"
 )
 

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 )
 
 // maxAnswer is the largest answer of a CSI controller. Its contexts are stored with the volume, and CSI limits each to 4 KiB.

@@ -24,8 +24,8 @@ import (
 	"github.com/distribution/reference"
 	"google.golang.org/grpc"
 
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/connection"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/rpc/connection"
 )
 
 // Capability is what a plugin is for, as in its manifest and in the description of a node.

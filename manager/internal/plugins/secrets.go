@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/statedir"
 	"holdfast/manager/state/store"

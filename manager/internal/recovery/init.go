@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/identity"

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/format1"
+	"holdfast/internal/recovery/format1"
 	"holdfast/manager/internal/listen"
 	"holdfast/manager/internal/migrate"
 	"holdfast/manager/internal/statedir"

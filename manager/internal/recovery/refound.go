@@ -7,9 +7,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/localdata"
-	"holdfast/internal/task"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"

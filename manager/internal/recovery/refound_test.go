@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )

@@ -13,9 +13,9 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/connection"
-	"holdfast/internal/id"
-	"holdfast/internal/wire"
+	"holdfast/internal/model/id"
+	"holdfast/internal/rpc/connection"
+	"holdfast/internal/rpc/wire"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/internal/relay/tunnel"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/relay/tunnel"
 	"holdfast/manager/state/store"

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/relay/tunnel"
 )

@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/fielddiff"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/scope"
 	"holdfast/manager/call"
 	"holdfast/manager/state"

@@ -9,9 +9,9 @@ import (
 	"github.com/distribution/reference"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/query"
 )
 

@@ -6,9 +6,9 @@ import (
 	"os"
 
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/durable"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/durable"
+	"holdfast/internal/host/settings"
+	"holdfast/internal/terminal/display"
 )
 
 // Command is a command of managerd that fills an empty state directory.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 )
 
 // A restore that was killed is named as such, can be repeated, and never becomes an empty cluster.

@@ -14,9 +14,9 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/durable"
-	"holdfast/internal/id"
+	"holdfast/internal/host/durable"
+	"holdfast/internal/model/id"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/raft/storage"
 )
 

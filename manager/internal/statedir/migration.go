@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/durable"
-	"holdfast/internal/format1"
-	"holdfast/internal/settings"
+	"holdfast/internal/host/durable"
+	"holdfast/internal/host/settings"
+	"holdfast/internal/recovery/format1"
+	"holdfast/internal/terminal/display"
 )
 
 // migratingFile is in a state directory from before Migrate's first write until after its last one.

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 )
 
 // Repair writes the lock, the node ID and the data keys again if their files are missing or have changed. Without them, the manager could

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 )
 
 // Names in a state directory while its manager takes a swarm over, and afterwards.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 )
 
 // With an unlock key of a wrong length, the data keys could not be encrypted. The file must stay as it is.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/orchestration/constraint"
 )
 
 // Placement checks constraints and preferences. p may be nil.

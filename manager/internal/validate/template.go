@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 // This file checks the Go templates in the spec of a service, such as {{.Task.Slot}} in a hostname.

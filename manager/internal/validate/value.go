@@ -6,7 +6,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 // Enum refuses a value that the enum does not define.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/verdict"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/state/store"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 )
 
 // leaveTimeout limits how long an engine that starts waits until all managers have answered whether they need its port.

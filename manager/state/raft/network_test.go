@@ -20,7 +20,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"holdfast/internal/errcode"
+	"holdfast/internal/model/errcode"
 )
 
 // MaxSkew is how far a stored time may be ahead of the leader's clock before it counts as wrong. Clocks that are synchronized differ by

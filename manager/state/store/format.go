@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/clusterformat"
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/encoding/protofield"
 	"holdfast/manager/state"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/wire"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state"
 )
 

@@ -2,7 +2,7 @@ package store
 
 import (
 	"holdfast/api"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 )
 
 // Earlier releases have exported these names. The store itself knows nothing of a hand-back: managers pass that rule in Options.Admit.

@@ -11,7 +11,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/protofield"
 	"holdfast/manager/state"
 )
 

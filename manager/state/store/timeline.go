@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/protofield"
 )
 
 // The numbers of more fields in the meta.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/protofield"
 )
 
 // versions has the earlier specs of objects: each object as it was before its spec was replaced, or before it was removed. They are

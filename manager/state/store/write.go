@@ -7,9 +7,9 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/errcode"
-	"holdfast/internal/id"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 )
 
 // Extract writes the file or directory in an archive to target, whatever name it has in the archive. A directory is merged into an existing

@@ -4,9 +4,9 @@ package change
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/terminal/display"
 )
 
 // DrainFormat is the first cluster format that has NodeSpec.Drain.

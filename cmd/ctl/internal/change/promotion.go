@@ -9,8 +9,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
 )
 
 // HeldIn returns the services of a stack whose updates await a promotion. It fails if there is none.

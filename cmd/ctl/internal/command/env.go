@@ -30,8 +30,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/cli"
-	"holdfast/internal/descriptors"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/terminal/cli"
 )
 
 const (

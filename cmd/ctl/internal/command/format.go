@@ -14,9 +14,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // AddFormat adds docker's --format to a command that lists.

@@ -9,9 +9,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // KindOf returns the kind with a number. If this version does not know the kind, only its noun is set, and its

@@ -9,10 +9,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/contexts"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/hostaddr"
-	"holdfast/internal/settings"
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/host/settings"
+	"holdfast/internal/host/textfile"
+	"holdfast/internal/terminal/cli"
 )
 
 // DefaultSocket is the socket of the machine's manager, which ctl uses by default.

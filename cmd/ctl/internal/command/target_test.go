@@ -9,7 +9,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/cmd/ctl/internal/contexts"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 func TestWithPort(t *testing.T) {

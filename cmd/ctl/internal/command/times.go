@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // ParseTime returns the time that an argument stands for: today, yesterday, 2h (ago), 3d, 15:04, 2006-01-02, or one that docker takes.

@@ -17,7 +17,7 @@ import (
 	"holdfast/cmd/ctl/internal/contexts"
 	"holdfast/cmd/ctl/internal/listing"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // New returns the command "completion".

@@ -9,8 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 )
 
 // slots returns the slots of the service that was typed before a dot, such as web.2.

@@ -17,7 +17,7 @@ import (
 	"strings"
 
 	"holdfast/errkind"
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 )
 
 // Local is the name of this machine's own cluster, which is always there.

@@ -20,9 +20,9 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 // Spec is the part that the specs of secrets and configs have in common.

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/verbs"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // Verbs returns verbs.All for secrets or configs. Their "ls" also accepts --all, which showed the objects that stored releases.

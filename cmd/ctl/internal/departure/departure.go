@@ -19,11 +19,11 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
-	"holdfast/internal/servicelabel"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 )
 
 // Concerns reports whether the slots of a service can leave data behind. Sticky slots wait for their nodes instead.

@@ -10,11 +10,11 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/constraint"
-	"holdfast/internal/kinds"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/constraint"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 // nodes are the nodes of a cluster.

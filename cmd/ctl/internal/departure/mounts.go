@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/servicelabel"
+	"holdfast/internal/orchestration/servicelabel"
 )
 
 // ChangedVolumes describes each mount path at which a spec replaces a named volume with another one. old may be nil.

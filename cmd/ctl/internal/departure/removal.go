@@ -11,8 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
 )
 
 // OnRemoval returns a warning for each of some services that are about to be removed together with the record of where their data is.

@@ -6,8 +6,8 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 	"holdfast/manager/dockerapi/convert"
 )
 

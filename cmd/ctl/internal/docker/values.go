@@ -12,8 +12,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/dockerapi/convert"
 )
 

@@ -19,8 +19,8 @@ import (
 	"syscall"
 
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
+	"holdfast/internal/terminal/cli"
 )
 
 // Default is the socket of an engine that was installed as usual.

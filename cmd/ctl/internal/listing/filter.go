@@ -15,8 +15,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/docker"
 	"holdfast/cmd/ctl/internal/values"
-	"holdfast/internal/kinds"
-	"holdfast/internal/selector"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/selector"
 )
 
 // Filter is the flag --filter. Values of the same key are ORed, different keys are ANDed. Each label counts as a key of its own.

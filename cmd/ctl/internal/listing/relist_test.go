@@ -16,7 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/commandtest"
 	"holdfast/cmd/ctl/internal/listing"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // changing is a server whose watchers start at revision 7 and get a change of a node every minute.

@@ -12,7 +12,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/display"
 )
 
 // plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if Seen is the same.

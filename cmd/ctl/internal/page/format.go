@@ -14,8 +14,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/past"
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // level says how something stands. Each has a sign and a colour in the style sheet.

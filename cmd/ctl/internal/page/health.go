@@ -2,10 +2,10 @@ package page
 
 import (
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
-	"holdfast/internal/verdict"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/display"
 )
 
 // stateOf returns how the web UI shows the state of a service.

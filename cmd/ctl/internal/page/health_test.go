@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/verdict"
+	"holdfast/internal/orchestration/verdict"
 )
 
 func TestStateOfService(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 // What the view of logs reads at most.

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 )
 
 // nearlyFull is the part of a limit, in percent, from which its use is a problem. "ctl cluster status" has the same.

@@ -12,9 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 )
 
 // A page has so many nodes, or fewer if they have more than so many tasks on average.

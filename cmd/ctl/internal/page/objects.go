@@ -10,7 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // What a list of networks, secrets, configs or resources shows at most.

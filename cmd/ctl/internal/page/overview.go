@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // The overview lists so many of each. The other views have the rest.

@@ -11,7 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // planRestore plans to give an object an earlier version, or to bring it back.

@@ -9,8 +9,8 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 )
 
 // editPlan returns the plan that replaces an object.

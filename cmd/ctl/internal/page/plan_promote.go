@@ -10,8 +10,8 @@ import (
 	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/kinds"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 )
 
 func planPromoteService(ctx context.Context, q *request) (*plan, error) {

@@ -23,9 +23,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/client"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/fielddiff"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/model/kinds"
 )
 
 //go:embed static templates

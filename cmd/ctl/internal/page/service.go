@@ -7,11 +7,11 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/display"
 )
 
 // shownVersions is the number of versions on the page of a service. The timeline has the others.

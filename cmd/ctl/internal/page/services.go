@@ -11,9 +11,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/verdict"
 )
 
 // A list reads the tasks of so many services, to say what "service why" says. Further ones get the note of "service ls".

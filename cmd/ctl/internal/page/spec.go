@@ -12,8 +12,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 )
 
 // setting is a part of a service's spec, such as its mounts.

@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/inuse"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/inuse"
 )
 
 // volumesFormat is the first cluster format in which the managers call the drivers of volumes, and so need their secrets.

@@ -12,9 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 )
 
 // groupPrefix begins the source of a mount that accepts any volume of a group.

@@ -2,8 +2,8 @@ package past
 
 import (
 	"holdfast/api/holdfast"
-	"holdfast/internal/descriptors"
-	"holdfast/internal/fielddiff"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/encoding/fielddiff"
 )
 
 // Differ compares objects as the managers do. The zero value is ready to use, and loads the descriptors when it first needs them.

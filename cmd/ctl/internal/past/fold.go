@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // folded returns the fields of a diff for people: each part of the reconciler's bookkeeping gets one line, without values. Scaling a

@@ -9,8 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/display"
-	"holdfast/internal/verdict"
+	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/display"
 )
 
 // outcome is the outcome of a version of a service, as -o json prints it.

@@ -14,8 +14,8 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
 )
 
 // NewRestore returns the command that brings an object back as it was in an earlier version.

@@ -8,7 +8,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // rollbackPlan is the output of a rollback's dry run with -o json.

@@ -11,7 +11,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // AddStatusFlag adds the flag that makes diff and history show more than changes of specs.

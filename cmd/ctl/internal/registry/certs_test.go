@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/registrytest"
+	"holdfast/internal/testsupport/registrytest"
 )
 
 func TestResolveWithCertsDirectory(t *testing.T) {

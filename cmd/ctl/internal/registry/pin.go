@@ -6,7 +6,7 @@ import (
 	"github.com/distribution/reference"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // Service is a service whose image may be pinned.

@@ -12,7 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // This file implements --resolve-image: it pins the images of services to digests, so that all nodes run the same image and a

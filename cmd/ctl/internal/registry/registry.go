@@ -27,7 +27,7 @@ import (
 	"github.com/distribution/reference"
 
 	"holdfast/errkind"
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
 )
 
 // authVariable has credentials in the form of the file, as CI systems give them. They count before those of the file and of helpers.

@@ -17,7 +17,7 @@ import (
 	"github.com/distribution/reference"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"holdfast/internal/registrytest"
+	"holdfast/internal/testsupport/registrytest"
 )
 
 // resolveWith looks up images in a handler. No test in this file opens a connection.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/registrytest"
+	"holdfast/internal/testsupport/registrytest"
 )
 
 // No test in this file opens a connection: one handler stands for all hosts.

@@ -14,9 +14,9 @@ import (
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 type applyOptions struct {

@@ -13,9 +13,9 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 )
 
 // This file reads the JSON and YAML files of ctl resource apply.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/kinds"
 )
 
 // parse returns the resources in a file, or its error, as text.

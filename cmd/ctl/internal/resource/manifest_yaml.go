@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/textfile"
+	"holdfast/internal/host/textfile"
 )
 
 // yamlReader turns YAML into JSON. Converting through Go's types would round long numbers, and rewrite dates.

@@ -9,8 +9,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
-	"holdfast/internal/jsonvalue"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/kinds"
 )
 
 // plan is what it takes to make the cluster have the resources in some files.

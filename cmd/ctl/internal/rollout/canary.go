@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 )
 
 // reachesCanaryStage returns when a release has come as far as it can without a promotion: some updates are held after their canaries, and

@@ -15,10 +15,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 )
 
 // UntilEmpty waits until the tasks of services and the cluster volumes have left the nodes with these IDs, and shows what holds them up.

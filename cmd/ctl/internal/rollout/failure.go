@@ -9,9 +9,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/terminal/cli"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // brokenLogs sends one line that names the task, and then fails.

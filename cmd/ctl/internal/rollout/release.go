@@ -14,7 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/errkind"
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
 )
 
 // release is the release of a stack that is being waited for. The managers decide what becomes of it, also if nobody waits.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 const (

@@ -11,11 +11,11 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/localdata"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 )
 
 // returnPoll is how often a Return looks at its service.

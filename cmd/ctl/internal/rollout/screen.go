@@ -9,8 +9,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/cli"
-	"holdfast/internal/progress"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/terminal/cli"
 )
 
 // rarely is the time between two lines about the same service if they do not go to a terminal.

@@ -13,8 +13,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
 )
 
 // Help describes waiting, for the help of commands that do it.

@@ -12,11 +12,11 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
 )
 
 // statusPage is the number of services in one request for their status.

@@ -30,7 +30,7 @@ import (
 	"holdfast/cmd/ctl/task"
 	"holdfast/cmd/ctl/version"
 	"holdfast/cmd/ctl/watch"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // formatsHelp describes the output and the input files of all commands.

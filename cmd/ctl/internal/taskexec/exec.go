@@ -14,7 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // limitsHelp lists what exec, cp, top and stats need.

@@ -16,10 +16,10 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
 	"holdfast/errkind"
-	"holdfast/internal/containers"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/rpc/containers"
+	"holdfast/internal/terminal/display"
 )
 
 // defaultParallel is how many tasks a command reaches at the same time.

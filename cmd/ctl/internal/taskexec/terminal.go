@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // sizeInterval is how often the terminal's size is read. Windows has no signal for a change of size.

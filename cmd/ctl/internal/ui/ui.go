@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/page"
 	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/internal/cli"
+	"holdfast/internal/terminal/cli"
 )
 
 // limitsHelp describes how much the views show, and how the web UI is protected.

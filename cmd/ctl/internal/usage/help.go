@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 )
 
 // Summary returns the short help of a group that has only the commands from Verbs.

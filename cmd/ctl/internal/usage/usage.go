@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"holdfast/internal/cli"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // Group returns a command that only has subcommands.

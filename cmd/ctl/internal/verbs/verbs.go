@@ -15,8 +15,8 @@ import (
 	"holdfast/cmd/ctl/internal/past"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/errkind"
-	"holdfast/internal/cli"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 // All returns the commands that every kind of object has.

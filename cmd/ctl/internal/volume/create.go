@@ -14,9 +14,9 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/cmd/ctl/internal/values"
-	"holdfast/internal/cli"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 type createOptions struct {

@@ -9,8 +9,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
 )
 
 // printVolumes prints a list of volumes. Their topologies are known only once the driver has created them, so this is where users learn

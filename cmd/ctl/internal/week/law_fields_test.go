@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"holdfast/api"
-	"holdfast/internal/clusterformat"
-	"holdfast/internal/kinds"
+	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/model/kinds"
 )
 
 // fieldsWithoutEdits returns why no edit changes a field.

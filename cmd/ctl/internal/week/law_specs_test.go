@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/fielddiff"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/model/servicespec"
 )
 
 // specs has the spec of each service, by its name.

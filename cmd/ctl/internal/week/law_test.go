@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"holdfast/internal/clusterformat"
+	"holdfast/internal/encoding/clusterformat"
 )
 
 // formatWithoutRecords is the cluster format of release 0.5.0, in which a release does not store what it has changed.

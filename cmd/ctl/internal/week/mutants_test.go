@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/sim/planted"
 	"holdfast/test/testcluster"
 )
@@ -44,7 +44,7 @@ func mutants() []mutant {
 		},
 		{
 			"a rollback goes to an unpromoted version", canary, "deploy deploy promote rollback",
-			"internal/verdict/wayback.go", `o.GetNeverPromoted()`, false,
+			"internal/orchestration/verdict/wayback.go", `o.GetNeverPromoted()`, false,
 		},
 		{
 			"a second rollback spreads the aborted canary", canary, "deploy rollback rollback:docker",
@@ -56,7 +56,7 @@ func mutants() []mutant {
 		},
 		{
 			"stable has the failing tasks", plain, "deploy:late wait:3s wait:3s deploy:crash rollback wait:2m30s rollback:stable",
-			"internal/verdict/wayback.go", `servicespec.SameTasksAndPorts(&other, spec)`, false,
+			"internal/orchestration/verdict/wayback.go", `servicespec.SameTasksAndPorts(&other, spec)`, false,
 		},
 		{
 			"a promotion needs no evidence", timer, "deploy:late outage:1m30s",

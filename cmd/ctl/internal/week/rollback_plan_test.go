@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holdfast/internal/clusterformat"
+	"holdfast/internal/encoding/clusterformat"
 )
 
 // wantSameAsDryRun runs a rollback as a dry run and for real. The dry run must change nothing, contain some words, and have the exit code

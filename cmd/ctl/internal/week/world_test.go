@@ -15,8 +15,8 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/cli"
-	"holdfast/internal/clusterformat"
+	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/terminal/cli"
 	"holdfast/test/managertest"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/tidwall/btree"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/constraint"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/constraint"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/orchestration/constraint"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 // refusal says why a node does not get a task. It is a code of package taskreason. An argument follows after a space.

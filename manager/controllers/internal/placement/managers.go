@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
+	"holdfast/internal/orchestration/constraint"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/localdata"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/taskreason"
 	"holdfast/manager/state/store"
 )
 

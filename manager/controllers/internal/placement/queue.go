@@ -6,10 +6,10 @@ import (
 	"unique"
 
 	"holdfast/api"
-	"holdfast/internal/localdata"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 // queue has the pending tasks, in groups that take turns.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/display"
 )
 
 // resource is something of which a node has only so much.

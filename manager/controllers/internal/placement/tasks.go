@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/task"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/taskreason"
 	"holdfast/manager/state/store"
 )
 

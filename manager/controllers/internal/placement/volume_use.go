@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/display"
-	"holdfast/internal/task"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/orchestration/taskreason"
 	"holdfast/manager/internal/dockerview"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/taskreason"
+	"holdfast/internal/orchestration/taskreason"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 )
 
 // maxRolledOutBytes bounds the spec in Service.RolledOut, because the service must have room for two specs of the largest size.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/display"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 )
 
 // classifier is stage 1. It makes a draft of each task, groups the drafts by their slots, and finds the current and the outdated ones.

@@ -7,7 +7,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 )
 
 // A service can depend on others (ServiceSpec.depends_on). Its tasks get nodes and pull their images as usual, but are held until these

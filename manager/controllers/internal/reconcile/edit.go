@@ -7,7 +7,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // editor carries out what the stages have decided. It creates the drafts of new tasks, and hands the state of a slot on from task to task.

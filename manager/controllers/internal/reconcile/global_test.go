@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 )
 
 func TestGlobalSlots(t *testing.T) {

@@ -2,7 +2,7 @@ package reconcile
 
 import (
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // maxAttemptsKept bounds how far the restart policy raises the history limit.

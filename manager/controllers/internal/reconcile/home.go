@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/localdata"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/task"
 )
 
 // crashesAtHome is how many tasks in a row fail at home before one tries another node. It is the number after which Swarm avoids a node.

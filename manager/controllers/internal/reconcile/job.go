@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 )
 
 // job knows the runs of a job. A run has slots like a service, and ends when none of them is left that may complete.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/localdata"
-	"holdfast/internal/servicelabel"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/orchestration/task"
 )
 
 // These bound the size of a service. A service that reaches them is reported anyway.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/localdata"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -1,7 +1,7 @@
 package reconcile
 
 import (
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // phase is the state of a slot that has a current task. A slot is in exactly one.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/internal/jobrun"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // pauses lets each task run for some time and end, and returns the seconds until the next one may start. It ends when the slot gives up.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // Result is what to write. It is valid only while the service has the version that it had in the input.

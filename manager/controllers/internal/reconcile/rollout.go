@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // scaling is which slots a replicated service or job gives up, and which it adds.

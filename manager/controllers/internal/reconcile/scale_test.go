@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 func TestScaleDownKeepsWhatWorks(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/internal/jobrun"
 	"holdfast/manager/state/store"
 )

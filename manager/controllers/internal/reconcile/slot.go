@@ -3,7 +3,7 @@ package reconcile
 import (
 	"slices"
 
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // slotTable holds the slots of a service. It is the result of the classifier.

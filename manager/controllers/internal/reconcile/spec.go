@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/rules"
 )
 

@@ -2,7 +2,7 @@ package reconcile
 
 import (
 	"holdfast/api"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/task"
 )
 
 // step is how far a slot is in a rolling update.

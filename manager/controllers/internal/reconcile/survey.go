@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/display"
-	"holdfast/internal/kinds"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
-	"holdfast/internal/verdict"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
 )
 
 // template is what a new task is made from.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 )
 
 // turn is how an outdated slot gets the new spec. The editor carries it out.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/kinds"
-	"holdfast/internal/task"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -11,9 +11,9 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/display"
-	"holdfast/internal/task"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -21,8 +21,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/display"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"

@@ -14,7 +14,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
+	"holdfast/internal/model/clustervolume"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

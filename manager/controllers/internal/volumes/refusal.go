@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
+	"holdfast/internal/model/clustervolume"
 	"holdfast/manager/state/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/clustervolume"
-	"holdfast/internal/task"
+	"holdfast/internal/model/clustervolume"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -15,7 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/dockerview"

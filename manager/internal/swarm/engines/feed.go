@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/watch"

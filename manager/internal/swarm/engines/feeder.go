@@ -15,7 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/ca"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/leader"
 	"holdfast/manager/metrics"
 	"holdfast/manager/state/store"

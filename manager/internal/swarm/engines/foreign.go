@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/identity"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

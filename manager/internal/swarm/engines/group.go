@@ -13,7 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/kinds"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -15,7 +15,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/state"
 )
 

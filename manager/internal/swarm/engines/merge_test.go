@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
-	"holdfast/internal/compat"
-	"holdfast/internal/descriptors"
+	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/rules"
 )
 

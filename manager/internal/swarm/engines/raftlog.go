@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"holdfast/api"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 )
 
 const (

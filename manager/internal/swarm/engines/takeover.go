@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/api"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/state/store"
 )
 

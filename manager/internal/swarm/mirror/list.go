@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
-	"holdfast/internal/connection"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/follow/swarmdir"
 	"holdfast/manager/state/store"
 )

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"holdfast/api"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 )
 
 // SwarmKit's lists have no pages, so a reply can be larger than any reply of a manager of ours.

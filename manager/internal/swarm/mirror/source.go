@@ -19,8 +19,8 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/connection"
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/follow/swarmdir"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/constraint"
-	"holdfast/internal/servicespec"
-	"holdfast/internal/task"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/constraint"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/clusterstate"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/recovery"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/progress"
-	"holdfast/internal/task"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
 	"holdfast/manager/internal/plugins"
 	"holdfast/manager/leader"

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/hostaddr"
+	"holdfast/internal/host/hostaddr"
 	"holdfast/manager/internal/swarm/engines"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -20,8 +20,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/id"
-	"holdfast/internal/task"
+	"holdfast/internal/model/id"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/follow"
 	"holdfast/manager/internal/clusterkeys"
 	"holdfast/manager/internal/identity"

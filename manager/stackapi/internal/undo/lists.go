@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 )
 
 // mergeList treats each entry of a list as a field, if its entries have keys. A list such as a command is one value.

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/servicespec"
+	"holdfast/internal/model/servicespec"
 )
 
 // Between returns what differs between two states of a stack. It keeps all names of secrets and configs, because a service that returns

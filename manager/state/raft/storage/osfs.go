@@ -5,7 +5,7 @@ import (
 	"os"
 	"sort"
 
-	"holdfast/internal/durable"
+	"holdfast/internal/host/durable"
 )
 
 // OS returns the real disk. Its files use fdatasync where the platform has it, which is enough: it writes the

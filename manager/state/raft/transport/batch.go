@@ -10,8 +10,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/protofield"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/encoding/protofield"
 )
 
 // messagesField is the number of Batch.messages.

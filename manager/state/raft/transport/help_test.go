@@ -22,8 +22,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
-	"holdfast/internal/connection"
+	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

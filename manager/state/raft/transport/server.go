@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/codec"
+	"holdfast/internal/encoding/codec"
 )
 
 // hintRemoved is the hint by which a removed member recognizes that it was removed, also in earlier releases. People never see it.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

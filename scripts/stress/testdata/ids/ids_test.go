@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 )
 
 func TestSpelledIDs(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"holdfast/internal/id"
+	"holdfast/internal/model/id"
 )
 
 var prepared bool

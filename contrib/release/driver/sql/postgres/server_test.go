@@ -17,7 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"holdfast/internal/prereq"
+	"holdfast/internal/testsupport/prereq"
 )
 
 // server is a PostgreSQL server on a unix socket in a temporary folder.

@@ -1,0 +1,37 @@
+package verdict
+
+import (
+	"holdfast/api"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+)
+
+// maxExits is the number of tasks that may exit in one slot before the rollout of a spec counts as failed.
+const maxExits = 3
+
+// OfRollout returns the state that a service's update or its last run is in, or "" if neither needs attention. Whoever waits for a service
+// has nothing more to expect in a state with the level Failure.
+func OfRollout(s *api.Service) State {
+	switch u := s.UpdateStatus; {
+	case u.GetState() == api.UpdateStatus_PAUSED && progress.HasFailed(u):
+		return UpdateFailed
+	case progress.HasFailed(u):
+		return RollbackFailed
+	case servicespec.IsJob(&s.Spec) && servicespec.LastJobRun(s).GetOutcome() == api.JobRun_FAILED:
+		return RunFailed
+	case progress.AwaitsPromotion(u):
+		return Canary
+	case progress.IsPaused(u):
+		return Paused
+	case u.GetState() == api.UpdateStatus_ROLLBACK_STARTED:
+		return RollingBack
+	case u.GetState() == api.UpdateStatus_UPDATING:
+		return Updating
+	}
+	return ""
+}
+
+// KeepsExiting reports whether too many tasks with the current spec have exited in one slot. It counts the tasks for which counts is true.
+func KeepsExiting(s *api.Service, tasks []*api.Task, counts func(*api.Task) bool) bool {
+	return progress.Failures(s, tasks, counts) >= maxExits
+}

@@ -1,0 +1,66 @@
+package cli_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/terminal/cli"
+)
+
+func TestFit(t *testing.T) {
+	const id = "0123456789abcdefghijklmno"
+	for name, c := range map[string]struct {
+		width int
+		table string // cells are separated by |
+		want  string
+	}{
+		"a pipe gets everything": {0, "ID|NAME\n" + id + "|web", "ID" + strings.Repeat(" ", 26) + "NAME\n" + id + "   web\n"},
+		"IDs give way first":     {20, "ID|NAME\n" + id + "|web", "ID             NAME\n0123456789ab   web\n"},
+		"times keep their seconds": {
+			26, "WHEN|WHO\n2024-03-05T10:00:07Z|jane\n2020-03-05T10:00:07Z|jane",
+			"WHEN               WHO\nMar 05 10:00:07    jane\n2020-03-05 10:00   jane\n",
+		},
+		"slots and tags stay": {
+			30, "NAME|IMAGE\nshop_backend_worker.12|registry.example/shop/worker:1.2.3",
+			"NAME            IMAGE\nshop…worker.12  …/worker:1.2.3\n",
+		},
+		"a message and an outcome go below": {
+			16, "NAME|MESSAGE|OUTCOME\nweb|commit 1a2b3c4|its tasks exit", "NAME\nweb\n  commit 1a2b3c4\n  its tasks exit\n",
+		},
+		"the least telling goes": {20, "NAME|DRIVER|STATUS\nlong-name|long-driver|long-state", "NAME       STATUS\nlong-name  lo…-state\n"},
+		"an error goes below its row": {
+			20, "NAME|ERROR\na|no suitable node for this task\nb|", "NAME\na\n  no suitable node\n  for this task\nb\n",
+		},
+	} {
+		var rows [][]string
+		for line := range strings.SplitSeq(c.table, "\n") {
+			rows = append(rows, strings.Split(line, "|"))
+		}
+		var out bytes.Buffer
+		p := cli.Printer{Out: &out, Width: c.width, Now: time.Date(2024, 4, 1, 0, 0, 0, 0, time.UTC)}
+		if err := p.Table(rows[0], rows[1:]...); err != nil || out.String() != c.want {
+			t.Errorf("%s: got %v\n%swant\n%s", name, err, &out, c.want)
+		}
+	}
+}
+
+func TestStreamFits(t *testing.T) {
+	var out bytes.Buffer
+	s, err := cli.NewStream(cli.Printer{Out: &out, Width: 24}, []string{"ID", "NAME", "STATE", "MESSAGE"},
+		[]string{strings.Repeat("x", 25), strings.Repeat("x", 12), "running"})
+	if err == nil {
+		err = s.Print([]string{"0123456789abcdefghijklmno", "shop_backend_worker.12", "running", "why"})
+	}
+	if want := "NAME          STATE\nsho…orker.12  running\n  why\n"; err != nil || out.String() != want {
+		t.Errorf("got %v\n%swant\n%s", err, &out, want)
+	}
+}
+
+func TestTextKeepsEscapesAsText(t *testing.T) {
+	var out bytes.Buffer
+	if err := (cli.Printer{Out: &out, Width: 80}).Text("a\t\x1b[8mb\n"); err != nil || out.String() != "a\t\\x1b[8mb\n" {
+		t.Errorf("got %q, %v", &out, err)
+	}
+}
