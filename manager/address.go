@@ -9,8 +9,8 @@ import (
 	"holdfast/ca"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
-	"holdfast/manager/internal/certificates"
-	"holdfast/manager/internal/listen"
+	"holdfast/manager/internal/auth/certificates"
+	"holdfast/manager/internal/member/listen"
 )
 
 // addressPoll is the time between two checks whether the machine still has the manager's address.

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/manager/backup"
-	"holdfast/manager/internal/dockerserver"
-	"holdfast/manager/internal/listen"
+	"holdfast/manager/internal/docker/dockerserver"
+	"holdfast/manager/internal/member/listen"
 	"holdfast/manager/receive"
 )
 

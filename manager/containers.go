@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"holdfast/manager/internal/containerapi"
-	"holdfast/manager/internal/relay"
-	"holdfast/manager/internal/relay/embedded"
+	"holdfast/manager/internal/engines/containerapi"
+	"holdfast/manager/internal/engines/relay"
+	"holdfast/manager/internal/engines/relay/embedded"
 	"holdfast/manager/metrics"
 )
 

@@ -9,7 +9,7 @@ import (
 	"holdfast/ca"
 	"holdfast/internal/access"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/state/store"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
-	"holdfast/manager/internal/listen"
+	"holdfast/manager/internal/member/listen"
 	"holdfast/manager/receive"
 )
 

@@ -15,8 +15,8 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/internal/testsupport/compat"
+	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/internal/recovery"
-	"holdfast/manager/internal/statedir"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
 )

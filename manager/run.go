@@ -14,13 +14,13 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/clusterstate"
-	"holdfast/manager/internal/identity"
-	"holdfast/manager/internal/incarnation"
-	"holdfast/manager/internal/peers"
-	"holdfast/manager/internal/plugins"
-	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/docker/managerengine"
+	"holdfast/manager/internal/engines/plugins"
+	"holdfast/manager/internal/engines/workers"
+	"holdfast/manager/internal/member/identity"
+	"holdfast/manager/internal/member/incarnation"
+	"holdfast/manager/internal/member/peers"
 	"holdfast/manager/internal/swarm/handback"
-	"holdfast/manager/internal/workers"
 	"holdfast/manager/state/store"
 	"holdfast/manager/support"
 )
@@ -88,7 +88,7 @@ func (m *Manager) build() (map[string]component, error) {
 	}
 	keeper := &identity.Keeper{Identity: m.identity, Member: member, Alone: s.mode.follows}
 	s.keeper = keeper
-	s.feeder = &engines.Feeder{
+	s.feeder = &managerengine.Feeder{
 		Store: member.Store, ClusterID: member.ClusterID, RaftID: member.RaftID, Keys: member.Keys, Metrics: m.metrics, Logger: member.Logger,
 		Confirm: s.confirmLead, DockerLeads: s.handBack.DockerLeads, StandsIn: s.handsBack,
 	}

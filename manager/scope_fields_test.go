@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/scope"
 	"holdfast/manager"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

@@ -24,19 +24,19 @@ import (
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
-	"holdfast/manager/internal/certificates"
-	"holdfast/manager/internal/containerapi"
+	"holdfast/manager/internal/auth/certificates"
+	"holdfast/manager/internal/auth/rights"
+	"holdfast/manager/internal/docker/managerengine"
+	"holdfast/manager/internal/engines/containerapi"
+	"holdfast/manager/internal/engines/plugins"
+	"holdfast/manager/internal/engines/workers"
 	"holdfast/manager/internal/expiry"
-	"holdfast/manager/internal/identity"
-	"holdfast/manager/internal/incarnation"
-	"holdfast/manager/internal/listen"
-	"holdfast/manager/internal/peers"
-	"holdfast/manager/internal/plugins"
-	"holdfast/manager/internal/rights"
-	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/member/identity"
+	"holdfast/manager/internal/member/incarnation"
+	"holdfast/manager/internal/member/listen"
+	"holdfast/manager/internal/member/peers"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/internal/swarm/mirror"
-	"holdfast/manager/internal/workers"
 	"holdfast/manager/metrics"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/receive"
@@ -57,7 +57,7 @@ type services struct {
 	workers *workers.Workers
 	guard   *incarnation.Guard
 	keeper  *identity.Keeper
-	feeder  *engines.Feeder
+	feeder  *managerengine.Feeder
 	support *support.Server
 	stacks  *stackapi.Server
 	expiry  *expiry.Server
@@ -116,7 +116,7 @@ func (m *Manager) serve(s *services) (err error) {
 	// containers, so these must not take the memory of other requests.
 	requests, batches, lines := receiver(receive.Limits{}), receiver(receive.Limits{Message: listen.MaxMessage}), receiver(receive.Limits{})
 	copies := receiver(receive.Limits{AllDecoded: containerapi.MaxInputBytes})
-	ofEngines := engines.Calls{Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder, AwaitUnlocked: member.AwaitUnlocked}
+	ofEngines := managerengine.Calls{Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder, AwaitUnlocked: member.AwaitUnlocked}
 	m.servers = m.listeners.Servers(s.calls, ofEngines.Unary)
 	for _, server := range []*grpc.Server{m.servers.Control, m.servers.Remote} {
 		s.register(requests.Registrar(server))

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/internal/swarm/mirror"
 	"holdfast/manager/internal/swarm/takeover"

@@ -6,8 +6,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/wire"
-	"holdfast/manager/internal/certificates"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/certificates"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state/store"
 )
 

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/rpc/wire"
 	"holdfast/internal/scope"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/api"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
-	"holdfast/manager/internal/quota"
+	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/state/store"
 )
 

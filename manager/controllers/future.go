@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/internal/jobrun"
+	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/internal/jobrun"
+	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/state/store"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/controllers/internal/reconcile"
-	"holdfast/manager/internal/quota"
+	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"holdfast/api"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 )
 
 // keysMark returns a text for session IDs if engines may have network keys that a restore has taken back, or else "". An engine names its

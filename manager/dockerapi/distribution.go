@@ -13,7 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 )
 
 // inspectImage lets the engine look an image up in its registry, by which docker pins the digest. If that fails, docker deploys the tag

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"holdfast/errkind"
-	"holdfast/manager/internal/dockerview"
+	"holdfast/manager/internal/docker/dockerview"
 )
 
 // httpError is an error as clients get it.

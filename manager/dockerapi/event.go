@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
-	"holdfast/manager/internal/dockerview"
+	"holdfast/manager/internal/docker/dockerview"
 	"holdfast/manager/state/store"
 )
 

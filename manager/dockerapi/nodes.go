@@ -12,7 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/manager/dockerapi/convert"
-	"holdfast/manager/internal/dockerview"
+	"holdfast/manager/internal/docker/dockerview"
 )
 
 func (s *Server) listNodes(ctx context.Context, q *request) error {

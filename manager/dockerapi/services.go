@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/specwarn"
 	"holdfast/manager/dockerapi/convert"
-	"holdfast/manager/internal/dockerview"
+	"holdfast/manager/internal/docker/dockerview"
 )
 
 // sinceStatus is the first version in which a list of services can count their tasks.

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/dockerapi/convert"
-	"holdfast/manager/internal/dockerview"
+	"holdfast/manager/internal/docker/dockerview"
 )
 
 // specKey precedes the spec in the JSON of a task. Before the spec, users control only strings, and labels have strings as

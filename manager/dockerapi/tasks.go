@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/dockerapi/convert"
-	"holdfast/manager/internal/dockerview"
+	"holdfast/manager/internal/docker/dockerview"
 )
 
 func (s *Server) listTasks(ctx context.Context, q *request) error {

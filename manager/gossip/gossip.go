@@ -25,7 +25,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state/store"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 )
 
 // encrypt encrypts a message as a member does, in a version of memberlist's format.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

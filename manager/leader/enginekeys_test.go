@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"

@@ -13,7 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/state/store"
 )
 

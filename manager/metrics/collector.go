@@ -15,7 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/internal/model/clusterstate"
-	"holdfast/manager/internal/quota"
+	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )

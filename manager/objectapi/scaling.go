@@ -5,7 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

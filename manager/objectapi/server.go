@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/encoding/fielddiff"
 	"holdfast/internal/model/errcode"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

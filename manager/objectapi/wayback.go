@@ -7,7 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/verdict"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

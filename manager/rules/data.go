@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/inuse"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/display"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/clusterformat"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

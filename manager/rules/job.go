@@ -9,9 +9,9 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/schedule"
-	"holdfast/manager/internal/jobrun"
-	"holdfast/manager/internal/validate"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/jobrun"
+	"holdfast/manager/internal/rules/validate"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/inuse"
 	"holdfast/manager/allocator"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )

@@ -7,8 +7,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/olderclient"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/olderclient"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

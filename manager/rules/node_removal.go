@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/taskreason"
-	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/state/store"
 )
 

@@ -3,8 +3,8 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/certificates"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/certificates"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state/store"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
-	"holdfast/manager/internal/certificates"
-	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/jobrun"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/auth/certificates"
+	"holdfast/manager/internal/auth/clusterkeys"
+	"holdfast/manager/internal/rules/jobrun"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

@@ -12,8 +12,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/manager/internal/validate"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/validate"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

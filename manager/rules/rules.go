@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

@@ -9,9 +9,9 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/manager/allocator"
-	"holdfast/manager/internal/quota"
-	"holdfast/manager/internal/validate"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/quota"
+	"holdfast/manager/internal/rules/validate"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

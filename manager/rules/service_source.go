@@ -7,7 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/manager/internal/olderclient"
+	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/state/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

@@ -12,9 +12,9 @@ import (
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
-	"holdfast/manager/internal/jobrun"
-	"holdfast/manager/internal/olderclient"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/jobrun"
+	"holdfast/manager/internal/rules/olderclient"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

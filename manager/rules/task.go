@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/internal/olderclient"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/olderclient"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/orchestration/inuse"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
-	"holdfast/manager/internal/validate"
+	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 

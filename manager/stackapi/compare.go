@@ -12,7 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/state/store"
 )
 

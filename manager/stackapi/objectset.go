@@ -13,7 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/encoding/fielddiff"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/state/store"
 )
 

@@ -3,7 +3,7 @@ package stackapi
 import (
 	"holdfast/api"
 	"holdfast/manager/allocator"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -7,7 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/internal/jobrun"
+	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/state/store"
 )
 

@@ -36,7 +36,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/encoding/fielddiff"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

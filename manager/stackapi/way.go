@@ -8,7 +8,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/manager/internal/versionrecord"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/leader"
 	"holdfast/manager/stackapi/internal/undo"
 )

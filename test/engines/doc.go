@@ -70,7 +70,7 @@
 // The test compares the objects, errors and events field by field. Only the differences in allowedDifferences are allowed, and
 // docs/reference/differences.md must describe each of them.
 //
-// manager/internal/dockerview makes Docker's error messages from the codes in internal/model/errcode. Run this test after you add or change a
+// manager/internal/docker/dockerview makes Docker's error messages from the codes in internal/model/errcode. Run this test after you add or change a
 // code.
 //
 // # Recorded answers

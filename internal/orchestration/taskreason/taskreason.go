@@ -1,5 +1,5 @@
 // Package taskreason makes the statuses that managers give to tasks, where Docker has other words for them. Each has a code, which is
-// stored from cluster format 4 on. Holdfast's text is made here, and Docker's in manager/internal/dockerview, both from the code.
+// stored from cluster format 4 on. Holdfast's text is made here, and Docker's in manager/internal/docker/dockerview, both from the code.
 //
 //	taskreason.AssignedTo("worker1").Set(&t.Status, format)
 //

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/auth/certificates"
 )
 
 func newKeychain() *ca.Keychain { return ca.NewKeychain(time.Now) }

@@ -17,7 +17,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
-	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/auth/certificates"
 )
 
 // defaultPort is where the managers of a swarm listen.

@@ -27,7 +27,7 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/scope"
-	"holdfast/manager/internal/rights"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/leader"
 	"holdfast/manager/query"
 	"holdfast/manager/state"

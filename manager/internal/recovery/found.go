@@ -6,8 +6,8 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
-	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/auth/clusterkeys"
+	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/state/store"
 )
 

@@ -12,9 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/recovery/format1"
-	"holdfast/manager/internal/listen"
-	"holdfast/manager/internal/migrate"
-	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/member/listen"
+	"holdfast/manager/internal/member/statedir"
+	"holdfast/manager/internal/recovery/migrate"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
 )

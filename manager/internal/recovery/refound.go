@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft"

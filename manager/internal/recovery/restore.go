@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/model/id"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/backup"
-	"holdfast/manager/internal/listen"
-	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/member/listen"
+	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/state/store"
 )
 

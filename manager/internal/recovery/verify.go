@@ -3,7 +3,7 @@ package recovery
 import (
 	"errors"
 
-	"holdfast/manager/internal/statedir"
+	"holdfast/manager/internal/member/statedir"
 )
 
 // Verified describes the sound state of a stopped manager.

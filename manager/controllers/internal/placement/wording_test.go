@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/taskreason"
-	"holdfast/manager/internal/dockerview"
+	"holdfast/manager/internal/docker/dockerview"
 )
 
 // Docker's clients get Swarm's words for why a task is pending. Before format 4, package dockerview must parse the texts.

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/internal/jobrun"
+	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/state/store"
 )
 

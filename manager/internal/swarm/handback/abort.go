@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/docker/managerengine"
 	"holdfast/manager/state/store"
 )
 
@@ -20,7 +20,7 @@ func (s *Server) Abort(ctx context.Context, r *holdfast.AbortHandBackRequest) (_
 	if StateOf(store.Clusters.Get(tx, s.ClusterID)) == None {
 		return nil, errkind.New(errkind.Refused, "this cluster is not being handed back")
 	}
-	g, err := engines.GroupOf(tx, s.Keys)
+	g, err := managerengine.GroupOf(tx, s.Keys)
 	if err != nil {
 		return nil, err
 	}
@@ -36,9 +36,9 @@ func (s *Server) Abort(ctx context.Context, r *holdfast.AbortHandBackRequest) (_
 }
 
 // checkAbort returns the engines that do not show that they still have a feed's state. It fails if there are any, unless force is true.
-func checkAbort(ctx context.Context, g engines.Group, force bool) (lost engines.Group, err error) {
+func checkAbort(ctx context.Context, g managerengine.Group, force bool) (lost managerengine.Group, err error) {
 	unreachable := g.Look(ctx)
-	taken := g.Only(func(e *engines.Engine) bool { return e.Unreachable == nil && e.IsDockers() })
+	taken := g.Only(func(e *managerengine.Engine) bool { return e.Unreachable == nil && e.IsDockers() })
 	switch {
 	case force:
 	case len(taken) > 0:
@@ -49,11 +49,11 @@ func checkAbort(ctx context.Context, g engines.Group, force bool) (lost engines.
 		return nil, errkind.New(errkind.Refused, "cannot verify that no engine has accepted the hand-back: %v", unreachable).
 			WithHint("start the unreachable engines, or add --force to abandon them")
 	}
-	return g.Only(func(e *engines.Engine) bool { return e.Unreachable != nil || e.IsDockers() }), nil
+	return g.Only(func(e *managerengine.Engine) bool { return e.Unreachable != nil || e.IsDockers() }), nil
 }
 
 // abort ends the hand-back. It demotes the lost engines, since finding one of them in Docker's swarm would end all writes again.
-func abort(tx *store.Tx, clusterID string, lost engines.Group) error {
+func abort(tx *store.Tx, clusterID string, lost managerengine.Group) error {
 	for _, e := range lost {
 		n := store.Nodes.Get(tx, e.NodeID).Copy()
 		if n == nil {

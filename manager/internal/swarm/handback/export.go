@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/follow"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

@@ -16,14 +16,14 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
-	"holdfast/manager/internal/plugins"
-	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/docker/managerengine"
+	"holdfast/manager/internal/engines/plugins"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
 // check fails unless the engines can take a state now.
-func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
+func check(ctx context.Context, tx store.ReadTx, g managerengine.Group) error {
 	if rules.Follows(tx) != "" {
 		return errkind.New(errkind.Refused, "this cluster only follows a Docker swarm").
 			WithHint("to stop following, run: managerd follow --leave")
@@ -36,12 +36,12 @@ func check(ctx context.Context, tx store.ReadTx, g engines.Group) error {
 		return errkind.New(errkind.Refused, "all manager engines must be reachable: %v", err).
 			WithHint("start or demote the unreachable nodes. A backup from before a CA rotation cannot be handed back")
 	}
-	if own := g.Only((*engines.Engine).IsDockers); len(own) > 0 {
+	if own := g.Only((*managerengine.Engine).IsDockers); len(own) > 0 {
 		return errkind.New(errkind.Refused, "%s: the engine stores the state of a Docker swarm, which Holdfast does not overwrite",
 			strings.Join(own.Names(), ", ")).
 			WithHint("if an earlier hand-back has finished, there is nothing left to do; to check, run on that machine: docker node ls")
 	}
-	if forced := g.Only(func(e *engines.Engine) bool { return e.Leads }); len(forced) > 0 {
+	if forced := g.Only(func(e *managerengine.Engine) bool { return e.Leads }); len(forced) > 0 {
 		return errkind.New(errkind.Refused, "%s: the engine was forced to become the leader of a separate swarm",
 			strings.Join(forced.Names(), ", ")).
 			WithHint("make the engine leave and join again, or demote it")
@@ -197,7 +197,7 @@ func errFound() error {
 }
 
 // undone returns what an older state would do to the services that some engines have seen.
-func undone(tx store.ReadTx, ahead engines.Group) (all []string) {
+func undone(tx store.ReadTx, ahead managerengine.Group) (all []string) {
 	for _, e := range ahead {
 		seen := map[string]bool{}
 		for _, o := range e.Objects() {

@@ -16,11 +16,11 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/terminal/display"
-	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/identity"
+	"holdfast/manager/internal/auth/clusterkeys"
+	"holdfast/manager/internal/docker/managerengine"
+	"holdfast/manager/internal/member/identity"
+	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/internal/recovery"
-	"holdfast/manager/internal/statedir"
-	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/internal/swarm/takeover"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -125,7 +125,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 	if err := check(ctx, tx, g); err != nil {
 		return p, err
 	}
-	ahead := g.Only(func(e *engines.Engine) bool { return e.HasSeenMore(tx) || p.ofTakeOver && e.HasOtherObjects(tx) })
+	ahead := g.Only(func(e *managerengine.Engine) bool { return e.HasSeenMore(tx) || p.ofTakeOver && e.HasOtherObjects(tx) })
 	if len(ahead) > 0 && !o.Force {
 		return p, errkind.New(errkind.Refused, "this state is older than what %s has seen, so later changes would be undone",
 			strings.Join(ahead.Names(), ", ")).WithHint("use another manager's state directory or a newer backup, or add --force")
@@ -212,12 +212,12 @@ func CheckDirectory(dir *statedir.Dir) error {
 }
 
 // visit returns the manager engines of a state, which the caller closes.
-func visit(s *store.MemoryStore) (engines.Group, error) {
+func visit(s *store.MemoryStore) (managerengine.Group, error) {
 	keys, err := identity.Visitor(clusterOf(s))
 	if err != nil {
 		return nil, err
 	}
-	return engines.GroupOf(s.Root(), keys)
+	return managerengine.GroupOf(s.Root(), keys)
 }
 
 func clusterOf(s *store.MemoryStore) *api.Cluster {

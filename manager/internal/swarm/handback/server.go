@@ -18,7 +18,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/docker/managerengine"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -61,7 +61,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 		defer s.busy.Unlock()
 	}
 	tx := s.Store.Root()
-	g, err := engines.GroupOf(tx, s.Keys)
+	g, err := managerengine.GroupOf(tx, s.Keys)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (s *Server) isAwaited(hostname string) bool {
 }
 
 // deliver gives the committed state to the engines, and returns once one of them leads.
-func (s *Server) deliver(ctx context.Context, g engines.Group) error {
+func (s *Server) deliver(ctx context.Context, g managerengine.Group) error {
 	tx := s.Store.Root()
 	c := store.Clusters.Get(tx, s.ClusterID)
 	if StateOf(c) != Committed {
@@ -146,7 +146,7 @@ func (s *Server) deliver(ctx context.Context, g engines.Group) error {
 }
 
 // commit tells the workers where to go, and then ends all writes.
-func (s *Server) commit(ctx context.Context, g engines.Group, accepted []string) (missed []string, err error) {
+func (s *Server) commit(ctx context.Context, g managerengine.Group, accepted []string) (missed []string, err error) {
 	if err := s.write(ctx, g, accepted, Announcing); err != nil {
 		return nil, err
 	}
@@ -163,11 +163,11 @@ func (s *Server) commit(ctx context.Context, g engines.Group, accepted []string)
 }
 
 // write stores the next state of the hand-back.
-func (s *Server) write(ctx context.Context, g engines.Group, accepted []string, next State) error {
+func (s *Server) write(ctx context.Context, g managerengine.Group, accepted []string, next State) error {
 	asked := state.RequestFrom(ctx) // its ID would make the second write a repetition of the first
 	ctx = store.WithQueued(state.WithRequest(ctx, state.Request{Caller: asked.Caller, Message: asked.Message}), nil)
 	_, err := s.Store.Update(ctx, func(tx *store.Tx) error {
-		now, err := engines.GroupOf(tx, s.Keys)
+		now, err := managerengine.GroupOf(tx, s.Keys)
 		if err = errors.Join(err, now.Close(), rules.NeedsManagerEngines(tx)); err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/member/peers"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

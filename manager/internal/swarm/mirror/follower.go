@@ -15,7 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/member"
-	"holdfast/manager/internal/peers"
+	"holdfast/manager/internal/member/peers"
 )
 
 // Follower copies the swarm's objects into a manager's store.

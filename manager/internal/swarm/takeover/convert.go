@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/constraint"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/internal/certificates"
+	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"

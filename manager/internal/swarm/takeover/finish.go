@@ -11,10 +11,10 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/follow/member"
-	"holdfast/manager/internal/clusterkeys"
+	"holdfast/manager/internal/auth/clusterkeys"
+	"holdfast/manager/internal/docker/managerengine"
+	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/internal/recovery"
-	"holdfast/manager/internal/statedir"
-	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -112,15 +112,15 @@ func (o Options) withPrepared(use func(prepared) error) (err error) {
 
 // resume finishes an attempt after which Docker can elect no leader. If it can, it may have gone on, and resume returns false.
 func (p prepared) resume(ctx context.Context) (accepted bool, err error) {
-	g, err := engines.GroupOf(p.Root(), p.keys)
+	g, err := managerengine.GroupOf(p.Root(), p.keys)
 	if err != nil {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, g.Close()) }()
 	unreachable := g.Look(ctx)
-	ours := g.Only(func(e *engines.Engine) bool { return e.Accepted(p.incarnation) })
+	ours := g.Only(func(e *managerengine.Engine) bool { return e.Accepted(p.incarnation) })
 	switch {
-	case len(g.Only(func(e *engines.Engine) bool { return e.MovedOn(p.incarnation) })) > 0:
+	case len(g.Only(func(e *managerengine.Engine) bool { return e.MovedOn(p.incarnation) })) > 0:
 		return false, errMovedOn()
 	case !hasQuorum(g) && len(ours) == 0:
 		return false, errMovedOn()
@@ -135,7 +135,7 @@ func (p prepared) resume(ctx context.Context) (accepted bool, err error) {
 }
 
 // convert sends the first snapshots, with the term of the freeze: an engine that has voted since then refuses it.
-func (p prepared) convert(ctx context.Context, g engines.Group, term uint64) error {
+func (p prepared) convert(ctx context.Context, g managerengine.Group, term uint64) error {
 	p.step("Converting the swarm's managers to manager engines")
 	err := g.Convert(ctx, p.MemoryStore, p.clusterID, term)
 	if hasQuorum(g) {
@@ -147,8 +147,8 @@ func (p prepared) convert(ctx context.Context, g engines.Group, term uint64) err
 }
 
 // nameRest names the engines that have not accepted. They are too few to write anything, and the manager's feeds convert them.
-func (p prepared) nameRest(g engines.Group) {
-	if left := g.Only(func(e *engines.Engine) bool { return !e.Accepted(p.incarnation) }); len(left) > 0 {
+func (p prepared) nameRest(g managerengine.Group) {
+	if left := g.Only(func(e *managerengine.Engine) bool { return !e.Accepted(p.incarnation) }); len(left) > 0 {
 		p.step("These managers will be converted when they are reachable: " + strings.Join(left.Names(), ", "))
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
-	"holdfast/manager/internal/plugins"
+	"holdfast/manager/internal/engines/plugins"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
 )

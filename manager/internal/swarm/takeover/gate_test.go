@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/manager/follow"
-	"holdfast/manager/internal/plugins"
+	"holdfast/manager/internal/engines/plugins"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )

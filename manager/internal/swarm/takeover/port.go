@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
-	"holdfast/manager/internal/swarm/engines"
+	"holdfast/manager/internal/docker/managerengine"
 )
 
 const (
@@ -25,8 +25,8 @@ const (
 // calls a joining manager back. The connection is closed at once, so the join always fails, and the swarm does not change.
 //
 // The check is left out unless this process itself answers at the address. Another manager there would make the join succeed.
-func (a *attempt) checkPort(ctx context.Context, g engines.Group) error {
-	dockers := g.Only((*engines.Engine).IsDockers)
+func (a *attempt) checkPort(ctx context.Context, g managerengine.Group) error {
+	dockers := g.Only((*managerengine.Engine).IsDockers)
 	isHere := a.Listen != "" && hostaddr.Port(a.Listen) == hostaddr.Port(a.Addr) && hostaddr.IsOwn(hostaddr.Host(a.Addr))
 	if !isHere {
 		return nil

@@ -23,13 +23,13 @@ import (
 	"holdfast/internal/model/id"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/follow"
-	"holdfast/manager/internal/clusterkeys"
-	"holdfast/manager/internal/identity"
-	"holdfast/manager/internal/listen"
-	"holdfast/manager/internal/plugins"
+	"holdfast/manager/internal/auth/clusterkeys"
+	"holdfast/manager/internal/docker/managerengine"
+	"holdfast/manager/internal/engines/plugins"
+	"holdfast/manager/internal/member/identity"
+	"holdfast/manager/internal/member/listen"
+	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/internal/recovery"
-	"holdfast/manager/internal/statedir"
-	"holdfast/manager/internal/swarm/engines"
 	"holdfast/manager/internal/swarm/mirror"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -177,7 +177,7 @@ func (a *attempt) examine(ctx context.Context) (converted, []Finding, error) {
 }
 
 // plan shows what would change, and fails if something stands in the way. It returns the swarm's managers, which the caller closes.
-func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err error) {
+func (a *attempt) plan(ctx context.Context) (c converted, g managerengine.Group, err error) {
 	c, findings, err := a.examine(ctx)
 	if err != nil {
 		return c, nil, err
@@ -200,7 +200,7 @@ func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err e
 	}
 	keys, err := identity.Visitor(c.cluster)
 	if err == nil {
-		g, err = engines.GroupOf(tx, keys)
+		g, err = managerengine.GroupOf(tx, keys)
 	}
 	if err != nil {
 		return c, nil, err
@@ -216,7 +216,9 @@ func (a *attempt) plan(ctx context.Context) (c converted, g engines.Group, err e
 }
 
 // hasQuorum reports whether the engines that are Docker's may be enough to elect a leader.
-func hasQuorum(g engines.Group) bool { return 2*len(g.Only((*engines.Engine).IsDockers)) > len(g) }
+func hasQuorum(g managerengine.Group) bool {
+	return 2*len(g.Only((*managerengine.Engine).IsDockers)) > len(g)
+}
 
 func errMovedOn() error {
 	return errkind.New(errkind.Refused, "the swarm was already taken over from another state directory, "+
@@ -255,7 +257,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		return err
 	}
 	a.Step("Pausing the swarm's writes")
-	dockers := g.Only((*engines.Engine).IsDockers)
+	dockers := g.Only((*managerengine.Engine).IsDockers)
 	frozen, err := dockers.Freeze(ctx, g)
 	if err != nil {
 		return err
@@ -271,7 +273,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 }
 
 // prepare writes the state of a frozen swarm.
-func (a *attempt) prepare(ctx context.Context, dockers engines.Group, term uint64) error {
+func (a *attempt) prepare(ctx context.Context, dockers managerengine.Group, term uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	var conns []grpc.ClientConnInterface
