@@ -53,7 +53,7 @@ build: ## Build bin/managerd and bin/ctl.
 all: bin/optimized ## Build the programs, their man pages and their completion.
 
 # Not phony, so that sudo make install needs no Go after make.
-bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -name '*.pgo' -o -path '*/internal/page/*' \) -print) \
+bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -name '*.pgo' -o -path '*/internal/ui/page/*' \) -print) \
 		$(wildcard docs/reference/*.md .git/logs/HEAD)
 	$(MAKE) --no-print-directory build $(TOOLS)/go-md2man
 	rm -rf $@ $@.tmp && ./scripts/share bin $(TOOLS)/go-md2man $@.tmp && mv $@.tmp $@
@@ -113,8 +113,8 @@ check-tidy: ## Fail if the go.mod of the main module, or of a module that uses i
 check-script: export DENO_NO_UPDATE_CHECK = 1
 check-script: ## Check the types of the script of ctl ui, and lint it. Needs micromamba.
 	@./scripts/programs $(PROGRAMS) deno
-	$(PROGRAMS)/bin/deno check --no-config --no-remote cmd/ctl/internal/page/static/*.js
-	$(PROGRAMS)/bin/deno lint --no-config cmd/ctl/internal/page/static
+	$(PROGRAMS)/bin/deno check --no-config --no-remote cmd/ctl/internal/ui/page/static/*.js
+	$(PROGRAMS)/bin/deno lint --no-config cmd/ctl/internal/ui/page/static
 
 .PHONY: check-prose
 check-prose: ## Check the wording of the README and the manual with Vale. Needs micromamba.
@@ -181,7 +181,7 @@ sim: ## Run the simulator for about six minutes.
 
 .PHONY: mutants
 mutants: ## Check that the simulators catch each of the known faults.
-	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -run TestMutants -v ./test/sim $(if $(HOLDFAST_MUTANTS),,./test/placement ./cmd/ctl/internal/week) | grep -v '^=== \|^ *--- PASS\|^PASS\|^ok'
+	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -run TestMutants -v ./test/sim $(if $(HOLDFAST_MUTANTS),,./test/placement ./cmd/ctl/internal/testsupport/week) | grep -v '^=== \|^ *--- PASS\|^PASS\|^ok'
 
 .PHONY: demo
 demo: build ## Start a cluster, serve a web page from a container, and kill the leader.

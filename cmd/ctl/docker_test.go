@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/cmd/ctl/internal/root"
 )
 

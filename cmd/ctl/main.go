@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/complete"
 	"holdfast/cmd/ctl/internal/root"
+	"holdfast/cmd/ctl/internal/root/complete"
 	"holdfast/internal/terminal/cli"
 )
 

@@ -24,7 +24,7 @@ func TestReleasedJSONFields(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case path == filepath.Join("internal", "registry"): // it reads other programs' JSON
+		case path == filepath.Join("internal", "deploy", "registry"): // it reads other programs' JSON
 			return filepath.SkipDir
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
 )
 
 // quotaUse says how much of a resource quota is in use. The kind is empty for all resources together.

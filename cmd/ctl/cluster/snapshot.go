@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 )
 
 func newSnapshot(env *command.Env) *cobra.Command {

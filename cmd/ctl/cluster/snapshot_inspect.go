@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/cli"

@@ -10,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
 	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/rpc/wire"

@@ -14,7 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/member"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/diagnosis"

@@ -12,9 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/cmd/ctl/internal/engine"
-	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/cmd/ctl/internal/values"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )

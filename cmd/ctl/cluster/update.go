@@ -10,8 +10,8 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 )

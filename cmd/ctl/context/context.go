@@ -11,8 +11,8 @@ import (
 
 	"holdfast/ca"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/contexts"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/contexts"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/terminal/cli"
 )
 

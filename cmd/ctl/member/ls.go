@@ -8,7 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/terminal/cli"
 )
 

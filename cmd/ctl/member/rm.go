@@ -8,8 +8,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/terminal/cli"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"

@@ -10,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"

@@ -13,7 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"

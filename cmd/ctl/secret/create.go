@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/data"
-	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/model/kinds"
 )
 

@@ -5,8 +5,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/data"
-	"holdfast/cmd/ctl/internal/usage"
 	"holdfast/internal/model/kinds"
 )
 

@@ -10,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/internal/model/kinds"
 )
 

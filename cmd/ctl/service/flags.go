@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/cli"

@@ -6,8 +6,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/change"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
 )

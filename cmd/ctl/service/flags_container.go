@@ -7,7 +7,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
 )
 
 // process adds the flags that say how the process of a container is started.

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
 	"holdfast/internal/host/textfile"
 	"holdfast/internal/model/kinds"

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/internal/terminal/cli"
 )
 

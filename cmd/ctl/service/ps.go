@@ -9,8 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/task"
 	"holdfast/internal/model/kinds"
 )

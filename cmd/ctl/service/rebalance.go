@@ -11,9 +11,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 )

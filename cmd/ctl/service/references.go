@@ -10,7 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"

@@ -4,8 +4,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/past"
-	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/internal/model/kinds"
 )
 

@@ -10,7 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/model/kinds"
 )
 

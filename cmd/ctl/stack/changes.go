@@ -5,7 +5,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )

@@ -7,7 +7,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/terminal/cli"
 )
 

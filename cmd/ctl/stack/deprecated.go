@@ -3,7 +3,7 @@ package stack
 import (
 	"github.com/spf13/cobra"
 
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/terminal/cli"
 )
 

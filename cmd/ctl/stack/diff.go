@@ -10,9 +10,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/past"
-	"holdfast/cmd/ctl/internal/registry"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/registry"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )

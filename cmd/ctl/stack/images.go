@@ -5,7 +5,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/registry"
+	"holdfast/cmd/ctl/internal/deploy/registry"
 )
 
 // pinImages adds digests to the images of a request. The release stores the request, so a rollback brings these digests back.

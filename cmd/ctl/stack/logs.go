@@ -9,7 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/service"
 	"holdfast/errkind"
 )

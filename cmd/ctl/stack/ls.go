@@ -11,8 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/docker"
-	"holdfast/cmd/ctl/internal/listing"
+	"holdfast/cmd/ctl/internal/command/docker"
+	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )

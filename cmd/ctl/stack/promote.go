@@ -7,10 +7,10 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/change"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/change"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
 )
 
 func newPromote(env *command.Env) *cobra.Command {

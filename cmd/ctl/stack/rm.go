@@ -12,9 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/rollout"
-	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
 )

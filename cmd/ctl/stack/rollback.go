@@ -9,8 +9,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/cmd/ctl/internal/past"
-	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/objects/past"
 )
 
 type rollbackOptions struct {

@@ -9,7 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"

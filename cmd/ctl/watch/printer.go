@@ -10,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"

@@ -11,8 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/listing"
-	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/objects/listing"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/internal/terminal/cli"
 )
 

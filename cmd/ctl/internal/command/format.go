@@ -12,7 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/docker"
+	"holdfast/cmd/ctl/internal/command/docker"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"

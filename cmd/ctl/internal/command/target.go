@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/contexts"
+	"holdfast/cmd/ctl/internal/command/contexts"
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/ca"
-	"holdfast/cmd/ctl/internal/contexts"
+	"holdfast/cmd/ctl/internal/command/contexts"
 	"holdfast/internal/terminal/cli"
 )
 

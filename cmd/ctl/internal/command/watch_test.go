@@ -13,7 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/command/commandtest"
+	"holdfast/cmd/ctl/internal/testsupport/commandtest"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )

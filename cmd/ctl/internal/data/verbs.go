@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/model/kinds"
 )
 

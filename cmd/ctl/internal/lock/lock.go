@@ -17,7 +17,7 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )

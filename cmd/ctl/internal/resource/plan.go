@@ -7,7 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/past"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"

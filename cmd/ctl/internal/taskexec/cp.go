@@ -16,8 +16,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/archive"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/taskexec/archive"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"holdfast/cmd/ctl/internal/archive"
+	"holdfast/cmd/ctl/internal/taskexec/archive"
 	"holdfast/errkind"
 )
 

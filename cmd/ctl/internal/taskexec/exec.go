@@ -11,8 +11,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/cmd/ctl/internal/values"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )

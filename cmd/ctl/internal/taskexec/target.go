@@ -14,7 +14,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"

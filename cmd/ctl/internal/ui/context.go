@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/contexts"
+	"holdfast/cmd/ctl/internal/command/contexts"
 )
 
 // targetFlags returns the flags that make ctl call the same cluster. They name a remote context even if it is the current one, because

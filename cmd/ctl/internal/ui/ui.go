@@ -11,8 +11,8 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/page"
-	"holdfast/cmd/ctl/internal/usage"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/ui/page"
 	"holdfast/internal/terminal/cli"
 )
 

@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/rollout"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/kinds"
 )

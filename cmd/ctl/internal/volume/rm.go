@@ -10,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 )

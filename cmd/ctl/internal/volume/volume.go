@@ -5,10 +5,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/listing"
-	"holdfast/cmd/ctl/internal/past"
-	"holdfast/cmd/ctl/internal/usage"
-	"holdfast/cmd/ctl/internal/verbs"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/objects/listing"
+	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/model/kinds"
 )
 

@@ -1,0 +1,219 @@
+package past
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
+)
+
+// outcomesHelp explains the column OUTCOME of a service's history.
+const outcomesHelp = `The column OUTCOME says how each version did:
+  stable          The update was over, no task kept exiting, and most tasks had run for the monitor period.
+  failed          The update failed, or most tasks kept exiting.
+  never promoted  The version was replaced before its canaries were promoted.
+  aborted         A user rolled the version back before its canaries were promoted.
+  rollback to v2  The version restored version 2. It can also be stable or have failed.
+For a job, the last run decides. A version has no outcome if it had no tasks, or was replaced before its outcome was
+known. The managers keep 20 outcomes for each service, always including the last stable one. They keep none for a
+Docker swarm that they follow.`
+
+// maxChanged is the number of changed fields that a line of the history names.
+const maxChanged = 3
+
+type historyOptions struct {
+	newest uint64
+	status bool
+}
+
+// NewHistory returns the command that shows the versions of an object.
+func NewHistory(env *command.Env, k *kinds.Kind) *cobra.Command {
+	o := &historyOptions{}
+	use, args := historyArgs(k)
+	long := "Show the retained history of " + usage.SubjectOf(k) + ": who changed what, when and why.\n"
+	if !k.Single {
+		long += fmt.Sprintf("\nTo select a removed %[1]s, use its name or its full ID. "+
+			"A name selects every %[1]s that has had that name.", k.Noun)
+	}
+	if hasStatus(k) {
+		long += "\nThe table shows spec changes. The JSON output and the revisions that -q prints also include status changes."
+	}
+	if k.Number == holdfast.Kind_KIND_SERVICE {
+		long += "\n\n" + outcomesHelp
+	}
+	cmd := &cobra.Command{
+		Use:     "history " + use,
+		Short:   "Show the history of " + usage.SubjectOf(k),
+		Long:    strings.TrimSpace(long),
+		Example: usage.ExamplesOf(k, "history", "history -n 5"),
+		Args:    args,
+		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
+			return runHistory(ctx, env, c, k, o, args)
+		}),
+	}
+	cmd.Flags().Uint64VarP(&o.newest, "newest", "n", 0, "only show the newest `N` versions; 0 for all")
+	AddStatusFlag(cmd.Flags(), &o.status)
+	env.AddNoTrunc(cmd.Flags())
+	return env.WithLocal(cmd)
+}
+
+func runHistory(
+	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, o *historyOptions, args []string,
+) error {
+	var found []*holdfast.Version
+	err := locate(ctx, c, k, args, func(id, name string) (err error) {
+		r := historyOf(k, id, name)
+		r.NewestFirst, r.Fields = o.newest > 0, true
+		found, err = versions(ctx, c, r, o.newest, o.shown(env, k))
+		if err == nil && len(found) == 0 {
+			err = errkind.New(errkind.NotFound, "not found in the current state or in the history").On(k.Noun, id+name)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return printHistory(env, k, found)
+}
+
+// historyOf returns the request for the history of an object, by its ID or by what the user has given as its name.
+func historyOf(k *kinds.Kind, id, name string) *holdfast.HistoryRequest {
+	r := &holdfast.HistoryRequest{Kind: k.Number, ID: id}
+	r.ResourceKind, r.Name = kinds.SplitName(k.Number, name)
+	return r
+}
+
+// shown returns a function that reports whether a version is printed, and removes the fields that are not.
+func (o *historyOptions) shown(env *command.Env, k *kinds.Kind) func(*holdfast.Version) bool {
+	return func(v *holdfast.Version) bool {
+		switch {
+		case !env.HumanOutput():
+			return true
+		case o.status:
+			return !onlyBookkeeping(v.Fields)
+		case OnlyStatus(k, v.Fields):
+			return false
+		}
+		v.Fields = SpecFields(k, v.Fields)
+		return true
+	}
+}
+
+// versions returns the requested versions, the oldest first. It returns at most newest of them, or all if that is 0.
+func versions(
+	ctx context.Context, c *client.Client, r *holdfast.HistoryRequest, newest uint64, shown func(*holdfast.Version) bool,
+) ([]*holdfast.Version, error) {
+	var found []*holdfast.Version
+	for v, err := range c.History(ctx, r) {
+		if err != nil {
+			return nil, err
+		}
+		if !shown(v) {
+			continue
+		}
+		found = append(found, v)
+		if uint64(len(found)) == newest {
+			break
+		}
+	}
+	slices.SortStableFunc(found, func(a, b *holdfast.Version) int {
+		return cmp.Compare(a.Revision, b.Revision)
+	})
+	return found, nil
+}
+
+// version is one version of an object, as -o json prints it.
+type version struct {
+	Revision  uint64          `json:"revision,string"`
+	Number    uint64          `json:"version,string,omitempty"`
+	Action    string          `json:"action"`
+	At        string          `json:"at,omitempty"`
+	Actor     string          `json:"actor,omitempty"`
+	Message   string          `json:"message,omitempty"`
+	Compacted bool            `json:"compacted,omitempty"`
+	Outcome   *outcome        `json:"outcome,omitempty"`
+	Fields    []field         `json:"fields,omitempty"`
+	Object    json.RawMessage `json:"object"`
+
+	id string
+}
+
+func printHistory(env *command.Env, k *kinds.Kind, found []*holdfast.Version) error {
+	p := env.Printer()
+	all := make([]version, len(found))
+	ids := make(map[string]bool)
+	for i, v := range found {
+		o, err := command.Unwrap(k, v.Object)
+		if err != nil {
+			return err
+		}
+		all[i] = version{
+			Revision: v.Revision, Number: v.Number, Action: command.ActionWord(v.Action), At: display.Time(v.At), Actor: v.Actor,
+			Message: v.Message, Compacted: v.Compacted, Outcome: outcomeOf(v), Fields: fields(v.Fields), id: o.GetID(),
+		}
+		if all[i].Object, err = p.Encode(o); err != nil {
+			return err
+		}
+		ids[o.GetID()] = true
+	}
+	view := historyView(k, len(ids) > 1)
+	if slices.ContainsFunc(all, func(v version) bool { return v.Outcome != nil }) {
+		view.Columns = append(view.Columns, cli.Column[version]{Title: "OUTCOME", Value: func(v version) string { return v.Outcome.text() }})
+	}
+	return cli.PrintList(p, view, all)
+}
+
+// historyView returns the columns of a history, with the IDs if it covers several objects.
+func historyView(k *kinds.Kind, several bool) cli.View[version] {
+	revision := func(v version) string { return strconv.FormatUint(v.Revision, 10) }
+	columns := []cli.Column[version]{{Title: "REVISION", Value: revision, Fit: cli.Fit{Whole: true}}}
+	if !k.Passing {
+		columns = append(columns, cli.Column[version]{Title: "VERSION", Value: func(v version) string { return strconv.FormatUint(v.Number, 10) }})
+	}
+	if several {
+		columns = append(columns, cli.Column[version]{Title: "ID", Value: func(v version) string { return v.id }})
+	}
+	return cli.View[version]{
+		ID: revision, Name: revision,
+		Columns: append(columns,
+			cli.Column[version]{Title: "WHEN", Value: func(v version) string { return v.At }},
+			cli.Column[version]{Title: "WHO", Value: func(v version) string { return v.Actor }},
+			cli.Column[version]{Title: "ACTION", Value: func(v version) string { return v.Action }},
+			cli.Column[version]{Title: "CHANGED", Value: changedFields},
+			cli.Column[version]{Title: "MESSAGE", Value: func(v version) string { return v.Message }},
+		),
+	}
+}
+
+// changedFields returns the short names of the first fields that a version changed.
+func changedFields(v version) string {
+	if v.Compacted {
+		return "(compacted)"
+	}
+	var names []string
+	for _, f := range folded(v.Fields) {
+		name := f.Path
+		for _, prefix := range []string{"spec.", "annotations.", "task.", "container."} {
+			name = strings.TrimPrefix(name, prefix)
+		}
+		names = append(names, name)
+	}
+	if more := len(names) - maxChanged; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxChanged], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,213 @@
+package past
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
+)
+
+// NewRestore returns the command that brings an object back as it was in an earlier version.
+func NewRestore(env *command.Env, k *kinds.Kind) *cobra.Command {
+	return NewRestoreWith(env, k, env.Run, func(string) {})
+}
+
+// NewRestoreWith is NewRestore for a command that goes on afterwards. run makes its RunE, and restored gets the object's ID.
+func NewRestoreWith(
+	env *command.Env, k *kinds.Kind, run func(command.Func) func(*cobra.Command, []string) error, restored func(id string),
+) *cobra.Command {
+	r, confirm := &holdfast.Restore{Kind: k.Number}, &command.Confirm{}
+	cmd := &cobra.Command{
+		Use:   "restore [flags] NAME|ID",
+		Short: "Restore a removed " + k.Noun + " or an earlier version",
+		Long: "Restore a removed " + k.Noun + ", or an earlier version of one.\n" +
+			"A removed " + k.Noun + " is restored with its original ID, so references to it remain valid.\n" +
+			"To list the versions, run \"ctl " + k.Noun + " history\".",
+		Example: fmt.Sprintf("  ctl %[1]s restore %[2]s\n  ctl %[1]s restore %[2]s --version 3", k.Noun, usage.ExampleOf(k)),
+		Args:    usage.ExactArgs(1),
+		RunE: run(func(ctx context.Context, c *client.Client, args []string) error {
+			err := RunRestore(ctx, env, c, k, r, confirm, args[0])
+			if err == nil {
+				restored(r.ID)
+			}
+			return err
+		}),
+	}
+	if k.Number == holdfast.Kind_KIND_EXTENSION { // it cannot be changed, so it has no earlier versions
+		cmd.Short, cmd.Long, cmd.Example = "Restore a removed extension", "", usage.ExamplesOf(k, "restore")
+	}
+	confirm.AddFlag(cmd.Flags())
+	cmd.Flags().Uint64Var(&r.Number, "version", 0, "`NUMBER` of the version to restore (default: the last version before the current one)")
+	return cmd
+}
+
+// RunRestore restores the object that has or had a name or ID.
+func RunRestore(
+	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, confirm *command.Confirm, arg string,
+) error {
+	var err error
+	if r.ID, err = findPast(ctx, c, k, []string{arg}); err != nil {
+		return err
+	}
+	explains := env.HumanOutput() && !r.Rollback
+	return confirm.Run(ctx, env, c, func(preview *command.Env) (bool, error) {
+		explains = false
+		return showRestore(ctx, preview, c, k, r, arg)
+	}, func(ctx context.Context) error {
+		if !explains {
+			return restore(ctx, env, c, k, r, arg)
+		}
+		before, _ := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: r.ID}) // nil if the object was removed
+		if err := restore(ctx, env, c, k, r, arg); err != nil || before == nil {
+			return err
+		}
+		noteChanges(ctx, env, c, k, before.Object.Value())
+		return nil
+	})
+}
+
+// noteChanges says what a restore has changed in an object that existed. The word does not suggest that it replaces anything.
+func noteChanges(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, before kinds.Object) {
+	r := &holdfast.DiffRequest{Kind: k.Number, ID: before.GetID(), From: before.GetMeta().Version.Index}
+	diff, err := c.Diff(ctx, r)
+	if err == nil {
+		DropStatus(r, diff)
+		err = PrintObjectDiffs(env.OnStandardError(), diff.Objects, nil)
+	}
+	switch {
+	case err != nil:
+		env.Notef("the %s has an earlier version now, but the changes cannot be shown: %v", k.Noun, err)
+	case len(diff.Objects) == 0:
+		env.Notef("nothing to change")
+	}
+}
+
+// showRestore prints what a restore changes. It sets the number of the version, so that exactly this is done.
+func showRestore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string) (bool, error) {
+	found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: r.ID})
+	if errkind.Is(err, errkind.NotFound) {
+		return true, PrintObjectDiffs(env, []*holdfast.ObjectDiff{{Kind: k.Number, Name: arg, Action: holdfast.Action_ACTION_CREATE}}, nil)
+	}
+	if err != nil {
+		return false, err
+	}
+	now, err := command.Unwrap(k, found.Object)
+	if err != nil {
+		return false, err
+	}
+	m := now.GetMeta()
+	if r.Number == 0 {
+		r.Number = m.Generation - 1
+	}
+	if r.Number == 0 {
+		return false, errkind.New(errkind.NotFound, "has no earlier version").On(k.Noun, arg)
+	}
+	version, err := c.Objects().FindRevision(ctx, &holdfast.FindRevisionRequest{Kind: k.Number, ID: r.ID, Number: r.Number})
+	if err != nil {
+		return false, calling(err, k, r.ID, arg)
+	}
+	diff, err := c.Diff(ctx, &holdfast.DiffRequest{Kind: k.Number, ID: r.ID, From: m.Version.Index, To: version.Revision})
+	if err != nil {
+		return false, calling(err, k, r.ID, arg)
+	}
+	if len(diff.Objects) == 0 {
+		env.Notef("nothing to change")
+	}
+	return len(diff.Objects) > 0, PrintObjectDiffs(env, diff.Objects, nil)
+}
+
+// sendRestore runs a restore, followed by other operations. It prints the managers' warnings, and returns the object.
+func sendRestore(
+	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string, then ...*holdfast.Operation,
+) (*holdfast.Object, error) {
+	operations := append([]*holdfast.Operation{{Op: &holdfast.Operation_Restore{Restore: r}}}, then...)
+	done, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: operations})
+	if e, ok := errors.AsType[*errkind.Error](err); ok { // the user has not written the transaction
+		e.Field = strings.TrimPrefix(strings.TrimPrefix(e.Field, "operations[0].restore"), ".")
+	}
+	if err != nil {
+		return nil, calling(err, k, r.ID, arg)
+	}
+	for _, warning := range done.Warnings {
+		env.Notef("warning: %s", warning)
+	}
+	return done.Objects[0], nil
+}
+
+func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string) error {
+	restored, err := sendRestore(ctx, env, c, k, r, arg)
+	if err != nil {
+		return err
+	}
+	o, err := command.Unwrap(k, restored)
+	if err != nil {
+		return err
+	}
+	if s := restored.GetService(); s != nil {
+		warnOfFailedVersion(ctx, env, c, s, r.Number)
+		departure.Warn(ctx, env, c, s.ID, &s.Spec)
+		if wasRestored(s) && localdata.Matters(&s.Spec) && len(s.Homes) == 0 {
+			env.Notef("warning: the managers no longer know which nodes have %s of %s, so its tasks may start without that data; "+
+				"to choose the node, add a constraint", localdata.Volumes(&s.Spec), k.Name(o))
+		}
+	}
+	if v := restored.GetVolume(); v != nil && v.VolumeInfo == nil {
+		env.Notef("warning: only the settings of the volume %s are restored; its driver creates a new, empty disk", k.Name(o))
+	}
+	return command.PrintCreated(env, k, o)
+}
+
+// calling returns an error about the object with an ID as one about the name that the user gave.
+func calling(err error, k *kinds.Kind, id, name string) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok || e.ID != id {
+		return err
+	}
+	at := *e
+	return at.On(k.Noun, name)
+}
+
+// findPast returns the ID of the object that has a name or ID or, if there is none, of the last one that was removed with it.
+func findPast(ctx context.Context, c *client.Client, k *kinds.Kind, args []string) (id string, err error) {
+	if len(args) > 0 {
+		o, err := command.Resolve(ctx, c, k, args[0])
+		if err == nil {
+			return o.GetID(), nil
+		}
+		if !errkind.Is(err, errkind.NotFound) {
+			return "", err
+		}
+	}
+	err = locate(ctx, c, k, args, func(byID, name string) error {
+		if len(args) == 0 { // the only object of its kind
+			id = byID
+			return nil
+		}
+		r := historyOf(k, byID, name)
+		r.NewestFirst = true
+		for v, err := range c.History(ctx, r) {
+			if err != nil {
+				return err
+			}
+			// A manager of an earlier release ignores the kind in the request.
+			isOfKind := r.ResourceKind == "" || strings.EqualFold(v.Object.GetResource().GetKind(), r.ResourceKind)
+			if v.Action == holdfast.Action_ACTION_REMOVE && isOfKind {
+				id = v.Object.Value().GetID()
+				return nil
+			}
+		}
+		return errkind.New(errkind.NotFound, "not found in the current state or in the history").On(k.Noun, args[0])
+	})
+	return id, err
+}

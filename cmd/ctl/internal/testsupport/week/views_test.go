@@ -1,0 +1,107 @@
+package week
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/test/bufconn"
+
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/ui/page"
+)
+
+// checkViews compares what the product says about a service with the engines, and with itself. No time passes meanwhile.
+func (w *world) checkViews(name string) {
+	running, steady := 0, true
+	w.locked(func() {
+		running = len(w.running(name))
+		for _, c := range w.containers { // a report may be on its way
+			steady = steady && time.Since(c.started) > 2*time.Second && time.Since(c.ended) > 2*time.Second
+		}
+	})
+	if !steady {
+		return
+	}
+	var scraped strings.Builder
+	if err := w.manager.WriteMetrics(&scraped); err != nil {
+		w.t.Fatal(err)
+	}
+	why, labels := w.ctl("service why "+name, "").output, `\{[^}]*service="`+name+`"`
+	history := strings.TrimSpace(w.ctl("service history "+name, "").output)
+	row := find(w.page("services"), `(?s)(<tr[^\n]*(?:[^<]|<[^t]|<t[^r])*?>`+name+`</a>.*?</tr>)`)
+	counts := map[string]string{
+		"ls":      find(w.ctl("service ls", "").output, `(?m)\b`+name+` .* (\d+)/\d+`),
+		"why":     find(why, `(\d+) of \d+ tasks are running`),
+		"the UI":  find(row, `(\d+)/\d+\s*<`),
+		"metrics": find(scraped.String(), `holdfast_service_tasks_running`+labels+`[^}]*\} (\d+)`),
+	}
+	state := find(why, `^\S+: (.*)`)
+	states := map[string]string{
+		"the UI":  find(row, `class="state \w+">([^<]*)`),
+		"metrics": find(scraped.String(), `holdfast_service_state`+labels+`[^}]*state="([^"]*)"`),
+	}
+	current := history[strings.LastIndex(history, "\n"):]
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for view, count := range counts {
+		if count != strconv.Itoa(running) {
+			w.fail("%d containers of %s run, and %s says %q", running, name, view, count)
+		}
+	}
+	for view, word := range states {
+		if word != state {
+			w.fail("why says that %s is %q, and %s says %q", name, state, view, word)
+		}
+	}
+	saysFailed, saysStable := regexp.MustCompile(`\bfailed:`).MatchString(current), regexp.MustCompile(`\bstable\b`).MatchString(current)
+	if strings.HasSuffix(state, "failed") && !saysFailed || (state == "canary" || state == "updating") && saysStable {
+		w.fail("why says that %s is %q, and history says %q", name, state, current)
+	}
+}
+
+// find returns the first group of a pattern, or "".
+func find(text, pattern string) string {
+	if groups := regexp.MustCompile(pattern).FindStringSubmatch(text); groups != nil {
+		return groups[1]
+	}
+	return ""
+}
+
+// page returns a view of the web UI.
+func (w *world) page(view string) string {
+	c, err := client.New(client.Options{Endpoints: []string{"unix:///m"}, Dial: w.manager.Dial})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, stop := context.WithCancel(w.t.Context())
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	defer stop()
+	ui, err := page.New(ctx, page.Config{Client: c, Clock: time.Now})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	l := bufconn.Listen(16 << 10)
+	serving.Go(func() { _ = ui.Serve(ctx, l) })
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return l.DialContext(ctx) }
+	browser := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+	reply, err := browser.Get(ui.URL(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 80}) + view)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer reply.Body.Close()
+	body, err := io.ReadAll(reply.Body)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return string(body)
+}

@@ -1,0 +1,136 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
+)
+
+// What the view of logs reads at most.
+const (
+	logTasks     = 10
+	logLines     = 200  // of each task, unless the user asks for more
+	logShown     = 2000 // lines in the view; a download has all
+	logBytes     = 32 << 20
+	logLineBytes = 4 << 10
+	logWait      = 5 * time.Second
+)
+
+// logDepths returns the numbers of lines of each task that the user can choose from.
+func logDepths() []int { return []int{logLines, 1000, 5000} }
+
+type logsView struct {
+	Service, Task string // the task is empty for the newest ones
+	Tasks, Tail   int
+	Depths        []int
+	Text          string // the search
+	Lines         []logLine
+	Read, Hidden  int    // the lines before the search, and the older matches that the view has no room for
+	Missing       string // why lines may be missing
+}
+
+type logLine struct {
+	At         *types.Timestamp
+	Task, Text string
+	Stderr     bool
+}
+
+// mayReadLogs is false for viewers, since containers print passwords, and for a followed swarm, whose engines talk to Docker's managers.
+func (q *request) mayReadLogs() bool { return !q.Viewer && !q.Follows }
+
+func logs(ctx context.Context, q *request) (v logsView, _ error) {
+	q.Section = "services"
+	s, err := resolve[*api.Service](ctx, q, kinds.Service(), "service")
+	if err != nil {
+		return v, err
+	}
+	v = logsView{Service: s.Spec.Annotations.Name, Task: q.form.Get("task"), Text: q.form.Get("text"), Depths: logDepths()}
+	v.Tail, err = strconv.Atoi(cmp.Or(q.form.Get("lines"), strconv.Itoa(logLines)))
+	if err != nil || !slices.Contains(v.Depths, v.Tail) {
+		return v, errkind.Field("lines", "%q is not one of %v", q.form.Get("lines"), v.Depths)
+	}
+	q.Still = v.Tail > logLines // the engines would send all those lines again for each refresh
+	q.Title = "Logs of " + v.Service
+	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{ServiceIDs: []string{s.ID}})
+	if err != nil {
+		return v, err
+	}
+	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !mayHaveLogs(t) || v.Task != "" && t.ID != v.Task })
+	slices.SortStableFunc(tasks, func(a, b *api.Task) int { return b.Meta.CreatedAt.Compare(a.Meta.CreatedAt) })
+	tasks = first(tasks, logTasks).First
+	if len(tasks) > 0 {
+		v.read(ctx, q, tasks)
+	}
+	v.search()
+	if q.form.Has("download") {
+		q.download = &download{v.Service + ".log", v.file()}
+	}
+	v.Hidden = max(0, len(v.Lines)-logShown)
+	v.Lines = v.Lines[v.Hidden:]
+	return v, nil
+}
+
+// search keeps the lines that contain the text of the search.
+func (v *logsView) search() {
+	v.Read = len(v.Lines)
+	v.Lines = slices.DeleteFunc(v.Lines, func(line logLine) bool { return !has(v.Text, line.Text) })
+}
+
+// file returns the lines for a download. Control characters are escaped, because the file may be printed in a terminal.
+func (v *logsView) file() string {
+	var b strings.Builder
+	for _, line := range v.Lines {
+		b.WriteString(timeOf(line.At).UTC().Format(time.RFC3339Nano) + " " + line.Task + " " + cli.Clean(line.Text) + "\n")
+	}
+	if v.Missing != "" {
+		b.WriteString("Lines may be missing: " + cli.Clean(v.Missing) + "\n")
+	}
+	return b.String()
+}
+
+func (v *logsView) read(ctx context.Context, q *request, tasks []*api.Task) {
+	ctx, cancel := context.WithTimeout(ctx, logWait)
+	defer cancel()
+	r := &api.SubscribeLogsRequest{Selector: &api.LogSelector{}, Options: &api.LogSubscriptionOptions{Tail: int64(-v.Tail - 1)}}
+	names := map[string]string{}
+	for _, t := range tasks {
+		r.Selector.TaskIDs = append(r.Selector.TaskIDs, t.ID)
+		names[t.ID] = taskName(t) + "." + shortID(t.ID)
+	}
+	v.Tasks = len(tasks)
+	size := 0
+	colours := regexp.MustCompile("\x1b\\[[0-9;]*m")
+	for m, err := range q.client.ReadLogs(ctx, r) {
+		if err != nil {
+			v.Missing = err.Error()
+			break
+		}
+		for _, line := range m.Messages {
+			text := strings.TrimRight(string(line.Data[:min(len(line.Data), logLineBytes)]), "\r\n")
+			text = strings.ReplaceAll(colours.ReplaceAllString(text, ""), "\t", "    ")
+			if len(line.Data) > logLineBytes {
+				text += "…"
+			}
+			size += len(text)
+			v.Lines = append(v.Lines, logLine{line.Timestamp, names[line.Context.TaskID], text, line.Stream == api.LogStreamStderr})
+		}
+		if len(v.Lines) > 2*logTasks*v.Tail || size > logBytes { // a long line comes in many parts
+			v.Missing = "the lines are too long"
+			break
+		}
+	}
+	slices.SortStableFunc(v.Lines, func(a, b logLine) int { return timeOf(a.At).Compare(timeOf(b.At)) })
+}

@@ -1,0 +1,98 @@
+package page
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+)
+
+// planRestore plans to give an object an earlier version, or to bring it back.
+func planRestore(ctx context.Context, q *request, action string) (*plan, error) {
+	k, version, err := askedVersion(ctx, q, action)
+	if err != nil {
+		return nil, err
+	}
+	then := version.Object.Value()
+	id, name, number := then.GetID(), k.Name(then), decimal(version.Number)
+	p := &plan{Back: address("changes", "kind", k.Noun, "id", id)}
+	unchanged := &holdfast.Precondition{Kind: k.Number, ID: id, Test: &holdfast.Precondition_Exists{Exists: false}}
+	found, err := q.client.Objects().Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: id})
+	removed := errkind.Is(err, errkind.NotFound)
+	arg := id // another object may have had the name since
+	switch {
+	case removed:
+		action, p.Seen = "restore", "removed"
+		p.Diffs = diffsOf([]*holdfast.ObjectDiff{{Kind: k.Number, Name: name, Action: holdfast.Action_ACTION_CREATE}})
+	case err != nil:
+		return nil, err
+	default:
+		now := found.Object.Value()
+		meta := now.GetMeta()
+		name, arg, p.Seen = k.Name(now), k.Name(now), decimal(meta.SpecVersion.Index)
+		unchanged.Test = &holdfast.Precondition_Version{Version: meta.Version.Index}
+		r := &holdfast.DiffRequest{Kind: k.Number, ID: id, From: meta.Version.Index, To: then.GetMeta().SpecVersion.Index}
+		differences, err := q.client.Diff(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		past.DropStatus(r, differences)
+		p.Diffs = diffsOf(differences.Objects)
+	}
+	p.Title, p.args = fmt.Sprintf("Restore %s %s as in v%s", k.Noun, name, number), []string{k.Noun, "restore", arg, "--version", number}
+	if action == "rollback" {
+		p.Title, p.args = fmt.Sprintf("Roll %s back to v%s", name, number), []string{"service", "rollback", arg, "--to", number}
+	}
+	if version.Outcome.GetResult() == api.VersionRecord_FAILED {
+		p.Warning = fmt.Sprintf("Version %s failed when it was last deployed: %s", number, version.Outcome.Reason)
+	} else if version.Outcome.GetNeverPromoted() || version.Outcome.GetAwaitsPromotion() {
+		p.Warning = fmt.Sprintf("The canaries of version %s were never promoted. All tasks will get it.", number)
+	}
+	if s := version.Object.GetService(); s != nil {
+		p.Back = address("service", "name", k.Name(then))
+		if p.Departures, err = departure.WithSpec(ctx, q.client, id, &s.Spec); err != nil {
+			return nil, err
+		}
+	}
+	p.run = func(ctx context.Context) error {
+		r := &holdfast.Restore{Kind: k.Number, ID: id, Number: version.Number, Rollback: action == "rollback"}
+		return q.transact(ctx, []*holdfast.Precondition{unchanged}, &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: r}})
+	}
+	return p, nil
+}
+
+// askedVersion returns the version that the parameters kind, id and version name.
+func askedVersion(ctx context.Context, q *request, action string) (*kinds.Kind, *holdfast.Version, error) {
+	noun := q.form.Get("kind")
+	if action == "rollback" {
+		noun = "service"
+	}
+	k, err := command.KindNamed(noun)
+	if err != nil || !slices.Contains(restorable(), noun) {
+		return nil, nil, errkind.Field("kind", "%q cannot be restored", noun)
+	}
+	id, err := q.required("id")
+	if err != nil {
+		return nil, nil, err
+	}
+	number, err := q.number("version")
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := q.needTimeline(ctx); err != nil {
+		return nil, nil, err
+	}
+	for v, err := range q.client.History(ctx, &holdfast.HistoryRequest{Kind: k.Number, ID: id, Timeline: &holdfast.Timeline{}}) {
+		if err != nil || v.Number == number {
+			return k, v, err
+		}
+	}
+	return nil, nil, errkind.New(errkind.NotFound, "has no version %d, or it is no longer kept", number).On(noun, id)
+}

@@ -1,0 +1,108 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/errkind"
+)
+
+// planRelease plans to deploy an earlier release of a stack again.
+func planRelease(ctx context.Context, q *request) (*plan, error) {
+	number, err := q.number("release")
+	if err != nil || number == 0 {
+		return nil, errkind.Field("release", "must be a positive number")
+	}
+	name, releases, err := askedStack(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	p, err := planStackRollback(ctx, q, holdfast.RollbackRequest{Name: name, Number: number}, releases)
+	if err != nil {
+		return nil, err
+	}
+	p.Title, p.args = fmt.Sprintf("Roll %s back to release %d", name, number), []string{"stack", "rollback", name, "--to", decimal(number)}
+	for _, r := range releases {
+		if r.Number == number && r.Failure != "" {
+			p.Warning = fmt.Sprintf("Release %d failed when it was deployed: %s", number, r.Failure)
+		} else if r.Number == number && r.NeverPromoted {
+			p.Warning = fmt.Sprintf("The canaries of release %d were never promoted. All tasks will get its specs.", number)
+		}
+	}
+	return p, nil
+}
+
+// planAbort plans to take back the pending release of a stack. Its request names no release, like that of "ctl stack rollback", so
+// that the managers keep what was changed by hand.
+func planAbort(ctx context.Context, q *request) (*plan, error) {
+	name, releases, err := askedStack(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if !canAbort(releases) {
+		return nil, errkind.New(errkind.Refused, "has no pending release that can be aborted").On("stack", name).
+			WithHint("to list the releases: ctl stack history %s", name)
+	}
+	p, err := planStackRollback(ctx, q, holdfast.RollbackRequest{Name: name}, releases)
+	if err != nil {
+		return nil, err
+	}
+	p.Title, p.args = fmt.Sprintf("Abort release %d of %s", releases[len(releases)-1].Number, name), []string{"stack", "rollback", name}
+	return p, nil
+}
+
+// canAbort reports whether a release is pending that replaces another, and is not itself a way back. Only the managers know where its
+// abort leads.
+func canAbort(releases []*holdfast.Release) bool {
+	n := len(releases)
+	return n >= 2 && releases[n-1].Status == pending && releases[n-1].RollbackOf == 0
+}
+
+// askedStack returns the stack that the parameter name names, and its releases.
+func askedStack(ctx context.Context, q *request) (string, []*holdfast.Release, error) {
+	name, err := q.required("name")
+	if err != nil {
+		return "", nil, err
+	}
+	history, err := q.client.Stacks().History(ctx, &holdfast.StackHistoryRequest{Name: name})
+	return name, history.GetReleases(), err
+}
+
+// planStackRollback plans a rollback with a dry run. The plan still needs its title and its command.
+func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackRequest, releases []*holdfast.Release) (*plan, error) {
+	expect := &holdfast.RollbackRequest_ExpectRelease{}
+	if n := len(releases); n > 0 && releases[n-1].Status != uninstalled {
+		expect.ExpectRelease = releases[n-1].Number
+	}
+	r.Expect = expect
+	dryRun := r
+	dryRun.DryRun = true
+	planned, err := q.client.Stacks().Rollback(ctx, &dryRun)
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{
+		Note:  fmt.Sprintf("This becomes release %d.", planned.Release),
+		Diffs: diffsOf(past.PlannedDiffs(planned)), Back: address("stack", "name", r.Name),
+		run: func(ctx context.Context) error {
+			_, err := q.client.Stacks().Rollback(ctx, &r)
+			return err
+		},
+	}
+	// A service of the stack can change without a new release, so the changes themselves are compared.
+	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
+	if r.Number == 0 && planned.RollbackOf != 0 { // managers of earlier releases do not say it
+		p.Note = fmt.Sprintf("The stack returns to release %d. %s", planned.RollbackOf, p.Note)
+	}
+	if kept := past.KeptFields(planned.Kept); len(kept) > 0 {
+		p.Note += " These later changes stay: " + strings.Join(kept, "; ") + "."
+	}
+	p.Departures, err = departure.InRollback(ctx, q.client, r.Name, cmp.Or(r.Number, planned.RollbackOf), planned)
+	return p, err
+}
