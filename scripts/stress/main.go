@@ -5,8 +5,8 @@
 //
 // Three searches take turns:
 //
-//   - ids makes the IDs of internal/model/id begin with and contain short words. It runs the tests of one file at a time, with words from the
-//     string literals of that file. It finds tests that look for a word in a text that has IDs, or for a name that may begin an ID.
+//   - ids makes the IDs of internal/model/id begin with and contain short words. It runs the tests of one file at a time, with words from
+//     the string literals of that file. It finds tests that look for a word in a text that has IDs, or for a name that may begin an ID.
 //   - delays makes Go's runtime delay goroutines for up to 20 ms where they use channels, locks and sockets. It finds code that expects
 //     one goroutine to be faster than another, also inside a synctest bubble.
 //   - load runs whole packages beside busy loops. It finds tests that need an idle machine, or that disturb each other.

@@ -70,8 +70,8 @@
 // The test compares the objects, errors and events field by field. Only the differences in allowedDifferences are allowed, and
 // docs/reference/differences.md must describe each of them.
 //
-// manager/internal/docker/dockerview makes Docker's error messages from the codes in internal/model/errcode. Run this test after you add or change a
-// code.
+// manager/internal/docker/dockerview makes Docker's error messages from the codes in internal/model/errcode. Run this test after you add or
+// change a code.
 //
 // # Recorded answers
 //

@@ -30,7 +30,8 @@ func buildNext(t *testing.T) string {
 	return testcluster.BuildEdited(t,
 		testcluster.Edit{File: "manager/state/store/format.go", Old: "const Format = ", New: "const Format = 1 + "},
 		testcluster.Edit{
-			File: "internal/model/kinds/extension.go", Old: "	UniqueNames: true,\n", New: fmt.Sprintf("	UniqueNames: true, Since: %d,\n", nextFormat),
+			File: "internal/model/kinds/extension.go",
+			Old:  "	UniqueNames: true,\n", New: fmt.Sprintf("	UniqueNames: true, Since: %d,\n", nextFormat),
 		},
 		testcluster.Edit{File: "manager/extra.go", New: string(writer)},
 		testcluster.Edit{

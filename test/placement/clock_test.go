@@ -85,7 +85,8 @@ func decidesNothingFinal(before, after store.ReadTx) string {
 	for o := range store.Services.After(after, "") {
 		s, _ := o.(*api.Service)
 		old := store.Services.Get(before, s.ID)
-		if run := servicespec.LastJobRun(s); old != nil && run.GetDueAt() != nil && !run.Iteration.Equal(servicespec.LastJobRun(old).GetIteration()) {
+		run := servicespec.LastJobRun(s)
+		if old != nil && run.GetDueAt() != nil && !run.Iteration.Equal(servicespec.LastJobRun(old).GetIteration()) {
 			return fmt.Sprintf("%s has run by its schedule", s.Spec.Annotations.Name)
 		}
 	}

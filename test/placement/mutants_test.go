@@ -97,7 +97,10 @@ func volumeMutants() []mutant {
 			"a restore trusts the stored attachments", "manager/rules/volume.go",
 			"	if !ManagesVolumes(tx) {\n		return nil, nil", "	if MUTANT || !ManagesVolumes(tx) {\n		return nil, nil",
 		},
-		{"a restore forgets nodes without an attachment", "internal/model/clustervolume/restored.go", `info != nil &&`, `!MUTANT && info != nil &&`},
+		{
+			"a restore forgets nodes without an attachment",
+			"internal/model/clustervolume/restored.go", `info != nil &&`, `!MUTANT && info != nil &&`,
+		},
 		never("a restore does not wait for unknown containers", v+"doubt.go", `w.connectedFor(n.ID) < w.stopTime(v)`),
 		never("a machine that joins again keeps its old mount", v+"doubt.go", `!isInUse`),
 		always("a lost attachment is not repeated", v+"doubt.go", `t.Status.State != api.TaskState_PREPARING`),

@@ -21,7 +21,8 @@ func JobRuns(s *api.Service) bool {
 	return r != nil && r.Outcome == api.JobRun_RUNNING
 }
 
-// JobWaits reports whether a job does nothing until it is due, or somebody runs it. Docker's managers keep no record of runs, so their jobs never do.
+// JobWaits reports whether a job does nothing until it is due, or somebody runs it. Docker's managers keep no record of runs, so their jobs
+// never do.
 func JobWaits(s *api.Service) bool {
 	return IsJob(&s.Spec) && !JobRuns(s) && (len(s.JobRuns) > 0 || s.JobStatus != nil && s.JobStatus.LastExecution == nil)
 }

@@ -19,7 +19,8 @@ type ObjectStoreConfig struct {
 	Kind    *kinds.Kind         // the rest of the description: its number, and the rules for names and IDs
 }
 
-// ObjectStoreConfigs returns the configs of all kinds, in the order of their numbers. Each comes from the kind's file in internal/model/kinds.
+// ObjectStoreConfigs returns the configs of all kinds, in the order of their numbers. Each comes from the kind's file in
+// internal/model/kinds.
 func ObjectStoreConfigs() (all []ObjectStoreConfig) {
 	for _, k := range slices.SortedFunc(slices.Values(kinds.All()), func(a, b *kinds.Kind) int { return int(a.Number - b.Number) }) {
 		all = append(all, ObjectStoreConfig{Name: k.Noun, Table: pageSchema(k.Noun), Indexes: k.Fields, New: k.New, Kind: k})

@@ -145,7 +145,8 @@ func tasksOfService(ctx context.Context, c *client.Client, arg string, nodes map
 	if hasSlot {
 		e = errkind.New(errkind.NotFound, "has no running task in slot %q", slot)
 	}
-	return nil, e.On("service", s.Spec.Annotations.Name).WithHint("to see its tasks: ctl service ps %s", display.ShellWord(s.Spec.Annotations.Name))
+	return nil, e.On("service", s.Spec.Annotations.Name).
+		WithHint("to see its tasks: ctl service ps %s", display.ShellWord(s.Spec.Annotations.Name))
 }
 
 func inSlot(t *api.Task, slot string, nodes map[string]*api.Node) bool {

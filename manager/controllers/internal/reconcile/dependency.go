@@ -46,7 +46,9 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 		return Unmet{}
 	}
 
-	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool { return task.Current(t) && (!servicespec.IsJob(&s.Spec) || task.OfRun(s, t)) })
+	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool {
+		return task.Current(t) && (!servicespec.IsJob(&s.Spec) || task.OfRun(s, t))
+	})
 	found := Unmet{Why: why, NeedsRoom: !hasTasks}
 	if need.Condition == api.Dependency_COMPLETE {
 		found.SparesRestarts = servicespec.JobAwaitsRetry(s) // nothing will run a failed job again

@@ -102,7 +102,9 @@ func (m RemoteCA) Certificate(
 }
 
 // RemoteRequest gets a certificate for a key. Holdfast answers with it, and a swarm must be asked until it is signed.
-func RemoteRequest(ctx context.Context, conn grpc.ClientConnInterface, key []byte, r api.IssueNodeCertificateRequest) (chain []byte, err error) {
+func RemoteRequest(
+	ctx context.Context, conn grpc.ClientConnInterface, key []byte, r api.IssueNodeCertificateRequest,
+) (chain []byte, err error) {
 	if r.CSR, err = ca.Request(key); err != nil {
 		return nil, err
 	}

@@ -99,11 +99,13 @@ func (i *Identity) enroll(ctx context.Context, token string) error {
 	if i.self.Keys.Valid().Until.After(i.self.Clock()) && ca.CheckRoot(token, b.Roots) == nil {
 		return nil // from an attempt to join that was interrupted
 	}
-	if certificates.RemoteAt(i.self.JoinAddr).IsEngine(ctx) { // it would pass the request on, and the node of a manager that cannot join would stay
+	// An engine would pass the request on, and the node of a manager that cannot join would stay.
+	if certificates.RemoteAt(i.self.JoinAddr).IsEngine(ctx) {
 		return errkind.Field("--join-addr", "is the address of a Docker Engine, but a manager must join through another Holdfast manager").
 			WithHint("ctl cluster token manager prints the address to use; if Docker still manages that swarm, use managerd take-over")
 	}
-	b, err = certificates.RemoteAt(i.self.JoinAddr).Enroll(ctx, i.self.Keys, api.IssueNodeCertificateRequest{Token: token, NodeID: i.self.NodeID})
+	request := api.IssueNodeCertificateRequest{Token: token, NodeID: i.self.NodeID}
+	b, err = certificates.RemoteAt(i.self.JoinAddr).Enroll(ctx, i.self.Keys, request)
 	if err != nil {
 		return err
 	}
@@ -146,7 +148,8 @@ func (i *Identity) returnToCluster(ctx context.Context, addr string) error {
 	if err := next.Replace(ca.Bundle{Roots: root}); err != nil {
 		return err
 	}
-	b.Chain, err = certificates.RemoteAt(addr).Certificate(ctx, next.Anonymous(), b.Key, api.IssueNodeCertificateRequest{NodeID: i.self.NodeID})
+	request := api.IssueNodeCertificateRequest{NodeID: i.self.NodeID}
+	b.Chain, err = certificates.RemoteAt(addr).Certificate(ctx, next.Anonymous(), b.Key, request)
 	if err == nil {
 		err = i.use(b)
 	}

@@ -16,7 +16,8 @@ import (
 func newServer(t *testing.T, h *api.HandBack) *Server {
 	t.Helper()
 	const clusterID = "test"
-	s := &Server{Store: storetest.NewLoop(t, store.Options{ClusterID: clusterID, Admit: peers.AdmitUnlessHandedBack}).Store, ClusterID: clusterID}
+	options := store.Options{ClusterID: clusterID, Admit: peers.AdmitUnlessHandedBack}
+	s := &Server{Store: storetest.NewLoop(t, options).Store, ClusterID: clusterID}
 	if _, err := s.Store.Update(t.Context(), func(tx *store.Tx) error {
 		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, HandBack: h})
 		return err

@@ -30,7 +30,8 @@ type Follower struct {
 	hasState    chan struct{}
 }
 
-// NewFollower returns a follower. It gets a certificate through a manager of the swarm with a token, unless join is empty. It completes cfg.
+// NewFollower returns a follower. It gets a certificate through a manager of the swarm with a token, unless join is empty. It completes
+// cfg.
 func NewFollower(m *peers.Member, cfg member.Config, join, token string) *Follower {
 	f := &Follower{manager: m, cfg: cfg, join: join, token: token, hasState: make(chan struct{})}
 	f.Store = &follow.Store{MemoryStore: m.Store, ClusterID: m.ClusterID, Leader: f.leader}

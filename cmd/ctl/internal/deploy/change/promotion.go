@@ -27,8 +27,8 @@ func HeldIn(ctx context.Context, c *client.Client, stack string) ([]*api.Service
 	return held, nil
 }
 
-// PromoteAll promotes the updates of services in one transaction. It fails if a service has changed since it was read, because its canary may
-// just have failed.
+// PromoteAll promotes the updates of services in one transaction. It fails if a service has changed since it was read, because its canary
+// may just have failed.
 func PromoteAll(ctx context.Context, c *client.Client, held []*api.Service) error {
 	request := &holdfast.TxnRequest{KeysOnly: true}
 	for _, s := range held {
