@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,48 +16,41 @@ import (
 
 const module = "holdfast"
 
-// layers lists the packages from the top down. A package may import those of lower layers, but not its neighbours in
-// the same one. A name stands for the packages below it in the folder tree, too, unless they are listed themselves.
-func layers() [][]string {
-	return [][]string{
-		{"test", "scripts", "examples"}, // may import all
-		{"cmd/managerd", "cmd/ctl"},
-		{"holdfasttest"},
-		{"manager"},
-		{"manager/internal/swarm/handback"},
-		{"manager/internal/swarm/takeover"},
-		{
-			"manager/internal/docker/managerengine", "manager/internal/recovery", "manager/internal/engines/workers",
-			"manager/internal/docker/dockerserver",
-		},
-		{"manager/internal/engines/containerapi"},
-		{"manager/internal/member/identity", "manager/internal/member/listen", "manager/internal/member/incarnation", "manager/internal/engines/relay"},
-		{"manager/internal/member/peers", "manager/internal/member/statedir"},
-		{"internal/access", "manager/internal/swarm/mirror"},
-		{"manager/follow", "manager/dockerapi", "manager/internal/recovery/migrate"},
-		{"manager/controlapi", "manager/objectapi", "manager/watchapi", "manager/clusterapi", "manager/stackapi", "manager/caapi", "manager/writeapi", "manager/dispatcher", "manager/logs", "manager/gossip", "manager/controllers", "manager/backup", "manager/metrics", "manager/support"},
-		{"manager/internal/expiry", "manager/internal/engines/plugins"},
-		{"manager/leader"},
-		{"manager/rules"},
-		{"manager/internal/auth/certificates", "manager/internal/rules/olderclient"},
-		{"manager/internal/rules/validate", "manager/internal/auth/clusterkeys", "manager/internal/rules/jobrun", "manager/internal/rules/versionrecord"},
-		{"manager/allocator", "manager/internal/rules/quota"},
-		{"manager/internal/auth/rights", "manager/internal/docker/dockerview"},
-		{"manager/query"},
-		{"manager/call", "manager/proxy", "manager/agreement", "manager/receive"},
-		{"manager/socket", "manager/internal/member/rawio", "manager/internal/member/clocks"},
-		{"manager/state/raft", "manager/state/store"},
-		{"manager/state/raft/transport", "manager/state/raft/storage"},
-		{"manager/state/raft/membership"},
-		{"internal/model/clusterstate"},
-		{"manager/state"},
-		{"watch"},
-		{"client/typed"},
-		{"client"},
-		{"ca"},
-		{"internal"},
-		{"errkind"},
-		{"api"},
+// layer is a part of the design. A name in packages stands for the packages below it in the folder tree, too, unless they are listed
+// themselves.
+type layer struct {
+	name     string
+	packages []string
+}
+
+// layers lists the layers from the top down, with the names that docs/contribute/architecture.md gives them. A package may import those of
+// its own layer and of lower ones.
+func layers() []layer {
+	return []layer{
+		{"Tests", []string{
+			"test", "scripts", "examples", "holdfasttest", "internal/archtest", "internal/testsupport", "cmd/ctl/internal/testsupport",
+		}},
+		{"Commands", []string{"cmd", "internal/compose"}},
+		{"Manager", []string{"manager"}},
+		{"Migration and recovery", []string{"manager/follow", "manager/internal/swarm", "manager/internal/recovery"}},
+		{"Docker", []string{
+			"manager/dispatcher", "manager/gossip", "manager/logs", "manager/internal/engines", "manager/dockerapi", "manager/internal/docker",
+		}},
+		{"Member", []string{
+			"manager/internal/member", "manager/agreement", "manager/backup", "manager/metrics", "manager/proxy", "internal/access",
+		}},
+		{"Services and duties", []string{
+			"manager/caapi", "manager/clusterapi", "manager/controlapi", "manager/objectapi", "manager/stackapi", "manager/support",
+			"manager/watchapi", "manager/writeapi", "manager/controllers", "manager/leader", "manager/internal/expiry",
+		}},
+		{"Rules", []string{
+			"manager/rules", "manager/internal/rules", "manager/allocator", "manager/query", "manager/internal/auth", "manager/call",
+			"manager/receive", "manager/socket",
+		}},
+		{"Store", []string{"manager/state", "watch"}},
+		{"Clients", []string{"client", "ca"}},
+		{"Model", []string{"internal/model", "internal/orchestration", "internal/recovery", "internal/scope"}},
+		{"Base", []string{"api", "errkind", "internal/encoding", "internal/host", "internal/rpc", "internal/terminal", "internal/version"}},
 	}
 }
 
@@ -68,11 +62,8 @@ func TestImports(t *testing.T) {
 			continue
 		}
 		for _, imported := range pkg.imports {
-			switch to, ok := layerOf(imported); {
-			case !ok || to.layer < from.layer:
-				t.Errorf("%s must not import %s, which is above it", pkg.path, imported)
-			case to.layer == from.layer && to.name != from.name:
-				t.Errorf("%s must not import %s, which is beside it", pkg.path, imported)
+			if to, ok := layerOf(imported); !ok || to < from {
+				t.Errorf("%s must not import %s, which is above the layer %s", pkg.path, imported, layers()[from].name)
 			}
 			if under(pkg.path, "manager/state/store") && under(imported, "manager/state/raft") {
 				t.Errorf("%s must not import %s: the store does not know how it is replicated", pkg.path, imported)
@@ -81,6 +72,23 @@ func TestImports(t *testing.T) {
 				t.Errorf("%s must not import %s: api must not import other packages of this module", pkg.path, imported)
 			}
 		}
+	}
+}
+
+func TestThePageShowsTheLayers(t *testing.T) {
+	page, err := os.ReadFile("../../docs/contribute/architecture.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want, shown []string
+	for _, l := range layers() {
+		want = append(want, l.name)
+	}
+	for _, match := range regexp.MustCompile(`\["<b>(.+?)</b>`).FindAllSubmatch(page, -1) {
+		shown = append(shown, string(match[1]))
+	}
+	if !slices.Equal(shown, want) || len(want) > 12 {
+		t.Errorf("the diagram has %q, want %q, and at most 12 layers", shown, want)
 	}
 }
 
@@ -133,33 +141,31 @@ func TestPackageComments(t *testing.T) {
 }
 
 func TestLayerOf(t *testing.T) {
-	raft, _ := layerOf("manager/state/raft")
-	storage, _ := layerOf("manager/state/raft/storage/sub")
-	state, _ := layerOf("manager/state")
-	if raft.layer >= storage.layer || storage.layer >= state.layer {
-		t.Errorf("raft %v, storage %v, state %v", raft, storage, state)
-	}
-	if _, ok := layerOf("apiary"); ok {
-		t.Error("apiary is in a layer")
+	for pkg, want := range map[string]string{
+		"manager": "Manager", "manager/state/raft/storage": "Store", "apiary": "", "internal/new": "", "manager/internal/new": "",
+	} {
+		got := ""
+		if i, ok := layerOf(pkg); ok {
+			got = layers()[i].name
+		}
+		if got != want {
+			t.Errorf("%s is in the layer %q, want %q", pkg, got, want)
+		}
 	}
 }
 
-// place is where a package is listed.
-type place struct {
-	layer int
-	name  string
-}
-
-// layerOf returns the place of a package: that of the longest name that it is under.
-func layerOf(pkg string) (p place, ok bool) {
-	for i, names := range layers() {
-		for _, name := range names {
-			if under(pkg, name) && len(name) > len(p.name) {
-				p = place{i, name}
+// layerOf returns the index of a package's layer: that of the longest name that it is under.
+func layerOf(pkg string) (index int, ok bool) {
+	var longest string
+	for i, l := range layers() {
+		for _, name := range l.packages {
+			if under(pkg, name) && len(name) > len(longest) {
+				index, longest = i, name
 			}
 		}
 	}
-	return p, p.name != ""
+	isUnlistedPart := longest == "manager" && pkg != longest
+	return index, longest != "" && !isUnlistedPart
 }
 
 func under(pkg, name string) bool {
