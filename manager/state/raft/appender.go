@@ -90,6 +90,8 @@ func (a *appender) writeMessages(messages []*pb.Message) error {
 	var batch storage.Batch
 	sync := false
 	for _, m := range messages {
+		// Raft drops its copy of the entries when it gets the responses, so they must be here by then. To be earlier than the disk is safe:
+		// only a response makes an entry count as durable.
 		if err := a.memory.append(m.GetEntries()); err != nil {
 			return err
 		}
@@ -175,6 +177,7 @@ func (a *appender) receivedSnapshot(ctx context.Context, m *pb.Message) error {
 	if err := a.checkReceived(marker); err != nil {
 		return err
 	}
+	// The marker comes before the final name. Open takes a snapshot beyond the log's end for a log that was cut, but it completes a rename.
 	if err := a.writeMarker(&marker, hardState(m), m.GetEntries()); err != nil {
 		return err
 	}

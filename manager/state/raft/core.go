@@ -183,8 +183,8 @@ func (c *core) appliedEntries(entries []*pb.Entry, responses []*pb.Message) erro
 	return nil
 }
 
-// restored handles a snapshot that has replaced the state. It must be called before the responses of the log
-// write that contained the snapshot are delivered.
+// restored handles a snapshot that has replaced the state. It must be called before the first ready that follows the
+// responses of the log write with the snapshot.
 func (c *core) restored(index, term uint64) {
 	c.applied, c.appliedTerm = index, term
 	c.reads.finish(c.applied)

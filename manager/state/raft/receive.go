@@ -102,6 +102,8 @@ func (c *core) checkConflict(m *pb.Message) error {
 }
 
 func (c *core) checkConflictAt(index, term uint64) error {
+	// Raft's own commit index may be ahead of the appender. There, c.log may still have an entry that is about to be replaced, and
+	// comparing that would stop a healthy member.
 	if index > max(c.stableCommit, c.applied) {
 		return nil
 	}

@@ -88,6 +88,7 @@ func (n *Node) saver(ctx context.Context) {
 // saveSnapshot removes the files of snapshots before the last one, writes a new one, and passes its marker to the appender. It
 // returns false if that failed. See save for rest.
 func (n *Node) saveSnapshot(image state.Image, rest func(time.Duration)) bool {
+	// last moves only once a marker is durable. The index in memory moves earlier, so it could remove the snapshot that a restart needs.
 	n.snapshots.mu.Lock()
 	last := n.snapshots.last
 	n.snapshots.mu.Unlock()

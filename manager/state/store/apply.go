@@ -37,6 +37,7 @@ func (s *MemoryStore) Apply(entries []state.Committed) error {
 		if err != nil {
 			return fmt.Errorf("apply entry %d of term %d: %w", e.Index, e.Term, err)
 		}
+		// Not at the election: the log may hold entries of earlier terms, and ROOT is final only after one of the leader's own.
 		s.acceptWrites(e.Term)
 	}
 	return nil
@@ -123,6 +124,8 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 	next.directories = next.directories.after(&a.batch, next.db)
 	next.keys, next.versions, next.usage = a.batch.editedKeys(), a.versions.versions, a.batch.usage
 	next.timesLeft = next.timesLeft.after(&a.batch, a.done, entry.TimesLeft)
+	// ROOT and the queue change in one step, so whoever holds queue.mu finds a transaction in exactly one of them. ROOT comes first,
+	// because a writer that is woken reads it at once.
 	s.queue.mu.Lock()
 	s.publish(next, a.done...)
 	for range a.kept {

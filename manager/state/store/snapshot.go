@@ -242,6 +242,7 @@ func (s *MemoryStore) settle(next *root) {
 	var keep []*pending
 	for _, p := range s.queue.waiting {
 		e := next.log.entry(p.entry.revision)
+		// The floor comes first: up to it, a committed transaction has no entry, and the later cases would report it as not done.
 		switch {
 		case p.entry.revision <= next.log.floor:
 			p.outcome.Set(errUnknown("the transaction's revision was compacted before this manager applied it", nil))
@@ -249,7 +250,7 @@ func (s *MemoryStore) settle(next *root) {
 			p.outcome.Set(nil)
 		case e != nil || next.term > p.entry.term:
 			p.outcome.Set(errNotLeading("another leader was elected before the write was replicated"))
-		default:
+		default: // the log may still commit it
 			keep = append(keep, p)
 			continue
 		}

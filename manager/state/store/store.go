@@ -96,7 +96,7 @@ type MemoryStore struct {
 	queue queue
 
 	mu      sync.Mutex    // the write lock
-	head    *head         // nil while this member does not lead
+	head    *head         // valid only while the queue leads in its term; may be nil
 	writers uint64        // number of those that have had the lock
 	writer  atomic.Uint64 // see Writer
 	// distrusted is the revision of the last transaction that this leader has begun with a time that may be wrong.

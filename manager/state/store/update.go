@@ -142,6 +142,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	s.writer.Store(s.writers)
 	defer s.writer.Store(0)
 	h := s.head
+	// Lost takes no write lock, so it leaves HEAD in place, with the changes of the transactions that it has failed.
 	if h == nil || !s.queue.leads(h.term) {
 		return run{}, errNotLeading("this manager is not the leader")
 	}
@@ -151,6 +152,8 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 	req.Digest = bytes.Clone(req.Digest) // the caller may reuse the slice
 	r = run{term: h.term, revision: h.revision, digest: req.Digest, locked: s.measured()}
 	r.dependsOn, r.resets = s.queue.newest()
+	// Apply publishes without the write lock. The transaction must read this very root: follow drops from ahead what it has, so an
+	// earlier root would lack committed changes.
 	root := s.root.Load()
 	if !h.ahead.follow(root.position) {
 		return run{}, errNotLeading("the write was based on a state that was replaced") // Apply is about to reset HEAD
@@ -164,6 +167,8 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 			r.dependsOn, r.replay = p, record
 			return r, nil
 		}
+		// This must follow the lookup. Apply can drop the record at any time, and by an earlier floor, a forgotten request would look new
+		// and run twice.
 		newer, err := s.checkRequest(seen, h.revision)
 		if err != nil {
 			return run{}, err
@@ -335,6 +340,8 @@ func (s *MemoryStore) confirm(ctx context.Context, r run, read func() error) (ag
 		}
 		return false, err
 	}
+	// The read also succeeds on a deposed leader, through its successor, whose writes the transaction has not seen. Only a HEAD that is
+	// still valid afterwards proves that it has read the newest state.
 	return !s.queue.headValid(r.term, r.resets), nil
 }
 

@@ -231,7 +231,7 @@ func (l *Log) Compact(index uint64) error {
 	for len(l.segments) > 1 && l.segments[0].removable(index) {
 		path := segmentPath(l.dir, l.segments[0].number)
 		l.segments = append(l.segments[:0], l.segments[1:]...)
-		l.updateMetrics()
+		l.updateMetrics() // also tells readers that the segment is gone, or they would take the missing file for damage
 		if err := l.dir.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return l.fail(fmt.Errorf("compact raft log: %w", err))
 		}
