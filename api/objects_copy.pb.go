@@ -915,6 +915,7 @@ func (m *Extension) CopyInto(c *Extension) {
 	*c = *m
 	m.Meta.CopyInto(&c.Meta)
 	m.Annotations.CopyInto(&c.Annotations)
+	c.Schema = m.Schema.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -945,6 +946,22 @@ func (m *Extension) TakeSpec(from any) {
 		*m = *o
 		m.ID, m.Meta = id, meta
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Schema) Copy() *Schema {
+	if m == nil {
+		return nil
+	}
+	c := new(Schema)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Schema) CopyInto(c *Schema) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

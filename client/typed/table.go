@@ -47,6 +47,22 @@ func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T],
 	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec}, nil
 }
 
+// OpenWithSchema is Open, and gives the table a JSON Schema (draft 2020-12). From then on, the managers refuse values that do not match it,
+// whoever writes them. It replaces another schema, which only an admin may do. It fails with errkind.Refused if stored items do not match.
+func OpenWithSchema[T any](ctx context.Context, c *client.Client, kind, schema string) (*Table[T], error) {
+	codec, err := newCodec[T](kind)
+	if err != nil {
+		return nil, err
+	}
+	if kind == "" {
+		return nil, errkind.Field("kind", "is empty")
+	}
+	if _, err := c.SetSchema(latest(ctx), kind, &api.Schema{JSON: schema}); err != nil {
+		return nil, err
+	}
+	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec}, nil
+}
+
 // Create adds an item. It fails with errkind.Exists if the name is taken.
 func (t *Table[T]) Create(ctx context.Context, item Item[T]) error {
 	_, err := t.Insert(ctx, item)

@@ -56,6 +56,7 @@ func checkResource(tx *store.Tx, old, r *api.Resource) error {
 		func() error { return checkTTL(r.TTL) },
 		func() error { return checkResourceFormat(tx, r) },
 		func() error { return checkSession(tx, old, r) },
+		func() error { return checkValue(tx, old, r) },
 	), store.Resources.Noun(), r.Annotations.Name)
 }
 

@@ -83,6 +83,9 @@ func rulesOf(t *store.AnyTable) rules {
 	if t.Kind() == holdfast.Kind_KIND_RESOURCE {
 		return rules{create: writeFunc(createResource), update: writeFunc(updateResource), remove: d.remove}
 	}
+	if t.Kind() == holdfast.Kind_KIND_EXTENSION {
+		return rules{create: writeFunc(createExtension), update: writeFunc(updateExtension), remove: d.remove}
+	}
 	if t.Describe().ReadOnly {
 		refuse := func(*store.Tx, state.Object) (state.Object, error) {
 			return nil, errkind.New(errkind.Refused, "only managers can write %ss", t.Noun())

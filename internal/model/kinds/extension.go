@@ -15,10 +15,10 @@ func extension() Description[*api.Extension] {
 		Columns:     []Column[*api.Extension]{{"DESCRIPTION", (*api.Extension).GetDescription}},
 		Check: func(v View, old, now *api.Extension) error {
 			switch {
-			case old == nil:
+			case old == nil, now != nil && changesOnlySchema(old, now):
 				return nil
 			case now != nil:
-				return errkind.New(errkind.Refused, "cannot be changed").WithHint("create another extension")
+				return errkind.New(errkind.Refused, "cannot be changed").WithHint("create another extension; only the schema can change")
 			}
 			for r := range v.Having(holdfast.Kind_KIND_RESOURCE, FieldResourceKind, strings.ToLower(old.Annotations.Name)) {
 				return errkind.New(errkind.Refused, "is used by the resource %s", r.Annotated().Name).
@@ -27,4 +27,8 @@ func extension() Description[*api.Extension] {
 			return nil
 		},
 	}
+}
+
+func changesOnlySchema(old, now *api.Extension) bool {
+	return !now.Schema.Equal(old.Schema) && now.Annotations.Equal(old.Annotations) && now.Description == old.Description
 }

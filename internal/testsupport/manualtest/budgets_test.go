@@ -31,7 +31,7 @@ func budgets() map[string]int {
 		"docs/deploy/volumes.md":             760,
 		"docs/deploy/exec.md":                270,
 		"docs/deploy/ui.md":                  320,
-		"docs/program/store.md":              1210,
+		"docs/program/store.md":              1330,
 		"docs/program/controllers.md":        970,
 		"docs/program/other-languages.md":    470,
 		"docs/reference/orchestration.md":    4170,

@@ -33,6 +33,9 @@ const FormatCanaries = 3
 // limit for the size of versions.
 const FormatResources = 3
 
+// FormatSchemas is the format that adds the schemas of extensions.
+const FormatSchemas = 5
+
 // FormatExec is the format that adds the setting that turns exec off. Exec itself needs it too, so that it can always be turned off.
 const FormatExec = 3
 

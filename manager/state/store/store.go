@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/schema"
 	"holdfast/manager/state"
 )
 
@@ -94,6 +95,8 @@ type MemoryStore struct {
 	opts  Options
 	root  atomic.Pointer[root]
 	queue queue
+
+	schemas schema.Cache
 
 	mu      sync.Mutex    // the write lock
 	head    *head         // valid only while the queue leads in its term; may be nil

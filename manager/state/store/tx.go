@@ -78,6 +78,7 @@ type Tx struct {
 	distrusted bool // now may be wrong
 
 	store    *MemoryStore
+	checks   *checks
 	recorded *state.Outcome // of the last call of SetTimeLeft or ClearTimeLeft that has queued a record
 }
 

@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +16,8 @@ import (
 )
 
 // Update runs fn on HEAD, turns its changelist into StoreActions, and proposes them through raft. It returns when they are committed and
-// applied here; applying them publishes their events. fn runs under the write lock and may run twice, so it must do nothing but read and
-// change tx.
+// applied here; applying them publishes their events. fn runs under the write lock and may run several times, so it must do nothing but
+// read and change tx.
 //
 // If fn fails or changes nothing, Update returns its error or the revision that it read. It does so only after it has
 // made sure that fn read the committed state of some moment during the call.
@@ -32,16 +31,20 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 	if s.opts.Full != nil && s.queue.full() {
 		s.opts.Full()
 	}
+	var slow checks
 	for began := s.measured(); ; {
 		run, err := s.atHead(ctx, func(tx *Tx) (*pending, error) {
 			before := Clusters.Get(tx, s.opts.ClusterID)
+			tx.checks = &slow
 			err := fn(tx)
 			changelist := tx.changelist()
 			// The check also comes after an error, with which dry runs end, and changes that go to other managers.
 			if check := tx.request.Check; check != nil {
-				err = cmp.Or(check(changelist), err)
+				if refusal := check(changelist); refusal != nil {
+					err, slow.todo = refusal, nil
+				}
 			}
-			if err != nil || len(changelist) == 0 {
+			if err != nil || len(changelist) == 0 || len(slow.todo) > 0 {
 				return nil, err
 			}
 			if err := s.admit(tx, before, changelist); err != nil {
@@ -52,6 +55,12 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 		})
 		if err != nil {
 			return Result{}, err
+		}
+		if len(slow.todo) > 0 {
+			if err := slow.run(ctx, s); err != nil {
+				return Result{}, err
+			}
+			continue
 		}
 		run.began, run.ran = began, s.measured()
 		res, again, err := s.awaitApply(ctx, run)

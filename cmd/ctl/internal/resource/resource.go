@@ -12,7 +12,7 @@ import (
 
 // New returns the command "resource".
 func New(env *command.Env) *cobra.Command {
-	cmd := usage.Group("resource", "Manage resources", append(verbs.All(env, kinds.Resource()), newApply(env))...)
+	cmd := usage.Group("resource", "Manage resources", append(verbs.All(env, kinds.Resource()), newApply(env), newSchema(env))...)
 	cmd.Long = `Manage resources, which are objects of user-defined kinds.
 
 Specify a resource as KIND/NAME. The first slash separates the kind from the name. You can omit KIND/ if the name

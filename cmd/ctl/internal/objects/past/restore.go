@@ -44,9 +44,6 @@ func NewRestoreWith(
 			return err
 		}),
 	}
-	if k.Number == holdfast.Kind_KIND_EXTENSION { // it cannot be changed, so it has no earlier versions
-		cmd.Short, cmd.Long, cmd.Example = "Restore a removed extension", "", usage.ExamplesOf(k, "restore")
-	}
 	confirm.AddFlag(cmd.Flags())
 	cmd.Flags().Uint64Var(&r.Number, "version", 0, "`NUMBER` of the version to restore (default: the last version before the current one)")
 	return cmd

@@ -1,0 +1,64 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/encoding/jsonvalue"
+)
+
+// schemaAttempts limits how often SetSchema starts again because another client has changed the extension.
+const schemaAttempts = 5
+
+// SetSchema gives a kind of resource a JSON Schema, and returns the kind's extension. It creates the extension if there is none. It writes
+// nothing if the kind has this schema already, so any caller may then call it. A nil schema removes the schema.
+//
+// SetSchema fails with errkind.Refused if stored resources do not match a schema that is not forced. The error names them.
+func (c *Client) SetSchema(ctx context.Context, kind string, schema *api.Schema) (e *api.Extension, err error) {
+	for range schemaAttempts {
+		e, err = c.trySchema(ctx, kind, schema)
+		if !errkind.Is(err, errkind.OutOfSequence) && !errkind.Is(err, errkind.Exists) {
+			break
+		}
+	}
+	if failed, ok := errors.AsType[*errkind.Error](err); ok {
+		_, failed.Field, _ = strings.Cut(failed.Field, ".extension.") // the caller knows nothing of the transaction
+	}
+	return e, err
+}
+
+func (c *Client) trySchema(ctx context.Context, kind string, schema *api.Schema) (*api.Extension, error) {
+	found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
+	e, object, operation := found.GetObject().GetExtension(), &holdfast.Object{}, &holdfast.Operation{}
+	switch {
+	case errkind.Is(err, errkind.NotFound) && schema != nil:
+		e = &api.Extension{Annotations: api.Annotations{Name: kind}}
+		operation.Op = &holdfast.Operation_Create{Create: object}
+	case err != nil:
+		return nil, err
+	case jsonvalue.Same(schemaJSON(e.Schema), schemaJSON(schema)):
+		return e, nil
+	default:
+		operation.Op = &holdfast.Operation_Update{Update: &holdfast.Update{Object: object}}
+	}
+	e.Schema = schema
+	object.SetValue(e)
+	reply, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{operation}})
+	if err != nil {
+		return nil, err
+	}
+	return reply.Objects[0].GetExtension(), nil
+}
+
+func schemaJSON(s *api.Schema) *types.Any {
+	if s == nil {
+		return nil
+	}
+	return jsonvalue.Wrap([]byte(s.JSON))
+}

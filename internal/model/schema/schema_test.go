@@ -1,0 +1,137 @@
+package schema_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"holdfast/errkind"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/schema"
+)
+
+func list(n int, item string) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
+
+// doubling returns definitions d0 to d40, each of which applies the next one twice. The last one is leaf.
+func doubling(keyword, leaf string) string {
+	var defs []string
+	for i := range 40 {
+		defs = append(defs, fmt.Sprintf(`"d%d": {%q: %s}`, i, keyword, list(2, fmt.Sprintf(`{"$ref": "#/$defs/d%d"}`, i+1))))
+	}
+	return strings.Join(defs, ",") + `, "d40": ` + leaf
+}
+
+func TestCompileRefuses(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "other.json")
+	if err := os.WriteFile(file, []byte("{}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var patterns []string
+	for i := range 30 {
+		patterns = append(patterns, fmt.Sprintf(`{"pattern": "%d{1000}"}`, i))
+	}
+	for name, c := range map[string]struct {
+		text string
+		kind errkind.Kind
+		want string
+	}{
+		"no JSON":        {`{`, errkind.Invalid, "JSON"},
+		"no schema":      {`{"properties": {"a": {"minimum": "1"}}}`, errkind.Invalid, `at "/properties/a/minimum": got string, want number`},
+		"a file":         {`{"$ref": "file://` + file + `"}`, errkind.Invalid, "another document"},
+		"a relative URL": {`{"$ref": "other.json"}`, errkind.Invalid, `another document: "other.json"`},
+		"a server":       {`{"$ref": "http://127.0.0.1:1/s"}`, errkind.Invalid, "another document"},
+		"a metaschema":   {`{"$schema": "file://` + file + `"}`, errkind.Invalid, "another document"},
+		"no definition":  {`{"$ref": "#/$defs/a"}`, errkind.Invalid, "#/$defs/a"},
+		"draft 7":        {`{"$schema": "http://json-schema.org/draft-07/schema#"}`, errkind.Invalid, "earlier draft"},
+		"a bad pattern":  {`{"pattern": "(?=a)"}`, errkind.Invalid, "/pattern"},
+		"large patterns": {`{"allOf": [` + strings.Join(patterns, ",") + `]}`, errkind.Invalid, "instructions"},
+		"too long":       {`{"title": "` + strings.Repeat("a", schema.MaxBytes) + `"}`, errkind.Limit, "bytes"},
+		"too many parts": {`{"allOf": ` + list(6000, "{}") + `}`, errkind.Limit, "JSON values"},
+		"a huge number":  {`{"minimum": 1e9999999999}`, errkind.Limit, "exponent"},
+	} {
+		if _, err := schema.Compile(c.text); !errkind.Is(err, c.kind) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want %v with %q", name, err, c.kind, c.want)
+		}
+	}
+}
+
+func TestVerdictsAndCosts(t *testing.T) {
+	const widget = `{"required": ["size"], "properties": {
+		"size": {"type": "integer", "maximum": 9007199254740993}, "a/b": {"items": {"$ref": "#/$defs/color"}}, "mail": {"format": "email"}},
+		"$defs": {"color": {"enum": ["red", "blue"]}}}`
+	const viaAnchor = `{"$id": "https://example.com/a", "$ref": "b", "$defs": {
+		"own": {"$dynamicAnchor": "x", "$ref": "#/$defs/d0"},
+		"b": {"$id": "b", "$dynamicRef": "#x", "$defs": {"x": {"$dynamicAnchor": "x"}}}, `
+	const steps = "takes more than"
+	for name, c := range map[string]struct{ schema, value, want string }{
+		"a match":        {widget, `{"size": 9007199254740993, "mail": "formats are not asserted"}`, ""},
+		"all digits":     {widget, `{"size": 9007199254740994}`, `at "/size": breaks the schema's rule #/properties/size/maximum`},
+		"the whole":      {widget, `{}`, `at "": breaks the schema's rule #/required: missing property 'size'`},
+		"a reference":    {widget, `{"size": 1, "a/b": ["red", "pink"]}`, `at "/a~1b/1": breaks the schema's rule #/$defs/color/enum`},
+		"several":        {widget, `{"size": "1", "a/b": [1, 2]}`, "(and 2 more)"},
+		"alternatives":   {`{"anyOf": [{"type": "null"}, {"const": 1}]}`, `2`, "rule #/anyOf"},
+		"false":          {`false`, `1`, "breaks"},
+		"a cycle":        {`{"$ref": "#"}`, `1`, "cycle"},
+		"a metaschema":   {`{"$ref": "https://json-schema.org/draft/2020-12/schema"}`, `{"type": 1}`, `at "/type"`},
+		"a large value":  {`{"items": {"properties": {"a": {"type": "integer"}}}}`, list(100_000, `{"a":1}`), ""},
+		"a huge number":  {`{"minimum": 1}`, `1e9999999`, "exponent"},
+		"doubling":       {`{"$ref": "#/$defs/d0", "$defs": {` + doubling("allOf", "true") + `}}`, `1`, steps},
+		"doubling fails": {`{"not": {"$ref": "#/$defs/d0"}, "$defs": {` + doubling("anyOf", `{"type": "null"}`) + `}}`, `1`, steps},
+		"by an anchor":   {viaAnchor + doubling("allOf", "true") + `}}`, `1`, steps},
+		"a large enum":   {`{"items": {"enum": ` + list(4000, "1") + `}}`, list(100_000, "2"), steps},
+		"many types":     {`{"items": {"anyOf": ` + list(2000, `{"type":"null"}`) + `}}`, list(100_000, "2"), steps},
+		"a slow pattern": {`{"pattern": "(a|b){900}c"}`, `"` + strings.Repeat("a", 900_000) + `"`, steps},
+		"unique items":   {`{"uniqueItems": true}`, list(100_000, "1"), steps},
+	} {
+		s, err := schema.Compile(c.schema)
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		if err := s.Check([]byte(c.value)); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+func TestCache(t *testing.T) {
+	var c schema.Cache
+	for i := range 200 {
+		text := fmt.Sprintf(`{"const": %d}`, i)
+		first, _ := c.Compile(text)
+		again, err := c.Compile(text)
+		if err != nil || first != again || again.Check(fmt.Append(nil, i)) != nil {
+			t.Fatalf("%s: %p and %p, %v", text, first, again, err)
+		}
+	}
+}
+
+// Counting the steps changes the compiled schema. Within the budget, that must not change any verdict of the library.
+func FuzzCheck(f *testing.F) {
+	f.Add(`{"properties": {"a": {"enum": [1, 2], "const": 2}}, "unevaluatedProperties": false}`, `{"a": 2}`)
+	f.Add(`{"not": {"const": [1.0]}, "prefixItems": [{"enum": [1]}], "unevaluatedItems": false}`, `[1]`)
+	f.Add(`{"if": {"const": "a"}, "then": false, "else": {"pattern": "^b", "propertyNames": {"enum": ["x"]}}}`, `"b"`)
+	f.Fuzz(func(t *testing.T, text, value string) {
+		s, err := schema.Compile(text)
+		if err != nil {
+			return
+		}
+		got := s.Check([]byte(value))
+		tree, err := jsonvalue.Decode([]byte(value))
+		if err != nil || errkind.Is(got, errkind.Limit) {
+			return
+		}
+		document, _ := jsonvalue.Decode([]byte(text))
+		c := jsonschema.NewCompiler()
+		if err := c.AddResource("holdfast:///schema", document); err != nil {
+			t.Fatal(err)
+		}
+		if want := c.MustCompile("holdfast:///schema").Validate(tree); (got == nil) != (want == nil) {
+			t.Errorf("got %v, the library says %v", got, want)
+		}
+	})
+}

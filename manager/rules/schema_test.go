@@ -1,0 +1,145 @@
+package rules_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/manager/rules"
+	"holdfast/manager/state/store"
+)
+
+const positive = `{"properties": {"size": {"minimum": 1}}, "type": "object"}`
+
+func sized(size int) *types.Any {
+	return jsonvalue.Wrap(fmt.Appendf(nil, `{"size": %d, "x": 0}`, size))
+}
+
+// setSchema returns a transaction that gives the kind widget a schema.
+func setSchema(s *api.Schema) func(*store.Tx) error {
+	return func(tx *store.Tx) error {
+		all, err := store.Extensions.FindAll(tx, store.All())
+		if err != nil || len(all) == 0 {
+			_, err = rules.Create(tx, &api.Extension{Annotations: named("widget"), Schema: s})
+			return err
+		}
+		e := all[0].Copy()
+		e.Schema = s
+		_, err = rules.Update(tx, e, false)
+		return err
+	}
+}
+
+// editWidget returns a transaction that creates or changes a widget.
+func editWidget(name string, edit func(*api.Resource)) func(*store.Tx) error {
+	return func(tx *store.Tx) error {
+		all, err := store.Resources.FindAll(tx, store.ByName(name))
+		if err != nil || len(all) == 0 {
+			r := &api.Resource{Kind: "Widget", Annotations: named(name)}
+			edit(r)
+			_, err = rules.Create(tx, r)
+			return err
+		}
+		r := all[0].Copy()
+		edit(r)
+		_, err = rules.Update(tx, r, false)
+		return err
+	}
+}
+
+func putWidget(name string, value *types.Any) func(*store.Tx) error {
+	return editWidget(name, func(r *api.Resource) { r.Payload = value })
+}
+
+func says(t *testing.T, err error, kind errkind.Kind, text string) {
+	t.Helper()
+	if !errkind.Is(err, kind) || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want %v with %q", err, kind, text)
+	}
+}
+
+func TestSchemaChecksValues(t *testing.T) {
+	says(t, newWorld(t).try(setSchema(&api.Schema{JSON: positive})), errkind.Refused, "format 5")
+	w := newWorld(t).withPresentFormat()
+	says(t, w.try(setSchema(&api.Schema{JSON: `{"type": 1}`, Forced: true})), errkind.Invalid, "schema.json: is not a JSON Schema")
+	w.must(setSchema(&api.Schema{JSON: positive}))
+	w.must(putWidget("a", sized(1)))
+	for _, name := range []string{"a", "new"} {
+		says(t, w.try(putWidget(name, sized(0))), errkind.Invalid, name+`: payload: at "/size": breaks the schema's rule #/properties/size/minimum`)
+		says(t, w.try(putWidget(name, nil)), errkind.Invalid, "got null")
+		says(t, w.try(putWidget(name, &types.Any{Value: sized(1).Value})), errkind.Invalid, "must be JSON")
+	}
+	w.request.KnownFormat = store.FormatSchemas - 1
+	says(t, w.try(setSchema(nil)), errkind.Refused, "cannot be changed")
+	w.request.KnownFormat = store.FormatSchemas
+	w.must(setSchema(nil))
+	w.must(putWidget("a", sized(0)))
+}
+
+func TestSchemaChecksStoredResources(t *testing.T) {
+	w := newWorld(t).withPresentFormat()
+	w.must(setSchema(nil))
+	for i := range 23 {
+		w.must(putWidget(fmt.Sprintf("w%02d", i), sized(min(i, 1)-min(i/2, 1)))) // only w01 matches
+	}
+	err := w.try(setSchema(&api.Schema{JSON: positive}))
+	says(t, err, errkind.Refused, "do not match: w00, w02, w03,")
+	says(t, err, errkind.Refused, `w20, and 2 more; w00 at "/size"`)
+	w.must(setSchema(&api.Schema{JSON: positive, Forced: true}))
+	w.must(editWidget("w00", func(r *api.Resource) { r.Annotations.Labels = map[string]string{"broken": "yes"} }))
+	w.must(editWidget("w00", func(r *api.Resource) { r.Status = sized(0) }))
+	w.must(putWidget("w00", jsonvalue.Wrap([]byte(`{"x":0,"size":0}`)))) // the same value, spelled otherwise
+	says(t, w.try(putWidget("w00", sized(-1))), errkind.Invalid, "minimum")
+	w.must(putWidget("w00", sized(5)))
+}
+
+// Whichever of the two commits first, a schema that was not forced and a value that breaks it are never both stored. The second transaction
+// begins during the first run of the other, so it can commit before the next one.
+func TestNoWriteSlipsPastANewSchema(t *testing.T) {
+	loose, strict, write := setSchema(&api.Schema{JSON: "true"}), setSchema(&api.Schema{JSON: positive}), putWidget("a", sized(0))
+	for name, c := range map[string]struct{ first, second func(*store.Tx) error }{
+		"the schema overtakes": {write, strict}, "the write overtakes": {strict, write},
+	} {
+		for range 200 {
+			w := newWorld(t).withPresentFormat()
+			w.must(loose)
+			began, second := make(chan struct{}, 1), make(chan error)
+			go func() {
+				<-began
+				second <- w.try(c.second)
+			}()
+			errFirst := w.try(func(tx *store.Tx) error {
+				select {
+				case began <- struct{}{}:
+				default:
+				}
+				return c.first(tx)
+			})
+			if errSecond := <-second; (errFirst == nil) == (errSecond == nil) {
+				t.Fatalf("%s: exactly one must fail: %v; %v", name, errFirst, errSecond)
+			}
+		}
+	}
+}
+
+func TestOneTransactionCannotDodgeItsOwnSchema(t *testing.T) {
+	strict, write := setSchema(&api.Schema{JSON: positive}), putWidget("a", sized(0))
+	for _, steps := range [][2]func(*store.Tx) error{{strict, write}, {write, strict}} {
+		w := newWorld(t).withPresentFormat()
+		w.must(setSchema(nil))
+		err := w.try(func(tx *store.Tx) error {
+			if err := steps[0](tx); err != nil {
+				return err
+			}
+			return steps[1](tx)
+		})
+		if err == nil || !strings.Contains(err.Error(), "minimum") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
