@@ -45,3 +45,21 @@ func IsForgottenID(err error) (now uint64, ok bool) {
 	}
 	return e.Now, true
 }
+
+// ReusedID returns the error for a request ID with which a different request has made a revision. That revision may not be committed yet.
+func ReusedID(revision uint64) *errkind.Error {
+	return &errkind.Error{
+		Kind: errkind.Invalid, Field: RequestID, Now: revision,
+		Msg: "was used for another request", Hint: "use a new request ID for each request",
+	}
+}
+
+// IsReusedID reports whether err was returned by ReusedID, here or at the other end of a gRPC call, and returns its revision. Managers
+// of earlier releases do not send the revision, so their error does not count.
+func IsReusedID(err error) (revision uint64, ok bool) {
+	e, ok := errors.AsType[*errkind.Error](errkind.FromStatus(err))
+	if !ok || e.Kind != errkind.Invalid || e.Field != RequestID || e.Now == 0 {
+		return 0, false
+	}
+	return e.Now, true
+}

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
@@ -111,5 +112,7 @@ func TestSameRequestGetsTheFirstOutcome(t *testing.T) {
 	other := state.WithRequest(t.Context(), state.Request{ID: "0.abcdefghijklmnop", Digest: []byte{2}})
 	if _, err := s.Update(other, do); !errkind.Is(err, errkind.Invalid) {
 		t.Errorf("same ID for another request: %v", err)
+	} else if revision, _ := wire.IsReusedID(err); revision != first.Revision {
+		t.Errorf("the error names revision %d, want %d", revision, first.Revision)
 	}
 }

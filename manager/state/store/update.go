@@ -314,8 +314,7 @@ func (p *pending) result() Result { return Result{Revision: p.entry.revision, ID
 func (s *MemoryStore) replay(ctx context.Context, r run) (Result, error) {
 	known := r.replay
 	if !bytes.Equal(known.Digest, r.digest) {
-		return Result{}, errkind.Field(wire.RequestID, "was used for another request").
-			WithHint("use a new request ID for each request")
+		return Result{}, wire.ReusedID(known.Revision)
 	}
 	if r.dependsOn != nil {
 		if _, err := s.await(ctx, r.dependsOn); err != nil {
