@@ -52,12 +52,17 @@ func (c conn) Invoke(ctx context.Context, method string, args, reply any, opts .
 		if method == api.Control_UpdateCluster_FullMethodName { // only a call of its own waits until engines have a new unlock key
 			return alone()
 		}
-		if e.writes.first() {
-			defer e.writes.land(1)
+		writes := &e.writes
+		if sender := wire.SenderOf(ctx); sender != nil {
+			writes = e.senders.enter(sender, writes)
+			defer e.senders.leave(sender)
+		}
+		if writes.first() {
+			defer writes.land(1)
 			return alone()
 		}
-		if w := call.gathered(ctx, method, args); w != nil {
-			return e.writes.do(ctx, w, into, alone)
+		if w := call.gathered(ctx, method, args, writes.headers); w != nil {
+			return writes.do(ctx, w, into, alone)
 		}
 		return alone()
 	})
@@ -71,8 +76,9 @@ func matters(o grpc.CallOption) bool {
 
 type unmarshaler interface{ Unmarshal(data []byte) error }
 
-// gathered returns the call as a write that is sent with others, or nil if it is too large or has other headers.
-func (l *call) gathered(ctx context.Context, method string, args any) *write {
+// gathered returns the call as a write that is sent with others, or nil if it is too large or has other headers. shared are those
+// that the call of all writes has.
+func (l *call) gathered(ctx context.Context, method string, args any, shared metadata.MD) *write {
 	request, ok := args.(interface {
 		Size() int
 		Marshal() ([]byte, error)
@@ -83,6 +89,9 @@ func (l *call) gathered(ctx context.Context, method string, args any) *write {
 	w := &write{Write: holdfast.Write{Method: method, RequestID: l.requestID, Format: wire.KnownFormat}}
 	headers, _ := metadata.FromOutgoingContext(ctx)
 	for key, values := range headers {
+		if common, ok := shared[key]; ok && slices.Equal(values, common) {
+			continue
+		}
 		if key != wire.Message || len(values) != 1 {
 			return nil
 		}

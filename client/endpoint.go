@@ -38,6 +38,7 @@ type endpoint struct {
 	conn *grpc.ClientConn
 
 	writes  gatherer
+	senders senders
 	silence *silence
 }
 

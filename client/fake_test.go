@@ -61,6 +61,7 @@ type received struct {
 	freshness string
 	message   string
 	cluster   string
+	caller    string
 	request   any
 }
 
@@ -135,6 +136,7 @@ func (f *fake) answer(ctx context.Context, m *manager, method string, req any) (
 		freshness: wire.Incoming(ctx, wire.Read),
 		message:   wire.Incoming(ctx, wire.Message),
 		cluster:   wire.Incoming(ctx, wire.Cluster),
+		caller:    wire.Incoming(ctx, wire.CallerName),
 	}
 	f.mu.Lock()
 	f.calls = append(f.calls, c)

@@ -30,6 +30,8 @@ const (
 type gatherer struct {
 	client *Client
 	conn   *grpc.ClientConn
+	// headers name the sender of all its writes. They are nil if that is the client itself.
+	headers metadata.MD
 
 	mu      sync.Mutex
 	flying  int // writes that are on their way
@@ -166,6 +168,9 @@ func (g *gatherer) next(landed int) *flight {
 // send makes the call of a flight, and passes the results on to the callers of its writes.
 func (g *gatherer) send(f *flight) {
 	ctx, sent := withSent(f.ctx)
+	if g.headers != nil {
+		ctx = metadata.NewOutgoingContext(ctx, g.headers)
+	}
 	ctx = g.client.expecting(ctx)
 	request := &holdfast.SendRequest{Writes: make([]holdfast.Write, len(f.writes))}
 	for i, w := range f.writes {

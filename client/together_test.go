@@ -2,12 +2,16 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -226,5 +230,36 @@ func TestManyWritesDoNotWaitForThoseOnTheirWay(t *testing.T) {
 			t.Errorf("calls with %v writes are on their way, want %v", sizes, want)
 		}
 		time.Sleep(time.Hour)
+	})
+}
+
+// A manager's client of itself makes writes for several callers. It batches the writes of each, and never those of two.
+func TestSendersHaveTheirOwnBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrowd(t, func(_ *manager, r *holdfast.SendRequest) (any, error) { return carry(t, r), nil })
+		cl := c.client(t, client.Options{Endpoints: []string{"unix:///a"}})
+		senders := []string{"even", "odd"}
+		for i := range c.replies {
+			go func() {
+				name := senders[i%2]
+				ctx := wire.WithSender(metadata.AppendToOutgoingContext(t.Context(), wire.CallerName, name), name)
+				spec := &api.ServiceSpec{Annotations: api.Annotations{Name: fmt.Sprint("s", i)}}
+				_, c.errs[i] = cl.Control().CreateService(client.WithMessage(ctx, fmt.Sprint("reason ", i)), &api.CreateServiceRequest{Spec: spec})
+			}()
+			synctest.Wait()
+		}
+		close(c.release)
+		synctest.Wait()
+		batches := c.received("Send")
+		if err := errors.Join(c.errs[:]...); err != nil || len(batches) != len(senders) {
+			t.Fatalf("%d batches: %v", len(batches), err)
+		}
+		for _, batch := range batches {
+			for _, w := range batch.request.(*holdfast.SendRequest).Writes {
+				if i, err := strconv.Atoi(strings.TrimPrefix(w.Message, "reason ")); err != nil || batch.caller != senders[i%2] {
+					t.Errorf("the write with %q was sent in the name of %q", w.Message, batch.caller)
+				}
+			}
+		}
 	})
 }
