@@ -84,9 +84,7 @@ func (c *connections) peerOf(ctx context.Context) (Caller, error) {
 	}
 	if local, ok := p.AuthInfo.(socket.Peer); ok {
 		if local.Inner {
-			caller, err := forwardedCaller(ctx)
-			caller.docker = true
-			return caller, err
+			return forwardedCaller(ctx)
 		}
 		return Caller{Identity: ca.Identity{Name: local.User, Role: LocalUser}}, nil
 	}
@@ -170,8 +168,14 @@ func (c Caller) metadata() metadata.MD {
 	)
 }
 
-// InNameOf returns a context for calls through a socket.Inner listener, which are handled as if c had made them.
+// InNameOf returns a context for calls through a socket.Inner listener. They are handled as if c had made them through Docker's API.
 func InNameOf(ctx context.Context, c Caller) context.Context {
+	c.docker = true
+	return As(ctx, c)
+}
+
+// As is like InNameOf, but the calls are handled as if c had made them with gRPC.
+func As(ctx context.Context, c Caller) context.Context {
 	return metadata.NewOutgoingContext(ctx, c.metadata())
 }
 

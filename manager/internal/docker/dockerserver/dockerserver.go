@@ -4,8 +4,6 @@ package dockerserver
 import (
 	"context"
 	"crypto/tls"
-	"errors"
-	"net"
 	"os"
 	"strings"
 	"sync"
@@ -79,8 +77,12 @@ func (s *Server) Serve(inner socket.Inner, cfg dockerapi.Config) (stop func() er
 		serving.Wait()
 		return c.Close()
 	}
+	users := listen.Users{
+		Flag: dockerFlag, Group: s.Group, Guard: s.Guard,
+		TLS: func(hello *tls.ClientHelloInfo) (*tls.Config, error) { return s.member.Load().TLSForUsers(hello) },
+	}
 	for _, addr := range s.Addrs {
-		l, err := s.listen(addr)
+		l, err := users.Listen(addr)
 		if err != nil {
 			return stop, err
 		}
@@ -102,40 +104,6 @@ func sameFile(a, b string) bool {
 	first, errA := os.Stat(a)
 	second, errB := os.Stat(b)
 	return errA == nil && errB == nil && os.SameFile(first, second)
-}
-
-func (s *Server) listen(addr string) (net.Listener, error) {
-	switch scheme, place, _ := strings.Cut(addr, "://"); {
-	case scheme == "unix" && place != "":
-		return socket.ListenShared(dockerFlag, place, s.Group)
-	case scheme == "tcp" && place != "":
-		l, err := net.Listen("tcp", place)
-		if err != nil {
-			return nil, errkind.Field(dockerFlag, "cannot listen on %s: %v", addr, err)
-		}
-		return listen.Secured(l, s.Guard(listen.HTTPS(&tls.Config{GetConfigForClient: s.dockerTLS}))), nil
-	}
-	return nil, errkind.Field(dockerFlag, "%q is neither unix://PATH nor tcp://HOST:PORT", addr)
-}
-
-// dockerTLS signs a certificate for the name by which a client calls. Only managers have the authority's key, so that proves what the
-// client has to know, and nobody has to list names in advance.
-func (s *Server) dockerTLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	m := s.member.Load()
-	if m == nil || !m.Loaded() {
-		return nil, errors.New("this manager is starting")
-	}
-	local, _, err := net.SplitHostPort(hello.Conn.LocalAddr().String())
-	if err != nil {
-		return nil, err
-	}
-	advertised, _, err := net.SplitHostPort(m.Addr())
-	if err != nil {
-		return nil, err
-	}
-	root := m.Cluster().RootCA
-	return (&ca.Root{Certificate: root.CACert, Key: root.CAKey, Cross: root.CrossSignedCACerts}).
-		Serving(m.Clock(), hello.ServerName, local, advertised)
 }
 
 func (s *Server) outdated(who ca.Identity, p ca.Proof) error {

@@ -43,7 +43,7 @@ type listener struct {
 
 // Listeners are a manager's control socket and its remote port.
 type Listeners struct {
-	// Inner leads to the server of the control socket, for the calls of Docker's API.
+	// Inner leads to the server of the control socket, for the calls of Docker's API and of the HTTP API.
 	Inner           socket.Inner
 	control, remote listener
 }
