@@ -34,6 +34,7 @@ type Config struct {
 	NoNewCluster bool
 
 	Docker Docker
+	HTTP   HTTP
 
 	// PluginEngine is the unix://PATH of the Docker Engine on this machine whose secret drivers and CSI controllers the managers call.
 	// Without it, this manager uses only the plugins of the other managers.
@@ -84,6 +85,12 @@ func (d Docker) Check() error {
 	return (&dockerserver.Server{Addrs: d.Listen, Group: d.Group, Engine: d.Engine}).Check()
 }
 
+// HTTP says where a manager serves resources as plain JSON.
+type HTTP struct {
+	Listen []string // unix://PATH, or tcp://HOST:PORT with TLS; default: nowhere
+	Group  string   // name or ID of the group that may use the sockets; default: that of this process
+}
+
 // Follow says how a manager reaches a Docker swarm that its cluster follows. It listens only while it gives up the vote that an earlier
 // release had.
 type Follow struct {
@@ -125,6 +132,9 @@ func (c *Config) check() error {
 	}
 	if c.PluginEngine != "" && c.PluginEngine != c.Docker.Engine && !strings.HasPrefix(c.PluginEngine, "unix://") {
 		return errkind.Field("--plugin-engine", "%q is not unix://PATH", c.PluginEngine)
+	}
+	if c.HTTP.Group != "" && len(c.HTTP.Listen) == 0 {
+		return errkind.Field(httpFlag, "is required for --http-api-group")
 	}
 	if c.Hostname == "" {
 		name, err := os.Hostname()

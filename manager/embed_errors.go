@@ -24,6 +24,8 @@ func fieldsByFlag() map[string]string {
 		"--listen-docker-api":    "Config.Docker.Listen",
 		"--docker-api-group":     "Config.Docker.Group",
 		"--docker-engine":        "Config.Docker.Engine",
+		"--listen-http-api":      "Config.HTTP.Listen",
+		"--http-api-group":       "Config.HTTP.Group",
 		"--plugin-engine":        "Config.PluginEngine",
 		"--ready-timeout":        "Config.ReadyTimeout",
 	}

@@ -55,6 +55,7 @@ type Manager struct {
 	servers   *listen.Servers // made by Run
 
 	opened atomic.Pointer[peers.Member] // member, for the TLS handshakes that begin before it is set
+	runs   atomic.Pointer[peers.Member] // member, once Run has begun
 
 	started func() error   // stops the server that answers until Run serves
 	closers []func() error // in the order in which their parts were opened
@@ -75,7 +76,8 @@ func Open(ctx context.Context, cfg Config) (*Manager, error) {
 		Backups: cfg.Backups,
 	}
 	self.Keys.Refused = warnOfRefusals(cfg.Logger)
-	for _, open := range []func(context.Context, *peers.Self) error{m.openDir, m.listen, m.openLog, m.answerEarly, m.openMember} {
+	steps := []func(context.Context, *peers.Self) error{m.openDir, m.listen, m.openLog, m.answerEarly, m.serveHTTP, m.openMember}
+	for _, open := range steps {
 		if err := open(ctx, self); err != nil {
 			return nil, errors.Join(withDiskHint(err, cfg.StateDir), m.close())
 		}

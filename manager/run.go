@@ -51,6 +51,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 		return raftErr
 	})
 	m.docker.Attach(m.member)
+	m.runs.Store(m.member)
 	for name, run := range components {
 		group.Go(func() error {
 			pprof.SetGoroutineLabels(pprof.WithLabels(groupCtx, pprof.Labels("component", name))) // for the profiles of a support bundle

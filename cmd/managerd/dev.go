@@ -66,6 +66,8 @@ func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
 	}
 	docker := "unix://" + filepath.Join(stateDir, "docker.sock")
 	o.docker.Listen = []string{docker}
+	httpSocket := filepath.Join(stateDir, "http.sock")
+	o.http.Listen = []string{"unix://" + httpSocket}
 	cfg, err := o.config(p.stderr)
 	if err != nil {
 		return err
@@ -92,9 +94,10 @@ Holdfast is running with one manager on this machine. In another terminal, try:
     ctl service logs web
     ctl --help
     docker -H %s service ls
+    curl --unix-socket %s -X PUT -d '{"value": "hello"}' http://localhost/v1/resources/note/first
 
 Press Ctrl-C to stop it. Its state is kept in %s; remove that directory to start over.
-`, r, export, display.ShellWord(docker), stateDir)
+`, r, export, display.ShellWord(docker), display.ShellWord(httpSocket), stateDir)
 	}
 	ctx := cmd.Context()
 	if !signal.Ignored(syscall.SIGHUP) { // unlike a service, a trial cluster ends with its terminal

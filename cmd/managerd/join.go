@@ -54,7 +54,7 @@ func (p *program) joinCommand() *cobra.Command {
 	deprecate(cmd.Flags(), "pass the manager's address as the HOST:PORT argument", "join-addr")
 	deprecate(cmd.Flags(), "pass it to managerd when you start the manager",
 		"listen-gossip", "listen-metrics", "listen-docker-api", "docker-api-group", "docker-engine", "plugin-engine", "audit-log",
-		"backup-dir", "backup-key", "backup-every", "backup-keep",
+		"listen-http-api", "http-api-group", "backup-dir", "backup-key", "backup-every", "backup-keep",
 		"handshake-timeout", "max-anonymous", "max-anonymous-per-address", "max-anonymous-streams", "max-anonymous-calls")
 	cmd.Flags().Lookup("log-level").DefValue, o.logLevel = "warn", "warn"
 	return cmd

@@ -43,6 +43,7 @@ type options struct {
 	tokenFile, pluginEngine        string
 	logLevel, logFormat, auditLog  string
 	docker                         manager.Docker
+	http                           manager.HTTP
 	anonymous                      receive.StrangerLimits
 }
 
@@ -124,6 +125,10 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 		"`GROUP` whose members can use the --listen-docker-api socket, which grants full access (default: the group of this process)")
 	f.StringVar(&o.docker.Engine, "docker-engine", "",
 		"`unix://PATH` of a Docker Engine that handles non-swarm Docker API requests: containers, images and volumes")
+	f.StringSliceVar(&o.http.Listen, "listen-http-api", nil,
+		"serve resources as JSON over HTTP at `unix://PATH`, or with TLS and client certificates at tcp://HOST:PORT; can be repeated")
+	f.StringVar(&o.http.Group, "http-api-group", "",
+		"`GROUP` whose members can read and write all resources at the --listen-http-api socket (default: the group of this process)")
 	f.StringVar(&o.pluginEngine, "plugin-engine", "",
 		"`unix://PATH` of the Docker Engine with the secret drivers and CSI plugins (default: --docker-engine, or "+defaultEngine+")")
 	f.StringVar(&o.join, "join-addr", "", "HOST:PORT of any manager of the cluster to join")
@@ -194,7 +199,7 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 		AuditLog: audit, Backups: backups, PluginEngine: cmp.Or(o.pluginEngine, o.docker.Engine, defaultEngine),
 		StateDir: o.stateDir, Control: path, Remote: o.remote, Advertise: o.advertise, Gossip: o.gossip, Metrics: o.metrics,
 		Join: o.join, Token: token, Replace: o.replace, Hostname: o.hostname, Logger: logger,
-		Anonymous: o.anonymous, Docker: o.docker,
+		Anonymous: o.anonymous, Docker: o.docker, HTTP: o.http,
 	}, nil
 }
 

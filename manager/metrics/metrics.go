@@ -160,6 +160,7 @@ const (
 
 	ContainerStreams Bound = "container_streams"
 	Relays           Bound = "relays"
+	HTTPRequests     Bound = "http_requests"
 )
 
 // Relays records the number of relays that this manager runs.

@@ -39,8 +39,11 @@ func IsUnmarked(a *types.Any) bool { return a != nil && a.TypeUrl == "" && Check
 
 // Check fails with errkind.Invalid unless data is one JSON value in UTF-8, and with errkind.Limit if that is nested too deeply. path is the
 // field that the error names.
-func Check(path string, data []byte) error {
-	if depth(data) > MaxDepth { // first, because encoding/json reports its own, higher limit as a syntax error
+func Check(path string, data []byte) error { return CheckEnclosing(path, data, 0) }
+
+// CheckEnclosing is Check for a document that has some levels of its own around the values of resources.
+func CheckEnclosing(path string, data []byte, levels int) error {
+	if depth(data) > MaxDepth+levels { // first, because encoding/json reports its own, higher limit as a syntax error
 		return &errkind.Error{
 			Kind: errkind.Limit, Field: path, Max: fmt.Sprint(MaxDepth), Msg: fmt.Sprintf("is nested more than %d levels deep", MaxDepth),
 		}

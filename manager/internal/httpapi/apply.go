@@ -1,0 +1,139 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/errcode"
+)
+
+type verb string
+
+const (
+	verbPut    verb = "put"
+	verbPatch  verb = "patch"
+	verbDelete verb = "delete"
+)
+
+// write is what a client wants done to one item.
+type write struct {
+	verb verb
+	target
+	condition
+
+	value, status json.RawMessage    // the new JSON, or a merge patch; nil keeps what is stored
+	labels        map[string]*string // to set or, if nil, to remove
+	ttl           *types.Duration    // nil keeps what is stored
+
+	dropsLabels, dropsTTL bool // the stored ones go first
+}
+
+// apply returns what a stored item becomes. Either is nil if there is no item. The result depends on nothing else: see replay.
+func (w *write) apply(stored *api.Resource) (_ *api.Resource, err error) {
+	if err := w.check(w.target, stored); err != nil {
+		return nil, err
+	}
+	r := api.Resource{Kind: w.kind, Annotations: api.Annotations{Name: w.name}}
+	switch {
+	case stored == nil && w.verb != verbPut:
+		return nil, errcode.NotFound.New().On(noun, w.target.String())
+	case w.verb == verbDelete:
+		return nil, nil
+	case stored != nil:
+		r = *stored
+	}
+	r.Annotations.Labels = w.applyLabels(r.Annotations.Labels)
+	if w.dropsTTL || w.ttl != nil {
+		r.TTL = w.ttl
+	}
+	if r.Payload, err = w.applyJSON("value", r.Payload, w.value); err != nil {
+		return nil, err
+	}
+	r.Status, err = w.applyJSON("status", r.Status, w.status)
+	return &r, err
+}
+
+func (w *write) applyLabels(stored map[string]string) map[string]string {
+	labels := map[string]string{}
+	if !w.dropsLabels {
+		maps.Copy(labels, stored)
+	}
+	for key, value := range w.labels {
+		if value == nil {
+			delete(labels, key)
+		} else {
+			labels[key] = *value
+		}
+	}
+	if len(labels) == 0 {
+		return nil
+	}
+	return labels
+}
+
+// applyJSON returns the new value or status. JSON that means the same stays as it is, so that it makes no new version.
+func (w *write) applyJSON(field string, stored *types.Any, given json.RawMessage) (*types.Any, error) {
+	var result bytes.Buffer
+	switch {
+	case given == nil:
+		return stored, nil
+	case w.verb == verbPut:
+		if err := json.Compact(&result, given); err != nil {
+			return nil, err
+		}
+	case isNull(given):
+		return nil, nil
+	case stored != nil && jsonOf(stored) == nil:
+		return nil, &errkind.Error{Kind: errkind.Refused, Field: field, Msg: "is not JSON, so it cannot be patched", Hint: "use a PUT"}
+	default:
+		merged, err := mergePatch(stored.GetValue(), given)
+		if err != nil {
+			return nil, err
+		}
+		result.Write(merged)
+	}
+	if next := jsonvalue.Wrap(result.Bytes()); !jsonvalue.Same(stored, next) {
+		return next, nil
+	}
+	return stored, nil
+}
+
+// mergePatch applies a JSON Merge Patch, as RFC 7396 defines it. document is nil if there is none.
+func mergePatch(document, patch []byte) (_ []byte, err error) {
+	var tree any
+	if document != nil {
+		if tree, err = jsonvalue.Decode(document); err != nil {
+			return nil, err
+		}
+	}
+	changes, err := jsonvalue.Decode(patch)
+	if err != nil {
+		return nil, err
+	}
+	return jsonvalue.Encode(merge(tree, changes)), nil
+}
+
+func merge(tree, patch any) any {
+	changes, isObject := patch.(map[string]any)
+	if !isObject {
+		return patch
+	}
+	fields, isObject := tree.(map[string]any)
+	if !isObject {
+		fields = map[string]any{}
+	}
+	for name, change := range changes {
+		if change == nil {
+			delete(fields, name)
+		} else {
+			fields[name] = merge(fields[name], change)
+		}
+	}
+	return fields
+}

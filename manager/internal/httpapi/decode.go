@@ -1,0 +1,275 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gogo/protobuf/types"
+
+	"holdfast/api/holdfast"
+	"holdfast/errkind"
+	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/manager/state/store"
+)
+
+// This file decodes the bodies of requests. It keeps values as text, so numbers keep all their digits.
+
+// object is a JSON object whose fields are not decoded yet. Unlike a struct, it matches names exactly, and tells null from a missing field.
+type object map[string]json.RawMessage
+
+// decodeObject decodes valid JSON that must be an object with some of the known fields.
+func decodeObject(data []byte, known ...string) (o object, _ error) {
+	if json.Unmarshal(data, &o) != nil || o == nil {
+		return nil, errkind.New(errkind.Invalid, "a JSON object is required")
+	}
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		if !slices.Contains(known, name) {
+			return nil, errUnknown("field", name, known)
+		}
+	}
+	return o, nil
+}
+
+func isNull(data json.RawMessage) bool { return string(data) == "null" }
+
+// isSet reports whether an object has a field that is not null.
+func (o object) isSet(field string) bool { return o[field] != nil && !isNull(o[field]) }
+
+// text returns a string, or "" if the field is not set.
+func (o object) text(field string) (text string, _ error) {
+	if o.isSet(field) && json.Unmarshal(o[field], &text) != nil {
+		return "", errkind.Field(field, "must be a string")
+	}
+	return text, nil
+}
+
+// revision returns a revision that is a string or a number, or 0 if the field is missing. null is an error, since it would drop a
+// condition in silence.
+func (o object) revision(field string) (uint64, error) {
+	if o[field] == nil {
+		return 0, nil
+	}
+	return parseRevision(field, string(bytes.Trim(o[field], `"`)))
+}
+
+func (o object) target() (t target, err error) {
+	if t.kind, err = o.text("kind"); err != nil {
+		return t, err
+	}
+	t.name, err = o.text("name")
+	return t, err
+}
+
+// elements returns the elements of an array, which may be missing.
+func (o object) elements(field string) (all []json.RawMessage, _ error) {
+	if o.isSet(field) && json.Unmarshal(o[field], &all) != nil {
+		return nil, errkind.Field(field, "must be an array")
+	}
+	if len(all) > store.MaxOperations {
+		return nil, &errkind.Error{
+			Kind: errkind.Limit, Field: field, Max: fmt.Sprint(store.MaxOperations), Hint: "split the transaction",
+			Msg: fmt.Sprintf("has %d entries, at most %d are allowed", len(all), store.MaxOperations),
+		}
+	}
+	return all, nil
+}
+
+// decodeItem decodes the body of a PUT or a PATCH. It accepts what a GET has returned.
+func decodeItem(body []byte, w *write) error {
+	if err := jsonvalue.CheckEnclosing("body", body, 1); err != nil {
+		return err
+	}
+	o, err := decodeObject(body, "value", "labels", "ttl", "status", "version", "kind", "name")
+	if err != nil {
+		return err
+	}
+	named, err := o.target()
+	switch {
+	case err != nil:
+		return err
+	case named.kind != "" && !strings.EqualFold(named.kind, w.kind):
+		return errkind.Field("kind", "differs from the kind in the path")
+	case named.name != "" && !strings.EqualFold(named.name, w.name):
+		return errkind.Field("name", "differs from the name in the path")
+	}
+	return w.decodeFields(o)
+}
+
+func (w *write) decodeFields(o object) (err error) {
+	if w.version, err = o.revision("version"); err != nil {
+		return err
+	}
+	w.value, w.status = o["value"], o["status"]
+	w.dropsLabels, w.dropsTTL = w.verb == verbPut || isNull(o["labels"]), w.verb == verbPut || isNull(o["ttl"])
+	switch hasContent := w.value != nil || w.status != nil || o["labels"] != nil || o["ttl"] != nil; {
+	case w.verb == verbPut && w.value == nil:
+		return errkind.Field("value", "is missing").WithHint(`send an object such as {"value": {"color": "red"}}`)
+	case w.verb == verbPatch && isNull(w.value):
+		return errkind.Field("value", "cannot be removed")
+	case w.verb == verbDelete && hasContent:
+		return errkind.New(errkind.Invalid, "a delete has only the fields op, kind, name and version")
+	}
+	if w.labels, err = decodeLabels(o["labels"]); err != nil {
+		return err
+	}
+	w.ttl, err = decodeTTL(o)
+	return err
+}
+
+// decodeLabels takes numbers and booleans for their text, as ctl does. A label that is null is nil.
+func decodeLabels(data json.RawMessage) (map[string]*string, error) {
+	var given object
+	if data != nil && json.Unmarshal(data, &given) != nil {
+		return nil, errkind.Field("labels", `must be an object, such as {"tier": "front"}`)
+	}
+	labels := make(map[string]*string, len(given))
+	for key, value := range given {
+		switch value[0] {
+		case '{', '[':
+			return nil, errkind.Field("labels", "the label %.100q must be a string", key)
+		case 'n':
+			labels[key] = nil
+		case '"':
+			text, err := given.text(key)
+			if err != nil {
+				return nil, err
+			}
+			labels[key] = &text
+		default:
+			labels[key] = new(string(value))
+		}
+	}
+	return labels, nil
+}
+
+func decodeTTL(o object) (*types.Duration, error) {
+	if !o.isSet("ttl") {
+		return nil, nil
+	}
+	text, _ := o.text("ttl") // a number gets the error below
+	ttl, err := time.ParseDuration(text)
+	if err != nil {
+		return nil, errkind.Field("ttl", `%.50s is not a duration with a unit, such as "90s" or "12h"`, o["ttl"])
+	}
+	return types.DurationProto(ttl), nil
+}
+
+// decodeTransaction decodes the body of a transaction.
+func decodeTransaction(body []byte) (*transaction, error) {
+	const levels = 3 // the body, its writes, and one write
+	if err := jsonvalue.CheckEnclosing("body", body, levels); err != nil {
+		return nil, err
+	}
+	o, err := decodeObject(body, "preconditions", "writes")
+	if err != nil {
+		return nil, err
+	}
+	t := &transaction{isBatch: true}
+	if t.preconditions, err = decodeEach(o, "preconditions", decodePrecondition); err != nil {
+		return nil, err
+	}
+	if t.writes, err = decodeEach(o, "writes", decodeWrite); err != nil {
+		return nil, err
+	}
+	if len(t.writes) == 0 {
+		return nil, errkind.Field("writes", "is empty")
+	}
+	seen := map[string]bool{}
+	for i, w := range t.writes {
+		if seen[w.key()] {
+			return nil, errkind.Field(t.path(i), "%.400s is written twice", w.target).WithHint("combine the writes")
+		}
+		seen[w.key()] = true
+	}
+	return t, nil
+}
+
+func decodeEach[T any](o object, field string, decode func([]byte) (T, error)) ([]T, error) {
+	elements, err := o.elements(field)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]T, len(elements))
+	for i, data := range elements {
+		if all[i], err = decode(data); err != nil {
+			return nil, errkind.Within(err, fmt.Sprintf("%s[%d]", field, i))
+		}
+	}
+	return all, nil
+}
+
+func decodeWrite(data []byte) (*write, error) {
+	o, err := decodeObject(data, "op", "kind", "name", "value", "labels", "ttl", "status", "version")
+	if err != nil {
+		return nil, err
+	}
+	op, _ := o.text("op") // anything else gets the error below
+	w := &write{verb: verb(op)}
+	if w.verb != verbPut && w.verb != verbPatch && w.verb != verbDelete {
+		return nil, errkind.Field("op", `must be "put", "patch" or "delete"`)
+	}
+	if w.target, err = o.target(); err != nil {
+		return nil, err
+	}
+	if err := w.target.checkComplete(); err != nil {
+		return nil, err
+	}
+	return w, w.decodeFields(o)
+}
+
+func (t target) checkComplete() error {
+	switch {
+	case t.kind == "":
+		return errkind.Field("kind", "is missing")
+	case t.name == "":
+		return errkind.Field("name", "is missing")
+	}
+	return nil
+}
+
+func decodePrecondition(data []byte) (*holdfast.Precondition, error) {
+	o, err := decodeObject(data, "kind", "name", "version", "exists", "unchangedSince", "prefix", "selector")
+	if err != nil {
+		return nil, err
+	}
+	t, err := o.target()
+	if err != nil {
+		return nil, err
+	}
+	if o["unchangedSince"] != nil {
+		return decodeUnchanged(o, t)
+	}
+	if err := t.checkComplete(); err != nil {
+		return nil, err
+	}
+	p := &holdfast.Precondition{Kind: resources, ResourceKind: t.kind, Name: t.name}
+	const withOneTest = 3 // kind, name and the test
+	switch exists := string(o["exists"]); {
+	case len(o) == withOneTest && o["version"] != nil:
+		version, err := o.revision("version")
+		p.Test = &holdfast.Precondition_Version{Version: version}
+		return p, err
+	case len(o) == withOneTest && (exists == "true" || exists == "false"):
+		p.Test = &holdfast.Precondition_Exists{Exists: exists == "true"}
+		return p, nil
+	}
+	return nil, errkind.New(errkind.Invalid, "needs exactly one test: version, exists with true or false, or unchangedSince")
+}
+
+func decodeUnchanged(o object, t target) (*holdfast.Precondition, error) {
+	if t.kind == "" || o["name"] != nil || o["version"] != nil || o["exists"] != nil {
+		return nil, errkind.Field("unchangedSince", "protects a list, so it needs a kind, and may have only a prefix and a selector")
+	}
+	since, sinceErr := o.revision("unchangedSince")
+	prefix, prefixErr := o.text("prefix")
+	where, whereErr := o.text("selector")
+	unchanged := &holdfast.Unchanged{Selector: selectorOf(t.kind, prefix, where), Since: since}
+	p := &holdfast.Precondition{Kind: resources, Test: &holdfast.Precondition_Unchanged{Unchanged: unchanged}}
+	return p, cmp.Or(sinceErr, prefixErr, whereErr)
+}

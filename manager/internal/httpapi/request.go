@@ -1,0 +1,139 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"mime"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"holdfast/errkind"
+	"holdfast/manager/call"
+)
+
+const (
+	typeJSON    = "application/json"
+	typeProblem = "application/problem+json"
+	typeEvents  = "text/event-stream"
+
+	headerRevision = "Holdfast-Revision"
+	headerMessage  = "Holdfast-Message"
+	headerKey      = "Idempotency-Key"
+	headerPosition = "Last-Event-ID"
+)
+
+// request is a request with its answer.
+type request struct {
+	*http.Request
+	server *Server
+	w      http.ResponseWriter
+
+	caller call.Caller
+	route  route
+	target target // the name is empty if the path has only a kind
+	query  url.Values
+
+	held     int  // bytes; see hold
+	hasBegun bool // the status was sent
+}
+
+// line returns the method and the path, for logs.
+func (q *request) line() string { return fmt.Sprintf("%.20s %.400s", q.Method, q.URL.EscapedPath()) }
+
+// body reads the whole body.
+func (q *request) body() ([]byte, error) {
+	tooLarge := func() error {
+		return &errkind.Error{Kind: errkind.Limit, Field: "body", Max: "4 MiB", Msg: "is larger than 4 MiB"}
+	}
+	size := q.ContentLength
+	switch {
+	case size > maxBody:
+		return nil, tooLarge()
+	case size < 0: // unknown
+		size = maxBody
+	}
+	before := q.held
+	if err := q.hold(int(size)); err != nil {
+		return nil, err
+	}
+	b := bytes.NewBuffer(make([]byte, 0, max(0, q.ContentLength)+bytes.MinRead))
+	_, err := b.ReadFrom(http.MaxBytesReader(q.w, q.Body, maxBody))
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return nil, tooLarge()
+	} else if err != nil {
+		return nil, errkind.Field("body", "has not arrived completely: %v", err)
+	}
+	q.releaseTo(before + b.Len())
+	return b.Bytes(), nil
+}
+
+// refuseForms refuses a POST with a media type that an HTML form can send. Old browsers submit forms without naming their origin.
+func (q *request) refuseForms() error {
+	media, _, _ := mime.ParseMediaType(q.Header.Get("Content-Type"))
+	if !slices.Contains([]string{"application/x-www-form-urlencoded", "multipart/form-data", "text/plain"}, media) {
+		return nil
+	}
+	return withStatus(http.StatusUnsupportedMediaType,
+		errkind.Field("Content-Type", "is %s, but must be %s", media, typeJSON).WithHint("with curl, use --json instead of -d"))
+}
+
+// parseRevision parses a revision or a version. Both begin at 1.
+func parseRevision(field, text string) (uint64, error) {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || n == 0 {
+		return 0, errkind.Field(field, "%.50q is not a revision", text)
+	}
+	return n, nil
+}
+
+func formatRevision(revision uint64) string { return strconv.FormatUint(revision, 10) }
+
+// setRevision tells the client a revision with which it can begin an idempotency key.
+func (q *request) setRevision(revision uint64) {
+	q.w.Header().Set(headerRevision, formatRevision(revision))
+}
+
+// begin sends the status, and starts the time in which the client must read the answer. media is empty if there is no body.
+func (q *request) begin(status int, media string) {
+	if media != "" {
+		q.w.Header().Set("Content-Type", media)
+	}
+	q.extendDeadline()
+	q.hasBegun = true
+	q.w.WriteHeader(status)
+}
+
+func (q *request) extendDeadline() {
+	_ = http.NewResponseController(q.w).SetWriteDeadline(time.Now().Add(sendTimeout)) // on a closed connection, the next write fails, too
+}
+
+func (q *request) send(data []byte) error {
+	_, err := q.w.Write(data)
+	return err
+}
+
+// encode returns a value as JSON without line breaks.
+func encode(v any) ([]byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
+}
+
+// sendJSON sends a value as one line.
+func (q *request) sendJSON(v any) error {
+	e := json.NewEncoder(q.w)
+	e.SetEscapeHTML(false)
+	return e.Encode(v)
+}
+
+func (q *request) reply(status int, v any) error {
+	q.begin(status, typeJSON)
+	return q.sendJSON(v)
+}
