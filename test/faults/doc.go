@@ -63,6 +63,12 @@
 // TestLockIsLinearizable checks the history of a typed.Mutex with Porcupine, while leaders are killed, paused and cut off, and holders
 // stall. As a control, the history of a second lock whose holders do not fence their writes must fail the check.
 //
+// # The HTTP API
+//
+// TestHTTPUnderLeaderKills reads, puts, swaps and deletes items through all managers while leaders are killed, and checks the history with
+// Porcupine. Writes are repeated with their idempotency keys until they have an answer. Meanwhile, the EventSource from npm watches through
+// a load balancer, and must receive each write exactly once.
+//
 // # Transactions and history
 //
 // One test runs concurrent transactions through client/typed while it kills leaders, and checks their invariants at every revision. Another
