@@ -29,8 +29,9 @@ type holdfast struct {
 	controllers        bool
 	plain              bool // the clients are gRPC's generated ones, without request IDs and retries
 	old                bool // the program is that of an earlier commit
+	servesHTTP         bool
 	program, dir, gogc string
-	ports              []int
+	ports              []int // for gRPC, and for HTTP
 	running            []*exec.Cmd
 	log                *output
 	bundle             ca.Bundle
@@ -89,7 +90,7 @@ func (h *holdfast) advertised(i int) string {
 
 func (h *holdfast) start(ctx context.Context, dir, gogc string) (err error) {
 	h.dir, h.gogc = dir, gogc
-	if h.ports, err = ports(members); err != nil {
+	if h.ports, err = ports(2 * members); err != nil {
 		return err
 	}
 	if err := h.delayPeers(); err != nil {
@@ -125,6 +126,9 @@ func (h *holdfast) socket(i int) string { return filepath.Join(h.dir, fmt.Sprint
 func (h *holdfast) addr(i int) string   { return fmt.Sprintf("127.0.0.1:%d", h.ports[i]) }
 
 func (h *holdfast) launch(i int, more ...string) error {
+	if h.servesHTTP {
+		more = append(more, "--listen-http-api", "tcp://"+h.httpAddr(i))
+	}
 	cmd, log, err := member(h.gogc, h.program, append([]string{
 		"--state-dir", h.state(i), "--listen-control-api", "unix://" + h.socket(i), "--listen-remote-api", h.addr(i),
 		"--advertise-remote-api", h.advertised(i),
@@ -228,7 +232,7 @@ func (h *holdfast) connect() (client, error) {
 				if err != nil {
 					return nil, errors.Join(err, conn.Close())
 				}
-				return managerClient{ClientConnInterface: own.Conn(), Closer: own, own: own}, conn.Close()
+				return managerClient{ClientConnInterface: own.Conn(), Closer: own, own: own, member: i}, conn.Close()
 			}
 		}
 		errs = append(errs, err, conn.Close())
@@ -239,7 +243,8 @@ func (h *holdfast) connect() (client, error) {
 type managerClient struct {
 	grpc.ClientConnInterface
 	io.Closer
-	own *hfclient.Client // nil for a plain connection
+	own    *hfclient.Client // nil for a plain connection
+	member int              // the position of the manager that own calls
 }
 
 func (c managerClient) close() error { return c.Close() }

@@ -102,7 +102,7 @@ func prepare(ctx context.Context, dir string, o options) (all []contender, err e
 	swarm := filepath.Join(dir, "swarmkit")
 	creates, basics := []string{"create"}, []string{"create", "transaction", "get", "list"}
 	all = []contender{
-		{managers(holdfast{program: o.managerd}), nil},
+		{managers(holdfast{program: o.managerd, servesHTTP: slices.Contains(o.works, "http")}), nil},
 		{func() system { return &etcd{} }, nil},
 		{managers(holdfast{program: o.managerd, controllers: true}), creates},
 		{managers(holdfast{program: o.managerd, plain: true}), basics},
@@ -119,7 +119,9 @@ func prepare(ctx context.Context, dir string, o options) (all []contender, err e
 		return all, nil
 	}
 	old, err := buildRelease(ctx, o.release, dir)
-	return append(all, contender{managers(holdfast{program: old, old: true}), nil}), err
+	// The last release has no HTTP API.
+	withoutHTTP := slices.DeleteFunc(slices.Clone(o.works), func(name string) bool { return name == "http" })
+	return append(all, contender{managers(holdfast{program: old, old: true}), withoutHTTP}), err
 }
 
 func parse() (options, error) {
@@ -127,7 +129,7 @@ func parse() (options, error) {
 	var chosen, systems, clients string
 	flag.IntVar(&o.rounds, "rounds", 10, "how often each system is measured; memory, full and strain have at most 3 rounds")
 	flag.DurationVar(&o.time, "time", time.Second, "how long a system works in a round")
-	flag.StringVar(&chosen, "works", "create,put,together,transaction,get,list,watch,restart,typed,lock,memory",
+	flag.StringVar(&chosen, "works", "create,put,together,transaction,get,list,watch,restart,typed,lock,http,memory",
 		"what to measure; there are also full, and strain, which must stand alone")
 	flag.StringVar(&systems, "systems", "", "which of "+allSystems+" to measure (default all, or holdfast with -release)")
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")

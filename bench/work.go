@@ -50,6 +50,8 @@ type bench struct {
 	created atomic.Int64
 	bank    bank // nil until a typed work needs it
 	warmsUp bool // the turn is not counted
+
+	gateway gateway // nil until a work over HTTP needs it
 }
 
 // works returns all works, in the order in which they are measured.
@@ -69,6 +71,9 @@ func works() []work {
 			return append(forEach(o.clients, (*bench).typedCreates), forEach([]int{1, 64}, (*bench).transfers)...)
 		}},
 		{name: "lock", steps: func(options) []step { return forEach([]int{2, 100}, (*bench).handOvers) }},
+		{name: "http", steps: func(options) []step {
+			return append(forEach([]int{1, 64}, (*bench).httpPuts), forEach([]int{1, 64}, (*bench).httpGets)...)
+		}},
 		{name: "memory", steps: just((*bench).memory), anew: true},
 		{name: "strain", steps: just((*bench).strain), anew: true},
 	}
