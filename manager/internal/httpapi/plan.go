@@ -144,7 +144,8 @@ func operationFor(stored, next *api.Resource) *holdfast.Operation {
 
 // failedOperation returns the position of the operation that an error of the store is about.
 func (p *plan) failedOperation(err error) (e *errkind.Error, position int, ok bool) {
-	if e, ok = errors.AsType[*errkind.Error](err); !ok {
+	e, ok = errors.AsType[*errkind.Error](err)
+	if !ok {
 		return nil, 0, false
 	}
 	_, err = fmt.Sscanf(e.Field, "operations[%d]", &position)

@@ -34,7 +34,8 @@ func (p position) String() string {
 
 func parsePosition(field, text string) (p position, err error) {
 	revision, changes, isWithin := strings.Cut(text, ".")
-	if p.revision, err = strconv.ParseUint(revision, 10, 64); err == nil && isWithin {
+	p.revision, err = strconv.ParseUint(revision, 10, 64)
+	if err == nil && isWithin {
 		p.changes, err = strconv.ParseUint(changes, 10, 64)
 	}
 	if err != nil {
