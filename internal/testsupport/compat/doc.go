@@ -70,4 +70,6 @@
 //   - The state directories of clusters with several managers.
 //   - Backups that are encrypted with a passphrase.
 //   - The data that the drivers in contrib store.
+//
+// No program can import an internal package, so one may move even if a released name uses its types. Change its path in go.txtar then.
 package compat
