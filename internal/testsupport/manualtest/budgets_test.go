@@ -33,7 +33,7 @@ func budgets() map[string]int {
 		"docs/deploy/ui.md":                  320,
 		"docs/program/store.md":              1340,
 		"docs/program/controllers.md":        970,
-		"docs/program/other-languages.md":    860,
+		"docs/program/other-languages.md":    930,
 		"docs/reference/orchestration.md":    4170,
 		"docs/reference/compose.md":          1220,
 		"docs/reference/differences.md":      1420,

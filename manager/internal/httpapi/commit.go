@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,11 +97,8 @@ func (a attempt) isFinal() bool {
 func (q *request) tryAgain(ctx context.Context, t *transaction, last attempt) attempt {
 	p, err := q.plan(ctx, t, reader{q.server})
 	switch {
-	case err != nil && client.RequestID(ctx) != "" && dependsOnState(err): // the first attempt may be why the item is gone, or has changed
-		if used := q.server.checkUnused(ctx); used != nil {
-			return attempt{err: used}
-		}
-		return attempt{err: err}
+	case dependsOnState(err):
+		return attempt{err: cmp.Or(q.server.checkFirst(ctx, t), err)}
 	case err != nil:
 		return attempt{err: err}
 	case last.plan != nil && !last.isConflict(last.err) && p.request.Equal(last.request):
@@ -114,9 +112,13 @@ func dependsOnState(err error) bool {
 	return errkind.Is(err, errkind.OutOfSequence) || errkind.Is(err, errkind.NotFound) || errkind.Is(err, errkind.Refused)
 }
 
-// checkUnused fails if the store knows the request ID in ctx. It asks with a transaction that can never change anything.
-func (s *Server) checkUnused(ctx context.Context) error {
-	_, err := s.client.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{
+// checkFirst makes the checks that come before any write of a transaction. It fails if a precondition does, or if the store knows the
+// request ID in ctx: the first attempt may be why an item is gone. It asks with a transaction that can never change anything.
+func (s *Server) checkFirst(ctx context.Context, t *transaction) error {
+	if client.RequestID(ctx) == "" && len(t.preconditions) == 0 {
+		return nil
+	}
+	_, err := s.client.Objects().Txn(ctx, &holdfast.TxnRequest{Preconditions: t.preconditions, Operations: []*holdfast.Operation{
 		{Op: &holdfast.Operation_Remove{Remove: &holdfast.Remove{Kind: resources, ID: "none"}}},
 		{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}},
 	}})

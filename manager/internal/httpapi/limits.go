@@ -64,7 +64,9 @@ func (s *Server) busy(format string, args ...any) error {
 
 // errWaited is the error of a request whose context has ended while it waited in this package.
 func errWaited(ctx context.Context) error {
-	return &errkind.Error{Kind: errkind.DeadlineReached, Msg: "this manager is busy, and nothing was done", Hint: "try again", Err: ctx.Err()}
+	return &errkind.Error{
+		Kind: errkind.DeadlineReached, Msg: "this manager is busy or stopping, and nothing was done", Hint: "try again", Err: ctx.Err(),
+	}
 }
 
 // workers limits how many functions run at the same time. It has a value for each.

@@ -80,8 +80,8 @@ func (s *Server) watch(ctx context.Context, q *request) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var broken error
-	opts.OnBreak = func(err error) {
-		broken = errkind.New(errkind.NoLeader, "this manager cannot continue the watch: %v", err).WithHint("resume it at any manager")
+	opts.OnBreak = func(error) {
+		broken = errkind.New(errkind.NoLeader, "this manager is stopping, or has lost its leader").WithHint("resume the watch at any manager")
 		cancel()
 	}
 	for event, err := range s.client.Watch(ctx, opts) {

@@ -169,6 +169,7 @@ func TestTransactions(t *testing.T) {
 		`{"kind": "widget", "unchangedSince": ` + a.version() + "}",
 	} {
 		transact(precondition, "").want(412, `"field":"preconditions[0]`)
+		transact(precondition, `}, {"op": "delete", "kind": "widget", "name": "c"`).want(412, `"field":"preconditions[0]`)
 	}
 	transact("", `, "version": `+a.version()).want(412, `"field":"writes[2]"`)
 	transact("", `}, {"op": "delete", "kind": "widget", "name": "c"`).want(404, `"field":"writes[3]"`)
