@@ -17,8 +17,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"google.golang.org/grpc/test/bufconn"
-
 	"holdfast/manager/call"
 	"holdfast/manager/internal/httpapi"
 	"holdfast/manager/state/store"
@@ -30,15 +28,35 @@ import (
 type bubble struct {
 	caller
 	manager    *managertest.Manager
-	listener   *bufconn.Listener
+	listener   pipes
 	isStarting atomic.Bool
 	refused    atomic.Int64
 }
 
-// localListener has connections that seem to come from the user of this process.
-type localListener struct {
-	net.Listener
-	user *os.File
+// pipes is a listener whose connections seem to come from the user of this process. bufconn does not fit: its deadlines can fire after
+// they were cleared, and package http clears one after each request.
+type pipes struct {
+	accepted chan net.Conn
+	closed   <-chan struct{}
+	user     *os.File
+}
+
+func (pipes) Addr() net.Addr { return &net.UnixAddr{} }
+func (pipes) Close() error   { return nil }
+
+func (l pipes) Accept() (net.Conn, error) {
+	select {
+	case conn := <-l.accepted:
+		return localConn{conn, l.user}, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l pipes) dial(context.Context) (net.Conn, error) {
+	near, far := net.Pipe()
+	l.accepted <- far
+	return near, nil
 }
 
 type localConn struct {
@@ -46,17 +64,12 @@ type localConn struct {
 	user *os.File
 }
 
-func (l localListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	return localConn{conn, l.user}, err
-}
-
 func (c localConn) SyscallConn() (syscall.RawConn, error) { return c.user.SyscallConn() }
 
 func inBubble(t *testing.T, test func(*testing.T, *bubble)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := &bubble{manager: managertest.New(t), listener: bufconn.Listen(4 << 10)}
+		b := &bubble{manager: managertest.New(t)}
 		empty := storetest.NewLeader(t, "stale", store.Options{}).Store.Root()
 		server := must(httpapi.New(httpapi.Config{
 			Dial: b.manager.Dial, Audit: func(call.Event) {}, Full: func() { b.refused.Add(1) }, Logger: slog.New(slog.DiscardHandler),
@@ -69,14 +82,15 @@ func inBubble(t *testing.T, test func(*testing.T, *bubble)) {
 		}))
 		pair := must(syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0))
 		user := os.NewFile(uintptr(pair[0]), "user")
+		b.listener = pipes{make(chan net.Conn), t.Context().Done(), user}
 		var serving sync.WaitGroup
-		serving.Go(func() { _ = server.Serve(t.Context(), localListener{b.listener, user}) })
+		serving.Go(func() { _ = server.Serve(t.Context(), b.listener) })
 		t.Cleanup(func() {
 			serving.Wait()
 			time.Sleep(time.Second) // package http lingers on connections with unread data
 			_, _, _ = server.Close(), user.Close(), syscall.Close(pair[1])
 		})
-		b.caller = dialing(t, func(ctx context.Context) (net.Conn, error) { return b.listener.DialContext(ctx) })
+		b.caller = dialing(t, b.listener.dial)
 		b.http.Timeout = 20 * httpapi.CallTimeout // else the manager's timers would keep a test alive that waits in vain
 		test(t, b)
 	})
@@ -84,7 +98,7 @@ func inBubble(t *testing.T, test func(*testing.T, *bubble)) {
 
 // stall sends a text, and then neither sends nor reads.
 func (b *bubble) stall(text string) net.Conn {
-	conn := must(b.listener.Dial())
+	conn := must(b.listener.dial(b.t.Context()))
 	b.t.Cleanup(func() { _ = conn.Close() })
 	must(io.WriteString(conn, text))
 	synctest.Wait()
