@@ -70,7 +70,7 @@ func TestSchemaChecksValues(t *testing.T) {
 	w.must(setSchema(&api.Schema{JSON: positive}))
 	w.must(putWidget("a", sized(1)))
 	for _, name := range []string{"a", "new"} {
-		says(t, w.try(putWidget(name, sized(0))), errkind.Invalid, name+`: payload: at "/size": breaks the schema's rule #/properties/size/minimum`)
+		says(t, w.try(putWidget(name, sized(0))), errkind.Invalid, name+`: payload: at "/size": breaks the schema's rule #/properties/size/min`)
 		says(t, w.try(putWidget(name, nil)), errkind.Invalid, "got null")
 		says(t, w.try(putWidget(name, &types.Any{Value: sized(1).Value})), errkind.Invalid, "must be JSON")
 	}

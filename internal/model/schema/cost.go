@@ -12,7 +12,8 @@ import (
 )
 
 // A schema of a few lines can take exponential time, and the library has no limit of its own. So each subschema pays, before it is applied
-// to a part of the value, for what the library is about to do. Steps are counted instead of the time, so that the result is always the same.
+// to a part of the value, for what the library is about to do. Steps are counted instead of the time, so that the result is always the
+// same.
 const (
 	maxSteps = 5_000_000
 	// visit is the price of applying a subschema, or of comparing numbers. It is high enough to limit the memory for errors, too.

@@ -79,16 +79,16 @@ func OfScaling(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) Co
 	return Count{Good: len(good), Wanted: wanted, Others: len(slots) - len(good)}
 }
 
-// Counts reports whether it matters to the service how a task is. Tasks of a global service matter only on nodes that get new ones: elsewhere
-// they end, or stay as they are.
+// Counts reports whether it matters to the service how a task is. Tasks of a global service matter only on nodes that get new ones:
+// elsewhere they end, or stay as they are.
 func Counts(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 	everywhere := s.Spec.GetGlobal() != nil || s.Spec.GetGlobalJob() != nil
 	return task.Current(t) && (!everywhere || usable(nodes[t.NodeID])) &&
 		(!servicespec.IsJob(&s.Spec) || task.OfRun(s, t))
 }
 
-// IsGood reports whether a task has the present spec of its service, and runs. Tasks of a job must be complete instead, and others may be if
-// they are not to be started again then.
+// IsGood reports whether a task has the present spec of its service, and runs. Tasks of a job must be complete instead, and others may be
+// if they are not to be started again then.
 func IsGood(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 	return task.Up(t, nodes[t.NodeID]) && !servicespec.IsJob(&s.Spec) && task.UpToDate(s, t) || isDone(s, t)
 }

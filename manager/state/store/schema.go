@@ -16,9 +16,9 @@ import (
 	"holdfast/internal/model/schema"
 )
 
-// Checks against a schema are too slow for the write lock. So a transaction only asks for them. Update then takes its changes back, makes the
-// checks without the lock, and runs it again. A result counts only for the very schema and value that it was made for, and a transaction
-// commits only after a run that has asked for nothing new. So no write can slip past a schema that is set meanwhile.
+// Checks against a schema are too slow for the write lock. So a transaction only asks for them. Update then takes its changes back, makes
+// the checks without the lock, and runs it again. A result counts only for the very schema and value that it was made for, and a
+// transaction commits only after a run that has asked for nothing new. So no write can slip past a schema that is set meanwhile.
 
 // maxCheckRounds limits how often a transaction is repeated for its checks.
 const maxCheckRounds = 10

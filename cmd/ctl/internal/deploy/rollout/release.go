@@ -26,8 +26,8 @@ type release struct {
 	saidWait bool                    // the user knows that the rollback waits for jobs
 }
 
-// judge reports whether waiting is over, and returns an error unless the release has succeeded. If the managers go back from a failed release,
-// it waits for the end of that, and news says so.
+// judge reports whether waiting is over, and returns an error unless the release has succeeded. If the managers go back from a failed
+// release, it waits for the end of that, and news says so.
 func (r *release) judge() (over bool, news string, err error) {
 	now, next := r.neighbours()
 	switch {

@@ -40,7 +40,10 @@ func TestRelease(t *testing.T) {
 			Number: 3, RollbackOf: 1,
 			SucceededAt: open,
 		}}, waits: true, news: "release 2 has failed; rolling back to release 1"},
-		"failed, then deployed anew": {all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3}}, err: "release 2 has failed: no room", hint: "release 3 has replaced it: ctl stack history shop"},
+		"failed, then deployed anew": {
+			all: []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3}},
+			err: "release 2 has failed: no room", hint: "release 3 has replaced it: ctl stack history shop",
+		},
 		"back": {
 			all:  []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, SucceededAt: done}},
 			news: "release 2 has failed; rolling back to release 1",
