@@ -100,11 +100,11 @@ func mutants() []mutant {
 		},
 		{
 			"an automatic rollback stops a migration", stacks, "deploy:worker:migrate:--atomic",
-			s + "runs.go", `jobs.Runs(s)`, false,
+			s + "runs.go", `servicespec.JobRuns(s)`, false,
 		},
 		{
 			"a retry starts a migration over", stacks, "deploy:worker:migrate again",
-			s + "retry.go", `jobs.Runs(s)`, false,
+			s + "retry.go", `servicespec.JobRuns(s)`, false,
 		},
 		{
 			"a rollback takes nothing back", stacks, "deploy rotate:file rollback",
