@@ -15,6 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/state/store"
 )
 
@@ -109,7 +110,7 @@ func (w *write) decodeFields(o object) (err error) {
 	w.dropsLabels, w.dropsTTL = w.verb == verbPut || isNull(o["labels"]), w.verb == verbPut || isNull(o["ttl"])
 	switch hasContent := w.value != nil || w.status != nil || o["labels"] != nil || o["ttl"] != nil; {
 	case w.verb == verbPut && w.value == nil:
-		return errkind.Field("value", "is missing").WithHint(`send an object such as {"value": {"color": "red"}}`)
+		return errcode.Missing.At("value").WithHint(`send an object such as {"value": {"color": "red"}}`)
 	case w.verb == verbPatch && isNull(w.value):
 		return errkind.Field("value", "cannot be removed")
 	case w.verb == verbDelete && hasContent:
@@ -178,7 +179,7 @@ func decodeTransaction(body []byte) (*transaction, error) {
 		return nil, err
 	}
 	if len(t.writes) == 0 {
-		return nil, errkind.Field("writes", "is empty")
+		return nil, errcode.Empty.At("writes")
 	}
 	seen := map[string]bool{}
 	for i, w := range t.writes {
@@ -226,9 +227,9 @@ func decodeWrite(data []byte) (*write, error) {
 func (t target) checkComplete() error {
 	switch {
 	case t.kind == "":
-		return errkind.Field("kind", "is missing")
+		return errcode.Missing.At("kind")
 	case t.name == "":
-		return errkind.Field("name", "is missing")
+		return errcode.Missing.At("name")
 	}
 	return nil
 }
