@@ -29,8 +29,8 @@ An engine that leaves the cluster and joins again gets a new node without labels
 hostname, because any machine with the join token can claim a hostname. With this command, you confirm that both nodes
 are the same machine.
 
-With one argument, two engines must have that hostname. Otherwise, pass the hostnames or IDs of both nodes. If only a
-ready engine has the hostname, for example after "ctl node join-engine", the command changes nothing.
+With one argument, two engines must have that hostname. Otherwise, pass the hostnames or IDs of both nodes. If
+"ctl node join-engine" has already replaced the former node, the command changes nothing.
 If both nodes have a label, the value of the new node is kept.`,
 		Example: "  ctl node replace worker-1",
 		Args:    cobra.MatchAll(usage.MinArgs(1), usage.MaxArgs(2)),
@@ -40,7 +40,7 @@ If both nodes have a label, the value of the new node is kept.`,
 				return err
 			}
 			if len(pair) == 1 { // runbooks run this command after join-engine, which may have done its work
-				env.Notef("the engine has no former node with this hostname, so nothing was changed")
+				env.Notef("the engine's former node is already gone, so nothing was changed")
 				return command.PrintCreated(env, kinds.Node(), pair[0])
 			}
 			n, err := replace(ctx, env, c, pair[0], pair[1])
@@ -67,19 +67,25 @@ func findPair(ctx context.Context, c *client.Client, args []string) (pair []*api
 	return pair, nil
 }
 
-// namesakes returns the two engines that have a hostname, the older one first, or the only one if that is ready.
+// namesakes returns the two engines that have a hostname, the older one first, or the only one if it has replaced the other.
 func namesakes(ctx context.Context, c *client.Client, hostname string) ([]*api.Node, error) {
 	nodes, err := command.FindAs[*api.Node](ctx, c, kinds.Node(), holdfast.Selector{Names: []string{hostname}})
 	if err != nil {
 		return nil, err
 	}
 	nodes = slices.DeleteFunc(nodes, func(n *api.Node) bool { return !kinds.IsWorker(n) })
-	if isAlone := len(nodes) == 1 && isReady(nodes[0]); len(nodes) != 2 && !isAlone {
+	if isDone := len(nodes) == 1 && hasReplaced(ctx, c, nodes[0]); len(nodes) != 2 && !isDone {
 		return nil, errkind.New(errkind.Refused, "two engines must have this hostname, but the number is %d", len(nodes)).
 			On("node", hostname).WithHint("find both nodes with ctl node ls, and run: ctl node replace FORMER NEW")
 	}
 	slices.SortFunc(nodes, func(a, b *api.Node) int { return cmp.Compare(a.Meta.CreatedVersion.Index, b.Meta.CreatedVersion.Index) })
 	return nodes, nil
+}
+
+// hasReplaced reports whether a ready engine had a former node when it joined. It is false if the history no longer says so.
+func hasReplaced(ctx context.Context, c *client.Client, n *api.Node) bool {
+	earlier, err := earlierNamesakes(client.ReadAt(ctx, n.Meta.CreatedVersion.Index), c, n)
+	return isReady(n) && err == nil && len(earlier) > 0
 }
 
 // replace copies the labels first, so that the command can be repeated if it is interrupted.
