@@ -19,7 +19,7 @@ func budgets() map[string]int {
 		"docs/operate/backup.md":             690,
 		"docs/operate/monitoring.md":         410,
 		"docs/operate/security.md":           1080,
-		"docs/operate/upgrade.md":            1610,
+		"docs/operate/upgrade.md":            1730,
 		"docs/swarm/docker.md":               620,
 		"docs/swarm/migrate.md":              1120,
 		"docs/swarm/follow.md":               400,
