@@ -25,7 +25,7 @@ import (
 // Store is the store that the server writes to, and reads past states from.
 type Store interface {
 	query.Past
-	// Update runs fn in a transaction and returns when its outcome is known. fn may run twice, and does not run if the
+	// Update runs fn in a transaction and returns when its outcome is known. fn may run several times, and does not run if the
 	// same request was committed before.
 	Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error)
 }

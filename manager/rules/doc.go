@@ -7,7 +7,7 @@
 //	})
 //
 // The functions run inside the function for store.MemoryStore.Update. They read the state that the write is based on,
-// so rules between objects also hold when the write is committed. They may run twice: they keep no state, never change
+// so rules between objects also hold when the write is committed. They may run several times: they keep no state, never change
 // their arguments, and use no clock or randomness except the transaction's.
 //
 // This package has the operations on each kind of object. Rules that are a subject of their own are in packages under manager/internal:

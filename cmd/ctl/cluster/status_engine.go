@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/terminal/cli"
 )
 
-// noteUnfed names the manager engines that take no feed. An engine leaves without notice, so the managers cannot tell one that has left
-// from one that is stopped. The engine of this machine can be asked.
+// noteUnfed names the manager engines that do not receive the leader's feed. The managers do not know whether such an engine has left or
+// is stopped, so ctl asks the engine of this machine.
 func noteUnfed(ctx context.Context, env *command.Env, c *client.Client, names []string) {
 	if own, ok := askOwnEngine(ctx, env, names); ok {
 		if problem := departureOf(ctx, c, own.Swarm); problem != "" {

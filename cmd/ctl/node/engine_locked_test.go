@@ -15,7 +15,7 @@ import (
 	"holdfast/errkind"
 )
 
-// An engine that does not report its node is told to leave only if unlocking cannot help.
+// A locked engine does not report its node ID. The hint must say to unlock it, and not to leave the swarm.
 func TestOnlyALockedEngineIsToldToUnlock(t *testing.T) {
 	for state, c := range map[string]struct{ want, not string }{
 		"locked": {"docker swarm unlock", "leave"},

@@ -10,8 +10,8 @@ import (
 // node has reconnected. It is no field of its own, because a backup with cluster format 3 needs it too.
 const Restored = math.MaxUint64
 
-// RestoredInUse takes the place of Restored when a status that the backup had as attached leaves the state PUBLISHED. It tells that status
-// from those of the nodes that only may have got the volume. An earlier manager treats it as any other status that is being removed.
+// RestoredInUse replaces Restored while an attachment from the backup is being removed. It records that the node certainly had the volume.
+// An earlier manager treats it as any other status that is being removed.
 const RestoredInUse = Restored - 1
 
 // IsRestored reports whether a status waits for its node after a restore, or for its removal. status may be nil.

@@ -21,7 +21,8 @@ import (
 
 // This file decodes the bodies of requests. It keeps values as text, so numbers keep all their digits.
 
-// object is a JSON object whose fields are not decoded yet. Unlike a struct, it matches names exactly, and tells null from a missing field.
+// object is a JSON object whose fields are not decoded yet. Unlike a struct, it matches names exactly. It also keeps null
+// and a missing field apart.
 type object map[string]json.RawMessage
 
 // decodeObject decodes valid JSON that must be an object with some of the known fields.

@@ -93,7 +93,7 @@ func parseRevision(field, text string) (uint64, error) {
 
 func formatRevision(revision uint64) string { return strconv.FormatUint(revision, 10) }
 
-// setRevision tells the client a revision with which it can begin an idempotency key.
+// setRevision sets the header from which clients take the first part of an idempotency key.
 func (q *request) setRevision(revision uint64) {
 	q.w.Header().Set(headerRevision, formatRevision(revision))
 }

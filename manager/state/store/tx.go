@@ -56,7 +56,7 @@ func (tx readTx) view() view {
 }
 
 // Tx is a write transaction on HEAD. It is valid only inside the function that is passed to Update. That function runs
-// under the write lock and may run twice, so it must do nothing but read and change tx.
+// under the write lock and may run several times, so it must do nothing but read and change tx.
 type Tx struct {
 	txn      *memdb.Txn // reads root
 	root     *root

@@ -178,7 +178,7 @@ func (o *cpOptions) save(in io.Reader, destination, name string, source fs.FileM
 	return err
 }
 
-// without returns the archive of a source without what lies beneath the hidden mounts, and tells the user about these.
+// without removes from an archive the files that mounts cover in the container, and names those mounts to the user.
 func (o *cpOptions) without(all mounts, source string, in io.Reader) io.ReadCloser {
 	hidden := all.hiddenIn(source)
 	if len(hidden) == 0 {

@@ -21,7 +21,7 @@ const (
 // A record begins when a task has run on another node than its slot's home. It ends when its node is the home again, or when a user has
 // given the data up. The records belong to the service, so that they outlast its tasks, and so that lists and metrics need no tasks.
 //
-// The heir of a home is another node, too. Engines report nothing that tells a machine that has joined again from one with a new disk.
+// A new node with the home's hostname counts as another node. Engines do not report whether such a machine has kept its disk.
 type leftData struct {
 	all      []*api.LeftData
 	hasGrown bool

@@ -50,8 +50,8 @@ func (f *Feeder) awaitSuccessor(ctx context.Context, nodeID string) bool {
 	return false
 }
 
-// works reports whether an engine takes its feed, and answers now. Its status would not tell: an engine leaves without notice, and its
-// node stays ready until it has missed its heartbeats.
+// works reports whether an engine receives its feed, and answers now. The node's status is not enough, because the node of an engine that
+// has left stays ready until it has missed its heartbeats.
 func (f *Feeder) works(ctx context.Context, n *api.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
