@@ -181,6 +181,24 @@ func (e *engine) shutDown() {
 	}
 }
 
+// unlock runs a function that unlocks the engine. If the engine has lost its overlay networks in that, it is restarted and unlocked
+// again, as the runbook says. The race is the engine's own: docker swarm unlock lets the network controller leave the swarm in the
+// background, and join it again at once. The controller can leave last, and then no longer passes a new network on to the managers.
+func (e *engine) unlock(unlock func()) {
+	e.t.Helper()
+	for range 3 {
+		unlock()
+		_, err := e.shell("docker network rm $(docker network create --driver overlay probe-" + e.hostname() + ")")
+		if err == nil || !strings.Contains(err.Error(), "no VNI provided") {
+			return
+		}
+		e.t.Logf("%s has lost its overlay networks in docker swarm unlock, and is restarted", e.hostname())
+		e.stop(syscall.SIGTERM)
+		e.start()
+	}
+	e.t.Fatalf("%s loses its overlay networks each time that it is unlocked", e.hostname())
+}
+
 // docker runs a command of the docker CLI, and returns its output.
 func (e *engine) docker(args ...string) (string, error) {
 	cmd := exec.Command("docker", append([]string{"--host", "unix://" + e.dir + "/docker.sock"}, args...)...)

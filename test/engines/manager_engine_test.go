@@ -166,7 +166,9 @@ func TestManagerEnginesRestart(t *testing.T) {
 	m.run([]step{
 		{soon, `on m1 docker swarm unlock <key`, `^$`},
 		{works, `for e in worker{1,2,3}; do on $e docker info --format '{{.Swarm.LocalNodeState}}'; done`, `^(locked\n?){3}$`},
-		{works, `for e in worker{1,2,3}; do on $e docker swarm unlock <key; done`, `^$`},
 	})
+	for _, e := range m.engines {
+		e.unlock(func() { m.run([]step{{works, `on ` + e.hostname() + ` docker swarm unlock <key`, `^$`}}) })
+	}
 	m.serve()
 }

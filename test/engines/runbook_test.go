@@ -253,7 +253,7 @@ func (l *layout) unlock() {
 	l.managers[0].run(steps[0], l.unlockKey)
 	l.managers[0].prints("ctl node join-engine --manager 2>&1 | grep -o 'is locked'", "is locked")
 	for _, m := range l.managers {
-		m.run(steps[1], l.unlockKey)
+		m.unlock(func() { m.run(steps[1], l.unlockKey) })
 	}
 }
 
