@@ -210,6 +210,11 @@ soak: ## Look for rare faults: run the tests in test/ for SOAK (default 10m) eac
 swarm2k: ## Run 95,000 tasks on 2,384 simulated engines, and print what that takes. SWARM2K="100 2000" is a small run.
 	HOLDFAST_SWARM2K="$(SWARM2K)" $(GO) test -count=1 -timeout 30m -run '^TestSwarm2K$$' -v ./test/workers | sed 's/^    |/|/'
 
+.PHONY: figures
+figures: ## As root, on an idle machine, run all benchmarks of the manual and update its figures, for about an hour.
+	./scripts/figures
+	$(MAKE) --no-print-directory generate
+
 .PHONY: bench
 bench: bench-etcd bench-swarm bench-memory ## Run the three benchmarks below.
 

@@ -9,8 +9,7 @@
 // It prints a table for each comparison. With -out, it also writes each table to a file, the figures as JSON, and plots as SVG. Shared
 // machines are noisy, so compare the ratios and the processor time.
 //
-// To update the manual, copy the tables to the directory figures and the plots to docs/reference/plots, and run make generate. The other
-// files in figures hold the results of the benchmarks in test/ and in the packages.
+// make figures runs it for the manual, together with the benchmarks in test/ and in the packages.
 package main
 
 import (

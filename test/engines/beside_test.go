@@ -12,44 +12,49 @@ import (
 	dockerswarm "github.com/moby/moby/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
+	"holdfast/internal/testsupport/figures"
 	"holdfast/test/testcluster"
 )
 
 // What BenchmarkBesideSwarm measures, in seconds unless it says otherwise.
 const (
-	startOne      = "create until running, one task"
-	startBeside   = "the same beside 10,000 pending tasks"
-	updateSix     = "rolling update of 6, until all run"
-	slowPull      = "no task runs, update with a pull of 5 s"
-	createMany    = "1,000 services, 16 clients"
-	listServices  = "`GET /services?status`, 1,000"
-	makePending   = "10,000 tasks until all are pending"
-	listTasks     = "`GET /tasks`, 10,000"
-	scaleDown     = "scale 10,000 to 0"
-	leaderMemory  = "resident MiB of the leader with these"
-	uncached      = ", the first time"
-	throughEngine = ", at a manager engine's socket"
+	startOne      = "create a service with one task, until the task runs"
+	startBeside   = "create a service with one task while 10,000 other tasks are pending"
+	updateSix     = "rolling update of 6 tasks, until all new tasks run"
+	slowPull      = "time without a running task in an update of one replica, whose pull takes 5 seconds"
+	createMany    = "create 1,000 services from 16 clients"
+	listServices  = "list 1,000 services"
+	makePending   = "create 10,000 tasks, until all are pending"
+	listTasks     = "list 10,000 tasks"
+	scaleDown     = "scale a service from 10,000 tasks to 0"
+	leaderMemory  = "resident memory of the leader with these services and tasks, in MiB"
+	cached        = ", repeated call (cached in Holdfast)"
+	uncached      = ", first call (not cached)"
+	throughEngine = " at a manager engine's socket, repeated call"
 )
 
-type figures map[string]float64
+type measured map[string]float64
 
 // BenchmarkBesideSwarm lets a stock swarm and then Holdfast do the same, on three machines that each have a manager and an engine.
 func BenchmarkBesideSwarm(b *testing.B) {
-	stock, ours := figures{}, figures{}
+	stock, ours := measured{}, measured{}
 	b.Run("stock", func(b *testing.B) { stock = measureStock(b) })
 	b.Run("holdfast", func(b *testing.B) { ours = measureHoldfast(b) })
 	b.Run("stock-pull", func(b *testing.B) { stock[slowPull] = measureSlowPull(b, pullingSwarm) })
 	b.Run("holdfast-pull", func(b *testing.B) { ours[slowPull] = measureSlowPull(b, pullingCluster) })
-	table := "| | stock | Holdfast | ratio |\n|---|---:|---:|---:|\n"
+	table := figures.Table{{"measurement", "stock swarm", "Holdfast", "ratio"}}
 	for _, name := range []string{
 		startOne, startBeside, updateSix, slowPull, createMany,
-		listServices, listServices + uncached, listServices + throughEngine,
-		makePending, listTasks, listTasks + uncached, listTasks + throughEngine,
+		listServices + cached, listServices + uncached, listServices + throughEngine,
+		makePending, listTasks + cached, listTasks + uncached, listTasks + throughEngine,
 		scaleDown, leaderMemory,
 	} {
-		table += fmt.Sprintf("| %s | %.3g | %.3g | **%.2f** |\n", name, stock[name], ours[name], ours[name]/stock[name])
+		if stock[name] == 0 || ours[name] == 0 {
+			b.Fatalf("%s was not measured in both systems", name)
+		}
+		table.Add(name, fmt.Sprintf("%.3g", stock[name]), fmt.Sprintf("%.3g", ours[name]), fmt.Sprintf("**%.2f**", ours[name]/stock[name]))
 	}
-	fmt.Print(table) // go test cuts the log of a benchmark
+	figures.Report(b, "swarm", table)
 }
 
 func threeEngines(b *testing.B) (machines []*testcluster.Machine, engines []*engine) {
@@ -65,7 +70,7 @@ func threeEngines(b *testing.B) (machines []*testcluster.Machine, engines []*eng
 	return machines, engines
 }
 
-func measureStock(b *testing.B) figures {
+func measureStock(b *testing.B) measured {
 	b.Helper()
 	machines, engines := threeEngines(b)
 	engines[0].must("swarm", "init", "--advertise-addr", machines[0].IP)
@@ -76,7 +81,7 @@ func measureStock(b *testing.B) figures {
 	return measure(b, api, api, engines[0].process)
 }
 
-func measureHoldfast(b *testing.B) figures {
+func measureHoldfast(b *testing.B) measured {
 	b.Helper()
 	machines, engines := threeEngines(b)
 	socket := filepath.Join(testcluster.ShortDir(b), "docker.sock")
@@ -102,15 +107,15 @@ func medianOf(n int, do func(i int)) float64 {
 	return all[n/2]
 }
 
-func measure(b *testing.B, api, atEngine timedAPI, leader *testcluster.Process) figures {
+func measure(b *testing.B, api, atEngine timedAPI, leader *testcluster.Process) measured {
 	b.Helper()
-	f := figures{}
+	f := measured{}
 	step := func(name string, n int, do func(int)) {
 		time.Sleep(2 * time.Second) // for what the last step has left to do
 		f[name] = medianOf(n, do)
 	}
 	list := func(name, path string) {
-		step(name, 9, func(int) { api.call(path, nil, nil) })
+		step(name+cached, 9, func(int) { api.call(path, nil, nil) })
 		// Holdfast keeps the JSON of objects for each version of the API, so another one shows the cost without that.
 		other := api
 		other.version = "1.43"

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/testsupport/figures"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
@@ -274,7 +275,7 @@ func TestExecWithSilentRegistry(t *testing.T) {
 	s.expect("ctl service exec web /app true", 0, "waiting for the registry.*\ntrue ")
 }
 
-// BenchmarkExec compares ctl with docker at the engine's own socket. "direct" calls the manager to which the engine is connected.
+// BenchmarkExec compares ctl with docker at the engine's own socket.
 func BenchmarkExec(b *testing.B) {
 	s := newExecSite(b, 3, defaultEngine())
 	id := s.engines[0].must("ps", "--quiet")
@@ -290,9 +291,12 @@ func BenchmarkExec(b *testing.B) {
 		return times[2]
 	}
 	local := median(docker + "exec " + id + " /app true")
-	b.ReportMetric(took("ctl service exec web /app true")/local, "first-exec/docker")
+	table := figures.Table{{"measurement", "result"}}
+	compare := func(name string, ratio float64) { table.Add(name, fmt.Sprintf("%.2f times Docker's", ratio)) }
+	compare("time of the first command on a node, which starts the relay", took("ctl service exec web /app true")/local)
 	carrier := s.carrier(0)
-	b.ReportMetric(median("ctl --socket "+s.sockets[(carrier+1)%3]+" service exec web /app true")/local, "later-exec/docker")
+	direct, forwarded := "ctl --socket "+s.sockets[carrier]+" service ", "ctl --socket "+s.sockets[(carrier+1)%3]+" service "
+	compare("time of a later command, through another manager", median(forwarded+"exec web /app true")/local)
 	s.expect("head -c 100000000 /dev/urandom >big", 0, "")
 	resident := func() (sum float64) {
 		for _, p := range s.processes {
@@ -302,11 +306,11 @@ func BenchmarkExec(b *testing.B) {
 	}
 	before := resident()
 	upload, download := median(docker+"cp -q big "+id+":/big"), median(docker+"cp -q "+id+":/big copy")
-	for path, manager := range map[string]int{"direct": carrier, "forwarded": (carrier + 1) % 3} {
-		cp := "ctl --socket " + s.sockets[manager] + " service cp "
-		b.ReportMetric(upload/median(cp+"big web:/big"), path+"-upload-rate/docker")
-		b.ReportMetric(download/median(cp+"web:/big copy"), path+"-download-rate/docker")
-	}
-	b.ReportMetric(resident()-before, "MiB-growth-of-3-managers")
+	compare("rate of copying 100 MB into the container", upload/median(direct+"cp big web:/big"))
+	compare("rate of copying 100 MB into the container, through another manager", upload/median(forwarded+"cp big web:/big"))
+	compare("rate of copying 100 MB out of the container", download/median(direct+"cp web:/big copy"))
+	compare("rate of copying 100 MB out of the container, through another manager", download/median(forwarded+"cp web:/big copy"))
+	table.Add("growth of the three managers' memory during these 20 copies", fmt.Sprintf("%.0f MiB", resident()-before))
+	figures.Report(b, "exec", table)
 	b.ReportMetric(0, "ns/op")
 }

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"holdfast/internal/testsupport/figures"
 )
 
 // meter measures what steps take: time, and the processor time, memory and revisions of the managers. Meanwhile "ctl service ls" runs again
@@ -31,7 +33,8 @@ type meter struct {
 }
 
 type step struct {
-	row        string // without the last column
+	row        []string // without the last column
+	cpu        float64  // in seconds
 	began, end time.Time
 }
 
@@ -117,7 +120,7 @@ func (m *meter) ctl(args ...string) (string, error) {
 }
 
 // step does something, and adds a row to the table.
-func (m *meter) step(name string, do func()) {
+func (m *meter) step(name string, do func()) step {
 	m.fleet.t.Helper()
 	m.begin()
 	began, revision, before := time.Now(), m.fleet.revision(), m.processor()
@@ -130,9 +133,14 @@ func (m *meter) step(name string, do func()) {
 	m.mu.Lock()
 	memory := m.memory
 	m.mu.Unlock()
-	row := fmt.Sprintf("| %s | %.1f | %.1f | %d | %d", name, end.Sub(began).Seconds(), cpu, m.fleet.revision()-revision, memory>>20)
-	m.steps = append(m.steps, step{row, began, end})
-	m.fleet.t.Log(row)
+	row := []string{
+		name, fmt.Sprintf("%.1f", end.Sub(began).Seconds()), fmt.Sprintf("%.1f", cpu),
+		fmt.Sprint(m.fleet.revision() - revision), fmt.Sprint(memory >> 20),
+	}
+	done := step{row, cpu, began, end}
+	m.steps = append(m.steps, done)
+	m.fleet.t.Log(strings.Join(row, " | "))
+	return done
 }
 
 func (m *meter) begin() {
@@ -191,8 +199,10 @@ func procFile(pid int, name string) string {
 }
 
 // table returns a row for each step. Call stop before.
-func (m *meter) table() string {
-	text := "| | seconds | processor seconds | revisions | memory, MiB | `ctl service ls`, s: median, longest |\n|---|---:|---:|---:|---:|---:|\n"
+func (m *meter) table() figures.Table {
+	table := figures.Table{
+		{"step", "duration, seconds", "CPU seconds", "revisions", "peak memory, MiB", "`ctl service ls`, seconds: median, longest"},
+	}
 	for _, s := range m.steps {
 		took := []time.Duration{0}
 		for _, l := range m.lists {
@@ -201,13 +211,18 @@ func (m *meter) table() string {
 			}
 		}
 		slices.Sort(took)
-		text += fmt.Sprintf("%s | %.2f, %.2f |\n", s.row, took[len(took)/2].Seconds(), took[len(took)-1].Seconds())
+		table.Add(append(s.row, fmt.Sprintf("%.2f, %.2f", took[len(took)/2].Seconds(), took[len(took)-1].Seconds()))...)
 	}
-	text += "\nPeak memory of each manager in MiB:"
+	return table
+}
+
+// peaks returns the peak memory of each manager.
+func (m *meter) peaks() string {
+	var all []string
 	for _, member := range m.fleet.Members {
-		text += fmt.Sprintf(" %d", peakMiB(member.Process.PID()))
+		all = append(all, fmt.Sprint(peakMiB(member.Process.PID())))
 	}
-	return text + "\n"
+	return strings.Join(all, ", ") + " MiB"
 }
 
 // peakMiB returns the most resident memory that a process has had.

@@ -13,17 +13,22 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
+	"holdfast/internal/testsupport/figures"
 	"holdfast/test/testcluster"
 )
 
 // BenchmarkSmallMachine reports the memory of a manager with 100 services and 1,000 tasks, after 250,000 revisions. It also reports the
 // encoded size of the history that is kept.
 func BenchmarkSmallMachine(b *testing.B) {
-	b.Run("small tasks", func(b *testing.B) { smallMachine(b, func(*fleet) []string { return nil }) })
-	b.Run("usual tasks", func(b *testing.B) { smallMachine(b, (*fleet).usualTasks) })
+	table := figures.Table{
+		{"tasks", "size of a task", "peak memory", "memory after 15 idle seconds", "size of the history before compression"},
+	}
+	b.Run("small tasks", func(b *testing.B) { table.Add(smallMachine(b, "small", func(*fleet) []string { return nil })...) })
+	b.Run("usual tasks", func(b *testing.B) { table.Add(smallMachine(b, "usual", (*fleet).usualTasks)...) })
+	figures.Report(b, "small-cluster", table)
 }
 
-func smallMachine(b *testing.B, flagsOf func(*fleet) []string) {
+func smallMachine(b *testing.B, name string, flagsOf func(*fleet) []string) (row []string) {
 	b.Helper()
 	const services, replicas, revisions = 100, 10, 250_000
 	f, metrics := &fleet{Cluster: testcluster.Empty(b), t: b}, testcluster.ReservePort(b)
@@ -62,10 +67,11 @@ func smallMachine(b *testing.B, flagsOf func(*fleet) []string) {
 		b.Fatal(err)
 	}
 	time.Sleep(15 * time.Second)
-	b.ReportMetric(m.Process.ResidentMiB(), "MiB-after-15s")
-	b.ReportMetric(float64(peakMiB(m.Process.PID())), "MiB-peak")
-	b.ReportMetric(float64(f.taskBytes()), "B/task")
-	b.ReportMetric(historyMiB(b, metrics), "MiB-history")
+	idle, peak := m.Process.ResidentMiB(), peakMiB(m.Process.PID())
+	return []string{
+		name, figures.Grouped(f.taskBytes()) + " B",
+		fmt.Sprint(peak, " MiB"), fmt.Sprintf("%.0f MiB", idle), fmt.Sprintf("%.0f MiB", historyMiB(b, metrics)),
+	}
 }
 
 func historyMiB(b *testing.B, addr string) (sum float64) {

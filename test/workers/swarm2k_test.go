@@ -16,6 +16,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/testsupport/figures"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 	"holdfast/test/workers"
@@ -51,19 +52,19 @@ func TestSwarm2K(t *testing.T) {
 		flags = f.usualTasks()
 	}
 
-	m.step(fmt.Sprintf("%d engines join", engines), func() {
+	m.step(figures.Grouped(engines)+" engines join", func() {
 		f.join(engines)
 		f.await("engines with a session", engines, func(w *workers.Worker) int { return min(1, w.Sessions()) })
 	})
-	m.step(fmt.Sprintf("%d tasks start", tasks), func() {
+	start := m.step(figures.Grouped(tasks)+" tasks start", func() {
 		for i := range tasks / each {
 			f.createApp(i, each, flags)
 		}
 		f.await("containers", tasks, running)
 		m.settled(tasks/each, each)
 	})
-	t.Logf("a task has %d bytes", f.taskBytes())
-	m.step("`GET /nodes`, 10 times", func() {
+	taskBytes := f.taskBytes()
+	m.step("`GET /nodes` is called 10 times", func() {
 		docker := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
 		}}}
@@ -71,13 +72,13 @@ func TestSwarm2K(t *testing.T) {
 			fetch(t, docker, "http://docker/nodes")
 		}
 	})
-	m.step("nothing happens for 30 s", func() { time.Sleep(30 * time.Second) })
+	m.step("the cluster is idle for 30 seconds", func() { time.Sleep(30 * time.Second) })
 
 	before, sessions, killed := f.placed(), map[*workers.Worker]int{}, f.Leader()
 	for _, w := range f.workers {
 		sessions[w] = w.Sessions()
 	}
-	m.step("the leader is killed, until there is another, and all engines have a session", func() {
+	m.step("the leader is killed; the step ends when there is a new leader and all engines have reconnected", func() {
 		killed.Kill()
 		began := time.Now()
 		f.Leader()
@@ -89,7 +90,7 @@ func TestSwarm2K(t *testing.T) {
 			return 0
 		})
 	})
-	m.step("the killed manager is back", killed.Start)
+	m.step("the killed manager restarts", killed.Start)
 	if lost := f.sum((*workers.Worker).Lost); lost > 0 {
 		t.Errorf("%d containers were lost", lost)
 	}
@@ -102,18 +103,23 @@ func TestSwarm2K(t *testing.T) {
 	if moved > 0 {
 		t.Errorf("%d tasks are new, or have moved", moved)
 	}
-	m.step(fmt.Sprintf("%d tasks are updated, %d at a time", each, parallelism), func() {
+	m.step(fmt.Sprintf("%s tasks are updated, %d at a time", figures.Grouped(each), parallelism), func() {
 		if out, err := m.ctl("service", "update", "--timeout", longest.String(), "--image", "app:2", "--update-parallelism", fmt.Sprint(parallelism), "app0"); err != nil {
 			t.Errorf("ctl service update: %v\n%s", err, out)
 		}
 	})
-	m.shrink(tasks/each, each)
+	scaleDown := m.shrink(tasks/each, each)
 	m.stop()
-	fmt.Fprint(t.Output(), m.table()) //nolint:errcheck // it is the output of a test
+	figures.Report(t, "swarm2k", m.table())
+	perTask := func(s step) string { return fmt.Sprintf("%.1f ms", 1000*s.cpu/float64(tasks)) }
+	figures.Report(t, fmt.Sprint("swarm2k-", tasks), figures.Table{
+		{"`SWARM2K`", "size of a task", "CPU time to start a task", "CPU time to scale a task away", "peak memory of each manager"},
+		{"`" + os.Getenv(swarm2kVariable) + "`", figures.Grouped(taskBytes) + " B", perTask(start), perTask(scaleDown), m.peaks()},
+	})
 }
 
-// shrink drains a node, loses a tenth of the nodes, and scales all services to 0.
-func (m *meter) shrink(services, each int) {
+// shrink drains a node, loses a tenth of the nodes, and scales all services to 0. It returns that last step.
+func (m *meter) shrink(services, each int) step {
 	f := m.fleet
 	f.t.Helper()
 	node := slices.Min(slices.Collect(maps.Values(f.placed())))
@@ -122,7 +128,7 @@ func (m *meter) shrink(services, each int) {
 			f.t.Errorf("ctl node drain: %v\n%s", err, out)
 		}
 	})
-	m.step("a tenth of the nodes is lost, until their tasks run elsewhere; 20 s of that are timeouts", func() {
+	m.step("a tenth of the nodes is lost; the step ends when their tasks run elsewhere, and includes 20 seconds of timeouts", func() {
 		lost := len(f.workers) / 10
 		for _, stop := range f.stops[:lost] {
 			stop()
@@ -130,7 +136,7 @@ func (m *meter) shrink(services, each int) {
 		f.workers = f.workers[lost:]
 		f.await("containers", services*each, running)
 	})
-	m.step("all services are scaled to 0", func() {
+	return m.step("all services are scaled to 0", func() {
 		for i := range services {
 			f.change("service", "scale", "--detach", fmt.Sprintf("app%d=0", i))
 		}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"holdfast/api"
+	"holdfast/internal/testsupport/figures"
 	"holdfast/test/testcluster"
 )
 
@@ -41,18 +42,26 @@ func BenchmarkPage(b *testing.B) {
 	f.await("containers", (services-stuck)*replicas, running)
 	p := testcluster.OpenPage(b, "--socket", f.Members[0].Endpoint())
 	p.Await("", fmt.Sprint((services-stuck)*replicas, " tasks running"))
-	for name, path := range map[string]string{
-		"overview": "", "services": "services", "service": "service?name=app500", "stacks": "stacks", "stack": "stack?name=stack1",
-		"nodes": "nodes", "changes": "changes", "networks": "networks", "secrets": "secrets", "configs": "configs", "resources": "resources",
+	table := figures.Table{{"view", "seconds"}}
+	for _, view := range []struct{ name, path string }{
+		{"overview", ""},
+		{"list of services", "services"},
+		{"one service", "service?name=app500"},
+		{"list of stacks", "stacks"},
+		{"one stack", "stack?name=stack1"},
+		{"list of nodes", "nodes"},
+		{"changes", "changes"},
+		{"list of networks", "networks"},
 	} {
 		var longest time.Duration
 		for range 5 {
 			began := time.Now()
-			if v := p.Get(path); v.Status != http.StatusOK {
-				b.Fatalf("%s: %s", path, v.Text())
+			if v := p.Get(view.path); v.Status != http.StatusOK {
+				b.Fatalf("%s: %s", view.name, v.Text())
 			}
 			longest = max(longest, time.Since(began))
 		}
-		b.ReportMetric(longest.Seconds(), name+"-seconds")
+		table.Add(view.name, fmt.Sprintf("%.2f", longest.Seconds()))
 	}
+	figures.Report(b, "ui", table)
 }

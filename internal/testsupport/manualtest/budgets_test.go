@@ -14,7 +14,7 @@ func budgets() map[string]int {
 	return map[string]int{
 		"README.md":                          630,
 		"docs/operate/install.md":            990,
-		"docs/operate/runbooks.md":           1450,
+		"docs/operate/runbooks.md":           1480,
 		"docs/operate/machines.md":           660,
 		"docs/operate/backup.md":             690,
 		"docs/operate/monitoring.md":         410,

@@ -4,7 +4,8 @@
 // link must lead to a file, and to a heading if it has an anchor. The README must link to every guide and every reference page.
 //
 // TestReference generates limits.md from the constants of the code, packages.md from the package comments, and benchmarks.md from
-// bench/figures. The text around the generated parts is in the templates in testdata.
+// bench/figures. The text around the generated parts is in the templates in testdata. It also updates the tables of figures in the README
+// and in performance.md.
 //
 // make lint runs the tests. To see the length of each page, run:
 //

@@ -17,7 +17,7 @@ import (
 )
 
 func TestReference(t *testing.T) {
-	functions := template.FuncMap{"figures": figures, "packages": packageTable}
+	functions := template.FuncMap{"figures": measured, "packages": packageTable}
 	maps.Copy(functions, constants{}.functions())
 	for _, name := range []string{"limits", "packages", "benchmarks"} {
 		page, err := template.New(name + ".tmpl").Funcs(functions).ParseFiles(filepath.Join("testdata", name+".tmpl"))
@@ -30,12 +30,22 @@ func TestReference(t *testing.T) {
 		}
 		CheckText(t, text.String(), filepath.Join(root, "docs", "reference", name+".md"))
 	}
+	checkSummaries(t)
 }
 
-// figures returns a table of bench/figures.
-func figures(name string) (string, error) {
-	text, err := os.ReadFile(filepath.Join(root, "bench", "figures", name+".md"))
-	return strings.TrimSpace(string(text)), err
+// measured returns a table of bench/figures. With several names, it joins the rows of tables that have the same columns.
+func measured(names ...string) (string, error) {
+	const head = 2 // lines
+	var all []string
+	for _, name := range names {
+		text, err := os.ReadFile(filepath.Join(root, "bench", "figures", name+".md"))
+		if err != nil {
+			return "", err
+		}
+		lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+		all = append(all, lines[min(head, len(all)):]...)
+	}
+	return strings.Join(all, "\n"), nil
 }
 
 // packageTable returns a table of the packages in and below some directories, with the first sentence of each package comment.
