@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +19,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/creack/pty"
 
 	"holdfast/api"
 	"holdfast/client"
@@ -209,6 +213,13 @@ func TestCtlLock(t *testing.T) {
 		t.Errorf("after SIGTERM: %v", err)
 	}
 
+	// The command ends before the next renewal could show that the lock is gone.
+	ctl := c.CtlCommand(t.Context()).Args
+	remove := strings.Join(ctl, " ") + " resource rm $(" + strings.Join(ctl, " ") + " resource ls -q -l .kind=lock-queue)"
+	if r := c.Ctl("lock", "door", "--", "sh", "-c", remove); r.Code == 0 || !strings.Contains(r.Err, "the lock was lost") {
+		t.Errorf("after the removal of the lock, got %+v", r)
+	}
+
 	second, out, stderr := hold(`trap '' TERM; echo; sleep 100; echo survived`)
 	c.Members[0].Pause()
 	defer c.Members[0].Resume()
@@ -216,4 +227,69 @@ func TestCtlLock(t *testing.T) {
 	if err := second.Wait(); err == nil || rest != "" || !strings.Contains(stderr.String(), "the lock was lost") {
 		t.Errorf("without a manager: %v, %q, %s", err, rest, stderr)
 	}
+}
+
+// When ctl lock has ended, because of a signal or because the lock was lost, no process of its command is left to work beside the next
+// holder. That holds however the command has started its children, with and without a terminal.
+func TestLockedCommandLeavesNoProcess(t *testing.T) {
+	t.Parallel()
+	const child = `sh -c 'echo >started; exec sleep 100'`
+	for _, script := range []string{child + "; true", "setsid " + child + "; true", "(" + child + " &); sleep 100"} {
+		t.Run(script, func(t *testing.T) {
+			t.Parallel()
+			c := testcluster.New(t, 1)
+			for _, atTerminal := range []bool{false, true} {
+				for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, 0} {
+					if isLeft := endLocked(t, c, script, atTerminal, signal); isLeft {
+						t.Errorf("a process is left; at a terminal: %v; signal: %d", atTerminal, signal)
+					}
+				}
+			}
+		})
+	}
+}
+
+// endLocked runs a script under ctl lock, and sends ctl a signal. With the signal 0, ctl loses the lock instead. It reports whether a
+// process of the script has outlived ctl.
+func endLocked(t *testing.T, c *testcluster.Cluster, script string, atTerminal bool, signal syscall.Signal) (isLeft bool) {
+	t.Helper()
+	cmd := c.CtlCommand(testcluster.Context(t, time.Minute), "lock", "--ttl", "3s", "door", "--", "sh", "-c", script)
+	// Each process inherits the end of a pipe, so that the other end shows when the last one has exited.
+	exited, inherited, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer exited.Close() //nolint:errcheck // it is only read
+	cmd.Dir, cmd.Stdout = t.TempDir(), inherited
+	if atTerminal {
+		control, terminal, err := pty.Open()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer control.Close()  //nolint:errcheck // nothing is written
+		defer terminal.Close() //nolint:errcheck // as above
+		cmd.Stdin = terminal
+	}
+	if err := errors.Join(cmd.Start(), inherited.Close()); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Wait(t, "the child", func(context.Context) error {
+		_, err := os.Stat(filepath.Join(cmd.Dir, "started"))
+		return err
+	})
+	if signal == 0 {
+		c.Members[0].Pause()
+		defer c.Members[0].Resume()
+	}
+	if err := cmd.Process.Signal(signal); err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Wait(); err == nil {
+		t.Error("ctl has succeeded")
+	}
+	if err := exited.SetReadDeadline(time.Now().Add(time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	_, err = io.ReadAll(exited)
+	return err != nil
 }

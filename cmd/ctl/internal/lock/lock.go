@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/cmd/ctl/internal/command"
@@ -26,6 +27,10 @@ const (
 	defaultTTL = 15 * time.Second
 	// stopGrace is how long a command may take to end once the lock is lost. Another process may hold the lock by then, so it is short.
 	stopGrace = 2 * time.Second
+	// pollPause is the time between two checks for processes that the command has left.
+	pollPause = 100 * time.Millisecond
+	// confirmTimeout limits the question whether the lock was still held when the command ended.
+	confirmTimeout = 3 * time.Second
 	// exitSignal plus the number of a signal is the exit code that shells report for it.
 	exitSignal = 128
 )
@@ -48,7 +53,10 @@ caller gets the lock after --ttl.
 
 If the lock is lost, for example because the cluster cannot be reached for --ttl, ctl sends the command SIGTERM, and
 SIGKILL two seconds later, and fails. The next holder may have started by then. To let other systems refuse a former
-holder, pass them $CTL_LOCK_REVISION, which rises with each holder.`,
+holder, pass them $CTL_LOCK_REVISION, which rises with each holder.
+
+On Linux, these signals and those that ctl receives go to every process that the command has started, and ctl waits for
+all of them. If you kill only ctl with SIGKILL, the command dies too, but its children keep running.`,
 		Example: "  ctl lock migrations -- ./migrate.sh\n  ctl --timeout 1m lock --ttl 30s backup -- restic backup /data",
 		Args:    checkArgs,
 		RunE:    env.RunLong(o.run),
@@ -87,64 +95,102 @@ func (o *options) run(ctx context.Context, c *client.Client, args []string) erro
 		return err
 	}
 	err = o.runHolding(held, &exec.Cmd{Path: path, Args: args[1:]})
+	if err == nil && isLost(c, held) {
+		err = &errkind.Error{Kind: errkind.Refused, Msg: "the command has succeeded, but the lock was lost while it ran", Err: typed.ErrLost}
+	}
 	if errRelease := held.Close(); errRelease != nil && !errors.Is(err, typed.ErrLost) {
 		o.env.Notef("could not release the lock, so it expires within %v: %v", o.ttl, errRelease)
 	}
 	return err
 }
 
-// runHolding runs a command, and stops it if the lock is lost.
+// runHolding runs a command, and stops it if the lock is lost. If the command is told to stop, runHolding also waits for everything that it
+// has started: a shell exits at once, while its program may still be finishing a step.
 func (o *options) runHolding(held *typed.Session, cmd *exec.Cmd) error {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = o.env.Streams.In, o.env.Streams.Out, o.env.Streams.Err
 	cmd.Env = append(slices.Clone(o.env.Environ), fmt.Sprint("CTL_LOCK_REVISION=", held.Revision()))
-	send := prepare(cmd, o.env.Streams.InIsTerminal())
-	// Other commands end within a second of a signal. This one must hold the lock until its command has ended.
-	signals := make(chan os.Signal, 1)
-	signal.Reset(os.Interrupt, syscall.SIGTERM)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	signals := takeSignals()
 	defer signal.Stop(signals)
-	if err := cmd.Start(); err != nil {
+	all, stopReaping, err := start(cmd)
+	if err != nil {
 		return fmt.Errorf("cannot run the command: %w", err)
 	}
+	defer stopReaping()
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	ticker := time.NewTicker(pollPause)
+	defer ticker.Stop()
 	var result error
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		result = cmd.Wait()
-	}()
-	for {
+	var lostAt time.Time
+	hasEnded, isStopping, lost := false, false, held.Context().Done()
+	for !hasEnded || isStopping && all.areLeft() {
 		select {
 		case s := <-signals:
-			send(s)
-		case <-ended:
-			return exitOf(result)
-		case <-held.Context().Done():
-			stop(send, ended)
-			return &errkind.Error{Kind: errkind.Refused, Msg: "the lock was lost, so the command was stopped", Err: typed.ErrLost}
+			isStopping = true
+			if !isFromKeyboard(s) {
+				all.send(s)
+			}
+		case result = <-ended:
+			hasEnded, isStopping = true, isStopping || len(signals) > 0 || wasSignaled(result)
+		case <-lost:
+			isStopping, lostAt, lost = true, time.Now(), nil
+			all.send(syscall.SIGTERM)
+		case <-ticker.C:
+			if !lostAt.IsZero() && time.Since(lostAt) >= stopGrace {
+				all.send(os.Kill)
+			}
 		}
 	}
+	if !lostAt.IsZero() {
+		return &errkind.Error{Kind: errkind.Refused, Msg: "the lock was lost, so the command was stopped", Err: typed.ErrLost}
+	}
+	return exitOf(result)
 }
 
-// stop ends a command, and whatever it has left in its process group.
-func stop(send func(os.Signal), ended <-chan struct{}) {
-	send(syscall.SIGTERM)
-	select {
-	case <-ended:
-		send(os.Kill)
-	case <-time.After(stopGrace):
-		send(os.Kill)
-		<-ended
+// takeSignals returns the signals that would end ctl. Other commands end within a second of one, but this one must hold the lock until its
+// command has ended.
+func takeSignals() chan os.Signal {
+	taken := []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT}
+	if !signal.Ignored(syscall.SIGHUP) { // under nohup, the command must inherit that
+		taken = append(taken, syscall.SIGHUP)
 	}
+	signals := make(chan os.Signal, 1)
+	signal.Reset(taken...)
+	signal.Notify(signals, taken...)
+	return signals
+}
+
+// isLost reports whether a lock was lost. A session notices that only at its next renewal, so the cluster is asked. If that does not
+// answer, the lock lasts as long as the session.
+func isLost(c *client.Client, held *typed.Session) bool {
+	ctx, cancel := context.WithTimeout(held.Context(), confirmTimeout)
+	defer cancel()
+	_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, ID: held.ID()})
+	return errkind.Is(err, errkind.NotFound) || errors.Is(context.Cause(held.Context()), typed.ErrLost)
+}
+
+// wasSignaled reports whether a signal has ended a command. One for the whole job can end the command before ctl sees it.
+func wasSignaled(result error) bool {
+	_, ok := signalOf(result)
+	return ok
+}
+
+func signalOf(result error) (syscall.Signal, bool) {
+	failed, ok := errors.AsType[*exec.ExitError](result)
+	if !ok {
+		return 0, false
+	}
+	status, ok := failed.Sys().(syscall.WaitStatus)
+	return status.Signal(), ok && status.Signaled()
 }
 
 // exitOf returns the error with which ctl exits as a command has.
-func exitOf(err error) error {
-	failed, ok := errors.AsType[*exec.ExitError](err)
-	if !ok {
-		return err
+func exitOf(result error) error {
+	if s, ok := signalOf(result); ok {
+		return cli.Exited(exitSignal + int(s))
 	}
-	if status, ok := failed.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		return cli.Exited(exitSignal + int(status.Signal()))
+	if failed, ok := errors.AsType[*exec.ExitError](result); ok {
+		return cli.Exited(failed.ExitCode())
 	}
-	return cli.Exited(failed.ExitCode())
+	return result
 }
