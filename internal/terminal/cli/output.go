@@ -6,10 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode"
-	"unicode/utf8"
-
-	"sigs.k8s.io/yaml"
 )
 
 const templatePrefix = "go-template="
@@ -70,7 +66,7 @@ func (p Printer) document(data []byte, stream bool) error {
 		}
 		return p.Text(strings.TrimSuffix(text, "\n") + "\n")
 	case p.YAML:
-		data, err = yaml.JSONToYAML(escapeControls(data))
+		data, err = toYAML(data)
 		if stream {
 			b.WriteString("---\n")
 		}
@@ -86,18 +82,6 @@ func (p Printer) document(data []byte, stream bool) error {
 	b.WriteByte('\n')
 	_, err = b.WriteTo(p.Out)
 	return err
-}
-
-// escapeControls escapes the characters that JSON allows in a string, but a parser of YAML refuses or takes for the end of a line.
-func escapeControls(data []byte) (escaped []byte) {
-	for _, r := range string(data) {
-		if r > '~' && r <= 0xffff && !unicode.IsPrint(r) {
-			escaped = fmt.Appendf(escaped, `\u%04x`, r)
-		} else {
-			escaped = utf8.AppendRune(escaped, r)
-		}
-	}
-	return escaped
 }
 
 // Text prints what a template has made of untrusted data: to a pipe as it is, to a terminal with escapes as text.

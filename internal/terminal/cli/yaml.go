@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"unicode"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// toYAML returns JSON as YAML with the same values. A conversion through Go's numbers would round long ones.
+func toYAML(data []byte) ([]byte, error) {
+	var tree any
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	if err := d.Decode(&tree); err != nil {
+		return nil, err
+	}
+	const indent = 2
+	return yaml.Dump(withLiterals(tree),
+		yaml.WithIndent(indent), yaml.WithCompactSeqIndent(true), yaml.WithQuotePreference(yaml.QuoteLegacy))
+}
+
+// withLiterals replaces the numbers in a tree with YAML nodes, which are printed as they are written. It also marks strings for quoting.
+func withLiterals(tree any) any {
+	switch tree := tree.(type) {
+	case json.Number:
+		n := &yaml.Node{Kind: yaml.ScalarNode, Value: string(tree)}
+		if n.ShortTag() == "!!str" { // it is too large for the parser's floats
+			n.Tag = "!!float"
+		}
+		return n
+	case string:
+		if needsQuotes(tree) {
+			return quoted(tree)
+		}
+	case []any:
+		for i, element := range tree {
+			tree[i] = withLiterals(element)
+		}
+	case map[string]any:
+		members := map[any]any{}
+		for key, member := range tree {
+			members[withLiterals(key)] = withLiterals(member)
+		}
+		return members
+	}
+	return tree
+}
+
+// needsQuotes reports whether the encoder would print a string in a form that is read as another one: as a merge key, or as a block that
+// begins with space or has Unicode's line breaks.
+func needsQuotes(s string) bool {
+	isBlock := strings.Contains(s, "\n")
+	return s == "<<" || isBlock && strings.IndexFunc(s, unicode.IsSpace) == 0 || strings.ContainsAny(s, "\u0085\u2028\u2029")
+}
+
+type quoted string
+
+// MarshalYAML implements yaml.Marshaler.
+func (q quoted) MarshalYAML() (any, error) {
+	return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: string(q)}, nil
+}
