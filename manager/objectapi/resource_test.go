@@ -220,7 +220,7 @@ func randomList(t *rapid.T) (*holdfast.ListRequest, func(*api.Resource) bool) {
 		".kind=A":         ofKind,
 		".kind!=A":        func(r *api.Resource) bool { return !ofKind(r) },
 		".kind=a,tier=x":  func(r *api.Resource) bool { return ofKind(r) && r.Annotations.Labels["tier"] == "x" },
-		".kind=a,.name=A": func(r *api.Resource) bool { return ofKind(r) && r.Annotations.Name == "A" },
+		".kind=a,.name=A": func(r *api.Resource) bool { return ofKind(r) && strings.EqualFold(r.Annotations.Name, "A") },
 		".kind in (a,b)":  func(r *api.Resource) bool { return r.Kind != "ab" },
 		".kind=a,.kind=b": func(*api.Resource) bool { return false },
 		".kind=a/a":       func(*api.Resource) bool { return false },

@@ -7,7 +7,6 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/model/selector"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -58,8 +57,6 @@ func indexFor(k *kinds.Kind, key string, values []string) (by func(value string)
 	switch f := k.Field(name); {
 	case slices.Contains(values, ""): // no index has empty values
 		return nil, false
-	case key == selector.FieldName: // the index ignores case, and the selector does not
-		return store.ByName, false
 	case key == store.StackLabel && k.Field("stack") != nil:
 		return store.ByStack, false
 	case !isField || f == nil || f.Scan:

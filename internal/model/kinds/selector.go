@@ -22,7 +22,8 @@ func (k *Kind) ParseSelector(text string) (selector.Selector, error) {
 	if e, ok := errors.AsType[*errkind.Error](err); ok {
 		e.Hint = fmt.Sprintf("the fields of %ss are %s; a key without a dot is a label", k.Noun, k.fieldNames())
 	}
-	if k.Number == holdfast.Kind_KIND_RESOURCE { // a kind is the name of an extension, and names ignore case
+	s = s.Lower(selector.FieldName)              // names ignore case
+	if k.Number == holdfast.Kind_KIND_RESOURCE { // a kind is the name of an extension
 		s = s.Lower("." + FieldResourceKind)
 	}
 	return s, err
@@ -43,7 +44,7 @@ func (k *Kind) Matches(s selector.Selector, o Object) bool {
 	return s.Matches(k.Labels(o), func(field string) []string {
 		switch field {
 		case selector.FieldName:
-			return []string{k.Name(o)}
+			return []string{strings.ToLower(k.Name(o))}
 		case selector.FieldVersion:
 			return []string{strconv.FormatUint(o.GetMeta().Version.Index, 10)}
 		case selector.FieldGeneration:
