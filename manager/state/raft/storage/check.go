@@ -36,7 +36,7 @@ func (l *Log) CheckFiles() error {
 func (l *Log) CheckContents(pause Pause) error {
 	for _, s := range l.reader.undamaged() {
 		err := withFile(l.dir.FS, segmentPath(l.dir, s.number), func(path string, f File) error {
-			return s.checkBatches(path, paced(f, pause))
+			return s.checkBatches(path, paced(f, whilePresent(l.dir.FS, path, pause)))
 		})
 		if paused, ok := errors.AsType[pauseError](err); ok {
 			return paused.error
@@ -63,7 +63,7 @@ func CheckSnapshot(d Dir, index, term uint64, pause Pause) error {
 		if err != nil {
 			return err
 		}
-		r, err := newSnapshotReader(path, paced(f, pause), size, snapHeader{index: index, term: term}, d.Keys)
+		r, err := newSnapshotReader(path, paced(f, whilePresent(d.FS, path, pause)), size, snapHeader{index: index, term: term}, d.Keys)
 		for h := (chunkHeader{}); err == nil && h.kind != chunkTrailer; {
 			h, err = r.in.next()
 		}
@@ -150,6 +150,17 @@ func (s segment) checkBatches(path string, file io.Reader) error {
 	return nil
 }
 
+// whilePresent returns a Pause that also ends the check of a file that has been removed, because an open file keeps its space on the disk.
+// If the file is still needed, that is damage.
+func whilePresent(fsys FS, path string, pause Pause) Pause {
+	return func() error {
+		if err := pause(); err != nil {
+			return pauseError{err}
+		}
+		return withFile(fsys, path, func(string, File) error { return nil })
+	}
+}
+
 // paced returns a reader that pauses before each read of a file, and that reads from the disk instead of the kernel's cache if it can.
 func paced(f File, pause Pause) io.Reader {
 	if cached, ok := f.(interface{ dropCache() }); ok {
@@ -169,7 +180,7 @@ type pauseError struct{ error }
 // Read implements io.Reader.
 func (r pausingReader) Read(p []byte) (int, error) {
 	if err := r.pause(); err != nil {
-		return 0, pauseError{err}
+		return 0, err
 	}
 	return r.file.Read(p[:min(len(p), CheckedAtOnce)])
 }

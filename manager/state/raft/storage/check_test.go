@@ -43,6 +43,24 @@ func TestCheckContentsPauses(t *testing.T) {
 	}
 }
 
+// An open file keeps its space on the disk, so a check must not read on.
+func TestCheckEndsWhenFileIsRemoved(t *testing.T) {
+	m := newFS(1)
+	l := created(t, m, 0)
+	must(t, l.Append(storage.Batch{Entries: []*raftpb.Entry{ent(2, 1, strings.Repeat("x", 5*storage.CheckedAtOnce))}}))
+	pauses := 0
+	err := l.CheckContents(func() error {
+		pauses++
+		if pauses == 2 {
+			return m.Remove(segmentPath(1))
+		}
+		return nil
+	})
+	if err == nil || pauses != 2 {
+		t.Errorf("after %d pauses: %v", pauses, err)
+	}
+}
+
 func TestCheckFiles(t *testing.T) {
 	for _, path := range []string{segmentPath(1), segmentPath(10), dir + "/log/end"} {
 		m := newFS(1)
