@@ -36,6 +36,7 @@ func (c *Client) SetSchema(ctx context.Context, kind string, schema *api.Schema)
 func (c *Client) trySchema(ctx context.Context, kind string, schema *api.Schema) (*api.Extension, error) {
 	found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
 	e, object, operation := found.GetObject().GetExtension(), &holdfast.Object{}, &holdfast.Operation{}
+	request := &holdfast.TxnRequest{Operations: []*holdfast.Operation{operation}}
 	switch {
 	case errkind.Is(err, errkind.NotFound) && schema != nil:
 		e = &api.Extension{Annotations: api.Annotations{Name: kind}}
@@ -46,10 +47,14 @@ func (c *Client) trySchema(ctx context.Context, kind string, schema *api.Schema)
 		return e, nil
 	default:
 		operation.Op = &holdfast.Operation_Update{Update: &holdfast.Update{Object: object}}
+		// If another client has set the same schema meanwhile, the update would be refused for changing nothing.
+		request.Preconditions = []*holdfast.Precondition{
+			{Kind: holdfast.Kind_KIND_EXTENSION, ID: e.ID, Test: &holdfast.Precondition_Version{Version: e.Meta.Version.Index}},
+		}
 	}
 	e.Schema = schema
 	object.SetValue(e)
-	reply, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{operation}})
+	reply, err := c.Objects().Txn(ctx, request)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client/typed"
@@ -49,6 +51,23 @@ func TestSchema(t *testing.T) {
 	check(t, table.Renew(f.ctx, "old"))
 	check(t, table.Update(f.ctx, "old", func(w *item) error { w.Labels = map[string]string{"a": "b"}; return nil }))
 	check(t, table.Update(f.ctx, "old", func(w *item) error { w.Value.Color = "blue"; return nil }))
+}
+
+func TestSchemaOfSharedKind(t *testing.T) {
+	f := newFixture(t)
+	_, err := typed.OpenWithSchema[widget](f.ctx, f.scoped(f.remote, "part", "widget", "shared/mine").c, "shared", "false")
+	wantError(t, err, errkind.NotAllowed, "whole kind")
+	_, err = typed.OpenWithSchema[widget](f.ctx, f.scoped(f.remote, "whole", "widget", "shared").c, "shared", "true")
+	check(t, err)
+
+	var replicas errgroup.Group // which start together, with a new schema
+	for range 8 {
+		replicas.Go(func() error {
+			_, err := typed.OpenWithSchema[widget](f.ctx, f.c, "shared", onlyBlue)
+			return err
+		})
+	}
+	check(t, replicas.Wait())
 }
 
 // Concurrent writes travel together in one call, and each still has its own outcome.

@@ -39,19 +39,23 @@ func TestCompileRefuses(t *testing.T) {
 		kind errkind.Kind
 		want string
 	}{
-		"no JSON":        {`{`, errkind.Invalid, "JSON"},
-		"no schema":      {`{"properties": {"a": {"minimum": "1"}}}`, errkind.Invalid, `at "/properties/a/minimum": got string, want number`},
-		"a file":         {`{"$ref": "file://` + file + `"}`, errkind.Invalid, "another document"},
-		"a relative URL": {`{"$ref": "other.json"}`, errkind.Invalid, `another document: "other.json"`},
-		"a server":       {`{"$ref": "http://127.0.0.1:1/s"}`, errkind.Invalid, "another document"},
-		"a metaschema":   {`{"$schema": "file://` + file + `"}`, errkind.Invalid, "another document"},
-		"no definition":  {`{"$ref": "#/$defs/a"}`, errkind.Invalid, "#/$defs/a"},
-		"draft 7":        {`{"$schema": "http://json-schema.org/draft-07/schema#"}`, errkind.Invalid, "earlier draft"},
-		"a bad pattern":  {`{"pattern": "(?=a)"}`, errkind.Invalid, "/pattern"},
-		"large patterns": {`{"allOf": [` + strings.Join(patterns, ",") + `]}`, errkind.Invalid, "instructions"},
-		"too long":       {`{"title": "` + strings.Repeat("a", schema.MaxBytes) + `"}`, errkind.Limit, "bytes"},
-		"too many parts": {`{"allOf": ` + list(6000, "{}") + `}`, errkind.Limit, "JSON values"},
-		"a huge number":  {`{"minimum": 1e9999999999}`, errkind.Limit, "exponent"},
+		"no JSON":             {`{`, errkind.Invalid, "JSON"},
+		"null":                {`null`, errkind.Invalid, "not a JSON Schema"},
+		"an array":            {`[]`, errkind.Invalid, "not a JSON Schema"},
+		"a string":            {`"x"`, errkind.Invalid, "not a JSON Schema"},
+		"a reference to data": {`{"$ref": "#/const", "const": 1}`, errkind.Invalid, "not a JSON Schema"},
+		"no schema":           {`{"properties": {"a": {"minimum": "1"}}}`, errkind.Invalid, `at "/properties/a/minimum": got string, want number`},
+		"a file":              {`{"$ref": "file://` + file + `"}`, errkind.Invalid, "another document"},
+		"a relative URL":      {`{"$ref": "other.json"}`, errkind.Invalid, `another document: "other.json"`},
+		"a server":            {`{"$ref": "http://127.0.0.1:1/s"}`, errkind.Invalid, "another document"},
+		"a metaschema":        {`{"$schema": "file://` + file + `"}`, errkind.Invalid, "another document"},
+		"no definition":       {`{"$ref": "#/$defs/a"}`, errkind.Invalid, "#/$defs/a"},
+		"draft 7":             {`{"$schema": "http://json-schema.org/draft-07/schema#"}`, errkind.Invalid, "earlier draft"},
+		"a bad pattern":       {`{"pattern": "(?=a)"}`, errkind.Invalid, "/pattern"},
+		"large patterns":      {`{"allOf": [` + strings.Join(patterns, ",") + `]}`, errkind.Invalid, "instructions"},
+		"too long":            {`{"title": "` + strings.Repeat("a", schema.MaxBytes) + `"}`, errkind.Limit, "bytes"},
+		"too many parts":      {`{"allOf": ` + list(6000, "{}") + `}`, errkind.Limit, "JSON values"},
+		"a huge number":       {`{"minimum": 1e9999999999}`, errkind.Limit, "exponent"},
 	} {
 		if _, err := schema.Compile(c.text); !errkind.Is(err, c.kind) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %v with %q", name, err, c.kind, c.want)

@@ -79,6 +79,9 @@ func (r *Rights) CheckWrite(o state.Object) error {
 		if len(r.prefixes(o.Annotations.Name, true)) == 0 {
 			return r.lacks("write the kind %.100s", o.Annotations.Name)
 		}
+		if o.Schema != nil && !r.covers(o.Annotations.Name, "", true) { // it would also bind the resources of others
+			return r.lacks("set the schema of the whole kind %.100s", o.Annotations.Name)
+		}
 	case *api.Service:
 		if !r.Owns(&o.Spec.Annotations) {
 			return r.lacks("change the service %.100s", o.Spec.Annotations.Name)
