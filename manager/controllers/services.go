@@ -28,8 +28,8 @@ type Services struct {
 	// Distrusts reports whether a time from Clock may be wrong. No task is orphaned then, and no scheduled job runs. It may be nil.
 	// Replace the task with a new one when its answer changes.
 	Distrusts func(time.Time) bool
-	// Confirmed is dispatcher.Leader.Confirmed. Canaries are promoted automatically only as far as it goes. If it is nil, the stored states
-	// of tasks count as confirmed.
+	// Confirmed is dispatcher.Leader.Confirmed. Rollouts trust the stored states of tasks only as far as it goes. If it is nil, these
+	// count as confirmed.
 	Confirmed func(nodeID string) time.Time
 
 	since    time.Time // the first run

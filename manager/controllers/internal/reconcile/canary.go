@@ -15,7 +15,7 @@ import (
 // An update with canaries replaces that many slots, and is then held until somebody promotes it. Its state is PAUSED meanwhile, which is
 // what Docker's clients understand. Unlike in other pauses, the reconciler goes on watching the new tasks.
 
-// evidencePoll is how often a rollout whose promotion is due looks for the heartbeats of its canaries. Heartbeats cause no pass.
+// evidencePoll is how often a rollout that needs the heartbeat of an engine looks for it. Heartbeats cause no pass.
 const evidencePoll = time.Second
 
 // missingCanaries returns how many more slots may get the new spec before the rollout is held.
@@ -87,7 +87,9 @@ func runningSince(canaries []*draft, since time.Time) time.Time {
 // hasEvidence reports whether all canaries work, and their nodes have confirmed that for a time. The lack of a failure is not enough:
 // the managers may have been away, or a node may have just died.
 func (j judge) hasEvidence(found *survey, at time.Time) bool {
-	isUnconfirmed := func(t *draft) bool { return t.runs() && j.confirmed != nil && j.confirmed(t.NodeID).Before(at) }
+	isUnconfirmed := func(t *draft) bool {
+		return t.runs() && j.clock.confirmed != nil && j.clock.confirmed(t.NodeID).Before(at)
+	}
 	allWork := found.steps[stepWorking] == len(found.updated) && found.updatedFrozen == 0
 	return allWork && !slices.ContainsFunc(found.updated, isUnconfirmed)
 }

@@ -25,6 +25,8 @@ type clock struct {
 	now         time.Time
 	leaderSince time.Time // before it, there may have been no leader to hear the engines
 	distrusted  bool      // now may be wrong
+
+	confirmed func(nodeID string) time.Time // see Input.Confirmed
 }
 
 // passed reports whether a time has come.
@@ -32,9 +34,19 @@ func (c clock) passed(at time.Time) bool { return !c.now.Before(at) }
 
 func (c clock) timestamp() *types.Timestamp { return store.Timestamp(c.now) }
 
-// outlasted reports whether a running task has been running for some time.
+// outlasted reports whether a running task is known to have been running for some time.
 func (c clock) outlasted(t *draft, d time.Duration) bool {
-	return c.passed(store.Time(t.RunningAt).Add(d))
+	return c.passed(store.Time(t.RunningAt).Add(d)) && !c.awaitsNews(t)
+}
+
+// wasUnheard reports whether there was a time since a task's start in which its end could not have been reported.
+func (c clock) wasUnheard(t *draft) bool {
+	return t.node != nil && t.RunningAt != nil && store.Time(t.RunningAt).Before(c.heardSince(t.node))
+}
+
+// awaitsNews reports whether a task may have ended in such a time, and its engine has not caught up with its reports yet.
+func (c clock) awaitsNews(t *draft) bool {
+	return t.runs() && c.wasUnheard(t) && c.confirmed != nil && c.confirmed(t.NodeID).Before(c.heardSince(t.node))
 }
 
 // uptime returns for how long a task is known to have run.

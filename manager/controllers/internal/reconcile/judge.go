@@ -33,13 +33,12 @@ type ruling struct {
 
 // judge is the part of stage 6 that decides the state of a rollout from its survey. It changes nothing.
 type judge struct {
-	service   *api.Service
-	tasks     []*api.Task // to describe one that has failed
-	rollout   *rollout
-	clock     clock
-	format    format
-	nodes     nodes
-	confirmed func(nodeID string) time.Time // see Input.Confirmed
+	service *api.Service
+	tasks   []*api.Task // to describe one that has failed
+	rollout *rollout
+	clock   clock
+	format  format
+	nodes   nodes
 }
 
 // review decides whether a rollout has failed, is held after its canaries, or may give more slots their turn.

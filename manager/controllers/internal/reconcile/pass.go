@@ -45,7 +45,7 @@ func newPass(in Input) *pass {
 	p := &pass{
 		in:     in,
 		spec:   newServiceSpec(in.Service, in.LegacyDefaults),
-		clock:  clock{now: in.Now, leaderSince: in.LeaderSince, distrusted: in.ClockDistrusted},
+		clock:  clock{now: in.Now, leaderSince: in.LeaderSince, distrusted: in.ClockDistrusted, confirmed: in.Confirmed},
 		format: format(in.Format),
 	}
 	if in.Service != nil {

@@ -132,7 +132,8 @@ func (r *rollout) verdict(t *draft) *api.UpdateVerdict {
 		return nil
 	}
 	verdict := &api.UpdateVerdict{Update: id, At: cmp.Or(t.RunningAt, store.Timestamp(t.endedAt()))}
-	wasMonitored := r.canariesOnly || t.ranFor() <= r.failureWindow()
+	// The end of a task has the time of its report. If that was held up, nothing shows that the task has outlasted the window.
+	wasMonitored := r.canariesOnly || t.ranFor() <= r.failureWindow() || r.clock.wasUnheard(t)
 	if t.exitedUnexpectedly() && wasMonitored {
 		verdict.FailedTask = t.ID
 	}

@@ -58,10 +58,7 @@ func (p *pass) surveyor() surveyor {
 }
 
 func (p *pass) judge() judge {
-	return judge{
-		service: &p.service, tasks: p.in.Tasks, rollout: p.rollout, clock: p.clock, format: p.format, nodes: p.in.Cluster,
-		confirmed: p.in.Confirmed,
-	}
+	return judge{service: &p.service, tasks: p.in.Tasks, rollout: p.rollout, clock: p.clock, format: p.format, nodes: p.in.Cluster}
 }
 
 func (p *pass) turns() turns {

@@ -110,6 +110,9 @@ func (ts timers) addRunTimers(w *wakeUp, t *draft) {
 		w.at(running.Add(r.firstTasksPeriod()))
 	}
 	isSurveyed := r.config != nil && (r.active || ts.catchesUp)
+	if (isSurveyed || r.paused) && !t.outdated && ts.clock.awaitsNews(t) {
+		w.at(ts.clock.now.Add(evidencePoll))
+	}
 	if !isSurveyed || t.outdated {
 		return
 	}
