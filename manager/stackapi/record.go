@@ -2,6 +2,7 @@ package stackapi
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -51,7 +53,7 @@ func prepareRecord(tx store.ReadTx, stack string, changed uint64) (write func(*s
 	if changed != 0 && deployed.GetMeta().CreatedVersion.Index > changed {
 		return nil, nil
 	}
-	rec := &recording{tx: tx, stack: stack, request: &holdfast.DeployRequest{Name: stack}}
+	rec := &recording{tx: tx, stack: stack, request: &holdfast.DeployRequest{Name: stack}, since: deployed.GetMeta().CreatedVersion.Index}
 	rec.readAll()
 	if rec.objects == 0 {
 		if deployed == nil {
@@ -82,6 +84,7 @@ func prepareRecord(tx store.ReadTx, stack string, changed uint64) (write func(*s
 		}
 		d.request, d.changes = state.Request{Caller: rec.newest.SpecActor, Message: rec.newest.SpecMessage}, changes
 		r := release
+		r.Failure = plainText(strings.Join(rec.failures, "; "))
 		r.Recorded = versionrecord.KeepsPromotions(tx)
 		// The stack still has what an atomic release has deployed, so the promise to take that back must not end here.
 		replaced := d.releases.deployed()
@@ -106,7 +109,9 @@ type recording struct {
 	tx      store.ReadTx
 	stack   string
 	request *holdfast.DeployRequest
+	since   uint64 // the revision of the deployed release
 
+	failures         []string
 	secrets, configs []api.Release_Object
 	objects          int
 	newest           api.Meta // of the object whose spec changed last
@@ -115,7 +120,7 @@ type recording struct {
 func (r *recording) readAll() {
 	external := map[string]map[string]bool{"network": {}, "secret": {}, "config": {}}
 	for _, o := range recorded(r, services()) {
-		spec := o.Spec.Copy()
+		spec := r.deployedSpec(o).Copy()
 		spec.Task.ForceUpdate = 0 // a restart of the tasks is no other release
 		for _, ref := range references(spec) {
 			name, own := r.referred(ref)
@@ -138,6 +143,26 @@ func (r *recording) readAll() {
 	r.request.ExternalNetworks = slices.Sorted(maps.Keys(external["network"]))
 	r.request.ExternalSecrets = slices.Sorted(maps.Keys(external["secret"]))
 	r.request.ExternalConfigs = slices.Sorted(maps.Keys(external["config"]))
+}
+
+// deployedSpec returns the spec of a service, or else the one that Docker's clients have given it since the last release, if that was
+// rolled back already. The release has then failed, just as if the failure had taken longer than its recording.
+func (r *recording) deployedSpec(o *api.Service) *api.ServiceSpec {
+	log, hasLog := store.LogOf(r.tx)
+	failedAt := o.PreviousSpecVersion.GetIndex()
+	if !hasLog || !progress.WasRolledBack(o) || failedAt <= r.since {
+		return &o.Spec
+	}
+	for revision := range log.ThroughDocker(failedAt - 1) {
+		then, _ := log.SpecAt(store.Services.AnyTable, o.ID, failedAt)
+		failed, isKnown := then.(*api.Service)
+		if !isKnown || revision.Revision != failedAt {
+			break
+		}
+		r.failures = append(r.failures, fmt.Sprintf("service %s: %s", o.Spec.Annotations.Name, o.UpdateStatus.GetMessage()))
+		return &failed.Spec
+	}
+	return &o.Spec
 }
 
 // recorded returns the stack's objects of a kind, sorted by name.
