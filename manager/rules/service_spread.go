@@ -2,8 +2,10 @@ package rules
 
 import (
 	"slices"
+	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
@@ -12,11 +14,10 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// pauseProtectsNothing reports whether an update was paused only after its spec had replaced the old one everywhere, and that spec runs.
-// Scaling ends such an update, as in Swarm. Otherwise, stopping and starting the service would bring the old spec back, and the docker CLI
-// would report the pause as the error of each scaling.
-func pauseProtectsNothing(tx *store.Tx, s *api.Service) (works bool) {
-	if !progress.IsPaused(s.UpdateStatus) || versionrecord.AwaitsPromotion(tx, s) {
+// hasSpread reports whether the spec of an unfinished update has replaced the old one everywhere, and has stayed up. The update may be
+// paused, or may wait for room. Nothing but a user must bring the old spec back then, because it may no longer fit the data.
+func hasSpread(tx store.ReadTx, s *api.Service, now time.Time) (works bool) {
+	if !progress.IsUnfinished(s.UpdateStatus) || versionrecord.AwaitsPromotion(tx, s) {
 		return false
 	}
 	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
@@ -27,9 +28,15 @@ func pauseProtectsNothing(tx *store.Tx, s *api.Service) (works bool) {
 		if !task.UpToDate(s, t) {
 			return false
 		}
-		works = works || task.Running(t) && !verdict.InCrashLoop(t, tx.Now())
+		isMonitored := !progress.IsPaused(s.UpdateStatus) && now.Sub(store.Time(t.RunningAt)) < progress.Monitor(s)
+		works = works || task.Running(t) && !isMonitored && !verdict.InCrashLoop(t, now)
 	}
 	return works
+}
+
+// pauseProtectsNothing reports whether an update was paused only after its spec had spread. Scaling ends such an update, as in Swarm.
+func pauseProtectsNothing(tx *store.Tx, s *api.Service) bool {
+	return progress.IsPaused(s.UpdateStatus) && hasSpread(tx, s, tx.Now())
 }
 
 // keptStatus returns the status of an update that a new spec leaves as it is.
@@ -52,4 +59,14 @@ func keptStatus(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) *api.Upda
 	status = status.Copy()
 	status.Dismissed = keepsNoTask || !slices.ContainsFunc(tasks, isFailing)
 	return status
+}
+
+// withoutFailureLabel removes kinds.FailedUpdateLabel from a spec, and reports whether it was there.
+func withoutFailureLabel(spec *api.ServiceSpec) (_ *api.ServiceSpec, had bool) {
+	_, had = spec.GetAnnotations().Labels[kinds.FailedUpdateLabel]
+	if had {
+		spec = spec.Copy()
+		delete(spec.Annotations.Labels, kinds.FailedUpdateLabel)
+	}
+	return spec, had
 }

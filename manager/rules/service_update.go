@@ -85,8 +85,9 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 		return supersedes
 	}
 	sameTasks := servicespec.SameTasksAndPorts(&before, spec)
+	isRedeployed := from == Declared && progress.HasFailed(status) // the number in a file differs after any scaling
 	switch {
-	case servicespec.OnlyScales(&before, spec):
+	case servicespec.OnlyScales(&before, spec) && !isRedeployed:
 		return effectOfScaling(tx, old)
 	case progress.IsPausedByUser(status) && sameTasks:
 		return keeps
@@ -169,6 +170,10 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 	}
 	version := next(tx)
 	from.setPreviousSpec(tx, old, s)
+	replacesTasks := !servicespec.SameTasksAndPorts(&old.Spec, &s.Spec)
+	if replacesTasks && !servicespec.AsksForRolledOut(s) && hasSpread(tx, old, tx.Now()) {
+		s.RolledOut = nil // the reconciler records the spec that it finds running
+	}
 	s.SpecVersion = &version
 	if s.JobStatus.Equal(old.JobStatus) {
 		if err := from.changeRuns(tx, old, s, s.Spec.Task.ForceUpdate > old.Spec.Task.ForceUpdate); err != nil {
@@ -263,10 +268,14 @@ func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 }
 
 // UpdateAsDocker is UpdateService with what Docker's clients expect of every update, even of one that changes nothing: the spec becomes
-// the previous one, and a job runs again.
+// the previous one, and a job runs again. It resumes a failed update, unless the client has only scaled the spec that it has read.
 func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 	old := store.Services.Get(tx, id)
+	spec, wasRead := withoutFailureLabel(spec)
 	s, err := UpdateService(tx, id, version, spec)
+	if err == nil && !wasRead && progress.HasFailed(s.UpdateStatus) && store.FormatOf(tx) >= store.FormatDismissal {
+		s, err = UpdateService(tx, id, &s.Meta.Version, &s.Spec)
+	}
 	if err == nil {
 		s, err = RepeatSpec(tx, s)
 	}

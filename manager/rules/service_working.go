@@ -15,7 +15,8 @@ func WorkingSpec(tx store.ReadTx, s *api.Service) (spec api.ServiceSpec, isEarli
 		return s.Spec, false
 	}
 	hasFailed := progress.HasFailed(s.UpdateStatus) || s.UpdateStatus.GetProgress().GetStalled()
-	earlierSpecRuns := hasFailed && s.RolledOut != nil
+	// tx may show the past, so the service is judged as of its own last change.
+	earlierSpecRuns := hasFailed && s.RolledOut != nil && !hasSpread(tx, s, store.Time(s.Meta.UpdatedAt))
 	if !earlierSpecRuns && !versionrecord.AwaitsPromotion(tx, s) {
 		return s.Spec, false
 	}

@@ -43,13 +43,14 @@ func TestJobIsDeployedAgain(t *testing.T) {
 	}
 }
 
-func TestScalingIsNoRetry(t *testing.T) {
+// The number of replicas in a file differs from the service's after any scaling, so it says nothing about what the user wants.
+func TestDeploymentWithOtherReplicasRetries(t *testing.T) {
 	w := newSwarm(t, true, true)
 	w.deploy(shop(set{"web": "good"}))
 	w.deploy(shop(set{"web": "bad"}))
 	w.control("shop_web", func(s *api.Service) { s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED} })
 	w.deploy(shop(set{"web": "bad"}, func(s *api.ServiceSpec) { s.GetReplicated().Replicas = 3 }))
-	if s := w.service("shop_web"); s.UpdateStatus.GetState() != api.UpdateStatus_PAUSED || s.PreviousSpec.Task.GetContainer().Image != "good" {
+	if s := w.service("shop_web"); s.UpdateStatus.GetState() != api.UpdateStatus_UPDATING || s.PreviousSpec.Task.GetContainer().Image != "good" {
 		t.Errorf("got %v", s)
 	}
 }

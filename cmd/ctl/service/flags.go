@@ -64,9 +64,12 @@ func (e *edits) apply(spec *api.ServiceSpec) error {
 }
 
 // any reports whether any of the flags was given.
-func (e *edits) any() bool {
+func (e *edits) any() bool { return e.anyBut("") }
+
+// anyBut reports whether a flag with another name was given.
+func (e *edits) anyBut(name string) bool {
 	for _, f := range e.flags {
-		if e.fs.Changed(f.name) {
+		if f.name != name && e.fs.Changed(f.name) {
 			return true
 		}
 	}

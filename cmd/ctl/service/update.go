@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/specwarn"
 	"holdfast/internal/terminal/cli"
 )
@@ -119,7 +120,14 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
-	if o.edits.fs.Changed("replicas") {
+	// The managers take a spec that differs only in its replicas for a scaling. The same spec again resumes the update.
+	if o.edits.fs.Changed("replicas") && o.edits.anyBut("replicas") && progress.HasFailed(updated.UpdateStatus) {
+		again := &api.UpdateServiceRequest{ServiceID: updated.ID, ServiceVersion: &updated.Meta.Version, Spec: &updated.Spec}
+		if _, err := c.Control().UpdateService(ctx, again); err != nil {
+			return err
+		}
+		o.wait.For(updated.ID)
+	} else if o.edits.fs.Changed("replicas") {
 		o.wait.ForScaling(env, updated)
 	} else {
 		o.wait.For(updated.ID)

@@ -12,6 +12,10 @@ const StackLabel = "com.docker.stack.namespace"
 // ImageLabel is the label in which both docker and ctl record the image of a service as the Compose file names it.
 const ImageLabel = "com.docker.stack.image"
 
+// FailedUpdateLabel is a label that Docker's clients see on a service whose update has failed. It is never stored. docker service scale
+// sends it back, and docker stack deploy does not. Nothing else tells the two apart, and only a deployment may resume the update.
+const FailedUpdateLabel = "holdfast-update-failed"
+
 // stack is the field of all kinds that can belong to a stack.
 func stack[T Typed[T]]() Field[T] {
 	return Field[T]{Name: "stack", Values: func(o T) []string { return one(o.Annotated().Labels[StackLabel]) }}

@@ -8,30 +8,45 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/taskreason"
 )
 
-// Service returns a service with Swarm's message for a completed rollback. The reason for an automatic rollback follows that message.
-// An update that was dismissed is left out. The result is s itself, or a shallow copy.
+// Service returns a service with its update as Docker's clients see it. The result is s itself, or a shallow copy.
 func Service(s *api.Service) *api.Service {
-	if progress.IsDismissed(s.UpdateStatus) {
-		shown := *s
-		shown.UpdateStatus = nil
-		return &shown
-	}
-	if s.UpdateStatus.GetState() != api.UpdateStatus_ROLLBACK_COMPLETED {
+	if s.UpdateStatus == nil {
 		return s
 	}
+	shown := *s
+	shown.UpdateStatus = updateStatus(s)
+	if progress.HasFailed(s.UpdateStatus) {
+		shown.Spec.Annotations.Labels = map[string]string{kinds.FailedUpdateLabel: "true"}
+		maps.Copy(shown.Spec.Annotations.Labels, s.Spec.Annotations.Labels)
+	}
+	return &shown
+}
+
+// updateStatus returns the status with Swarm's message for a completed rollback. The reason for an automatic rollback follows that message.
+//
+// An update that was dismissed is left out. So is that of a service without replicas, which Swarm would not have either. The docker CLI
+// would report a pause as the error of its scaling, and after a completion it would not give the containers time to stop.
+func updateStatus(s *api.Service) *api.UpdateStatus {
+	isStopped := s.Spec.GetReplicated() != nil && s.Spec.GetReplicated().Replicas == 0
+	if progress.IsDismissed(s.UpdateStatus) || isStopped && !progress.IsRollback(s.UpdateStatus) {
+		return nil
+	}
+	if s.UpdateStatus.GetState() != api.UpdateStatus_ROLLBACK_COMPLETED {
+		return s.UpdateStatus
+	}
 	const completed = "rollback completed"
-	shown, status := *s, *s.UpdateStatus
+	status := *s.UpdateStatus
 	if strings.HasPrefix(status.Message, progress.RolledBack) {
 		status.Message = completed + ": " + status.Message
 	} else {
 		status.Message = completed
 	}
-	shown.UpdateStatus = &status
-	return &shown
+	return &status
 }
 
 // Task returns a task with Swarm's wording of the statuses that managers write. The result is t itself, or a shallow copy.
