@@ -23,7 +23,8 @@ func newScale(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "scale [flags] NAME|ID=REPLICAS…",
 		Short: "Scale services to a number of replicas",
-		Long: "Scale services to a number of replicas. Scaling does not interrupt an update in progress or resume a paused update.\n\n" +
+		Long: "Scale services to a number of replicas. Scaling does not interrupt an update in progress or resume a paused update.\n" +
+			"When ctl scales a service to 0, it waits until the containers have stopped.\n\n" +
 			rollout.Help,
 		Example: "  ctl service scale web=5 api=3",
 		Args:    usage.MinArgs(1),

@@ -52,10 +52,23 @@ func newService(id string, since uint64) *service {
 
 // count counts the tasks that are as wanted.
 func (s *service) count(nodes map[string]*api.Node) progress.Count {
+	count := progress.Of
 	if s.scaled {
-		return progress.OfScaling(s.now, slices.Collect(maps.Values(s.tasks)), nodes)
+		count = progress.OfScaling
 	}
-	return progress.Of(s.now, slices.Collect(maps.Values(s.tasks)), nodes)
+	c := count(s.now, slices.Collect(maps.Values(s.tasks)), nodes)
+	for _, t := range s.tasks {
+		if s.awaitsStop(t, nodes) {
+			c.Others++
+		}
+	}
+	return c
+}
+
+// awaitsStop reports whether a task still runs, though its service is scaled to zero. A script may be about to copy its data.
+func (s *service) awaitsStop(t *api.Task, nodes map[string]*api.Node) bool {
+	replicated := s.now.Spec.GetReplicated()
+	return replicated != nil && replicated.Replicas == 0 && task.Up(t, nodes[t.NodeID])
 }
 
 // judge decides whether waiting is over. Otherwise it returns when to look again, if nothing happens until then.
@@ -179,6 +192,8 @@ func (s *service) patience(nodes map[string]*api.Node, timeout time.Duration) (d
 	d = idleFactor * timeout
 	for _, t := range s.tasks {
 		switch {
+		case s.awaitsStop(t, nodes):
+			d = max(d, busyFactor*timeout+time.Duration(t.Spec.GetContainer().GetStopGracePeriod().GetSeconds())*time.Second)
 		case !task.Current(t):
 		case servicespec.IsJob(&s.now.Spec) && task.Up(t, nodes[t.NodeID]): // it may take any time
 			return 0, false
