@@ -129,6 +129,7 @@ func (w *world) expect(a *action, named string) {
 	if !a.unpromoted {
 		w.rotated = ""
 	}
+	w.noteProgress(a)
 	w.expectOfStack(a, named)
 	w.approved[named] = true
 	if w.kind != global && a.before.replicas == 0 {

@@ -15,7 +15,9 @@
 //   - Only scaling, a deployment, a rollback to a numbered version and the rollback of a stack change the number of replicas. So does
 //     Docker's rollback, and the automatic rollback of an update that has changed them, as in Swarm. Any other rollback changes them
 //     only if it changes nothing else. The rollback after --atomic returns only to a number that a failed release has replaced.
-//   - Scaling does not bring back an image that had been replaced in all slots.
+//   - Neither scaling nor the automatic rollback of an update brings back an image that had been replaced in all slots.
+//   - An update whose containers crash at once does not complete, even if the managers are away. In a stack, its release fails.
+//   - After scaling to zero, a script can copy the data: ctl has waited for the containers, and docker sees nothing that ends its wait.
 //   - An image starts only after its migration has completed, unless the user has rolled it out by hand.
 //   - A database finds the volume and the node that it has written to last, unless the user has named a release with --to.
 //   - A run of a job is repeated or stopped only where docs/reference/orchestration.md says so.

@@ -10,6 +10,7 @@ import (
 // model is what an operator expects after the commands so far.
 type model struct {
 	setting
+	progress
 	images int  // how many were built
 	file   file // the last one that was deployed
 
@@ -44,6 +45,7 @@ func newModel(s setting) model {
 	return model{
 		setting: s, approved: map[string]bool{}, deployedAt: map[string]time.Time{},
 		migrations: map[string][]string{}, skipsMigration: map[string]bool{},
+		progress: progress{superseded: map[string]bool{}},
 	}
 }
 
@@ -86,6 +88,9 @@ func (w *world) started(c *container) {
 	case w.main():
 		w.checkCanaries(c.image)
 		w.checkMigrated(c.image)
+		if w.superseded[c.image] {
+			w.fail("%s starts again, though a later image had replaced it in all slots", c.image)
+		}
 	case migration:
 		completed := func(o *container) bool {
 			return o.image == c.image && o.state == api.TaskState_COMPLETE && w.engine(o.node).lostAt.Before(o.started)
@@ -165,6 +170,7 @@ func (w *world) settle() {
 	})
 	if heard && w.kind != scheduled {
 		w.checkViews(w.main())
+		w.checkProgress()
 	}
 }
 

@@ -35,6 +35,8 @@ func mutants() []mutant {
 		stackCanary = setting{kind: stack, failureAction: "pause", canary: 1}
 		tolerant    = setting{kind: stack, failureAction: "pause", canary: 1, othersAction: "continue"}
 		database    = setting{kind: stack, failureAction: "pause", hasVolume: true}
+		full        = setting{kind: replicated, failureAction: "rollback", onePerNode: true}
+		rollsBack   = setting{kind: stack, failureAction: "rollback"}
 		schedule    = setting{kind: scheduled}
 	)
 	return []mutant{
@@ -60,7 +62,7 @@ func mutants() []mutant {
 		},
 		{
 			"a promotion needs no evidence", timer, "deploy:late outage:1m30s",
-			r + "canary.go", `j.confirmed != nil`, false,
+			r + "canary.go", `j.clock.confirmed != nil`, false,
 		},
 		{
 			"a failed canary is forgotten", timer, "deploy:once wait:20s again wait:2m30s",
@@ -129,6 +131,22 @@ func mutants() []mutant {
 		{
 			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s stop",
 			rules + "service_update.go", `pauseProtectsNothing(tx, s)`, false,
+		},
+		{
+			"an automatic rollback skips what has served", full, "deploy:-d wait:2m30s deploy:crash:-d",
+			rules + "service_update.go", `!servicespec.AsksForRolledOut(s)`, false,
+		},
+		{
+			"an outage counts as the monitor period", startFirst, "scale:1 deploy:crash:-d wait:1s outage:1m30s wait:20s",
+			r + "clock.go", `c.awaitsNews(t)`, false,
+		},
+		{
+			"a crash that is reported late is no failure", startFirst, "scale:1 deploy:crash:-d wait:1s outage:1m30s wait:20s",
+			r + "rollout.go", `r.clock.wasUnheard(t)`, false,
+		},
+		{
+			"a quick failure leaves no release", rollsBack, "deploy:crash:docker",
+			s + "record.go", `progress.WasRolledBack(o)`, false,
 		},
 		{
 			"scaling to zero promotes", canary, "deploy:-d stop",

@@ -127,8 +127,7 @@ func TestRollbackChangesOnlyTheVolumesOfItsRelease(t *testing.T) {
 // scaleWithDocker scales a service as docker does, and waits until that has become a release.
 func (w *world) scaleWithDocker(name string, replicas int) {
 	w.t.Helper()
-	scale := func(spec map[string]any) { object(spec, "Mode", "Replicated")["Replicas"] = replicas }
-	if o := w.updateWithDocker(name, "", scale); o.code != 0 {
+	if o := w.updateWithDocker(name, "", withReplicas(replicas)); o.code != 0 {
 		w.t.Fatal(o.output)
 	}
 	time.Sleep(30 * time.Second)

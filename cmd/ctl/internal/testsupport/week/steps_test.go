@@ -163,7 +163,7 @@ func (w *world) take(s step) {
 			w.run(fmt.Sprintf("service scale%s %s=%d", choose(&s, "", " -d"), w.main(), choose(&s, 2, 3, 4, 1)))
 		}
 	case "stop":
-		w.stopAndStart()
+		w.stopAndStart(&s)
 	case "rename":
 		w.rename(&s)
 	case "move":
@@ -171,29 +171,13 @@ func (w *world) take(s step) {
 	case "schedule":
 		w.changeSchedule(&s)
 	case "wait":
-		w.wait(choose(&s, 3*time.Second, 20*time.Second, 150*time.Second))
+		w.wait(choose(&s, 3*time.Second, 20*time.Second, 150*time.Second, time.Second))
 	case "settle":
 		w.settle()
 	default:
 		w.upset(&s)
 	}
 	time.Sleep(300 * time.Millisecond)
-}
-
-// stopAndStart scales the main service to zero and back, as platforms do for a backup.
-func (w *world) stopAndStart() {
-	if w.kind == global {
-		return
-	}
-	a := &action{line: "ctl service scale -d " + w.main() + " to 0 and back"}
-	w.act(a, func() outcome {
-		if o := w.ctl("service scale -d "+w.main()+"=0", ""); o.code != 0 {
-			return o
-		}
-		time.Sleep(3 * time.Second)
-		defer time.Sleep(3 * time.Second) // an update that finds no running task has no canaries
-		return w.ctl(fmt.Sprintf("service scale -d %s=%d", w.main(), a.before.replicas), "")
-	})
 }
 
 func (w *world) wait(d time.Duration) {
