@@ -19,11 +19,11 @@ func budgets() map[string]int {
 		"docs/operate/backup.md":             690,
 		"docs/operate/monitoring.md":         410,
 		"docs/operate/security.md":           1080,
-		"docs/operate/upgrade.md":            1730,
+		"docs/operate/upgrade.md":            1770,
 		"docs/swarm/docker.md":               620,
 		"docs/swarm/migrate.md":              1120,
 		"docs/swarm/follow.md":               400,
-		"docs/swarm/platforms.md":            340,
+		"docs/swarm/platforms.md":            350,
 		"docs/deploy/services.md":            1160,
 		"docs/deploy/stacks.md":              920,
 		"docs/deploy/ci.md":                  460,
@@ -34,7 +34,7 @@ func budgets() map[string]int {
 		"docs/program/store.md":              1340,
 		"docs/program/controllers.md":        970,
 		"docs/program/other-languages.md":    930,
-		"docs/reference/orchestration.md":    4170,
+		"docs/reference/orchestration.md":    4250,
 		"docs/reference/compose.md":          1220,
 		"docs/reference/differences.md":      1420,
 		"docs/reference/consistency.md":      2020,
@@ -42,7 +42,7 @@ func budgets() map[string]int {
 		"docs/reference/access.md":           1130,
 		"docs/reference/earlier-releases.md": 2330,
 		"docs/reference/glossary.md":         720,
-		"docs/reference/performance.md":      730,
+		"docs/reference/performance.md":      640,
 		"docs/contribute/architecture.md":    1960,
 		"docs/contribute/testing.md":         740,
 		"docs/contribute/compatibility.md":   350,
@@ -54,6 +54,9 @@ func budgets() map[string]int {
 		"docs/upgrade-from-0.0.1.md": 60,
 	}
 }
+
+// wholeBudget is less than the sum of the pages' budgets, so not all pages can grow.
+const wholeBudget = 35_500
 
 func TestBudgets(t *testing.T) {
 	all, limits := pages(t), budgets()
@@ -74,6 +77,9 @@ func TestBudgets(t *testing.T) {
 		total += words
 	}
 	t.Logf("%d words in all", total)
+	if total > wholeBudget {
+		t.Errorf("the manual has %d words, but its budget is %d", total, wholeBudget)
+	}
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		if _, exists := all[name]; !exists {
 			t.Errorf("%s has a budget, but does not exist", name)
