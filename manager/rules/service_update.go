@@ -85,9 +85,8 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 		return supersedes
 	}
 	sameTasks := servicespec.SameTasksAndPorts(&before, spec)
-	isRedeployed := from == Declared && progress.HasFailed(status) // the number in a file differs after any scaling
 	switch {
-	case servicespec.OnlyScales(&before, spec) && !isRedeployed:
+	case from.onlyScales(status, &before, spec):
 		return effectOfScaling(tx, old)
 	case progress.IsPausedByUser(status) && sameTasks:
 		return keeps
@@ -101,6 +100,13 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 		return keeps
 	}
 	return supersedes
+}
+
+// onlyScales reports whether a new spec is no more than a scaling. The number in a file differs from the service's after any scaling, so
+// whoever deploys a failed spec again wants another try.
+func (from Source) onlyScales(status *api.UpdateStatus, before, spec *api.ServiceSpec) bool {
+	isRedeployed := from == Declared && progress.HasFailed(status)
+	return servicespec.OnlyScales(before, spec) && !isRedeployed
 }
 
 // effectOfScaling returns what a scaling does to an unfinished update. It never resumes one, or an autoscaler would retry a failed update.

@@ -50,7 +50,8 @@ func TestDeploymentWithOtherReplicasRetries(t *testing.T) {
 	w.deploy(shop(set{"web": "bad"}))
 	w.control("shop_web", func(s *api.Service) { s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED} })
 	w.deploy(shop(set{"web": "bad"}, func(s *api.ServiceSpec) { s.GetReplicated().Replicas = 3 }))
-	if s := w.service("shop_web"); s.UpdateStatus.GetState() != api.UpdateStatus_UPDATING || s.PreviousSpec.Task.GetContainer().Image != "good" {
+	s := w.service("shop_web")
+	if s.UpdateStatus.GetState() != api.UpdateStatus_UPDATING || s.PreviousSpec.Task.GetContainer().Image != "good" {
 		t.Errorf("got %v", s)
 	}
 }

@@ -22,7 +22,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}
-	fmt.Print(table)
+	fmt.Print(table) //nolint:forbidigo // this is a command
 }
 
 func measure(ctx context.Context, all []part) (figures.Table, error) {

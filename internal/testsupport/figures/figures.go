@@ -37,7 +37,7 @@ func Report(tb testing.TB, name string, t Table) {
 	if tb.Failed() {
 		return
 	}
-	fmt.Printf("\n%s\n", t) // go test cuts the log of a benchmark
+	fmt.Printf("\n%s\n", t) //nolint:forbidigo // go test cuts the log of a benchmark
 	dir := os.Getenv(DirVariable)
 	if dir == "" {
 		return

@@ -88,7 +88,7 @@ func runningSince(canaries []*draft, since time.Time) time.Time {
 // the managers may have been away, or a node may have just died.
 func (j judge) hasEvidence(found *survey, at time.Time) bool {
 	isUnconfirmed := func(t *draft) bool {
-		return t.runs() && j.clock.confirmed != nil && j.clock.confirmed(t.NodeID).Before(at)
+		return t.runs() && !j.clock.isConfirmed(t, at)
 	}
 	allWork := found.steps[stepWorking] == len(found.updated) && found.updatedFrozen == 0
 	return allWork && !slices.ContainsFunc(found.updated, isUnconfirmed)

@@ -46,7 +46,12 @@ func (c clock) wasUnheard(t *draft) bool {
 
 // awaitsNews reports whether a task may have ended in such a time, and its engine has not caught up with its reports yet.
 func (c clock) awaitsNews(t *draft) bool {
-	return t.runs() && c.wasUnheard(t) && c.confirmed != nil && c.confirmed(t.NodeID).Before(c.heardSince(t.node))
+	return t.runs() && c.wasUnheard(t) && !c.isConfirmed(t, c.heardSince(t.node))
+}
+
+// isConfirmed reports whether the stored state of a task is known to have been true at a time.
+func (c clock) isConfirmed(t *draft, at time.Time) bool {
+	return c.confirmed == nil || !c.confirmed(t.NodeID).Before(at)
 }
 
 // uptime returns for how long a task is known to have run.

@@ -62,7 +62,7 @@ func mutants() []mutant {
 		},
 		{
 			"a promotion needs no evidence", timer, "deploy:late outage:1m30s",
-			r + "canary.go", `j.clock.confirmed != nil`, false,
+			r + "clock.go", `c.confirmed == nil`, true,
 		},
 		{
 			"a failed canary is forgotten", timer, "deploy:once wait:20s again wait:2m30s",
