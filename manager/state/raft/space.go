@@ -137,12 +137,15 @@ func (s *space) refusedAfter(index uint64) (bytes uint64) {
 	return s.refused.bytes
 }
 
-// snapshotDir returns the directory for writing the snapshot at an index. A write fails if it would leave less than half of the reserve.
+// snapshotDir returns the directory for writing the snapshot at an index. A write fails if it would leave less than half of the reserve,
+// or of what is left of that. So a state that has shrunk can free the disk however full that is.
 func (n *Node) snapshotDir(index uint64) storage.Dir {
 	dir, written := n.cfg.Dir, uint64(0)
+	before, reserve, _ := n.disk()
+	kept := min(before, reserve) / 2
 	dir.FS = admittingFS{dir.FS, func(bytes uint64) error {
 		written += bytes
-		if free, reserve, ok := n.disk(); !ok || free >= bytes+reserve/2 {
+		if free, _, ok := n.disk(); !ok || free >= bytes+kept {
 			return nil
 		}
 		n.space.mu.Lock()
