@@ -25,7 +25,7 @@ func (r Reader) Read(ctx context.Context) (store.ReadTx, error) {
 	case wire.Local:
 		return r.Store.Root(), nil
 	case wire.Min:
-		err = r.Node.WaitFor(ctx, func() bool { return r.Store.Root().Revision() >= fresh.Revision })
+		err = r.awaitRevision(ctx, fresh.Revision)
 	case wire.At:
 		return r.at(ctx, fresh.Revision)
 	case wire.Linearizable:
@@ -35,6 +35,15 @@ func (r Reader) Read(ctx context.Context) (store.ReadTx, error) {
 		return nil, err
 	}
 	return r.Store.Root(), nil
+}
+
+func (r Reader) awaitRevision(ctx context.Context, revision uint64) error {
+	isReached := func() bool { return r.Store.Root().Revision() >= revision }
+	err := r.Node.WaitFor(ctx, func() bool { return isReached() || r.Node.Behind() })
+	if err == nil && !isReached() {
+		return raft.ErrBehind()
+	}
+	return err
 }
 
 // at returns the state at a revision. It catches up with the leader first, because the revision or a compaction may have been

@@ -52,6 +52,8 @@ func (c *checks) all(ctx context.Context) []check {
 	leader := check{name: "leader"}
 	if st.Leader == 0 {
 		leader.err = errors.New("no leader is known")
+	} else if st.Behind {
+		leader.err = errors.New("this manager has not caught up with the leader")
 	}
 	if st.Damaged { // not a check of liveness: a restart would lose the state in memory, from which the manager repairs its files
 		results = append(results, check{"files", errors.New("the Raft log or the snapshot is damaged, and is not repaired yet")})

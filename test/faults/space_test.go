@@ -14,6 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
 	"holdfast/internal/testsupport/prereq"
@@ -115,8 +116,12 @@ func TestSmallDisksAreFilledAndCleanedUp(t *testing.T) {
 	}
 	checkConfigs(t, c.Members[0], acknowledged)
 
+	// However little of the reserve is left, a state that fits into it must free the disk.
+	for _, m := range c.Members {
+		occupy(t, m, 2<<20)
+	}
 	for id, name := range acknowledged {
-		if !strings.HasSuffix(name, "0") {
+		if name != "fill-10" {
 			if r := c.Ctl("config", "rm", "--purge", name); r.Code != 0 {
 				t.Fatal(r.Err)
 			}
@@ -171,4 +176,56 @@ func TestWhatDoesNotFitIsNotWritten(t *testing.T) {
 	m.Start()
 	awaitStatus(t, c, "the backup would take the space that the manager needs", true)
 	awaitStatus(t, c, "does not fit", false)
+}
+
+// One manager that cannot catch up stops no client that knows the others, whatever the client does.
+func TestClientsLeaveAManagerThatIsBehind(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 2)
+	m := addOnSmallDisk(t, c, "48m")
+	m.Start()
+	ctx := testcluster.Context(t, 2*time.Minute)
+	items, err := typed.Open[[]byte](ctx, c.Client(), "item")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Configure(func(s *api.ClusterSpec) { s.Raft.LogEntriesForSlowFollowers = 1 })
+	m.Stop()
+	for i := range 40 {
+		data := make([]byte, 200<<10)
+		rand.Read(data)
+		if err := items.Create(ctx, typed.Item[[]byte]{Name: fmt.Sprint(i), Value: data}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Snapshot(10)
+	occupy(t, m, 9<<20)
+	m.Launch()
+	testcluster.Wait(t, "the manager to notice", func(context.Context) error {
+		if !strings.Contains(m.Process.Stderr(), "is behind the leader") {
+			return errors.New("it has not logged that")
+		}
+		return nil
+	})
+	for name, use := range map[string]func(context.Context, *client.Client) error{
+		"a read": func(ctx context.Context, conn *client.Client) error {
+			_, err := typed.Open[[]byte](ctx, conn, "item")
+			return err
+		},
+		"a read of a revision": func(ctx context.Context, conn *client.Client) error {
+			_, err := typed.Open[[]byte](client.ReadAtLeast(ctx, 40), conn, "item")
+			return err
+		},
+		"an election": func(ctx context.Context, conn *client.Client) error {
+			return typed.Lead(ctx, conn, "one", time.Minute, func(context.Context) error { return nil })
+		},
+	} {
+		conn, err := client.New(client.Options{Endpoints: []string{m.Endpoint(), c.Members[0].Endpoint()}})
+		if err == nil {
+			err = errors.Join(use(testcluster.Context(t, 30*time.Second), conn), conn.Close())
+		}
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
 }

@@ -36,7 +36,7 @@ func (n *Node) await(ctx context.Context, done *state.Outcome, stopped error) er
 }
 
 // ReadIndex implements state.Proposer. Concurrent calls share one round trip. A member that has not yet applied
-// what was committed when it started returns an error, so that clients ask another one.
+// what was committed when it started, or that is behind, returns an error, so that clients ask another one.
 func (n *Node) ReadIndex(ctx context.Context) error {
 	if at := n.applied.Load(); at < n.committed {
 		return errkind.New(errkind.NoLeader, "this manager is starting: it has applied entry %d of %d", at, n.committed).
@@ -49,6 +49,10 @@ func (n *Node) ReadIndex(ctx context.Context) error {
 
 // Leading reports whether this member leads, as far as it knows.
 func (n *Node) Leading() bool { return n.leading.Load() }
+
+// Behind reports whether this member has long lacked committed entries, although it may know the leader. It finds that out only through
+// ReadIndex.
+func (n *Node) Behind() bool { return n.behind.Load() }
 
 // LogMetrics returns the counters of the log on disk.
 func (n *Node) LogMetrics() storage.Metrics { return n.log.Metrics() }

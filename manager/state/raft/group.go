@@ -2,7 +2,7 @@ package raft
 
 import "slices"
 
-// Changed returns a channel that is closed when the leader or the membership changes, or when a peer becomes
+// Changed returns a channel that is closed when the leader, the membership or Behind changes, or when a peer becomes
 // unreachable, comes back or restarts. Call it before Status, so that no change is missed.
 func (n *Node) Changed() <-chan struct{} { return n.group.watchers.wait() }
 

@@ -48,6 +48,7 @@ type Node struct {
 	failed   chan error    // an error that must end Run
 
 	leading atomic.Bool
+	behind  atomic.Bool
 	leader  atomic.Uint64
 	// leaderLost is when leader has last become 0. It is only shown to people, and decides nothing.
 	leaderLost atomic.Pointer[time.Time]
@@ -186,8 +187,12 @@ func (n *Node) turn() error {
 	}
 	changed := n.leader.Swap(n.core.leader) != n.core.leader
 	n.leaderCalls.cancelExpired(n.core.clock, changed)
-	if changed {
+	lagChanged := n.behind.Swap(n.core.isBehind()) != n.core.isBehind()
+	if changed || lagChanged {
 		n.notifyAll()
+	}
+	if lagChanged {
+		n.group.watchers.notify()
 	}
 	n.watchGroup()
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	etcdraft "go.etcd.io/raft/v3"
 
+	"holdfast/errkind"
 	"holdfast/manager/state"
 )
 
@@ -17,6 +18,10 @@ type reads struct {
 	waiting   []*read     // not requested yet
 	asked     []readBatch // requested and not answered, oldest first
 	confirmed []*read     // index known, but not applied yet
+
+	newest  uint64 // the highest index that a leader has answered with
+	awaited uint64 // such an index, until this member has committed it
+	lagging int    // the ticks for which it has been awaited
 }
 
 type read struct {
@@ -72,6 +77,7 @@ func (r *reads) confirm(rs etcdraft.ReadState, applied uint64) {
 			continue
 		}
 		r.asked = append(r.asked[:i:i], r.asked[i+1:]...)
+		r.newest = max(r.newest, rs.Index)
 		for _, rd := range b.reads {
 			rd.index = rs.Index
 		}
@@ -109,6 +115,35 @@ func (r *reads) tick(electionTicks int) {
 	r.asked = keep
 	r.waiting = dropCanceled(r.waiting)
 	r.confirmed = dropCanceled(r.confirmed)
+}
+
+// noteCommit counts a tick in which this member may lack entries that a leader has reported as committed.
+func (r *reads) noteCommit(commit uint64) {
+	r.lagging++
+	if commit >= r.awaited {
+		r.awaited, r.lagging = r.newest, 0
+	}
+}
+
+// isBehind reports whether this member has long lacked committed entries, for example because it has no room for the leader's snapshot.
+// It follows the leader all the same, so nothing else would send its clients to another member.
+func (c *core) isBehind() bool {
+	const timeouts = 3
+	return c.reads.lagging > timeouts*c.electionTicks
+}
+
+// ErrBehind returns the error for calls that need a current state while Node.Behind is true.
+func ErrBehind() error {
+	return errkind.New(errkind.NoLeader, "this manager has not caught up with the leader").
+		WithHint("nothing was done: try another manager, and see: ctl cluster status")
+}
+
+// failConfirmed ends the calls whose index is known, but not applied yet.
+func (r *reads) failConfirmed(err error) {
+	for _, rd := range r.confirmed {
+		rd.done.Set(err)
+	}
+	r.confirmed = nil
 }
 
 // askAgain repeats all unanswered requests, with a new context.

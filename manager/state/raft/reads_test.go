@@ -147,3 +147,44 @@ func TestFollowerDoesNotForwardReadIndex(t *testing.T) {
 		t.Errorf("member 2 forwarded %v", forwarded)
 	}
 }
+
+// A member that hears the leader, but gets none of its entries, must not hold reads for ever.
+func TestReadsEndOnAMemberThatIsBehind(t *testing.T) {
+	l := newLab(t)
+	l.voters(3)
+	leader, m := l.lead(1), l.members[1]
+	tickWithoutEntries := func() {
+		for _, member := range l.members {
+			member.steps.Tick()
+		}
+		for range 10 {
+			for _, member := range l.members {
+				member.work()
+			}
+			l.net = slices.DeleteFunc(l.net, func(msg *pb.Message) bool { return msg.GetType() == pb.MsgApp && msg.GetTo() == 2 })
+			l.deliverAll()
+		}
+	}
+	leader.ledger.propose("a")
+	tickWithoutEntries()
+	read := m.steps.ReadIndex()
+	for range DefaultElectionTicks {
+		tickWithoutEntries()
+	}
+	wantNone(t, read)
+	for range 3 * DefaultElectionTicks {
+		tickWithoutEntries()
+	}
+	wantErr(t, read, errkind.NoLeader)
+	if !m.node.Behind() || m.node.Leader() != 1 {
+		t.Errorf("behind: %t; leader: %d", m.node.Behind(), m.node.Leader())
+	}
+
+	l.tick(DefaultElectionTicks)
+	read = m.steps.ReadIndex()
+	l.settle()
+	wantDone(t, read)
+	if m.node.Behind() {
+		t.Error("it is still behind")
+	}
+}

@@ -26,6 +26,7 @@ type Status struct {
 	Commit    uint64
 	Applied   uint64
 	Stalled   bool       // a write to the log takes longer than an election timeout
+	Behind    bool       // see Node.Behind
 	Damaged   bool       // a damaged or missing part of the log, or the snapshot, has not been replaced yet
 	Damages   uint64     // how often such damage was found since the log was opened
 	Followers []Progress // only set on the leader, and while there is no leader
@@ -55,7 +56,7 @@ func (c *core) status() Status {
 	b := c.raw.BasicStatus()
 	s := Status{
 		RaftID: c.id, Term: b.GetTerm(), Leader: b.Lead, Leading: c.leading,
-		Commit: b.GetCommit(), Applied: c.applied, Stalled: c.diskStalled(), Damaged: c.log.unreadable,
+		Commit: b.GetCommit(), Applied: c.applied, Stalled: c.diskStalled(), Damaged: c.log.unreadable, Behind: c.isBehind(),
 	}
 	if !c.leading && c.leader != 0 {
 		return s // a follower hears only from the leader

@@ -34,6 +34,10 @@ func (c *core) tick() {
 	if c.leaderless > c.electionTicks {
 		c.reads.fail(c.noLeader())
 	}
+	c.reads.noteCommit(c.raw.BasicStatus().GetCommit())
+	if c.isBehind() {
+		c.reads.failConfirmed(ErrBehind())
+	}
 	c.checkLearners()
 	c.retrySnapshots()
 	c.log.dropIdlePieces()

@@ -160,8 +160,8 @@ func (m *Member) Cluster() *api.Cluster {
 // Loaded reports whether Cluster returns the object.
 func (m *Member) Loaded() bool { return m.Cluster() != nil }
 
-// HasLeader reports whether this manager knows a leader.
-func (m *Member) HasLeader() bool { return m.Node.Leader() != 0 }
+// HasLeader reports whether this manager knows a leader, and keeps up with it.
+func (m *Member) HasLeader() bool { return m.Node.Leader() != 0 && !m.Node.Behind() }
 
 // Reader returns the reader of states as fresh as a caller asks for.
 func (m *Member) Reader() call.Reader { return call.Reader{Node: m.Node, Store: m.Store} }

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/health"
@@ -16,16 +17,25 @@ const (
 	leaderlessInterval = time.Second
 	// leaderlessRepeat is how often the same reason is logged again.
 	leaderlessRepeat = time.Minute
+	// probeInterval is how often a follower asks the leader how far the log is committed. Heartbeats do not say that.
+	probeInterval = 2 * time.Second
 )
 
 // Monitor logs elections and managers that are lost or back, and updates the health service, until ctx ends.
 func (m *Member) Monitor(ctx context.Context) error {
 	w := clusterMonitor{m: m, unreachable: map[uint64]bool{}, since: m.Clock()}
+	var probing sync.WaitGroup
+	defer probing.Wait()
+	probing.Go(func() { m.probe(ctx) })
 	for {
 		changed := m.Node.Changed()
 		if lead := m.Node.Leader(); lead != w.leader {
 			w.leader = lead
 			w.leaderChanged()
+		}
+		if isBehind := m.Node.Behind(); isBehind != w.isBehind {
+			w.isBehind = isBehind
+			w.lagChanged()
 		}
 		w.check(ctx)
 		var again <-chan time.Time
@@ -41,10 +51,25 @@ func (m *Member) Monitor(ctx context.Context) error {
 	}
 }
 
+// probe lets a follower find out that it is behind even if all its clients only watch, until ctx ends.
+func (m *Member) probe(ctx context.Context) {
+	for {
+		select {
+		case <-time.After(probeInterval):
+		case <-ctx.Done():
+			return
+		}
+		if !m.Node.Leading() {
+			m.Node.ReadIndex(ctx) //nolint:errcheck,gosec // Node.Behind has the result
+		}
+	}
+}
+
 // clusterMonitor holds what monitor has logged last.
 type clusterMonitor struct {
 	m           *Member
-	leader      uint64          // raft ID of the leader, or 0
+	leader      uint64 // raft ID of the leader, or 0
+	isBehind    bool
 	unreachable map[uint64]bool // raft IDs of the managers that cannot be reached
 
 	since    time.Time // when the leader changed last
@@ -54,13 +79,23 @@ type clusterMonitor struct {
 
 // leaderChanged logs the new leader and updates the health service.
 func (w *clusterMonitor) leaderChanged() {
-	w.m.Health.set(w.leader != 0)
+	w.m.Health.set(w.leader != 0 && !w.isBehind)
 	w.reason, w.since = "", w.m.Clock()
 	if w.leader == 0 {
 		return // check logs the reason
 	}
 	peer, _ := w.m.Store.Applied().Peer(w.leader)
 	w.m.Logger.Info("leader elected", "leader", peer.Hostname, "raft", w.leader, "self", w.m.Node.Leading())
+}
+
+// lagChanged logs that this manager is behind or has caught up, and updates the health service.
+func (w *clusterMonitor) lagChanged() {
+	w.m.Health.set(w.leader != 0 && !w.isBehind)
+	if w.isBehind {
+		w.m.Logger.Warn("this manager is behind the leader, and sends its clients to other managers until it has caught up")
+	} else {
+		w.m.Logger.Info("this manager has caught up with the leader")
+	}
 }
 
 // check logs which managers were lost or are back, which only the leader knows, and why there is no leader.
