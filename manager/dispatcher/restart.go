@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/id"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
@@ -125,4 +126,12 @@ func mayBeShutdown(t *api.Task, reported *api.TaskStatus) bool {
 	code := reported.GetContainer().GetExitCode()
 	signalled := reported.State == api.TaskState_FAILED && (code == exitKilled || code == exitTerminated)
 	return signalled && (policy.Condition == api.RestartPolicy_NONE || policy.MaxAttempts > 0)
+}
+
+// isMonitored reports whether a rollout is waiting to see if a task stays up. It would take a report that is held back for good news.
+func isMonitored(tx store.ReadTx, t *api.Task) bool {
+	s := store.Services.Get(tx, t.ServiceID)
+	status := s.GetUpdateStatus()
+	hasVerdict := t.SlotState.GetVerdict() != nil && t.SlotState.Verdict.Update.Equal(status.GetStartedAt())
+	return progress.IsUnfinished(status) && !progress.IsPaused(status) && !hasVerdict && task.UpToDate(s, t)
 }

@@ -176,7 +176,7 @@ func (s *Server) passOn(own *session, t *api.Task, status *api.TaskStatus) {
 		s.reports.taskInDueTime(report)
 		return
 	}
-	if !mayBeShutdown(t, status) {
+	if !mayBeShutdown(t, status) || isMonitored(s.cfg.Store.Root(), t) {
 		s.reports.task(report)
 		return
 	}

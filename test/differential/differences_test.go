@@ -66,14 +66,6 @@ func inRestarts() []difference {
 			}
 			return c.has("start"), b
 		}},
-		{"exit-0-is-confirmed", explanation{
-			when:  "A new task exits with code 0, and so fails its update.",
-			swarm: "Fails the update immediately.",
-			ours:  "Fails it two seconds later, because a machine that shuts down stops its containers before its engine.",
-		}, func(c *situation) (bool, bounds) {
-			exitsWithZero := c.image().Graceful || c.image().Run > 0 && c.image().Exit == 0
-			return c.updates() && exitsWithZero, bounds{world.UpdatedAt: later(2)}
-		}},
 		{"one-copy", explanation{
 			when: "The update order is stop-first, and the previous task in a slot is still stopping.",
 			swarm: "Waits at most a minute, and then starts the next task. Scaling, a second update, an eviction or a leader " +
