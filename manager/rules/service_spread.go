@@ -22,7 +22,8 @@ func hasSpread(tx store.ReadTx, s *api.Service, now time.Time) (works bool) {
 	}
 	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
 	for _, t := range tasks {
-		if !task.Current(t) {
+		// A task without a node, or on one that is down, keeps no spec in use.
+		if !task.Current(t) || !task.Assigned(t) || task.Lost(t, store.Nodes.Get(tx, t.NodeID)) {
 			continue
 		}
 		if !task.UpToDate(s, t) {

@@ -73,7 +73,9 @@ func (b beginning) prepare(status *api.UpdateStatus, slots []*slot) *api.UpdateS
 
 // findEarlierSpec returns the spec of an outdated slot that has run, or nil. A spec that has never run is nothing to fall back on.
 func findEarlierSpec(slots []*slot) *api.RolledOut {
-	for _, s := range slots {
+	// The slots that serve come first. One whose node is down may have missed several updates.
+	serving := slices.DeleteFunc(slices.Clone(slots), func(s *slot) bool { return s.serving() == nil })
+	for _, s := range slices.Concat(serving, slots) {
 		if !s.needsUpdate() {
 			continue
 		}
