@@ -232,8 +232,8 @@ var callMutants = []mutant{
 		wrong: "a read does not wait for the minimum revision that it asks for",
 		edits: []testcluster.Edit{{
 			File: "manager/call/reader.go",
-			Old:  `return r.Store.Root().Revision() >= fresh.Revision`,
-			New:  `return r.Store.Root().Revision() >= fresh.Revision || planted.Has("min-read")`,
+			Old:  `return r.Store.Root().Revision() >= revision`,
+			New:  `return r.Store.Root().Revision() >= revision || planted.Has("min-read")`,
 		}},
 	},
 	{

@@ -24,6 +24,7 @@ func ofFormat5() Fields {
 		field[api.Release](5, "Undo", "the records of what releases have changed"),
 		field[api.UpdateStatus](5, "Dismissed", "dismissed updates"),
 		field[api.LeftData](5, "OnNamesake", "the records of slots on a new node with their home's hostname"),
+		field[api.SlotHome](5, "PassedOver", "the records of slots that scaling has passed over"),
 		field[api.UpdateVolumeRequest](5, "AssumeDetachedFrom", "overrides of a volume's detachment"),
 		field[api.Extension](5, "Schema", "schemas"),
 	}

@@ -37,7 +37,7 @@ func budgets() map[string]int {
 		"docs/reference/orchestration.md":    4250,
 		"docs/reference/compose.md":          1220,
 		"docs/reference/differences.md":      1420,
-		"docs/reference/consistency.md":      2020,
+		"docs/reference/consistency.md":      2030,
 		"docs/reference/recovery.md":         1260,
 		"docs/reference/access.md":           1130,
 		"docs/reference/earlier-releases.md": 2330,

@@ -27,3 +27,6 @@ func (f format) storesLeftData() bool { return uint32(f) >= store.FormatLeftData
 
 // storesNamesakes reports whether LeftData.OnNamesake may be written.
 func (f format) storesNamesakes() bool { return uint32(f) >= store.FormatNamesakes }
+
+// storesPassedOver reports whether SlotHome.PassedOver may be written. It came with the same format.
+func (f format) storesPassedOver() bool { return f.storesNamesakes() }

@@ -65,6 +65,8 @@ func (h *homes) of(t *draft) home {
 		return h.chosen[t.Slot]
 	case !h.enabled || !t.hasRun():
 		return inherited
+	case inherited.id != "" && !h.spec.Sticky && !task.HasLocalVolume(&t.Spec): // it has an earlier spec, and writes no data where it runs
+		return inherited
 	case inherited.id == here.id:
 		return home{here.id, cmp.Or(here.hostname, inherited.hostname)} // a node that was removed has no hostname any more
 	case h.nodes.Node(inherited.id) == nil, h.isOnHeir(t): // the slot has no data elsewhere
@@ -185,24 +187,25 @@ func (h *homes) mayBeSpread(t *draft, keepers func() keepers) bool {
 }
 
 // remember returns a value for Service.Homes that has the homes of some tasks, whose slots are about to be vacant. It is the given one if
-// that has them already.
-func (h *homes) remember(stored []*api.SlotHome, leaving []*draft) []*api.SlotHome {
+// that has them already. highestKept is the highest number among the slots that stay.
+func (h *homes) remember(stored []*api.SlotHome, leaving []*draft, highestKept uint64) []*api.SlotHome {
 	if !h.enabled || !h.format.storesSlotState() {
 		return stored
 	}
 	for _, t := range leaving {
 		var state api.SlotState
 		h.set(&state, h.of(t))
-		known := rememberedHome(stored, t.Slot) == home{state.Home, state.HomeHostname}
-		if known || state.Home == "" || t.Slot > localdata.MaxSlot {
+		next := &api.SlotHome{Slot: t.Slot, NodeID: state.Home, Hostname: state.HomeHostname}
+		next.PassedOver = t.Slot < highestKept && h.format.storesPassedOver()
+		i, found := findHome(stored, t.Slot)
+		if found && stored[i].Equal(next) || state.Home == "" || t.Slot > localdata.MaxSlot {
 			continue
 		}
 		stored = slices.Clone(stored) // it belongs to the input
-		i, found := findHome(stored, t.Slot)
 		if !found {
 			stored = slices.Insert(stored, i, nil)
 		}
-		stored[i] = &api.SlotHome{Slot: t.Slot, NodeID: state.Home, Hostname: state.HomeHostname}
+		stored[i] = next
 	}
 	return stored
 }

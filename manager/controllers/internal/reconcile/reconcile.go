@@ -72,7 +72,7 @@ func (p *pass) runService() *transition {
 func (p *pass) runJob() {
 	j := p.job()
 	vacated, earlierRunHasEnded := j.clearEarlierRuns(p.slots.all)
-	p.service.Homes = p.homes.remember(p.service.Homes, vacated) // the next run needs the data of the last one
+	p.service.Homes = p.homes.remember(p.service.Homes, vacated, 0) // the next run needs the data of the last one
 
 	switch {
 	case !servicespec.JobRuns(&p.service):
@@ -100,7 +100,7 @@ func (p *pass) scale() []*slot {
 		return p.slots.occupied()
 	}
 	plan := p.replicated().plan(p.slots)
-	p.service.Homes = p.homes.remember(p.service.Homes, currentTasks(plan.vacate))
+	p.service.Homes = p.homes.remember(p.service.Homes, currentTasks(plan.vacate), plan.highestKept)
 	for _, s := range plan.vacate {
 		s.vacate(p.clock)
 	}

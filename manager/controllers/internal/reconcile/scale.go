@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"holdfast/api"
 	"holdfast/internal/orchestration/task"
 )
 
@@ -11,6 +12,8 @@ import (
 type scaling struct {
 	vacate []*slot
 	fill   []task.Slot
+
+	highestKept uint64 // the highest number among the slots that stay, if some are vacated
 }
 
 // replicated is stage 3 for a service or job with numbered slots.
@@ -18,7 +21,8 @@ type replicated struct {
 	spec     *serviceSpec
 	rollout  *rollout
 	hasHomes bool
-	maxSlots func() int // up to which the cluster's task limit lets the service grow
+	homes    []*api.SlotHome // Service.Homes
+	maxSlots func() int      // up to which the cluster's task limit lets the service grow
 	clock    clock
 }
 
@@ -31,7 +35,12 @@ func (r replicated) plan(table *slotTable) scaling {
 	occupied := table.occupied()
 	switch {
 	case len(occupied) > wanted:
-		return scaling{vacate: r.byWorth(occupied)[wanted:]}
+		ranked := r.byWorth(occupied)
+		plan := scaling{vacate: ranked[wanted:]}
+		for _, s := range ranked[:wanted] {
+			plan.highestKept = max(plan.highestKept, s.Number)
+		}
+		return plan
 	case len(occupied) == wanted:
 		return scaling{}
 	}
@@ -54,12 +63,35 @@ func (r replicated) vacancies(table *slotTable, n int) (vacant []task.Slot) {
 			vacant, taken[s.Number] = append(vacant, s.Slot), true
 		}
 	}
-	for number := uint64(1); len(vacant) < n; number++ {
-		if !taken[number] {
-			vacant = append(vacant, task.Slot{Number: number})
+	take := func(number uint64) {
+		if !taken[number] && len(vacant) < n {
+			vacant, taken[number] = append(vacant, task.Slot{Number: number}), true
 		}
 	}
+	for _, number := range r.slotsWithData() {
+		take(number)
+	}
+	for number := uint64(1); len(vacant) < n; number++ {
+		take(number)
+	}
 	return vacant
+}
+
+// slotsWithData returns the slots that have a stored home. Those that were passed over come last: scaling to 0 and back must return to
+// the data that was in use, whatever numbers its slots have.
+func (r replicated) slotsWithData() []uint64 {
+	if !r.hasHomes || r.spec.isJob() {
+		return nil
+	}
+	var inUse, passedOver []uint64
+	for _, h := range r.homes {
+		if h.GetPassedOver() {
+			passedOver = append(passedOver, h.Slot)
+		} else {
+			inUse = append(inUse, h.GetSlot())
+		}
+	}
+	return append(inUse, passedOver...)
 }
 
 // worth says how much is lost with a slot.
@@ -108,7 +140,7 @@ func (r replicated) byWorth(slots []*slot) []*slot {
 	better := func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(b.worth, a.worth), cmp.Compare(a.nth, b.nth), cmp.Compare(a.Number, b.Number))
 	}
-	// Slots with data keep the lowest numbers instead. Those are filled first, so scaling to 0 and back gives the same data again.
+	// Slots with data keep the lowest numbers instead, so the same slots stay each time.
 	if !r.hasHomes {
 		// Each node's best slot comes before any node's second best.
 		slices.SortFunc(all, better)

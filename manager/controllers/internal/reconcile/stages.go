@@ -26,7 +26,9 @@ func (p *pass) handovers() handovers {
 
 func (p *pass) replicated() replicated {
 	maxSlots := func() int { return count(p.in.Cluster.MaxSlots(p.in.Service)) }
-	return replicated{spec: p.spec, rollout: p.rollout, hasHomes: p.homes.enabled, maxSlots: maxSlots, clock: p.clock}
+	return replicated{
+		spec: p.spec, rollout: p.rollout, hasHomes: p.homes.enabled, homes: p.service.Homes, maxSlots: maxSlots, clock: p.clock,
+	}
 }
 
 func (p *pass) global() global {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -156,6 +157,74 @@ func TestDeploymentsResumeAfterScaling(t *testing.T) {
 							t.Errorf("exit code %d; %d containers have the new image:\n%s", o.code, updated, o.output)
 						}
 					})
+				})
+			})
+		}
+	}
+}
+
+// Whatever keeps an update from completing, the next failure returns to the version that has served.
+func TestAutomaticRollbackReturnsToWhatHasServed(t *testing.T) {
+	for _, flags := range []string{"", "--endpoint-mode dnsrr", "--sticky --mount-add src=data,dst=/data", "--replace-after never"} {
+		for _, losesNode := range []bool{false, true} {
+			t.Run(fmt.Sprint(flags, losesNode), func(t *testing.T) {
+				t.Parallel()
+				after(t, setting{kind: replicated, failureAction: "rollback", onePerNode: true}, "", func(w *world) {
+					update := func(flags string) {
+						w.ctl("service update -d "+flags+" web", "")
+						time.Sleep(2 * time.Minute)
+					}
+					update("--force --update-parallelism 0 " + flags)
+					w.locked(func() { w.engine("n1").cutOff = losesNode })
+					time.Sleep(time.Minute)
+					served := w.build("web", good)
+					update("--image " + w.build("web", good))
+					update("--image " + served)
+					update("--image " + w.build("web", crashes))
+					w.wantImage("web", served)
+				})
+			})
+		}
+	}
+}
+
+// Whichever slots scaling down has kept, a backup returns to their data. So does the rollback of an update that has dropped the volume.
+func TestSlotsReturnToTheDataInUse(t *testing.T) {
+	nodes := func(w *world) (all []string) {
+		w.locked(func() {
+			for _, c := range w.running("web") {
+				all = append(all, c.node)
+			}
+		})
+		slices.Sort(all)
+		return all
+	}
+	for _, lost := range []string{"n1", "n2", "n3"} {
+		for _, kept := range []string{"1", "2"} {
+			t.Run(lost+" "+kept, func(t *testing.T) {
+				t.Parallel()
+				after(t, setting{kind: replicated, failureAction: "pause"}, "", func(w *world) {
+					run := func(line string) {
+						w.ctl(line, "")
+						time.Sleep(2 * time.Minute)
+					}
+					run("service update --sticky --mount-add src=data,dst=/data web")
+					w.locked(func() { w.engine(lost).cutOff = true })
+					time.Sleep(time.Minute)
+					run("service scale web=" + kept)
+					w.locked(func() { w.engine(lost).cutOff = false })
+					run("service update --sticky=false web")
+					want := nodes(w)
+					run("service scale web=0")
+					run("service scale web=" + kept)
+					if got := nodes(w); !slices.Equal(got, want) {
+						t.Errorf("after the backup, the tasks are on %v, and the data is on %v", got, want)
+					}
+					run("service update --mount-rm /data --constraint-add node.hostname==" + lost + " web")
+					run("service rollback web")
+					if got := nodes(w); !slices.Equal(got, want) {
+						t.Errorf("after the rollback, the tasks are on %v, and the data is on %v", got, want)
+					}
 				})
 			})
 		}
