@@ -139,6 +139,35 @@ func TestSmallDisksAreFilledAndCleanedUp(t *testing.T) {
 	checkConfigs(t, c.Members[0], acknowledged)
 }
 
+// No write of a user stops a manager, not even one that looks like a session's.
+func TestLeasesDoNotFillTheDisk(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Empty(t)
+	m := addOnSmallDisk(t, c, "48m")
+	m.Start()
+	ctx := testcluster.Context(t, 3*time.Minute)
+	logins, err := typed.Open[[]byte](ctx, c.Client(), "login")
+	if err != nil {
+		t.Fatal(err)
+	}
+	create := func(ctx context.Context) error {
+		for range 50 {
+			data := make([]byte, 2<<10)
+			rand.Read(data)
+			if err := logins.Put(ctx, typed.Item[[]byte]{Name: rand.Text(), TTL: time.Hour, Value: data}); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for err == nil && m.Running() {
+		err = typed.Atomically(ctx, c.Client(), create)
+	}
+	if !errkind.Is(err, errkind.Limit) || !m.Running() {
+		t.Errorf("the manager runs: %t; the last write: %v", m.Running(), err)
+	}
+}
+
 // Neither a snapshot from the leader nor a backup takes the space that the log needs.
 func TestWhatDoesNotFitIsNotWritten(t *testing.T) {
 	t.Parallel()

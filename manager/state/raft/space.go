@@ -28,6 +28,8 @@ const (
 type Space struct {
 	Free   uint64 // bytes, including those of snapshots that are replaced or being written
 	Needed uint64 // for the next snapshot and the reserve
+	// Reserve is the part of Needed that is kept for the writes that must go on while the member is short.
+	Reserve uint64
 }
 
 // IsShort reports whether the next snapshot may not fit.
@@ -104,7 +106,7 @@ func (n *Node) measureSpace(hasPaused bool) (wantsSnapshot bool) {
 	if !ok {
 		return false
 	}
-	now := Space{Free: free + others, Needed: max(size+since, n.space.refusedAfter(last)) + reserve}
+	now := Space{Free: free + others, Needed: max(size+since, n.space.refusedAfter(last)) + reserve, Reserve: reserve}
 	isLow := free < now.Needed+reserve
 	n.space.isLow.Store(isLow)
 	if before := n.space.last.Swap(&now); now.IsShort() != (before != nil && before.IsShort()) {

@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/state"
+	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
 )
 
@@ -38,8 +39,13 @@ func (m *Member) admitWrite(request state.Request, changes []state.Change) error
 	if isFromUser := request.Origin != holdfast.Origin_ORIGIN_UNKNOWN; !isFromUser {
 		return nil
 	}
-	short := m.shortMajority()
-	if short == nil || !addsData(changes) {
+	short := m.shortMajority(raft.Space.IsShort)
+	if short == nil {
+		return nil
+	}
+	// Leases may use half of the reserve. Any small item with a time to live looks like one, so they could fill the disk.
+	isExhausted := func(s raft.Space) bool { return s.IsShort() && s.Free < m.Node.Space().Reserve/2 }
+	if admitsLeases := m.shortMajority(isExhausted) == nil; !addsData(changes, admitsLeases) {
 		return nil
 	}
 	names := strings.Join(short, ", ")
@@ -48,20 +54,21 @@ func (m *Member) admitWrite(request state.Request, changes []state.Change) error
 }
 
 // shortMajority returns the voters that lack space if those that have it, and are running, are no quorum. Otherwise it returns nil.
-func (m *Member) shortMajority() (hostnames []string) {
+func (m *Member) shortMajority(lacks func(raft.Space) bool) (hostnames []string) {
 	voters, withSpace := 0, 0
 	for _, p := range m.Store.Applied().Peers {
 		if p.Learner {
 			continue
 		}
 		voters++
-		isRunning, isShort := true, m.Node.Space().IsShort()
+		isRunning, space := true, m.Node.Space()
 		if p.RaftID != m.RaftID {
 			h, _ := m.Transport.Heard(p.RaftID)
-			isRunning, isShort = time.Since(h.At) <= silence, h.Upkeep.GetDisk().GetFreeBytes() < h.Upkeep.GetDisk().GetNeededBytes()
+			isRunning = time.Since(h.At) <= silence
+			space = raft.Space{Free: h.Upkeep.GetDisk().GetFreeBytes(), Needed: h.Upkeep.GetDisk().GetNeededBytes()}
 		}
 		switch {
-		case isShort:
+		case lacks(space):
 			hostnames = append(hostnames, p.Hostname)
 		case isRunning:
 			withSpace++
@@ -75,13 +82,13 @@ func (m *Member) shortMajority() (hostnames []string) {
 
 // addsData reports whether a transaction writes more of the users' data than it removes. An update counts in full, since the history keeps
 // the old version.
-func addsData(changes []state.Change) bool {
+func addsData(changes []state.Change, admitsLeases bool) bool {
 	balance := 0
 	for _, c := range changes {
 		switch {
 		case c.New == nil:
 			balance -= c.Old.Size()
-		case !keepsClusterRunning(c.New):
+		case !keepsClusterRunning(c.New, admitsLeases):
 			balance += c.New.Size()
 		}
 	}
@@ -89,12 +96,12 @@ func addsData(changes []state.Change) bool {
 }
 
 // keepsClusterRunning reports whether an object is needed for membership, access, containers, or the sessions and elections of programs.
-func keepsClusterRunning(o state.Object) bool {
+func keepsClusterRunning(o state.Object, admitsLeases bool) bool {
 	switch o := o.(type) {
 	case *api.Cluster, *api.Node, *api.Task, *api.Extension:
 		return true
 	case *api.Resource:
-		return store.IsLease(o)
+		return admitsLeases && store.IsLease(o)
 	}
 	return false
 }
