@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
@@ -165,6 +167,11 @@ func (m *managers) deploy(tx *store.Tx, s world.Step) (err error) {
 	case service == nil:
 		err = fmt.Errorf("service %s was removed", s.Name)
 	case s.Verb == "update":
+		if progress.HasFailed(service.UpdateStatus) { // docker service update sends back the label that it has read
+			labels := map[string]string{kinds.FailedUpdateLabel: "true"}
+			maps.Copy(labels, spec.Annotations.Labels)
+			spec.Annotations.Labels = labels
+		}
 		_, err = rules.UpdateAsDocker(tx, service.ID, &service.Meta.Version, spec)
 	default:
 		_, err = rules.RollbackService(tx, service.ID, &service.Meta.Version)

@@ -51,6 +51,7 @@ func objectDifferences() []difference {
 		{"", at(`\.ManagerStatus\.Addr$`), values(`.*:2377"`, `.*:2378"`)},
 		{"", at(`\.Endpoint\.Spec(\.Mode)?$`), values(`map\[\]|`, `"vip"|"dnsrr"|`)},
 		{"", at(`\[(paused|reverted)\]\.UpdateStatus\.Message$`), namesFailure},
+		{"", at(`\[paused\]\.Spec\.Labels(\.holdfast-update-failed)?$`), values(`map\[\]|`, `"true"|`)},
 		{"", at(`\[plugin#1\]\.Status\.Err$`), saysMore},
 		{atManagerd, at(`create web \.Warnings`), values(`<nil>|`, `".*"|`)},
 		{"", at(`job.*\.JobIteration(\.Index)?$`), values(`map\[\]|`, `\*|`)},

@@ -14,7 +14,7 @@ func budgets() map[string]int {
 	return map[string]int{
 		"README.md":                          630,
 		"docs/operate/install.md":            990,
-		"docs/operate/runbooks.md":           1480,
+		"docs/operate/runbooks.md":           1495,
 		"docs/operate/machines.md":           660,
 		"docs/operate/backup.md":             690,
 		"docs/operate/monitoring.md":         410,
@@ -36,7 +36,7 @@ func budgets() map[string]int {
 		"docs/program/other-languages.md":    930,
 		"docs/reference/orchestration.md":    4250,
 		"docs/reference/compose.md":          1220,
-		"docs/reference/differences.md":      1420,
+		"docs/reference/differences.md":      1430,
 		"docs/reference/consistency.md":      2030,
 		"docs/reference/recovery.md":         1260,
 		"docs/reference/access.md":           1130,
