@@ -145,8 +145,8 @@ func TestLeasesDoNotFillTheDisk(t *testing.T) {
 	c := testcluster.Empty(t)
 	m := addOnSmallDisk(t, c, "48m")
 	m.Start()
-	ctx := testcluster.Context(t, 3*time.Minute)
-	logins, err := typed.Open[[]byte](ctx, c.Client(), "login")
+	ctx, conn := testcluster.Context(t, 3*time.Minute), c.Client()
+	logins, err := typed.Open[[]byte](ctx, conn, "login")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestLeasesDoNotFillTheDisk(t *testing.T) {
 		return nil
 	}
 	for err == nil && m.Running() {
-		err = typed.Atomically(ctx, c.Client(), create)
+		err = typed.Atomically(ctx, conn, create)
 	}
 	if !errkind.Is(err, errkind.Limit) || !m.Running() {
 		t.Errorf("the manager runs: %t; the last write: %v", m.Running(), err)
