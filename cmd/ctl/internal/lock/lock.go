@@ -55,8 +55,9 @@ If the lock is lost, for example because the cluster cannot be reached for --ttl
 SIGKILL two seconds later, and fails. The next holder may have started by then. To let other systems refuse a former
 holder, pass them $CTL_LOCK_REVISION, which rises with each holder.
 
-On Linux, these signals and those that ctl receives go to every process that the command has started, and ctl waits for
-all of them. If you kill only ctl with SIGKILL, the command dies too, but its children keep running.`,
+ctl forwards SIGINT, SIGTERM, SIGHUP and SIGQUIT. On Linux, each signal goes to every process that the command has
+started, and ctl then waits for all of them. Background processes keep running without the lock if the command exits by
+itself, or if you kill only ctl with SIGKILL.`,
 		Example: "  ctl lock migrations -- ./migrate.sh\n  ctl --timeout 1m lock --ttl 30s backup -- restic backup /data",
 		Args:    checkArgs,
 		RunE:    env.RunLong(o.run),

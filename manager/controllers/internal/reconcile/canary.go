@@ -87,9 +87,7 @@ func runningSince(canaries []*draft, since time.Time) time.Time {
 // hasEvidence reports whether all canaries work, and their nodes have confirmed that for a time. The lack of a failure is not enough:
 // the managers may have been away, or a node may have just died.
 func (j judge) hasEvidence(found *survey, at time.Time) bool {
-	isUnconfirmed := func(t *draft) bool {
-		return t.runs() && !j.clock.isConfirmed(t, at)
-	}
+	isUnconfirmed := func(t *draft) bool { return t.runs() && !j.clock.isConfirmed(t, at) }
 	allWork := found.steps[stepWorking] == len(found.updated) && found.updatedFrozen == 0
 	return allWork && !slices.ContainsFunc(found.updated, isUnconfirmed)
 }
