@@ -12,8 +12,10 @@ const StackLabel = "com.docker.stack.namespace"
 // ImageLabel is the label in which both docker and ctl record the image of a service as the Compose file names it.
 const ImageLabel = "com.docker.stack.image"
 
-// FailedUpdateLabel is a label that Docker's clients see on a service whose update has failed. It is never stored. docker service scale
-// sends it back, and docker stack deploy does not. Nothing else tells the two apart, and only a deployment may resume the update.
+// FailedUpdateLabel is a label that Docker's clients see on a service whose update has failed. It is never stored.
+//
+// It tells a scaling from a deployment, which resumes the update. docker service scale edits the spec that it has read, so its request
+// has the label. docker stack deploy builds the spec from a file, so its request does not.
 const FailedUpdateLabel = "holdfast-update-failed"
 
 // stack is the field of all kinds that can belong to a stack.

@@ -105,8 +105,9 @@ func (o *options) run(ctx context.Context, c *client.Client, args []string) erro
 	return err
 }
 
-// runHolding runs a command, and stops it if the lock is lost. If the command is told to stop, runHolding also waits for everything that it
-// has started: a shell exits at once, while its program may still be finishing a step.
+// runHolding runs a command, and stops it if the lock is lost.
+//
+// After a signal or the loss of the lock, it waits for all processes of the command. A shell exits at once, but its children may not.
 func (o *options) runHolding(held *typed.Session, cmd *exec.Cmd) error {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = o.env.Streams.In, o.env.Streams.Out, o.env.Streams.Err
 	cmd.Env = append(slices.Clone(o.env.Environ), fmt.Sprint("CTL_LOCK_REVISION=", held.Revision()))
