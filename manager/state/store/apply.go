@@ -157,7 +157,7 @@ type applying struct {
 	refused []*holdfast.Transaction
 
 	versions versionEditor
-	limits   *holdfast.VersionLimits // nil if the entry has no transactions
+	limits   *holdfast.VersionLimits // may be nil if the entry has no transactions
 }
 
 // apply brings next to the state after a transaction that fits. data is its encoding.

@@ -17,7 +17,7 @@ type compaction struct {
 
 // Compact removes the history below a revision on every member, or below the current revision if it is 0. It returns
 // the oldest revision that can still be read. It works only on the leader, and blocks until the compaction is applied
-// here.
+// here. It also forgets the versions of objects that were removed too long ago, which otherwise takes a transaction.
 //
 // It fails with errkind.OutOfRange for a future revision, and with errkind.NoLeader or errkind.UnknownOutcome as Update
 // does. It is safe to repeat.
@@ -25,7 +25,7 @@ func (s *MemoryStore) Compact(ctx context.Context, revision uint64) (floor uint6
 	if err := s.opts.Proposer.ReadIndex(ctx); err != nil { // so that a deposed leader notices that it no longer leads
 		return 0, err
 	}
-	for {
+	for forgets := s.hasOverdueVersions(); ; forgets = false {
 		r := s.root.Load()
 		if revision == 0 {
 			revision = r.revision
@@ -33,7 +33,7 @@ func (s *MemoryStore) Compact(ctx context.Context, revision uint64) (floor uint6
 		if revision > r.revision {
 			return 0, r.check(revision)
 		}
-		if r.log.floor >= revision {
+		if r.log.floor >= revision && !forgets {
 			return r.log.floor, nil
 		}
 		outcome, err := s.queue.requestCompaction(revision)

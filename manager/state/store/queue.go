@@ -251,6 +251,8 @@ func (s *MemoryStore) Next(term uint64) []byte {
 	}
 	if len(entry.Transactions) > 0 {
 		entry.Versions = s.versionLimits()
+	} else if entry.Compact > 0 && len(q.waiting) == 0 { // otherwise the time of the last transaction is not that of ROOT
+		entry.Versions = s.idleVersionLimits()
 	}
 	data, err := entry.Marshal()
 	if err != nil { // impossible: the fields are encoded already

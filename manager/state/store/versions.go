@@ -172,8 +172,7 @@ func (e *versionEditor) trim(limits *holdfast.VersionLimits, format uint32, now 
 	} else {
 		e.trimTogether(limit)
 	}
-	longest := time.Duration(limits.RemovedSeconds) * time.Second //nolint:gosec // limited by the rules for the cluster's spec
-	for v := e.first(byRemoval); v != nil && now.Sub(Time(v.Removal.At)) > longest; v = e.first(byRemoval) {
+	for v := e.first(byRemoval); v != nil && isOverdue(v, limits, now); v = e.first(byRemoval) {
 		if e.last(v.Kind, v.ID) == v && !exists(v.Kind, v.ID) {
 			e.forget(v.Kind, v.ID)
 			continue
@@ -205,6 +204,30 @@ func (s *MemoryStore) versionLimits() *holdfast.VersionLimits {
 		limits.RemovedSeconds = forever
 	}
 	return limits
+}
+
+// idleVersionLimits returns the limits for an entry without transactions. Members know only the time of the last transaction, so the time
+// that has passed since is taken off the limit.
+func (s *MemoryStore) idleVersionLimits() *holdfast.VersionLimits {
+	limits, now := s.versionLimits(), s.opts.Clock().Round(0)
+	if s.opts.Distrusts == nil || !s.opts.Distrusts(now) {
+		idle := uint64(max(now.Sub(s.root.Load().at), 0) / time.Second) //nolint:gosec // not negative
+		limits.RemovedSeconds -= min(idle, limits.RemovedSeconds)
+	}
+	return limits
+}
+
+// hasOverdueVersions reports whether a compaction would forget the versions of a removed object.
+func (s *MemoryStore) hasOverdueVersions() bool {
+	r := s.root.Load()
+	oldest := r.versions.first(byRemoval)
+	return oldest != nil && isOverdue(oldest, s.idleVersionLimits(), r.at)
+}
+
+// isOverdue reports whether the removal that ended a version was too long ago.
+func isOverdue(v *holdfast.StoredVersion, limits *holdfast.VersionLimits, now time.Time) bool {
+	longest := time.Duration(limits.RemovedSeconds) * time.Second //nolint:gosec // limited by the rules for the cluster's spec
+	return now.Sub(Time(v.Removal.At)) > longest
 }
 
 // The numbers of fields that all kinds have.

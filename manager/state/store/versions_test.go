@@ -159,6 +159,34 @@ func TestVersionsOfRemoved(t *testing.T) {
 	p.want("it is there", "back", all+", 3:v3 by cleo")
 }
 
+// A compaction forgets the versions whose time is over, and no others, however long ago the last transaction and the last compaction were.
+func TestCompactionForgetsRemovedVersions(t *testing.T) {
+	p := newPast(t, api.HistoryConfig{})
+	for _, id := range []string{"first", "second"} {
+		p.put("anna", id, "v1")
+		p.remove("ben", id)
+		p.now = p.now.Add(time.Minute)
+	}
+	p.update("cleo", func(tx *store.Tx) error {
+		c := store.Clusters.Get(tx, "c").Copy()
+		c.Spec.History.Removed = types.DurationProto(time.Hour)
+		_, err := store.Clusters.Update(tx, c)
+		return err
+	})
+	lowered, kept := p.now, "1:v1 by anna removed by ben"
+	for _, step := range []struct {
+		after         time.Duration
+		first, second string
+	}{{0, kept, kept}, {57 * time.Minute, kept, kept}, {58*time.Minute + time.Second/2, "", kept}, {24 * time.Hour, "", ""}} {
+		p.now = lowered.Add(step.after)
+		if _, err := p.Store.Compact(t.Context(), 0); err != nil {
+			t.Fatal(err)
+		}
+		p.want(step.after.String(), "first", step.first)
+		p.want(step.after.String(), "second", step.second)
+	}
+}
+
 // The oldest versions go first if there are too many bytes.
 func TestVersionBytes(t *testing.T) {
 	p := newPast(t, api.HistoryConfig{VersionBytes: 10_000})
