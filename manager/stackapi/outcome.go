@@ -143,6 +143,8 @@ func (o *Outcomes) record(ctx context.Context, t *trial, stack string, v finding
 			r.SucceededAt = store.Timestamp(tx.Now())
 			// The services run, but not with the specs of this release.
 			r.NeverPromoted = slices.ContainsFunc(t.services, func(s *subject) bool { return hasDroppedCanaries(r, s.Service) })
+		case r.Atomic && v.repaired:
+			stay(r, "the stack was not rolled back, because all services run")
 		case r.Atomic && all.succeeded() == nil:
 			stay(r, "the stack was not rolled back, because no earlier release has succeeded")
 		}

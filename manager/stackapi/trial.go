@@ -43,12 +43,15 @@ type subject struct {
 	tasks []*api.Task // as sorted by task.Sort
 	count progress.Count
 	up    time.Time // when the last of the tasks that are as wanted came up
+	// untried is the release's spec, if somebody has changed the service before the tasks of that spec had stayed up.
+	untried *api.ServiceSpec
 }
 
 // finding is the outcome of a release, if it is known.
 type finding struct {
 	succeeded bool
 	failure   string
+	repaired  bool // the release has failed, but the stack runs well with what somebody has changed since
 }
 
 func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time) (*trial, error) {
@@ -66,8 +69,12 @@ func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time
 			t.begins = latest(t.begins, store.Time(store.SpecAt(&c.Meta)))
 		}
 	}
+	log, hasLog := store.LogOf(tx)
 	for _, o := range services().ofStack(tx, stack) {
 		s := &subject{Service: o}
+		if hasLog {
+			s.untried = untried(log, release, o)
+		}
 		var err error
 		if s.tasks, err = store.Tasks.FindAll(tx, store.ByServiceID(o.ID)); err != nil {
 			return nil, err
@@ -136,7 +143,7 @@ func (t *trial) judge() finding {
 		case !s.count.Reached():
 			late = append(late, s)
 		default:
-			settled = t.isSettled(s) && settled
+			settled = t.isSettled(s) && !t.mayStartAgain(s) && settled
 		}
 		if why != "" {
 			failures = append(failures, s.says(why))
@@ -145,7 +152,21 @@ func (t *trial) judge() finding {
 	if len(failures) == 0 && len(late) > 0 {
 		failures = t.giveUp(late)
 	}
-	return finding{succeeded: len(failures)+len(late) == 0 && settled, failure: strings.Join(failures, "; ")}
+	if len(failures)+len(late) == 0 && settled {
+		return t.judgeSettled()
+	}
+	return finding{failure: strings.Join(failures, "; ")}
+}
+
+// judgeSettled decides the outcome once all services run well. They may owe that to somebody else's change.
+func (t *trial) judgeSettled() finding {
+	var failures []string
+	for _, s := range t.services {
+		if t.isOverwritten(s) {
+			failures = append(failures, s.says("another update has replaced its spec before its tasks had stayed up"))
+		}
+	}
+	return finding{succeeded: len(failures) == 0, repaired: len(failures) > 0, failure: strings.Join(failures, "; ")}
 }
 
 func (s *subject) says(why string) string {

@@ -1,0 +1,57 @@
+package stackapi
+
+import (
+	"slices"
+
+	"holdfast/api"
+	"holdfast/internal/model/servicespec"
+	"holdfast/manager/state/store"
+)
+
+// untried returns the spec that a release has left a service with, if somebody has changed the service since, and that spec's tasks had not
+// stayed up by then. Otherwise it returns nil, as it does if that spec is no longer kept.
+func untried(log store.Log, r *api.Release, s *api.Service) *api.ServiceSpec {
+	deployedAt := r.Meta.CreatedVersion.Index
+	if s.Meta.SpecVersion.Index <= deployedAt {
+		return nil
+	}
+	old, _ := log.SpecAt(store.Services.AnyTable, s.ID, deployedAt)
+	deployed, ok := old.(*api.Service)
+	if !ok {
+		return nil
+	}
+	for v := range log.Versions(store.Services.AnyTable, s.ID) {
+		later, _ := v.Object.(*api.Service)
+		wasStable := func(r *api.VersionRecord) bool {
+			return r.Revision == v.Since() && r.Outcome == api.VersionRecord_STABLE
+		}
+		// A later version counts too, because scaling and restarting also create one.
+		isTrial := v.Number() >= deployed.Meta.Generation && !overwrites(&deployed.Spec, &later.Spec)
+		if isTrial && slices.ContainsFunc(s.VersionRecords, wasStable) {
+			return nil
+		}
+	}
+	return &deployed.Spec
+}
+
+// overwrites reports whether a later spec has another image or command than the deployed one, or has changed one of its variables. Its
+// tasks then show nothing about the deployed spec. Other changes, such as a restart or an added variable, are tried along with that spec.
+func overwrites(deployed, later *api.ServiceSpec) bool {
+	a, b := deployed.Task.GetContainer(), later.Task.GetContainer()
+	isGone := func(variable string) bool { return !slices.Contains(b.GetEnv(), variable) }
+	return !servicespec.SameImage(a.GetImage(), b.GetImage()) || !slices.Equal(a.GetCommand(), b.GetCommand()) ||
+		!slices.Equal(a.GetArgs(), b.GetArgs()) || slices.ContainsFunc(a.GetEnv(), isGone)
+}
+
+// isOverwritten reports whether somebody has replaced what the release gave a service, before that was tried. Dropped canaries have an
+// outcome of their own.
+func (t *trial) isOverwritten(s *subject) bool {
+	return s.untried != nil && s.Spec.Schedule == nil && overwrites(s.untried, &s.Spec) && !hasDroppedCanaries(t.release, s.Service)
+}
+
+// mayStartAgain reports whether somebody has scaled a service to zero before it was tried, perhaps for a backup. After the deadline, it is
+// like a service that was deployed without replicas.
+func (t *trial) mayStartAgain(s *subject) bool {
+	isStopped := s.untried != nil && s.untried.GetReplicated().GetReplicas() > 0 && s.Spec.GetReplicated().GetReplicas() == 0
+	return isStopped && !t.over(store.Time(store.SpecAt(&s.Meta)).Add(defaultDeadline))
+}
