@@ -26,7 +26,7 @@ func untried(log store.Log, r *api.Release, s *api.Service) *api.ServiceSpec {
 			return r.Revision == v.Since() && r.Outcome == api.VersionRecord_STABLE
 		}
 		// A later version counts too, because scaling and restarting also create one.
-		isTrial := v.Number() >= deployed.Meta.Generation && !overwrites(&deployed.Spec, &later.Spec)
+		isTrial := v.Number() >= deployed.Meta.Generation && !servicespec.Overwrites(&deployed.Spec, &later.Spec)
 		if isTrial && slices.ContainsFunc(s.VersionRecords, wasStable) {
 			return nil
 		}
@@ -34,19 +34,11 @@ func untried(log store.Log, r *api.Release, s *api.Service) *api.ServiceSpec {
 	return &deployed.Spec
 }
 
-// overwrites reports whether a later spec has another image or command than the deployed one, or has changed one of its variables. Its
-// tasks then show nothing about the deployed spec. Other changes, such as a restart or an added variable, are tried along with that spec.
-func overwrites(deployed, later *api.ServiceSpec) bool {
-	a, b := deployed.Task.GetContainer(), later.Task.GetContainer()
-	isGone := func(variable string) bool { return !slices.Contains(b.GetEnv(), variable) }
-	return !servicespec.SameImage(a.GetImage(), b.GetImage()) || !slices.Equal(a.GetCommand(), b.GetCommand()) ||
-		!slices.Equal(a.GetArgs(), b.GetArgs()) || slices.ContainsFunc(a.GetEnv(), isGone)
-}
-
 // isOverwritten reports whether somebody has replaced what the release gave a service, before that was tried. Dropped canaries have an
 // outcome of their own.
 func (t *trial) isOverwritten(s *subject) bool {
-	return s.untried != nil && s.Spec.Schedule == nil && overwrites(s.untried, &s.Spec) && !hasDroppedCanaries(t.release, s.Service)
+	isReplaced := s.untried != nil && servicespec.Overwrites(s.untried, &s.Spec)
+	return isReplaced && s.Spec.Schedule == nil && !hasDroppedCanaries(t.release, s.Service)
 }
 
 // mayStartAgain reports whether somebody has scaled a service to zero before it was tried, perhaps for a backup. After the deadline, it is

@@ -108,6 +108,7 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	}
 	warn(ctx, env, c, nil, r.Service)
 	o.wait.For(r.Service.ID)
+	o.wait.Expect(r.Service)
 	return command.PrintCreated(env, kinds.Service(), r.Service)
 }
 

@@ -132,6 +132,9 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	} else {
 		o.wait.For(updated.ID)
 	}
+	if o.edits.anyBut("replicas") {
+		o.wait.Expect(updated)
+	}
 	if err := command.PrintCreated(env, kinds.Service(), updated); err != nil || !o.edits.fs.Changed("depends-on-add") {
 		return err
 	}

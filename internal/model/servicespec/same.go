@@ -40,6 +40,15 @@ func SameTasksAndPorts(a, b *api.ServiceSpec) bool {
 	return SameTasks(&a.Task, &b.Task) && SamePorts(a.Endpoint, b.Endpoint)
 }
 
+// Overwrites reports whether a later spec has another image or command than an earlier one, or has changed one of its variables. Its
+// tasks then show nothing about the earlier spec. Other changes, such as a restart or an added variable, are tried along with that spec.
+func Overwrites(earlier, later *api.ServiceSpec) bool {
+	a, b := earlier.Task.GetContainer(), later.Task.GetContainer()
+	isGone := func(variable string) bool { return !slices.Contains(b.GetEnv(), variable) }
+	return !SameImage(a.GetImage(), b.GetImage()) || !slices.Equal(a.GetCommand(), b.GetCommand()) ||
+		!slices.Equal(a.GetArgs(), b.GetArgs()) || slices.ContainsFunc(a.GetEnv(), isGone)
+}
+
 // WorkDigest identifies the work of a job. It leaves out what a forced run, another placement or a rotated secret changes.
 func WorkDigest(spec *api.TaskSpec) ([]byte, error) {
 	work := meaning(WithoutCredentials(spec))

@@ -30,6 +30,7 @@ const (
 type service struct {
 	name  string // or the ID, until the service is known
 	now   *api.Service
+	asked *api.Service // as the command has stored it, if its spec is what is waited for
 	tasks map[string]*api.Task
 	since uint64 // the revision at which waiting began
 
@@ -81,6 +82,10 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		return now
 	}
 	switch {
+	case s.isReplaced():
+		s.end(errkind.New(errkind.Invalid, "another update has replaced this spec before its tasks had stayed up").On("service", s.name).
+			WithHint("to see who made it: ctl service history %s", s.name))
+		return now
 	case s.isScheduled(), s.awaitsPromotion() && !s.scaled:
 		s.end(nil)
 		return now
@@ -143,6 +148,17 @@ func (s *service) wasRolledBack() bool {
 	isLaterRollback := func(r *api.VersionRecord) bool { return r.Rollback && r.Revision > s.since }
 	byItsStatus := !s.rollingBack && progress.IsRollback(s.now.UpdateStatus)
 	return !s.scaled && (byItsStatus || slices.ContainsFunc(s.now.VersionRecords, isLaterRollback))
+}
+
+// isReplaced reports whether somebody else's update has overtaken the one that is waited for. A rollback has an error of its own.
+func (s *service) isReplaced() bool {
+	if s.asked == nil || s.now.Meta.SpecVersion.Index <= s.asked.Meta.SpecVersion.Index || s.wasRolledBack() {
+		return false
+	}
+	wasStable := func(r *api.VersionRecord) bool {
+		return r.Revision == s.asked.Meta.SpecVersion.Index && r.Outcome == api.VersionRecord_STABLE
+	}
+	return servicespec.Overwrites(&s.asked.Spec, &s.now.Spec) && !slices.ContainsFunc(s.now.VersionRecords, wasStable)
 }
 
 func (s *service) awaitsPromotion() bool { return progress.AwaitsPromotion(s.now.GetUpdateStatus()) }

@@ -41,7 +41,8 @@ If updates are held after their canaries, the command succeeds. The release stay
 type Wait struct {
 	detach  bool
 	ids     []string
-	scaled  []string // those of ids that were scaled during an update
+	scaled  []string       // those of ids that were scaled during an update
+	asked   []*api.Service // those of ids that got a new spec, as they were stored
 	stack   string
 	release uint64
 }
@@ -53,6 +54,10 @@ func (w *Wait) AddFlag(fs *pflag.FlagSet) {
 
 // For adds the ID of a service to wait for.
 func (w *Wait) For(id string) { w.ids = append(w.ids, id) }
+
+// Expect makes the wait for a service fail if somebody replaces the spec that was just stored, before its tasks have stayed up. The service
+// must have been added.
+func (w *Wait) Expect(s *api.Service) { w.asked = append(w.asked, s) }
 
 // ForScaling adds a service that was just scaled. If an update of it is under way or paused, that stays so, and the command waits only
 // for the number of tasks.
@@ -102,6 +107,9 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			waiter := newWaiter(env, w.ids, since)
 			for _, id := range w.scaled {
 				waiter.services[id].scaled = true
+			}
+			for _, s := range w.asked {
+				waiter.services[s.ID].asked = s
 			}
 			err := waiter.run(ctx, c)
 			if err != nil && !env.Quiet() {
