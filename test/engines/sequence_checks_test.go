@@ -164,7 +164,11 @@ func (s *sequence) updateImages(services ...string) {
 		}
 	}
 	s.settle()
-	s.eventually(`docker service inspect --format '{{.UpdateStatus.State}}' `+strings.Join(services, " ")+` | sort -u`, `^completed$`)
+	// The errors of the tasks say why an update has not completed.
+	names := strings.Join(services, " ")
+	s.eventually(`states=$(docker service inspect --format '{{.UpdateStatus.State}}' `+names+` | sort -u); echo "$states"; `+
+		`[ "$states" = completed ] || docker service ps --no-trunc --format '{{if .Error}}{{.Name}} {{.Node}} {{.Error}}{{end}}' `+names+
+		` | sort -u`, `^completed$`)
 }
 
 func (s *sequence) imageOf(service string) string { return cmp.Or(s.images[service], "app:1") }

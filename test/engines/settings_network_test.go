@@ -66,7 +66,7 @@ func networkSettings() []settingGroup {
 				x.has(b.inNetwork("ip", "link"), pick(x, "mtu 1350", "mtu 1250")) // VXLAN takes 50 bytes
 				x.want("label", b.networkSays("{{.Labels.word}}"), x.word())
 				_, err := b.engine.docker("run", "--rm", "--network", x.networkName(), "app:1", "true")
-				x.has(fmt.Sprint(err), pick(x, "is not attachable", "<nil>"))
+				x.has(fmt.Sprint(err), pick(x, "not manually attachable", "<nil>"))
 			}),
 		}),
 		one("config-from", setting{
