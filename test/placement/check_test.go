@@ -102,8 +102,12 @@ func count(before, after store.ReadTx) string {
 		if store.Tasks.Get(before, t.ID) != nil || !wanted(t) {
 			continue
 		}
-		// Only tasks that run may stay beside a new one.
-		if slices.ContainsFunc(places[place(t)], func(o *api.Task) bool { return o.ID != t.ID && o.Status.State != api.TaskState_RUNNING }) {
+		// Only tasks that run may stay beside a new one, and those that bring the slot back to its data if their node returns.
+		isOnItsWay := func(o *api.Task) bool {
+			awaitsItsHome := o.SlotState.GetHome() == o.NodeID && store.Nodes.Get(after, o.NodeID).GetStatus().State == api.NodeStatus_DOWN
+			return o.ID != t.ID && o.Status.State != api.TaskState_RUNNING && !awaitsItsHome
+		}
+		if slices.ContainsFunc(places[place(t)], isOnItsWay) {
 			return "another task is on its way in the slot of " + describe(t)
 		}
 	}

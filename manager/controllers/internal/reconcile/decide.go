@@ -45,6 +45,7 @@ type decider struct {
 	spec      *serviceSpec
 	rollout   *rollout
 	templates *templates
+	homes     *homes
 	outages   *outages
 	evictions *evictions
 	clock     clock
@@ -97,6 +98,8 @@ func (d decider) decideUnreachable(t *draft) decision {
 	case d.outages.expectsNodesBack() && !d.outages.isLost(t.node):
 		return waitFor(api.SlotState_NODE_DOWN)
 	case task.Running(t.Task): // if the node is back before the successor runs, no container restarts
+		return decision{action: actionHandOver}
+	case d.homes.holdsPlaceAtHome(t):
 		return decision{action: actionHandOver}
 	}
 	return replaceBecause(whyNodeDown)

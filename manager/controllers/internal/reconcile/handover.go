@@ -72,7 +72,9 @@ func (h handovers) fateOf(incumbent, successor *draft) fate {
 		f = reinstated
 	case task.Ended(incumbent.Task):
 		f = h.fateAfterItsEnd(incumbent, successor)
-	case !task.Running(incumbent.Task), h.evictions.reason(incumbent) != "", h.homes.isSuperseded(incumbent, successor):
+	case !task.Running(incumbent.Task) && !h.homes.holdsPlaceAtHome(incumbent):
+		f = stops
+	case h.evictions.reason(incumbent) != "", h.homes.isSuperseded(incumbent, successor):
 		f = stops
 	case successor.replaces(incumbent) && hasNowhereToGo(successor):
 		f = stops
@@ -110,6 +112,12 @@ func (h handovers) fateAfterItsEnd(incumbent, successor *draft) fate {
 	endedForGood := sameSpec && !h.spec.mayRestart(incumbent)
 	// Work that is done is not done again, and a handover is no way around the restart policy.
 	if endedForGood && (task.Complete(incumbent.Task) || task.Held(successor.Task)) {
+		return reinstated
+	}
+	// It has ended while its node was away. The slot is restarted there, with its data.
+	nodeIsBack := incumbent.node != nil && !isDown(incumbent.node) && h.evictions.reason(incumbent) == ""
+	leavesData := task.Assigned(successor.Task) && successor.NodeID != incumbent.NodeID && !h.homes.isSuperseded(incumbent, successor)
+	if nodeIsBack && leavesData && h.homes.holdsPlaceAtHome(incumbent) && h.spec.mayRestart(incumbent) {
 		return reinstated
 	}
 	return stops

@@ -156,6 +156,12 @@ func (h *homes) hasTheData(incumbent *draft) bool {
 	return h.enabled && !h.spec.isJob() && !leavesOnPurpose
 }
 
+// holdsPlaceAtHome reports whether a task is worth keeping as an incumbent although it does not run yet: it brings its slot back to the
+// data if its node returns.
+func (h *homes) holdsPlaceAtHome(t *draft) bool {
+	return h.hasTheData(t) && task.Assigned(t.Task) && h.of(t).id == t.NodeID && !isDrained(t.node)
+}
+
 // isSuperseded reports whether such an incumbent has lost its claim, because another node has become the home. If it got the slot back, it
 // would hide all that was written there.
 func (h *homes) isSuperseded(incumbent, successor *draft) bool {
