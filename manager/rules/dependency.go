@@ -7,12 +7,14 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
 
-// checkDependencies checks the services that a service depends on. They may be created later, and removed at any time: what needs them waits
-// then, and says so. But no service may wait for itself, since it would do that forever.
+// checkDependencies checks the services that a service depends on. They may be created later, and removed at any time: a spec that has not
+// run waits for them, and says so. But no service may wait for itself, since it would do that forever.
 func checkDependencies(tx store.ReadTx, at string, spec *api.ServiceSpec) error {
 	self, listed := spec.Annotations.Name, map[string]bool{}
 	for i, d := range spec.DependsOn {
@@ -63,4 +65,20 @@ func wayTo(tx store.ReadTx, to, from string, seen map[string]bool) []string {
 		}
 	}
 	return nil
+}
+
+// withoutRemovedDependencies returns a spec of Docker's clients without the stored dependencies on services that no longer exist, if it
+// replaces tasks. These clients can neither see nor remove a dependency, so their update would wait for ever. An update that is paused
+// keeps them, because it may wait for a migration. old and spec may be nil.
+func withoutRemovedDependencies(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) *api.ServiceSpec {
+	if old == nil || spec == nil || servicespec.SameTasksAndPorts(&old.Spec, spec) || progress.IsPaused(old.UpdateStatus) {
+		return spec
+	}
+	isRemoved := func(need *api.Dependency) bool {
+		found, _ := store.Services.FindAll(tx, store.ByName(need.Service)) // the table has this index
+		return len(found) == 0 && !need.Optional
+	}
+	kept := *spec
+	kept.DependsOn = slices.DeleteFunc(slices.Clone(spec.DependsOn), isRemoved)
+	return &kept
 }

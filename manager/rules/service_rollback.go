@@ -96,7 +96,7 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	if err := Earlier.admit(tx, &old.Spec, &s.Spec); err != nil {
 		return nil, err
 	}
-	keepCredentials(&s.Spec.Task, &old.Spec.Task)
+	servicespec.KeepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
 		return nil, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
 	}

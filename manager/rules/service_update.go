@@ -42,7 +42,7 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 	}
 	s := *old
 	s.Spec = *spec
-	keepCredentials(&s.Spec.Task, &old.Spec.Task)
+	servicespec.KeepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if from == Edited || from == Declared { // the others are stored specs, which have all fields
 		olderclient.KeepUnknownSettings(tx, &old.Spec, &s.Spec)
 	}
@@ -96,7 +96,8 @@ func (from Source) effectOn(tx *store.Tx, old *api.Service, spec *api.ServiceSpe
 		return keeps
 	case progress.HasFailed(status) && sameTasks && allocator.Enabled(tx):
 		return resumes
-	case before.Equal(spec), sameTasks && (hasCanaries(old) || status.Retrying):
+	case before.Equal(spec), sameTasks && (status.State == api.UpdateStatus_UPDATING || hasCanaries(old) || status.Retrying):
+		// No task may be left to begin another update, and then nothing would monitor the new ones.
 		return keeps
 	}
 	return supersedes
@@ -278,7 +279,7 @@ func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 	old := store.Services.Get(tx, id)
 	spec, wasRead := withoutFailureLabel(spec)
-	s, err := UpdateService(tx, id, version, spec)
+	s, err := UpdateService(tx, id, version, withoutRemovedDependencies(tx, old, spec))
 	if err == nil && !wasRead && progress.HasFailed(s.UpdateStatus) && store.FormatOf(tx) >= store.FormatDismissal {
 		s, err = UpdateService(tx, id, &s.Meta.Version, &s.Spec)
 	}

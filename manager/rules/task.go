@@ -7,6 +7,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/internal/rules/validate"
@@ -20,7 +21,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	}
 	if s := store.Services.Get(tx, t.ServiceID); s != nil {
 		c := *t
-		keepCredentials(&c.Spec, &s.Spec.Task)
+		servicespec.KeepCredentials(&c.Spec, &s.Spec.Task)
 		t = &c
 	}
 	err := validate.First(
@@ -46,7 +47,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		return nil, err
 	}
 	c := *t
-	keepCredentials(&c.Spec, &old.Spec)
+	servicespec.KeepCredentials(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
 	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), olderclient.KeptSlotState(tx, old.SlotState, c.SlotState)
 	c.VolumeWait = cmp.Or(c.VolumeWait, old.VolumeWait) // only the volume controller lets a task use its volumes

@@ -185,6 +185,20 @@ func (d *deployment) servicesFrom(source rules.Source) kind[*api.Service, api.Se
 	k.create = func(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 		return source.CreateServiceAfter(tx, spec, d.homes)
 	}
+	if source != rules.Earlier {
+		return k
+	}
+	create, update := k.create, k.update
+	k.create = func(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
+		return create(tx, d.withEarlierCredentials(spec))
+	}
+	k.update = func(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+		s, err := update(tx, id, version, d.withEarlierCredentials(spec))
+		if err != nil {
+			return s, err
+		}
+		return d.forgetFailedSpec(s)
+	}
 	return k
 }
 

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
 )
@@ -49,8 +50,8 @@ func (d *deployment) retry(want wanted[api.ServiceSpec]) error {
 	return nil
 }
 
-// isDown reports whether the update of a service has failed, its run has failed, or none of its tasks have come up since the last
-// release, which has failed.
+// isDown reports whether the update of a service or its run has failed, or if its tasks are not restarted any more. After a release that
+// has failed, it is enough that none of its tasks have come up.
 func (d *deployment) isDown(s *api.Service) (bool, error) {
 	switch {
 	case progress.IsPaused(s.UpdateStatus):
@@ -61,14 +62,20 @@ func (d *deployment) isDown(s *api.Service) (bool, error) {
 		return servicespec.JobAwaitsRetry(s), nil
 	case servicespec.JobRuns(s) && hasBegun(d.tx, s): // it may take any time, and must not start over
 		return false, nil
-	case d.releases.deployed().GetFailure() == "", s.Spec.Schedule != nil, progress.IsRollback(s.UpdateStatus):
+	case s.Spec.Schedule != nil:
 		return false, nil
 	}
-	nodes := map[string]*api.Node{}
-	for n := range find(d.tx, store.Nodes, store.All()) {
-		nodes[n.ID] = n
-	}
 	tasks, err := store.Tasks.FindAll(d.tx, store.ByServiceID(s.ID))
-	count := progress.Of(s, tasks, nodes)
-	return count.Good == 0 && !count.Reached(), err
+	nodes := map[string]*api.Node{}
+	for _, t := range tasks {
+		if _, isKnown := nodes[t.NodeID]; !isKnown {
+			nodes[t.NodeID] = store.Nodes.Get(d.tx, t.NodeID)
+		}
+	}
+	hasGivenUp := func(t *api.Task) bool { return task.Final(t) && progress.IsStuck(s, t, nodes) }
+	if !servicespec.IsJob(&s.Spec) && slices.ContainsFunc(tasks, hasGivenUp) {
+		return true, err
+	}
+	count, hasFailed := progress.Of(s, tasks, nodes), d.releases.deployed().GetFailure() != ""
+	return hasFailed && !progress.IsRollback(s.UpdateStatus) && count.Good == 0 && !count.Reached(), err
 }

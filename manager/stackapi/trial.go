@@ -160,13 +160,26 @@ func (t *trial) judge() finding {
 
 // judgeSettled decides the outcome once all services run well. They may owe that to somebody else's change.
 func (t *trial) judgeSettled() finding {
-	var failures []string
+	var stopped, overwritten []string
 	for _, s := range t.services {
-		if t.isOverwritten(s) {
-			failures = append(failures, s.says("another update has replaced its spec before its tasks had stayed up"))
+		if t.hasLostAllNodes(s) {
+			stopped = append(stopped, s.says("no node meets its constraints, so all its tasks were stopped"))
+		} else if t.isOverwritten(s) {
+			overwritten = append(overwritten, s.says("another update has replaced its spec before its tasks had stayed up"))
 		}
 	}
-	return finding{succeeded: len(failures) == 0, repaired: len(failures) > 0, failure: strings.Join(failures, "; ")}
+	failure := strings.Join(slices.Concat(stopped, overwritten), "; ")
+	return finding{succeeded: failure == "", repaired: failure != "" && len(stopped) == 0, failure: failure}
+}
+
+// hasLostAllNodes reports whether the release has changed the placement of a global service that ran, so that it needs no task any more.
+func (t *trial) hasLostAllNodes(s *subject) bool {
+	isChanged := s.Meta.SpecVersion.Index == t.release.Meta.CreatedVersion.Index && s.PreviousSpec != nil &&
+		!s.PreviousSpec.Task.Placement.Equal(s.Spec.Task.Placement)
+	hadRun := slices.ContainsFunc(s.VersionRecords, func(r *api.VersionRecord) bool {
+		return r.Revision == s.PreviousSpecVersion.GetIndex() && r.Outcome == api.VersionRecord_STABLE
+	})
+	return s.Spec.GetGlobal() != nil && s.count.Wanted == 0 && isChanged && hadRun && t.release.RollbackOf == 0
 }
 
 func (s *subject) says(why string) string {
@@ -211,7 +224,9 @@ func (t *trial) isSettled(s *subject) bool {
 	if verdict.OfRollout(s.Service).Level() == verdict.InProgress {
 		return false
 	}
-	return t.over(latest(t.begins, s.up).Add(progress.Stay(s.Service, s.count)))
+	isOfRelease := func(one *api.Task) bool { return one.Meta.CreatedVersion.Index > t.release.Meta.CreatedVersion.Index }
+	stay := progress.Stay(s.Service, s.count) + progress.LongestFailedRun(s.Service, s.tasks, isOfRelease)
+	return t.over(latest(t.begins, s.up).Add(stay))
 }
 
 // giveUp returns why services that do not run yet never will, or nothing if they still may. A service may need others of the stack, and fail

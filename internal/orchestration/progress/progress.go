@@ -217,6 +217,17 @@ func Stay(s *api.Service, c Count) time.Duration {
 	return Monitor(s)
 }
 
+// LongestFailedRun returns the longest time for which a task with the present spec has run before it failed, of those for which counts is
+// true. Tasks show that they stay up only by outlasting that. A task that ran for more than a minute did not fail at its start.
+func LongestFailedRun(s *api.Service, tasks []*api.Task, counts func(*api.Task) bool) (longest time.Duration) {
+	for _, t := range tasks {
+		if ran := task.RanFor(t); task.Failed(t) && ran <= time.Minute && counts(t) && !servicespec.IsJob(&s.Spec) && task.UpToDate(s, t) {
+			longest = max(longest, ran)
+		}
+	}
+	return longest
+}
+
 // Monitor returns how long the tasks of a service must stay up.
 func Monitor(s *api.Service) time.Duration {
 	if m := s.Spec.Update.GetMonitor(); m != nil {

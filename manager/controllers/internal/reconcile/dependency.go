@@ -16,8 +16,10 @@ type Unmet struct {
 	Why string
 	// NeedsRoom means that a dependency still needs room on nodes. Tasks that wait for it must not take that.
 	NeedsRoom bool
-	// SparesRestarts means that the dependency only lacks its new spec. Tasks that have run before can do with what it has.
+	// SparesRestarts means that waiting would not help tasks that have run before. The dependency only lacks its new spec, or is gone.
 	SparesRestarts bool
+	// IsMissing means that there is no such service.
+	IsMissing bool
 }
 
 // And returns what tasks wait for that have both dependencies. The reason is that of the first one which is not met.
@@ -28,7 +30,10 @@ func (u Unmet) And(other Unmet) Unmet {
 	case other.Why == "":
 		return u
 	}
-	return Unmet{Why: u.Why, NeedsRoom: u.NeedsRoom || other.NeedsRoom, SparesRestarts: u.SparesRestarts && other.SparesRestarts}
+	return Unmet{
+		Why: u.Why, NeedsRoom: u.NeedsRoom || other.NeedsRoom,
+		SparesRestarts: u.SparesRestarts && other.SparesRestarts, IsMissing: u.IsMissing && other.IsMissing,
+	}
 }
 
 // Dependency checks a dependency on a service with the given tasks. s is nil if there is no such service.
@@ -40,7 +45,7 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 	case s == nil && need.Optional:
 		return Unmet{}
 	case s == nil:
-		return Unmet{Why: why + ": there is no service " + need.Service, NeedsRoom: true}
+		return Unmet{Why: why + ": there is no service " + need.Service, NeedsRoom: true, SparesRestarts: true, IsMissing: true}
 	}
 	if isMet(need, s, tasks, c) {
 		return Unmet{}

@@ -48,7 +48,9 @@ func (p *pass) beginning() beginning {
 }
 
 func (p *pass) decider() decider {
-	return decider{spec: p.spec, rollout: p.rollout, templates: p.templates, outages: p.outages, evictions: p.evictions, clock: p.clock}
+	return decider{
+		spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, outages: p.outages, evictions: p.evictions, clock: p.clock,
+	}
 }
 
 func (p *pass) drainer() drainer {
@@ -102,6 +104,7 @@ func (p *pass) editor() *editor {
 func (p *pass) startGate() startGate {
 	return startGate{
 		spec: p.spec, rollout: p.rollout, outages: p.outages, dependency: p.in.Dependency, namesakes: p.slots.namesakes,
-		unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode, clock: p.clock, format: p.format,
+		wasStable: wasStable(p.in.Service), unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode,
+		clock: p.clock, format: p.format,
 	}
 }

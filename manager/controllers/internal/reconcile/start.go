@@ -21,6 +21,8 @@ type startGate struct {
 	dependency Unmet
 	namesakes  map[string][]*draft // see slotTable.namesakes
 
+	wasStable bool // whether an earlier version of the service's spec was
+
 	unsupported func() string   // what the service asks for that is not implemented, or ""
 	hasStarted  func() bool     // whether a task has run with the present spec
 	otherMode   func() []*draft // the tasks that may run with another endpoint mode
@@ -172,7 +174,11 @@ func (g startGate) dependencyOf(t *draft) Unmet {
 	}
 	// An earlier spec has run before, whether a task keeps it or a rollback returns to it.
 	hasRunBefore := t.outdated || g.rollout.rollback || g.hasStarted()
+	// After scaling to zero, no task is left to show that the service has run. It must not stay down because of one that was removed.
+	returnsFromZero := g.wasStable && g.rollout.idle() && !g.spec.isJob()
 	switch {
+	case need.IsMissing && returnsFromZero:
+		return Unmet{}
 	case !hasRunBefore:
 		return need
 	case need.SparesRestarts, g.clock.passed(store.Time(t.Meta.CreatedAt).Add(dependencyPatience)):
@@ -184,6 +190,11 @@ func (g startGate) dependencyOf(t *draft) Unmet {
 // hasStarted reports whether a task of a service has run as the service should now.
 func hasStarted(s *api.Service, tasks []*api.Task) bool {
 	return slices.ContainsFunc(tasks, func(t *api.Task) bool { return t.RunningAt != nil && isPresent(s, t) })
+}
+
+// wasStable reports whether any earlier version of a service has worked. s may be nil.
+func wasStable(s *api.Service) bool {
+	return slices.ContainsFunc(s.GetVersionRecords(), func(r *api.VersionRecord) bool { return r.Outcome == api.VersionRecord_STABLE })
 }
 
 // showDependency says in the status of a held task what it waits for, where Docker's tools show it. It passes a NEW task on to the

@@ -17,13 +17,19 @@ func (s *service) progress(nodes map[string]*api.Node) string {
 	if lines := progress.Runs(s.now); s.isScheduled() && len(lines) > 0 {
 		return lines[len(lines)-1]
 	}
-	c, earlier := s.count(nodes), 0
+	c, earlier, completed := s.count(nodes), 0, 0
 	for _, t := range s.tasks {
+		if task.Complete(t) && progress.Counts(s.now, t, nodes) && progress.IsGood(s.now, t, nodes) {
+			completed++
+		}
 		if task.Wanted(t) && progress.Counts(s.now, t, nodes) && task.Up(t, nodes[t.NodeID]) && !task.UpToDate(s.now, t) {
 			earlier++
 		}
 	}
-	if earlier == 0 || s.scaled || servicespec.IsJob(&s.now.Spec) {
+	switch isJob := servicespec.IsJob(&s.now.Spec); {
+	case completed > 0 && !isJob: // this may be a server that the health check of its image has stopped
+		return fmt.Sprintf("%v (%d exited with code 0, and will not be restarted)", c, completed)
+	case earlier == 0 || s.scaled || isJob:
 		return c.String()
 	}
 	// "0 out of 3 tasks" would read as an outage.

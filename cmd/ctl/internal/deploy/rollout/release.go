@@ -15,6 +15,8 @@ import (
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/verdict"
 )
 
 // release is the release of a stack that is being waited for. The managers decide what becomes of it, also if nobody waits.
@@ -138,4 +140,23 @@ func (r *release) error(what, hint string, args ...any) error {
 		number = r.failed.Number
 	}
 	return errkind.New(errkind.Invalid, "release %d %s", number, what).On("stack", r.stack).WithHint(hint, args...)
+}
+
+// lackingSince returns the IDs of the services that do not run as wanted, if the release had succeeded before a revision. The deployment
+// has changed nothing then, and the release's outcome says nothing about the present.
+func (w *waiter) lackingSince(revision uint64) (ids []string) {
+	r, _ := w.release.neighbours()
+	if r.GetSucceededAt() == nil || r.Meta.Version.Index > revision {
+		return nil
+	}
+	keepsExiting := func(t *api.Task) bool { return task.Current(t) && verdict.InCrashLoop(t, time.Now()) }
+	for id, s := range w.services {
+		if s.now == nil || s.now.Spec.Schedule != nil || progress.IsHeld(s.now.UpdateStatus) {
+			continue
+		}
+		if !s.count(w.nodes).Reached() || slices.ContainsFunc(s.sorted(), keepsExiting) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }

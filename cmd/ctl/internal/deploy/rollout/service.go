@@ -126,7 +126,7 @@ func (s *service) monitoredUntil(now time.Time, c progress.Count) time.Time {
 	if s.scaled && !progress.IsPaused(status) { // the update monitors the tasks, and keeps changing them
 		return now
 	}
-	stable := s.moved.Add(progress.Stay(s.now, c))
+	stable := s.moved.Add(progress.Stay(s.now, c) + progress.LongestFailedRun(s.now, s.sorted(), s.hasChangedSince))
 	// The managers' monitor period ends at the same moment. If the user's next change overtook their record, this version would never
 	// count as rolled out, and an abort of that change would go back past it.
 	s.completes = !now.Before(stable) && progress.IsUnfinished(status) && !progress.IsPaused(status)
@@ -197,8 +197,11 @@ func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout 
 
 // keepsExiting reports whether too many tasks with the present spec have exited since waiting began.
 func (s *service) keepsExiting() bool {
-	return verdict.KeepsExiting(s.now, slices.Collect(maps.Values(s.tasks)), func(t *api.Task) bool { return t.Meta.Version.Index > s.since })
+	return verdict.KeepsExiting(s.now, slices.Collect(maps.Values(s.tasks)), s.hasChangedSince)
 }
+
+// hasChangedSince reports whether a task has changed since waiting began.
+func (s *service) hasChangedSince(t *api.Task) bool { return t.Meta.Version.Index > s.since }
 
 // patience returns how long the service may stay as it is. It is not limited if timeout is 0, unless no controller will do anything more.
 func (s *service) patience(nodes map[string]*api.Node, timeout time.Duration) (d time.Duration, limited bool) {

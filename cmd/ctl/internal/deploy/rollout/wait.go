@@ -102,6 +102,9 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			}
 			err := waiter.run(ctx, c)
 			waiter.release.noteKept(ctx, env, c)
+			if lacking := waiter.lackingSince(since); err == nil && ctx.Err() == nil && len(lacking) > 0 {
+				return newWaiter(env, lacking, since).run(ctx, c)
+			}
 			return err
 		case len(w.ids) > 0:
 			waiter := newWaiter(env, w.ids, since)

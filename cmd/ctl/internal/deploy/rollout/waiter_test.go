@@ -109,7 +109,7 @@ func TestWait(t *testing.T) {
 				t.Spec = s.Spec.Task
 				c.has(s, t)
 			},
-			took: 5 * time.Second, says: "web: 1 out of 1 tasks\n",
+			took: 5 * time.Second, says: "web: 1 out of 1 tasks (1 exited with code 0, and will not be restarted)\n",
 		},
 		"a task that is not started again": {
 			play: func(c *cluster) { c.has(web(1), with(newTask("a", 1, failure), running, "exit code 1")) },

@@ -28,6 +28,8 @@ const (
 	breaks     = "broken"          // a migration, after ten seconds
 	needsDB    = "needs-db"        // it crashes after two seconds while no good database runs
 	impossible = "nowhere"         // it is deployed with a constraint that no node meets
+	boots      = "boot"            // it is starting for 15 seconds, and then stays up
+	falters    = "falter"          // it crashes after eight seconds, just after the monitor period
 	works      = "work"            // it completes after 20 seconds
 )
 
@@ -144,7 +146,10 @@ func (w *world) work(e *engine) (cutOff bool) {
 			c.state = api.TaskState_SHUTDOWN
 		case c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING && is(c.image, unhealthy):
 			c.state = api.TaskState_FAILED
-		case c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING:
+		case c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING && is(c.image, boots):
+			c.state, c.started = api.TaskState_STARTING, now
+		case c.state == api.TaskState_STARTING && age < 15*time.Second:
+		case c.state == api.TaskState_STARTING, c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING:
 			c.state, c.started = api.TaskState_RUNNING, now
 			w.containers = append(w.containers, c)
 			w.started(c)
@@ -171,6 +176,8 @@ func (w *world) crashesAt(c *container, age time.Duration) bool {
 		return age >= 12*time.Second && w.firstWith(c.image) == c
 	case is(c.image, stumbles):
 		return age >= 2*time.Second && w.firstWith(c.image) == c
+	case is(c.image, falters):
+		return age >= 8*time.Second
 	case is(c.image, breaks):
 		return age >= 10*time.Second
 	case is(c.image, needsDB):
