@@ -67,18 +67,17 @@ func wayTo(tx store.ReadTx, to, from string, seen map[string]bool) []string {
 	return nil
 }
 
-// withoutRemovedDependencies returns a spec of Docker's clients without the stored dependencies on services that no longer exist, if it
-// replaces tasks. These clients can neither see nor remove a dependency, so their update would wait for ever. An update that is paused
-// keeps them, because it may wait for a migration. old and spec may be nil.
-func withoutRemovedDependencies(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) *api.ServiceSpec {
+// excuseRemovedDependencies returns a spec of Docker's clients in which the dependencies on services that no longer exist are optional, if
+// it replaces tasks. These clients can neither see nor remove a dependency, so their update would wait for ever. An update that is paused
+// is left alone, because it may wait for a migration. old and spec may be nil.
+func excuseRemovedDependencies(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) *api.ServiceSpec {
 	if old == nil || spec == nil || servicespec.SameTasksAndPorts(&old.Spec, spec) || progress.IsPaused(old.UpdateStatus) {
 		return spec
 	}
-	isRemoved := func(need *api.Dependency) bool {
+	spec = spec.Copy()
+	for _, need := range spec.DependsOn {
 		found, _ := store.Services.FindAll(tx, store.ByName(need.Service)) // the table has this index
-		return len(found) == 0 && !need.Optional
+		need.Optional = need.Optional || len(found) == 0
 	}
-	kept := *spec
-	kept.DependsOn = slices.DeleteFunc(slices.Clone(spec.DependsOn), isRemoved)
-	return &kept
+	return spec
 }

@@ -279,7 +279,7 @@ func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 	old := store.Services.Get(tx, id)
 	spec, wasRead := withoutFailureLabel(spec)
-	s, err := UpdateService(tx, id, version, withoutRemovedDependencies(tx, old, spec))
+	s, err := UpdateService(tx, id, version, excuseRemovedDependencies(tx, old, spec))
 	if err == nil && !wasRead && progress.HasFailed(s.UpdateStatus) && store.FormatOf(tx) >= store.FormatDismissal {
 		s, err = UpdateService(tx, id, &s.Meta.Version, &s.Spec)
 	}
