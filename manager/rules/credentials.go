@@ -2,7 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/model/servicespec"
+	"holdfast/manager/internal/rules/credentials"
 )
 
 // unredacted returns a shallow copy of a service that a client has sent as a whole, with everything that the client could not read. It
@@ -10,14 +10,14 @@ import (
 // data, and count as a change that a scope does not allow.
 func unredacted(given, stored *api.Service) api.Service {
 	s := *given
-	servicespec.KeepCredentials(&s.Spec.Task, &stored.Spec.Task)
+	credentials.Keep(&s.Spec.Task, &stored.Spec.Task)
 	if s.PreviousSpec != nil {
 		origin := &stored.Spec // a controller has replaced the spec, and made it the previous one
 		if stored.PreviousSpec != nil && s.PreviousSpecVersion.Equal(stored.PreviousSpecVersion) {
 			origin = stored.PreviousSpec
 		}
 		s.PreviousSpec = new(*s.PreviousSpec)
-		servicespec.KeepCredentials(&s.PreviousSpec.Task, &origin.Task)
+		credentials.Keep(&s.PreviousSpec.Task, &origin.Task)
 	}
 	if s.RolledOut != nil { // it is the reconciler's, so nothing of the client's counts
 		s.RolledOut = stored.RolledOut

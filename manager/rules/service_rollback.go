@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/manager/internal/rules/credentials"
 	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
@@ -96,7 +97,7 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	if err := Earlier.admit(tx, &old.Spec, &s.Spec); err != nil {
 		return nil, err
 	}
-	servicespec.KeepCredentials(&s.Spec.Task, &old.Spec.Task)
+	credentials.Keep(&s.Spec.Task, &old.Spec.Task)
 	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
 		return nil, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
 	}

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/rules/credentials"
 	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/internal/rules/versionrecord"
@@ -42,7 +43,7 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 	}
 	s := *old
 	s.Spec = *spec
-	servicespec.KeepCredentials(&s.Spec.Task, &old.Spec.Task)
+	credentials.Keep(&s.Spec.Task, &old.Spec.Task)
 	if from == Edited || from == Declared { // the others are stored specs, which have all fields
 		olderclient.KeepUnknownSettings(tx, &old.Spec, &s.Spec)
 	}

@@ -7,8 +7,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
+	"holdfast/manager/internal/rules/credentials"
 	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
@@ -21,7 +21,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	}
 	if s := store.Services.Get(tx, t.ServiceID); s != nil {
 		c := *t
-		servicespec.KeepCredentials(&c.Spec, &s.Spec.Task)
+		credentials.Keep(&c.Spec, &s.Spec.Task)
 		t = &c
 	}
 	err := validate.First(
@@ -47,7 +47,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		return nil, err
 	}
 	c := *t
-	servicespec.KeepCredentials(&c.Spec, &old.Spec)
+	credentials.Keep(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
 	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), olderclient.KeptSlotState(tx, old.SlotState, c.SlotState)
 	c.VolumeWait = cmp.Or(c.VolumeWait, old.VolumeWait) // only the volume controller lets a task use its volumes
