@@ -68,7 +68,7 @@ func wayTo(tx store.ReadTx, to, from string, seen map[string]bool) []string {
 }
 
 // excuseRemovedDependencies returns a spec of Docker's clients in which the dependencies on services that no longer exist are optional, if
-// it replaces tasks. These clients can neither see nor remove a dependency, so their update would wait for ever. An update that is paused
+// it replaces tasks. These clients can neither see nor remove a dependency, so their update would wait forever. An update that is paused
 // is left alone, because it may wait for a migration. old and spec may be nil.
 func excuseRemovedDependencies(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) *api.ServiceSpec {
 	if old == nil || spec == nil || servicespec.SameTasksAndPorts(&old.Spec, spec) || progress.IsPaused(old.UpdateStatus) {
