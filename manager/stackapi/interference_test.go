@@ -45,7 +45,7 @@ func (w *swarm) editWeb(change func(*api.ServiceSpec)) {
 	})
 }
 
-// interfere deploys a release on top of one that has succeeded, lets somebody act after a delay, and returns the release once it has an outcome.
+// interfere deploys a release after a good one, lets somebody act after a delay, and returns the release once it has an outcome.
 func interfere(t *testing.T, images set, atomic bool, delay time.Duration, act func(*swarm)) (r *holdfast.Release, web *api.Service) {
 	t.Helper()
 	w := newSwarm(t, true, true)

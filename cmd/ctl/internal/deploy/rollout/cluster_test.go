@@ -100,7 +100,8 @@ func spec(image string) api.TaskSpec {
 // task returns a task with the present spec of web.
 func newTask(id string, slot uint64, state api.TaskState) *api.Task {
 	return &api.Task{
-		ID: id, ServiceID: "s", NodeID: "n" + id, Slot: slot, Spec: spec("app:1"), DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: state},
+		ID: id, ServiceID: "s", NodeID: "n" + id, Slot: slot, Spec: spec("app:1"),
+		DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: state},
 	}
 }
 

@@ -135,10 +135,12 @@ func unknown(err error) error {
 	return fmt.Errorf("the change was made, but it is not known whether the tasks run: %w", err)
 }
 
-// canRun reports whether the managers run services on engines. If no engine has joined, it prints how to add one, unless only IDs are wanted.
+// canRun reports whether the managers run services on engines. If no engine has joined, it prints how to add one, unless only IDs are
+// wanted.
 func canRun(ctx context.Context, env *command.Env, c *client.Client) (bool, error) {
 	clusters, err := client.Collect(command.Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}))
-	if err != nil || !slices.ContainsFunc(clusters, func(o kinds.Object) bool { return o.(*api.Cluster).Spec.Controllers }) { //nolint:errcheck // Find has checked the kind
+	runsServices := func(o kinds.Object) bool { return o.(*api.Cluster).Spec.Controllers } //nolint:errcheck // Find has checked the kind
+	if err != nil || !slices.ContainsFunc(clusters, runsServices) {
 		return false, err
 	}
 	nodes, err := client.Collect(command.Find(ctx, c, kinds.Node(), &holdfast.ListRequest{}))

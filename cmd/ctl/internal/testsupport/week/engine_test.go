@@ -46,6 +46,10 @@ type container struct {
 
 func (c *container) runs() bool { return c.state == api.TaskState_RUNNING }
 
+func (c *container) mayStart() bool {
+	return c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING
+}
+
 // engine is a simulated Docker Engine. world.mu guards it.
 type engine struct {
 	name    string
@@ -144,12 +148,12 @@ func (w *world) work(e *engine) (cutOff bool) {
 		case c.state > api.TaskState_RUNNING:
 		case c.desired > api.TaskState_COMPLETE:
 			c.state = api.TaskState_SHUTDOWN
-		case c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING && is(c.image, unhealthy):
+		case c.mayStart() && is(c.image, unhealthy):
 			c.state = api.TaskState_FAILED
-		case c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING && is(c.image, boots):
+		case c.mayStart() && is(c.image, boots):
 			c.state, c.started = api.TaskState_STARTING, now
 		case c.state == api.TaskState_STARTING && age < 15*time.Second:
-		case c.state == api.TaskState_STARTING, c.state == api.TaskState_READY && c.desired >= api.TaskState_RUNNING:
+		case c.state == api.TaskState_STARTING, c.mayStart():
 			c.state, c.started = api.TaskState_RUNNING, now
 			w.containers = append(w.containers, c)
 			w.started(c)
