@@ -21,7 +21,7 @@ type startGate struct {
 	dependency Unmet
 	namesakes  map[string][]*draft // see slotTable.namesakes
 
-	wasStable bool // whether an earlier version of the service's spec was
+	wasStable bool // whether an earlier version of the service has worked
 
 	unsupported func() string   // what the service asks for that is not implemented, or ""
 	hasStarted  func() bool     // whether a task has run with the present spec
