@@ -42,7 +42,8 @@ func (a *action) waited() bool { return a.code == 0 && !a.isDocker() && !a.has("
 func (a *action) isHeld() bool { return strings.Contains(a.output, "canary stage") }
 
 func (a *action) keepsFailingImage() bool {
-	return a.code == 0 && a.failing && a.after.image == a.before.image && !is(a.before.image, good)
+	hasChosen := a.code == 0 || strings.Contains(a.output, "its last stable version") // the wait for its tasks may fail afterwards
+	return hasChosen && a.failing && a.after.image == a.before.image && !is(a.before.image, good)
 }
 
 func (a *action) rollsOut() bool {
