@@ -113,7 +113,7 @@ func (w *world) rememberHomes(before, after store.ReadTx) {
 func (w *world) maySpread(tx store.ReadTx, t *api.Task) bool {
 	s := store.Services.Get(tx, t.ServiceID)
 	isMoving := slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool { return o.Moves && onNode(o) })
-	return !s.Spec.Sticky && t.Slot > 1 && (t.NodeID != "" || t.Spec.ForceUpdate > 0 || isMoving)
+	return s != nil && !s.Spec.Sticky && t.Slot > 1 && (t.NodeID != "" || t.Spec.ForceUpdate > 0 || isMoving)
 }
 
 func (w *world) rememberTask(old, t *api.Task, current bool) {
