@@ -1,10 +1,9 @@
 package stackapi
 
 import (
-	"slices"
-
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 
@@ -22,12 +21,9 @@ func untried(log store.Log, r *api.Release, s *api.Service) *api.ServiceSpec {
 	}
 	for v := range log.Versions(store.Services.AnyTable, s.ID) {
 		later, _ := v.Object.(*api.Service)
-		wasStable := func(r *api.VersionRecord) bool {
-			return r.Revision == v.Since() && r.Outcome == api.VersionRecord_STABLE
-		}
 		// A later version counts too, because scaling and restarting also create one.
 		isTrial := v.Number() >= deployed.Meta.Generation && !servicespec.Overwrites(&deployed.Spec, &later.Spec)
-		if isTrial && slices.ContainsFunc(s.VersionRecords, wasStable) {
+		if isTrial && progress.WasStable(s, v.Since()) {
 			return nil
 		}
 	}

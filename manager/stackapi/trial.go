@@ -176,9 +176,7 @@ func (t *trial) judgeSettled() finding {
 func (t *trial) hasLostAllNodes(s *subject) bool {
 	isChanged := s.Meta.SpecVersion.Index == t.release.Meta.CreatedVersion.Index && s.PreviousSpec != nil &&
 		!s.PreviousSpec.Task.Placement.Equal(s.Spec.Task.Placement)
-	hadRun := slices.ContainsFunc(s.VersionRecords, func(r *api.VersionRecord) bool {
-		return r.Revision == s.PreviousSpecVersion.GetIndex() && r.Outcome == api.VersionRecord_STABLE
-	})
+	hadRun := progress.WasStable(s.Service, s.PreviousSpecVersion.GetIndex())
 	return s.Spec.GetGlobal() != nil && s.count.Wanted == 0 && isChanged && hadRun && t.release.RollbackOf == 0
 }
 

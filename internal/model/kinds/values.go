@@ -14,8 +14,8 @@ const ImageLabel = "com.docker.stack.image"
 
 // FailedUpdateLabel is a label that Docker's clients see on a service whose update has failed. It is never stored.
 //
-// It tells a scaling from a deployment, which resumes the update. docker service scale edits the spec that it has read, so its request
-// has the label. docker stack deploy builds the spec from a file, so its request does not.
+// A deployment must resume the update, and a scaling must not. The label shows which of the two a request is: docker service scale sends
+// back the spec that it has read, with the label, while docker stack deploy builds its spec from a file.
 const FailedUpdateLabel = "holdfast-update-failed"
 
 // stack is the field of all kinds that can belong to a stack.

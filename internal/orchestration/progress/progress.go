@@ -11,6 +11,7 @@ package progress
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -140,6 +141,13 @@ func WasRolledBack(s *api.Service) bool {
 // would deploy what that has taken back, so the service has no previous spec.
 func WasTakenBack(s *api.Service) bool {
 	return s.GetPreviousSpec() == nil && s.GetPreviousSpecVersion() != nil
+}
+
+// WasStable reports whether the version of a service that a revision has made was stable when it was replaced.
+func WasStable(s *api.Service, revision uint64) bool {
+	return slices.ContainsFunc(s.VersionRecords, func(r *api.VersionRecord) bool {
+		return r.Revision == revision && r.Outcome == api.VersionRecord_STABLE
+	})
 }
 
 // IsPaused reports whether an update or a rollback has stopped: it has failed, or is held.

@@ -155,10 +155,7 @@ func (s *service) isReplaced() bool {
 	if s.asked == nil || s.now.Meta.SpecVersion.Index <= s.asked.Meta.SpecVersion.Index || s.wasRolledBack() {
 		return false
 	}
-	wasStable := func(r *api.VersionRecord) bool {
-		return r.Revision == s.asked.Meta.SpecVersion.Index && r.Outcome == api.VersionRecord_STABLE
-	}
-	return servicespec.Overwrites(&s.asked.Spec, &s.now.Spec) && !slices.ContainsFunc(s.now.VersionRecords, wasStable)
+	return servicespec.Overwrites(&s.asked.Spec, &s.now.Spec) && !progress.WasStable(s.now, s.asked.Meta.SpecVersion.Index)
 }
 
 func (s *service) awaitsPromotion() bool { return progress.AwaitsPromotion(s.now.GetUpdateStatus()) }
