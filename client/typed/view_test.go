@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/api/holdfast"
 	"holdfast/client/typed"
 	"holdfast/errkind"
 )
@@ -44,20 +45,20 @@ func TestProgressKeepsAPositionValid(t *testing.T) {
 	f.add("a")
 	stale, paints := typed.After(f.c.Revision()), f.open("paint")
 	check(t, paints.Create(f.ctx, item{Name: "other"}))
-	newest := typed.After(f.c.Revision())
+	newest := f.c.Revision() // the progress can be later, because a manager that has just started writes by itself
 	ctx, cancel := context.WithCancel(f.ctx)
 	defer cancel()
 	var stored typed.Position
 	for c, err := range f.FollowWith(ctx, "", stale, typed.FollowOptions{OnProgress: func(p typed.Position) {
-		if stored = p; p == newest {
-			cancel()
-		}
+		stored = p
+		cancel()
 	}}) {
 		if !errkind.Is(err, errkind.Canceled) {
 			t.Fatalf("got %v, %v", c, err)
 		}
 	}
-	f.compact()
+	_, err := f.c.Cluster().Compact(f.ctx, &holdfast.CompactRequest{Revision: newest})
+	check(t, err)
 	f.add("b")
 	want(t, describe(f.follow(stored, 1)), "created b")
 }
