@@ -52,10 +52,14 @@ func (w *world) missingOf(s *api.Service) string {
 		}
 		want = completions
 	}
+	// A slot that has lost its node during an update, and finds no other, uses up the update's parallelism, as it does in Swarm. The
+	// slots whose turn has not come must go on running, and the update must say what it waits for.
+	tooLarge := s.Spec.GetReplicated().GetReplicas() > uint64(want) //nolint:gosec // a count
+	lacksNode := tooLarge && s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_NODE_DOWN
 	broken, good := s.Spec.Task.GetContainer().Image == absent, map[string]bool{}
 	for _, t := range find(tx, store.ByServiceID(s.ID)) {
 		runs := task.Running(t) && w.takesTasks(t.NodeID)
-		present := t.Spec.Equal(&s.Spec.Task) || t.JobIteration != nil
+		present := t.Spec.Equal(&s.Spec.Task) || t.JobIteration != nil || lacksNode
 		if task.Current(t) && present && (runs || task.Complete(t) || broken && ended(t)) {
 			good[place(t)] = true
 		}
