@@ -73,3 +73,30 @@ func TestRemoveDependency(t *testing.T) {
 	db := w.service(serviceSpec("db"))
 	w.must(func(tx *store.Tx) error { _, err := rules.RemoveService(tx, db.ID); return err })
 }
+
+// Docker's clients cannot see a dependency, so their update must not wait for a removed one. A manager engine is a client of SwarmKit's,
+// which gets the stored dependencies back if it is left with none.
+func TestDockersUpdateAwaitsNoRemovedDependency(t *testing.T) {
+	for door, fromSwarmKit := range map[string]bool{"the socket of a managerd": false, "a manager engine": true} {
+		for _, dependencies := range [][]string{{"gone"}, {"db", "gone"}} {
+			w := newWorld(t)
+			w.service(serviceSpec("db"))
+			web := w.service(dependingOn("web", dependencies...))
+			spec := web.Spec.Copy()
+			spec.Task.GetContainer().Image += "-next"
+			w.request.FromSwarmKit = fromSwarmKit
+			w.must(func(tx *store.Tx) (err error) {
+				web, err = rules.UpdateAsDocker(tx, web.ID, &web.Meta.Version, spec)
+				return err
+			})
+			if len(web.Spec.DependsOn) != len(dependencies) {
+				t.Errorf("through %s, %v became %v", door, dependencies, web.Spec.DependsOn)
+			}
+			for _, need := range web.Spec.DependsOn {
+				if need.Optional != (need.Service == "gone") {
+					t.Errorf("through %s, the dependency on %s is optional: %v", door, need.Service, need.Optional)
+				}
+			}
+		}
+	}
+}

@@ -76,3 +76,24 @@ func TestWaitsForTheRecordOfCompletion(t *testing.T) {
 		}
 	}
 }
+
+// Waiting must not succeed on the tasks of somebody else's program.
+func TestUpdateIsOvertaken(t *testing.T) {
+	for name, c := range map[string]struct {
+		change    func(*api.ServiceSpec)
+		overtaken bool
+	}{
+		"another image": {func(s *api.ServiceSpec) { s.Task = spec("app:2") }, true},
+		"a restart":     {func(s *api.ServiceSpec) { s.Task.ForceUpdate++ }, false},
+		"a scaling":     {func(s *api.ServiceSpec) { s.GetReplicated().Replicas++ }, false},
+	} {
+		s := newService("s", 0)
+		s.asked, s.now = web(1), web(1)
+		s.asked.Meta.SpecVersion.Index, s.now.Meta.SpecVersion.Index = 1, 2
+		c.change(&s.now.Spec)
+		s.judge(s.moved, nil, time.Minute)
+		if overtaken := s.err != nil && strings.Contains(s.err.Error(), "another update has replaced"); overtaken != c.overtaken {
+			t.Errorf("%s: got the error %v", name, s.err)
+		}
+	}
+}
