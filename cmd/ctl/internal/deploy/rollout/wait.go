@@ -19,9 +19,9 @@ import (
 
 // Help describes waiting, for the help of commands that do it.
 const Help = `The command then waits until the tasks are running and have stayed up for the service's --update-monitor period (5s
-by default). It fails if tasks keep exiting, or if there is no progress for twice the --timeout. While an engine is
-pulling an image or starting a task, the limit is 10 times the --timeout. The change remains in effect even if the
-wait fails.
+by default). After a crash, they must also outlast the task that crashed. The command fails if tasks keep exiting, or
+if there is no progress for twice the --timeout. While an engine is pulling an image or starting a task, the limit is
+10 times the --timeout. The change remains in effect even if the wait fails.
 
 For an update with canaries, the command succeeds once the update is held, and prints the next step.
 
