@@ -94,9 +94,11 @@ func (l *leadership) work() {
 	}
 }
 
-// watchWorkers runs only the task that notices silent engines.
+// watchWorkers runs only the task that notices silent engines. It runs even if it is not due yet, because time is about to jump past the
+// moment when it would be. After too long a gap, the task would blame itself for the silence, and no node would ever be down.
 func (l *leadership) watchWorkers() {
 	if j := l.tasks[len(l.tasks)-1]; !j.busy {
+		j.signalled = true
 		l.run(j)
 	}
 }
