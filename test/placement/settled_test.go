@@ -52,14 +52,10 @@ func (w *world) missingOf(s *api.Service) string {
 		}
 		want = completions
 	}
-	// A slot that has lost its node during an update, and finds no other, uses up the update's parallelism, as it does in Swarm. The
-	// slots whose turn has not come must go on running, and the update must say what it waits for.
-	tooLarge := s.Spec.GetReplicated().GetReplicas() > uint64(want) //nolint:gosec // a count
-	lacksNode := tooLarge && s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_NODE_DOWN
 	broken, good := s.Spec.Task.GetContainer().Image == absent, map[string]bool{}
 	for _, t := range find(tx, store.ByServiceID(s.ID)) {
 		runs := task.Running(t) && w.takesTasks(t.NodeID)
-		present := t.Spec.Equal(&s.Spec.Task) || t.JobIteration != nil || lacksNode
+		present := t.Spec.Equal(&s.Spec.Task) || t.JobIteration != nil || w.updateLacksNode(s)
 		if task.Current(t) && present && (runs || task.Complete(t) || broken && ended(t)) {
 			good[place(t)] = true
 		}
@@ -73,6 +69,13 @@ func (w *world) missingOf(s *api.Service) string {
 		return "the update is never completed: " + s.UpdateStatus.Message
 	}
 	return ""
+}
+
+// updateLacksNode reports whether an update says that it waits for a node, and there are too few indeed. A slot that has lost its node
+// uses up the update's parallelism, as it does in Swarm. The slots whose turn has not come must go on running with the old spec.
+func (w *world) updateLacksNode(s *api.Service) bool {
+	replicas := int(min(s.Spec.GetReplicated().GetReplicas(), engines))
+	return w.capacity(s) < replicas && s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_NODE_DOWN
 }
 
 // capacity returns how many tasks of a service can run on the nodes that take tasks.
