@@ -6,7 +6,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
+	"time"
 
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/differential/world"
@@ -16,7 +18,11 @@ import (
 type oracle struct {
 	steps   *json.Encoder
 	results *json.Decoder
+	process *os.Process
 }
+
+// playLimit is how long the oracle may take for one scenario. A soak has no other time limit.
+const playLimit = 5 * time.Minute
 
 func newOracle(t *testing.T) oracle {
 	prereq.Long(t)
@@ -32,7 +38,7 @@ func newOracle(t *testing.T) oracle {
 			t.Errorf("SwarmKit: %v", err)
 		}
 	})
-	return oracle{json.NewEncoder(in), json.NewDecoder(out)}
+	return oracle{json.NewEncoder(in), json.NewDecoder(out), cmd.Process}
 }
 
 // oracleProgram returns the path of the binary, and builds it unless scripts/test has.
@@ -51,6 +57,8 @@ func oracleProgram(t *testing.T) string {
 }
 
 func (o oracle) play(t *testing.T, s *scenario) (result world.Result) {
+	stuck := time.AfterFunc(playLimit, func() { _ = o.process.Signal(syscall.SIGQUIT) }) // it prints its goroutines, and exits
+	defer stuck.Stop()
 	if err := errors.Join(o.steps.Encode(s.steps), o.results.Decode(&result)); err != nil {
 		t.Fatalf("SwarmKit: %v\n%s", err, s.text)
 	}

@@ -45,6 +45,8 @@ func play(t *testing.T, steps []world.Step) {
 		must(json.NewEncoder(os.Stdout).Encode(world.Play(steps, m)))
 		answered.Store(true)
 		m.resign()
+		// The allocator ends its watch only after Stop has returned. If the store closed first, each would wait for the other.
+		synctest.Wait()
 		must(m.store.Close())
 	})
 }
