@@ -17,7 +17,12 @@ type specs map[string]*api.ServiceSpec
 
 // storedSpecs returns the specs as the managers have them, but with the names of networks and the contents of secrets and configs in place
 // of their IDs.
-func (s *story) storedSpecs() specs {
+func (s *story) storedSpecs() specs { return s.withContents(presentSpec) }
+
+func presentSpec(service *api.Service) *api.ServiceSpec { return &service.Spec }
+
+// withContents is storedSpecs for any spec of each service. It leaves out the services for which specOf returns nil.
+func (s *story) withContents(specOf func(*api.Service) *api.ServiceSpec) specs {
 	networks := map[string]string{}
 	for n, err := range s.client.Networks(s.t.Context(), nil) {
 		s.check(err)
@@ -26,7 +31,10 @@ func (s *story) storedSpecs() specs {
 	all := specs{}
 	for service, err := range s.client.Services(s.t.Context(), nil) {
 		s.check(err)
-		spec := &service.Spec
+		spec := specOf(service)
+		if spec == nil {
+			continue
+		}
 		for _, n := range spec.Task.Networks {
 			n.Target = cmp.Or(networks[n.Target], "a removed network")
 		}
@@ -42,8 +50,9 @@ func (s *story) storedSpecs() specs {
 }
 
 // specs returns the specs with their defaults spelled out, and without the counter of forced updates.
-func (s *story) specs() specs {
-	all := s.storedSpecs()
+func (s *story) specs() specs { return comparableSpecs(s.storedSpecs()) }
+
+func comparableSpecs(all specs) specs {
 	for name, stored := range all {
 		spec := &servicespec.WithDefaults(&api.Service{Spec: *stored}).Spec
 		spec.Task.ForceUpdate = 0
@@ -128,6 +137,36 @@ func (s *story) unfinishedUpdates() (names []string) {
 		}
 	}
 	return names
+}
+
+// provenSpec returns the last fully rolled-out spec of a service whose update is still trying another program, or else nil. A good
+// program cannot be told from one that is about to crash, so a rollback of the stack may return to this spec.
+func provenSpec(service *api.Service) *api.ServiceSpec {
+	proven, now := service.RolledOut.GetTask().GetContainer(), service.Spec.Task.GetContainer()
+	if service.UpdateStatus.GetState() != api.UpdateStatus_UPDATING || proven == nil || service.PreviousSpec == nil {
+		return nil
+	}
+	if proven.Image == now.Image && slices.Equal(proven.Command, now.Command) && slices.Equal(proven.Args, now.Args) &&
+		slices.Equal(proven.Env, now.Env) {
+		return nil
+	}
+	spec := service.PreviousSpec.Copy()
+	spec.Task, spec.Endpoint = *service.RolledOut.Task, service.RolledOut.Endpoint
+	return spec
+}
+
+// allowProvenSpecs puts a proven spec into want if the service has returned to it. The service may keep the mounts of the unfinished
+// update, because the newest data may be there.
+func (s *story) allowProvenSpecs(want, proven, got specs) {
+	for name, spec := range proven {
+		withNewMounts := spec.Copy()
+		withNewMounts.Task.GetContainer().Mounts = slices.Clone(want[name].Task.GetContainer().Mounts)
+		for _, allowed := range []specs{{name: spec}, {name: withNewMounts}} {
+			if s.allowUsedMounts(allowed, got); s.differences(allowed, specs{name: got[name]}) == "" {
+				want[name] = allowed[name]
+			}
+		}
+	}
 }
 
 // hasRolledItselfBack reports whether a deployment has said that the failure action of a service has rolled it back.

@@ -38,7 +38,7 @@ func rollbackRestoresTheStack(s *story, _ bool) specs {
 	s.history(nil)
 	want := s.specs()
 	s.exercised[1] = s.idleServices(want) == "" // the law is also checked while a good edit is still being rolled out
-	unfinished := s.unfinishedUpdates()
+	unfinished, proven := s.unfinishedUpdates(), comparableSpecs(s.withContents(provenSpec))
 	s.failAndRollBack(s.oneIn(2))
 	got := s.specs()
 	for _, name := range unfinished { // a service's own rollback returns to the last spec that was fully rolled out
@@ -46,6 +46,7 @@ func rollbackRestoresTheStack(s *story, _ bool) specs {
 			want[name] = got[name]
 		}
 	}
+	s.allowProvenSpecs(want, proven, got)
 	s.allowUsedMounts(want, got)
 	if diff := s.differences(want, got); diff != "" {
 		s.violate(1, "the stack is not as it was", diff)
