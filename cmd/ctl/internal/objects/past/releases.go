@@ -82,12 +82,12 @@ func FieldNames(fields []holdfast.FieldDiff) string {
 	return text
 }
 
-// NoteKept says what a rollback keeps although the release to which it returns has it otherwise.
+// NoteKept says how the result of a rollback differs from the release to which it returns.
 func NoteKept(env *command.Env, stack string, release uint64, kept []*holdfast.ObjectDiff) {
 	if len(kept) == 0 {
 		return
 	}
-	env.Notef("these changes stay, although release %d does not have them:", release)
+	env.Notef("the result differs from release %d in these fields:", release)
 	for _, text := range KeptFields(kept) {
 		env.Notef("  %s", text)
 	}

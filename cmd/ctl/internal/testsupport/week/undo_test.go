@@ -26,7 +26,7 @@ func withShop(t *testing.T, db string, test func(w *world)) {
 func TestRollbackSaysWhatItDoes(t *testing.T) {
 	withShop(t, "", func(w *world) {
 		w.must("service update --env-add TOKEN=hunter2 shop_db")
-		const target, stays = "the stack returns to release 1", "does not have them:\n  service shop_db: spec.task.container.env[TOKEN]"
+		const target, stays = "the stack returns to release 1", "in these fields:\n  service shop_db: spec.task.container.env[TOKEN]"
 		for _, c := range [][2]string{{" --dry-run", `"web:2-good" → "web:1-good"`}, {"", "goes back: service shop_web: "}} {
 			said := w.must("stack rollback shop" + c[0])
 			saysAll := strings.Contains(said, target) && strings.Contains(said, stays) && strings.Contains(said, c[1])

@@ -101,7 +101,7 @@ func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackReque
 		p.Note = fmt.Sprintf("The stack returns to release %d. %s", planned.RollbackOf, p.Note)
 	}
 	if kept := past.KeptFields(planned.Kept); len(kept) > 0 {
-		p.Note += " These later changes stay: " + strings.Join(kept, "; ") + "."
+		p.Note += " The result differs from that release in these fields: " + strings.Join(kept, "; ") + "."
 	}
 	p.Departures, err = departure.InRollback(ctx, q.client, r.Name, cmp.Or(r.Number, planned.RollbackOf), planned)
 	return p, err
