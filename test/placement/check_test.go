@@ -104,7 +104,9 @@ func count(before, after store.ReadTx) string {
 		}
 		// Only tasks that run may stay beside a new one, and those that bring the slot back to its data if their node returns.
 		isOnItsWay := func(o *api.Task) bool {
-			awaitsItsHome := o.SlotState.GetHome() == o.NodeID && store.Nodes.Get(after, o.NodeID).GetStatus().State == api.NodeStatus_DOWN
+			// Format 1 keeps the home in the leader's memory.
+			mayBeAtHome := o.SlotState.GetHome() == o.NodeID || store.FormatOf(after) < store.FormatSlots && task.HasLocalVolume(&o.Spec)
+			awaitsItsHome := mayBeAtHome && store.Nodes.Get(after, o.NodeID).GetStatus().State == api.NodeStatus_DOWN
 			return o.ID != t.ID && o.Status.State != api.TaskState_RUNNING && !awaitsItsHome
 		}
 		if slices.ContainsFunc(places[place(t)], isOnItsWay) {
