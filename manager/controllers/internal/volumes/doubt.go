@@ -15,7 +15,7 @@ import (
 // A stored status is a fact about the outside world, and may no longer be true. These cases put one in doubt:
 //
 //   - The cluster was restored. Each status waits until its node has reconnected. Then the driver confirms the attachments that tasks
-//     need, and all other nodes unmount the volume.
+//     may be using, and all other nodes unmount the volume.
 //   - A task stays in PREPARING. The driver confirms the attachment, and the engine gets the volume again.
 //   - A node was removed, and its machine may still have the mount. It unmounts the volume before it gets it again.
 const (

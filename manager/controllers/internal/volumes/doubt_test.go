@@ -39,7 +39,7 @@ func TestAfterARestore(t *testing.T) {
 			"a attached, b attaching", "data: a, b (if they are switched off: ctl node rm --force a b)",
 		},
 		"one node is missing": {
-			[]change{on("a", attached), user(1, "a", waits)}, map[string]time.Duration{"a": long}, "a attached, b attaching", "data: b (if",
+			[]change{on("a", attached), user(1, "a", waits)}, map[string]time.Duration{"a": long}, "a unmounting, b attaching", "data: b (if",
 		},
 		"a container may be stopping": {
 			[]change{user(1, "a", waits)}, map[string]time.Duration{"a": long, "b": time.Second}, "a unmounting, b attaching", "have stopped",
@@ -47,10 +47,16 @@ func TestAfterARestore(t *testing.T) {
 		"a running task stays": {
 			[]change{on("a", attached), user(1, "a")}, map[string]time.Duration{"a": long, "b": long}, "a attached, b unmounting", "",
 		},
+		"a stale mount was being cleared": {
+			[]change{on("a", unmounting), user(1, "a", waits)},
+			map[string]time.Duration{"a": long, "b": long},
+			"a unmounting, b unmounting",
+			"waiting",
+		},
 		"a shared volume waits for no other node": {
 			[]change{multiNode, on("a", attached), user(1, "a", waits)},
 			map[string]time.Duration{"a": long},
-			"a attached, b attaching",
+			"a unmounting, b attaching",
 			"waiting for the driver",
 		},
 	} {

@@ -126,6 +126,9 @@ func (w *world) release(v *api.Volume, status *api.VolumePublishStatus, holders,
 	case clustervolume.IsRestored(status) && status.State != attached:
 		w.giveUp(v, status)
 		return from
+	case clustervolume.IsRestored(status) && !slices.Contains(holders, status.NodeID):
+		// A task that waits gets a new mount. The backup may have been made while a stale one was being cleared.
+		return time.Unix(0, 0)
 	case status.State == attaching && !isNeeded:
 		beginRemoval(status, detaching)
 		return from
