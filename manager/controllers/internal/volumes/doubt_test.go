@@ -51,7 +51,7 @@ func TestAfterARestore(t *testing.T) {
 			[]change{on("a", unmounting), user(1, "a", waits)},
 			map[string]time.Duration{"a": long, "b": long},
 			"a unmounting, b unmounting",
-			"waiting",
+			"waiting for the driver",
 		},
 		"a shared volume waits for no other node": {
 			[]change{multiNode, on("a", attached), user(1, "a", waits)},

@@ -139,8 +139,8 @@ func (s *story) unfinishedUpdates() (names []string) {
 	return names
 }
 
-// provenSpec returns the last fully rolled-out spec of a service whose update is still trying another program, or else nil. A good
-// program cannot be told from one that is about to crash, so a rollback of the stack may return to this spec.
+// provenSpec returns the last fully rolled-out spec of a service whose update is still trying another program, or else nil. The
+// managers do not know yet whether the new program works, so a rollback of the stack may return to this spec.
 func provenSpec(service *api.Service) *api.ServiceSpec {
 	proven, now := service.RolledOut.GetTask().GetContainer(), service.Spec.Task.GetContainer()
 	if service.UpdateStatus.GetState() != api.UpdateStatus_UPDATING || proven == nil || service.PreviousSpec == nil {
