@@ -12,18 +12,39 @@ import (
 
 // WorkingSpec returns the spec that a service really runs. That is the last one that was fully rolled out, if its update has failed, was
 // not promoted, or brings a program that has not stayed up yet. Then isEarlier is set.
-func WorkingSpec(tx store.ReadTx, s *api.Service) (spec api.ServiceSpec, isEarlier bool) {
+func WorkingSpec(tx store.ReadTx, log store.Log, s *api.Service) (spec api.ServiceSpec, isEarlier bool) {
 	if s.PreviousSpec == nil || isRollback(s.UpdateStatus) || servicespec.AsksForRolledOut(s) {
 		return s.Spec, false
 	}
-	hasFailed := progress.HasFailed(s.UpdateStatus) || s.UpdateStatus.GetProgress().GetStalled()
 	// tx may show the past, so the service is judged as of its own last change.
-	earlierSpecRuns := (hasFailed || triesAnotherProgram(s)) && s.RolledOut != nil && !hasSpread(tx, s, store.Time(s.Meta.UpdatedAt))
-	if !earlierSpecRuns && !versionrecord.AwaitsPromotion(tx, s) {
+	presentSpecWorks, awaitsPromotion := hasSpread(tx, s, store.Time(s.Meta.UpdatedAt)), versionrecord.AwaitsPromotion(tx, s)
+	s = withRolledOut(log, s)
+	hasFailed := progress.HasFailed(s.UpdateStatus) || s.UpdateStatus.GetProgress().GetStalled()
+	earlierSpecRuns := (hasFailed || triesAnotherProgram(s)) && s.RolledOut != nil && !presentSpecWorks
+	if !earlierSpecRuns && !awaitsPromotion {
 		return s.Spec, false
 	}
 	spec, _ = lastRolledOut(s)
 	return KeepRotations(s, spec), true
+}
+
+// withRolledOut returns a service that names the spec from before its unfinished update, if that is known. The reconciler takes that spec
+// from the tasks that have run, and a stop removes those. The last version that was judged takes their place, if it was stable.
+func withRolledOut(log store.Log, s *api.Service) *api.Service {
+	if s.RolledOut != nil || !progress.IsUnfinished(s.UpdateStatus) {
+		return s
+	}
+	version, _ := log.SpecAt(store.Services.AnyTable, s.ID, versionrecord.LastIfStable(s))
+	stable, isKept := version.(*api.Service)
+	if !isKept {
+		return s
+	}
+	completed := *s
+	completed.RolledOut = &api.RolledOut{SpecVersion: stable.SpecVersion, Task: &stable.Spec.Task, Endpoint: stable.Spec.Endpoint}
+	if servicespec.AsksForRolledOut(&completed) {
+		return s
+	}
+	return &completed
 }
 
 // triesAnotherProgram reports whether an update is under way that changes the image, the command or the variables. A rollback does not

@@ -130,7 +130,7 @@ func (l *lineage) pastStep(replaced, r *api.Release) *step {
 	if from == nil || err != nil {
 		return nil
 	}
-	return stepBetween(from, to, func(name string) bool { return !r.Recorded && serviceIn(request, name) != nil })
+	return stepBetween(l.log, from, to, func(name string) bool { return !r.Recorded && serviceIn(request, name) != nil })
 }
 
 // replacedBy returns the release that was deployed when another one was created, or nil if there was none or it was removed.

@@ -130,10 +130,10 @@ func (s *snapshot) portable(stored *api.ServiceSpec) *api.ServiceSpec {
 }
 
 // working returns the specs that have worked for the services whose updates have failed or were not promoted.
-func (s *snapshot) working() map[string]*api.ServiceSpec {
+func (s *snapshot) working(log store.Log) map[string]*api.ServiceSpec {
 	found := map[string]*api.ServiceSpec{}
 	for name, o := range s.services {
-		if spec, isEarlier := rules.WorkingSpec(s.tx, o); isEarlier {
+		if spec, isEarlier := rules.WorkingSpec(s.tx, log, o); isEarlier {
 			found[name] = s.portable(&spec)
 		}
 	}

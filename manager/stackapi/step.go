@@ -20,8 +20,8 @@ type step struct {
 
 // stepBetween returns the step from one snapshot to another. deploys reports whether the release has a service in its file. It takes over
 // the unfinished update of such a service, even if it does not change the spec.
-func stepBetween(from, to *snapshot, deploys func(service string) bool) *step {
-	s := &step{from: from.state(), to: to.state(), working: from.working(), hasRunWith: from.hasRunWith}
+func stepBetween(log store.Log, from, to *snapshot, deploys func(service string) bool) *step {
+	s := &step{from: from.state(), to: to.state(), working: from.working(log), hasRunWith: from.hasRunWith}
 	maps.DeleteFunc(s.working, func(name string, _ *api.ServiceSpec) bool {
 		return !deploys(name) && s.from.Services[name].Equal(s.to.Services[name])
 	})
@@ -57,7 +57,7 @@ func dockerStep(log store.Log, stack string, after uint64, now *snapshot) *step 
 		}
 		from, to := ofRevision(then, stack, revision.Changes)
 		c := undo.Between(from.state(), to.state())
-		for name, spec := range from.working() {
+		for name, spec := range from.working(log) {
 			if c.Before.Services[name] != nil && !isKnown[name] {
 				s.working[name] = spec
 			}

@@ -21,7 +21,8 @@ func (d *deployment) newUndo(p *plan, r, replaced *api.Release) (*api.ReleaseUnd
 	}
 	s := p.step
 	if s == nil {
-		s = stepBetween(d.was, takeSnapshot(d.tx, d.stack), func(name string) bool { return d.takesBack == nil && p.services.paths[name] != "" })
+		deploys := func(name string) bool { return d.takesBack == nil && p.services.paths[name] != "" }
+		s = stepBetween(d.lineage.log, d.was, takeSnapshot(d.tx, d.stack), deploys)
 	}
 	u := d.lineage.newRecord(r, replaced, s)
 	if u == nil {

@@ -61,6 +61,20 @@ func RecordFailure(tx *store.Tx, s *api.Service, revision uint64, reason string)
 	}
 }
 
+// LastIfStable returns the revision of the last version that has an outcome, or 0 unless that version was stable.
+func LastIfStable(s *api.Service) uint64 {
+	for _, r := range slices.Backward(s.VersionRecords) {
+		switch r.Outcome {
+		case api.VersionRecord_STABLE:
+			return r.Revision
+		case api.VersionRecord_FAILED:
+			return 0
+		case api.VersionRecord_UNKNOWN:
+		}
+	}
+	return 0
+}
+
 // keepsRecords reports whether records can be stored. The services of a followed swarm have only the fields that the swarm stores.
 func keepsRecords(tx *store.Tx) bool {
 	return !store.Verbatim(tx) && store.FormatOf(tx) >= store.FormatOutcomes

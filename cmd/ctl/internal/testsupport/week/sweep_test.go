@@ -177,6 +177,25 @@ func TestRollbackSkipsWhatNeverRan(t *testing.T) {
 	}
 }
 
+// That also holds if the service was stopped, and the update has come before any task ran again.
+func TestRollbackSkipsWhatNeverRanAfterAStop(t *testing.T) {
+	for _, image := range []string{"web:2-" + boots, "web:2-" + crashes} {
+		sweep(t, image, seconds(1, 2, 8), func(w *world, moment time.Duration) {
+			w.wantSuccess(w.deployFile("", "web: {image: web:1-good}"), true)
+			time.Sleep(time.Minute)
+			w.must("service scale shop_web=0")
+			time.Sleep(time.Minute)
+			w.must("service scale -d shop_web=1")
+			time.Sleep(100 * time.Millisecond)
+			w.must("service update -d --image " + image + " shop_web")
+			time.Sleep(moment)
+			w.wantSuccess(w.deployFile("", "web: {image: web:3-good}"), true)
+			w.must("stack rollback shop")
+			w.wantImage("shop_web", "web:1-good")
+		})
+	}
+}
+
 // An edit that replaces no task does not end the monitoring of an update.
 func TestEditsDoNotCancelRollbacks(t *testing.T) {
 	for _, edit := range []string{"--label-add a=b", "--update-delay 1s", "--replicas 1 --label-add a=b"} {
