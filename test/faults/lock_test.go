@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -233,15 +234,19 @@ func TestCtlLock(t *testing.T) {
 // holder. That holds however the command has started its children, with and without a terminal.
 func TestLockedCommandLeavesNoProcess(t *testing.T) {
 	t.Parallel()
+	// Under nohup, ctl would inherit that SIGHUP is ignored. A child does not inherit a handler, so the test discards the signal instead.
+	if signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	const child = `sh -c 'echo >started; exec sleep 100'`
 	for _, script := range []string{child + "; true", "setsid " + child + "; true", "(" + child + " &); sleep 100"} {
 		t.Run(script, func(t *testing.T) {
 			t.Parallel()
 			c := testcluster.New(t, 1)
 			for _, atTerminal := range []bool{false, true} {
-				for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, 0} {
-					if isLeft := endLocked(t, c, script, atTerminal, signal); isLeft {
-						t.Errorf("a process is left; at a terminal: %v; signal: %d", atTerminal, signal)
+				for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, 0} {
+					if isLeft := endLocked(t, c, script, atTerminal, sig); isLeft {
+						t.Errorf("a process is left; at a terminal: %v; signal: %d", atTerminal, sig)
 					}
 				}
 			}
@@ -251,7 +256,7 @@ func TestLockedCommandLeavesNoProcess(t *testing.T) {
 
 // endLocked runs a script under ctl lock, and sends ctl a signal. With the signal 0, ctl loses the lock instead. It reports whether a
 // process of the script has outlived ctl.
-func endLocked(t *testing.T, c *testcluster.Cluster, script string, atTerminal bool, signal syscall.Signal) (isLeft bool) {
+func endLocked(t *testing.T, c *testcluster.Cluster, script string, atTerminal bool, sig syscall.Signal) (isLeft bool) {
 	t.Helper()
 	cmd := c.CtlCommand(testcluster.Context(t, time.Minute), "lock", "--ttl", "3s", "door", "--", "sh", "-c", script)
 	// Each process inherits the end of a pipe, so that the other end shows when the last one has exited.
@@ -277,11 +282,11 @@ func endLocked(t *testing.T, c *testcluster.Cluster, script string, atTerminal b
 		_, err := os.Stat(filepath.Join(cmd.Dir, "started"))
 		return err
 	})
-	if signal == 0 {
+	if sig == 0 {
 		c.Members[0].Pause()
 		defer c.Members[0].Resume()
 	}
-	if err := cmd.Process.Signal(signal); err != nil {
+	if err := cmd.Process.Signal(sig); err != nil {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err == nil {
