@@ -110,7 +110,7 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		warnOfDepartures(ctx, env, c, done, r.Services)
 	} else {
 		warnOfDepartures(ctx, env, c, done, nil)
-		o.wait.ForRelease(name, done.Release)
+		o.wait.ForRelease(name, done.Release, done.Revision)
 	}
 	// Before the first release, the stack may have been deployed by another tool.
 	return printDeployed(env, name, done, o.dryRun, done.Release > 1)

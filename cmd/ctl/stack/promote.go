@@ -50,7 +50,7 @@ func runPromote(ctx context.Context, env *command.Env, c *client.Client, wait *r
 	}
 	// The canaries may be those of a service update, after the release has had its outcome.
 	if n := len(history.Releases); n > 0 && history.Releases[n-1].Status == "pending" {
-		wait.ForRelease(name, history.Releases[n-1].Number)
+		wait.ForRelease(name, history.Releases[n-1].Number, history.Revision)
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		}
 		if !o.dryRun {
 			warnOfDepartures(ctx, env, c, done, nil)
-			o.wait.ForRelease(name, done.Release)
+			o.wait.ForRelease(name, done.Release, done.Revision)
 		}
 		if err := printDeployed(env, name, done, o.dryRun, false); err != nil { // another rollback may be refused, or go further back
 			return err

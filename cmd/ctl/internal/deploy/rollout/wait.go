@@ -45,6 +45,8 @@ type Wait struct {
 	asked   []*api.Service // those of ids that got a new spec, as they were stored
 	stack   string
 	release uint64
+	// releaseAsOf tells an old outcome from a new one. The client's own revision does not, because it may include the new outcome.
+	releaseAsOf uint64
 }
 
 // AddFlag adds --detach.
@@ -75,8 +77,11 @@ func (w *Wait) ForScaling(env *command.Env, s *api.Service) {
 	}
 }
 
-// ForRelease makes the command wait for the outcome of a stack's release instead of services.
-func (w *Wait) ForRelease(stack string, number uint64) { w.stack, w.release = stack, number }
+// ForRelease makes the command wait for the outcome of a stack's release instead of services. revision is that of the response which has
+// named the release.
+func (w *Wait) ForRelease(stack string, number, revision uint64) {
+	w.stack, w.release, w.releaseAsOf = stack, number, revision
+}
 
 // Run returns a cobra RunE that calls do, and then waits for the services that it has added, also if do has failed for others.
 func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []string) error {
@@ -102,7 +107,7 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			}
 			err := waiter.run(ctx, c)
 			waiter.release.noteKept(ctx, env, c)
-			if lacking := waiter.lackingSince(since); err == nil && ctx.Err() == nil && len(lacking) > 0 {
+			if lacking := waiter.lackingSince(w.releaseAsOf); err == nil && ctx.Err() == nil && len(lacking) > 0 {
 				return newWaiter(env, lacking, since).run(ctx, c)
 			}
 			return err
