@@ -45,7 +45,8 @@ type Wait struct {
 	asked   []*api.Service // those of ids that got a new spec, as they were stored
 	stack   string
 	release uint64
-	// releaseAsOf tells an old outcome from a new one. The client's own revision does not, because it may include the new outcome.
+	// releaseAsOf is the revision of the response that named the release. If the release had already succeeded at that revision, the
+	// command has changed nothing.
 	releaseAsOf uint64
 }
 

@@ -177,7 +177,7 @@ func TestRollbackSkipsWhatNeverRan(t *testing.T) {
 	}
 }
 
-// That also holds if the service was stopped, and the update has come before any task ran again.
+// A rollback skips an update that never worked, even if the service was scaled up from 0 just before that update.
 func TestRollbackSkipsWhatNeverRanAfterAStop(t *testing.T) {
 	for _, image := range []string{"web:2-" + boots, "web:2-" + crashes} {
 		sweep(t, image, seconds(1, 2, 8), func(w *world, moment time.Duration) {
