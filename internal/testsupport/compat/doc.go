@@ -16,6 +16,7 @@
 //   - proto.txt (internal/encoding/descriptors): RPC signatures, enum values, and the name, number, type and JSON name of each field.
 //   - rpcs.txt (manager): The RPCs that each listener serves.
 //   - docker-routes.txt (manager/dockerapi): The routes and versions of Docker's API.
+//   - http-routes.txt (manager/internal/httpapi): The routes of the HTTP API, and the parameters in their queries.
 //   - metrics.txt (manager/metrics): The name, type and label names of each metric, and the paths /metrics, /livez and /readyz.
 //   - go.txtar, go-contrib.txtar (tools/apicheck): Exported Go names, compared by the rules of golang.org/x/exp/apidiff.
 //
