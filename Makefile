@@ -239,7 +239,7 @@ bench-strain: ## Compare small writes beside disturbances with etcd, for about f
 	$(GO) -C bench run . -works strain -rounds 3 -time 3s $(BENCH)
 
 # RELEASE is the commit of the last release.
-RELEASE ?= 983379b4
+RELEASE ?= 4289b78c
 
 .PHONY: bench-release
 bench-release: ## Compare the checkout with the last release, for about five minutes. Run it after a change to the write path.
