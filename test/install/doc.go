@@ -6,8 +6,8 @@
 // unit's capabilities.
 //
 // In make soak, TestPackageUnderSystemd runs the .deb under a real systemd. It boots Debian 12 in namespaces, from a temporary directory.
-// It then installs, starts, reloads, upgrades and purges the package. It also tests log rotation, scheduled backups, and booting with a
-// late or locked manager beside Debian's Docker Engine.
+// It then installs, starts, reloads, upgrades and purges the package. It also tests log rotation, scheduled backups, a clean reboot, and
+// booting with a late or locked manager beside Debian's Docker Engine.
 //
 // No test installs the .rpm, or runs ctl on macOS or Windows.
 package install

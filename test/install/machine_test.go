@@ -122,13 +122,36 @@ func (m *machine) boot() {
 	m.await(`systemctl is-system-running | grep -xE 'running|degraded'; systemctl is-active multi-user.target`)
 }
 
-// cutPower kills PID 1, which ends all processes of the machine, and removes its cgroups.
+// reboot shuts the machine down cleanly, and boots it again.
+func (m *machine) reboot() {
+	m.t.Helper()
+	const sigPoweroff = syscall.Signal(34 + 4) // SIGRTMIN+4
+	systemd := m.systemd.Process
+	if err := systemd.Signal(sigPoweroff); err != nil {
+		m.t.Fatal(err)
+	}
+
+	limit := time.AfterFunc(patience, func() { _ = systemd.Kill() })
+	m.awaitOff()
+	if !limit.Stop() {
+		m.t.Fatal("the shutdown has not finished")
+	}
+	m.boot()
+}
+
+// cutPower kills PID 1, which ends all processes of the machine.
 func (m *machine) cutPower() {
 	m.t.Helper()
 	if err := m.systemd.Process.Kill(); err != nil {
 		m.t.Error(err)
 	}
-	m.systemd.Wait() //nolint:errcheck,gosec // it was killed
+	m.awaitOff()
+}
+
+// awaitOff waits until PID 1 has ended, and removes the machine's cgroups.
+func (m *machine) awaitOff() {
+	m.t.Helper()
+	m.systemd.Wait() //nolint:errcheck,gosec // a signal ends it, also after a clean shutdown
 	m.systemd = nil
 	var dirs []string
 	err := filepath.WalkDir(m.cgroup, func(path string, d fs.DirEntry, err error) error {

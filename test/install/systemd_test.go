@@ -33,6 +33,8 @@ func TestPackageUnderSystemd(t *testing.T) {
 		{"reload", reload},
 		{"backups outside the sandbox", backupsOutsideSandbox},
 		{"a boot with a late manager", lateManager},
+		{"a clean reboot", cleanReboot},
+		{"a manager that is ordered after Docker", managerAfterDocker},
 		{"a locked boot", lockedBoot},
 		{"upgrade", upgrade},
 		{"a manager of the earlier release", earlierManager},
@@ -105,7 +107,33 @@ func lateManager(m *machine) {
 	m.cutPower()
 	m.boot()
 	m.run(`rm -r /etc/systemd/system/holdfast.service.d; systemctl daemon-reload; `+running, "running: true")
-	m.run(`docker rm --force proxy; ctl node leave-engine --yes`)
+	m.run(`docker rm --force proxy`)
+}
+
+// cleanReboot checks that the manager does not outlive an engine that stops slowly. It would declare the node down, and move its tasks.
+func cleanReboot(m *machine) {
+	// As PID 1, sleep ignores SIGTERM.
+	m.run(`docker run --detach --name slow --stop-timeout 30 --network none sleep /usr/bin/sleep infinity
+		for unit in holdfast docker; do
+			mkdir /run/systemd/system/$unit.service.d
+			printf '[Service]\nExecStopPost=+/bin/touch /var/backups/%s.stopped\n' $unit >/run/systemd/system/$unit.service.d/stop.conf
+		done; systemctl daemon-reload`)
+	m.reboot()
+
+	m.run(`cd /var/backups; test $(($(stat -c %Y docker.stopped) - $(stat -c %Y holdfast.stopped))) -ge 15; docker rm slow`)
+	m.await(`docker node ls`)
+	m.run(`ctl node leave-engine --yes`)
+}
+
+// managerAfterDocker checks that an operator's opposite order makes no cycle, and that Docker does not wait for the manager then.
+func managerAfterDocker(m *machine) {
+	m.run(`mkdir /etc/systemd/system/holdfast.service.d
+		printf '[Unit]\nAfter=docker.service\n' >/etc/systemd/system/holdfast.service.d/after.conf`)
+	m.reboot()
+
+	m.run(`for unit in docker holdfast holdfast-boot.service holdfast-boot.target; do systemctl is-active $unit; done
+		systemctl show --property ExecStart holdfast-boot.service`, "status=0")
+	m.run(`rm -r /etc/systemd/system/holdfast.service.d; systemctl daemon-reload`)
 }
 
 func lockedBoot(m *machine) {
