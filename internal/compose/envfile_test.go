@@ -76,7 +76,7 @@ func TestEnvFileOrder(t *testing.T) {
 		{"env_file: [f.env, g.env]", []string{"K=f", "L=g", "M=f", "N=g", "SET=env $x"}},
 		{"env_file: [f.env, g.env]\n    environment: {K: , M: e, SET: , UNSET: }", []string{"K", "L=g", "M=e", "N=g", "SET=env $x", "UNSET"}},
 		{"env_file: [g.env, f.env]", []string{"K=f", "L=f", "M=f", "N=g", "SET=f"}},
-		{"env_file: f.env\n    environment: {SET: '', K: ''}", []string{"K=", "L=f", "M=f", "SET=env $x"}},
+		{"env_file: f.env\n    environment: {SET: '', K: ''}", []string{"K=", "L=f", "M=f", "SET="}},
 		// Docker's stacks do not support these keys.
 		{"env_file: [{path: g.env, format: raw}, {path: none.env, required: false}]", []string{"L=g", "N=g", "SET=env $x"}},
 	} {

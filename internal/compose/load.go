@@ -153,6 +153,7 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 		return nil, written.explain(err)
 	}
 	files.warnOfDifferences(model, project, rep)
+	warnOfWithheld(pass.earlier, rep)
 	c := newConverter(o.Stack, project, model, rep)
 	req, err := c.request()
 	if err != nil {

@@ -49,9 +49,9 @@ func variablesOf(service map[string]any, shell types.Mapping) map[string]string 
 	if own.DecodeMapstructure(service["environment"]) != nil {
 		return all
 	}
-	for name, value := range passedThrough(own, shell) {
-		all[name] = ""
-		if value != nil {
+	for name, value := range own {
+		all[name] = shell[name] // docker also passes a variable whose value is empty
+		if value != nil && *value != "" {
 			all[name] = *value
 		}
 	}

@@ -42,13 +42,10 @@ func (f *files) acceptFor(
 			loaded = earlier
 		}
 	}
-	kept, err := loaded.KeepEarlierValues(func(service, entry string) bool {
-		return slices.Contains(containerOf(stored[strings.ToLower(service)]).GetEnv(), entry)
-	})
+	err = loaded.KeepEarlierValues(func(service string) []string { return containerOf(stored[strings.ToLower(service)]).GetEnv() })
 	if err != nil {
 		return nil, nil, err
 	}
-	loaded.Warnings = append(loaded.Warnings, kept...)
 	r, err := f.accept(env, loaded)
 	if err != nil {
 		return nil, nil, err
