@@ -16,7 +16,20 @@ import (
 
 // hasSpread reports whether the spec of an unfinished update has replaced the old one everywhere, and has stayed up. The update may be
 // paused, or may wait for room. Nothing but a user must bring the old spec back then, because it may no longer fit the data.
-func hasSpread(tx store.ReadTx, s *api.Service, now time.Time) (works bool) {
+func hasSpread(tx store.ReadTx, s *api.Service, now time.Time) bool {
+	var least time.Duration
+	switch {
+	case progress.HasFailed(s.UpdateStatus): // a task that runs may be between two crashes
+		tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
+		least = progress.Monitor(s) + progress.LongestFailedRun(s, tasks, func(*api.Task) bool { return true })
+	case !progress.IsPaused(s.UpdateStatus):
+		least = progress.Monitor(s)
+	}
+	return runsEverywhere(tx, s, now, least)
+}
+
+// runsEverywhere reports whether all slots have the spec of an unfinished update, and a task has run with it for at least some time.
+func runsEverywhere(tx store.ReadTx, s *api.Service, now time.Time, least time.Duration) (works bool) {
 	if !progress.IsUnfinished(s.UpdateStatus) || versionrecord.AwaitsPromotion(tx, s) {
 		return false
 	}
@@ -29,7 +42,7 @@ func hasSpread(tx store.ReadTx, s *api.Service, now time.Time) (works bool) {
 		if !task.UpToDate(s, t) {
 			return false
 		}
-		isMonitored := !progress.IsPaused(s.UpdateStatus) && now.Sub(store.Time(t.RunningAt)) < progress.Monitor(s)
+		isMonitored := least > 0 && now.Sub(store.Time(t.RunningAt)) < least
 		works = works || task.Running(t) && !isMonitored && !verdict.InCrashLoop(t, now)
 	}
 	return works
@@ -37,7 +50,7 @@ func hasSpread(tx store.ReadTx, s *api.Service, now time.Time) (works bool) {
 
 // pauseProtectsNothing reports whether an update was paused only after its spec had spread. Scaling ends such an update, as in Swarm.
 func pauseProtectsNothing(tx *store.Tx, s *api.Service) bool {
-	return progress.IsPaused(s.UpdateStatus) && hasSpread(tx, s, tx.Now())
+	return progress.IsPaused(s.UpdateStatus) && runsEverywhere(tx, s, tx.Now(), 0)
 }
 
 // keptStatus returns the status of an update that a new spec leaves as it is.

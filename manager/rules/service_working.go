@@ -2,6 +2,7 @@ package rules
 
 import (
 	"slices"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
@@ -16,8 +17,7 @@ func WorkingSpec(tx store.ReadTx, log store.Log, s *api.Service) (spec api.Servi
 	if s.PreviousSpec == nil || isRollback(s.UpdateStatus) || servicespec.AsksForRolledOut(s) {
 		return s.Spec, false
 	}
-	// tx may show the past, so the service is judged as of its own last change.
-	presentSpecWorks, awaitsPromotion := hasSpread(tx, s, store.Time(s.Meta.UpdatedAt)), versionrecord.AwaitsPromotion(tx, s)
+	presentSpecWorks, awaitsPromotion := hasSpread(tx, s, judgedAt(tx, log, s)), versionrecord.AwaitsPromotion(tx, s)
 	s = withRolledOut(log, s)
 	hasFailed := progress.HasFailed(s.UpdateStatus) || s.UpdateStatus.GetProgress().GetStalled()
 	earlierSpecRuns := (hasFailed || triesAnotherProgram(s)) && s.RolledOut != nil && !presentSpecWorks
@@ -26,6 +26,21 @@ func WorkingSpec(tx store.ReadTx, log store.Log, s *api.Service) (spec api.Servi
 	}
 	spec, _ = lastRolledOut(s)
 	return KeepRotations(s, spec), true
+}
+
+// judgedAt returns the time up to which the tasks of a service are known to have run. tx may show the past, so that is usually the
+// service's own last change. But a service does not change while it recovers from a failed update, so then it is the end of the view.
+func judgedAt(tx store.ReadTx, log store.Log, s *api.Service) time.Time {
+	if !progress.HasFailed(s.UpdateStatus) {
+		return store.Time(s.Meta.UpdatedAt)
+	}
+	if write, ok := tx.(*store.Tx); ok {
+		return write.Now()
+	}
+	if next, ok := log.Get(tx.Revision() + 1); ok {
+		return next.At
+	}
+	return log.Latest()
 }
 
 // withRolledOut returns a service that names the spec from before its unfinished update, if that is known. The reconciler takes that spec

@@ -188,6 +188,31 @@ func TestAutomaticRollbackReturnsToWhatHasServed(t *testing.T) {
 	}
 }
 
+// A version whose update has failed becomes the way back once it has stayed up, and not because it runs between two crashes.
+func TestAutomaticRollbackSkipsWhatKeepsCrashing(t *testing.T) {
+	web := func(image, action string) string {
+		return "web: {image: " + image + ", deploy: {update_config: {monitor: 20s, failure_action: " + action + "}}}"
+	}
+	for flags, action := range map[string]string{"-d": "rollback", "-d --atomic": "pause"} {
+		for _, c := range []struct {
+			second, want string
+			moments      []time.Duration
+		}{
+			{"web:2-" + falters, "web:1-good", seconds(12, 18, 21, 33)},
+			{"web:2-" + stumbles, "web:2-" + stumbles, seconds(40, 300)},
+		} {
+			sweep(t, flags+" "+c.second, c.moments, func(w *world, moment time.Duration) {
+				w.wantSuccess(w.deployFile("", web("web:1-good", "pause")), true)
+				w.must("service update -d --image " + c.second + " shop_web")
+				time.Sleep(moment)
+				w.wantSuccess(w.deployFile(flags, web("web:3-"+crashes, action)), true)
+				time.Sleep(time.Minute)
+				w.wantImage("shop_web", c.want)
+			})
+		}
+	}
+}
+
 // Whichever slots scaling down has kept, a backup returns to their data. So does the rollback of an update that has dropped the volume.
 func TestSlotsReturnToTheDataInUse(t *testing.T) {
 	nodes := func(w *world) (all []string) {
