@@ -24,6 +24,7 @@ type editor struct {
 	nodes     nodes
 
 	isAwaitedAsComplete func() bool
+	runsEarlierSpec     func() bool
 }
 
 // apply carries out a decision about the current task of a slot.
@@ -61,7 +62,7 @@ func (e *editor) takeTurn(turn turn) {
 	case stopsAtOnce:
 		e.replace(s, next, whyUpdated)
 	case preparesFirst:
-		state := e.inheritance(t, next)
+		state := e.inheritance(s, next)
 		t.Moves, state.Replaces = false, t.ID
 		e.create(s, s.NodeID, next, state)
 	case startsFirst:
@@ -109,7 +110,7 @@ func (e *editor) replace(s *slot, next *template, why string) {
 		t.abort(why, e.clock)
 		return
 	}
-	state := e.inheritance(t, next)
+	state := e.inheritance(s, next)
 	t.stop(why, e.clock)
 	e.create(s, s.NodeID, next, state)
 }
@@ -118,7 +119,7 @@ func (e *editor) replace(s *slot, next *template, why string) {
 func (e *editor) restart(s *slot) {
 	t := s.current
 	next := e.templates.successorOf(t)
-	state := e.inheritance(t, next)
+	state := e.inheritance(s, next)
 	e.spec.countAttempt(&state, t, next.spec.Restart)
 	state.LeavesHome = e.homes.triesAnotherNode(t, &state)
 	t.stop("", e.clock)
@@ -128,7 +129,7 @@ func (e *editor) restart(s *slot) {
 // retry replaces the task of a slot with one that keeps the home, but none of the attempts, the delay or the verdict.
 func (e *editor) retry(s *slot) {
 	t, next := s.current, e.templates.present()
-	inherited := e.inheritance(t, next)
+	inherited := e.inheritance(s, next)
 	t.stop("the update was resumed", e.clock)
 	e.create(s, s.NodeID, next, api.SlotState{
 		Home: inherited.Home, HomeHostname: inherited.HomeHostname, FormerHome: inherited.FormerHome, DataUntried: inherited.DataUntried,
@@ -140,7 +141,7 @@ func (e *editor) retry(s *slot) {
 // no reason to wait, so the successor keeps only the verdict.
 func (e *editor) sendHome(s *slot) {
 	t, next := s.current, e.templates.successorOf(s.current)
-	state := api.SlotState{Verdict: e.inheritance(t, next).Verdict, DataUntried: true}
+	state := api.SlotState{Verdict: e.inheritance(s, next).Verdict, DataUntried: true}
 	e.homes.set(&state, e.homes.of(t))
 	s.stopAllBut(nil, "it goes back to its data", e.clock)
 	e.create(s, "", next, state)
@@ -150,7 +151,7 @@ func (e *editor) sendHome(s *slot) {
 func (e *editor) beginHandover(s *slot, next *template, target string) {
 	t := s.current
 	t.Moves, t.SlotState.Wait = target != "", api.SlotState_NOTHING
-	state := e.inheritance(t, next)
+	state := e.inheritance(s, next)
 	if t.Moves { // it leaves its home on purpose
 		e.homes.giveUp(&state)
 	}
@@ -190,8 +191,9 @@ func (e *editor) create(s *slot, nodeID string, from *template, state api.SlotSt
 	e.gate.tryStart(s)
 }
 
-// inheritance returns the state that a task hands on to a successor that is made from a template.
-func (e *editor) inheritance(t *draft, next *template) api.SlotState {
+// inheritance returns the state that the current task of a slot hands on to a successor that is made from a template.
+func (e *editor) inheritance(s *slot, next *template) api.SlotState {
+	t := s.current
 	var state api.SlotState
 	e.homes.set(&state, e.homes.of(t))
 	if !t.hasRun() {
@@ -206,7 +208,7 @@ func (e *editor) inheritance(t *draft, next *template) api.SlotState {
 			e.homes.giveUp(&state)
 		}
 		state.DataUntried = state.Home != "" && e.format.storesFormat3()
-		if e.replacesServer(t) {
+		if e.replacesServer(t) && !e.isMeantToEnd(s) {
 			state.MustStayUp = types.DurationProto(e.rollout.failureWindow())
 		}
 		return state
@@ -220,7 +222,7 @@ func (e *editor) inheritance(t *draft, next *template) api.SlotState {
 	if !e.clock.wasStable(t) {
 		state.Crashes = old.Crashes
 	}
-	if e.clock.uptime(t) <= duration(old.MustStayUp) { // the new spec has not shown yet that it stays up
+	if e.clock.uptime(t) <= duration(old.MustStayUp) && !e.isMeantToEnd(s) { // the new spec has not shown yet that it stays up
 		state.MustStayUp = old.MustStayUp
 	}
 	return state
@@ -239,4 +241,22 @@ func (e *editor) replacesServer(t *draft) bool {
 	// A version that has failed hands the record on, so that the next bad version fails too.
 	replacedServer := t.SlotState.MustStayUp != nil && !t.hasDoneItsWork()
 	return (hasStayedUp || replacedServer) && !e.isAwaitedAsComplete()
+}
+
+// isMeantToEnd reports whether a slot that has failed by exiting with 0 no longer counts as a server's. The task that had stayed up may
+// have been a slow run of a one-shot service, and then every later update would fail.
+func (e *editor) isMeantToEnd(s *slot) bool {
+	if !task.ExitedTooSoon(s.current.Task) {
+		return false
+	}
+
+	// While an old task runs, the failure is what keeps the update from stopping that one, too.
+	_, hasHealthCheck := task.UnhealthyAfter(&e.spec.Task)
+	if hasHealthCheck || len(e.spec.Endpoint.GetPorts()) > 0 || e.runsEarlierSpec() {
+		return false
+	}
+
+	// Servers seldom have the restart condition none. With on-failure, it takes a second exit in a row.
+	exitedTwice := len(s.tasks) > 1 && task.ExitedTooSoon(s.tasks[1].Task)
+	return exitedTwice || e.spec.Task.Restart.GetCondition() == api.RestartPolicy_NONE
 }

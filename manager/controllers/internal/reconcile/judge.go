@@ -172,9 +172,20 @@ func (j judge) describeTask(id string) string {
 		return name + ": it did not start in time, or its node was lost"
 	}
 	if task.StoppedServing(t) {
-		return name + ": " + progress.EarlyExit(t)
+		return name + ": " + progress.EarlyExit(t) + j.healthCheckNote(t)
 	}
-	return name + ": " + cmp.Or(t.Status.Err, "it ended in the state "+display.Word(t.Status.State))
+	return name + ": " + cmp.Or(t.Status.Err, "it ended in the state "+display.Word(t.Status.State)) + j.healthCheckNote(t)
+}
+
+// healthCheckNote returns advice if a task has taken over from its incumbent without a probation, and has then failed.
+func (j judge) healthCheckNote(t *api.Task) string {
+	before := j.rollout.before.GetTask()
+	sharesVolume := before != nil && task.WriteToSameVolume(&t.Spec, before)
+	_, hasHealthCheck := task.UnhealthyAfter(&t.Spec)
+	if !j.rollout.startsFirst || j.rollout.rollback || !sharesVolume || hasHealthCheck || t.RunningAt == nil {
+		return ""
+	}
+	return "; an old task that shares a volume stops as soon as the new one runs; to keep it until the new one works, add a health check"
 }
 
 // stoppedFirstNote returns what the message of an update adds if that has stopped tasks first.

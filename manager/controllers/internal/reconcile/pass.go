@@ -29,10 +29,11 @@ type pass struct {
 	leftData *leftData
 
 	// Few passes need these, so they are computed on first use.
-	unsupported func() string
-	hasStarted  func() bool
-	keepers     func() keepers
-	otherMode   func() []*draft
+	unsupported     func() string
+	hasStarted      func() bool
+	keepers         func() keepers
+	otherMode       func() []*draft
+	runsEarlierSpec func() bool
 
 	// The stages leave these for the collector.
 	wakeTimes    []time.Time
@@ -60,6 +61,7 @@ func newPass(in Input) *pass {
 	p.hasStarted = sync.OnceValue(func() bool { return hasStarted(in.Service, in.Tasks) })
 	p.keepers = sync.OnceValue(func() keepers { return p.homes.findKeepers(p.slots.occupied()) })
 	p.otherMode = sync.OnceValue(func() []*draft { return tasksWithOtherEndpointMode(p.spec, p.slots.all) })
+	p.runsEarlierSpec = sync.OnceValue(p.slots.runsEarlierSpec)
 	return p
 }
 

@@ -19,6 +19,13 @@ func (table *slotTable) occupied() []*slot {
 	return slices.DeleteFunc(slices.Clone(table.all), func(s *slot) bool { return s.current == nil })
 }
 
+// runsEarlierSpec reports whether an outdated task still runs.
+func (table *slotTable) runsEarlierSpec() bool {
+	return slices.ContainsFunc(table.all, func(s *slot) bool {
+		return slices.ContainsFunc(s.tasks, func(t *draft) bool { return t.outdated && t.runs() })
+	})
+}
+
 // index returns the slots by their numbers or nodes.
 func (table *slotTable) index() map[task.Slot]*slot {
 	known := make(map[task.Slot]*slot, len(table.all))

@@ -98,6 +98,7 @@ func (p *pass) editor() *editor {
 		service: p.in.Service, spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, keepers: p.keepers,
 		gate: p.startGate(), clock: p.clock, format: p.format, nodes: p.in.Cluster,
 		isAwaitedAsComplete: func() bool { return p.in.Cluster.IsAwaitedAsComplete(p.in.Service) },
+		runsEarlierSpec:     p.runsEarlierSpec,
 	}
 }
 
