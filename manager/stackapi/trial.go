@@ -163,7 +163,7 @@ func (t *trial) judgeSettled() finding {
 	var stopped, overwritten []string
 	for _, s := range t.services {
 		if t.hasLostAllNodes(s) {
-			stopped = append(stopped, s.says("no node meets its constraints, so all its tasks were stopped"))
+			stopped = append(stopped, s.says("no node meets its constraints, so all its tasks were stopped; "+t.howToSwitchOff()))
 		} else if t.isOverwritten(s) {
 			overwritten = append(overwritten, s.says("another update has replaced its spec before its tasks had stayed up"))
 		}
@@ -178,6 +178,14 @@ func (t *trial) hasLostAllNodes(s *subject) bool {
 		!s.PreviousSpec.Task.Placement.Equal(s.Spec.Task.Placement)
 	hadRun := progress.WasStable(s.Service, s.PreviousSpecVersion.GetIndex())
 	return s.Spec.GetGlobal() != nil && s.count.Wanted == 0 && isChanged && hadRun && t.release.RollbackOf == 0
+}
+
+// howToSwitchOff says how to leave a global service without a node on purpose. Only the release that changes the placement fails.
+func (t *trial) howToSwitchOff() string {
+	if t.release.Atomic {
+		return "to switch it off on purpose, first set these constraints with ctl service update"
+	}
+	return "to switch it off on purpose, deploy the same file again"
 }
 
 func (s *subject) says(why string) string {

@@ -154,12 +154,19 @@ func TestGlobalServiceKeepsATask(t *testing.T) {
 		w.wantSuccess(w.deployFile(flags, on("none")), true)
 		w.wantSuccess(w.deployFile(flags, on("n1")), true)
 		w.wantSuccess(w.deployFile(flags, on("n2")), true)
-		w.wantSuccess(w.deployFile(flags, on("typo")), false)
-		if flags == "" {
-			w.wantSuccess(w.deployFile(flags, on("typo")), true)
-		} else {
+		failed := w.deployFile(flags, on("typo"))
+		w.wantSuccess(failed, false)
+
+		advice := "deploy the same file again"
+		if flags == "--atomic" {
+			advice = "first set these constraints with ctl service update"
 			w.wantNodes("shop_web", "n2")
+			w.must("service update --constraint-rm node.hostname==n2 --constraint-add node.hostname==typo shop_web")
 		}
+		if !strings.Contains(failed.output, "to switch it off on purpose, "+advice) {
+			w.t.Errorf("the advice is missing:\n%s", failed.output)
+		}
+		w.wantSuccess(w.deployFile(flags, on("typo")), true)
 	})
 }
 
