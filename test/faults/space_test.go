@@ -139,6 +139,40 @@ func TestSmallDisksAreFilledAndCleanedUp(t *testing.T) {
 	checkConfigs(t, c.Members[0], acknowledged)
 }
 
+// An operator can stop the service that fills the disk, while everything that adds data is refused.
+func TestRemediesPassOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Empty(t)
+	m := addOnSmallDisk(t, c, "48m")
+	m.Start()
+	run := func(stdin, line string, isRefused bool) {
+		t.Helper()
+		r := c.CtlInput(stdin, strings.Fields(line)...)
+		if (r.Code != 0) != isRefused || strings.Contains(r.Err, "lack disk space") != isRefused {
+			t.Fatalf("ctl %s: %+v", line, r)
+		}
+	}
+	deploy := func(image string, isRefused bool) {
+		t.Helper()
+		run("services: {web: {image: "+image+", deploy: {replicas: 0}}}", "stack deploy --resolve-image never -c - shop", isRefused)
+	}
+	deploy("one", false)
+	deploy("two", false)
+	run("", "service create -d --no-resolve-image --name web --replicas 2 one", false)
+	run("", "service update -d --env-add LOG=debug web", false)
+
+	occupy(t, m, 2<<20)
+	awaitStatus(t, c, "does not fit", true)
+	deploy("three", true)
+	run("", "service scale -d web=3", true)
+	for _, line := range []string{
+		"service rollback -d web", "service scale -d web=1", "service scale web=0", "service rm web",
+		"stack rollback -d --yes shop", "stack rm --keep-history shop",
+	} {
+		run("", line, false)
+	}
+}
+
 // No write of a user stops a manager, not even one that looks like a session's.
 func TestLeasesDoNotFillTheDisk(t *testing.T) {
 	t.Parallel()

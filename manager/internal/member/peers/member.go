@@ -82,6 +82,7 @@ type Member struct {
 	Health    Health
 	Clocks    *clocks.Watch
 
+	dir    string        // of the log
 	moved  chan struct{} // has a value if the address has changed
 	hashes hashComparison
 	users  certificates.InUse
@@ -91,7 +92,7 @@ type Member struct {
 
 // Open loads the log in a state directory. The caller runs the node.
 func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) (*Member, error) {
-	m := &Member{Self: self, Health: newHealthServer(), Clocks: clocks.NewWatch(self.Clock), moved: make(chan struct{}, 1)}
+	m := &Member{Self: self, Health: newHealthServer(), Clocks: clocks.NewWatch(self.Clock), dir: dir.Path, moved: make(chan struct{}, 1)}
 	build := func(n *raft.Node, ident storage.Identity) (_ state.Machine, _ raft.Transport, err error) {
 		if ident.NodeID != m.NodeID {
 			return nil, nil, errkind.Field("--state-dir", "%s holds the log of node %s, but the ID of node %s",

@@ -1,17 +1,15 @@
 package peers
 
 import (
+	"os"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/state"
-	"holdfast/manager/state/raft"
-	"holdfast/manager/state/store"
 )
 
 // diskOf returns a function that measures the file system of a directory.
@@ -24,13 +22,30 @@ func diskOf(dir string) func() (free, size uint64, err error) {
 	}
 }
 
+// rootBytes returns how much this process can write to the file system of a directory once that is full for other users.
+func rootBytes(dir string) uint64 {
+	var d unix.Statfs_t
+	if os.Geteuid() != 0 || unix.Statfs(dir, &d) != nil || d.Type != unix.EXT4_SUPER_MAGIC {
+		return 0
+	}
+
+	// ext4 counts some blocks as free that it keeps even from root.
+	const keptShare, maxKeptBlocks = 50, 4096
+	others := d.Bavail + min(d.Blocks/keptShare, maxKeptBlocks)
+	return (d.Bfree - min(d.Bfree, others)) * uint64(d.Frsize) //nolint:gosec // not negative
+}
+
 // diskState returns this manager's part of its report, or nil if it is unknown.
 func (m *Member) diskState() *holdfast.DiskState {
 	s := m.Node.Space()
 	if s.Needed == 0 {
 		return nil
 	}
-	return &holdfast.DiskState{FreeBytes: s.Free, NeededBytes: s.Needed}
+	disk := &holdfast.DiskState{FreeBytes: s.Free, NeededBytes: s.Needed}
+	if s.IsShort() { // every write calls this function, and should need no system call otherwise
+		disk.RootBytes = rootBytes(m.dir)
+	}
+	return disk
 }
 
 // admitWrite refuses the changes of a user's transaction if they add data while the cluster lacks space. The space that is left must last
@@ -39,36 +54,33 @@ func (m *Member) admitWrite(request state.Request, changes []state.Change) error
 	if isFromUser := request.Origin != holdfast.Origin_ORIGIN_UNKNOWN; !isFromUser {
 		return nil
 	}
-	short := m.shortMajority(raft.Space.IsShort)
+	short := m.shortMajority(func(*holdfast.DiskState) bool { return false })
 	if short == nil {
 		return nil
 	}
+
 	// Leases may use half of the reserve. Any small item with a time to live looks like one, so they could fill the disk.
-	isExhausted := func(s raft.Space) bool { return s.IsShort() && s.Free < m.Node.Space().Reserve/2 }
-	if admitsLeases := m.shortMajority(isExhausted) == nil; !addsData(changes, admitsLeases) {
+	admitsLeases := m.shortMajority(func(d *holdfast.DiskState) bool { return d.FreeBytes >= m.Node.Space().Reserve/2 }) == nil
+	if m.shortMajority(demandOf(request, changes, admitsLeases).fits) == nil {
 		return nil
 	}
+
 	names := strings.Join(short, ", ")
 	return errkind.New(errkind.Limit, "the cluster accepts no new data, because these managers lack disk space: %s", names).
 		WithHint(`free space on their disks, or remove objects and compact the history; see "A disk is full" in operate/runbooks.md`)
 }
 
 // shortMajority returns the voters that lack space if those that have it, and are running, are no quorum. Otherwise it returns nil.
-func (m *Member) shortMajority(lacks func(raft.Space) bool) (hostnames []string) {
+// suffices decides for the disks on which the next snapshot does not fit.
+func (m *Member) shortMajority(suffices func(*holdfast.DiskState) bool) (hostnames []string) {
 	voters, withSpace := 0, 0
 	for _, p := range m.Store.Applied().Peers {
 		if p.Learner {
 			continue
 		}
 		voters++
-		isRunning, space := true, m.Node.Space()
-		if p.RaftID != m.RaftID {
-			h, _ := m.Transport.Heard(p.RaftID)
-			isRunning = time.Since(h.At) <= silence
-			space = raft.Space{Free: h.Upkeep.GetDisk().GetFreeBytes(), Needed: h.Upkeep.GetDisk().GetNeededBytes()}
-		}
-		switch {
-		case lacks(space):
+		switch disk, isRunning := m.diskOfPeer(p.RaftID); {
+		case disk.GetFreeBytes() < disk.GetNeededBytes() && !suffices(disk):
 			hostnames = append(hostnames, p.Hostname)
 		case isRunning:
 			withSpace++
@@ -80,28 +92,11 @@ func (m *Member) shortMajority(lacks func(raft.Space) bool) (hostnames []string)
 	return hostnames
 }
 
-// addsData reports whether a transaction writes more of the users' data than it removes. An update counts in full, since the history keeps
-// the old version.
-func addsData(changes []state.Change, admitsLeases bool) bool {
-	balance := 0
-	for _, c := range changes {
-		switch {
-		case c.New == nil:
-			balance -= c.Old.Size()
-		case !keepsClusterRunning(c.New, admitsLeases):
-			balance += c.New.Size()
-		}
+// diskOfPeer returns what a manager has last reported about its disk, or nil.
+func (m *Member) diskOfPeer(raftID uint64) (_ *holdfast.DiskState, isRunning bool) {
+	if raftID == m.RaftID {
+		return m.diskState(), true
 	}
-	return balance > 0
-}
-
-// keepsClusterRunning reports whether an object is needed for membership, access, containers, or the sessions and elections of programs.
-func keepsClusterRunning(o state.Object, admitsLeases bool) bool {
-	switch o := o.(type) {
-	case *api.Cluster, *api.Node, *api.Task, *api.Extension:
-		return true
-	case *api.Resource:
-		return admitsLeases && store.IsLease(o)
-	}
-	return false
+	h, _ := m.Transport.Heard(raftID)
+	return h.Upkeep.GetDisk(), time.Since(h.At) <= silence
 }
