@@ -35,6 +35,7 @@ const (
 // call is the state of one call and its attempts. Only the goroutine that makes the call uses it.
 type call struct {
 	c         *Client
+	request   any // nil for a stream
 	write     bool
 	requestID string
 	fixedID   bool // requestID was set by the caller
@@ -161,6 +162,8 @@ func (l *call) tryUntilSilent(ctx context.Context, e *endpoint, do func(context.
 	})
 	if isSilent {
 		l.c.avoid(e)
+		// The progress of an upload cannot be seen through a tunnel, or on every system. The next manager would seem silent, too.
+		l.impatient = !mayUploadSlowly(l.request)
 	}
 	return sent, err
 }

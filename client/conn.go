@@ -23,6 +23,7 @@ var _ grpc.ClientConnInterface = conn{}
 // Invoke makes one unary call, with retries.
 func (c conn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	call := newCall(c.c, isWrite(method), RequestID(ctx))
+	call.request = args
 	call.impatient = len(c.c.endpoints) > 1
 	if previewsWrite := method == holdfast.Stacks_Compare_FullMethodName; call.write || previewsWrite {
 		if err := c.c.checkFormat(ctx, args); err != nil {

@@ -23,6 +23,7 @@ const (
 
 // silence notices that a manager has stopped answering without closing its connection, as when its machine loses power. gRPC's keepalive
 // takes 15 seconds for that, and cannot be made faster. Any byte counts as a sign of life, so a slow call or a slow link is no silence.
+// So does the progress of an upload, behind which the probe has to wait.
 type silence struct {
 	probe    func(context.Context) // makes a call that a manager answers at once
 	received atomic.Bool           // since the last tick
@@ -30,7 +31,9 @@ type silence struct {
 	mu      sync.Mutex
 	waiting map[*context.CancelCauseFunc]struct{}
 	ticking bool
-	quiet   int // ticks
+	quiet   int       // ticks
+	conn    net.Conn  // the newest one
+	queue   sendQueue // of conn, at the last tick
 }
 
 // silent is the cause of the contexts that a silence has ended.
@@ -59,6 +62,7 @@ func (s *silence) enter(cancel *context.CancelCauseFunc) {
 	s.waiting[cancel] = struct{}{}
 	if !s.ticking {
 		s.ticking, s.quiet = true, 0
+		s.queue = sendQueue{}
 		time.AfterFunc(silenceTick, s.tick)
 	}
 }
@@ -77,10 +81,14 @@ func (s *silence) tick() {
 		return
 	}
 	time.AfterFunc(silenceTick, s.tick)
+
+	before := s.queue
+	s.queue = sendQueueOf(s.conn)
 	s.quiet++
-	if s.received.Swap(false) {
+	if s.received.Swap(false) || s.queue.drainsSlowlySince(before) {
 		s.quiet = 0
 	}
+
 	switch s.quiet {
 	case probeTicks:
 		go func() {
@@ -96,6 +104,28 @@ func (s *silence) tick() {
 	}
 }
 
+func (s *silence) setConn(conn net.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.conn, s.queue = conn, sendQueue{}
+}
+
+// sendQueue is what the kernel knows of the bytes that were written to a connection. It is zero if that is unknown.
+type sendQueue struct{ acknowledged, waiting uint64 }
+
+// drainsSlowlySince reports whether some, but not all, of the bytes that waited at an earlier time have arrived. Acknowledgments alone
+// are no sign of life, because the kernel sends them for a frozen manager, too.
+func (q sendQueue) drainsSlowlySince(before sendQueue) bool {
+	return before.acknowledged < q.acknowledged && q.acknowledged < before.acknowledged+before.waiting
+}
+
+// mayUploadSlowly reports whether sending a request over a slow link can take so long that the manager seems silent.
+func mayUploadSlowly(request any) bool {
+	const quickBytes = 8 << 10
+	sized, ok := request.(interface{ Size() int })
+	return ok && sized.Size() > quickBytes
+}
+
 // listening are credentials whose connections report to a silence.
 type listening struct {
 	credentials.TransportCredentials
@@ -104,6 +134,7 @@ type listening struct {
 
 // ClientHandshake implements credentials.TransportCredentials.
 func (l listening) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	l.silence.setConn(conn)
 	return l.TransportCredentials.ClientHandshake(ctx, authority, listened{conn, l.silence})
 }
 
