@@ -21,13 +21,19 @@ command changes nothing. If it finds damage, it reports what is damaged, where, 
 			if err != nil {
 				return err
 			}
-			p.printf("The state of manager %s in %s is intact.\n\n", v.NodeID, stateDir)
+			verdict := "is intact"
+			if v.Lost > 0 {
+				verdict = "can be used, but the disk has lost its last writes"
+			}
+			p.printf("The state of manager %s in %s %s.\n\n", v.NodeID, stateDir, verdict)
 			p.printf("  cluster      %s\n  revision     %d\n", v.ClusterID, v.Revision)
 			if v.SnapshotIndex > 0 {
 				p.printf("  snapshot     at entry %d\n", v.SnapshotIndex)
 			}
 			p.printf("  log          entries %d to %d, known to be committed up to %d\n", v.First, v.Last, v.Committed)
-			if v.Torn > 0 {
+			if v.Lost > 0 {
+				p.printf("  lost writes  %d synced bytes at the end of the log; they are gone unless another manager has them\n", v.Lost)
+			} else if v.Torn > 0 {
 				p.printf("  torn write   %d bytes of an unacknowledged write that a crash interrupted; they are discarded at the next start\n",
 					v.Torn)
 			}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,6 +62,58 @@ func TestRunningManagerRepairsItsFiles(t *testing.T) {
 	}
 	m.Kill()
 	m.Start()
+	checkServices(t, c.CheckSame(), acknowledged)
+}
+
+// A manager whose disk has lost synced writes says so, and gets them back from the others. One that was only killed says nothing.
+func TestLostWritesAreReportedAndHealed(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 3)
+	m := c.Followers()[0]
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	const report = "the disk has lost synced writes"
+	m.Kill()
+	if m.Start(); strings.Contains(m.Process.Stderr(), report) {
+		t.Errorf("a false alarm:\n%s", m.Process.Stderr())
+	}
+
+	segment := slices.Max(m.LogSegments())
+	early, err := os.ReadFile(segment)
+	check(err)
+	acknowledged := map[string]created{}
+	marks := map[string]bool{}
+	testcluster.Wait(t, "a record of later writes", func(ctx context.Context) error {
+		name := fmt.Sprint("s", len(acknowledged))
+		acknowledged[name], err = create(ctx, c.Client(), name, "")
+		check(err)
+		mark, _ := os.ReadFile(filepath.Join(filepath.Dir(segment), "synced"))
+		if marks[string(mark)] = true; len(marks) < 3 { // the first two may be about the copied part
+			return errors.New("there is none yet")
+		}
+		return nil
+	})
+
+	c.CheckSame()
+
+	// The power fails for all. A leader that remembered what the manager had acknowledged would stop it instead.
+	for _, other := range c.Members {
+		other.Kill()
+	}
+	check(os.WriteFile(segment, append(early, make([]byte, 4096)...), 0o600))
+	for _, other := range c.Members {
+		other.Launch()
+	}
+	for _, other := range c.Members {
+		other.WaitReady()
+	}
+	if !strings.Contains(m.Process.Stderr(), report) {
+		t.Errorf("the loss is not reported:\n%s", m.Process.Stderr())
+	}
 	checkServices(t, c.CheckSame(), acknowledged)
 }
 

@@ -14,6 +14,7 @@ type Verified struct {
 	First, Last       uint64 // entries of the log
 	Committed         uint64
 	Torn              int64 // bytes of a write that was interrupted
+	Lost              int64 // bytes of synced writes that are missing at the end of the log
 	Skipped           error // damage in entries that the snapshot has replaced, or nil
 }
 
@@ -34,5 +35,6 @@ func Verify(stateDir string, unlockKey func() ([]byte, error)) (found Verified, 
 	return Verified{
 		ClusterID: st.Identity.ClusterID, NodeID: st.Identity.NodeID, Revision: s.Status().Revision, SnapshotIndex: st.Snapshot.Index,
 		First: st.FirstIndex, Last: st.LastIndex(), Committed: st.HardState.GetCommit(), Torn: st.Dropped, Skipped: st.Skipped,
+		Lost: st.Lost,
 	}, nil
 }

@@ -36,7 +36,11 @@ func Open(cfg Config) (*Node, error) {
 
 // reportOpened logs what was left out when the log was opened.
 func (n *Node) reportOpened(st *storage.State) {
-	if st.Dropped > 0 {
+	if st.Lost > 0 {
+		n.damages.Add(1)
+		n.cfg.Logger.Error("the disk has lost synced writes at the end of the raft log; they are gone unless another manager has them; "+
+			"check the disk", "file", st.EndFile, "offset", st.EndOffset, "bytes", st.Lost, "last_entry", st.LastIndex())
+	} else if st.Dropped > 0 {
 		n.cfg.Logger.Warn("dropped an incomplete write at the end of the raft log; this is normal after a power failure, "+
 			"but acknowledged writes are missing here if the disk has lost synced data",
 			"file", st.EndFile, "offset", st.EndOffset, "bytes", st.Dropped, "last_entry", st.LastIndex())

@@ -23,6 +23,7 @@ func (n *Node) scrubber(ctx context.Context) {
 		case <-ctx.Done():
 		case <-time.After(scrubPause):
 			n.checkFiles()
+			n.recordSynced()
 		}
 		return ctx.Err()
 	}
@@ -35,6 +36,13 @@ func (n *Node) scrubber(ctx context.Context) {
 		began := time.Now()
 		n.checkContents(ctx, pause)
 		rest = max(minScrubRest, scrubRest*time.Since(began))
+	}
+}
+
+// recordSynced leaves the evidence by which the next start notices that the disk has lost synced writes.
+func (n *Node) recordSynced() {
+	if err := n.log.RecordSynced(); err != nil {
+		n.cfg.Logger.Warn("cannot record how far the raft log is synced", "err", err)
 	}
 }
 

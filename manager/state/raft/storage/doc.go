@@ -158,7 +158,18 @@
 // segment has got its name. A log that ends before this offset, or lacks the file,
 // is refused.
 //
-// What was appended since then can be cut off without being noticed here, and so can everything if the whole
+// While the log is open, RecordSynced keeps a later offset in the file log/synced:
+//
+//	synced      24 bytes
+//	0    8      "HOLDSYNC"
+//	8    4      checksum of the segment's header
+//	12   8      offset
+//	20   4      checksum of the 20 bytes before
+//
+// A log that ends before this offset is opened, and State.Lost reports the difference. The file is ignored if it is missing or damaged.
+// Open and Close remove it.
+//
+// What was appended after both offsets can be cut off without being noticed here, and so can everything if the whole
 // folder is replaced by an older copy. The leader notices both, if it knows what the member has acknowledged.
 //
 // # Zeros

@@ -104,6 +104,7 @@ func load(d Dir) (*loaded, error) {
 	}
 	ld.torn = int64(len(ld.tail.data)) - ld.tail.end
 	ld.state.Dropped = max(ld.tail.written()-ld.tail.end, 0)
+	ld.state.Lost = max(syncedOffset(d, ld.header)-ld.tail.end, 0)
 	ld.tail.data = nil
 	ld.segments[len(ld.segments)-1].size = ld.tail.end
 	ld.state.EndFile, ld.state.EndOffset, ld.state.Skipped = ld.tail.file, ld.tail.end, ld.damage

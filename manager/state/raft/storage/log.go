@@ -26,6 +26,7 @@ type Log struct {
 	enc      encoder
 	err      error // final: all later calls return it
 
+	marks   syncedMarks
 	reader  reader
 	metrics counters
 }
@@ -149,6 +150,7 @@ func (l *Log) syncAll() error {
 		return err
 	}
 	l.synced = l.size
+	l.marks.swap(syncedMark{segment: l.header.crc, offset: l.synced})
 	return nil
 }
 
@@ -271,7 +273,7 @@ func (l *Log) Close() error {
 		err = l.syncAll()
 	}
 	if err == nil {
-		err = l.writeEnd()
+		err = errors.Join(removeSynced(l.dir), l.writeEnd())
 	}
 	l.err = fmt.Errorf("raft log: %w", ErrClosed)
 	if err = errors.Join(err, l.file.Close()); err != nil {

@@ -217,5 +217,5 @@ func (l *Log) startRun(torn, mended int64) error {
 		return err
 	}
 	l.synced = l.size
-	return l.writeEnd()
+	return errors.Join(removeSynced(l.dir), l.writeEnd())
 }

@@ -76,6 +76,7 @@ type State struct {
 
 	Clean   bool  // the log ends with the mark that Close writes
 	Dropped int64 // bytes of a torn end that were dropped, not counting the zeros after it
+	Lost    int64 // bytes after the end that had been synced, as far as RecordSynced has noted that
 
 	// EndFile and EndOffset say where the log ends, and so where the dropped bytes began.
 	EndFile   string

@@ -92,6 +92,34 @@ func TestZerosDoNotHideACut(t *testing.T) {
 	}
 }
 
+// Wherever the disk loses the end of what was recorded as synced, the log opens, and reports the loss once.
+func TestLostWritesAreReported(t *testing.T) {
+	m := newFS(1)
+	l, from := withZeros(t, m)
+	for i := uint64(6); i <= 9; i++ {
+		must(t, l.Append(storage.Batch{Entries: ents(i, i, 1)}))
+		must(t, l.RecordSynced())
+	}
+	to := int(l.Metrics().LastSize)
+	m.Crash()
+	whole, err := m.ReadFile(segmentPath(1))
+	must(t, err)
+
+	for at := from; at <= to; at += 16 {
+		for _, zeros := range []int{0, len(whole) - at} {
+			disk := m.Clone(1)
+			disk.WriteFile(segmentPath(1), slices.Concat(whole[:at], make([]byte, zeros)))
+			if _, s := open(t, disk, 0); s.EndOffset+s.Lost != int64(to) || (s.Lost > 0) != (s.LastIndex() < 9) {
+				t.Errorf("%d of %d bytes and %d zeros: opened as %s, with %d lost bytes", at, to, zeros, span(s), s.Lost)
+			}
+			disk.Crash()
+			if _, s := open(t, disk, 0); s.Lost != 0 {
+				t.Errorf("%d of %d bytes and %d zeros: the loss is reported again", at, to, zeros)
+			}
+		}
+	}
+}
+
 // The power fails at each operation of one history, and each time other sectors of the unsynced writes survive.
 func TestPowerFailsAtEveryStep(t *testing.T) {
 	t.Parallel()
@@ -105,6 +133,9 @@ func TestPowerFailsAtEveryStep(t *testing.T) {
 		for seed := range uint64(survivals) {
 			after := &run{t: t, fs: m.Clone(seed), rng: rand.New(rand.NewPCG(seed, 1)), legal: r.legal, note: []string{fmt.Sprint("step ", step)}}
 			after.fs.Crash()
+			if s, err := storage.Verify(in(after.fs, dir)); err == nil && s.Lost != 0 {
+				t.Errorf("step %d, seed %d: a power failure is reported as the loss of %d synced bytes", step, seed, s.Lost)
+			}
 			after.reopen()
 			must(t, after.log.Append(storage.Batch{HardState: hard(9, 0, after.now().hs.GetCommit())}))
 		}
@@ -131,6 +162,9 @@ func (r *run) writeHistory() bool {
 		}
 		if !b.NoSync {
 			r.legal = r.legal[len(r.legal)-1:]
+		}
+		if r.log.RecordSynced() != nil {
+			return false
 		}
 	}
 	return r.log.Close() == nil
