@@ -279,21 +279,27 @@ func TestDeployerRoutes(t *testing.T) {
 	}
 }
 
-// docker swarm join-token must fail if it gets no token. Other clients still read the rest of the swarm.
+// docker swarm join-token must say why it gets no token. docker swarm ca and other clients still read the rest of the swarm.
 func TestJoinTokensOfLimitedCertificates(t *testing.T) {
 	t.Parallel()
 	addr := testcluster.ReservePort(t)
 	f := start(t, manager.Config{Docker: manager.Docker{Listen: []string{"tcp://" + addr}}})
-	const refusal = "lacks the right to read the join tokens"
-	for _, c := range []struct {
+	for name, c := range map[string]struct {
 		certificate ca.Bundle
-		status      int
-		answer      string
-	}{{f.person("jane", false), 200, "SWMTKN"}, {f.person("joe", true), 403, refusal}, {f.scoped("ci", deployerScope()), 403, refusal}} {
+		getsTokens  bool
+	}{
+		"admin":     {f.person("jane", false), true},
+		"read-only": {f.person("joe", true), false},
+		"scoped":    {f.scoped("ci", deployerScope()), false},
+	} {
 		caller := f.as(addr, c.certificate)
 		status, answer := caller.answer("GET /swarm", "", "User-Agent", "Docker-Client/28.5.2 (linux)")
-		if status != c.status || !strings.Contains(answer, c.answer) {
-			t.Errorf("got status %d, want %d with %q", status, c.status, c.answer)
+		if status != http.StatusOK || !strings.Contains(answer, "BEGIN CERTIFICATE") {
+			t.Errorf("%s: got status %d, want the CA's certificate", name, status)
+		}
+		hasTokens, hasReason := strings.Contains(answer, "SWMTKN"), strings.Count(answer, "may-not-read-join-tokens") == 2
+		if hasTokens != c.getsTokens || hasReason == c.getsTokens {
+			t.Errorf("%s: the answer has tokens: %t, and a reason instead: %t", name, hasTokens, hasReason)
 		}
 		caller.want("GET /swarm", "", 200, "BEGIN CERTIFICATE")
 		caller.want("GET /info", "", 200, "BEGIN CERTIFICATE")

@@ -22,20 +22,23 @@ func (s *Server) cluster(ctx context.Context, q *request) (*api.Cluster, error) 
 	return r.GetCluster(), err
 }
 
-// inspectSwarm answers viewers without the join tokens, since dashboards need the rest. The docker CLI is refused instead: its command
-// swarm join-token would print an empty token and succeed, and nothing in the request says which command has sent it.
+// hiddenToken is what docker swarm join-token prints for a certificate that may not read the tokens.
+const hiddenToken = "hidden-because-this-certificate-may-not-read-join-tokens" //nolint:gosec // it takes the place of a credential
+
+// inspectSwarm answers viewers without the join tokens, since dashboards and docker swarm ca need the rest.
 func (s *Server) inspectSwarm(ctx context.Context, q *request) error {
-	if isCLI := strings.HasPrefix(q.UserAgent(), "Docker-Client/"); isCLI && q.caller.IsViewer() {
-		err := errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to read the join tokens", q.caller.Name).
-			WithHint("to read the CA's certificate: docker info --format '{{.Swarm.Cluster.TLSInfo.TrustRoot}}'")
-		s.auditRefusal(q, err)
-		return err
-	}
 	c, err := s.cluster(ctx, q)
 	if err != nil {
 		return err
 	}
-	return q.reply(http.StatusOK, convert.Swarm(c))
+	reply := convert.Swarm(c)
+
+	// docker swarm join-token cannot be refused, because it sends the same request as docker swarm ca. It prints the reason instead of an
+	// empty token.
+	if isCLI := strings.HasPrefix(q.UserAgent(), "Docker-Client/"); isCLI && q.caller.IsViewer() {
+		reply.JoinTokens = swarm.JoinTokens{Worker: hiddenToken, Manager: hiddenToken}
+	}
+	return q.reply(http.StatusOK, reply)
 }
 
 func (s *Server) updateSwarm(ctx context.Context, q *request) error {

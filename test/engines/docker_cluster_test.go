@@ -69,9 +69,10 @@ var tlsSteps = []step{
 	{works, `as bob docker service ls`, `web replicated`},
 	{works, `as bob docker node ls`, `worker4 Ready`},
 	{works, `as bob docker config inspect --pretty key`, `Name: key\n.*Data:$`},
-	{fails, `as bob docker swarm join-token --quiet manager`, noTokens},
-	{fails, `as bob docker swarm join-token --rotate worker`, noTokens},
-	{fails, `as bob docker swarm ca --rotate`, noTokens},
+	{works, `as bob docker swarm join-token --quiet manager`, `^hidden-because-this-certificate-may-not-read-join-tokens$`},
+	{works, `as bob docker swarm ca`, `BEGIN CERTIFICATE`},
+	{fails, `as bob docker swarm join-token --rotate worker`, denied},
+	{fails, `as bob docker swarm ca --rotate`, denied},
 	{fails, `as bob docker swarm unlock-key`, denied},
 	{fails, `as bob docker service rm web`, denied},
 	{fails, `as bob docker service logs web`, denied},
@@ -79,8 +80,7 @@ var tlsSteps = []step{
 }
 
 const (
-	denied   = `daemon: bob may only read`
-	noTokens = `daemon: the certificate of bob lacks the right to read the join tokens`
+	denied = `daemon: bob may only read`
 	// In TLS 1.3 a client sends its request before it learns that it is refused, so it may see only that the connection has ended.
 	unknown = `certificate|broken pipe|connection reset`
 )

@@ -107,7 +107,8 @@ func TestCIGuide(t *testing.T) {
 		{soon, `as ci docker service update --detach --no-resolve-image --image app:3 shop_web`, `^shop_web$`},
 		runs("app:3"),
 		{soon, `as ci docker service logs shop_web`, `page`},
-		{fails, `as ci docker swarm join-token -q worker`, `lacks the right to read the join tokens`},
+		{works, `as ci docker swarm join-token -q worker`, `^hidden-because-this-certificate-may-not-read-join-tokens$`},
+		{works, `as ci docker swarm ca`, `BEGIN CERTIFICATE`},
 		{soon, `! as ci docker service update --detach --mount-add type=volume,dst=/d shop_web 2>&1`, `lacks the right to change [^\n]*mounts`},
 
 		{works, job + forbidden(`ctl service exec shop_web /app true`), `lacks the right`},
