@@ -102,7 +102,7 @@ func TestTwoCopiesWithTheSameArguments(t *testing.T) {
 	}
 }
 
-func TestCopiedLinkIsNeverFollowed(t *testing.T) {
+func TestCopiedLinkIsNeverFollowedOutside(t *testing.T) {
 	c := newCopies(t)
 	here, err := os.Getwd()
 	c.must(err, c.copy("link", "out"), c.copy("directory", "tree"), c.copy("link", "before"), os.Rename("before", "moved"),
@@ -117,6 +117,32 @@ func TestCopiedLinkIsNeverFollowed(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestCopiedLinkIsFollowedBelowItsDirectory(t *testing.T) {
+	for target, isFollowed := range map[string]bool{
+		"v2": true, "./v2/": true, "latest": true, "v2/../v2": true,
+		".": false, "..": false, "../real": false, "v2/../../real": false, "../app/v2": false, "inner": false, "own": false,
+		"file": false, "missing": false, "current": false,
+	} {
+		t.Run(target, func(t *testing.T) {
+			c := newCopies(t)
+			app := filepath.Join(c.container, "directory")
+			c.must(os.Mkdir(app+"/v2", 0o700), os.Symlink("v2", app+"/latest"), os.Symlink(target, app+"/current"))
+			c.must(c.copy("directory", "app"), os.Symlink(c.victim, "app/own"))
+
+			for destination, hasSlash := range map[string]bool{"app/current": false, "app/current/": true, "app/current/x": true} {
+				for _, kind := range []string{"file", "directory"} {
+					err := c.copy(kind, destination)
+					landed, isRefused := kindAt("app/v2/x") == kind, errkind.Is(err, errkind.Refused)
+					if want := isFollowed && hasSlash; landed != want || isRefused == want {
+						t.Errorf("the copy of a %s to %s gives %v, and has landed: %t", kind, destination, err, landed)
+					}
+					c.must(os.RemoveAll("app/v2/x"))
+				}
+			}
+		})
 	}
 }
 

@@ -46,7 +46,8 @@ long as its node keeps the container. An engine cannot copy configs, secrets, or
 tmpfs mounts. ctl refuses such a path, and warns if a directory contains one.
 
 ctl writes nothing outside the destination. It skips devices, and removes the setuid and setgid bits. A copied symbolic
-link gets the date 1991-01-01, by which later copies recognize it and refuse to follow it.
+link gets the date 1991-01-01, by which later copies recognize it. They follow it only if you write a slash after its
+name, and if it leads to a directory below its own.
 
 If the local destination is your own link to a directory, a regular file is copied into that directory. For any other
 source, end the destination with a slash. On Windows, links get no such date, and the slash is always needed.`,

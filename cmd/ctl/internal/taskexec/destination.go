@@ -14,7 +14,7 @@ import (
 
 // localTarget returns the path that a copied file or directory gets. It never depends on a name that the container has sent.
 //
-// An earlier copy may have left a link that points anywhere, so such a link is never followed, and the target must not be a link. The
+// An earlier copy may have left a link that points anywhere, so checkNoCopiedLink comes first, and the target must not be a link. The
 // user's own link to a directory is followed for a regular file, or if the destination ends with a separator.
 func localTarget(destination, name string, source fs.FileMode) (string, error) {
 	if err := checkNoCopiedLink(destination); err != nil {
