@@ -24,6 +24,12 @@ type difference struct {
 func differences() []difference {
 	return []difference{
 		{
+			corrects: "a variable that was empty in the file got the deployer's value, and each new value made a release",
+			manual:   "an empty variable stays empty",
+			releases: []string{"0.6.0"}, scripts: []string{"passed"},
+			what: `^(release new\.2|(service new_web:|output)\.(spec\.task\.container\.env\[1\]|meta\.(changes|generation)|previousSpec.*))$`,
+		},
+		{
 			corrects: "a rollback returned to a release that had never succeeded, with an image that had already failed",
 			manual:   "no longer returns to a release that was replaced while it was pending",
 			releases: []string{"0.2.0", "0.3.0", "0.4.0", "0.5.0"}, scripts: []string{"release"},

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 
@@ -19,7 +22,7 @@ import (
 // setUpCommands returns the commands with which scripts prepare a cluster. In cmd/ctl, they write to the store directly. Here they use the
 // API, as a controller of one's own would.
 func (r *run) setUpCommands() map[string]func(*testscript.TestScript, bool, []string) {
-	all := map[string]func(*testscript.TestScript, bool, []string){"registry": r.useRegistry}
+	all := map[string]func(*testscript.TestScript, bool, []string){"registry": r.useRegistry, "machine": r.machine, "dockerd": dockerd}
 	for name, do := range map[string]func(args []string){
 		"newest":   func([]string) {}, // a new cluster has the newest format
 		"homes":    func([]string) {}, // only the managers write them
@@ -42,6 +45,7 @@ func cannotBeSetUp(script, command string) bool {
 		"docker":  {"secret create -d vault", "node update --role manager"},
 		"restore": {"diff --from 2020"},   // it expects that the cluster had no objects before the script
 		"moved":   {"node update --addr"}, // it needs a manager engine
+		"left":    {"node rm $NAMESAKE"},  // all addresses on loopback count as one machine, so that node is gone already
 	}
 	return slices.ContainsFunc(commands[script], func(prefix string) bool { return strings.HasPrefix(command, prefix) })
 }
@@ -64,6 +68,31 @@ func (r *run) joined(args []string) {
 	r.create(&holdfast.Object{Target: &holdfast.Object_Node{Node: &api.Node{
 		Description: &api.NodeDescription{Hostname: args[0]}, Status: api.NodeStatus{State: api.NodeStatus_READY},
 	}}})
+}
+
+// machine implements "machine VARIABLE HOSTNAME ADDRESS STATE", which adds a node, and puts its ID into a variable. The node is a worker's,
+// with an address on loopback, because a real manager may dial it.
+func (r *run) machine(ts *testscript.TestScript, _ bool, args []string) {
+	_, host, _ := strings.Cut(args[2], ".")
+	created := r.create(&holdfast.Object{Target: &holdfast.Object_Node{Node: &api.Node{
+		Description: &api.NodeDescription{Hostname: args[1]},
+		Status:      api.NodeStatus{Addr: "127." + host, State: api.NodeStatus_State(api.NodeStatus_State_value[args[3]])},
+	}}})
+	ts.Setenv(args[0], created.GetNode().ID)
+}
+
+// dockerd implements "dockerd SOCKET HOSTNAME STATE NODE-ID", which serves the description of an engine, and points DOCKER_HOST at it.
+func dockerd(ts *testscript.TestScript, _ bool, args []string) {
+	listener, err := net.Listen("unix", ts.MkAbs(args[0]))
+	ts.Check(err)
+	describe := func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintf(w, `{"Name":%q,"Swarm":{"LocalNodeState":%q,"NodeID":%q,"ControlAvailable":true}}`, args[1], args[2], args[3])
+	}
+
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(describe)}}
+	server.Start()
+	ts.Defer(server.Close)
+	ts.Setenv("DOCKER_HOST", "unix://"+ts.MkAbs(args[0]))
 }
 
 // assigned implements "assigned SERVICE HOSTNAME", which adds a ready node with a task of the service.
@@ -118,8 +147,8 @@ func (r *run) find(kind holdfast.Kind, name string) (found *holdfast.Object) {
 	return found
 }
 
-func (r *run) create(o *holdfast.Object) {
-	r.write(&holdfast.Operation{Op: &holdfast.Operation_Create{Create: o}})
+func (r *run) create(o *holdfast.Object) *holdfast.Object {
+	return r.write(&holdfast.Operation{Op: &holdfast.Operation_Create{Create: o}})
 }
 
 func (r *run) change(kind holdfast.Kind, name string, edit func(*holdfast.Object)) {
@@ -128,8 +157,9 @@ func (r *run) change(kind holdfast.Kind, name string, edit func(*holdfast.Object
 	r.write(&holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: o}}})
 }
 
-func (r *run) write(op *holdfast.Operation) {
+func (r *run) write(op *holdfast.Operation) *holdfast.Object {
 	ctx := testcluster.Context(r.t, testcluster.Timeout)
-	_, err := r.manager.Client().Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{op}})
+	reply, err := r.manager.Client().Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{op}})
 	check(r.t, err)
+	return reply.Objects[0]
 }

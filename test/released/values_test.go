@@ -35,10 +35,11 @@ func newNames() *names {
 
 		revisions = `\.(index|revision|from|to|floor|versionRecords\[\d+\]\.rollbackTo)$`
 		ofBackup  = `^output\.(sizeBytes|version|revisions|versions|requests)$` // the version is that of the program
+		undo      = `\.undo\.changes$`                                          // it contains compressed IDs; its effects are compared
 	)
 	return &names{
 		random:  regexp.MustCompile(strings.Join([]string{time, id, generatedName, keyedDigest}, "|")),
-		varying: regexp.MustCompile(revisions + "|" + ofBackup),
+		varying: regexp.MustCompile(revisions + "|" + ofBackup + "|" + undo),
 	}
 }
 
