@@ -1,12 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holdfast/api"
+	"holdfast/internal/host/settings"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager"
@@ -14,7 +18,7 @@ import (
 
 // initCommand returns the command that creates a cluster.
 func (p *program) initCommand() *cobra.Command {
-	var stateDir, advertise string
+	var o options
 	var noControllers bool
 	var pools []string
 	var subnetSize, dataPathPort uint32
@@ -22,40 +26,58 @@ func (p *program) initCommand() *cobra.Command {
 		Use:   "init",
 		Short: "Create a cluster in an empty state directory",
 		Long: `Create a cluster in an empty state directory. Then print the commands that start the first manager and join other
-managers.
+managers. The manager's addresses and its --hostname are stored in the state directory.
 
 Only this command creates a cluster. A manager refuses to start with an empty state directory, because an empty
 directory may mean that a disk is not mounted.`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			p.started = true
-			hostname, err := os.Hostname()
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			given, err := o.givenSettings(cmd.Flags())
 			if err != nil {
-				return fmt.Errorf("read this machine's hostname: %w", err)
+				return err
 			}
-			addr := advertise
+			p.started = true
+
+			hostname, addr := o.hostname, o.advertise
+			if hostname == "" {
+				if hostname, err = os.Hostname(); err != nil {
+					return fmt.Errorf("read this machine's hostname: %w", err)
+				}
+			}
 			if addr == "" {
-				if addr, err = manager.Advertised(defaultRemote); err != nil {
+				if addr, err = manager.Advertised(cmp.Or(o.remote, defaultRemote)); err != nil {
 					return err
 				}
 			}
-			made, err := manager.Init(stateDir, addr, hostname, func(c *api.Cluster) {
+
+			made, err := manager.Init(o.stateDir, addr, hostname, func(c *api.Cluster) {
 				c.Spec.Controllers = !noControllers
 				c.DefaultAddressPool, c.SubnetSize, c.VXLANUDPPort = pools, subnetSize, dataPathPort
 			})
 			if err != nil {
 				return err
 			}
-			if err := storeAdvertised(stateDir, advertise); err != nil {
+			if err := storeAdvertised(o.stateDir, o.advertise); err != nil {
 				return err
 			}
-			p.printf("Created cluster %s in %s. ", made.ClusterID, stateDir)
-			p.printNext(stateDir, addr, made.Tokens.Manager)
+			if err := settings.Update(o.stateDir, given); err != nil {
+				return err
+			}
+
+			p.printf("Created cluster %s in %s. ", made.ClusterID, o.stateDir)
+			p.printNext(o.stateDir, addr, made.Tokens.Manager, o.controlFlag(cmd.Flags())...)
+			p.printf("%s", notStored(cmd.Flags()))
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "state directory of the first manager; must be empty")
-	cmd.Flags().StringVar(&advertise, "advertise-remote-api", "",
+
+	ofManager := pflag.NewFlagSet("", pflag.ContinueOnError)
+	o.addFlags(ofManager)
+	for _, name := range []string{settings.Hostname, settings.Listen, settings.Gossip, controlFlagName} {
+		cmd.Flags().AddFlag(ofManager.Lookup(name))
+	}
+	cmd.Flags().StringVar(&o.stateDir, "state-dir", defaultStateDir, "state directory of the first manager; must be empty")
+	cmd.Flags().StringVar(&o.advertise, "advertise-remote-api", "",
 		"HOST:PORT at which other nodes will reach this manager (default: this machine's outbound address)")
 	cmd.Flags().BoolVar(&noControllers, "no-controllers", false,
 		"leave orchestration to your own controller; change this later with ctl cluster update --controllers")
@@ -67,14 +89,14 @@ directory may mean that a disk is not mounted.`,
 }
 
 // printNext says how to start the manager of a cluster that has only this one, and how others join it at addr.
-func (p *program) printNext(stateDir, addr, token string) {
+func (p *program) printNext(stateDir, addr, token string, flags ...string) {
 	p.printf("To start its first manager:\n\n%s\nOnce it is running, other managers can join. %s",
-		startCommands(stateDir), cli.HowToAddManager(addr, token))
+		startCommands(stateDir, flags...), cli.HowToAddManager(addr, token))
 }
 
 // startCommands returns the lines that start the manager of a folder, by hand and as the package's service.
-func startCommands(stateDir string) string {
-	byHand := fmt.Sprintf("    managerd --state-dir %s\n", display.ShellWord(stateDir))
+func startCommands(stateDir string, flags ...string) string {
+	byHand := "    managerd --state-dir " + strings.Join(append([]string{display.ShellWord(stateDir)}, flags...), " ") + "\n"
 	if stateDir != defaultStateDir {
 		return byHand
 	}

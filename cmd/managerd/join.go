@@ -46,7 +46,8 @@ func (p *program) joinCommand() *cobra.Command {
 			if err := storeConfig(cfg, cmd.Flags()); err != nil {
 				return err
 			}
-			p.printf("Joined the cluster at %s. To start this manager:\n\n%s%s", o.join, startCommands(o.stateDir), notStored(cmd.Flags()))
+			start := startCommands(o.stateDir, o.controlFlag(cmd.Flags())...)
+			p.printf("Joined the cluster at %s. To start this manager:\n\n%s%s", o.join, start, notStored(cmd.Flags()))
 			return nil
 		},
 	}

@@ -30,6 +30,8 @@ const (
 	noGossip        = settings.NoGossip
 )
 
+const controlFlagName = "listen-control-api"
+
 // options are the flags of a manager.
 type options struct {
 	stateDir, control              string
@@ -111,7 +113,7 @@ func (p *program) serveCommand(use string) *cobra.Command {
 
 func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.stateDir, "state-dir", defaultStateDir, "state directory of the manager; no other process may use it")
-	f.StringVar(&o.control, "listen-control-api", "unix:///var/run/holdfast/control.sock",
+	f.StringVar(&o.control, controlFlagName, "unix:///var/run/holdfast/control.sock",
 		"control socket, a Unix socket for ctl and other clients on this machine")
 	f.StringVar(&o.remote, "listen-remote-api", defaultRemote, "HOST:PORT to listen on for other managers and remote clients; without HOST, on all addresses")
 	f.StringVar(&o.advertise, "advertise-remote-api", "",
@@ -158,9 +160,9 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 
 // config returns the configuration that the flags describe. The caller sets Ready.
 func (o *options) config(stderr io.Writer) (manager.Config, error) {
-	path, ok := strings.CutPrefix(o.control, "unix://")
-	if !ok || path == "" {
-		return manager.Config{}, errkind.Field("--listen-control-api", "%q is not unix://PATH", o.control)
+	path, err := o.controlPath()
+	if err != nil {
+		return manager.Config{}, err
 	}
 	logger, err := o.logger(stderr)
 	if err != nil {
@@ -201,6 +203,14 @@ func (o *options) config(stderr io.Writer) (manager.Config, error) {
 		Join: o.join, Token: token, Replace: o.replace, Hostname: o.hostname, Logger: logger,
 		Anonymous: o.anonymous, Docker: o.docker, HTTP: o.http,
 	}, nil
+}
+
+func (o *options) controlPath() (string, error) {
+	path, ok := strings.CutPrefix(o.control, "unix://")
+	if !ok || path == "" {
+		return "", errkind.Field("--"+controlFlagName, "%q is not unix://PATH", o.control)
+	}
+	return path, nil
 }
 
 // backups returns the schedule of the backups, or nil if there are none.

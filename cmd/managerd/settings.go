@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/internal/host/settings"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 )
 
@@ -98,6 +100,29 @@ func storeConfig(cfg manager.Config, flags *pflag.FlagSet) error {
 		values[settings.Gossip] = cmp.Or(cfg.Gossip, noGossip)
 	}
 	return settings.Update(cfg.StateDir, values)
+}
+
+// givenSettings returns the hostname and the listen addresses that the user has given to a command which does not listen itself. It fails
+// if the manager could not start with them.
+func (o *options) givenSettings(flags *pflag.FlagSet) (settings.Values, error) {
+	if _, err := o.controlPath(); err != nil {
+		return nil, err
+	}
+
+	given := settings.Values{settings.Hostname: o.hostname, settings.Listen: o.remote, settings.Gossip: cmp.Or(o.gossip, noGossip)}
+	maps.DeleteFunc(given, func(name, _ string) bool { return !flags.Changed(name) })
+	if err := given.Check(); err != nil {
+		return nil, fmt.Errorf("--%w", err)
+	}
+	return given, nil
+}
+
+// controlFlag returns the shell words that repeat the given control socket, or nil. It is not stored, and only root can use the default.
+func (o *options) controlFlag(flags *pflag.FlagSet) []string {
+	if !flags.Changed(controlFlagName) {
+		return nil
+	}
+	return []string{"--" + controlFlagName, display.ShellWord(o.control)}
 }
 
 // notStored returns a paragraph that names the given flags which configure only this process, or "" if there are none.

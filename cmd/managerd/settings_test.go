@@ -140,7 +140,8 @@ func TestManagersStartWithStoredSettings(t *testing.T) {
 	}
 
 	secondAddr := testcluster.ReservePort(t)
-	out = expectRun(t, exitDone, "    managerd --state-dir "+second+"\n", "join", firstAddr, "--join-token", strings.Fields(token)[0],
+	start := "    managerd --state-dir " + second + " --listen-control-api unix://" + second + "/s\n"
+	out = expectRun(t, exitDone, start, "join", firstAddr, "--join-token", strings.Fields(token)[0],
 		"--state-dir", second, "--listen-remote-api", secondAddr, "--hostname", "second", "--listen-control-api", "unix://"+second+"/s")
 	if !strings.HasSuffix(out, "/etc/default/holdfast:\n\n    --listen-control-api\n") {
 		t.Errorf("join does not name the flag that it has not stored:\n%s", out)
@@ -149,4 +150,19 @@ func TestManagersStartWithStoredSettings(t *testing.T) {
 	if line := serveStored(t, second); !strings.Contains(line, "remote="+secondAddr+"\n") {
 		t.Errorf("the second manager is not at %s: %s", secondAddr, line)
 	}
+}
+
+func TestInitTakesTheFlagsOfJoin(t *testing.T) {
+	dir, addr := t.TempDir(), testcluster.ReservePort(t)
+	for _, flag := range []string{"--listen-remote-api", "--listen-gossip", "--listen-control-api"} {
+		expectRun(t, exitUsage, flag, "init", "--state-dir", dir, flag, "nonsense")
+	}
+
+	// The mistakes have left the directory empty.
+	out := expectRun(t, exitDone, "    managerd --state-dir "+dir+" --listen-control-api unix:///m1.sock\n", "init", "--state-dir", dir,
+		"--hostname", "m1", "--listen-remote-api", addr, "--listen-gossip", "none", "--listen-control-api", "unix:///m1.sock")
+	if !strings.Contains(out, addr) {
+		t.Errorf("other managers are not sent to %s:\n%s", addr, out)
+	}
+	wantStored(t, dir, settings.Values{settings.Hostname: "m1", settings.Listen: addr, settings.Gossip: "none"})
 }

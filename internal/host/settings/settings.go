@@ -64,7 +64,7 @@ func Read(stateDir string) (Values, error) {
 		}
 	}
 	if err == nil {
-		err = v.check()
+		err = v.Check()
 	}
 	if err != nil {
 		return nil, errkind.New(errkind.Invalid, "cannot read the settings in %s: %v", path, err).
@@ -86,7 +86,7 @@ func Update(stateDir string, changes Values) error {
 		return nil
 	}
 	data, err := json.MarshalIndent(after, "", "  ")
-	if err = errors.Join(err, after.check()); err == nil {
+	if err = errors.Join(err, after.Check()); err == nil {
 		err = durable.WriteFile(Path(stateDir), append(data, '\n'))
 	}
 	if err != nil {
@@ -102,7 +102,8 @@ func (v Values) Unknown() []string {
 	})
 }
 
-func (v Values) check() error {
+// Check fails if a value is not valid. The error begins with the name of the setting.
+func (v Values) Check() error {
 	for _, name := range []string{Advertise, Listen, Gossip} {
 		value := v[name]
 		if _, _, err := net.SplitHostPort(value); err != nil && value != "" && (name != Gossip || value != NoGossip) {
