@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
+	"holdfast/cmd/managerd/internal/devcluster"
 	"holdfast/errkind"
 	"holdfast/internal/host/settings"
 	"holdfast/internal/terminal/display"
@@ -19,38 +20,66 @@ import (
 	"holdfast/manager/receive"
 )
 
-// devCommand returns the command that runs a single manager for trying out Holdfast.
+const devHelp = `Run a cluster on this machine, to try Holdfast. It needs neither root nor flags, and ctl finds it automatically.
+It listens on loopback only, and keeps its state between runs.
+
+With --managers 3, each manager is a process of its own. If you kill one, it returns after five seconds, so that you
+can watch a failover. This cluster has its own state directory. A later run can add managers, but not remove them.`
+
+// devCommand returns the command that runs managers for trying out Holdfast.
 func (p *program) devCommand() *cobra.Command {
 	var stateDir string
+	var managers int
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a single manager on this machine, to try Holdfast",
-		Long: `Run a cluster with a single manager on this machine, to try Holdfast. It needs neither root nor
-flags, and ctl finds it automatically. It listens on loopback only, and keeps its state between runs.`,
-		Args: cobra.NoArgs,
+		Short: "Run one or several managers on this machine, to try Holdfast",
+		Long:  devHelp,
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if managers < 1 || managers > settings.MaxDevManagers {
+				return errkind.Field("--managers", "must be between 1 and %d", settings.MaxDevManagers)
+			}
 			p.started = true
+
 			own := stateDir == ""
 			if own {
 				stateDir = settings.DevDir(os.Getenv)
-				if stateDir == "" {
-					return errkind.Field("--state-dir", "is required, because neither HOME nor XDG_STATE_HOME is set")
-				}
 			}
-			return p.dev(cmd, stateDir, own)
+			if stateDir == "" {
+				return errkind.Field("--state-dir", "is required, because neither HOME nor XDG_STATE_HOME is set")
+			}
+			dir, err := filepath.Abs(stateDir)
+			if err != nil {
+				return err
+			}
+
+			ctx := cmd.Context()
+			if !signal.Ignored(syscall.SIGHUP) { // unlike a service, a trial cluster ends with its terminal
+				var stop context.CancelFunc
+				ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+				defer stop()
+			}
+			switch {
+			case managers == 1:
+				return p.dev(ctx, dir, own)
+			case own:
+				return p.devCluster(ctx, settings.DevClusterBeside(dir), managers)
+			}
+			return p.devCluster(ctx, settings.DevCluster(dir), managers)
 		},
 	}
-	cmd.Flags().StringVar(&stateDir, "state-dir", "", "state directory (default: "+settings.DevDir(func(name string) string {
-		return map[string]string{"HOME": "~"}[name]
-	})+")")
+
+	shown := settings.DevDir(func(name string) string { return map[string]string{"HOME": "~"}[name] })
+	cmd.Flags().StringVar(&stateDir, "state-dir", "",
+		fmt.Sprintf("state directory (default: %s, or %s for several managers)", shown, settings.DevClusterBeside(shown)))
+	cmd.Flags().IntVar(&managers, "managers", 1, fmt.Sprintf("number of managers, at most %d", settings.MaxDevManagers))
 	return cmd
 }
 
 // dev runs a manager on a folder, and first creates a cluster there if the folder is empty. own
 // is true if this is the folder where ctl looks by default.
-func (p *program) dev(cmd *cobra.Command, stateDir string, own bool) error {
-	stateDir, err := filepath.Abs(stateDir)
-	if err != nil {
+func (p *program) dev(ctx context.Context, stateDir string, own bool) error {
+	if err := devcluster.CheckManagers(settings.DevCluster(stateDir), 1); err != nil {
 		return err
 	}
 	// Engines that have joined find the manager again only at the same address.
@@ -98,12 +127,6 @@ Holdfast is running with one manager on this machine. In another terminal, try:
 
 Press Ctrl-C to stop it. Its state is kept in %s; remove that directory to start over.
 `, r, export, display.ShellWord(docker), display.ShellWord(httpSocket), stateDir)
-	}
-	ctx := cmd.Context()
-	if !signal.Ignored(syscall.SIGHUP) { // unlike a service, a trial cluster ends with its terminal
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-		defer stop()
 	}
 	return serve(ctx, cfg)
 }

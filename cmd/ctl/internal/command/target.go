@@ -2,8 +2,6 @@ package command
 
 import (
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"holdfast/client"
@@ -48,7 +46,7 @@ func (e *Env) target() (endpoints []string, certificate []byte, err error) {
 		if err != nil || len(c.Addrs) > 0 {
 			return c.Addrs, []byte(c.Certificate), err
 		}
-		return []string{e.defaultSocket()}, nil, nil
+		return e.defaultSockets(), nil, nil
 	}
 	all := strings.Split(sockets, ",")
 	for _, s := range all {
@@ -173,22 +171,14 @@ func (e *Env) currentContext() (contexts.Context, error) {
 	return e.Contexts().Load(name)
 }
 
-// defaultSocket returns the socket of the user's own `managerd dev` if there is one, else that of the
-// machine's manager.
-func (e *Env) defaultSocket() string {
-	folder := settings.DevDir(func(name string) string {
+// defaultSockets returns the sockets of the user's own `managerd dev` if there is one, else that of the machine's manager.
+func (e *Env) defaultSockets() []string {
+	own := settings.DevSockets(func(name string) string {
 		value, _ := e.Lookup(name)
 		return value
 	})
-	if folder != "" {
-		if socket := settings.DevSocket(folder); filepath.IsAbs(socket) && exists(socket) {
-			return "unix://" + socket
-		}
+	if len(own) > 0 {
+		return own
 	}
-	return DefaultSocket
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
+	return []string{DefaultSocket}
 }
