@@ -118,7 +118,7 @@ func (i *installed) startUnit() {
 	}
 }
 
-// runReadme runs the README's commands, and lets another machine join with what they print.
+// runReadme runs the README's commands for operators, and lets another machine join with what they print.
 func runReadme(t *testing.T, root string) {
 	t.Helper()
 	machines := testcluster.NewMachines(t, 2)
@@ -127,8 +127,9 @@ func runReadme(t *testing.T, root string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, section, _ := strings.Cut(string(readme), "\n## Run containers\n")
 	printed := ""
-	for _, found := range regexp.MustCompile(`(?m)^\$ ([^#\n]*).*\n((?:[^$`+"`"+`].*\n)*)`).FindAllStringSubmatch(string(readme), -1) {
+	for _, found := range regexp.MustCompile(`(?m)^\$ ([^#\n]*).*\n((?:[^$`+"`"+`].*\n)*)`).FindAllStringSubmatch(section, -1) {
 		printed = first.run(found[1])
 		if shown, _, _ := strings.Cut(found[2], " "); shown != "" && !strings.Contains(printed, shown) {
 			t.Errorf("the README shows\n%s", found[2])

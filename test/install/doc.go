@@ -1,5 +1,5 @@
-// Package install tests what users do before they have a cluster: make install, the package under systemd, and a program of their
-// own with the Go client.
+// Package install tests what users do before they have a cluster: managerd dev as an ordinary user, make install, the package under
+// systemd, and a program of their own with the Go client.
 //
 // The tests install Holdfast from a clone, unpack the .deb, and verify its systemd units with systemd-analyze. They and test/engines also
 // run the commands of the README and of several guides. These tests do not run systemd. They start the unit's command themselves, with the

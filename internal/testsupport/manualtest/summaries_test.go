@@ -27,18 +27,25 @@ type quoted struct{ label, begins string }
 func summaries() []summary {
 	const performance = "docs/reference/performance.md"
 	return []summary{
-		{"README.md", "swarm", []string{"seconds", "Swarm", "Holdfast"}, []int{1, 2}, []quoted{
+		{"README.md", "swarm", []string{"seconds, with three engines", "Swarm", "Holdfast"}, []int{1, 2}, []quoted{
 			{"create a service, and wait until it runs", "create a service with one task,"},
-			{"create 1,000 services", "create 1,000 services"},
+			{"create 1,000 services, 16 clients", "create 1,000 services"},
 			{"list 1,000 services at an engine's socket", "list 1,000 services at"},
 			{"update six tasks", "rolling update"},
 			{"downtime during a 5-second pull", "time without a running task"},
 		}},
-		{"README.md", "etcd", []string{"per second", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
-			{"creates, one client", "create | 1 |"},
-			{"creates, 64 clients", "create | 64 |"},
+		{"README.md", "etcd", []string{"per second, without controllers", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
+			{"creates of 512 bytes, one client", "create | 1 |"},
+			{"creates of 512 bytes, 64 clients", "create | 64 |"},
 			{"linearizable reads, 64 clients", "get | 64 |"},
 			{"events, 1,000 watchers", "events |"},
+		}},
+		{"README.md", "controllers", []string{"per second, with controllers", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
+			{"creates, 64 clients; Holdfast adds a task for each", "create | 64 |"},
+		}},
+		{"README.md", "swarmkit", []string{"per second, without Holdfast's controllers", "SwarmKit's store", "Holdfast"}, []int{2, 3}, []quoted{
+			{"creates, one client", "create | 1 |"},
+			{"creates, 64 clients", "create | 64 |"},
 		}},
 		{performance, "swarm", []string{"measurement", "stock swarm", "Holdfast", "ratio"}, []int{1, 2, 3}, []quoted{
 			{"create a service with one task, until the task runs", "create a service with one task,"},
