@@ -63,6 +63,32 @@ func TestProgressKeepsAPositionValid(t *testing.T) {
 	want(t, describe(f.follow(stored, 1)), "created b")
 }
 
+// A view reports progress past the changes of other items, and still yields only its own.
+func TestViewReportsProgress(t *testing.T) {
+	f := newFixture(t)
+	f.add("eu/a")
+	stale := typed.After(f.c.Revision())
+	f.add("us/a")
+	newest := f.c.Revision()
+
+	var stored typed.Position
+	opts := typed.FollowOptions{OnProgress: func(p typed.Position) {
+		if stored == "" {
+			stored = p
+			f.add("us/b", "eu/b")
+		}
+	}}
+	for c, err := range f.Prefixed("eu/").FollowWith(f.ctx, "", stale, opts) {
+		check(t, err)
+		want(t, describe([]typed.Change[widget]{c}), "created eu/b")
+		break
+	}
+
+	_, err := f.c.Cluster().Compact(f.ctx, &holdfast.CompactRequest{Revision: newest})
+	check(t, err)
+	want(t, describe(f.follow(stored, 2)), "created us/b,created eu/b")
+}
+
 func TestLeaderPublishesAValue(t *testing.T) {
 	f := newFixture(t)
 	_, err := typed.LeaderOf[string](f.ctx, f.c, "painter") // there is not even a table yet
