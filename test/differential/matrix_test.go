@@ -9,10 +9,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"holdfast/test/testcluster"
 )
 
 var (
-	cells        = flag.Int("cells", 0, "the number of cells of the matrix to play (default 300, or all with HOLDFAST_SOAK)")
+	cells        = flag.Int("cells", 0, "the number of cells of the matrix to play (default 100, or all with HOLDFAST_SOAK)")
+	part         = flag.Int("part", 1, "which part of these cells to play")
+	parts        = flag.Int("parts", 1, "the number of parts into which these cells are divided")
 	outcomePlays = flag.Int("outcome-plays", plays, "how often SwarmKit may play a scenario until its users are no better off than ours")
 )
 
@@ -85,13 +89,16 @@ func matrix() (all []string) {
 }
 
 func TestOutcomesOfMatrix(t *testing.T) {
-	o, all, n := newOracle(t), matrix(), 300
+	o, all, n := newOracle(t), matrix(), 100
 	if os.Getenv("HOLDFAST_SOAK") != "" {
 		n = len(all)
 	}
 	rand.New(rand.NewPCG(0, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] }) //nolint:gosec // it must be repeatable
-	for _, script := range all[:min(len(all), cmp.Or(*cells, n))] {
-		o.checkScript(t, script)
+	if *part < 1 || *part > *parts {
+		t.Fatalf("-part must be between 1 and %d", *parts)
+	}
+	for i := *part - 1; i < min(len(all), cmp.Or(*cells, n)); i += *parts {
+		o.checkScript(t, all[i])
 	}
 }
 
@@ -99,7 +106,7 @@ func TestOutcomesOfMatrix(t *testing.T) {
 func TestOutcomesOnPlatforms(t *testing.T) {
 	const dokploy = "update-order=start-first update-failure-action=rollback rollback-order=start-first"
 	o := newOracle(t)
-	for _, platform := range [][2]string{
+	for row, platform := range [][2]string{
 		{"Dokploy", dokploy},
 		{"Dokploy with a volume", dokploy + " volume=data"},
 		{"Dokploy with a health check", dokploy + " health-check"},
@@ -108,8 +115,11 @@ func TestOutcomesOnPlatforms(t *testing.T) {
 		{"CapRover", "update-order=start-first"},
 		{"CapRover with a volume", "volume=data"},
 	} {
-		for _, p := range programs() {
+		for column, p := range programs() {
 			for i, sequel := range sequels() {
+				if isSampled := i == (row+column)%len(sequels()); !isSampled && !testcluster.Wide() {
+					continue
+				}
 				title := fmt.Sprintf("%s, %s, sequel %d", platform[0], p.name, i)
 				o.checkScript(t, "node n1\nwait 1s\n"+cell(title, p, "1", platform[1], sequel))
 			}

@@ -24,13 +24,14 @@
 //
 // # Real traffic
 //
-// TestTraffic runs in make test-full. It sends TCP and UDP traffic through the ingress network on each engine, through a virtual IP, and
+// TestTraffic sends TCP and UDP traffic through the ingress network on each engine, through a virtual IP, and
 // through an encrypted network. It counts the requests while the ports change. TestTrafficThroughChanges runs in make soak, and counts
 // requests during updates, rollbacks and a node drain.
 //
 // Both tests run directly on the host if the kernel modules ip_vs and esp4 are loaded. Otherwise, they restart themselves through
 // scripts/vm, in an emulated machine that has Debian's kernel and no network card. The clock of the emulated machine advances with the
-// number of executed instructions, not with real time. Load on the host therefore causes no timeouts in that machine.
+// number of executed instructions, not with real time. Load on the host therefore causes no timeouts in that machine. CI leaves the
+// emulated machine to make soak.
 //
 // # Settings
 //
@@ -45,7 +46,7 @@
 // # Operator sequences
 //
 // TestSequences generates a random sequence of operator actions from a seed. It uses three real engines, on hosts that have two networks
-// each. CI runs two short sequences, and make soak runs 20 sequences of 10 steps. To run one of the long sequences:
+// each. make soak runs two short sequences, and 20 sequences of 10 steps. To run one of the long sequences:
 //
 //	HOLDFAST_SOAK=1m go test ./test/engines -run 'TestLongSequences/seed=7$' -v
 //
@@ -86,8 +87,8 @@
 //
 // # Docker's clients
 //
-// make test runs a smoke test with one docker CLI and replays API requests that were recorded with Docker Engine 28. make test-full runs
-// the remaining tests. make docker-clients runs only the tests of the docker CLIs and Traefik.
+// make test replays API requests that were recorded with Docker Engine 28. make test-full runs
+// the remaining tests with the CLI of version 28. make soak and make docker-clients use all three CLIs.
 //
 //   - docker CLI 20.10, 28 and 29: Every swarm subcommand is run, in both success and error cases, against three managers with real
 //     engines.
@@ -126,5 +127,5 @@
 // network, and a node that joins.
 //
 // There are three layouts: a single machine, the three machines of docs/operate/install.md with a worker, and a swarm of that size that was
-// taken over. CI uses one layout for each runbook, and make soak uses all that apply.
+// taken over. CI follows some runbooks on one machine, and make soak follows all in every layout that applies.
 package engines

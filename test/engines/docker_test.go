@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/test/testcluster"
 )
 
 // withEachCLI runs a test with each docker CLI that scripts/programs unpacks.
@@ -13,6 +14,9 @@ func withEachCLI(t *testing.T, test func(t *testing.T, cli string)) {
 	t.Parallel()
 	for _, cli := range []string{oldestCLI, "docker", "docker-29"} {
 		t.Run(cli, func(t *testing.T) {
+			if cli != "docker" {
+				testcluster.OnlyIfWide(t)
+			}
 			t.Parallel()
 			test(t, cli)
 		})

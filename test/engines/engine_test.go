@@ -31,11 +31,12 @@ func TestMain(m *testing.M) {
 type suite struct{ *testing.M }
 
 // Run gives one thread to each program that a test starts. Dozens of them share the processors, and their idle threads would take much of
-// the time. Benchmarks and make soak leave the programs as they are.
+// the time. They also collect garbage less often. Benchmarks and make soak leave the programs as they are.
 func (s suite) Run() int {
 	flag.Parse()
 	if !isFaithful() {
 		os.Setenv("GOMAXPROCS", "1") //nolint:errcheck,gosec // the name is valid
+		os.Setenv("GOGC", "400")     //nolint:errcheck,gosec // the name is valid
 	}
 	return s.M.Run()
 }
@@ -107,10 +108,9 @@ func (e *engine) launch() {
 	if e.process != nil {
 		e.removeTunnels()
 	}
-	args := []string{"--net=/run/netns/" + e.machine.Namespace(), "unshare", "--mount", "--uts", "env"}
+	args := []string{"--net=/run/netns/" + e.machine.Namespace(), "unshare", "--mount", "--uts"}
 	command := append([]string{"../../scripts/engine", e.dir, e.hostname(), e.dockerd}, e.flags...)
 	if !isFaithful() {
-		args = append(args, "GOGC=400")
 		// A sixth of the tests' time would go into iptables. Only the load balancers, which need IPVS, depend on the engine's rules.
 		command = append(command, "--ip6tables=false", fmt.Sprint("--iptables=", hasIPVS()))
 	}

@@ -149,6 +149,7 @@ func TestMigrateKilled(t *testing.T) {
 // TestFollowerGivesUpItsVote upgrades a follower of release 0.2.0, without which a swarm of one manager has no quorum.
 func TestFollowerGivesUpItsVote(t *testing.T) {
 	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	release := testcluster.Release{Number: "0.2.0"}.Program(t)
 	s := newSwarm(t, 1, 0)

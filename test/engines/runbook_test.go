@@ -89,6 +89,8 @@ func TestRunbooks(t *testing.T) {
 			t.Run(r.title+"/"+name, func(t *testing.T) {
 				if i > 0 {
 					testcluster.OnlyInSoak(t)
+				} else if name != "one machine" {
+					testcluster.OnlyIfWide(t)
 				}
 				t.Parallel()
 				l := setUp[name](t)

@@ -17,6 +17,7 @@ import (
 // TestSequences does what an operator might, in an order that is drawn from a seed. Select one with -run TestSequences/seed=101.
 func TestSequences(t *testing.T) {
 	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	for _, seed := range []uint64{101, 102} {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

@@ -26,7 +26,10 @@ func needIPVS(t *testing.T) (here bool) {
 	if os.Getenv(inVM) != "" || os.Getenv("HOLDFAST_VM") == "" && os.Geteuid() == 0 && hasIPVS() {
 		return true
 	}
-	const remedy = "load the kernel modules ip_vs and esp4, or run make test-full as root on Debian for amd64, which unpacks an emulator"
+	if os.Getenv("HOLDFAST_VM") == "" {
+		testcluster.OnlyIfWide(t) // the emulator takes a processor for minutes
+	}
+	const remedy = "load the kernel modules ip_vs and esp4, or run make soak as root on Debian for amd64, which unpacks an emulator"
 	programs := filepath.Dir(filepath.Dir(prereq.Program(t, "qemu-system-x86_64", remedy)))
 	_, err := os.Stat(filepath.Join(programs, "qemu-system-x86_64", "kernel"))
 	if runtime.GOARCH != "amd64" {

@@ -22,7 +22,7 @@ import (
 
 const (
 	alertRules     = "../../deploy/alerts.yml"
-	promtoolRemedy = "make test unpacks it where there is apt-get; elsewhere, install Prometheus"
+	promtoolRemedy = "make test-full unpacks it where there is apt-get; elsewhere, install Prometheus"
 )
 
 func TestAlertRules(t *testing.T) {

@@ -28,6 +28,7 @@ const (
 // manager: nothing may be missing. The durations are logged, not checked.
 func TestBigRestart(t *testing.T) {
 	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel() // so that other tests run meanwhile
 	c := testcluster.NewNetwork(t, 1)
 	m := c.Members[0]

@@ -30,7 +30,7 @@ func isReady(p *testcluster.Process) func(context.Context) error {
 	}
 }
 
-const mountRemedy = "run make test as root, who can mount a small file system"
+const mountRemedy = "run make test-full as root, who can mount a small file system"
 
 // TestDiskFull fills the disk of a manager with writes, and what the manager keeps free with a file. The manager must exit, and
 // everything that it had acknowledged must be there once the disk has more space.

@@ -9,7 +9,7 @@
 //
 // TestOperator generates a random sequence of operations on three machines. It makes and restores backups, runs force-new-cluster, replaces
 // managers, and rotates the CA and the unlock key. It also kills processes, partitions the network, and starts managers from old state
-// directories. It runs 3 seeds of 16 steps, 6 in make soak, or one seed of 10 steps with -short.
+// directories. It runs 2 seeds of 10 steps, one with -short, and 6 seeds of 16 steps in make soak.
 //
 // These conditions must hold after each step:
 //

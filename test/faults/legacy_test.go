@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/testsupport/prereq"
+	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )
 
@@ -16,8 +18,15 @@ import (
 func TestOlderLeaderGetsNoNewSetting(t *testing.T) {
 	t.Parallel()
 	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
+		if release.Format == store.Format {
+			prereq.Optional(t, "this release has all settings")
+		}
 		c := startRelease(t, release)
 		must(t, c, "service", "create", "--detach", "--name", "web", "app:1")
+		schema := filepath.Join(t.TempDir(), "schema.json")
+		if err := os.WriteFile(schema, []byte("{}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
 		stack := writeStack(t, "{image: app, deploy: {labels: {holdfast.promote-after: 1m}}}")
 		for command, needs := range map[string]uint32{
 			"service update --detach --sticky web":                       2,
@@ -30,6 +39,7 @@ func TestOlderLeaderGetsNoNewSetting(t *testing.T) {
 			"cluster update --exec=false":                                3,
 			"secret create --driver vault key":                           3,
 			"service update --clear-legacy-defaults web":                 4,
+			"resource schema set widget " + schema:                       5,
 		} {
 			if needs <= release.Format {
 				continue

@@ -26,11 +26,11 @@ type operator struct {
 // acknowledged, or what its backup or its first manager had. No manager may be locked with a key that was not shown.
 func TestOperator(t *testing.T) {
 	t.Parallel()
-	seeds, steps := uint64(3), 16
+	seeds, steps := uint64(2), 10
 	if prereq.Short(t) {
-		seeds, steps = 1, 10
-	} else if testcluster.Soak(t) > 0 {
-		seeds = 6
+		seeds = 1
+	} else if testcluster.Wide() {
+		seeds, steps = 6, 16
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"holdfast/api"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -23,6 +24,12 @@ func explore(t *testing.T, simulate func(pick func(n int) int) (failed string)) 
 	t.Helper()
 	if seed := flag.Lookup("rapid.seed").Value; testcluster.Soak(t) == 0 && seed.String() == "0" {
 		if err := seed.Set("1"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// rapid tries 100 cases by default, and a fifth of them with -short.
+	if checks := flag.Lookup("rapid.checks"); !testcluster.Wide() && !prereq.Short(t) && checks.Value.String() == checks.DefValue {
+		if err := checks.Value.Set("20"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -96,7 +96,7 @@
 //
 // Each mutant consists of a few edits to the source code, which are listed in test/sim/mutants_*_test.go. TestMutants builds the simulator
 // once with all edits, using go test -overlay, and then enables one mutant at a time. An ordinary run of the simulator must fail with the
-// mutant enabled. The same seed must pass with the mutant disabled. make test only checks that the source code still contains the text that
+// mutant enabled. The same seed must pass with the mutant disabled. CI only checks that the source code still contains the text that
 // each edit replaces.
 //
 // # What is not simulated

@@ -20,7 +20,7 @@
 //
 // In every case, the step must be applied exactly once, and all managers must have the same state.
 //
-// For our own application, the leader is killed in every step. For a published application, it is killed in every sixth step, and -short
-// skips these applications. If you set HOLDFAST_SOAK to a duration for the test, such as 6m, the leader is killed in every step of every
+// For our own application, the leader is killed in every step. The published applications need HOLDFAST_WIDE, and there it is killed in
+// every sixth step. If you set HOLDFAST_SOAK to a duration for the test, such as 6m, the leader is killed in every step of every
 // application. The test then runs additional rounds, in which the time and the method of each kill are random.
 package stacks

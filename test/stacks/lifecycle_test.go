@@ -32,6 +32,7 @@ func TestLifecycle(t *testing.T) {
 				own := app.name == library().name
 				if !own {
 					prereq.Long(t)
+					testcluster.OnlyIfWide(t)
 				}
 				l := newLifecycle(newSession(t, c), app)
 				steps := l.steps()

@@ -21,6 +21,8 @@ const (
 	raceVariable = "HOLDFAST_RACE"
 	// soakVariable sets the duration of tests that look for rare faults.
 	soakVariable = "HOLDFAST_SOAK"
+	// wideVariable adds the older releases and the long matrices, without the other effects of soakVariable.
+	wideVariable = "HOLDFAST_WIDE"
 )
 
 // programs is the folder of the binaries that Run has built.
@@ -69,6 +71,17 @@ func OnlyInSoak(t testing.TB) {
 	t.Helper()
 	if Soak(t) == 0 {
 		prereq.Optional(t, "make soak runs this")
+	}
+}
+
+// Wide reports whether the tests include the older releases and the long matrices, as they do in make soak.
+func Wide() bool { return os.Getenv(wideVariable) != "" || os.Getenv(soakVariable) != "" }
+
+// OnlyIfWide skips a test unless Wide is true.
+func OnlyIfWide(t testing.TB) {
+	t.Helper()
+	if !Wide() {
+		prereq.Optional(t, "make soak runs this, and so does "+wideVariable+"=1")
 	}
 }
 

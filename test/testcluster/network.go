@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/testsupport/prereq"
 )
 
-const namespacesRemedy = "run make test as root"
+const namespacesRemedy = "run the tests as root"
 
 // Machine is a network namespace with an address of its own. Programs that run in it see nothing of the real network.
 type Machine struct {

@@ -14,6 +14,7 @@ type Release struct {
 	Number string
 	Format uint32 // its newest cluster format
 	IsLast bool   // it is the newest release
+	isOld  bool   // scripts/test-binaries builds it only if Wide is true
 }
 
 // releases returns the releases that docs/operate/upgrade.md lists for a rolling upgrade, the newest first.
@@ -26,7 +27,7 @@ func releases(t testing.TB) (all []Release) {
 	}
 	for line := range strings.Lines(string(list)) {
 		r := Release{IsLast: len(all) == 0}
-		if _, err := fmt.Sscan(line, &r.Number, new(string), &r.Format); err != nil {
+		if _, err := fmt.Sscan(line, &r.Number, new(string), &r.Format, &r.isOld); err != nil {
 			t.Fatalf("the release %q: %v", line, err)
 		}
 		all = append(all, r)
@@ -37,12 +38,16 @@ func releases(t testing.TB) (all []Release) {
 	return all
 }
 
-// ForEachRelease runs a parallel subtest for each release. It is a long test, since each release must be compiled.
+// ForEachRelease runs a parallel subtest for each release. It is a long test, since each release must be compiled. The older
+// releases run only if Wide is true.
 func ForEachRelease(t *testing.T, test func(*testing.T, Release)) {
 	t.Helper()
 	prereq.Long(t)
 	for _, r := range releases(t) {
 		t.Run(r.Number, func(t *testing.T) {
+			if r.isOld {
+				OnlyIfWide(t)
+			}
 			t.Parallel()
 			test(t, r)
 		})
