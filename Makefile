@@ -47,7 +47,7 @@ UNIT = $$($(GO) list ./... | grep -v '^holdfast/test\(/\|$$\)')
 .PHONY: build
 build: ## Build bin/managerd and bin/ctl.
 	@mkdir -p bin
-	relay=$$(./scripts/relay bin/relay); $(GO) build "$$relay" -ldflags '$(STAMP)' -o bin/ ./cmd/managerd ./cmd/ctl
+	relay=$$(./scripts/relay bin/relay $(RELAYS)); $(GO) build "$$relay" -ldflags '$(STAMP)' -o bin/ ./cmd/managerd ./cmd/ctl
 
 .PHONY: all
 all: bin/optimized ## Build the programs, their man pages and their completion.
@@ -121,11 +121,16 @@ check-prose: ## Check the wording of the README and the manual with Vale. Needs 
 	@./scripts/programs $(PROGRAMS) vale
 	$(PROGRAMS)/bin/vale --no-global README.md CONTRIBUTING.md CHANGELOG.md contrib/README.md docs
 
+.PHONY: check-workflows
+check-workflows: ## Check the workflows for GitHub with actionlint. Needs micromamba.
+	@./scripts/programs $(PROGRAMS) actionlint
+	$(PROGRAMS)/bin/actionlint .github/workflows/*.yml
+
 # On a new machine, most of the time goes into compiling, which is faster with more memory.
-lint quick check-generate check-fmt check-api: export GOGC = 400
+build lint quick check-generate check-fmt check-api: export GOGC = 400
 
 .PHONY: lint
-lint: check-generate check-fmt check-api check-tidy check-script check-manual check-prose $(TOOLS)/golangci-lint ## Run all check targets, go vet and the linters.
+lint: check-generate check-fmt check-api check-tidy check-script check-manual check-prose check-workflows $(TOOLS)/golangci-lint ## Run all check targets, go vet and the linters.
 	./scripts/lint $(TOOLS)/golangci-lint $(MODULES)
 
 .PHONY: quick
@@ -136,12 +141,12 @@ quick: $(TOOLS)/golangci-lint ## Run the short package tests that a change affec
 test test-full unit integration stress stress-processes docker-clients test-engine kubernetes soak: $(GOTESTSUM)
 
 .PHONY: test
-test: ## Run the product's own tests in their short form. As root, that includes real engines.
+test: ## Run the package tests, a failover with real processes and, as root, a service on a real engine.
 	@./scripts/test short
 
 .PHONY: test-full
-test-full: ## Run the long tests, the race detector, contrib, and the comparisons with Moby and SwarmKit.
-	@./scripts/test full
+test-full: ## Run the other tests. STEPS selects among race, processes and modules.
+	@./scripts/test full $(STEPS)
 
 .PHONY: unit
 unit: ## Run only the tests outside of test/, with the race detector.
@@ -183,6 +188,9 @@ sim: ## Run the simulator for about six minutes.
 mutants: ## Check that the simulators catch each of the known faults.
 	HOLDFAST_SOAK=$(SOAK) $(GO) test -count=1 -timeout 0 -run TestMutants -v ./test/sim $(if $(HOLDFAST_MUTANTS),,./test/placement ./cmd/ctl/internal/testsupport/week) | grep -v '^=== \|^ *--- PASS\|^PASS\|^ok'
 
+# The relay for another architecture would compile the standard library once more.
+demo: RELAYS = $(shell $(GO) env GOARCH)
+
 .PHONY: demo
 demo: build ## Start a cluster, serve a web page from a container, and kill the leader.
 	CGO_ENABLED=0 $(GO) build -o bin/ ./scripts/web
@@ -203,8 +211,8 @@ kubernetes: $(TOOLS)/golangci-lint ## Run Kubernetes' storage tests through a fo
 	GOGC=400 ./scripts/lint $(TOOLS)/golangci-lint test/kubernetes
 
 .PHONY: soak
-soak: ## Look for rare faults: run the tests in test/ for SOAK (default 10m) each, and those with engines on 20.10, too.
-	@SOAK=$(SOAK) ./scripts/test soak
+soak: ## Look for rare faults, for many hours. STEPS selects among the names that scripts/soak-steps prints.
+	@SOAK=$(SOAK) ./scripts/test soak $(STEPS)
 
 .PHONY: swarm2k
 swarm2k: ## Run 95,000 tasks on 2,384 simulated engines, and print what that takes. SWARM2K="100 2000" is a small run.

@@ -19,7 +19,7 @@ import (
 )
 
 // listVariable names the file that gets a line for each skipped test: the kind of skip, the reason and the test, with tabs
-// between them. scripts/test-report and scripts/test-rest read it.
+// between them. scripts/test-report reads it.
 const listVariable = "HOLDFAST_SKIPPED"
 
 // skipKind says whether a user can do something about a skipped test.
@@ -76,7 +76,7 @@ func Long(t testing.TB) {
 	}
 }
 
-// Short reports whether the test must leave out its long parts. A test that asks testing.Short instead would never run them in CI.
+// Short reports whether the test must leave out its long parts. Unlike testing.Short, it lists the test as shortened.
 func Short(t testing.TB) bool {
 	t.Helper()
 	if testing.Short() {

@@ -40,5 +40,5 @@
 //
 // Goroutines race as they do in a manager, so a seed may fail in only some of its runs.
 //
-// make test runs a few seeds, make soak runs 2,000, and make mutants runs the mutants.
+// CI runs a few seeds, make soak runs 2,000, and make mutants runs the mutants.
 package week
