@@ -194,6 +194,14 @@ func (m *Manager) Content(id string) (data []byte, found bool) {
 	return nil, false
 }
 
+// Revision returns the revision of the store, or 0 while the manager is stopped.
+func (m *Manager) Revision() uint64 {
+	if m.process.Load() == nil {
+		return 0
+	}
+	return m.store.Root().Revision()
+}
+
 // WriteMetrics writes what Prometheus gets.
 func (m *Manager) WriteMetrics(w io.Writer) error { return m.metrics.WriteMetrics(w) }
 

@@ -36,6 +36,15 @@ func (s stream[M]) Send(m M) error {
 
 // Connect begins a session for an engine that has not restarted. assign gets the assignments, from another goroutine.
 func (m *Manager) Connect(node string, assign func(*api.AssignmentsMessage)) (*Session, error) {
+	return m.connect(node, "earlier", assign)
+}
+
+// ConnectAfterRestart is Connect for an engine that has just started.
+func (m *Manager) ConnectAfterRestart(node string, assign func(*api.AssignmentsMessage)) (*Session, error) {
+	return m.connect(node, "", assign)
+}
+
+func (m *Manager) connect(node, lastSession string, assign func(*api.AssignmentsMessage)) (*Session, error) {
 	p := m.process.Load()
 	if p == nil {
 		return nil, syscall.ECONNREFUSED
@@ -51,7 +60,7 @@ func (m *Manager) Connect(node string, assign func(*api.AssignmentsMessage)) (*S
 		}
 	}
 	resources := &api.Resources{NanoCPUs: 64e9, MemoryBytes: 64 << 30} // so that tasks with reservations find room
-	request := &api.SessionRequest{SessionID: "earlier", Description: &api.NodeDescription{Hostname: node, Resources: resources}}
+	request := &api.SessionRequest{SessionID: lastSession, Description: &api.NodeDescription{Hostname: node, Resources: resources}}
 	go func() { s.end(s.server.Session(request, stream[*api.SessionMessage]{ctx: s.ctx, receive: first})) }()
 	select {
 	case s.id = <-ids:

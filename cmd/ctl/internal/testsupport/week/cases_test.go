@@ -91,9 +91,9 @@ func TestLabelSuspendsASchedule(t *testing.T) {
 		}{{`, holdfast.schedule.suspended: "true"`, false}, {"", true}} {
 			w.ctl("stack deploy -d -c - "+reports, strings.Replace(scheduleFile(1), `* *"`, `* *"`+c.label, 1))
 			var before int
-			w.locked(func() { before = len(w.containers) })
+			w.Locked(func() { before = len(w.containers) })
 			time.Sleep(2 * time.Minute)
-			w.locked(func() {
+			w.Locked(func() {
 				if ran := len(w.containers) > before; ran != c.runs {
 					w.t.Errorf("with the label %q, the job has run: %v", c.label, ran)
 				}
@@ -113,8 +113,8 @@ func TestRollbackToAnUnfinishedMigrationRunsIt(t *testing.T) {
 	after(t, setting{kind: stack, failureAction: "pause"}, "deploy:migrate:-d wait:3s rollback", func(w *world) {
 		w.wantOutput("stack rollback shop", "", "release 2 was already aborted")
 		w.wantOutput("stack rollback shop --to 2", "", "release 4")
-		w.locked(func() {
-			hasCompleted := func(c *container) bool { return c.image == w.file.migrate && c.state == api.TaskState_COMPLETE }
+		w.Locked(func() {
+			hasCompleted := func(c *container) bool { return c.Image == w.file.migrate && c.State == api.TaskState_COMPLETE }
 			if !slices.ContainsFunc(w.containers, hasCompleted) {
 				w.t.Error("the migration has never completed")
 			}

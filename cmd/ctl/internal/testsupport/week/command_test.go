@@ -59,9 +59,9 @@ func (w *world) runWith(line, stdin, image string) outcome {
 
 func (w *world) act(a *action, do func() outcome) outcome {
 	if w.kind == scheduled {
-		w.locked(func() { w.note("%s", a.line) })
+		w.Locked(func() { w.note("%s", a.line) })
 		a.outcome = do()
-		w.locked(func() { w.record(a) })
+		w.Locked(func() { w.record(a) })
 		return a.outcome
 	}
 	a.before = w.inspect(w.main())
@@ -69,12 +69,12 @@ func (w *world) act(a *action, do func() outcome) outcome {
 	if a.has("stable") {
 		a.failing = find(w.ctl("service history -n 1 -o json "+w.main(), "").output, `"result": "(\w+)"`) == "failed"
 	}
-	w.locked(func() { w.expect(a, named) })
+	w.Locked(func() { w.expect(a, named) })
 	mustChange := w.justDeployed && a.isPlainRollback() && a.has("stack")
 	a.outcome = do()
 	a.after = w.inspect(w.main())
 	w.justDeployed = a.has("deploy") && a.waited()
-	w.locked(func() {
+	w.Locked(func() {
 		w.record(a)
 		if mustChange && a.code == 0 && find(a.output, `(service \S+ (?:created|updated|removed))`) == "" {
 			w.fail("the rollback succeeds, but has changed no service")
@@ -126,7 +126,7 @@ func (w *world) expect(a *action, named string) {
 	a.healthy = w.calm(time.Minute) && w.count(isGood) == w.room(a.before) && len(w.running(w.main())) == w.room(a.before) &&
 		is(a.before.image, good) && w.room(a.before) > 0
 	n := len(w.running(w.main()))
-	a.spread = n > 0 && w.count(func(c *container) bool { return c.image == a.before.image }) == n
+	a.spread = n > 0 && w.count(func(c *container) bool { return c.Image == a.before.image }) == n
 	if !a.unpromoted {
 		w.rotated = ""
 	}
@@ -224,7 +224,7 @@ func (w *world) checkScaling(a *action) {
 		return
 	}
 	w.claim(func() {
-		if n := w.count(func(c *container) bool { return c.image != image }); n > 0 {
+		if n := w.count(func(c *container) bool { return c.Image != image }); n > 0 {
 			w.fail("scaling has started %d containers with an earlier image than %s", n, image)
 		}
 	})
@@ -275,7 +275,7 @@ func (w *world) checkPromise(a *action) {
 		w.fail("the command succeeds, but %s crashes at once", image)
 	case a.waited() && is(image, good) && !a.isHeld():
 		w.claim(func() {
-			if n := w.count(func(c *container) bool { return c.image == image }); n != w.room(a.after) || n != len(w.running(w.main())) {
+			if n := w.count(func(c *container) bool { return c.Image == image }); n != w.room(a.after) || n != len(w.running(w.main())) {
 				w.fail("the command has succeeded, but %d of %d containers have %s", n, len(w.running(w.main())), image)
 			}
 		})
@@ -291,7 +291,7 @@ func (w *world) checkProtection(a *action) {
 	switch {
 	case is(a.image, good):
 		w.claim(func() {
-			if w.count(func(c *container) bool { return c.image == a.image }) == 0 {
+			if w.count(func(c *container) bool { return c.Image == a.image }) == 0 {
 				w.fail("no container has %s", a.image)
 			}
 		})

@@ -36,9 +36,9 @@ func (w *world) must(line string) string {
 func (w *world) wantNodes(service, want string) {
 	w.t.Helper()
 	var nodes []string
-	w.locked(func() {
+	w.Locked(func() {
 		for _, c := range w.running(service) {
-			nodes = append(nodes, c.node)
+			nodes = append(nodes, c.Node)
 		}
 	})
 	if slices.Sort(nodes); strings.Join(nodes, " ") != want {
@@ -50,7 +50,7 @@ func (w *world) wantNodes(service, want string) {
 func (w *world) wantReport(want bool) {
 	w.t.Helper()
 	var metrics strings.Builder
-	if err := w.manager.WriteMetrics(&metrics); err != nil {
+	if err := w.Manager.WriteMetrics(&metrics); err != nil {
 		w.t.Fatal(err)
 	}
 	isCounted := slices.ContainsFunc(strings.Split(metrics.String(), "\n"), func(line string) bool {
@@ -87,7 +87,7 @@ func TestEachMoveIsAnnouncedAndReported(t *testing.T) {
 					t.Errorf("the command says: %s", said)
 				}
 				time.Sleep(5 * time.Minute)
-				w.manager.Elect()
+				w.Manager.Elect()
 				w.must("service update --image db:3-good db")
 				w.wantNodes("db", "n2")
 				w.wantReport(true)
@@ -151,10 +151,10 @@ func TestSeveralCopiesNeedAChoice(t *testing.T) {
 func TestNodeThatReturnsLateKeepsItsCopy(t *testing.T) {
 	for away, want := range map[time.Duration]string{50 * time.Second: "n1", 10 * time.Minute: "n2"} {
 		withDatabase(t, "", func(w *world) {
-			w.locked(func() { w.engine("n1").cutOff = true })
+			w.Locked(func() { w.Engine("n1").CutOff = true })
 			time.Sleep(away)
 			w.wantNodes("db", "n2")
-			w.locked(func() { w.engine("n1").cutOff = false })
+			w.Locked(func() { w.Engine("n1").CutOff = false })
 			time.Sleep(time.Minute)
 			w.wantNodes("db", want)
 			w.wantReport(want != "n1")

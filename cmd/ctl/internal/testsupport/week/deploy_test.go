@@ -88,7 +88,7 @@ func (w *world) deploy(s *step) {
 	}
 	withDocker := choose(s, "", "", "", "docker") != ""
 	if withDocker {
-		w.locked(func() { w.skipsMigration[image] = true })
+		w.Locked(func() { w.skipsMigration[image] = true })
 		w.act(&action{line: "docker service update --image " + image + " " + w.main(), image: image}, func() outcome {
 			return w.updateWithDocker(w.main(), "", func(spec map[string]any) {
 				object(spec, "TaskTemplate", "ContainerSpec")["Image"] = image
@@ -118,7 +118,7 @@ func (w *world) maxPerNode() int {
 func (w *world) deployStack(flags string) {
 	w.expectMigration()
 	o := w.runWith("stack deploy -c - shop"+flags, w.compose(), w.file.web)
-	w.locked(func() {
+	w.Locked(func() {
 		w.note("    the file has %+v", w.file)
 		hasCrash := is(w.file.db, crashes) || is(w.file.worker, crashes) || is(w.file.added, crashes)
 		switch waited := !strings.Contains(flags, "-d") && w.calm(o.took+time.Minute); {
@@ -133,16 +133,16 @@ func (w *world) deployStack(flags string) {
 func (w *world) deployStackSlowly() {
 	w.expectMigration()
 	w.act(&action{line: "ctl stack deploy -c - shop -d", image: w.file.web}, func() outcome {
-		w.manager.Latency.Store(int64(300 * time.Millisecond))
-		defer w.manager.Latency.Store(0)
+		w.Manager.Latency.Store(int64(300 * time.Millisecond))
+		defer w.Manager.Latency.Store(0)
 		return w.ctl("stack deploy -c - shop -d", w.compose())
 	})
 }
 
 // expectMigration notes it if a deployment is about to change the migration. That stops its run, and begins another.
 func (w *world) expectMigration() {
-	w.locked(func() { w.migrations[w.file.web] = append(w.migrations[w.file.web], w.file.migrate) })
+	w.Locked(func() { w.migrations[w.file.web] = append(w.migrations[w.file.web], w.file.migrate) })
 	if w.inspect(migration).image != w.file.migrate {
-		w.locked(func() { w.mayRerun, w.changedAt = true, time.Now() })
+		w.Locked(func() { w.mayRerun, w.changedAt = true, time.Now() })
 	}
 }

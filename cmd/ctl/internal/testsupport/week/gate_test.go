@@ -1,8 +1,6 @@
 package week
 
 import (
-	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,8 +19,8 @@ const afterMigration = "depends_on: {migrate: {condition: service_completed_succ
 func (w *world) wantNeverStarted(service, image string) {
 	w.t.Helper()
 	time.Sleep(3 * time.Minute)
-	w.locked(func() {
-		if slices.ContainsFunc(w.containers, func(c *container) bool { return c.service == service && c.image == image }) {
+	w.Locked(func() {
+		if slices.ContainsFunc(w.containers, func(c *container) bool { return c.Service == service && c.Image == image }) {
 			w.t.Errorf("%s has started with %s", service, image)
 		}
 	})
@@ -41,7 +39,7 @@ func inTurn(lines ...string) func(*world) outcome {
 // overwriteMigration returns a function that writes the whole object of the job, as a program can.
 func overwriteMigration(edit func(*api.Service)) func(*world) outcome {
 	return func(w *world) outcome {
-		c, err := client.New(client.Options{Endpoints: []string{"unix:///nonexistent/control.sock"}, Dial: w.manager.Dial})
+		c, err := client.New(client.Options{Endpoints: []string{"unix:///nonexistent/control.sock"}, Dial: w.Manager.Dial})
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -114,7 +112,7 @@ func TestSkippedMigrationIsRefusedIfANewServiceWaits(t *testing.T) {
 func TestRemovalOfAnOptionalMigrationPausesTheUpdate(t *testing.T) {
 	file := strings.Replace(migrating("two:crash", "two:good"), "successfully", "successfully, required: false", 1)
 	afterFailedMigration(t, file, func(w *world) {
-		if err := w.call(http.MethodDelete, "/services/"+migration, nil, nil); !errors.Is(err, io.EOF) { // the reply is empty
+		if err := w.Docker(http.MethodDelete, "/services/"+migration, nil, nil); err != nil {
 			t.Fatal(err)
 		}
 		w.wantNeverStarted("shop_web", "two:good")

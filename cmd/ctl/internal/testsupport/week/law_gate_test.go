@@ -46,15 +46,15 @@ func (s *story) meddle(oldImage string) {
 
 // checkGates checks that no image has started before a run of the job has completed that began after the image was deployed.
 func (s *story) checkGates() {
-	s.locked(func() {
+	s.Locked(func() {
 		for _, g := range s.gates {
-			i := slices.IndexFunc(s.containers, func(c *container) bool { return c.image == g.image })
+			i := slices.IndexFunc(s.containers, func(c *container) bool { return c.Image == g.image })
 			opened := func(c *container) bool {
-				isInTime := !c.started.Before(g.since) && !c.ended.After(s.containers[i].started)
-				return c.service == jobName && c.state == api.TaskState_COMPLETE && isInTime
+				isInTime := !c.Started.Before(g.since) && !c.Ended.After(s.containers[i].Started)
+				return c.Service == jobName && c.State == api.TaskState_COMPLETE && isInTime
 			}
 			if i >= 0 && !slices.ContainsFunc(s.containers, opened) {
-				at := s.containers[i].started.Sub(s.began).Seconds()
+				at := s.containers[i].Started.Sub(s.began).Seconds()
 				s.violate(6, "web starts without a completed run of its job", fmt.Sprintf("%s has started at %.1fs", g.image, at))
 			}
 		}

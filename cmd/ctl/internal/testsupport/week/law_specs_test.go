@@ -67,7 +67,7 @@ func comparableSpecs(all specs) specs {
 }
 
 func (s *story) content(id string) string {
-	if data, found := s.manager.Content(id); found {
+	if data, found := s.Manager.Content(id); found {
 		return "the content " + string(data)
 	}
 	return "a removed object"
@@ -112,9 +112,9 @@ func (s *story) idleServices(all specs) string {
 	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		var images []string
-		s.locked(func() {
+		s.Locked(func() {
 			for _, c := range s.running(name) {
-				images = append(images, c.image)
+				images = append(images, c.Image)
 			}
 		})
 		var want []string
@@ -203,11 +203,11 @@ func (s *story) allowUsedMounts(want, got specs) {
 // with it. The mount is nil if the release has left nothing at the target.
 func (s *story) hasUsedEarlierMount(name, target string, mount *api.Mount) (used bool) {
 	has := func(mounts []*api.Mount) bool { return mountAt(mounts, target).GetSource() == mount.GetSource() }
-	s.locked(func() {
+	s.Locked(func() {
 		for _, earlier := range s.earlierFailures {
 			spec := earlier.specs[name]
 			used = used || spec != nil && has(spec.Task.GetContainer().Mounts) && slices.ContainsFunc(s.containers, func(c *container) bool {
-				return c.service == name && !c.started.Before(earlier.at) && has(c.mounts)
+				return c.Service == name && !c.Started.Before(earlier.at) && has(c.Mounts)
 			})
 		}
 	})

@@ -51,7 +51,7 @@ func newStory(t *testing.T, seed uint64, format uint32) *story {
 	files, err := descriptors.New()
 	s.check(err)
 	s.differ = fielddiff.New(files)
-	s.client, err = client.New(client.Options{Endpoints: []string{"unix:///manager"}, Dial: s.manager.Dial})
+	s.client, err = client.New(client.Options{Endpoints: []string{"unix:///manager"}, Dial: s.Manager.Dial})
 	s.check(err)
 	t.Cleanup(func() { s.check(s.client.Close()) })
 	for _, kind := range []string{"secret", "config", "network"} {
@@ -60,7 +60,7 @@ func newStory(t *testing.T, seed uint64, format uint32) *story {
 		if kind == "network" {
 			spec = map[string]any{"Name": "extra", "Driver": "overlay"}
 		}
-		s.check(s.call(http.MethodPost, "/"+kind+"s/create", spec, &created))
+		s.check(s.Docker(http.MethodPost, "/"+kind+"s/create", spec, &created))
 		s.outside = append(s.outside, "$"+kind, created.ID)
 	}
 	return s
@@ -70,10 +70,10 @@ func pick[T any](s *story, choices ...T) T { return choices[s.random.IntN(len(ch
 
 func (s *story) oneIn(n int) bool { return s.random.IntN(n) == 0 }
 
-func (s *story) say(format string, args ...any) { s.locked(func() { s.note(format, args...) }) }
+func (s *story) say(format string, args ...any) { s.Locked(func() { s.note(format, args...) }) }
 
 func (s *story) told() (text string) {
-	s.locked(func() { text = strings.Join(s.transcript, "\n") })
+	s.Locked(func() { text = strings.Join(s.transcript, "\n") })
 	return text
 }
 
@@ -144,6 +144,6 @@ func (s *story) drawDelay() time.Duration {
 func (s *story) step() {
 	if s.stepsToUpgrade--; s.stepsToUpgrade == 0 {
 		s.say("the cluster is upgraded")
-		s.manager.Upgrade()
+		s.Manager.Upgrade()
 	}
 }

@@ -21,9 +21,9 @@ func migrating(job, web string) string {
 func (w *world) wantRunning(service, want string) {
 	w.t.Helper()
 	images := map[string]bool{}
-	w.locked(func() {
+	w.Locked(func() {
 		for _, c := range w.running(service) {
-			images[c.image] = true
+			images[c.Image] = true
 		}
 	})
 	if len(images) != 1 || !images[want] {
@@ -119,9 +119,9 @@ func duringMigration(t *testing.T, test func(w *world)) {
 
 // completedRuns returns how many containers of the migration have completed.
 func (w *world) completedRuns() (n int) {
-	w.locked(func() {
+	w.Locked(func() {
 		for _, c := range w.containers {
-			if c.service == migration && c.state == api.TaskState_COMPLETE {
+			if c.Service == migration && c.State == api.TaskState_COMPLETE {
 				n++
 			}
 		}

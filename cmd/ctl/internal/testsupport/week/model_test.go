@@ -51,7 +51,7 @@ func newModel(s setting) model {
 
 // calm reports whether all nodes work, and have for some time.
 func (w *world) calm(d time.Duration) bool {
-	return time.Since(w.upsetAt) > d && !slices.ContainsFunc(w.engines, func(e *engine) bool { return e.cutOff || e.drained })
+	return time.Since(w.upsetAt) > d && !slices.ContainsFunc(w.Engines, func(e *engine) bool { return e.CutOff || w.drained[e.Name] })
 }
 
 // mayRunEverywhere reports whether an image of the main service needs no promotion, or has got one.
@@ -62,8 +62,8 @@ func (w *world) mayRunEverywhere(image string) bool {
 // hasEarnedPromotion reports whether a container with an image has run for the time of promote-after before any has crashed.
 func (w *world) hasEarnedPromotion(image string) bool {
 	return w.promoteAfter > 0 && slices.ContainsFunc(w.containers, func(c *container) bool {
-		earned := c.started.Add(w.promoteAfter)
-		return c.image == image && !earned.After(w.firstCrashLike(c)) && (c.runs() || !earned.After(c.ended))
+		earned := c.Started.Add(w.promoteAfter)
+		return c.Image == image && !earned.After(w.firstCrashLike(c)) && (c.Runs() || !earned.After(c.Ended))
 	})
 }
 
@@ -71,32 +71,33 @@ func (w *world) hasEarnedPromotion(image string) bool {
 func (w *world) firstCrashLike(other *container) time.Time {
 	first := time.Now()
 	for _, c := range w.containers {
-		isKnown := w.engine(c.node).lostAt.Before(c.started) // the managers cannot know of a crash on a node that they have lost
-		if c.image == other.image && c.secret == other.secret && c.state == api.TaskState_FAILED && c.ended.Before(first) && isKnown {
-			first = c.ended
+		isKnown := w.lostAt[c.Node].Before(c.Started) // the managers cannot know of a crash on a node that they have lost
+		if c.Image == other.Image && c.Secret == other.Secret && c.State == api.TaskState_FAILED && c.Ended.Before(first) && isKnown {
+			first = c.Ended
 		}
 	}
 	return first
 }
 
-// started checks a container that has just started.
+// started notes and checks a container that has just started.
 func (w *world) started(c *container) {
+	w.containers = append(w.containers, c)
 	if isDatabase(c) {
 		w.checkData(c)
 	}
-	switch c.service {
+	switch c.Service {
 	case w.main():
-		w.checkCanaries(c.image)
-		w.checkMigrated(c.image)
-		if w.superseded[c.image] {
-			w.fail("%s starts again, though a later image had replaced it in all slots", c.image)
+		w.checkCanaries(c.Image)
+		w.checkMigrated(c.Image)
+		if w.superseded[c.Image] {
+			w.fail("%s starts again, though a later image had replaced it in all slots", c.Image)
 		}
 	case migration:
 		completed := func(o *container) bool {
-			return o.image == c.image && o.state == api.TaskState_COMPLETE && w.engine(o.node).lostAt.Before(o.started)
+			return o.Image == c.Image && o.State == api.TaskState_COMPLETE && w.lostAt[o.Node].Before(o.Started)
 		}
 		if slices.ContainsFunc(w.containers, completed) && !w.mayRerun {
-			w.fail("the migration %s runs again, though it has completed", c.image)
+			w.fail("the migration %s runs again, though it has completed", c.Image)
 		}
 		w.mayRerun = false
 	case report:
@@ -107,7 +108,7 @@ func (w *world) started(c *container) {
 // checkMigrated checks that an image of the main service starts only after one of its migrations has completed.
 func (w *world) checkMigrated(image string) {
 	needed := w.migrations[image]
-	completed := func(c *container) bool { return c.state == api.TaskState_COMPLETE && slices.Contains(needed, c.image) }
+	completed := func(c *container) bool { return c.State == api.TaskState_COMPLETE && slices.Contains(needed, c.Image) }
 	if len(needed) > 0 && !w.skipsMigration[image] && !slices.ContainsFunc(w.containers, completed) {
 		w.fail("%s starts, though its migration has never completed", image)
 	}
@@ -117,8 +118,8 @@ func (w *world) checkCanaries(image string) {
 	slots := map[string]bool{}
 	for _, c := range w.running(w.main()) {
 		// A canary that was lost with its node may have been replaced by another.
-		if c.image == image && c.desired == api.TaskState_RUNNING && w.engine(c.node).lostAt.Before(w.deployedAt[image]) {
-			slots[c.slot] = true
+		if c.Image == image && c.Desired == api.TaskState_RUNNING && w.lostAt[c.Node].Before(w.deployedAt[image]) {
+			slots[c.Slot] = true
 		}
 	}
 	if len(slots) > w.canary && !w.mayRunEverywhere(image) {
@@ -135,7 +136,7 @@ func (w *world) checkScheduledRun(c *container) {
 		return
 	}
 	for _, o := range w.containers {
-		if o != c && o.service == report && time.Since(o.started) < 30*time.Second {
+		if o != c && o.Service == report && time.Since(o.Started) < 30*time.Second {
 			w.fail("the job runs twice for one due time")
 		}
 	}
@@ -143,14 +144,14 @@ func (w *world) checkScheduledRun(c *container) {
 
 // ended checks a container that has just ended.
 func (w *world) ended(c *container) {
-	if c.service != migration || c.state != api.TaskState_SHUTDOWN {
+	if c.Service != migration || c.State != api.TaskState_SHUTDOWN {
 		return
 	}
 	// The engine starts a container a moment after it was told to.
-	since := c.started.Add(-2 * time.Second)
-	wasReplaced := c.image != w.file.migrate && !w.changedAt.Before(since)
+	since := c.Started.Add(-2 * time.Second)
+	wasReplaced := c.Image != w.file.migrate && !w.changedAt.Before(since)
 	if !wasReplaced && w.rolledBackAt.Before(since) && w.upsetAt.Before(since) {
-		w.fail("the migration %s was stopped halfway, and nobody had asked for that", c.image)
+		w.fail("the migration %s was stopped halfway, and nobody had asked for that", c.Image)
 	}
 }
 
@@ -162,7 +163,7 @@ func (w *world) settle() {
 	const wait = 30 * time.Second
 	time.Sleep(wait + 123*time.Millisecond) // between two steps of the engines
 	heard := false
-	w.locked(func() {
+	w.Locked(func() {
 		for _, check := range w.claims {
 			check()
 		}
@@ -179,15 +180,15 @@ func (w *world) count(meets func(*container) bool) int {
 	return len(slices.DeleteFunc(w.running(w.main()), func(c *container) bool { return !meets(c) }))
 }
 
-func isGood(c *container) bool { return is(c.image, good) }
+func isGood(c *container) bool { return is(c.Image, good) }
 
 // room returns how many containers the main service has when all is well.
 func (w *world) room(s spec) int {
 	switch {
 	case w.kind == global:
-		return len(w.engines)
+		return len(w.Engines)
 	case w.onePerNode:
-		return min(s.replicas, len(w.engines))
+		return min(s.replicas, len(w.Engines))
 	}
 	return s.replicas
 }

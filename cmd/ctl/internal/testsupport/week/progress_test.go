@@ -20,7 +20,7 @@ type progress struct {
 
 // noteProgress notes what has replaced what, before a command runs. Only a user or --atomic may go back on that.
 func (w *world) noteProgress(a *action) {
-	hasStayedUp := func(c *container) bool { return time.Since(c.started) > 20*time.Second }
+	hasStayedUp := func(c *container) bool { return time.Since(c.Started) > 20*time.Second }
 	works := is(a.before.image, good) || is(a.before.image, stumbles)
 	if a.spread && works && !a.unpromoted && w.calm(time.Minute) && w.count(hasStayedUp) == w.room(a.before) {
 		for image := range w.deployedAt {
@@ -40,8 +40,8 @@ func (w *world) firstImage() string { return "web:1-" + good }
 // shownUpdate returns the state of the main service's update as Docker's clients see it, or "".
 func (w *world) shownUpdate() string {
 	var s struct{ UpdateStatus struct{ State string } }
-	if err := w.call(http.MethodGet, "/services/"+w.main(), nil, &s); err != nil {
-		w.locked(func() { w.fail("inspect: %v", err) })
+	if err := w.Docker(http.MethodGet, "/services/"+w.main(), nil, &s); err != nil {
+		w.Locked(func() { w.fail("inspect: %v", err) })
 	}
 	return s.UpdateStatus.State
 }
@@ -53,12 +53,12 @@ func (w *world) checkProgress() {
 	if w.quickFailure {
 		history = w.ctl("stack history shop", "").output
 	}
-	w.locked(func() {
+	w.Locked(func() {
 		// An update completes if no slot is left. And for a while, the managers take the silence of a node for good news.
 		since := w.deployedAt[s.image].Add(-time.Minute)
 		isExcused := w.stoppedAt.After(since) || w.room(s) == 0
-		for _, e := range w.engines {
-			isExcused = isExcused || e.lostAt.After(since)
+		for _, e := range w.Engines {
+			isExcused = isExcused || w.lostAt[e.Name].After(since)
 		}
 		if is(s.image, crashes) && state == "completed" && !isExcused {
 			w.fail("the update has completed, though %s crashes at once", s.image)
@@ -78,7 +78,7 @@ func (w *world) stopAndStart(s *step) {
 	tool := choose(s, "detached", "waiting", "docker")
 	a := &action{line: "ctl service scale -d " + w.main() + " to 0 and back (" + tool + ")"}
 	w.act(a, func() outcome {
-		w.locked(func() { w.stoppedAt = time.Now() })
+		w.Locked(func() { w.stoppedAt = time.Now() })
 		if o := w.stop(tool); o.code != 0 {
 			return o
 		}
@@ -93,7 +93,7 @@ func (w *world) stop(tool string) outcome {
 	switch tool {
 	case "waiting":
 		o := w.ctl("service scale "+w.main()+"=0", "")
-		w.locked(func() {
+		w.Locked(func() {
 			if n := len(w.running(w.main())); o.code == 0 && n > 0 && w.calm(time.Minute) {
 				w.fail("the service is scaled to 0, but %d containers run", n)
 			}
@@ -105,7 +105,7 @@ func (w *world) stop(tool string) outcome {
 		// The docker CLI fails at a pause. If an update has completed, it does not wait for the containers.
 		state := w.shownUpdate()
 		if isStopped := w.inspect(w.main()).replicas == 0; isStopped && (state == "completed" || strings.HasSuffix(state, "paused")) {
-			w.locked(func() { w.fail("docker sees the state %s at 0 replicas", state) })
+			w.Locked(func() { w.fail("docker sees the state %s at 0 replicas", state) })
 		}
 		return o
 	}
@@ -144,15 +144,15 @@ func TestDeploymentsResumeAfterScaling(t *testing.T) {
 				t.Parallel()
 				after(t, setting{kind: stack, failureAction: "pause"}, "", func(w *world) {
 					var declared struct{ Spec map[string]any }
-					if err := w.call(http.MethodGet, "/services/"+w.main(), nil, &declared); err != nil {
+					if err := w.Docker(http.MethodGet, "/services/"+w.main(), nil, &declared); err != nil {
 						t.Fatal(err)
 					}
 					w.take(script("deploy:stumble")[0])
 					w.scaleWithDocker(w.main(), replicas)
 					o := c.send(w, declared.Spec)
 					time.Sleep(time.Minute)
-					w.locked(func() {
-						updated := w.count(func(c *container) bool { return c.image == w.file.web })
+					w.Locked(func() {
+						updated := w.count(func(c *container) bool { return c.Image == w.file.web })
 						if o.code != 0 || len(w.running(w.main())) != 3 || (updated == 3) != c.resumes {
 							t.Errorf("exit code %d; %d containers have the new image:\n%s", o.code, updated, o.output)
 						}
@@ -175,7 +175,7 @@ func TestAutomaticRollbackReturnsToWhatHasServed(t *testing.T) {
 						time.Sleep(2 * time.Minute)
 					}
 					update("--force --update-parallelism 0 " + flags)
-					w.locked(func() { w.engine("n1").cutOff = losesNode })
+					w.Locked(func() { w.Engine("n1").CutOff = losesNode })
 					time.Sleep(time.Minute)
 					served := w.build("web", good)
 					update("--image " + w.build("web", good))
@@ -216,9 +216,9 @@ func TestAutomaticRollbackSkipsWhatKeepsCrashing(t *testing.T) {
 // Whichever slots scaling down has kept, a backup returns to their data. So does the rollback of an update that has dropped the volume.
 func TestSlotsReturnToTheDataInUse(t *testing.T) {
 	nodes := func(w *world) (all []string) {
-		w.locked(func() {
+		w.Locked(func() {
 			for _, c := range w.running("web") {
-				all = append(all, c.node)
+				all = append(all, c.Node)
 			}
 		})
 		slices.Sort(all)
@@ -234,10 +234,10 @@ func TestSlotsReturnToTheDataInUse(t *testing.T) {
 						time.Sleep(2 * time.Minute)
 					}
 					run("service update --sticky --mount-add src=data,dst=/data web")
-					w.locked(func() { w.engine(lost).cutOff = true })
+					w.Locked(func() { w.Engine(lost).CutOff = true })
 					time.Sleep(time.Minute)
 					run("service scale web=" + kept)
-					w.locked(func() { w.engine(lost).cutOff = false })
+					w.Locked(func() { w.Engine(lost).CutOff = false })
 					run("service update --sticky=false web")
 					want := nodes(w)
 					run("service scale web=0")

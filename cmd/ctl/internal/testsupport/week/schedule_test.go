@@ -28,7 +28,7 @@ services:
 
 func (w *world) changeSchedule(s *step) {
 	silence := func(silent bool) {
-		w.locked(func() {
+		w.Locked(func() {
 			if w.silent != silent {
 				w.silent, w.silentAt = silent, time.Now()
 			}
@@ -58,10 +58,10 @@ func (w *world) runWithoutTasks() {
 	before := outcomes()
 	w.wait(time.Minute)
 	if after := outcomes(); after > before {
-		w.locked(func() { w.fail("a run without tasks has succeeded") })
+		w.Locked(func() { w.fail("a run without tasks has succeeded") })
 	}
 	w.act(&action{line: "ctl stack deploy, with the same file"}, func() outcome { return w.deploySchedule(1) })
-	w.locked(func() { w.upsetAt = time.Now() }) // scaling has stopped a run, or has continued one
+	w.Locked(func() { w.upsetAt = time.Now() }) // scaling has stopped a run, or has continued one
 }
 
 // removeSchedule takes the schedule of another job away with Docker. That job is never due.
@@ -72,7 +72,7 @@ func (w *world) removeSchedule() {
 		return w.updateWithDocker(name, "", func(spec map[string]any) { spec["Labels"] = map[string]string{} })
 	})
 	w.wait(3 * time.Second)
-	w.locked(func() {
+	w.Locked(func() {
 		if len(w.running(name)) > 0 {
 			w.fail("removing the schedule has run the job")
 		}
@@ -83,9 +83,9 @@ func (w *world) removeSchedule() {
 func (w *world) stepClock() {
 	time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(97 * time.Second)))
 	for _, ahead := range []time.Duration{24 * time.Second, 0} {
-		w.locked(func() { w.note("the leader's clock is %v ahead", ahead) })
-		w.manager.Ahead.Store(int64(ahead))
-		w.manager.Elect() // as a manager does that notices the step
+		w.Locked(func() { w.note("the leader's clock is %v ahead", ahead) })
+		w.Manager.Ahead.Store(int64(ahead))
+		w.Manager.Elect() // as a manager does that notices the step
 		time.Sleep(5 * time.Second)
 	}
 	time.Sleep(30 * time.Second)
@@ -95,8 +95,8 @@ func (w *world) stepClock() {
 func (w *world) whileLost(d time.Duration, e *engine) {
 	lost := time.Now()
 	w.wait(d)
-	w.locked(func() {
-		ranLately := func(c *container) bool { return c.service == report && c.node != e.name && c.started.After(lost) }
+	w.Locked(func() {
+		ranLately := func(c *container) bool { return c.Service == report && c.Node != e.Name && c.Started.After(lost) }
 		if w.kind == scheduled && !w.silent && d > 3*time.Minute && !slices.ContainsFunc(w.containers, ranLately) {
 			w.fail("the job has not run since its node was lost")
 		}

@@ -181,7 +181,7 @@ func (w *world) take(s step) {
 }
 
 func (w *world) wait(d time.Duration) {
-	w.locked(func() { w.note("wait %v", d) })
+	w.Locked(func() { w.note("wait %v", d) })
 	time.Sleep(d)
 }
 
@@ -230,7 +230,7 @@ func (w *world) rotate(s *step) {
 	a := &action{line: "ctl secret rotate " + name + " -" + choose(s, "", " -d")}
 	w.act(a, func() outcome { return w.ctl(strings.TrimPrefix(a.line, "ctl "), content) })
 	id := find(a.output, `(?m)^(\w{25})$`)
-	w.locked(func() {
+	w.Locked(func() {
 		if a.code == 0 && a.after.secretID != id {
 			w.fail("the rotation succeeds, but the service keeps an earlier secret")
 		}
@@ -239,7 +239,7 @@ func (w *world) rotate(s *step) {
 		}
 		if a.waited() && !a.isHeld() && is(a.after.image, good) && w.calm(a.took+time.Minute) {
 			w.claim(func() {
-				if n := w.count(func(c *container) bool { return c.secret != content }); n > 0 {
+				if n := w.count(func(c *container) bool { return c.Secret != content }); n > 0 {
 					w.fail("the rotation has succeeded, but %d containers have an earlier secret", n)
 				}
 			})
@@ -253,41 +253,41 @@ func (w *world) rotate(s *step) {
 
 // upset takes a node or the managers away, or brings a node back.
 func (w *world) upset(s *step) {
-	e := w.engine(choose(s, "n1", "n2", "n3"))
+	e := w.Engine(choose(s, "n1", "n2", "n3"))
 	mark := func(what string) {
-		w.locked(func() {
+		w.Locked(func() {
 			w.note("%s", what)
 			w.upsetAt, w.claims = time.Now(), nil
 		})
 	}
 	switch s.what {
 	case "lose":
-		mark(e.name + " is cut off")
-		w.locked(func() { e.cutOff, e.lostAt = true, time.Now() })
+		mark(e.Name + " is cut off")
+		w.Locked(func() { e.CutOff, w.lostAt[e.Name] = true, time.Now() })
 		w.whileLost(choose(s, 10*time.Second, time.Minute, 4*time.Minute), e)
-		mark(e.name + " is back")
-		w.locked(func() { e.cutOff, e.lostAt = false, time.Now() })
+		mark(e.Name + " is back")
+		w.Locked(func() { e.CutOff, w.lostAt[e.Name] = false, time.Now() })
 	case "drain":
 		verb := "drain -d "
-		w.locked(func() {
-			if i := slices.IndexFunc(w.engines, func(e *engine) bool { return e.drained }); i >= 0 {
-				e, verb = w.engines[i], "activate "
+		w.Locked(func() {
+			if i := slices.IndexFunc(w.Engines, func(e *engine) bool { return w.drained[e.Name] }); i >= 0 {
+				e, verb = w.Engines[i], "activate "
 			}
-			e.drained = !e.drained
+			w.drained[e.Name] = !w.drained[e.Name]
 		})
-		mark("the operator maintains " + e.name)
-		if o := w.run("node " + verb + e.name); o.code != 0 {
-			w.locked(func() { w.fail("the node cannot be maintained") })
+		mark("the operator maintains " + e.Name)
+		if o := w.run("node " + verb + e.Name); o.code != 0 {
+			w.Locked(func() { w.fail("the node cannot be maintained") })
 		}
 	case "elect":
-		w.locked(func() { w.note("another manager becomes the leader") })
-		w.manager.Elect()
+		w.Locked(func() { w.note("another manager becomes the leader") })
+		w.Manager.Elect()
 	case "outage":
 		mark("all managers stop")
-		w.manager.Stop()
+		w.Manager.Stop()
 		time.Sleep(choose(s, 5*time.Second, 90*time.Second))
 		mark("the managers are back")
-		w.manager.Start()
+		w.Manager.Start()
 	case "clock":
 		w.stepClock()
 	}

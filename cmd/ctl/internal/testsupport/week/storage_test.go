@@ -12,7 +12,7 @@ const (
 	secondName = "pg"
 )
 
-func isDatabase(c *container) bool { return strings.HasPrefix(c.image, "db:") }
+func isDatabase(c *container) bool { return strings.HasPrefix(c.Image, "db:") }
 
 // volumeName returns the name of the database's volume in the file. A later volume has a higher number.
 func volumeName(number int) string { return fmt.Sprintf("data%02d", number) }
@@ -49,10 +49,10 @@ func (w *world) checkData(c *container) {
 	for _, o := range slices.Backward(w.containers) {
 		switch {
 		case !isDatabase(o):
-		case o.volume > c.volume:
-			w.fail("the database goes back from the volume %s to %s, and nobody has asked for that", o.volume, c.volume)
-		case o.volume == c.volume && o.node != c.node:
-			w.fail("the database starts on %s, though its data is on %s", c.node, o.node)
+		case o.Volume > c.Volume:
+			w.fail("the database goes back from the volume %s to %s, and nobody has asked for that", o.Volume, c.Volume)
+		case o.Volume == c.Volume && o.Node != c.Node:
+			w.fail("the database starts on %s, though its data is on %s", c.Node, o.Node)
 		}
 	}
 }

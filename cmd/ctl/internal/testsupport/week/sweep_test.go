@@ -49,9 +49,9 @@ func TestShortOutagesLeaveNoData(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			w.must("service update -d --image " + image + " db")
 			time.Sleep(moment)
-			w.locked(func() { w.engine("n1").cutOff = true })
+			w.Locked(func() { w.Engine("n1").CutOff = true })
 			time.Sleep(45 * time.Second)
-			w.locked(func() { w.engine("n1").cutOff = false })
+			w.Locked(func() { w.Engine("n1").CutOff = false })
 			time.Sleep(2 * time.Minute)
 			w.wantNodes("db", "n1")
 		})
@@ -78,7 +78,7 @@ func TestRemovedDependenciesHoldNothing(t *testing.T) {
 				time.Sleep(time.Minute)
 				w.must("service scale -d shop_web=1")
 			case "a drain":
-				w.locked(func() { sequel = w.running("shop_web")[0].node })
+				w.Locked(func() { sequel = w.running("shop_web")[0].Node })
 				w.must("node drain -d --deadline 1s " + sequel)
 			default:
 				want = "web:2-good"

@@ -1,36 +1,28 @@
 package week
 
 import (
-	"context"
 	"io"
-	"net"
 	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
-
-	"google.golang.org/grpc/test/bufconn"
-
-	"holdfast/client"
-	"holdfast/cmd/ctl/internal/ui/page"
 )
 
 // checkViews compares what the product says about a service with the engines, and with itself. No time passes meanwhile.
 func (w *world) checkViews(name string) {
 	running, steady := 0, true
-	w.locked(func() {
+	w.Locked(func() {
 		running = len(w.running(name))
 		for _, c := range w.containers { // a report may be on its way
-			steady = steady && time.Since(c.started) > 2*time.Second && time.Since(c.ended) > 2*time.Second
+			steady = steady && time.Since(c.Started) > 2*time.Second && time.Since(c.Ended) > 2*time.Second
 		}
 	})
 	if !steady {
 		return
 	}
 	var scraped strings.Builder
-	if err := w.manager.WriteMetrics(&scraped); err != nil {
+	if err := w.Manager.WriteMetrics(&scraped); err != nil {
 		w.t.Fatal(err)
 	}
 	why, labels := w.ctl("service why "+name, "").output, `\{[^}]*service="`+name+`"`
@@ -49,8 +41,8 @@ func (w *world) checkViews(name string) {
 	}
 	current := history[strings.LastIndex(history, "\n"):]
 
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.Lock()
+	defer w.Unlock()
 	for view, count := range counts {
 		if count != strconv.Itoa(running) {
 			w.fail("%d containers of %s run, and %s says %q", running, name, view, count)
@@ -77,29 +69,17 @@ func find(text, pattern string) string {
 
 // page returns a view of the web UI.
 func (w *world) page(view string) string {
-	c, err := client.New(client.Options{Endpoints: []string{"unix:///m"}, Dial: w.manager.Dial})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	defer c.Close()
-	ctx, stop := context.WithCancel(w.t.Context())
-	var serving sync.WaitGroup
-	defer serving.Wait()
-	defer stop()
-	ui, err := page.New(ctx, page.Config{Client: c, Clock: time.Now})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	l := bufconn.Listen(16 << 10)
-	serving.Go(func() { _ = ui.Serve(ctx, l) })
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return l.DialContext(ctx) }
-	browser := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
-	reply, err := browser.Get(ui.URL(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 80}) + view)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	defer reply.Body.Close()
-	body, err := io.ReadAll(reply.Body)
+	var body []byte
+	err := w.Browse(func(browser *http.Client, base string) error {
+		reply, err := browser.Get(base + view)
+		if err != nil {
+			return err
+		}
+		defer reply.Body.Close()
+
+		body, err = io.ReadAll(reply.Body)
+		return err
+	})
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func play(t *testing.T, s setting, steps []step) (failure, transcript string) {
 		w.begin()
 		for _, one := range steps {
 			w.take(one)
-			w.locked(func() { failure, transcript = w.failure, strings.Join(w.transcript, "\n") })
+			w.Locked(func() { failure, transcript = w.failure, strings.Join(w.transcript, "\n") })
 			if failure != "" {
 				return
 			}

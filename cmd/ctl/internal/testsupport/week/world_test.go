@@ -1,35 +1,25 @@
 package week
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/root"
+	"holdfast/cmd/ctl/internal/testsupport/simcluster"
 	"holdfast/internal/encoding/clusterformat"
-	"holdfast/internal/terminal/cli"
-	"holdfast/test/managertest"
 )
 
 // world is a cluster with three engines, and what the model knows about it.
 type world struct {
-	t       *testing.T
-	manager *managertest.Manager
-	docker  *http.Client
-	began   time.Time
+	*simcluster.Cluster
+	t     *testing.T
+	began time.Time
 
-	mu         sync.Mutex
-	engines    []*engine
-	containers []*container // all that have ever started
+	// The cluster's lock guards these fields, too.
+	containers []*container         // all that have ever started, in that order
+	lostAt     map[string]time.Time // when each engine was last cut off
+	drained    map[string]bool
 	transcript []string
 	failure    string // the first one
 	model
@@ -38,26 +28,11 @@ type world struct {
 func newWorld(t *testing.T, s setting) *world { return newWorldInFormat(t, s, clusterformat.Newest) }
 
 func newWorldInFormat(t *testing.T, s setting, format uint32) *world {
-	names := []string{"n1", "n2", "n3"}
-	w := &world{t: t, manager: managertest.NewInFormat(t, format, names...), began: time.Now(), model: newModel(s)}
-	w.docker = &http.Client{Transport: &http.Transport{DialContext: w.manager.DialDocker, DisableKeepAlives: true}}
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	for _, name := range names {
-		w.engines = append(w.engines, &engine{name: name, tasks: map[string]*container{}, secrets: map[string]string{}})
-	}
-	for _, e := range w.engines {
-		running.Go(func() { w.runEngine(t.Context(), e) })
-	}
-	time.Sleep(2 * time.Second)
+	w := &world{t: t, began: time.Now(), lostAt: map[string]time.Time{}, drained: map[string]bool{}, model: newModel(s)}
+	w.Cluster = simcluster.New(t, simcluster.Config{
+		Format: format, Engines: []string{"n1", "n2", "n3"}, Behavior: w.behavior, Started: w.started, Ended: w.ended,
+	})
 	return w
-}
-
-// locked runs a function that reads or changes the engines or the model.
-func (w *world) locked(do func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	do()
 }
 
 // note adds to the transcript. The caller holds the lock, as for fail.
@@ -75,15 +50,11 @@ func (w *world) fail(format string, args ...any) {
 // running returns the containers of a service that run on engines which the managers can reach.
 func (w *world) running(service string) (all []*container) {
 	for _, c := range w.containers {
-		if c.service == service && c.runs() && !w.engine(c.node).cutOff {
+		if c.Service == service && c.Runs() && !w.Engine(c.Node).CutOff {
 			all = append(all, c)
 		}
 	}
 	return all
-}
-
-func (w *world) engine(name string) *engine {
-	return w.engines[slices.IndexFunc(w.engines, func(e *engine) bool { return e.name == name })]
 }
 
 // outcome is what a command has done.
@@ -93,61 +64,14 @@ type outcome struct {
 	took   time.Duration
 }
 
-// output collects both streams of a command.
-type output struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
 // patience is when the operator interrupts a command. That is after a release has missed its deadline.
 const patience = 11 * time.Minute
 
 // ctl runs a command as the program does, but without a transcript or a check.
 func (w *world) ctl(line, stdin string) outcome {
-	out, began := &output{}, time.Now()
-	ctl := root.New(&command.Env{
-		Streams: cli.Streams{In: strings.NewReader(stdin), Out: out, Err: out}, Clock: time.Now, Dial: w.manager.Dial,
-		Environ: []string{"CTL_SOCKET=unix:///nonexistent/control.sock", "KEY=" + w.file.key, "NEW_KEY=second"},
-	})
-	ctl.SetArgs(strings.Fields(line))
-	ctx, interrupt := context.WithCancel(w.t.Context())
-	defer time.AfterFunc(patience, interrupt).Stop()
-	defer interrupt()
-	err := ctl.ExecuteContext(ctx)
-	cli.Report(out, err)
-	if ctx.Err() != nil {
-		return outcome{130, out.text.String(), time.Since(began)}
-	}
-	return outcome{cli.ExitCode(err), out.text.String(), time.Since(began)}
-}
-
-// call makes a request to Docker's API, and decodes the answer.
-func (w *world) call(method, path string, body, answer any) error {
-	encoded, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	request, err := http.NewRequestWithContext(w.t.Context(), method, "http://docker"+path, bytes.NewReader(encoded))
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	reply, err := w.docker.Do(request)
-	if err != nil {
-		return err
-	}
-	defer reply.Body.Close()
-	if reply.StatusCode >= 300 {
-		text, _ := io.ReadAll(reply.Body)
-		return fmt.Errorf("%s: %s", reply.Status, bytes.TrimSpace(text))
-	}
-	return json.NewDecoder(reply.Body).Decode(answer)
+	began := time.Now()
+	r := w.Ctl(simcluster.Command{Line: line, Stdin: stdin, Environ: []string{"KEY=" + w.file.key, "NEW_KEY=second"}, Patience: patience})
+	return outcome{r.Code, r.Output, time.Since(began)}
 }
 
 // spec is the part of a service that the model looks at.
@@ -169,8 +93,8 @@ func (w *world) inspect(name string) spec {
 			}
 		}
 	}
-	if err := w.call(http.MethodGet, "/services/"+name, nil, &s); err != nil {
-		w.locked(func() { w.fail("inspect %s: %v", name, err) })
+	if err := w.Docker(http.MethodGet, "/services/"+name, nil, &s); err != nil {
+		w.Locked(func() { w.fail("inspect %s: %v", name, err) })
 	}
 	c := s.Spec.TaskTemplate.ContainerSpec
 	found := spec{image: c.Image, replicas: s.Spec.Mode.Replicated.Replicas}
@@ -186,10 +110,10 @@ func (w *world) updateWithDocker(name, query string, edit func(spec map[string]a
 		Version struct{ Index uint64 }
 		Spec    map[string]any
 	}
-	err := w.call(http.MethodGet, "/services/"+name, nil, &s)
+	err := w.Docker(http.MethodGet, "/services/"+name, nil, &s)
 	if err == nil {
 		edit(s.Spec)
-		err = w.call(http.MethodPost, fmt.Sprintf("/services/%s/update?version=%d%s", name, s.Version.Index, query), s.Spec, new(any))
+		err = w.Docker(http.MethodPost, fmt.Sprintf("/services/%s/update?version=%d%s", name, s.Version.Index, query), s.Spec, new(any))
 	}
 	if err != nil {
 		return outcome{code: 1, output: err.Error()}
