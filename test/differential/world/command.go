@@ -7,7 +7,7 @@ type Service struct {
 	Update       string // the state of its update, or ""
 	IsReplicated bool
 	Replicas     int
-	Monitor      int    // the monitor period of updates, in seconds
+	Monitor      int    // the monitor period of updates; scripts count it in seconds
 	UpToDate     []Task // what a list with the filter _up-to-date returns
 }
 
@@ -32,8 +32,8 @@ type Command struct {
 	convergedAt  int
 }
 
-// poll is one round of the CLI's progress loop.
-func (c *Command) poll(s Service, now int) {
+// Poll is one round of the CLI's progress loop. now has the unit of the monitor period.
+func (c *Command) Poll(s Service, now int) {
 	if c.Exit != Waiting {
 		return
 	}
@@ -84,7 +84,7 @@ func (w *world) command(s Step) error {
 	_, services, err := w.managers.List()
 	if p := w.periods[s.Name]; services[s.Name].IsReplicated {
 		p.outcome.Commands, p.command = append(p.outcome.Commands, c), c
-		c.poll(services[s.Name], w.now)
+		c.Poll(services[s.Name], w.now)
 	}
 	return err
 }

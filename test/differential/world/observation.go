@@ -79,7 +79,7 @@ func (w *world) sample(tasks []Task, services map[string]Service) {
 		p.copies, p.available = max(p.copies, copies), min(p.available, available)
 		w.measure(service, &p.outcome)
 		if p.command != nil {
-			p.command.poll(services[service], w.now+1)
+			p.command.Poll(services[service], w.now+1)
 		}
 		if update := cmp.Or(strings.ToLower(services[service].Update), NoUpdate); update != p.update {
 			p.update, p.updatedAt = update, nil

@@ -1,0 +1,79 @@
+package grid
+
+import "strings"
+
+// cause explains some violations.
+type cause struct {
+	name   string
+	covers func(violation) bool
+}
+
+// excuses returns the causes that are no faults.
+func excuses() []cause { return append(asInSwarm(), statedLimits()...) }
+
+// asInSwarm returns what a stock swarm does with docker's commands, too.
+func asInSwarm() []cause {
+	all := []cause{
+		{"swarm: docker succeeds after a rollback", func(v violation) bool {
+			return v.wrong == falseSuccess && v.mayHaveBeenRolledBack()
+		}},
+		{"swarm: docker waits for whatever spec is the newest", func(v violation) bool {
+			return v.wrong == falseSuccess && (v.isOvertaken(v.of) || (v.of.phase == first && v.stops()))
+		}},
+		{"swarm: docker overlooks crashes after the monitor period", func(v violation) bool {
+			hasGivenUp := v.wrong == hangs && v.maxAttempts > 0
+			keepsCrashing := (v.wrong == falseSuccess || v.wrong == hangs) && v.isTrying(v.tried(), v.of.ended)
+			return v.story.program == "falter" && (hasGivenUp || keepsCrashing)
+		}},
+		{"swarm: docker waits for a node for ever", func(v violation) bool { return v.wrong == hangs && v.tried().fitsNowhere() }},
+		{"swarm: docker fails without the managers", func(v violation) bool {
+			return v.wrong == falseFailure && v.of.phase == first && among(v.story.second, "outage", "reboot")
+		}},
+		{"swarm: docker's rollback swaps two specs", func(v violation) bool {
+			returnsToStop := v.wrong == falseSuccess && v.stops()
+			return (v.wrong == endsBroken || v.wrong == goesTooFar || returnsToStop) && v.of.kind == goesBack
+		}},
+	}
+	for i, c := range all {
+		all[i].covers = func(v violation) bool { return v.of.isDocker() && c.covers(v) }
+	}
+	return all
+}
+
+// statedLimits returns the limits that docs/reference/orchestration.md states.
+func statedLimits() []cause {
+	return []cause{
+		{"limit: ctl service update makes no release", func(v violation) bool {
+			isByHand := v.story.first == "update" || among(v.story.second, "good", "crash", "back")
+			return (v.wrong == endsBroken || v.wrong == goesTooFar) && v.of.kind == goesBack && strings.Contains(v.of.line, "stack") && isByHand
+		}},
+		{"limit: a change through docker replaces a pending release", func(v violation) bool {
+			return v.wrong == falseFailure && v.of.phase == first && v.isRelease() && among(v.story.second, "docker-label", "docker-env")
+		}},
+		{"limit: docker sees held canaries as a pause", func(v violation) bool {
+			return v.wrong == falseFailure && v.hasCanary && v.of.isDocker()
+		}},
+		{"limit: a pause ends the wait for an update", func(v violation) bool {
+			return v.wrong == falseFailure && v.of.phase == first && !v.isRelease() && v.story.second == "pause"
+		}},
+		{"limit: a slot leaves a home that has no room", func(v violation) bool {
+			return v.wrong == leavesData && v.story.program == "large" && (v.story.first != "strict" || v.of.wasRefused())
+		}},
+		{"limit: a global task stops whether or not its successor fits", func(v violation) bool {
+			return (v.wrong == spreads || v.wrong == staysDown) && v.isGlobal && v.tried().fitsNowhere()
+		}},
+	}
+}
+
+// isRelease reports whether the first change is a ctl stack deploy.
+func (r *run) isRelease() bool { return among(r.story.first, "deploy", "atomic", "strict") }
+
+// stops reports whether the second action scales the service to zero.
+func (r *run) stops() bool { return among(r.story.second, "backup", "docker-backup", "docker-retry") }
+
+// mayHaveBeenRolledBack reports whether the managers had a reason to take back the change of a command.
+func (v violation) mayHaveBeenRolledBack() bool {
+	isAtomic := among(v.story.first, "atomic", "strict") && v.of.phase == second && v.commandOf(first).ended.After(v.of.began)
+	isBad := !v.of.version.isGood() && (v.of.kind == brings || !v.tried().isGood())
+	return (isAtomic || v.failureAction == "rollback") && (isBad || v.story.second == "kill")
+}

@@ -1,0 +1,115 @@
+package grid
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// story is one cell of the grid.
+type story struct{ setting, first, program, moment, second, recovery string }
+
+// axes returns the values of each part of a story.
+func axes() [][]string {
+	return [][]string{
+		slices.Sorted(maps.Keys(settings())),
+		strings.Fields("update deploy atomic strict docker-update docker-deploy"),
+		strings.Fields("good boot stumble crash falter quit sick nopull nowhere huge large badjob"),
+		strings.Fields("200ms 3s 6s 11s 45s"),
+		strings.Fields(`none label env force edits up backup good crash deploy-good atomic-crash other-fails again back stack-back pause rotate
+			docker-label docker-env docker-up docker-backup docker-good docker-crash docker-deploy-good docker-back docker-retry docker-fix
+			docker-prune elect outage reboot cut drain kill`),
+		strings.Fields("none again back stack-back stable ui-back crash atomic-crash docker-back docker-label"),
+	}
+}
+
+func storyOf(v []string) story { return story{v[0], v[1], v[2], v[3], v[4], v[5]} }
+
+func (s story) values() []string {
+	return []string{s.setting, s.first, s.program, s.moment, s.second, s.recovery}
+}
+
+func (s story) String() string { return strings.Join(s.values(), "/") }
+
+func (s story) delay() time.Duration {
+	d, _ := time.ParseDuration(s.moment) // it is a value of the axis
+	return d
+}
+
+func among(value string, values ...string) bool { return slices.Contains(values, value) }
+
+// isValid reports whether the values of a story make sense together. Values that are empty fit all others.
+func (s story) isValid() bool {
+	isOnly := func(value string, allowed ...string) bool { return value == "" || among(value, allowed...) }
+	deploysWithDocker := s.first == "docker-deploy" || s.second == "docker-deploy-good"
+	scales := among(s.second, "up", "backup", "docker-up", "docker-backup", "docker-retry")
+
+	switch {
+	case s.second == "none" && !isOnly(s.moment, "45s"):
+	case s.setting == "global" && scales:
+	case s.setting == "parallel" && among(s.second, "up", "docker-up"): // it has one task on each node already
+	case s.setting == "secrets" && s.second == "rotate": // each version has a secret of its own
+	case deploysWithDocker && (s.setting == "job" || s.program == "badjob"): // docker knows no dependencies
+	case s.program == "badjob" && !(isOnly(s.setting, "job") && isOnly(s.first, "deploy", "atomic", "strict")):
+	case s.program == "badjob" && s.second == "docker-retry" && !isOnly(s.first, "deploy"): // it would skip the migration by hand
+	case s.program == "large" && !isOnly(s.setting, "volume"):
+	default:
+		return true
+	}
+	return false
+}
+
+// matching returns the stories that match a name, each part of which may be * or a list with commas.
+func matching(pattern string) (all []story, _ error) {
+	parts := strings.Split(pattern, "/")
+	if len(parts) != len(axes()) {
+		return nil, fmt.Errorf("%q must be SETTING/FIRST/PROGRAM/MOMENT/SECOND/RECOVERY", pattern)
+	}
+
+	prefixes := [][]string{nil}
+	for i, axis := range axes() {
+		values := axis
+		if parts[i] != "*" {
+			values = strings.Split(parts[i], ",")
+		}
+
+		var longer [][]string
+		for _, value := range values {
+			if !slices.Contains(axis, value) {
+				return nil, fmt.Errorf("%q is not one of %v", value, axis)
+			}
+			for _, prefix := range prefixes {
+				longer = append(longer, append(slices.Clone(prefix), value))
+			}
+		}
+		prefixes = longer
+	}
+
+	for _, values := range prefixes {
+		if s := storyOf(values); s.isValid() {
+			all = append(all, s)
+		}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("the values of %q do not fit together", pattern)
+	}
+	return all, nil
+}
+
+// complete fills the empty values of a valid story at random.
+func (s story) complete(r *rand.Rand, axes [][]string) story {
+	for {
+		values := s.values()
+		for i, axis := range axes {
+			if values[i] == "" {
+				values[i] = axis[r.IntN(len(axis))]
+			}
+		}
+		if drawn := storyOf(values); drawn.isValid() {
+			return drawn
+		}
+	}
+}
