@@ -68,6 +68,26 @@ func warnOfDepartures(ctx context.Context, env *command.Env, c *client.Client, d
 	departure.Print(env, warnings, err)
 }
 
+// checkDepartures refuses a deployment with --strict that is known to move tasks away from their local volumes.
+func (f *files) checkDepartures(ctx context.Context, c *client.Client, r *holdfast.DeployRequest) error {
+	if !f.strict || !slices.ContainsFunc(r.Services, func(spec api.ServiceSpec) bool { return departure.Concerns(&spec) }) {
+		return nil
+	}
+
+	preview := *r
+	preview.DryRun = true
+	planned, err := c.Stacks().Deploy(ctx, &preview)
+	if err != nil {
+		return err
+	}
+
+	departures, err := departure.InDeployment(ctx, c, planned, r.Services)
+	if err != nil || len(departures) == 0 {
+		return err
+	}
+	return errkind.New(errkind.Invalid, "%s", strings.Join(departures, "; ")).WithHint("to deploy anyway, omit --strict")
+}
+
 // changedVolumes describes each mount path at which a request replaces a named volume with another one.
 func (stored specs) changedVolumes(r *holdfast.DeployRequest) (changes []string) {
 	for i := range r.Services {

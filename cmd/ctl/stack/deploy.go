@@ -102,6 +102,9 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := o.checkRuns(ctx, env, c, r); err != nil {
 		return err
 	}
+	if err := o.checkDepartures(ctx, c, r); err != nil {
+		return err
+	}
 	done, err := c.Stacks().Deploy(ctx, r)
 	if err != nil {
 		return err
