@@ -22,9 +22,9 @@ func TestProgressDeadline(t *testing.T) {
 		running string
 		state   api.UpdateStatus_UpdateState
 	}{
-		{"pause", api.UpdateConfig{Parallelism: 1}, "2@a:app:1 3@a:app:1", api.UpdateStatus_PAUSED},
+		{"pause", api.UpdateConfig{Parallelism: 1}, "1@a:app:1 2@a:app:1 3@a:app:1", api.UpdateStatus_PAUSED},
 		{"roll back", api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_ROLLBACK}, "1@a:app:1 2@a:app:1 3@a:app:1", api.UpdateStatus_ROLLBACK_COMPLETED},
-		{"continue", api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_CONTINUE}, "2@a:app:1 3@a:app:1", api.UpdateStatus_UPDATING},
+		{"continue", api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_CONTINUE}, "1@a:app:1 2@a:app:1 3@a:app:1", api.UpdateStatus_UPDATING},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package differential
 
 import (
 	"cmp"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/test/differential/world"
@@ -76,6 +77,21 @@ func inStopFirstUpdates() []difference {
 				}
 			}
 			return c.image().Pull > 0, afterSlowPull(c)
+		}},
+		{"updates-need-room", explanation{
+			when:  "The new tasks of a replicated service fit on no node, even without the old ones.",
+			swarm: "Stops the first old tasks, whose slots then stay down.",
+			ours:  "Keeps the old tasks running while the update waits.",
+		}, func(c *situation) (bool, bounds) {
+			n, batch := c.slots(), int(c.config().GetParallelism())
+			waitsInSwarm := c.swarm[world.Update] == "updating" && slices.Contains(words(c.swarm[world.Tasks]), "running/pending")
+			if !waitsInSwarm || c.before == nil || c.spec.GetReplicated() == nil || c.startsFirst() {
+				return false, nil
+			}
+			return true, bounds{
+				world.Available: exactly(n), world.EndedAt: is(""),
+				world.Containers: is(c.before.ours[world.Containers]), world.Tasks: having(n, "running/running", batch),
+			}
 		}},
 	}
 }

@@ -9,11 +9,17 @@ import (
 )
 
 // Newest is the newest cluster format that this build knows.
-const Newest = 5
+const Newest = 6
 
 // all returns the table. It has the stored fields that an earlier format must not contain, and the fields of requests that set them. A
 // field stands for all fields of the message in it.
-func all() Fields { return slices.Concat(ofFormat5(), ofFormat4(), ofEarlierFormats()) }
+func all() Fields { return slices.Concat(ofFormat6(), ofFormat5(), ofFormat4(), ofEarlierFormats()) }
+
+func ofFormat6() Fields {
+	return Fields{
+		field[api.SlotState](6, "Interrupted", "the records of slots that an update has stopped"),
+	}
+}
 
 func ofFormat5() Fields {
 	const earlyExits = "the fields started_late and slot_state.must_stay_up"

@@ -3,6 +3,7 @@ package progress
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/gogo/protobuf/types"
 
@@ -138,6 +139,9 @@ func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*ap
 	}
 	if home := nodes[t.SlotState.GetHome()]; s.Spec.Sticky && task.Unplaced(t) && home.GetStatus().State == api.NodeStatus_DOWN {
 		return awaits(home, nodes)
+	}
+	if IsPaused(s.UpdateStatus) && t.SlotState.GetWait() == api.SlotState_PREDECESSOR && slices.ContainsFunc(older, task.Live) {
+		return "waiting for the update to continue, before the previous task is stopped"
 	}
 	return whyNotStarted(t, older, nodes)
 }

@@ -86,6 +86,9 @@ const FormatUndo = 5
 // FormatNamesakes is the format that records that a slot runs on a new node with the hostname of the node that had its data.
 const FormatNamesakes = 5
 
+// FormatInterruptions is the format that records which slots are down because of an update.
+const FormatInterruptions = 6
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

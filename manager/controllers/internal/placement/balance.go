@@ -16,10 +16,14 @@ type Balance struct {
 	tx      store.ReadTx
 	view    *view
 	cluster *cluster
+
+	// unread has the old tasks whose successors have found no node, by their services. waitingUpdates turns them into waiting.
+	unread  map[string][]string
+	waiting []succession
 }
 
 // NewBalance returns the balance of a view. It reads nothing until it is asked.
-func NewBalance(tx store.ReadTx) *Balance { return &Balance{tx: tx} }
+func NewBalance(tx store.ReadTx) *Balance { return &Balance{tx: tx, unread: map[string][]string{}} }
 
 // Next returns the move that evens out the tasks of a service most, or nil if they are even.
 func (b *Balance) Next(s *api.Service, movable []*api.Task, now time.Time) (t *api.Task, to *api.Node) {
@@ -101,6 +105,9 @@ func (b *Balance) load(now time.Time) (err error) {
 	for t := range Tasks(b.view.tx) {
 		b.cluster.setClaim(t.ID, b.cluster.claimOf(t))
 		b.cluster.failures.see(b.view, t)
+		if old := t.SlotState.GetReplaces(); old != "" && isPending(t) && task.Unplaced(t) {
+			b.unread[t.ServiceID] = append(b.unread[t.ServiceID], old)
+		}
 		switch {
 		case isPending(t) && t.NodeID != "" && t.Slot != 0:
 			b.arrive(t, t.NodeID)

@@ -63,7 +63,8 @@ func (b beginning) prepare(status *api.UpdateStatus, slots []*slot) *api.UpdateS
 	status.Progress = &api.UpdateProgress{}
 	for _, s := range slots {
 		// A slot that has the new spec and does not run may have been stopped by this rollout, before it was paused.
-		stoppedByRollout := !s.current.outdated && s.current.stored != nil
+		hasNewSpec := !s.current.outdated && s.current.stored != nil
+		stoppedByRollout := hasNewSpec || b.rollout.isInterrupted(s.current)
 		if !s.frozen && (s.serving() != nil || stoppedByRollout) {
 			status.Progress.IdleSlots++
 		}

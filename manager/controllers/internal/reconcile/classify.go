@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
+	"holdfast/manager/state/store"
 )
 
 // classifier is stage 1. It makes a draft of each task, groups the drafts by their slots, and finds the current and the outdated ones.
@@ -31,6 +32,7 @@ func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
 			if task.Current(t.Task) {
 				s.current = cmp.Or(s.current, t) // the newest comes first, and the others are incumbents
 				t.outdated = c.isOutdated(t)
+				t.isBeingUpdated = t.outdated && !c.wasAway(t, s.current)
 			}
 			// The task itself says whether it is exclusive, since that still matters after its service was removed.
 			if task.Live(t.Task) {
@@ -39,6 +41,17 @@ func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
 		}
 	}
 	return table
+}
+
+// wasAway reports whether the node of a task is down, or has returned since the current task of its slot went to another one.
+func (c classifier) wasAway(t, current *draft) bool {
+	// If the first home always wins, the task would hold up the update for as long as its node is away.
+	if t.node == nil || c.homes.firstWins {
+		return false
+	}
+
+	hasReturned := store.Time(t.node.Status.Since).After(store.Time(current.Meta.CreatedAt))
+	return isDown(t.node) || (hasReturned && current.NodeID != "" && current.NodeID != t.NodeID)
 }
 
 // group returns the slots that have any task, in order.

@@ -83,6 +83,7 @@
 //   - When a task must leave its node at once: evictions.reason.
 //   - What a task must wait for before it starts: startGate.obstacle.
 //   - Whether a task that has ended is restarted: serviceSpec.mayRestart. What else becomes of one slot: decider.decide.
+//   - Whether an update may stop a task that serves: guard.mayStop, and nowhere else.
 //   - When an incumbent stops: handovers.fateOf. In a stop-first slot, startGate.relieveIncumbents stops it before its successor starts.
 //   - Which slots are updated now, and for how long their old tasks run on: turns.next.
 //   - Which node is the home of a slot: homes.of. When users hear that a slot has left its data: leftData.

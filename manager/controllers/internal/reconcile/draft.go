@@ -16,6 +16,9 @@ type draft struct {
 	node      *api.Node // nil if it has none, or if that was removed
 	outdated  bool      // the service asks for something else now; set only for current tasks and incumbents
 	deleted   bool
+
+	// isBeingUpdated is set for an outdated task, unless it only loses its slot because its node is or was away.
+	isBeingUpdated bool
 }
 
 // runs reports whether a task is known to run. On a node that is down, its state is only the last report.

@@ -60,7 +60,11 @@ func (e *editor) takeTurn(turn turn) {
 	}
 	switch t, next := s.current, e.templates.present(); turn.order {
 	case stopsAtOnce:
+		served := t.runs()
 		e.replace(s, next, whyUpdated)
+		if served {
+			s.current.SlotState.Interrupted = e.format.storesInterruptions()
+		}
 	case preparesFirst:
 		state := e.inheritance(s, next)
 		t.Moves, state.Replaces = false, t.ID
@@ -118,7 +122,7 @@ func (e *editor) replace(s *slot, next *template, why string) {
 // restart creates the successor of a task that has ended. The successor is prepared during the restart delay.
 func (e *editor) restart(s *slot) {
 	t := s.current
-	next := e.templates.successorOf(t)
+	next := e.templates.forRestart(s)
 	state := e.inheritance(s, next)
 	e.spec.countAttempt(&state, t, next.spec.Restart)
 	state.LeavesHome = e.homes.triesAnotherNode(t, &state)
@@ -133,7 +137,7 @@ func (e *editor) retry(s *slot) {
 	t.stop("the update was resumed", e.clock)
 	e.create(s, s.NodeID, next, api.SlotState{
 		Home: inherited.Home, HomeHostname: inherited.HomeHostname, FormerHome: inherited.FormerHome, DataUntried: inherited.DataUntried,
-		MustStayUp: inherited.MustStayUp, Replaces: inherited.Replaces,
+		MustStayUp: inherited.MustStayUp, Replaces: inherited.Replaces, Interrupted: inherited.Interrupted,
 	})
 }
 
@@ -199,6 +203,8 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 	if !t.hasRun() {
 		state.FormerHome = t.SlotState.FormerHome
 	}
+
+	state.Interrupted = e.rollout.isInterrupted(t) && !e.rollout.idle()
 
 	// A new spec gets a fresh start, on the same data.
 	if t.outdated && !next.earlier {

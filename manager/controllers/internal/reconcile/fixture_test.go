@@ -41,6 +41,7 @@ func withoutTasks(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 		Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
 		Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "app:1"}}},
 	}}}
+	f.Balancer = balancer{f}
 	for _, id := range []string{"a", "b"} {
 		f.nodes[id] = &api.Node{ID: id, Description: &api.NodeDescription{Hostname: id}, Status: api.NodeStatus{State: api.NodeStatus_READY}}
 	}

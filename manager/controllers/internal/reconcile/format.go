@@ -30,3 +30,6 @@ func (f format) storesNamesakes() bool { return uint32(f) >= store.FormatNamesak
 
 // storesPassedOver reports whether SlotHome.PassedOver may be written. It came with the same format.
 func (f format) storesPassedOver() bool { return f.storesNamesakes() }
+
+// storesInterruptions reports whether SlotState.Interrupted may be written.
+func (f format) storesInterruptions() bool { return uint32(f) >= store.FormatInterruptions }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
@@ -18,6 +19,7 @@ type fate int
 const (
 	stays      fate = iota // the handover goes on
 	stops                  // the successor has the slot
+	yields                 // it stops if the guard allows that
 	reinstated             // the incumbent has it again
 )
 
@@ -36,6 +38,7 @@ type handovers struct {
 	leftData  *leftData
 	outages   *outages
 	evictions *evictions
+	guard     *guard
 	clock     clock
 	// pastFirstBatch reports whether any new task of the rollout has stayed up.
 	pastFirstBatch func() bool
@@ -51,6 +54,10 @@ func (h handovers) settle(slots []*slot) {
 			}
 			switch h.fateOf(t, s.current) {
 			case stays:
+			case yields:
+				if !isUpdate(t, s.current) || !t.runs() || h.guard.mayStop(s, t, s.current) {
+					t.stop(whyReplaced, h.clock)
+				}
 			case stops:
 				t.stop(whyReplaced, h.clock)
 			case reinstated:
@@ -76,8 +83,6 @@ func (h handovers) fateOf(incumbent, successor *draft) fate {
 		f = stops
 	case h.evictions.reason(incumbent) != "", h.homes.isSuperseded(incumbent, successor):
 		f = stops
-	case successor.replaces(incumbent) && hasNowhereToGo(successor):
-		f = stops
 	case isDown(incumbent.node):
 		f = h.fateOnLostNode(incumbent, successor)
 	case isDrained(incumbent.node):
@@ -86,24 +91,33 @@ func (h handovers) fateOf(incumbent, successor *draft) fate {
 		f = h.fateOnUsableNode(incumbent, successor)
 	}
 	// Otherwise each would wait for the other.
-	if f == stays && needsVolumesOf(successor, incumbent) {
-		return stops
+	if f == stays && (needsVolumesOf(successor, incumbent) || h.isInTheWay(incumbent, successor)) {
+		return yields
 	}
 	return f
 }
 
-// isGivenBack reports whether a slot takes back its turn in a stop-first update that has failed, because the old task has ended or must
-// leave its node. The slot then gets another task with the old spec, like those that have not had their turn.
+// isGivenBack reports whether a slot takes back its turn in an update that does not get on, because the old task has ended or must leave
+// its node. The slot then gets another task with the old spec, like those that have not had their turn.
 func (h handovers) isGivenBack(incumbent, successor *draft) bool {
 	canStay := incumbent.runs() && !isDrained(incumbent.node) && h.evictions.reason(incumbent) == ""
-	wasRejected := task.Ended(successor.Task) || successor.SlotState.Attempts > 0
-	return h.rollout.paused && successor.replaces(incumbent) && wasRejected && !canStay
+	if canStay || !isUpdate(incumbent, successor) || tookOver(successor) {
+		return false
+	}
+
+	isStuck := h.rollout.paused || (task.Unplaced(successor.Task) && h.templates.awaitsRoom(incumbent))
+	return isStuck && h.templates.keepsSpec(incumbent)
 }
 
-// hasNowhereToGo reports whether the first successor in a stop-first update finds no node or no address. It may get one once the old
-// task has ended, so the update must not wait. After a rejection, there is no reason to think that it would run there.
-func hasNowhereToGo(successor *draft) bool {
-	return task.Unplaced(successor.Task) && successor.SlotState.Attempts == 0 && !successor.outdated
+// isInTheWay reports whether the first successor in a stop-first update cannot be prepared while the old task runs. After a rejection,
+// there is no reason to think that the old task is the cause.
+func (h handovers) isInTheWay(incumbent, successor *draft) bool {
+	if !successor.replaces(incumbent) || successor.SlotState.Attempts > 0 || successor.outdated || !incumbent.runs() {
+		return false
+	}
+
+	// Without a node or an address, it may get the old task's.
+	return task.Unplaced(successor.Task) || (task.OnNode(successor.Task) && !awaitsPreparation(h.spec, h.rollout, incumbent))
 }
 
 // fateAfterItsEnd decides about an incumbent that has ended by itself during the handover.
@@ -163,19 +177,25 @@ func (h handovers) fateOnDrainedNode(incumbent, successor *draft) fate {
 func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 	rolledBack := successor.outdated && !incumbent.outdated
 	leavesData := h.homes.hasTheData(incumbent) && successor.NodeID != incumbent.NodeID
-	updating := incumbent.outdated && !successor.outdated && (h.rollout.startsFirst || successor.replaces(incumbent))
+	updating := isUpdate(incumbent, successor) && (h.rollout.startsFirst || successor.replaces(incumbent))
 	switch {
-	case rolledBack, leavesData:
+	case rolledBack, leavesData, h.isOvertaken(successor, incumbent):
 		return reinstated
 	case updating && h.isOnProbation(successor, incumbent):
 		return stays
 	case tookOver(successor):
 		// If the incumbent's node was away, only the successor is known to run: a restarted engine first repeats what it had stored.
-		return stops
+		return yields
 	case updating, incumbent.Moves && h.moveGoesOn(successor):
 		return stays
 	}
 	return reinstated // the reason for the handover has gone away
+}
+
+// isOvertaken reports whether the spec has changed again before a successor could show that it stays up.
+func (h handovers) isOvertaken(successor, incumbent *draft) bool {
+	wasUpdate := successor.outdated && !servicespec.SameWork(&successor.Spec, &incumbent.Spec)
+	return wasUpdate && successor.runs() && !h.clock.outlasted(successor, h.rollout.firstTasksPeriod())
 }
 
 // isOnProbation reports whether a successor belongs to the first batch of an update, and has not stayed up yet. The update waits for that

@@ -151,8 +151,8 @@ func TestFateOfAnIncumbent(t *testing.T) {
 	needsItsVolume := func(f *fixture) { f.task("t2").VolumeWait = api.VolumeWait_VOLUME_WAIT_INCUMBENT }
 	runStage(t, []stageCase[fate]{
 		{"an update is on its way", scene{"1@a running old, 1@b starting", specs{startFirst}, nil}, stays},
-		{"the new task runs", scene{"1@a running old, 1@b running", specs{startFirst}, nil}, stops},
-		{"it needs the volume", scene{"1@a running old, 1@b assigned", specs{startFirst}, with{needsItsVolume}}, stops},
+		{"the new task runs", scene{"1@a running old, 1@b running", specs{startFirst}, nil}, yields},
+		{"it needs the volume", scene{"1@a running old, 1@b assigned", specs{startFirst}, with{needsItsVolume}}, yields},
 		{"the update was rolled back", scene{"1@a running, 1@b running old", specs{startFirst}, nil}, reinstated},
 		{"there is no reason any more", scene{tasks: "1@a running, 1@b ready held"}, reinstated},
 		{"a move is on its way", scene{"1@a running moves, 1@b ready held", nil, with{justCreated}}, stays},

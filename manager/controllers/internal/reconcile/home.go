@@ -152,7 +152,7 @@ func (h *homes) triesAnotherNode(t *draft, next *api.SlotState) bool {
 
 // hasTheData reports whether an incumbent is worth more than a successor that runs: that one has begun with an empty volume.
 func (h *homes) hasTheData(incumbent *draft) bool {
-	leavesOnPurpose := incumbent.outdated || incumbent.Moves
+	leavesOnPurpose := incumbent.isBeingUpdated || incumbent.Moves
 	return h.enabled && !h.spec.isJob() && !leavesOnPurpose
 }
 

@@ -62,4 +62,8 @@ type Balancer interface {
 	Begin(t *api.Task, to *api.Node)
 	// FitsInstead reports whether a task would fit on the node of another one, once that has ended.
 	FitsInstead(s *api.Service, t, other *api.Task, now time.Time) bool
+	// SuccessorFits reports whether a task with the service's present spec can run somewhere, once an old one has ended.
+	SuccessorFits(s *api.Service, old *api.Task, now time.Time) bool
+	// OnlyOldSpecFits reports whether that is not so, but another task with the old one's spec can.
+	OnlyOldSpecFits(s *api.Service, old *api.Task, now time.Time) bool
 }

@@ -121,12 +121,18 @@ func (j judge) watchProgress(found *survey, stoppedFirst api.UpdateProgress_Stop
 		message = "update held up: " + found.holdReason
 	case stalled:
 		message = fmt.Sprintf("no progress for %v: %s", patience, found.stuckOn)
+	case found.lacksRoom != "":
+		message = "update waiting: " + found.lacksRoom
 	case found.steps[stepFailing] == found.slots:
 		message = inProgress + ": all new tasks are failing"
 	}
 	if stalled && hasDeadline && config.FailureAction != api.UpdateConfig_CONTINUE {
 		return j.fail("after " + message)
 	}
+	if found.lacksRoom != "" && !isHeldUp && j.service.Spec.GetReplicated() != nil {
+		message += "; the old task keeps running; to force the update, scale the service to 0 and back"
+	}
+
 	status.Progress.StoppedFirst, status.Progress.Stalled = stoppedFirst, stalled && j.format.storesFormat3()
 	if !j.rollout.rollback { // the message of a rollback says why there is one
 		status.Message = message + stoppedFirstNote(stoppedFirst)

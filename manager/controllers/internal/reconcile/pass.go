@@ -22,6 +22,7 @@ type pass struct {
 	homes     *homes
 	outages   *outages
 	evictions *evictions
+	guard     *guard
 
 	// These are the drafts that the stages change. The service is empty if it was removed.
 	service  api.Service
@@ -54,7 +55,7 @@ func newPass(in Input) *pass {
 	}
 	p.readRollout()
 	p.slots = p.classifier().classify(in.Tasks, in.Namesakes)
-	p.templates.noteSpread(p.slots)
+	p.readSlots()
 	p.leftData = newLeftData(in.Service, p.homes, p.format)
 
 	p.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
@@ -69,10 +70,30 @@ func newPass(in Input) *pass {
 func (p *pass) readRollout() {
 	cluster := p.in.Cluster
 	p.rollout = newRollout(&p.service, p.spec, p.in.Dependency, p.clock)
-	p.templates = newTemplates(p.in.Service, p.in.Tasks, p.rollout, cluster)
+	p.templates = newTemplates(p.in.Service, p.in.Tasks, p.rollout, cluster, p.onlyOldSpecFits)
 	p.homes = newHomes(p.in, p.spec, p.rollout, p.clock)
 	p.outages = newOutages(p.spec, p.rollout, p.homes, p.clock, p.in.Tasks, cluster)
 	p.evictions = &evictions{spec: p.spec, rollout: p.rollout, clock: p.clock, format: p.format, cluster: cluster}
+}
+
+// readSlots completes the facts that depend on both the rollout and the classified slots.
+func (p *pass) readSlots() {
+	p.templates.noteSpread(p.slots)
+	p.guard = &guard{spec: p.spec, rollout: p.rollout, slots: p.slots, format: p.format, successorFits: p.successorFits}
+}
+
+// successorFits asks the balancer, and asks again later if the answer is no.
+func (p *pass) successorFits(old *draft) bool {
+	fits := p.in.Balancer.SuccessorFits(p.in.Service, old.Task, p.clock.now)
+	if !fits {
+		p.wakeAt(p.clock.now.Add(roomPoll))
+	}
+	return fits
+}
+
+// onlyOldSpecFits asks the balancer about a task of a replicated service.
+func (p *pass) onlyOldSpecFits(old *draft) bool {
+	return p.spec.GetReplicated() != nil && p.in.Balancer.OnlyOldSpecFits(p.in.Service, old.Task, p.clock.now)
 }
 
 // follow gives the service the status that the judge has ruled. The rest of the pass sees the rollout in that state.
@@ -86,7 +107,7 @@ func (p *pass) follow(r ruling) {
 	}
 	p.wakeAt(r.wakeAt)
 	p.readRollout()
-	p.templates.noteSpread(p.slots)
+	p.readSlots()
 }
 
 // wakeAt asks for another pass at a time. The zero time asks for none.

@@ -39,8 +39,8 @@ func TestRejectedSuccessorStopsNothing(t *testing.T) {
 	f.report("t3 unplaced")
 	f.pass(time.Hour)
 	f.want("t1 running, t3 ready placement")
-	f.report("t3@b ready", "t1 shutdown") // the image has been pushed
-	f.want("t3 running")
+	f.report("t3@b ready") // the image has been pushed, but nothing would monitor the new task
+	f.want("t1 running, t3 ready predecessor")
 
 	f = preparing(t, noRestart)
 	f.report("t2@a rejected")

@@ -39,6 +39,7 @@ func Service(in Input) Result {
 // runService reconciles a replicated or global service. It returns a transition if the rollout begins or fails, and otherwise nil.
 func (p *pass) runService() *transition {
 	// Stage 2: end the handovers that are done, or no longer needed.
+	p.guard.excuseDisplaced()
 	p.handovers().settle(p.slots.all)
 
 	// Stage 3: fill and vacate slots. The later stages see only those that have a task.

@@ -20,7 +20,7 @@ func (p *pass) handovers() handovers {
 	pastFirstBatch := sync.OnceValue(func() bool { return slices.ContainsFunc(currentTasks(p.slots.occupied()), p.rollout.hasStayedUp) })
 	return handovers{
 		spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, outages: p.outages, evictions: p.evictions, clock: p.clock,
-		leftData: p.leftData, pastFirstBatch: pastFirstBatch,
+		leftData: p.leftData, guard: p.guard, pastFirstBatch: pastFirstBatch,
 	}
 }
 
@@ -71,7 +71,7 @@ func (p *pass) turns() turns {
 	}
 	return turns{
 		spec: p.spec, rollout: p.rollout, dependency: p.in.Dependency, hasHomes: p.homes.enabled, fitsInstead: fitsInstead, format: p.format,
-		templates: p.templates, nodes: p.in.Cluster,
+		templates: p.templates, guard: p.guard, nodes: p.in.Cluster,
 	}
 }
 
@@ -105,7 +105,7 @@ func (p *pass) editor() *editor {
 func (p *pass) startGate() startGate {
 	return startGate{
 		spec: p.spec, rollout: p.rollout, outages: p.outages, dependency: p.in.Dependency, namesakes: p.slots.namesakes,
-		wasStable: wasStable(p.in.Service), unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode,
+		guard: p.guard, wasStable: wasStable(p.in.Service), unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode,
 		clock: p.clock, format: p.format,
 	}
 }

@@ -18,6 +18,7 @@ type startGate struct {
 	spec       *serviceSpec
 	rollout    *rollout
 	outages    *outages
+	guard      *guard
 	dependency Unmet
 	namesakes  map[string][]*draft // see slotTable.namesakes
 
@@ -136,6 +137,9 @@ func (g startGate) relieveIncumbents(s *slot) api.SlotState_Wait {
 		}
 		if s.current.Status.State < api.TaskState_READY {
 			return api.SlotState_PLACEMENT
+		}
+		if isUpdate(t, s.current) && !g.guard.mayStop(s, t, s.current) {
+			return api.SlotState_PREDECESSOR
 		}
 		t.stop(whyReplaced, g.clock)
 		wait = api.SlotState_PREDECESSOR

@@ -29,6 +29,7 @@ type survey struct {
 
 	lastProgress time.Time // or the end of a wait that is intended, which may lie ahead
 	stuckOn      string    // why a slot does not get on that should, or ""
+	lacksRoom    string    // why the successor of a task that still serves has found no node, or ""
 
 	// hold is what keeps the rollout from progressing through no fault of the new spec. The progress deadline does not run meanwhile.
 	hold       api.UpdateProgress_Hold
@@ -126,6 +127,10 @@ func (v surveyor) countStep(found *survey, s standing) {
 		if t.SlotState.Wait != api.SlotState_PREDECESSOR {
 			found.progressedAt(t.startableAt())
 			found.stuckOn = cmp.Or(t.Status.Err, "a task is "+display.Word(t.Status.State))
+		}
+		if old := s.serving(); old != nil && t.replaces(old) && task.Unplaced(t.Task) {
+			found.progressedAt(t.startableAt())
+			found.stuckOn, found.lacksRoom = t.Status.Err, t.Status.Err
 		}
 	case stepMonitored: // countFirstTasks decides whether it is busy
 		found.progressedAt(store.Time(t.RunningAt).Add(v.rollout.monitor()))

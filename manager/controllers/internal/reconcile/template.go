@@ -30,11 +30,13 @@ type templates struct {
 	cluster   Cluster
 	rolledOut func() *template // computed on first use
 
+	onlyOldSpecFits func(*draft) bool // see Balancer.OnlyOldSpecFits
+
 	hasSpread bool // the rollout is paused, but only after the new spec has replaced the old one everywhere, and runs
 }
 
-func newTemplates(s *api.Service, tasks []*api.Task, r *rollout, cluster Cluster) *templates {
-	ts := &templates{service: s, rollout: r, cluster: cluster}
+func newTemplates(s *api.Service, tasks []*api.Task, r *rollout, cluster Cluster, onlyOldSpecFits func(*draft) bool) *templates {
+	ts := &templates{service: s, rollout: r, cluster: cluster, onlyOldSpecFits: onlyOldSpecFits}
 	ts.rolledOut = sync.OnceValue(func() *template { return ts.findRolledOut(tasks) })
 	return ts
 }
@@ -63,7 +65,28 @@ func (ts *templates) present() *template {
 
 // keepsSpec reports whether the successor of a task gets that task's earlier spec.
 func (ts *templates) keepsSpec(t *draft) bool {
-	return t.outdated && ts.rollout.withholdsSpec && ts.cluster.CanStillRun(ts.service.ID, &t.Spec, t.Endpoint.GetSpec())
+	if !t.outdated || (!ts.rollout.withholdsSpec && !ts.awaitsRoom(t)) {
+		return false
+	}
+	return ts.cluster.CanStillRun(ts.service.ID, &t.Spec, t.Endpoint.GetSpec())
+}
+
+// awaitsRoom reports whether a slot can serve with the spec of an outdated task, but would find no node with the present one.
+func (ts *templates) awaitsRoom(t *draft) bool {
+	canServe := !t.SlotState.Final && !verdict.InCrashLoop(t.Task, ts.rollout.clock.now)
+	return canServe && ts.onlyOldSpecFits(t)
+}
+
+// forRestart returns the template for the successor of a slot's current task, which has ended. If the engines have rejected all its new
+// tasks in a paused update, the slot is still an old one, even if its old task has ended before that was known.
+func (ts *templates) forRestart(s *slot) *template {
+	t := s.current
+	isRejected := t.Status.State == api.TaskState_REJECTED && !t.outdated
+	hasRun := func(o *draft) bool { return o.hasRun() && servicespec.SameWork(&o.Spec, &t.Spec) }
+	if ts.rollout.paused && isRejected && s.incumbent() == nil && !slices.ContainsFunc(s.tasks, hasRun) {
+		return ts.forAddedSlot()
+	}
+	return ts.successorOf(t)
 }
 
 // successorOf returns the template for a task that takes the place of another outside of its turn in a rollout.

@@ -26,7 +26,7 @@ const (
 	startsFirst         // until the new task has taken over
 )
 
-// turns is the part of stage 6 that chooses the slots to update, and the order of stop and start in each. It changes nothing.
+// turns is the part of stage 6 that chooses the slots to update, and the order of stop and start in each.
 type turns struct {
 	spec        *serviceSpec
 	rollout     *rollout
@@ -34,6 +34,7 @@ type turns struct {
 	hasHomes    bool
 	fitsInstead func(t, other *draft) bool // see Balancer.FitsInstead
 	templates   *templates
+	guard       *guard
 	format      format
 	nodes       nodes
 }
@@ -49,22 +50,40 @@ func (ts turns) next(found *survey) (next []turn) {
 	if ts.rollout.canariesOnly {
 		room = min(room, ts.rollout.missingCanaries(found))
 	}
-	for i, s := range found.waiting {
-		switch {
-		case ts.spec.hasOtherEndpointMode(s.current): // no new task can start until all of these have ended, so none waits for its turn
+	for _, s := range found.waiting {
+		switch t := s.current; {
+		case ts.spec.hasOtherEndpointMode(t) && ts.mayStopAtOnce(s, t):
+			// No new task can start until all of these have ended, so none waits for its turn.
 			next = append(next, turn{slot: s, stoppedFirst: api.UpdateProgress_ENDPOINT_MODE})
-		case i < room:
-			next = append(next, ts.turnOf(s))
+		case room <= 0:
+		case !t.runs() && ts.templates.awaitsRoom(t): // it is about to serve again
+			continue
+		default:
+			next = append(next, ts.guarded(ts.turnOf(s), t))
 		}
+		room--
 	}
 	return next
+}
+
+// mayStopAtOnce reports whether an old task may stop before it has a successor. The earlier formats have no other way to replace it.
+func (ts turns) mayStopAtOnce(s *slot, old *draft) bool {
+	return !old.runs() || !ts.format.storesReplaces() || ts.guard.mayStop(s, old, nil)
+}
+
+// guarded returns a turn that the guard allows. If its old task may not stop yet, the successor is created beside it, and shows what it waits for.
+func (ts turns) guarded(one turn, old *draft) turn {
+	if one.order == stopsAtOnce && !ts.mayStopAtOnce(one.slot, old) {
+		one.order = preparesFirst
+	}
+	return one
 }
 
 func (ts turns) turnOf(s *slot) turn {
 	switch t := s.current; {
 	case !t.runs(): // there is no point in keeping it
 		return turn{slot: s, order: stopsAtOnce}
-	case !ts.rollout.startsFirst:
+	case !ts.rollout.startsFirst, ts.spec.hasOtherEndpointMode(t):
 		return turn{slot: s, order: ts.stopFirstOrder(t)}
 	case ts.hasHomes && ts.spec.needsHostPortOf(t): // on another node, the new task would be away from its data
 		return turn{slot: s, order: ts.stopFirstOrder(t), stoppedFirst: api.UpdateProgress_HOST_PORT}
@@ -72,19 +91,25 @@ func (ts turns) turnOf(s *slot) turn {
 	return turn{slot: s, order: startsFirst}
 }
 
-// stopFirstOrder returns the order for a running task that must have ended before its successor starts. Preparing the successor first
-// keeps the pull out of the slot's downtime, and an image that cannot be pulled stops nothing.
+// stopFirstOrder returns the order for a running task that must have ended before its successor starts.
 func (ts turns) stopFirstOrder(t *draft) order {
-	// The old task may be doing harm, so it must not wait for a registry.
-	takesBack := ts.rollout.rollback || ts.rollout.returns
-	// An engine may have to remove one network before it can create another.
-	changesNetworks := !slices.Equal(networkIDs(&t.Spec), networkIDs(&ts.spec.Task))
-	// An engine mounts the volumes of a container when it creates it, and a driver may allow only one user.
-	asksDrivers := mayUseVolumeDriver(&ts.spec.Task, t.node)
-	if takesBack || changesNetworks || asksDrivers || !ts.format.storesReplaces() {
-		return stopsAtOnce
+	if awaitsPreparation(ts.spec, ts.rollout, t) && ts.format.storesReplaces() {
+		return preparesFirst
 	}
-	return preparesFirst
+	return stopsAtOnce
+}
+
+// awaitsPreparation reports whether an old task keeps running until its successor is prepared. That keeps the pull out of the slot's
+// downtime, and an image that cannot be pulled stops nothing.
+func awaitsPreparation(spec *serviceSpec, r *rollout, t *draft) bool {
+	// The old task may be doing harm, so it must not wait for a registry.
+	takesBack := r.rollback || r.returns
+	// An engine may have to remove one network before it can create another.
+	changesNetworks := !slices.Equal(networkIDs(&t.Spec), networkIDs(&spec.Task)) || spec.hasOtherEndpointMode(t)
+	// An engine mounts the volumes of a container when it creates it, and a driver may allow only one user.
+	asksDrivers := mayUseVolumeDriver(&spec.Task, t.node)
+
+	return !takesBack && !changesNetworks && !asksDrivers
 }
 
 func networkIDs(spec *api.TaskSpec) (ids []string) {
@@ -137,7 +162,7 @@ func (ts turns) repeatStopFirst(slots []*slot) (repeated []turn) {
 		case ts.format.storesFormat3():
 			again.stoppedFirst = api.UpdateProgress_HOME
 		}
-		repeated = append(repeated, again)
+		repeated = append(repeated, ts.guarded(again, incumbent))
 	}
 	return repeated
 }

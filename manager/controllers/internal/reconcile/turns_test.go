@@ -22,7 +22,9 @@ func (balancer) Begin(*api.Task, *api.Node) {}
 
 func (balancer) FitsInstead(*api.Service, *api.Task, *api.Task, time.Time) bool { return true }
 
-func balances(f *fixture) { f.Balancer = balancer{f} }
+func (balancer) SuccessorFits(*api.Service, *api.Task, time.Time) bool { return true }
+
+func (balancer) OnlyOldSpecFits(*api.Service, *api.Task, time.Time) bool { return false }
 
 func TestTurns(t *testing.T) {
 	const two = "1@a running old, 2@a running old"
@@ -68,10 +70,10 @@ func TestTurns(t *testing.T) {
 		{"another endpoint mode", scene{two, specs{startFirst}, with{inUpdate, otherMode}}, "t1 ENDPOINT_MODE, t2 ENDPOINT_MODE"},
 		{
 			"no room at home",
-			scene{"1@a running old, 1 unplaced home=a", specs{startFirst, volume}, with{inUpdate, balances}},
+			scene{"1@a running old, 1 unplaced home=a", specs{startFirst, volume}, with{inUpdate}},
 			"t2 prepares first HOME",
 		},
-		{"no room anywhere", scene{"1@a running old, 1 unplaced", specs{startFirst}, with{inUpdate, balances}}, ""},
+		{"no room anywhere", scene{"1@a running old, 1 unplaced", specs{startFirst}, with{inUpdate}}, ""},
 	}, func(p *pass) string {
 		slots := p.slots.occupied()
 		turns := slices.Concat(p.turns().repeatStopFirst(slots), p.turns().next(p.surveyor().survey(slots)))

@@ -88,10 +88,14 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 
 // KeptSlotState returns the state of a slot that a client has sent back, with the stored fields that the client does not know.
 func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
-	if sent == nil || stored == nil || tx.CallerKnows(store.FormatEarlyExits) {
+	if sent == nil || stored == nil || tx.CallerKnows(store.FormatInterruptions) {
 		return cmp.Or(sent, stored)
 	}
 	kept := *sent
+	kept.Interrupted = stored.Interrupted
+	if tx.CallerKnows(store.FormatEarlyExits) {
+		return &kept
+	}
 	kept.MustStayUp, kept.Replaces = stored.MustStayUp, stored.Replaces
 	if tx.CallerKnows(store.FormatLeftData) {
 		return &kept

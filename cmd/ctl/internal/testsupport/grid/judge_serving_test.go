@@ -91,7 +91,12 @@ func (r *run) judgeReturn() wrong {
 
 // judgeLabel checks that a new label costs no healthy container.
 func (r *run) judgeLabel(c *command) wrong {
-	if c.kind == labels && c.phase == recovery && len(r.healthy(r.settled[recovery])) < len(r.healthy(c.began)) {
+	// A label resumes a failed update, as in Swarm, and a program that outlasts its monitor period then gets further.
+	if c.kind != labels || c.phase != recovery || r.story.program == "falter" {
+		return ""
+	}
+
+	if len(r.healthy(r.settled[recovery])) < len(r.healthy(c.began)) {
 		return spreads
 	}
 	return ""

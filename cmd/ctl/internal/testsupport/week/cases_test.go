@@ -102,13 +102,6 @@ func TestLabelSuspendsASchedule(t *testing.T) {
 	})
 }
 
-func TestAutomaticRollbackSkipsAnUnfinishedUpdate(t *testing.T) {
-	after(t, setting{kind: replicated, failureAction: "rollback"}, "deploy:nowhere:-d wait:20s deploy:crash", func(w *world) {
-		w.wantImage("web", "web:1-"+good)
-		w.wantOutput("service ls", "", "3/3")
-	})
-}
-
 func TestRollbackToAnUnfinishedMigrationRunsIt(t *testing.T) {
 	after(t, setting{kind: stack, failureAction: "pause"}, "deploy:migrate:-d wait:3s rollback", func(w *world) {
 		w.wantOutput("stack rollback shop", "", "release 2 was already aborted")

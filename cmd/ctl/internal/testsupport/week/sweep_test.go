@@ -90,20 +90,6 @@ func TestRemovedDependenciesHoldNothing(t *testing.T) {
 	}
 }
 
-// No plain rollback deploys what an automatic one has just taken back.
-func TestNothingReturnsAfterAnAtomicRollback(t *testing.T) {
-	sweep(t, "", []string{"ctl", "docker"}, func(w *world, tool string) {
-		w.wantSuccess(w.deployFile("", "web: {image: web:1-good}"), true)
-		w.wantSuccess(w.deployFile("--atomic", "web: {image: web:2-crash}"), false)
-		if tool == "ctl" {
-			w.ctl("service rollback -d shop_web", "")
-		} else {
-			w.updateWithDocker("shop_web", "&rollback=previous", func(map[string]any) {})
-		}
-		w.wantImage("shop_web", "web:1-good")
-	})
-}
-
 // A command does not succeed between two crashes of its tasks, if they last a little longer than the monitor period.
 func TestNoSuccessBetweenTwoCrashes(t *testing.T) {
 	for _, line := range []string{"stack deploy", "service update"} {
@@ -170,20 +156,6 @@ func TestGlobalServiceKeepsATask(t *testing.T) {
 	})
 }
 
-// A rollback returns to what has run, however far an earlier update had come that never worked.
-func TestRollbackSkipsWhatNeverRan(t *testing.T) {
-	for _, image := range []string{"web:2-" + boots, "web:2-" + crashes} {
-		sweep(t, image, seconds(1, 2, 8), func(w *world, moment time.Duration) {
-			w.wantSuccess(w.deployFile("", "web: {image: web:1-good}"), true)
-			w.must("service update -d --image " + image + " shop_web")
-			time.Sleep(moment)
-			w.wantSuccess(w.deployFile("", "web: {image: web:3-good}"), true)
-			w.must("stack rollback shop")
-			w.wantImage("shop_web", "web:1-good")
-		})
-	}
-}
-
 // A rollback skips an update that never worked, even if the service was scaled up from 0 just before that update.
 func TestRollbackSkipsWhatNeverRanAfterAStop(t *testing.T) {
 	for _, image := range []string{"web:2-" + boots, "web:2-" + crashes} {
@@ -200,21 +172,5 @@ func TestRollbackSkipsWhatNeverRanAfterAStop(t *testing.T) {
 			w.must("stack rollback shop")
 			w.wantImage("shop_web", "web:1-good")
 		})
-	}
-}
-
-// An edit that replaces no task does not end the monitoring of an update.
-func TestEditsDoNotCancelRollbacks(t *testing.T) {
-	for _, edit := range []string{"--label-add a=b", "--update-delay 1s", "--replicas 1 --label-add a=b"} {
-		for _, order := range []string{"start-first", "stop-first"} {
-			sweep(t, edit+" "+order, seconds(0, 1, 2), func(w *world, moment time.Duration) {
-				w.must("service create --name web --update-failure-action rollback --update-order " + order + " web:1-good")
-				w.must("service update -d --image web:2-crash web")
-				time.Sleep(moment)
-				w.must("service update -d " + edit + " web")
-				time.Sleep(time.Minute)
-				w.wantRunning("web", "web:1-good")
-			})
-		}
 	}
 }

@@ -1,0 +1,147 @@
+package week
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// The grid updates one service. These tests have several, which compete for room. Each node has 64 GiB.
+
+// placed returns a service that needs some of a node.
+func placed(name string, version int, node string, gigabytes, replicas int) string {
+	return fmt.Sprintf("%s: {image: app:%d-good, deploy: {replicas: %d, placement: {constraints: [node.hostname==%s]}, "+
+		"resources: {reservations: {memory: %dG}}}}", name, version, replicas, node, gigabytes)
+}
+
+func (w *world) wantCount(service, image string, want int) {
+	w.t.Helper()
+	got := 0
+	w.Locked(func() {
+		for _, c := range w.running(service) {
+			if c.Image == image {
+				got++
+			}
+		}
+	})
+	if got != want {
+		w.t.Errorf("%d containers of %s run %s, want %d:\n%s", got, service, image, want, w.ctl("service why "+service, "").output)
+	}
+}
+
+func TestUpdatesThatNeedEachOthersRoom(t *testing.T) {
+	onPort := func(name string, version, port int) string {
+		return fmt.Sprintf("%s: {image: app:%d-good, ports: [{target: 80, published: %d, mode: host}], deploy: {replicas: 3}}", name, version, port)
+	}
+
+	for name, files := range map[string][2][]string{
+		"two services swap their nodes": {
+			{placed("a", 1, "n1", 40, 1), placed("b", 1, "n2", 40, 1)}, {placed("a", 2, "n2", 40, 1), placed("b", 2, "n1", 40, 1)},
+		},
+		"one task swaps with two": {
+			{placed("a", 1, "n1", 60, 1), placed("b", 1, "n2", 30, 2)}, {placed("a", 2, "n2", 60, 1), placed("b", 2, "n1", 30, 2)},
+		},
+		"three services move in a circle": {
+			{placed("a", 1, "n1", 40, 1), placed("b", 1, "n2", 40, 1), placed("c", 1, "n3", 40, 1)},
+			{placed("a", 2, "n2", 40, 1), placed("b", 2, "n3", 40, 1), placed("c", 2, "n1", 40, 1)},
+		},
+		"one service grows while another shrinks": {
+			{placed("a", 1, "n1", 20, 1), placed("b", 1, "n1", 40, 1)}, {placed("a", 2, "n1", 40, 1), placed("b", 2, "n1", 20, 1)},
+		},
+		"two services swap their host ports": {{onPort("a", 1, 80), onPort("b", 1, 81)}, {onPort("a", 2, 81), onPort("b", 2, 80)}},
+	} {
+		sweep(t, name, []string{"stack rollback shop", "service rollback"}, func(w *world, back string) {
+			w.wantSuccess(w.deployFile("", files[0]...), true)
+			w.wantSuccess(w.deployFile("", files[1]...), true)
+
+			if back == "service rollback" {
+				for _, service := range files[0][1:] {
+					w.must("service rollback -d shop_" + service[:1])
+				}
+				back += " shop_a"
+			}
+			w.must(back)
+		})
+	}
+}
+
+func TestUpdateDoesNotCountOnRoomThatStaysTaken(t *testing.T) {
+	for name, next := range map[string][]string{
+		"the other update fits nowhere": {placed("a", 2, "n1", 40, 1), placed("b", 2, "typo", 30, 1)},
+		"both services grow":            {placed("a", 2, "n1", 40, 1), placed("b", 2, "n1", 40, 1)},
+	} {
+		sweep(t, name, []string{"-d"}, func(w *world, flags string) {
+			w.wantSuccess(w.deployFile("", placed("a", 1, "n1", 30, 1), placed("b", 1, "n1", 30, 1)), true)
+			w.wantSuccess(w.deployFile(flags, next...), true)
+
+			time.Sleep(2 * time.Minute)
+			w.wantCount("shop_a", "app:1-good", 1)
+			w.wantCount("shop_b", "app:1-good", 1)
+		})
+	}
+}
+
+// Some of these changes would otherwise stop the old task before it has a successor.
+func TestWaitingUpdateHasWaysOut(t *testing.T) {
+	for _, change := range []string{"--env-add A=1", "--network-add other", "--endpoint-mode dnsrr"} {
+		sweep(t, change, []string{"room", "force", "deadline"}, func(w *world, way string) {
+			w.must("network create --driver overlay own")
+			w.must("network create --driver overlay other")
+			w.must("service create --name db --replicas 2 --network own --update-failure-action rollback --update-progress-deadline 2m app:1-good")
+			w.must("service update -d --image app:2-good --constraint-add node.labels.ssd==true " + change + " db")
+
+			time.Sleep(time.Minute)
+			w.wantCount("db", "app:1-good", 2)
+			w.wantOutput("service why db", "", "node.labels.ssd==true; the old task keeps running; to force the update, scale the service to 0")
+
+			switch way {
+			case "room":
+				w.must("node update --label-add ssd=true n3")
+				time.Sleep(time.Minute)
+				w.wantCount("db", "app:2-good", 2)
+			case "force":
+				w.must("service scale db=0")
+				w.must("service scale -d db=2")
+				time.Sleep(10 * time.Second)
+				w.wantOutput("service why db", "", "2 tasks are pending")
+			default:
+				time.Sleep(2 * time.Minute)
+				w.wantImage("db", "app:1-good")
+				w.Locked(func() {
+					if len(w.containers) != 2 {
+						w.t.Errorf("%d containers have started, want only the first 2", len(w.containers))
+					}
+				})
+			}
+		})
+	}
+}
+
+// A global task stops even if its successor does not fit. Edits must not take the other nodes down as well.
+func TestEditsStayWithinTheParallelism(t *testing.T) {
+	sweep(t, "parallelism", []int{1, 2}, func(w *world, parallelism int) {
+		w.must(fmt.Sprintf("service create --name agent --mode global --update-parallelism %d app:1-good", parallelism))
+		for i := range 8 {
+			w.must(fmt.Sprintf("service update -d --reserve-memory 100G --env-add A=%d agent", i))
+			time.Sleep(20 * time.Second)
+		}
+		w.wantCount("agent", "app:1-good", 3-parallelism)
+
+		w.must("service update --reserve-memory 1G --image app:2-good agent")
+	})
+}
+
+func TestServiceThatIsTooLargeCanBeEdited(t *testing.T) {
+	sweep(t, "between edits", seconds(2, 8, 60), func(w *world, pause time.Duration) {
+		w.must("service create -d --name web --replicas 5 --reserve-memory 40G app:0-good")
+		time.Sleep(time.Minute)
+
+		for i := range 4 {
+			w.must(fmt.Sprint("network create --driver overlay net", i))
+			w.must(fmt.Sprintf("service update -d --image app:%d-good --network-add net%d web", i+1, i))
+			time.Sleep(pause)
+		}
+		time.Sleep(time.Minute)
+		w.wantCount("web", "app:4-good", 3)
+	})
+}

@@ -1,0 +1,121 @@
+package reconcile
+
+import (
+	"time"
+
+	"holdfast/internal/orchestration/task"
+)
+
+// roomPoll is how often an update that waits for room looks at the updates of other services. Their changes cause no pass.
+const roomPoll = 15 * time.Second
+
+// guard protects the tasks that serve from their service's updates.
+type guard struct {
+	spec    *serviceSpec
+	rollout *rollout
+	slots   *slotTable
+	format  format
+
+	successorFits func(old *draft) bool // see Balancer.SuccessorFits
+
+	down map[*slot]bool // the slots that are down because of updates; nil until it is needed
+}
+
+// mayStop reports whether an update may now stop a task that serves. Every such stop asks here, at the moment when it would happen. If the
+// answer is yes, the caller must stop the task. successor is nil if it is created only then.
+//
+// A handover whose successor already runs always finishes, so that no two writers remain. Otherwise, all of this must hold:
+//
+//   - The update is neither paused nor failed. A pull may end long after its slot has had its turn.
+//   - The successor can run somewhere once the old task is gone. A global task has only one node, and stops in any case.
+//   - The slots that are down because of updates stay within the parallelism, however often the spec has changed since they went down.
+//     Failures that the update tolerates do not count. A change of the endpoint mode must stop all slots at once.
+//
+// A slot that is down has nothing to lose, and gets a new spec without asking.
+func (g *guard) mayStop(s *slot, old, successor *draft) bool {
+	if successor != nil && tookOver(successor) {
+		return true
+	}
+	if g.rollout.paused {
+		return false
+	}
+
+	// A resumed update has failed before, so it risks one slot at a time until the retried ones have stayed up.
+	limit := g.rollout.parallelism()
+	if g.rollout.retrying {
+		limit = 1
+	}
+	if len(g.downSlots()) >= limit && !g.spec.hasOtherEndpointMode(old) {
+		return false
+	}
+
+	hasNode := successor != nil && task.Assigned(successor.Task)
+	if !hasNode && !g.spec.isGlobal() && !g.successorFits(old) {
+		return false
+	}
+
+	g.down[s] = true
+	if successor != nil {
+		successor.SlotState.Interrupted = g.format.storesInterruptions()
+	}
+	return true
+}
+
+// downSlots returns the slots whose serving task an update has stopped, and that do not serve again yet.
+func (g *guard) downSlots() map[*slot]bool {
+	if g.down != nil {
+		return g.down
+	}
+
+	g.down = map[*slot]bool{}
+	for _, s := range g.slots.occupied() {
+		if g.rollout.active && g.isDown(s) {
+			g.down[s] = true
+		}
+	}
+	return g.down
+}
+
+func (g *guard) isDown(s *slot) bool {
+	t := s.current
+	// With a verdict, the slot has either served again, or has failed without failing the update.
+	hasVerdict := g.rollout.verdict(t) != nil
+	// No update can help a slot whose node takes no task.
+	lacksNode := isDown(t.node) || (g.spec.isGlobal() && !takesTasks(t.node))
+	if !g.rollout.isInterrupted(t) || hasVerdict || lacksNode {
+		return false
+	}
+
+	isRetried := g.rollout.retrying && s.incumbent() == nil && !g.rollout.hasStayedUp(t)
+	return s.serving() == nil || isRetried
+}
+
+// excuseDisplaced ends the interruption of the slots without a node, once as many slots serve as before the rollout. In a service that is
+// too large for the cluster, another slot may get the room that an old task has left.
+func (g *guard) excuseDisplaced() {
+	progress := g.rollout.status.GetProgress()
+	if progress == nil {
+		return
+	}
+
+	slots, serving := g.slots.occupied(), 0
+	for _, s := range slots {
+		if s.serving() != nil {
+			serving++
+		}
+	}
+
+	for _, s := range slots {
+		if serving >= count(progress.IdleSlots) && task.Unplaced(s.current.Task) {
+			s.current.SlotState.Interrupted = false
+		}
+	}
+}
+
+// isInterrupted reports whether an update has stopped what served in a task's slot, and nothing has stayed up there since.
+func (r *rollout) isInterrupted(t *draft) bool {
+	return t.SlotState.Interrupted && !t.hasDoneItsWork() && r.clock.uptime(t) <= r.failureWindow()
+}
+
+// isUpdate reports whether a successor takes an incumbent's place because of an update, and not only because of its node.
+func isUpdate(incumbent, successor *draft) bool { return incumbent.outdated && !successor.outdated }
