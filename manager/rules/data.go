@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -111,7 +112,7 @@ func (k dataKind[T]) remove(tx *store.Tx, id string) (T, error) {
 		return o, err
 	}
 	usesIt := func(s *api.Service) bool { return slices.Contains(inuse.Data(s), id) }
-	if err := notUsedByServices(tx, k.users(id), usesIt); err != nil {
+	if err := cmp.Or(notUsedByServices(tx, k.users(id), usesIt), notNeededByRollback(tx, id)); err != nil {
 		var zero T
 		return zero, errkind.Naming(err, k.table.Noun(), k.table.Name(o))
 	}
