@@ -184,6 +184,7 @@ func (m *Service) CopyInto(c *Service) {
 			c.LeftData[i] = m.LeftData[i].Copy()
 		}
 	}
+	c.Verdict = m.Verdict.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -207,6 +208,22 @@ func (m *Service) TakeSpec(from any) {
 	if o, ok := from.(*Service); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Verdict) Copy() *Verdict {
+	if m == nil {
+		return nil
+	}
+	c := new(Verdict)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Verdict) CopyInto(c *Verdict) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

@@ -112,7 +112,7 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	if s == nil {
 		return false
 	}
-	if progress.IsDismissed(s.UpdateStatus) { // the docker CLI counts only these tasks, and new slots get the spec from before the update
+	if progress.IsHidden(s) { // the docker CLI counts only these tasks, and new slots get the spec from before the update
 		return true
 	}
 	ofLastRun := servicespec.IsJob(&s.Spec) && s.JobStatus != nil && task.OfRun(s, t) // a new spec does not always begin a run

@@ -48,7 +48,12 @@ func (s *Server) Heartbeat(ctx context.Context, r *api.HeartbeatRequest) (*api.H
 	defer s.mu.Unlock()
 	own.beat = beat{at: time.Now(), period: period, stored: own.beat.stored && own.beat.period == period}
 	s.reports.alive(own.node, period)
-	return &api.HeartbeatResponse{Period: types.DurationProto(period)}, nil
+
+	next, isAwaited := own.confirmations.beat(own.beat.at, period)
+	if isAwaited {
+		s.reports.hurry()
+	}
+	return &api.HeartbeatResponse{Period: types.DurationProto(next)}, nil
 }
 
 // repeatBeats reports a worker's last heartbeat again, until the next one is due, if the leader might expect that one too early: the

@@ -90,10 +90,11 @@ type session struct {
 	announced announced
 
 	// Server.mu guards these.
-	beat        beat
-	held        map[string]bool // tasks whose end is not passed on yet
-	guests      guests
-	unpublished []string // IDs of volumes that the worker has reported
+	beat          beat
+	confirmations confirmations
+	held          map[string]bool // tasks whose end is not passed on yet
+	guests        guests
+	unpublished   []string // IDs of volumes that the worker has reported
 }
 
 func (s *Server) begin(ctx context.Context, node string, r *restart) *session {
@@ -165,8 +166,14 @@ func (s *Server) UpdateTaskStatus(ctx context.Context, r *api.UpdateTaskStatusRe
 // meanwhile: the engine reports all tasks again in its next session, which shows whether it was restarted.
 func (s *Server) passOn(own *session, t *api.Task, status *api.TaskStatus) {
 	report := &holdfast.TaskReport{TaskID: t.ID, NodeID: own.node, Status: status}
+	var started *api.Service
+	if status.State == api.TaskState_RUNNING && !task.Running(t) {
+		started = store.Services.Get(s.cfg.Store.Root(), t.ServiceID)
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	own.confirmations.add(started, time.Now())
 	if own.held[t.ID] {
 		return
 	}

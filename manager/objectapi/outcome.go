@@ -26,9 +26,7 @@ func addOutcomes(log store.Log, versions []*holdfast.Version) error {
 			continue
 		}
 		if byService[s.ID] == nil {
-			if byService[s.ID], err = outcomesOf(tx, s.ID, keptVersions(log, s.ID)); err != nil {
-				return err
-			}
+			byService[s.ID] = outcomesOf(tx, s.ID, keptVersions(log, s.ID))
 		}
 		v.Outcome = byService[s.ID][s.Meta.SpecVersion.Index]
 	}
@@ -46,11 +44,11 @@ func keptVersions(log store.Log, id string) (kept []*api.Service) {
 }
 
 // outcomesOf returns the outcomes of a service's versions, by the revisions that made them. kept is the result of keptVersions.
-func outcomesOf(tx store.ReadTx, id string, kept []*api.Service) (map[uint64]*holdfast.VersionOutcome, error) {
+func outcomesOf(tx store.ReadTx, id string, kept []*api.Service) map[uint64]*holdfast.VersionOutcome {
 	all := map[uint64]*holdfast.VersionOutcome{}
 	s := store.Services.Get(tx, id)
 	if s == nil {
-		return all, nil
+		return all
 	}
 	for _, r := range s.VersionRecords {
 		all[r.Revision] = &holdfast.VersionOutcome{
@@ -59,13 +57,13 @@ func outcomesOf(tx store.ReadTx, id string, kept []*api.Service) (map[uint64]*ho
 		}
 	}
 	current := cmp.Or(all[s.Meta.SpecVersion.Index], &holdfast.VersionOutcome{})
-	result, reason, err := versionrecord.OutcomeOf(tx, s, time.Now())
+	result, reason := versionrecord.OutcomeOf(tx, s, time.Now())
 	current.Result, current.Reason, current.AwaitsPromotion = result, reason, versionrecord.AwaitsPromotion(tx, s)
 	all[s.Meta.SpecVersion.Index] = current
 
 	shareOutcomes(all, kept)
 	maps.DeleteFunc(all, func(_ uint64, o *holdfast.VersionOutcome) bool { return o.Size() == 0 })
-	return all, err
+	return all
 }
 
 // shareOutcomes gives each version what is known about the next one, if that has the same tasks. An outcome belongs to the tasks, and

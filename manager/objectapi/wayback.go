@@ -5,7 +5,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
@@ -18,11 +17,11 @@ type wayBack struct {
 	unscaled *api.Service // for a rollback that follows a scaling, the version before that scaling
 }
 
-// findWayBack returns the newest earlier spec of a service that has not failed, and whose canaries were promoted.
+// findWayBack asks verdict.PlainRollback where a service goes.
 func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
 	now, kept := store.Services.Get(tx, r.ID), keptVersions(log, r.ID)
-	outcomes, err := outcomesOf(tx, r.ID, kept)
-	if now == nil || err != nil || len(kept) < 2 {
+	outcomes := outcomesOf(tx, r.ID, kept)
+	if now == nil || len(kept) < 2 {
 		return wayBack{}
 	}
 	// A restore is the way to undo any change, but it must not spread canaries either.
@@ -36,12 +35,7 @@ func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
 	for _, s := range slices.Backward(kept) {
 		add(s, outcomes[s.Meta.SpecVersion.Index])
 	}
-	// A rollback takes back the whole unfinished update, with the changes that were made during it.
-	updating := isUpdating(now)
-	isPartOfUpdate := func(s *api.Service) bool {
-		return updating && s.Meta.SpecVersion.Index > now.PreviousSpecVersion.GetIndex()
-	}
-	if updating && now.PreviousSpec != nil { // the history may no longer have that spec
+	if isUpdating(now) && now.PreviousSpec != nil { // the history may no longer have that spec
 		before := *now
 		before.Spec, before.Meta.SpecVersion.Index = *now.PreviousSpec, now.PreviousSpecVersion.GetIndex()
 		add(&before, outcomes[before.Meta.SpecVersion.Index])
@@ -50,12 +44,8 @@ func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
 	if r.Rollback {
 		unscaled = beforeScaling(tx, now)
 	}
-	for v := range verdict.Earlier(versions) {
-		if s := v.Object.GetService(); !isPartOfUpdate(s) && !servicespec.SameButForReplicas(&s.Spec, &now.Spec) {
-			return wayBack{to: s, unscaled: unscaled}
-		}
-	}
-	return wayBack{none: true, unscaled: unscaled}
+	to := verdict.PlainRollback(now, versions).GetObject().GetService()
+	return wayBack{to: to, none: to == nil, unscaled: unscaled}
 }
 
 // isUpdating reports whether a service has an update that is under way or paused. A rollback is no such update.

@@ -156,7 +156,8 @@ func NextRun(spec *api.ServiceSpec, after time.Time) *types.Timestamp {
 
 // OutcomeOf returns how the current version of a service's spec is doing, and the reason if it has failed.
 func OutcomeOf(tx store.ReadTx, s *api.Service, now time.Time) (_ api.VersionRecord_Outcome, reason string, _ error) {
-	return versionrecord.OutcomeOf(tx, s, now)
+	outcome, reason := versionrecord.OutcomeOf(tx, s, now)
+	return outcome, reason, nil
 }
 
 // RecordFailure notes in s, which may be a shallow copy, that the version which a revision made has failed.

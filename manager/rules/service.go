@@ -75,6 +75,7 @@ func (from Source) create(tx *store.Tx, s api.Service, removed []*api.ServiceHom
 		return nil, err
 	}
 	createRuns(tx, &s)
+	versionrecord.OpenVerdict(tx, nil, &s)
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
 	}
@@ -103,9 +104,8 @@ func storeService(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
 	if err := checkServiceFormat(tx, s); err != nil {
 		return nil, err
 	}
-	if err := versionrecord.RecordOutcome(tx, old, s); err != nil {
-		return nil, err
-	}
+	versionrecord.RecordOutcome(tx, old, s)
+	versionrecord.OpenVerdict(tx, old, s)
 	return store.Services.Update(tx, s)
 }
 

@@ -2,55 +2,88 @@ package rules
 
 import (
 	"slices"
-	"time"
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
-	"holdfast/manager/internal/rules/versionrecord"
+	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/state/store"
 )
 
-// hasSpread reports whether the spec of an unfinished update has replaced the old one everywhere, and has stayed up. The update may be
-// paused, or may wait for room. Nothing but a user must bring the old spec back then, because it may no longer fit the data.
-func hasSpread(tx store.ReadTx, s *api.Service, now time.Time) bool {
-	var least time.Duration
-	switch {
-	case progress.HasFailed(s.UpdateStatus): // a task that runs may be between two crashes
-		tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
-		least = progress.Monitor(s) + progress.LongestFailedRun(s, tasks, func(*api.Task) bool { return true })
-	case !progress.IsPaused(s.UpdateStatus):
-		least = progress.Monitor(s)
+// This file has the rules that exist only for Docker's clients.
+
+// RepeatSpec makes the spec of a service its previous one, too. It does nothing if this transaction has changed the spec, if the
+// previous one may still be needed to take an update back, or after an automatic rollback or an abort.
+func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
+	justChanged := old.SpecVersion.GetIndex() == next(tx).Index
+	unfinished := old.UpdateStatus != nil && old.UpdateStatus.CompletedAt == nil
+	if justChanged || unfinished || progress.WasTakenBack(old) {
+		return old, nil
 	}
-	return runsEverywhere(tx, s, now, least)
+	if done, err := rolledOut(tx, old); err != nil || !done {
+		return old, err
+	}
+	s := *old
+	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
+	return storeService(tx, old, &s)
 }
 
-// runsEverywhere reports whether all slots have the spec of an unfinished update, and a task has run with it for at least some time.
-func runsEverywhere(tx store.ReadTx, s *api.Service, now time.Time, least time.Duration) (works bool) {
-	if !progress.IsUnfinished(s.UpdateStatus) || versionrecord.AwaitsPromotion(tx, s) {
-		return false
-	}
-	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
-	for _, t := range tasks {
-		// A task without a node, or on one that is down, keeps no spec in use.
-		if !task.Current(t) || !task.Assigned(t) || task.Lost(t, store.Nodes.Get(tx, t.NodeID)) {
-			continue
+// UpdateAsDocker is UpdateService with what Docker's clients expect of every update, even of one that changes nothing: the spec becomes
+// the previous one, and a job runs again. It resumes a failed update, unless the client has only scaled the spec that it has read.
+func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	old := store.Services.Get(tx, id)
+	spec, wasRead := withoutFailureLabel(spec)
+	if wasRead && old != nil && progress.ShownTasks(old) != nil {
+		if servicespec.SameTasksAndPorts(spec, kinds.WithTasks(&old.Spec, old.RolledOut)) {
+			return updateBesideHidden(tx, old, version, spec)
 		}
-		if !task.UpToDate(s, t) {
-			return false
-		}
-		isMonitored := least > 0 && now.Sub(store.Time(t.RunningAt)) < least
-		works = works || task.Running(t) && !isMonitored && !verdict.InCrashLoop(t, now)
+		wasRead = false // the client has asked for other tasks than it was shown
 	}
-	return works
+
+	s, err := UpdateService(tx, id, version, excuseRemovedDependencies(tx, old, spec))
+	if err == nil && !wasRead && progress.IsBlocked(s) && store.FormatOf(tx) >= store.FormatDismissal {
+		s, err = UpdateService(tx, id, &s.Meta.Version, &s.Spec)
+	}
+	if err == nil {
+		s, err = RepeatSpec(tx, s)
+	}
+	if err != nil || !repeatsWithDocker(old, s) {
+		return s, err
+	}
+	again := *s
+	jobrun.Begin(&again, nil, tx.Now())
+	return storeService(tx, s, &again)
 }
 
-// pauseProtectsNothing reports whether an update was paused only after its spec had spread. Scaling ends such an update, as in Swarm.
-func pauseProtectsNothing(tx *store.Tx, s *api.Service) bool {
-	return progress.IsPaused(s.UpdateStatus) && runsEverywhere(tx, s, tx.Now(), 0)
+// updateBesideHidden stores a spec that has the earlier tasks which its client was shown. That neither resumes nor undoes the hidden update.
+func updateBesideHidden(tx *store.Tx, old *api.Service, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	spec = spec.Copy()
+	spec.Task, spec.Endpoint = old.Spec.Task, old.Spec.Endpoint
+	if _, has := spec.Annotations.Labels[kinds.ImageLabel]; has {
+		spec.Annotations.Labels[kinds.ImageLabel] = old.Spec.Annotations.Labels[kinds.ImageLabel]
+	}
+
+	return Edited.replaceSpec(tx, old.ID, version, spec, func(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
+		s.UpdateStatus = old.UpdateStatus
+		return Edited.storeAlone(tx, old, s)
+	})
+}
+
+// rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers
+// have seen it.
+func rolledOut(tx store.ReadTx, s *api.Service) (bool, error) {
+	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
+	if err != nil {
+		return false, err
+	}
+	for t := range tasks {
+		if task.Live(t) && !task.UpToDate(s, t) {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // keptStatus returns the status of an update that a new spec leaves as it is.
@@ -60,11 +93,17 @@ func pauseProtectsNothing(tx *store.Tx, s *api.Service) bool {
 // The CLI would wait for that task for ever.
 func keptStatus(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) *api.UpdateStatus {
 	status := old.UpdateStatus
-	if !progress.HasFailed(status) || !servicespec.OnlyScales(&old.Spec, spec) || store.FormatOf(tx) < store.FormatDismissal {
+	onlyScales := servicespec.OnlyScales(&old.Spec, spec)
+	if !onlyScales && status.Dismissed && !progress.IsPaused(status) { // somebody asks again for what waits behind a failed job
+		status = status.Copy()
+		status.Dismissed = false
+	}
+	if !progress.IsBlocked(old) || !onlyScales || store.FormatOf(tx) < store.FormatDismissal {
 		return status
 	}
+
 	isFailing := func(t *api.Task) bool {
-		hasRecovered := t.SlotState.GetCrashes() == 0 || tx.Now().Sub(store.Time(t.RunningAt)) >= progress.Monitor(old)
+		hasRecovered := t.SlotState.GetAttempts() == 0 || tx.Now().Sub(store.Time(t.RunningAt)) >= progress.Monitor(old)
 		return task.Current(t) && task.UpToDate(old, t) && (!task.Running(t) || !hasRecovered)
 	}
 	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(old.ID)) // the table has this index

@@ -1,12 +1,9 @@
 package rules
 
 import (
-	"strings"
-
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
-	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/internal/rules/credentials"
@@ -31,7 +28,7 @@ func RollbackFailedUpdate(tx *store.Tx, id string, version *api.Version, message
 	if err != nil {
 		return nil, err
 	}
-	spec, to := lastRolledOut(old)
+	spec, to := previousSpecWith(old, earlierTasks(tx, tx.Committed(), old))
 	back, err := Edited.rollBack(tx, old, spec, to)
 	if err != nil {
 		return nil, err
@@ -40,25 +37,6 @@ func RollbackFailedUpdate(tx *store.Tx, id string, version *api.Version, message
 	versionrecord.RecordFailure(tx, s, old.Meta.SpecVersion.Index, message)
 	s.UpdateStatus.Message, s.PreviousSpec, s.PreviousSpecAborted = message, nil, false // see progress.WasRolledBack
 	return store.Services.Update(tx, s)
-}
-
-// lastRolledOut returns the previous spec of a service, with the tasks that were last rolled out to all slots. The two differ if an update
-// has superseded another one that was unfinished, and so may have failed as well.
-func lastRolledOut(s *api.Service) (api.ServiceSpec, *api.Version) {
-	before := s.RolledOut
-	if before.GetTask() == nil || servicespec.AsksForRolledOut(s) {
-		return *s.PreviousSpec, s.PreviousSpecVersion
-	}
-	spec := s.PreviousSpec.Copy()
-	spec.Task, spec.Endpoint = *before.Task.Copy(), before.Endpoint.Copy()
-	if servicespec.SameTasksAndPorts(spec, s.PreviousSpec) {
-		return *s.PreviousSpec, s.PreviousSpecVersion
-	}
-	// docker stack deploy keeps a service's image if this label names the one in the file.
-	if _, has := spec.Annotations.Labels[kinds.ImageLabel]; has {
-		spec.Annotations.Labels[kinds.ImageLabel], _, _ = strings.Cut(spec.Task.GetContainer().GetImage(), "@")
-	}
-	return *spec, before.SpecVersion
 }
 
 // withPreviousSpec returns a service that can be rolled back to its previous spec.

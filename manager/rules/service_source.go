@@ -31,6 +31,9 @@ func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	if store.Verbatim(tx) {
 		return nil
 	}
+	if plain, had := withoutFailureLabel(spec); had { // a client may have copied it from any service
+		*spec = *plain
+	}
 	if from == Earlier {
 		old = spec // nothing in it is new
 	}

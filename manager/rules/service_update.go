@@ -10,7 +10,6 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/rules/credentials"
 	"holdfast/manager/internal/rules/jobrun"
@@ -113,7 +112,7 @@ func (from Source) onlyScales(status *api.UpdateStatus, before, spec *api.Servic
 
 // effectOfScaling returns what a scaling does to an unfinished update. It never resumes one, or an autoscaler would retry a failed update.
 func effectOfScaling(tx *store.Tx, s *api.Service) effect {
-	if pauseProtectsNothing(tx, s) {
+	if progress.IsPaused(s.UpdateStatus) && versionrecord.IsStable(tx, s) { // the pause protects nothing, and ends as in Swarm
 		return supersedes
 	}
 	return keeps
@@ -179,7 +178,7 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 	version := next(tx)
 	from.setPreviousSpec(tx, old, s)
 	replacesTasks := !servicespec.SameTasksAndPorts(&old.Spec, &s.Spec)
-	if replacesTasks && !servicespec.AsksForRolledOut(s) && hasSpread(tx, old, tx.Now()) {
+	if replacesTasks && !servicespec.AsksForRolledOut(s) && s.RolledOut != nil && versionrecord.IsStable(tx, old) {
 		s.RolledOut = nil // the reconciler records the spec that it finds running
 	}
 	s.SpecVersion = &version
@@ -259,57 +258,6 @@ func isRollback(u *api.UpdateStatus) bool {
 	return progress.IsRollback(u) || u.GetState() == api.UpdateStatus_ROLLBACK_PAUSED
 }
 
-// RepeatSpec makes the spec of a service its previous one, too. It does nothing if this transaction has changed the spec, if the
-// previous one may still be needed to take an update back, or after an automatic rollback or an abort.
-func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
-	justChanged := old.SpecVersion.GetIndex() == next(tx).Index
-	unfinished := old.UpdateStatus != nil && old.UpdateStatus.CompletedAt == nil
-	if justChanged || unfinished || progress.WasTakenBack(old) {
-		return old, nil
-	}
-	if done, err := rolledOut(tx, old); err != nil || !done {
-		return old, err
-	}
-	s := *old
-	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
-	return storeService(tx, old, &s)
-}
-
-// UpdateAsDocker is UpdateService with what Docker's clients expect of every update, even of one that changes nothing: the spec becomes
-// the previous one, and a job runs again. It resumes a failed update, unless the client has only scaled the spec that it has read.
-func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
-	old := store.Services.Get(tx, id)
-	spec, wasRead := withoutFailureLabel(spec)
-	s, err := UpdateService(tx, id, version, excuseRemovedDependencies(tx, old, spec))
-	if err == nil && !wasRead && progress.HasFailed(s.UpdateStatus) && store.FormatOf(tx) >= store.FormatDismissal {
-		s, err = UpdateService(tx, id, &s.Meta.Version, &s.Spec)
-	}
-	if err == nil {
-		s, err = RepeatSpec(tx, s)
-	}
-	if err != nil || !repeatsWithDocker(old, s) {
-		return s, err
-	}
-	again := *s
-	jobrun.Begin(&again, nil, tx.Now())
-	return storeService(tx, s, &again)
-}
-
-// rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers
-// have seen it.
-func rolledOut(tx store.ReadTx, s *api.Service) (bool, error) {
-	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
-	if err != nil {
-		return false, err
-	}
-	for t := range tasks {
-		if task.Live(t) && !task.UpToDate(s, t) {
-			return false, nil
-		}
-	}
-	return true, nil
-}
-
 // updateService replaces a service, whose version must be the current one. If the caller leaves spec_version unchanged,
 // updateService sets the previous spec. With another spec_version, the caller sets it.
 func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
@@ -349,7 +297,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 // keepRecords gives s the fields of old that only the managers write.
 func keepRecords(old, s *api.Service) {
 	s.VersionRecords, s.LegacyDefaults = old.VersionRecords, old.LegacyDefaults
-	s.LeftData, s.CurrentDefaults = old.LeftData, old.CurrentDefaults
+	s.LeftData, s.CurrentDefaults, s.Verdict = old.LeftData, old.CurrentDefaults, old.Verdict
 	s.PreviousSpecAborted, s.CanaryDroppedAt = old.PreviousSpecAborted, old.CanaryDroppedAt
 	s.FailedCanary, s.Rotations, s.SuspendedByDeployment = old.FailedCanary, old.Rotations, old.SuspendedByDeployment
 }

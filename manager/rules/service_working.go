@@ -5,35 +5,39 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 
-// WorkingSpec returns the spec that a service really runs. That is the last one that was fully rolled out, if its update has failed, was
-// not promoted, or brings a program that has not stayed up yet. Then isEarlier is set.
+// WorkingSpec returns the spec that a service can rely on. That is its newest stable one, if the present spec has failed, was not promoted,
+// or brings a program that has not stayed up yet. Then isEarlier is set.
 func WorkingSpec(tx store.ReadTx, log store.Log, s *api.Service) (spec api.ServiceSpec, isEarlier bool) {
-	if s.PreviousSpec == nil || isRollback(s.UpdateStatus) || servicespec.AsksForRolledOut(s) {
+	if s.PreviousSpec == nil || servicespec.IsJob(&s.Spec) || isRollback(s.UpdateStatus) || servicespec.AsksForRolledOut(s) {
 		return s.Spec, false
 	}
-	presentSpecWorks, awaitsPromotion := hasSpread(tx, s, judgedAt(tx, log, s)), versionrecord.AwaitsPromotion(tx, s)
-	s = withRolledOut(log, s)
-	hasFailed := progress.HasFailed(s.UpdateStatus) || s.UpdateStatus.GetProgress().GetStalled()
-	earlierSpecRuns := (hasFailed || triesAnotherProgram(s)) && s.RolledOut != nil && !presentSpecWorks
-	if !earlierSpecRuns && !awaitsPromotion {
+
+	outcome, _ := versionrecord.FinalOutcome(tx, s, judgedAt(tx, log))
+	if outcome == api.VersionRecord_STABLE {
 		return s.Spec, false
 	}
-	spec, _ = lastRolledOut(s)
+
+	earlier := earlierTasks(tx, log, s)
+	hasFailed := outcome == api.VersionRecord_FAILED || s.UpdateStatus.GetProgress().GetStalled()
+	isUnreliable := earlier != nil && (hasFailed || triesAnotherProgram(s, earlier))
+	if !isUnreliable && !versionrecord.AwaitsPromotion(tx, s) {
+		return s.Spec, false
+	}
+
+	spec, _ = previousSpecWith(s, earlier)
 	return KeepRotations(s, spec), true
 }
 
-// judgedAt returns the time up to which the tasks of a service are known to have run. tx may show the past, so that is usually the
-// service's own last change. But a service does not change while it recovers from a failed update, so then it is the end of the view.
-func judgedAt(tx store.ReadTx, log store.Log, s *api.Service) time.Time {
-	if !progress.HasFailed(s.UpdateStatus) {
-		return store.Time(s.Meta.UpdatedAt)
-	}
+// judgedAt returns the time up to which the tasks in a view are known to have run. The view may show the past.
+func judgedAt(tx store.ReadTx, log store.Log) time.Time {
 	if write, ok := tx.(*store.Tx); ok {
 		return write.Now()
 	}
@@ -43,32 +47,44 @@ func judgedAt(tx store.ReadTx, log store.Log, s *api.Service) time.Time {
 	return log.Latest()
 }
 
-// withRolledOut returns a service that names the spec from before its unfinished update, if that is known. The reconciler takes that spec
-// from the tasks that have run, and a stop removes those. The last version that was judged takes their place, if it was stable.
-func withRolledOut(log store.Log, s *api.Service) *api.Service {
-	if s.RolledOut != nil || !progress.IsUnfinished(s.UpdateStatus) {
-		return s
+// earlierTasks returns the tasks and ports to which an automatic rollback returns, or nil. They are those of the newest earlier stable
+// version. If there is none that can still run, they are what ran before the unfinished update.
+func earlierTasks(tx store.ReadTx, log store.Log, s *api.Service) *api.RolledOut {
+	// Earlier releases have not recorded as stable what had served during an unfinished update.
+	if s.Verdict == nil && s.RolledOut != nil {
+		return s.RolledOut
 	}
-	version, _ := log.SpecAt(store.Services.AnyTable, s.ID, versionrecord.LastIfStable(s))
-	stable, isKept := version.(*api.Service)
-	if !isKept {
-		return s
+
+	stable := verdict.AutomaticRollback(s, versionrecord.EarlierVersions(log, s)).GetObject().GetService()
+	if stable == nil || checkTaskSpec(tx, "", &stable.Spec.Task, true) != nil {
+		return s.RolledOut
 	}
-	completed := *s
-	completed.RolledOut = &api.RolledOut{SpecVersion: stable.SpecVersion, Task: &stable.Spec.Task, Endpoint: stable.Spec.Endpoint}
-	if servicespec.AsksForRolledOut(&completed) {
-		return s
-	}
-	return &completed
+	return &api.RolledOut{SpecVersion: stable.SpecVersion, Task: &stable.Spec.Task, Endpoint: stable.Spec.Endpoint}
 }
 
-// triesAnotherProgram reports whether an update is under way that changes the image, the command or the variables. A rollback does not
-// count, because its spec has run before.
-func triesAnotherProgram(s *api.Service) bool {
+// previousSpecWith returns the previous spec of a service, with earlier tasks if they are known. The two differ if the previous spec has
+// not worked either.
+func previousSpecWith(s *api.Service, earlier *api.RolledOut) (api.ServiceSpec, *api.Version) {
+	if earlier.GetTask() == nil || servicespec.AsksForRolledOut(s) {
+		return *s.PreviousSpec, s.PreviousSpecVersion
+	}
+
+	spec := kinds.WithTasks(s.PreviousSpec, earlier)
+	if servicespec.SameTasksAndPorts(spec, s.PreviousSpec) {
+		return *s.PreviousSpec, s.PreviousSpecVersion
+	}
+	return *spec, earlier.SpecVersion
+}
+
+// triesAnotherProgram reports whether a service is trying another image, command or variables than it had earlier. A rollback does not
+// count, because its spec has run before. Nor does a change of a stopped service, whose data may have been migrated for it.
+func triesAnotherProgram(s *api.Service, earlier *api.RolledOut) bool {
 	isRestored := func(r *api.VersionRecord) bool { return r.Rollback && r.Revision == s.Meta.SpecVersion.Index }
-	if !progress.IsUnfinished(s.UpdateStatus) || s.RolledOut.GetTask() == nil || slices.ContainsFunc(s.VersionRecords, isRestored) {
+	isUnderWay := progress.IsUnfinished(s.UpdateStatus) || (s.Verdict != nil && !progress.IsStopped(s))
+	if !isUnderWay || earlier.Task == nil || slices.ContainsFunc(s.VersionRecords, isRestored) {
 		return false
 	}
-	earlier := &api.ServiceSpec{Task: *s.RolledOut.Task}
-	return servicespec.Overwrites(earlier, &s.Spec) || servicespec.Overwrites(&s.Spec, earlier)
+
+	before := &api.ServiceSpec{Task: *earlier.Task}
+	return servicespec.Overwrites(before, &s.Spec) || servicespec.Overwrites(&s.Spec, before)
 }

@@ -69,6 +69,11 @@ func (l *lineage) newRecord(r, replaced *api.Release, s *step) *undoRecord {
 			return nil
 		}
 		returnsTo = failed.returnsTo
+		if s.wasStable && r.RollbackOf == 0 { // somebody has repaired the stack, or it has recovered
+			if c := undo.Between(before, s.to); !undo.IsEmpty(c) {
+				return &undoRecord{returnsTo: returnsTo, changes: c}
+			}
+		}
 		changes := &api.ReleaseChanges{Before: failed.before(s.hasRunWith), After: failed.changes.After}
 		before = s.before(changes.After)
 		if r.RollbackOf == 0 { // the failed release may have renamed a service, whose tasks can only be found by the new name

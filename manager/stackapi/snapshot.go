@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/stackapi/internal/undo"
@@ -138,6 +139,21 @@ func (s *snapshot) working(log store.Log) map[string]*api.ServiceSpec {
 		}
 	}
 	return found
+}
+
+// isStable reports whether all services work with the specs that their users have given them. After the automatic rollback of a single
+// service, the stack has only a part of a release.
+func (s *snapshot) isStable() bool {
+	for _, o := range s.services {
+		works := o.Verdict.GetState() == api.Verdict_STABLE && (o.Verdict.Converged || progress.IsStopped(o))
+		if servicespec.IsJob(&o.Spec) {
+			works = o.Spec.Schedule != nil || servicespec.LastJobRun(o).GetOutcome() == api.JobRun_COMPLETE
+		}
+		if !works || progress.WasTakenBack(o) {
+			return false
+		}
+	}
+	return len(s.services) > 0
 }
 
 // hasRunWith reports whether a service may have written to a mount of its spec. Without any task, nobody knows that it has not.

@@ -16,12 +16,14 @@ type step struct {
 	// working has the specs that take the place of those in from, because their updates had failed or were not promoted.
 	working    map[string]*api.ServiceSpec
 	hasRunWith func(service string, m *api.Mount) bool
+	// wasStable means that the whole stack worked before the step, whatever had become of its last release.
+	wasStable bool
 }
 
 // stepBetween returns the step from one snapshot to another. deploys reports whether the release has a service in its file. It takes over
 // the unfinished update of such a service, even if it does not change the spec.
 func stepBetween(log store.Log, from, to *snapshot, deploys func(service string) bool) *step {
-	s := &step{from: from.state(), to: to.state(), working: from.working(log), hasRunWith: from.hasRunWith}
+	s := &step{from: from.state(), to: to.state(), working: from.working(log), hasRunWith: from.hasRunWith, wasStable: from.isStable()}
 	maps.DeleteFunc(s.working, func(name string, _ *api.ServiceSpec) bool {
 		return !deploys(name) && s.from.Services[name].Equal(s.to.Services[name])
 	})
@@ -54,6 +56,9 @@ func dockerStep(log store.Log, stack string, after uint64, now *snapshot) *step 
 		then, err := log.At(revision.Revision - 1)
 		if err != nil || !slices.ContainsFunc(revision.Changes, func(c state.Change) bool { return slices.Contains(changed(c), stack) }) {
 			continue
+		}
+		if len(changes) == 0 {
+			s.wasStable = takeSnapshot(then, stack).isStable()
 		}
 		from, to := ofRevision(then, stack, revision.Changes)
 		c := undo.Between(from.state(), to.state())

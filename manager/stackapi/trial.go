@@ -40,9 +40,10 @@ type trial struct {
 // subject is a service of the stack.
 type subject struct {
 	*api.Service
-	tasks []*api.Task // as sorted by task.Sort
-	count progress.Count
-	up    time.Time // when the last of the tasks that are as wanted came up
+	tasks   []*api.Task // as sorted by task.Sort
+	count   progress.Count
+	verdict *api.Verdict
+	up      time.Time // when the last of the tasks that are as wanted came up
 	// untried is the release's spec, if somebody has changed the service before the tasks of that spec had stayed up.
 	untried *api.ServiceSpec
 }
@@ -86,10 +87,19 @@ func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time
 				s.up = latest(s.up, store.Time(one.RunningAt))
 			}
 		}
+		s.verdict = t.verdictOf(s)
 		t.services = append(t.services, s)
 	}
 	slices.SortFunc(t.services, func(a, b *subject) int { return strings.Compare(a.Spec.Annotations.Name, b.Spec.Annotations.Name) })
 	return t, nil
+}
+
+func (t *trial) verdictOf(s *subject) *api.Verdict {
+	v, again := verdict.Current(s.Service, func() verdict.Evidence {
+		return verdict.Evidence{Tasks: s.tasks, Node: func(id string) *api.Node { return t.nodes[id] }, HasEngines: true, Now: t.now}
+	})
+	t.over(again)
+	return v
 }
 
 func latest(a, b time.Time) time.Time {
@@ -163,7 +173,7 @@ func (t *trial) judgeSettled() finding {
 	var stopped, overwritten []string
 	for _, s := range t.services {
 		if t.hasLostAllNodes(s) {
-			stopped = append(stopped, s.says("no node meets its constraints, so all its tasks were stopped; "+t.howToSwitchOff()))
+			stopped = append(stopped, s.says(s.verdict.Reason+"; "+t.howToSwitchOff()))
 		} else if t.isOverwritten(s) {
 			overwritten = append(overwritten, s.says("another update has replaced its spec before its tasks had stayed up"))
 		}
@@ -174,10 +184,8 @@ func (t *trial) judgeSettled() finding {
 
 // hasLostAllNodes reports whether the release has changed the placement of a global service that ran, so that it needs no task any more.
 func (t *trial) hasLostAllNodes(s *subject) bool {
-	isChanged := s.Meta.SpecVersion.Index == t.release.Meta.CreatedVersion.Index && s.PreviousSpec != nil &&
-		!s.PreviousSpec.Task.Placement.Equal(s.Spec.Task.Placement)
-	hadRun := progress.WasStable(s.Service, s.PreviousSpecVersion.GetIndex())
-	return s.Spec.GetGlobal() != nil && s.count.Wanted == 0 && isChanged && hadRun && t.release.RollbackOf == 0
+	isChanged := cmp.Or(s.verdict.Since, s.Meta.SpecVersion.Index) == t.release.Meta.CreatedVersion.Index
+	return s.verdict.Cause == api.Verdict_NO_NODE && isChanged && t.release.RollbackOf == 0
 }
 
 // howToSwitchOff says how to leave a global service without a node on purpose. Only the release that changes the placement fails.
@@ -225,14 +233,15 @@ func (s *subject) stuck(nodes map[string]*api.Node) *api.Task {
 	return nil
 }
 
-// isSettled reports whether the tasks have stayed up for long enough, and the controllers have ended the update.
+// isSettled reports whether a service whose tasks are as wanted has converged, and the controllers have ended its update.
 func (t *trial) isSettled(s *subject) bool {
-	if verdict.OfRollout(s.Service).Level() == verdict.InProgress {
-		return false
+	if progress.IsStopped(s.Service) || servicespec.IsJob(&s.Spec) {
+		return t.over(t.begins.Add(progress.Stay(s.Service, s.count)))
 	}
-	isOfRelease := func(one *api.Task) bool { return one.Meta.CreatedVersion.Index > t.release.Meta.CreatedVersion.Index }
-	stay := progress.Stay(s.Service, s.count) + progress.LongestFailedRun(s.Service, s.tasks, isOfRelease)
-	return t.over(latest(t.begins, s.up).Add(stay))
+
+	// A service that the release has not changed gets the time to suffer from the others.
+	hasHadTime := t.over(t.begins.Add(progress.Monitor(s.Service)))
+	return hasHadTime && s.verdict.Converged && verdict.OfRollout(s.Service).Level() != verdict.InProgress
 }
 
 // giveUp returns why services that do not run yet never will, or nothing if they still may. A service may need others of the stack, and fail

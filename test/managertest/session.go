@@ -3,7 +3,9 @@ package managertest
 import (
 	"context"
 	"syscall"
+	"time"
 
+	"github.com/gogo/protobuf/types"
 	"google.golang.org/grpc"
 
 	"holdfast/api"
@@ -18,6 +20,7 @@ type Session struct {
 	end    context.CancelCauseFunc
 	server *dispatcher.Server
 	id     string
+	period time.Duration
 }
 
 // stream hands what a server sends to a function.
@@ -80,9 +83,15 @@ func (s *Session) Close() { s.end(nil) }
 
 // Heartbeat sends a heartbeat.
 func (s *Session) Heartbeat() error {
-	_, err := s.server.Heartbeat(s.ctx, &api.HeartbeatRequest{SessionID: s.id})
+	reply, err := s.server.Heartbeat(s.ctx, &api.HeartbeatRequest{SessionID: s.id})
+	if err == nil {
+		s.period, err = types.DurationFromProto(reply.Period)
+	}
 	return err
 }
+
+// Period returns the time until the next heartbeat, as the reply to the last one has it.
+func (s *Session) Period() time.Duration { return s.period }
 
 // Report sends the status of a task.
 func (s *Session) Report(taskID string, status *api.TaskStatus) error {

@@ -32,8 +32,8 @@ func newRollback(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME|ID",
 		Short: "Roll a service back to an earlier version",
-		Long: "Roll a service back to an earlier version. The default is the newest one that has not failed, and whose canaries\n" +
-			"were promoted. It skips versions that differ only in the number of replicas, and keeps that number. If the last\n" +
+		Long: "Roll a service back to an earlier version. The default is the newest stable one, or else the newest one that has\n" +
+			"not failed. It skips versions that differ only in the number of replicas, and keeps that number. If the last\n" +
 			"change was a scaling, a warning says how to take back only the scaling. If the service has no other spec to return\n" +
 			"to, the rollback takes back that scaling. A version that you name by its number also sets the number of replicas.\n" +
 			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
@@ -108,10 +108,8 @@ func lastStable(ctx context.Context, c *client.Client, name string) (*api.Servic
 	if err != nil {
 		return nil, nil, err
 	}
-	for v := range verdict.Earlier(versions) {
-		if v.Outcome.GetResult() == api.VersionRecord_STABLE {
-			return s, v, nil
-		}
+	if v := verdict.LastStable(versions); v != nil {
+		return s, v, nil
 	}
 	return nil, nil, errkind.New(errkind.NotFound, "has no version that is known to have run stably").On("service", name).
 		WithHint("choose a version from ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)

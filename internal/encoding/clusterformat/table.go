@@ -18,6 +18,7 @@ func all() Fields { return slices.Concat(ofFormat6(), ofFormat5(), ofFormat4(), 
 func ofFormat6() Fields {
 	return Fields{
 		field[api.SlotState](6, "Interrupted", "the records of slots that an update has stopped"),
+		field[api.Service](6, "Verdict", "verdicts"),
 	}
 }
 

@@ -150,3 +150,15 @@ func servicePorts(s *api.Service) string {
 	}
 	return strings.Join(all, ", ")
 }
+
+// WithTasks returns a copy of a spec with other tasks and ports.
+func WithTasks(spec *api.ServiceSpec, other *api.RolledOut) *api.ServiceSpec {
+	spec = spec.Copy()
+	spec.Task, spec.Endpoint = *other.Task.Copy(), other.Endpoint.Copy()
+
+	// docker stack deploy keeps a service's image if this label names the one in the file.
+	if _, has := spec.Annotations.Labels[ImageLabel]; has {
+		spec.Annotations.Labels[ImageLabel], _, _ = strings.Cut(spec.Task.GetContainer().GetImage(), "@")
+	}
+	return spec
+}

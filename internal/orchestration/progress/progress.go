@@ -185,6 +185,30 @@ func HasFailed(u *api.UpdateStatus) bool { return IsPaused(u) && !IsHeld(u) }
 // IsDismissed reports whether an update has failed, but no longer concerns Docker's clients, because its service was scaled since.
 func IsDismissed(u *api.UpdateStatus) bool { return HasFailed(u) && u.Dismissed }
 
+// IsStopped reports whether a service is scaled to zero.
+func IsStopped(s *api.Service) bool {
+	return s.Spec.GetReplicated() != nil && s.Spec.GetReplicated().Replicas == 0
+}
+
+// IsBlocked reports whether the update of a service has failed, or waits for a job that has.
+func IsBlocked(s *api.Service) bool {
+	return HasFailed(s.UpdateStatus) || s.Verdict.GetCause() == api.Verdict_FAILED_JOB
+}
+
+// IsHidden reports whether an update is blocked, but does not concern Docker's clients, because its service was scaled since.
+func IsHidden(s *api.Service) bool { return IsBlocked(s) && s.UpdateStatus.GetDismissed() }
+
+// ShownTasks returns the earlier tasks that Docker's clients see in the place of a hidden update, or nil. New slots get those.
+func ShownTasks(s *api.Service) *api.RolledOut {
+	isForward := s.UpdateStatus.GetState() == api.UpdateStatus_PAUSED || s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING
+	// Without a verdict, the leader may be of an earlier release, which would take the shown spec for a new one.
+	isWithheld := s.Verdict != nil && s.Verdict.State != api.Verdict_STABLE && s.RolledOut.GetTask() != nil
+	if !IsHidden(s) || !isForward || !isWithheld {
+		return nil
+	}
+	return s.RolledOut
+}
+
 // Resumed returns the status of a paused update or rollback that continues. It has no start time, because it begins anew: earlier
 // failures do not count.
 func Resumed(paused *api.UpdateStatus) *api.UpdateStatus {

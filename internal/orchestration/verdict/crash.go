@@ -49,7 +49,11 @@ func Crashes(tasks []*api.Task, now time.Time) string {
 // isResting reports whether a task waits for a long restart delay, after its predecessor has done its work. Swarm's users run periodic
 // work that way.
 func isResting(t, predecessor *api.Task) bool {
-	delay, _ := types.DurationFromProto(t.Spec.Restart.GetDelay()) // 0 if it has none
 	isFine := task.Live(t) && t.Status.Err == ""
-	return isFine && task.Complete(predecessor) && delay >= longRestartDelay
+	return isFine && task.Complete(predecessor) && hasLongRestartDelay(t)
+}
+
+func hasLongRestartDelay(t *api.Task) bool {
+	delay, _ := types.DurationFromProto(t.Spec.Restart.GetDelay()) // 0 if it has none
+	return delay >= longRestartDelay
 }

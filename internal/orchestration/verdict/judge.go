@@ -1,98 +1,115 @@
 package verdict
 
 import (
-	"iter"
 	"time"
-
-	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 )
 
-const (
-	// maxSample is the number of slots by which a version is judged. A version is judged inside the transaction that replaces it, so the
-	// cost must not grow with the service. The tasks come in the order of their random IDs.
-	maxSample = 200
-)
+// This file decides whether the present spec of a service has worked. The reconciler stores the result in Service.Verdict.
+//
+//	from          to      when
+//	trying        stable  no reachable slot has an older spec, and the new tasks have stayed up
+//	trying, held  failed  the update fails, most tasks keep exiting, or a global service loses all its nodes
+//	trying        held    and back: the update waits for a promotion, for a user, or for another service
+//	failed        trying  the update is resumed
+//	failed        stable  all slots have the spec after all, and their tasks have stayed up
+//	stable        failed  most tasks keep exiting
+//
+// No task is no evidence, so a service without tasks keeps its verdict.
 
-// OfVersion returns how the current version of a service's spec is doing, and the reason if it has failed. A version has failed if its
-// update or its run has, or if most of its tasks keep exiting. It is stable if its update is over, none of its tasks keeps exiting, and
-// most of them have been running for the monitor period.
-func OfVersion(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (_ api.VersionRecord_Outcome, reason string) {
+// Current returns the stored verdict of a service. If there is none, it derives one. That is so for jobs, in older formats, in a followed
+// swarm, and without controllers. A derived verdict may change by itself at the time again, unless that is zero.
+func Current(s *api.Service, evidence func() Evidence) (_ *api.Verdict, again time.Time) {
+	if s.Verdict != nil {
+		return s.Verdict, time.Time{}
+	}
+	return Judge(s, evidence())
+}
+
+// Judge returns the verdict that follows from a service's last one and from some evidence. Unless something else changes first, it holds
+// until the time again, which may be zero.
+func Judge(s *api.Service, e Evidence) (_ *api.Verdict, again time.Time) {
 	if servicespec.IsJob(&s.Spec) {
-		return ofJobVersion(s)
+		return ofJob(s), time.Time{}
 	}
-	rollout := OfRollout(s)
-	if rollout.Level() == Failure {
-		return api.VersionRecord_FAILED, s.UpdateStatus.Message
-	}
-	found := sampleOf(s, tasks, now)
-	switch {
-	case found.crashing > found.upToDate/2:
-		return api.VersionRecord_FAILED, "its tasks keep exiting" + found.cause
-	case rollout == "" && found.outdated+found.crashing == 0 && found.steady > found.upToDate/2:
-		return api.VersionRecord_STABLE, ""
-	}
-	return api.VersionRecord_UNKNOWN, ""
+
+	found := e.weigh(s)
+	next := nextState(s, found, e.FailedJob)
+	next.Since = s.Verdict.GetSince()
+
+	// Only a crash ends the convergence. If a lost node did, it would cost two writes for each of its services.
+	stillHolds := s.Verdict.GetConverged() && found.crashing+found.restarted == 0
+	needsNoTask := s.Spec.GetGlobal() != nil && found.slots() == 0 && e.HasEngines
+	next.Converged = (next.State == api.Verdict_STABLE && (stillHolds || found.isComplete)) || (needsNoTask && found.isComplete)
+	return next, found.again
 }
 
-// ofJobVersion judges a job by its last run, unless that run began with an earlier spec.
-func ofJobVersion(s *api.Service) (_ api.VersionRecord_Outcome, reason string) {
-	run, changed := servicespec.LastJobRun(s), s.Meta.SpecAt
-	if changed == nil {
-		changed = s.Meta.UpdatedAt
+func nextState(s *api.Service, found *tally, failedJob string) *api.Verdict {
+	was, status := s.Verdict, s.UpdateStatus
+	failed := func(cause api.Verdict_Cause, reason string) *api.Verdict {
+		if was.GetState() == api.Verdict_FAILED && was.Cause == cause { // each crash has another message, which is not worth a write
+			reason = was.Reason
+		}
+		return &api.Verdict{State: api.Verdict_FAILED, Cause: cause, Reason: reason}
 	}
+
+	works := found.showsThatItWorks(s) && !isUnpromoted(s)
+	recovers := found.outdated+found.crashing+found.restarted == 0 && found.steady > 0 && !isUnpromoted(s)
+	hasRecovered := recovers || (was.GetCause() == api.Verdict_RECOVERED && !found.mostlyCrash())
+
 	switch {
-	case run == nil, timeOf(run.StartedAt).Before(timeOf(changed)):
+	case progress.HasFailed(status) && hasRecovered:
+		return &api.Verdict{State: api.Verdict_STABLE, Cause: api.Verdict_RECOVERED}
+	case progress.HasFailed(status):
+		return failed(api.Verdict_UPDATE, status.Message)
+	case found.mostlyCrash():
+		return failed(api.Verdict_CRASHES, "its tasks keep exiting"+found.lastError)
+	case works, was.GetState() == api.Verdict_STABLE:
+		return &api.Verdict{State: api.Verdict_STABLE}
+	case was.GetCause() == api.Verdict_CRASHES:
+		return failed(was.Cause, was.Reason)
+	case found.hasLostAllNodes(s):
+		return failed(api.Verdict_NO_NODE, "no node meets its constraints, so all its tasks were stopped")
+	}
+	return undecided(status, failedJob)
+}
+
+// undecided returns the verdict of a spec that has neither worked nor failed yet.
+func undecided(status *api.UpdateStatus, failedJob string) *api.Verdict {
+	awaitsDependency := status.GetProgress().GetHold() == api.UpdateProgress_DEPENDENCY
+	switch {
+	case progress.IsHeld(status):
+		return &api.Verdict{State: api.Verdict_HELD, Cause: api.Verdict_UPDATE, Reason: status.Message}
+	case awaitsDependency && failedJob != "":
+		return &api.Verdict{State: api.Verdict_HELD, Cause: api.Verdict_FAILED_JOB, Reason: "it waits for " + failedJob + ", which has failed"}
+	case awaitsDependency:
+		return &api.Verdict{State: api.Verdict_HELD, Cause: api.Verdict_UPDATE, Reason: status.Message}
+	}
+	return &api.Verdict{State: api.Verdict_TRYING}
+}
+
+// isUnpromoted reports whether an update has canaries that nobody has promoted. They may be all the tasks that there are.
+func isUnpromoted(s *api.Service) bool {
+	state := s.UpdateStatus.GetState()
+	isUpdating := state == api.UpdateStatus_UPDATING || state == api.UpdateStatus_PAUSED
+	hasCanaries := isUpdating && s.Spec.Update.GetCanary() > 0 && s.RolledOut != nil
+	return hasCanaries && !s.UpdateStatus.Canary.GetPromoted() && !servicespec.AsksForRolledOut(s)
+}
+
+// ofJob judges a job by the stored outcome of its last run, unless that run began with an earlier spec.
+func ofJob(s *api.Service) *api.Verdict {
+	run := servicespec.LastJobRun(s)
+	v := &api.Verdict{State: api.Verdict_TRYING, Converged: !servicespec.JobRuns(s) && run.GetOutcome() != api.JobRun_FAILED}
+
+	switch {
+	case run == nil, timeOf(run.StartedAt).Before(changedAt(s)):
 	case run.Outcome == api.JobRun_FAILED:
-		return api.VersionRecord_FAILED, "its run has failed: " + run.Message
+		v.State, v.Reason = api.Verdict_FAILED, "its run has failed: "+run.Message
 	case run.Outcome == api.JobRun_COMPLETE:
-		return api.VersionRecord_STABLE, ""
+		v.State = api.Verdict_STABLE
 	}
-	return api.VersionRecord_UNKNOWN, ""
+	return v
 }
-
-// sample counts tasks that stand for their slots. The crashing and the steady ones are among those that are up to date.
-type sample struct {
-	outdated, upToDate, crashing, steady int
-	cause                                string // the error of a failed task, after a colon
-}
-
-func sampleOf(s *api.Service, tasks iter.Seq[*api.Task], now time.Time) (found sample) {
-	for t := range tasks {
-		if found.outdated+found.upToDate == maxSample {
-			break
-		}
-		// A task has no ports until it is assigned.
-		isUpToDate := task.UpToDate(s, t) || !task.Assigned(t) && servicespec.SameWork(&t.Spec, &s.Spec.Task)
-		if isUpToDate && task.Failed(t) && t.Status.Err != "" {
-			found.cause = ": " + t.Status.Err
-		}
-		switch {
-		case !task.Current(t):
-		case isUpToDate:
-			found.add(s, t, now)
-		default:
-			found.outdated++
-		}
-	}
-	return found
-}
-
-// add counts a task that has the current spec.
-func (found *sample) add(s *api.Service, t *api.Task, now time.Time) {
-	hasRunFor := func(d time.Duration) bool { return task.Running(t) && now.Sub(timeOf(t.RunningAt)) >= d }
-	crashes := t.SlotState.GetCrashes()
-	found.upToDate++
-	switch {
-	case task.Final(t) && task.Failed(t), task.StoppedServing(t), InCrashLoop(t, now):
-		found.crashing++
-	case task.Complete(t), hasRunFor(recoveryTime), crashes == 0 && hasRunFor(progress.Monitor(s)):
-		found.steady++
-	}
-}
-
-func timeOf(t *types.Timestamp) time.Time { return time.Unix(t.GetSeconds(), int64(t.GetNanos())) }

@@ -13,6 +13,8 @@ const maxExits = 3
 // has nothing more to expect in a state with the level Failure.
 func OfRollout(s *api.Service) State {
 	switch u := s.UpdateStatus; {
+	case progress.HasFailed(u) && s.Verdict.GetCause() == api.Verdict_RECOVERED:
+		return ""
 	case u.GetState() == api.UpdateStatus_PAUSED && progress.HasFailed(u):
 		return UpdateFailed
 	case progress.HasFailed(u):

@@ -9,12 +9,60 @@ import (
 	"holdfast/internal/model/servicespec"
 )
 
-// Earlier yields the versions of a service that are a place to return to, the newest first. The versions must be in that order, and have
-// their outcomes. The current one may be among the result.
-//
-// An outcome belongs to the tasks, and the newest one counts. So a version is left out if the same tasks have failed later, were aborted,
-// or wait for their promotion, whatever its own outcome was.
-func Earlier(versions []*holdfast.Version) iter.Seq[*holdfast.Version] {
+// The functions here choose the version to which a rollback returns, or nil. They get the versions of a service with their outcomes, the
+// newest first.
+
+// PlainRollback returns the target of a rollback that names no version: the newest earlier stable one. If the last change has replaced no
+// task, it only takes that back. If no version is stable, the newest one that has not failed takes its place.
+func PlainRollback(s *api.Service, versions []*holdfast.Version) *holdfast.Version {
+	state := s.UpdateStatus.GetState()
+	isUpdating := state == api.UpdateStatus_UPDATING || state == api.UpdateStatus_PAUSED
+
+	var untried *holdfast.Version
+	for v := range fit(versions, sharesItsFault) {
+		earlier := v.Object.GetService()
+		switch {
+		case isUpdating && earlier.Meta.SpecVersion.Index > s.PreviousSpecVersion.GetIndex(): // the whole update is taken back
+		case servicespec.SameButForReplicas(&earlier.Spec, &s.Spec):
+		case isStable(v), untried == nil && servicespec.SameTasksAndPorts(&earlier.Spec, &s.Spec):
+			return v
+		case untried == nil:
+			untried = v
+		}
+	}
+	return untried
+}
+
+// AutomaticRollback returns the newest stable version with other tasks than the present ones. It may differ from a failed one only by a
+// restart, because its old tasks may still be serving.
+func AutomaticRollback(s *api.Service, versions []*holdfast.Version) *holdfast.Version {
+	for v := range fit(versions, hasSameTasks) {
+		if isStable(v) && !hasSameTasks(v, &s.Spec) {
+			return v
+		}
+	}
+	return nil
+}
+
+// LastStable returns the newest stable version, which may be the current one.
+func LastStable(versions []*holdfast.Version) *holdfast.Version {
+	for v := range fit(versions, sharesItsFault) {
+		if isStable(v) {
+			return v
+		}
+	}
+	return nil
+}
+
+func isStable(v *holdfast.Version) bool { return v.Outcome.GetResult() == api.VersionRecord_STABLE }
+
+func hasSameTasks(v *holdfast.Version, spec *api.ServiceSpec) bool {
+	return servicespec.SameTasksAndPorts(&v.Object.GetService().Spec, spec)
+}
+
+// fit yields the versions that are a place to return to. An outcome belongs to the tasks, and the newest one counts. So a version is left
+// out if it is like a later one that has failed, was aborted, or waits for its promotion, whatever its own outcome was.
+func fit(versions []*holdfast.Version, isLike func(*holdfast.Version, *api.ServiceSpec) bool) iter.Seq[*holdfast.Version] {
 	return func(yield func(*holdfast.Version) bool) {
 		var unfit []*holdfast.Version
 		for _, v := range versions {
@@ -22,7 +70,7 @@ func Earlier(versions []*holdfast.Version) iter.Seq[*holdfast.Version] {
 			switch {
 			case IsUnfit(v.Outcome):
 				unfit = append(unfit, v)
-			case slices.ContainsFunc(unfit, func(later *holdfast.Version) bool { return sharesItsFault(later, spec) }):
+			case slices.ContainsFunc(unfit, func(later *holdfast.Version) bool { return isLike(later, spec) }):
 			case !yield(v):
 				return
 			}

@@ -89,6 +89,9 @@ const FormatNamesakes = 5
 // FormatInterruptions is the format that records which slots are down because of an update.
 const FormatInterruptions = 6
 
+// FormatVerdicts is the format in which a service records whether its present tasks have worked.
+const FormatVerdicts = 6
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 )
 
 // maxRolledOutBytes bounds the spec in Service.RolledOut, because the service must have room for two specs of the largest size.
@@ -28,6 +29,7 @@ type beginning struct {
 	rollout *rollout
 	// rolledOut is Service.RolledOut. It outlasts a change of the spec during a rollout, so that it never names a spec that was only tried.
 	rolledOut *api.RolledOut
+	verdict   *api.Verdict
 	clock     clock
 	format    format
 }
@@ -40,6 +42,8 @@ func (b beginning) decide(slots []*slot) *transition {
 		status = b.prepare(&api.UpdateStatus{State: api.UpdateStatus_UPDATING, Message: inProgress}, slots)
 	case b.rollout.active && (status.StartedAt == nil || status.Progress == nil): // a user's command has set only the state
 		status = b.prepare(status.Copy(), slots)
+	case b.wasPremature(slots):
+		status = b.prepare(&api.UpdateStatus{State: api.UpdateStatus_UPDATING, Message: inProgress, StartedAt: status.StartedAt}, slots)
 	case b.rollout.idle():
 		return nil
 	}
@@ -52,6 +56,15 @@ func (b beginning) decide(slots []*slot) *transition {
 		return nil
 	}
 	return &transition{status: status, rolledOut: rolledOut}
+}
+
+// wasPremature reports whether an update has completed only because a node had fallen silent. It then goes on, so that its failure action
+// still applies. Waiting for each confirmation instead would let the docker CLI return before the update has completed.
+func (b beginning) wasPremature(slots []*slot) bool {
+	if b.rollout.status.GetState() != api.UpdateStatus_COMPLETED || b.verdict.GetState() != api.Verdict_TRYING || len(slots) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(slots, func(s *slot) bool { return s.frozen || !isDown(s.current.node) || !task.Running(s.current.Task) })
 }
 
 // prepare completes the status of a rollout that begins.

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"slices"
 
 	"holdfast/api"
@@ -20,6 +21,8 @@ type Unmet struct {
 	SparesRestarts bool
 	// IsMissing means that there is no such service.
 	IsMissing bool
+	// FailedJob is the name of the dependency if that is a job which has failed, and does not run again by itself.
+	FailedJob string
 }
 
 // And returns what tasks wait for that have both dependencies. The reason is that of the first one which is not met.
@@ -31,7 +34,7 @@ func (u Unmet) And(other Unmet) Unmet {
 		return u
 	}
 	return Unmet{
-		Why: u.Why, NeedsRoom: u.NeedsRoom || other.NeedsRoom,
+		Why: u.Why, NeedsRoom: u.NeedsRoom || other.NeedsRoom, FailedJob: cmp.Or(u.FailedJob, other.FailedJob),
 		SparesRestarts: u.SparesRestarts && other.SparesRestarts, IsMissing: u.IsMissing && other.IsMissing,
 	}
 }
@@ -55,6 +58,9 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 		return task.Current(t) && (!servicespec.IsJob(&s.Spec) || task.OfRun(s, t))
 	})
 	found := Unmet{Why: why, NeedsRoom: !hasTasks}
+	if servicespec.JobAwaitsRetry(s) {
+		found.FailedJob = need.Service
+	}
 	if need.Condition == api.Dependency_COMPLETE {
 		found.SparesRestarts = servicespec.JobAwaitsRetry(s) // nothing will run a failed job again
 	} else {

@@ -87,6 +87,7 @@
 //   - When an incumbent stops: handovers.fateOf. In a stop-first slot, startGate.relieveIncumbents stops it before its successor starts.
 //   - Which slots are updated now, and for how long their old tasks run on: turns.next.
 //   - Which node is the home of a slot: homes.of. When users hear that a slot has left its data: leftData.
+//   - Whether the spec as a whole has worked: package verdict, which pass.updateVerdict asks before stage 7.
 //   - Which spec a new task gets: templates.
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.
 //

@@ -89,6 +89,7 @@ func (e *editor) fill(table *slotTable, vacant []task.Slot) {
 		return
 	}
 	known, next := table.index(), e.templates.forAddedSlot()
+	hasOthers := len(table.occupied()) > 0
 	for _, at := range vacant {
 		s := known[at]
 		if s == nil {
@@ -99,7 +100,8 @@ func (e *editor) fill(table *slotTable, vacant []task.Slot) {
 		e.homes.set(&state, e.homes.ofVacant(e.service.Homes, s.Number))
 		state.DataUntried = state.Home != "" && e.format.storesFormat3() // the spec may have changed since the slot was vacated
 		// A slot that is added takes no part in the rollout. It begins with a verdict, so that it neither delays nor fails it.
-		if e.rollout.active && !next.earlier {
+		// But after a stop, there is nothing else to judge the update by.
+		if e.rollout.active && !next.earlier && (hasOthers || e.service.Verdict == nil) {
 			state.Verdict = &api.UpdateVerdict{Update: e.rollout.status.StartedAt}
 		}
 		e.create(s, s.NodeID, next, state)

@@ -76,9 +76,12 @@ func (j judge) hasTooManyFailures(found *survey) bool {
 
 // conclude decides whether an active rollout is complete, goes on, or has missed its progress deadline.
 func (j judge) conclude(found *survey, stoppedFirst api.UpdateProgress_StoppedFirst) ruling {
-	// Scaling to zero must not let the new spec pass a dependency: the slots that are added later still need the old one.
-	onlyLacksSlots := found.slots == 0 && j.rollout.withholdsSpec && found.hold == api.UpdateProgress_DEPENDENCY
-	if !found.done() || onlyLacksSlots {
+	// No task is no evidence. The slots that are added later must still be monitored, and must not pass a dependency.
+	r := j.rollout
+	isOpen := j.service.Verdict != nil && j.service.Verdict.State != api.Verdict_STABLE
+	isUntried := isOpen && progress.IsStopped(j.service) && r.before != nil && !r.rollback && !r.returns
+	awaitsDependency := r.withholdsSpec && found.hold == api.UpdateProgress_DEPENDENCY
+	if !found.done() || (found.slots == 0 && (isUntried || awaitsDependency)) {
 		return j.watchProgress(found, stoppedFirst)
 	}
 	was := j.rollout.status
@@ -123,6 +126,8 @@ func (j judge) watchProgress(found *survey, stoppedFirst api.UpdateProgress_Stop
 		message = fmt.Sprintf("no progress for %v: %s", patience, found.stuckOn)
 	case found.lacksRoom != "":
 		message = "update waiting: " + found.lacksRoom
+	case found.slots == 0:
+		message = "update waiting: the service has no replicas"
 	case found.steps[stepFailing] == found.slots:
 		message = inProgress + ": all new tasks are failing"
 	}

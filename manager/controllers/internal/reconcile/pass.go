@@ -78,7 +78,7 @@ func (p *pass) readRollout() {
 
 // readSlots completes the facts that depend on both the rollout and the classified slots.
 func (p *pass) readSlots() {
-	p.templates.noteSpread(p.slots)
+	p.templates.isStable = sync.OnceValue(p.isStable)
 	p.guard = &guard{spec: p.spec, rollout: p.rollout, slots: p.slots, format: p.format, successorFits: p.successorFits}
 }
 

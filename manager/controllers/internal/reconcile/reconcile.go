@@ -30,6 +30,7 @@ func Service(in Input) Result {
 			result.Service.FailedCanary = p.service.FailedCanary
 			return result
 		}
+		p.updateVerdict()
 	}
 
 	// Stage 7: delete old history, set the timers, and compare the drafts with the input.

@@ -22,6 +22,10 @@ import (
 // maxFirstTasksPeriod bounds how much longer than in Swarm an update takes, if the service has a long monitor period.
 const maxFirstTasksPeriod = 30 * time.Second
 
+// dockerLead is how much sooner the update of a global service goes on. The docker CLI does not know how many nodes there are. It reports
+// success once the new tasks that it sees have run for the monitor period, so it must see the next one before that.
+const dockerLead = 500 * time.Millisecond
+
 // rollout is the state of a service's rolling update or rollback, as its update status has it. A rollout is active, paused or idle.
 type rollout struct {
 	status *api.UpdateStatus // nil if there was no rollout since the spec has changed
@@ -44,12 +48,13 @@ type rollout struct {
 	withholdsSpec bool
 	// startsFirst means that a successor starts while the incumbent runs. That goes for drains and rebalancing, too.
 	startsFirst bool
+	isGlobal    bool
 
 	clock clock
 }
 
 func newRollout(s *api.Service, spec *serviceSpec, dependency Unmet, c clock) *rollout {
-	r := &rollout{status: s.UpdateStatus, config: spec.Update, clock: c}
+	r := &rollout{status: s.UpdateStatus, config: spec.Update, isGlobal: spec.isGlobal(), clock: c}
 	switch r.status.GetState() {
 	case api.UpdateStatus_UPDATING:
 		r.active = true
@@ -105,7 +110,13 @@ func (r *rollout) delay() time.Duration { return duration(r.config.GetDelay()) }
 func (r *rollout) failureWindow() time.Duration { return max(r.monitor(), r.delay()) }
 
 // firstTasksPeriod returns how long the first new tasks must stay up before others are replaced.
-func (r *rollout) firstTasksPeriod() time.Duration { return min(r.monitor(), maxFirstTasksPeriod) }
+func (r *rollout) firstTasksPeriod() time.Duration {
+	period := r.monitor()
+	if r.isGlobal {
+		period -= min(period/2, dockerLead)
+	}
+	return min(period, maxFirstTasksPeriod)
+}
 
 // runsOnce reports whether a task has the restart condition none, and its slot is not about to get a new spec.
 func (r *rollout) runsOnce(t *draft) bool {

@@ -44,7 +44,7 @@ func (p *pass) job() job {
 }
 
 func (p *pass) beginning() beginning {
-	return beginning{rollout: p.rollout, rolledOut: p.service.RolledOut, clock: p.clock, format: p.format}
+	return beginning{rollout: p.rollout, rolledOut: p.service.RolledOut, verdict: p.service.Verdict, clock: p.clock, format: p.format}
 }
 
 func (p *pass) decider() decider {

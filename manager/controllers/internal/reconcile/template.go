@@ -3,7 +3,6 @@ package reconcile
 import (
 	"slices"
 	"sync"
-	"time"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
@@ -32,30 +31,13 @@ type templates struct {
 
 	onlyOldSpecFits func(*draft) bool // see Balancer.OnlyOldSpecFits
 
-	hasSpread bool // the rollout is paused, but only after the new spec has replaced the old one everywhere, and runs
+	isStable func() bool // whether the present spec has replaced the old one everywhere, and has worked
 }
 
 func newTemplates(s *api.Service, tasks []*api.Task, r *rollout, cluster Cluster, onlyOldSpecFits func(*draft) bool) *templates {
 	ts := &templates{service: s, rollout: r, cluster: cluster, onlyOldSpecFits: onlyOldSpecFits}
 	ts.rolledOut = sync.OnceValue(func() *template { return ts.findRolledOut(tasks) })
 	return ts
-}
-
-// noteSpread looks how far the rollout has come. The slots must have been classified.
-func (ts *templates) noteSpread(slots *slotTable) {
-	r := ts.rollout
-	ts.hasSpread = r.paused && !r.unpromoted && runsOnlyPresentSpec(slots, r.clock.now)
-}
-
-// runsOnlyPresentSpec reports whether no slot has an earlier spec, and a task runs that does not keep exiting.
-func runsOnlyPresentSpec(slots *slotTable, now time.Time) (works bool) {
-	for _, s := range slots.occupied() {
-		if slices.ContainsFunc(s.tasks, func(t *draft) bool { return t.outdated }) {
-			return false
-		}
-		works = works || s.current.runs() && !verdict.InCrashLoop(s.current.Task, now)
-	}
-	return works
 }
 
 // present returns the template of the service's present spec.
@@ -106,7 +88,7 @@ func (ts *templates) successorOf(t *draft) *template {
 // forAddedSlot returns the template for the first task of a slot. Once the old spec is gone, scaling must not bring it back: it may no
 // longer fit the data.
 func (ts *templates) forAddedSlot() *template {
-	if ts.rollout.withholdsSpec && ts.rolledOut() != nil && !ts.hasSpread {
+	if ts.rollout.withholdsSpec && ts.rolledOut() != nil && !ts.isStable() {
 		return ts.rolledOut()
 	}
 	return ts.present()

@@ -146,7 +146,7 @@ func isSpelledSafely(have, want *api.ContainerSpec) bool {
 // takeRecords gives s what the managers note about a change of the spec. CheckWhole keeps clients from setting these fields.
 func takeRecords(s, old, now *api.Service) {
 	s.Meta, s.SpecVersion, s.UpdateStatus, s.VersionRecords = now.Meta, now.SpecVersion, now.UpdateStatus, now.VersionRecords
-	s.PreviousSpecVersion, s.PreviousSpecAborted = now.PreviousSpecVersion, now.PreviousSpecAborted
+	s.PreviousSpecVersion, s.PreviousSpecAborted, s.Verdict = now.PreviousSpecVersion, now.PreviousSpecAborted, now.Verdict
 	s.CanaryDroppedAt, s.FailedCanary, s.Rotations = now.CanaryDroppedAt, now.FailedCanary, now.Rotations
 	s.JobStatus, s.JobRuns, s.NextRun, s.SuspendedByDeployment = now.JobStatus, now.JobRuns, now.NextRun, now.SuspendedByDeployment
 

@@ -20,9 +20,14 @@ func Service(s *api.Service) *api.Service {
 	}
 	shown := *s
 	shown.UpdateStatus = updateStatus(s)
-	if progress.HasFailed(s.UpdateStatus) {
-		shown.Spec.Annotations.Labels = map[string]string{kinds.FailedUpdateLabel: "true"}
-		maps.Copy(shown.Spec.Annotations.Labels, s.Spec.Annotations.Labels)
+	if earlier := progress.ShownTasks(s); earlier != nil {
+		shown.Spec = *kinds.WithTasks(&s.Spec, earlier)
+	}
+
+	if progress.IsBlocked(s) {
+		labels := map[string]string{kinds.FailedUpdateLabel: "true"}
+		maps.Copy(labels, shown.Spec.Annotations.Labels)
+		shown.Spec.Annotations.Labels = labels
 	}
 	return &shown
 }
@@ -32,10 +37,17 @@ func Service(s *api.Service) *api.Service {
 // An update that was dismissed is left out. So is that of a service without replicas, which Swarm would not have either. The docker CLI
 // would report a pause as the error of its scaling, and after a completion it would not give the containers time to stop.
 func updateStatus(s *api.Service) *api.UpdateStatus {
-	isStopped := s.Spec.GetReplicated() != nil && s.Spec.GetReplicated().Replicas == 0
-	if progress.IsDismissed(s.UpdateStatus) || isStopped && !progress.IsRollback(s.UpdateStatus) {
+	if progress.IsHidden(s) || (progress.IsStopped(s) && !progress.IsRollback(s.UpdateStatus)) {
 		return nil
 	}
+
+	// A pause is the only state that ends the wait of the docker CLI.
+	if s.Verdict.GetCause() == api.Verdict_FAILED_JOB && !progress.IsPaused(s.UpdateStatus) {
+		status := *s.UpdateStatus
+		status.State, status.Message = api.UpdateStatus_PAUSED, "update paused because "+s.Verdict.Reason
+		return &status
+	}
+
 	if s.UpdateStatus.GetState() != api.UpdateStatus_ROLLBACK_COMPLETED {
 		return s.UpdateStatus
 	}

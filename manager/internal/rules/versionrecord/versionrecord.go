@@ -1,4 +1,4 @@
-// Package versionrecord notes in a service how the earlier versions of its spec have done.
+// Package versionrecord notes in a service how the versions of its spec have done. It opens and supersedes verdicts.
 package versionrecord
 
 import (
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/api/holdfast"
 	"holdfast/manager/state/store"
 )
 
@@ -20,29 +20,40 @@ const (
 )
 
 // OutcomeOf returns how the current version of a service's spec is doing, and the reason if it has failed.
-func OutcomeOf(tx store.ReadTx, s *api.Service, now time.Time) (_ api.VersionRecord_Outcome, reason string, _ error) {
-	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
-	if err != nil {
-		return api.VersionRecord_UNKNOWN, "", err
+func OutcomeOf(tx store.ReadTx, s *api.Service, now time.Time) (_ api.VersionRecord_Outcome, reason string) {
+	return outcomeIn(VerdictOf(tx, s, now))
+}
+
+// FinalOutcome is OutcomeOf for a version that is about to be replaced. That is not blamed for the failure of another service.
+func FinalOutcome(tx store.ReadTx, s *api.Service, now time.Time) (_ api.VersionRecord_Outcome, reason string) {
+	outcome, reason := outcomeIn(FinalVerdict(tx, s, now))
+	if outcome == api.VersionRecord_FAILED && failsWithItsStack(tx, s) {
+		return api.VersionRecord_STABLE, ""
 	}
-	outcome, reason := verdict.OfVersion(s, tasks, now)
-	return outcome, reason, nil
+	return outcome, reason
+}
+
+func outcomeIn(v *api.Verdict) (_ api.VersionRecord_Outcome, reason string) {
+	switch v.State {
+	case api.Verdict_STABLE:
+		return api.VersionRecord_STABLE, ""
+	case api.Verdict_FAILED:
+		return api.VersionRecord_FAILED, v.Reason
+	default:
+		return api.VersionRecord_UNKNOWN, ""
+	}
 }
 
 // RecordOutcome notes in s how the version of old was doing, if s replaces that version.
-func RecordOutcome(tx *store.Tx, old, s *api.Service) error {
+func RecordOutcome(tx *store.Tx, old, s *api.Service) {
 	isFromThisTx := old.Meta.SpecVersion.Index == tx.Revision()+1
 	if isFromThisTx || s.Spec.Equal(&old.Spec) || !keepsRecords(tx) {
-		return nil
+		return
 	}
-	outcome, reason, err := OutcomeOf(tx, old, tx.Now())
-	if outcome == api.VersionRecord_FAILED && failsWithItsStack(tx, old) {
-		outcome, reason = api.VersionRecord_STABLE, ""
-	}
-	if outcome != api.VersionRecord_UNKNOWN {
+
+	if outcome, reason := FinalOutcome(tx, old, tx.Now()); outcome != api.VersionRecord_UNKNOWN {
 		editRecord(s, old.Meta.SpecVersion.Index, func(r *api.VersionRecord) { r.Outcome, r.Reason = outcome, shortReason(reason) })
 	}
-	return err
 }
 
 // RecordRollback notes in s that its new version restores an earlier one. to is the revision of that version, or 0 if it is not known.
@@ -61,18 +72,21 @@ func RecordFailure(tx *store.Tx, s *api.Service, revision uint64, reason string)
 	}
 }
 
-// LastIfStable returns the revision of the last version that has an outcome, or 0 unless that version was stable.
-func LastIfStable(s *api.Service) uint64 {
-	for _, r := range slices.Backward(s.VersionRecords) {
-		switch r.Outcome {
-		case api.VersionRecord_STABLE:
-			return r.Revision
-		case api.VersionRecord_FAILED:
-			return 0
-		case api.VersionRecord_UNKNOWN:
+// EarlierVersions returns the kept versions of a service before its current one, with their recorded outcomes. The newest comes first.
+func EarlierVersions(log store.Log, s *api.Service) (all []*holdfast.Version) {
+	outcomes := map[uint64]*holdfast.VersionOutcome{}
+	for _, r := range s.VersionRecords {
+		outcomes[r.Revision] = &holdfast.VersionOutcome{Result: r.Outcome, NeverPromoted: r.NeverPromoted}
+	}
+
+	for v := range log.Versions(store.Services.AnyTable, s.ID) {
+		if earlier, ok := v.Object.(*api.Service); ok && v.Since() < s.Meta.SpecVersion.Index {
+			object := &holdfast.Object{Target: &holdfast.Object_Service{Service: earlier}}
+			all = append(all, &holdfast.Version{Object: object, Outcome: outcomes[v.Since()]})
 		}
 	}
-	return 0
+	slices.Reverse(all)
+	return all
 }
 
 // keepsRecords reports whether records can be stored. The services of a followed swarm have only the fields that the swarm stores.

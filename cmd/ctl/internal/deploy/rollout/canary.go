@@ -7,40 +7,50 @@ import (
 	"holdfast/internal/orchestration/progress"
 )
 
-// reachesCanaryStage returns when a release has come as far as it can without a promotion: some updates are held after their canaries, and
-// the other services run as they should and have stayed up. It returns zero unless that is only a matter of time.
-func (w *waiter) reachesCanaryStage() (at time.Time) {
-	if now, _ := w.release.neighbours(); w.release.failed != nil || now.GetFailure() != "" {
-		return time.Time{}
+// isAtCanaryStage reports whether a release has come as far as it can without a promotion: some updates are held after their canaries, and
+// the other services have converged. If that is only a matter of time, it also returns when to look again.
+func (w *waiter) isAtCanaryStage(now time.Time) (held bool, again time.Time) {
+	if r, _ := w.release.neighbours(); r.GetFailure() != "" {
+		return false, again
 	}
-	held := false
+
 	for _, s := range w.services {
-		stable := s.moved
 		switch {
 		case s.now == nil: // it was removed, and only its tasks are left
 		case s.awaitsPromotion():
+			if s.wasStopped() && now.Sub(s.moved) < idleFactor*w.env.Timeout() { // it gets its canaries when it is started again
+				return false, again
+			}
 			held = true
-		case s.now.Spec.Schedule != nil:
-		case progress.IsUnfinished(s.now.UpdateStatus) || !s.count(w.nodes).Reached():
-			return time.Time{}
-		default: // tasks that keep exiting are as wanted between two exits
-			stable = s.moved.Add(progress.Stay(s.now, s.count(w.nodes)))
-		}
-		if stable.After(at) {
-			at = stable
+		case s.now.Spec.Schedule != nil, progress.IsStopped(s.now):
+		default:
+			if v, again := s.verdict(now, w.nodes); !v.Converged || progress.IsUnfinished(s.now.UpdateStatus) {
+				return false, again
+			}
 		}
 	}
-	if !held {
-		return time.Time{}
+	return held, again
+}
+
+// canaryStageError returns an error unless the canaries that are held are those of the release.
+func (w *waiter) canaryStageError() error {
+	if r := w.release; r.failed != nil {
+		return r.error("has failed: "+r.failed.Failure, "its rollback waits for the canaries of a later update: ctl stack ps %s", r.stack)
 	}
-	return at
+
+	for _, s := range w.sorted() {
+		if s.now != nil && s.isOverwritten() && !progress.WasStable(s.now, s.asked.Meta.SpecVersion.Index) {
+			return s.replacedError()
+		}
+	}
+	return nil
 }
 
 // noteCanaries prints the next step for the updates that are held after their canaries.
 func (w *waiter) noteCanaries() {
 	var names []string
 	for _, s := range w.sorted() {
-		if !s.awaitsPromotion() || s.scaled || w.env.Quiet() {
+		if !s.awaitsPromotion() || s.scaling != nil || w.env.Quiet() {
 			continue
 		}
 		names = append(names, s.name)

@@ -29,7 +29,7 @@ func (s *service) progress(nodes map[string]*api.Node) string {
 	switch isJob := servicespec.IsJob(&s.now.Spec); {
 	case completed > 0 && !isJob: // this may be a server that the health check of its image has stopped
 		return fmt.Sprintf("%v (%d exited with code 0, and will not be restarted)", c, completed)
-	case earlier == 0 || s.scaled || isJob:
+	case earlier == 0 || s.scaling != nil || isJob:
 		return c.String()
 	}
 	// "0 out of 3 tasks" would read as an outage.

@@ -154,7 +154,8 @@ func (w *waiter) lackingSince(revision uint64) (ids []string) {
 		if s.now == nil || s.now.Spec.Schedule != nil || progress.IsHeld(s.now.UpdateStatus) {
 			continue
 		}
-		if !s.count(w.nodes).Reached() || slices.ContainsFunc(s.sorted(), keepsExiting) {
+		isUnconverged := s.now.Verdict != nil && !s.now.Verdict.Converged && !progress.IsStopped(s.now)
+		if isUnconverged || !s.count(w.nodes).Reached() || slices.ContainsFunc(s.sorted(), keepsExiting) {
 			ids = append(ids, id)
 		}
 	}

@@ -17,14 +17,12 @@ import (
 	"holdfast/internal/terminal/display"
 )
 
-const (
-	// busyFactor and idleFactor say how many times --timeout a service may stay as it is, while an engine works on a task and otherwise.
-	busyFactor, idleFactor = 10, 2
+// busyFactor and idleFactor say how many times --timeout a service may stay as it is, while an engine works on a task and otherwise.
+const busyFactor, idleFactor = 10, 2
 
-	// completionGrace is how long the managers get to record that an update is complete, once its tasks have stayed up. It is limited because
-	// an update with a long delay completes much later.
-	completionGrace = time.Second
-)
+// completionGrace is how long managers without verdicts get to record that an update is complete, once its tasks have stayed up. If the
+// user's next change overtook that record, a rollback would skip this version. An update with a long delay completes much later.
+const completionGrace = time.Second
 
 // service is a service that is being waited for, with its tasks.
 type service struct {
@@ -35,14 +33,13 @@ type service struct {
 	since uint64 // the revision at which waiting began
 
 	leaves      []string  // the nodes that its tasks are to leave, if that is what is waited for
-	scaled      bool      // during an update, which is not waited for
+	scaling     *scaling  // if only the tasks that a scaling adds or removes are waited for
 	rebalancing bool      // at some time since waiting began
 	rollingBack bool      // when waiting began
 	runs        bool      // when waiting began, a run of the job went on that somebody had asked for
 	moved       time.Time // when something about it last changed
 	needs       time.Time // when something about the services that it depends on last changed
 	waits       bool      // for one of them, which ctl waits for, too
-	completes   bool      // its tasks have stayed up, and only the managers' record of that is missing
 	over        bool
 	err         error // why it is over, if it does not run as wanted
 }
@@ -54,7 +51,7 @@ func newService(id string, since uint64) *service {
 // count counts the tasks that are as wanted.
 func (s *service) count(nodes map[string]*api.Node) progress.Count {
 	count := progress.Of
-	if s.scaled {
+	if s.scaling != nil {
 		count = progress.OfScaling
 	}
 	c := count(s.now, slices.Collect(maps.Values(s.tasks)), nodes)
@@ -82,64 +79,92 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		return now
 	}
 	switch {
-	case s.isReplaced():
-		s.end(errkind.New(errkind.Invalid, "another update has replaced this spec before its tasks had stayed up").On("service", s.name).
-			WithHint("to see who made it: ctl service history %s", s.name))
-		return now
-	case s.isScheduled(), s.awaitsPromotion() && !s.scaled:
+	case s.isOverwritten() && progress.WasStable(s.now, s.asked.Meta.SpecVersion.Index):
 		s.end(nil)
-		return now
+	case s.isOverwritten() && !s.wasRolledBack():
+		s.end(s.replacedError())
+	case s.isScheduled(), s.awaitsPromotion() && s.scaling == nil && !s.wasStopped():
+		s.end(nil)
 	case servicespec.JobWaits(s.now) && verdict.OfRollout(s.now) == verdict.RunFailed:
 		s.fail(nodes, "its run has failed")
-		return now
 	case servicespec.JobWaits(s.now):
 		s.end(nil)
-		return now
+	case s.scaling != nil:
+		return s.awaitScaling(now, nodes, timeout)
+	default:
+		return s.awaitVerdict(now, nodes, timeout)
 	}
-	c := s.count(nodes)
-	if c.Reached() && s.awaitsCanaryStage() {
-		return time.Time{}
-	}
-	s.rebalancing = s.rebalancing || s.now.Rebalancing
-	if !c.Reached() || s.now.Rebalancing {
-		return s.judgeDelay(now, nodes, timeout)
-	}
-	if why := progress.Unmoved(s.sorted()); s.rebalancing && len(why) > 0 {
-		s.end(errkind.New(errkind.Invalid, "could not be rebalanced: %s", strings.Join(why, "; ")).On("service", s.name).
-			WithHint("to try again: ctl service rebalance %s", s.name))
-		return now
-	}
-	if end := s.monitoredUntil(now, c); now.Before(end) {
-		return end
-	}
-	if s.wasRolledBack() {
-		s.fail(nodes, "its update was rolled back")
-		return now
-	}
-	s.end(nil)
 	return now
 }
 
-// monitoredUntil returns when tasks that are as wanted have stayed up for long enough.
-func (s *service) monitoredUntil(now time.Time, c progress.Count) time.Time {
-	status := s.now.UpdateStatus
-	if s.scaled && !progress.IsPaused(status) { // the update monitors the tasks, and keeps changing them
-		return now
+// verdict returns what the managers have found. If they store no verdict, it is derived, and may change at the time again.
+func (s *service) verdict(now time.Time, nodes map[string]*api.Node) (_ *api.Verdict, again time.Time) {
+	since := s.moved
+	if verdict.OfRollout(s.now) == verdict.Updating || verdict.OfRollout(s.now) == verdict.RollingBack {
+		since = since.Add(completionGrace)
 	}
-	stable := s.moved.Add(progress.Stay(s.now, c) + progress.LongestFailedRun(s.now, s.sorted(), s.hasChangedSince))
-	// The managers' monitor period ends at the same moment. If the user's next change overtook their record, this version would never
-	// count as rolled out, and an abort of that change would go back past it.
-	s.completes = !now.Before(stable) && progress.IsUnfinished(status) && !progress.IsPaused(status)
-	if s.completes {
-		return stable.Add(completionGrace)
-	}
-	return stable
+
+	return verdict.Current(s.now, func() verdict.Evidence {
+		node := func(id string) *api.Node { return nodes[id] }
+		return verdict.Evidence{Tasks: s.sorted(), Node: node, HasEngines: true, Now: now, UnchangedSince: since}
+	})
 }
 
-// isCompletedBy reports whether a change of the service is the record that is waited for, so that the monitor period need not begin again.
-func (s *service) isCompletedBy(changed *api.Service) bool {
-	state := changed.UpdateStatus.GetState()
-	return s.completes && (state == api.UpdateStatus_COMPLETED || state == api.UpdateStatus_ROLLBACK_COMPLETED)
+// awaitVerdict is judge for a service that is to converge.
+func (s *service) awaitVerdict(now time.Time, nodes map[string]*api.Node, timeout time.Duration) time.Time {
+	s.rebalancing = s.rebalancing || s.now.Rebalancing
+	if !s.count(nodes).Reached() || s.now.Rebalancing || s.wasStopped() {
+		return s.judgeDelay(now, nodes, timeout)
+	}
+
+	v, again := s.verdict(now, nodes)
+	// A constraint alone is the way to switch a global service off.
+	hasNewWork := s.asked.GetPreviousSpec() != nil && !servicespec.SameWork(&s.asked.PreviousSpec.Task, &s.asked.Spec.Task)
+	needsNoVerdict := progress.IsStopped(s.now) || (servicespec.IsJob(&s.now.Spec) && s.count(nodes).Wanted > 0)
+
+	switch why := progress.Unmoved(s.sorted()); {
+	case s.rebalancing && len(why) > 0:
+		s.end(errkind.New(errkind.Invalid, "could not be rebalanced: %s", strings.Join(why, "; ")).On("service", s.name).
+			WithHint("to try again: ctl service rebalance %s", s.name))
+	case v.Cause == api.Verdict_NO_NODE && hasNewWork:
+		s.fail(nodes, v.Reason)
+	case !v.Converged && !needsNoVerdict:
+		return s.awaitMonitoring(now, nodes, timeout, again)
+	case s.wasRolledBack():
+		s.fail(nodes, "its update was rolled back")
+	default:
+		s.end(nil)
+	}
+	return now
+}
+
+// awaitMonitoring is judge for tasks that run, and have yet to stay up. The managers may never say so, if their controllers are turned off.
+func (s *service) awaitMonitoring(now time.Time, nodes map[string]*api.Node, timeout time.Duration, again time.Time) time.Time {
+	if !again.IsZero() || timeout == 0 {
+		return again
+	}
+
+	const longestCrash = time.Minute
+	if end := s.moved.Add(progress.Monitor(s.now) + longestCrash + idleFactor*timeout); now.Before(end) {
+		return end
+	}
+	return s.judgeDelay(now, nodes, timeout)
+}
+
+// isMovedBy reports whether a change of the service is progress. A verdict or the completion of an update only records what its tasks did.
+func (s *service) isMovedBy(changed *api.Service) bool {
+	if s.now == nil || s.now.Meta.SpecVersion.Index != changed.Meta.SpecVersion.Index {
+		return true
+	}
+
+	completes := progress.IsUnfinished(s.now.UpdateStatus) && !progress.IsUnfinished(changed.UpdateStatus)
+	return !completes && changed.Verdict.Equal(s.now.Verdict)
+}
+
+// wasStopped reports whether somebody else has scaled the service to zero before the spec that is waited for had worked.
+func (s *service) wasStopped() bool {
+	isOpen := s.now.Verdict != nil && s.now.Verdict.State != api.Verdict_STABLE
+	return s.asked != nil && !progress.IsStopped(s.asked) && progress.IsStopped(s.now) && isOpen && !s.wasRolledBack()
 }
 
 // wasRolledBack reports whether the change that is waited for was taken back. The rollback of a stack looks like any other update, except
@@ -147,29 +172,25 @@ func (s *service) isCompletedBy(changed *api.Service) bool {
 func (s *service) wasRolledBack() bool {
 	isLaterRollback := func(r *api.VersionRecord) bool { return r.Rollback && r.Revision > s.since }
 	byItsStatus := !s.rollingBack && progress.IsRollback(s.now.UpdateStatus)
-	return !s.scaled && (byItsStatus || slices.ContainsFunc(s.now.VersionRecords, isLaterRollback))
+	return s.scaling == nil && (byItsStatus || slices.ContainsFunc(s.now.VersionRecords, isLaterRollback))
 }
 
-// isReplaced reports whether somebody else's update has overtaken the one that is waited for. A rollback has an error of its own.
-func (s *service) isReplaced() bool {
-	if s.asked == nil || s.now.Meta.SpecVersion.Index <= s.asked.Meta.SpecVersion.Index || s.wasRolledBack() {
-		return false
-	}
-	return servicespec.Overwrites(&s.asked.Spec, &s.now.Spec) && !progress.WasStable(s.now, s.asked.Meta.SpecVersion.Index)
+// isOverwritten reports whether another update or a rollback has overtaken the spec that is waited for.
+func (s *service) isOverwritten() bool {
+	isLater := s.asked != nil && s.now.Meta.SpecVersion.Index > s.asked.Meta.SpecVersion.Index
+	return isLater && servicespec.Overwrites(&s.asked.Spec, &s.now.Spec)
+}
+
+func (s *service) replacedError() error {
+	return errkind.New(errkind.Invalid, "another update has replaced this spec before its tasks had stayed up").On("service", s.name).
+		WithHint("to see who made it: ctl service history %s", s.name)
 }
 
 func (s *service) awaitsPromotion() bool { return progress.AwaitsPromotion(s.now.GetUpdateStatus()) }
 
-// awaitsCanaryStage reports whether an update is going to be held, even if its canaries are all the tasks that there are.
-func (s *service) awaitsCanaryStage() bool {
-	u := s.now.UpdateStatus
-	hasCanaries := s.now.Spec.Update.GetCanary() > 0 && s.now.RolledOut != nil && !u.GetCanary().GetPromoted()
-	return hasCanaries && u.GetState() == api.UpdateStatus_UPDATING && !s.scaled
-}
-
 // judgeDelay gives up a service that will not run as wanted, or that does not get on.
 func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout time.Duration) time.Time {
-	if progress.IsPaused(s.now.UpdateStatus) && !s.scaled {
+	if progress.IsPaused(s.now.UpdateStatus) && !s.awaitsPromotion() && s.scaling == nil {
 		s.fail(nodes, "its update is paused")
 		return now
 	}
@@ -188,13 +209,17 @@ func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout 
 	if end := last.Add(patience); now.Before(end) {
 		return end
 	}
-	s.fail(nodes, fmt.Sprintf("there was no progress for %v", patience))
+	why := fmt.Sprintf("there was no progress for %v", patience)
+	if s.wasStopped() {
+		why = "it was scaled to 0 before its tasks had stayed up"
+	}
+	s.fail(nodes, why)
 	return now
 }
 
 // keepsExiting reports whether too many tasks with the present spec have exited since waiting began.
 func (s *service) keepsExiting() bool {
-	return verdict.KeepsExiting(s.now, slices.Collect(maps.Values(s.tasks)), s.hasChangedSince)
+	return verdict.KeepsExiting(s.now, s.awaited(), s.hasChangedSince)
 }
 
 // hasChangedSince reports whether a task has changed since waiting began.
@@ -206,7 +231,7 @@ func (s *service) patience(nodes map[string]*api.Node, timeout time.Duration) (d
 		return 0, false
 	}
 	d = idleFactor * timeout
-	for _, t := range s.tasks {
+	for _, t := range s.awaited() {
 		switch {
 		case s.awaitsStop(t, nodes):
 			d = max(d, busyFactor*timeout+time.Duration(t.Spec.GetContainer().GetStopGracePeriod().GetSeconds())*time.Second)

@@ -27,8 +27,9 @@ func TestJudge(t *testing.T) {
 		"scaled, and starting":    {newTask("b", 2, preparing), true, "goes on"},
 	} {
 		s := newService("s", 0)
-		s.now, s.scaled, s.tasks["a"], s.tasks["b"] = web(2), c.scaled, newTask("a", 1, running), c.second
+		s.now, s.tasks["a"], s.tasks["b"] = web(2), newTask("a", 1, running), c.second
 		if c.scaled {
+			s.scaling = &scaling{}
 			s.now.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED}
 		}
 		s.judge(s.moved.Add(10*time.Second), nodes, time.Minute)

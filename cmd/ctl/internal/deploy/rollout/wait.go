@@ -18,7 +18,7 @@ import (
 )
 
 // Help describes waiting, for the help of commands that do it.
-const Help = `The command then waits until the tasks are running and have stayed up for the service's --update-monitor period (5s
+const Help = `The command then waits until the service is stable: its tasks have outlasted the --update-monitor period (5s
 by default). After a crash, they must also outlast the task that crashed. The command fails if tasks keep exiting, or
 if there is no progress for twice the --timeout. While an engine is pulling an image or starting a task, the limit is
 10 times the --timeout. The change remains in effect even if the wait fails.
@@ -29,8 +29,8 @@ For a job, the command waits until the run has finished. If a scheduled job is n
 when the next run is due.`
 
 // HelpRelease describes waiting for a release, for the help of commands that do it.
-const HelpRelease = `The command then waits until the release succeeds or fails. A release succeeds when the tasks of all services are
-running and have stayed up briefly, and all jobs have completed. It fails if an update is paused or rolled back, if
+const HelpRelease = `The command then waits until the release succeeds or fails. A release succeeds when all services are stable and run
+all their tasks, and all jobs have completed. It fails if an update is paused or rolled back, if
 tasks keep exiting, or if the stack makes no progress for 10 minutes. The managers record the result even if no
 command is waiting; see "ctl stack history".
 
@@ -41,7 +41,7 @@ If updates are held after their canaries, the command succeeds. The release stay
 type Wait struct {
 	detach  bool
 	ids     []string
-	scaled  []string       // those of ids that were scaled during an update
+	scaled  []*api.Service // those of ids for which only a scaling is waited for
 	asked   []*api.Service // those of ids that got a new spec, as they were stored
 	stack   string
 	release uint64
@@ -62,12 +62,13 @@ func (w *Wait) For(id string) { w.ids = append(w.ids, id) }
 // must have been added.
 func (w *Wait) Expect(s *api.Service) { w.asked = append(w.asked, s) }
 
-// ForScaling adds a service that was just scaled. If an update of it is under way or paused, that stays so, and the command waits only
-// for the number of tasks.
+// ForScaling adds a service that was just scaled. The command waits only for the tasks that it adds or removes, unless they are
+// the first to try the service's spec. An update that is under way or paused stays so.
 func (w *Wait) ForScaling(env *command.Env, s *api.Service) {
 	w.For(s.ID)
-	if progress.IsUnfinished(s.UpdateStatus) {
-		w.scaled = append(w.scaled, s.ID)
+	hasVerdict := s.Verdict != nil && s.Verdict.State != api.Verdict_TRYING
+	if progress.IsUnfinished(s.UpdateStatus) || hasVerdict {
+		w.scaled = append(w.scaled, s)
 	}
 	switch {
 	case env.Quiet():
@@ -114,8 +115,8 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			return err
 		case len(w.ids) > 0:
 			waiter := newWaiter(env, w.ids, since)
-			for _, id := range w.scaled {
-				waiter.services[id].scaled = true
+			for _, s := range w.scaled {
+				waiter.services[s.ID].scaling = &scaling{revision: s.Meta.SpecVersion.Index, kept: map[uint64]bool{}}
 			}
 			for _, s := range w.asked {
 				waiter.services[s.ID].asked = s

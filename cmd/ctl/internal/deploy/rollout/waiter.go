@@ -230,7 +230,7 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 		if s == nil {
 			return
 		}
-		if !s.isCompletedBy(o) {
+		if s.isMovedBy(o) {
 			s.moved = now
 		}
 		if removed {
@@ -240,6 +240,9 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 		if s.name == o.ID { // it is seen for the first time
 			s.name, s.rollingBack = o.Spec.Annotations.Name, progress.IsRollback(o.UpdateStatus)
 			s.runs = servicespec.JobRuns(o) && servicespec.LastJobRun(o).DueAt == nil
+			if w.release != nil {
+				s.asked = o
+			}
 		}
 		s.now = o
 	case *api.Task:
@@ -247,11 +250,18 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 			w.service(o.ServiceID)
 		}
 		for id, s := range w.services {
-			if _, known := s.tasks[o.ID]; known && removed {
+			changed := o
+			switch {
+			case removed && s.tasks[o.ID] != nil:
+				changed = s.tasks[o.ID]
 				delete(s.tasks, o.ID)
+			case !removed && id == o.ServiceID:
+				s.tasks[o.ID] = o
+			default:
+				continue
+			}
+			if s.scaling.note(changed) {
 				s.moved = now
-			} else if id == o.ServiceID && !removed {
-				s.tasks[o.ID], s.moved = o, now
 			}
 		}
 	}
@@ -289,14 +299,19 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 		if news != "" {
 			w.screen.note(news)
 		}
-		canaryStage := w.reachesCanaryStage()
-		over = over || !canaryStage.IsZero() && !now.Before(canaryStage)
+		var next time.Time
+		if !over {
+			over, next = w.isAtCanaryStage(now)
+			if over {
+				err = w.canaryStageError()
+			}
+		}
 		w.screen.show(now, w.sorted(), w.nodes, over)
 		if over {
 			return 0, err
 		}
-		if !canaryStage.IsZero() {
-			return min(canaryStage.Sub(now), w.screen.pause()), nil
+		if !next.IsZero() {
+			return min(next.Sub(now), w.screen.pause()), nil
 		}
 		return w.screen.pause(), nil
 	}

@@ -23,7 +23,7 @@ import (
 
 // outcomesHelp explains the column OUTCOME of a service's history.
 const outcomesHelp = `The column OUTCOME says how each version did:
-  stable          The update was over, no task kept exiting, and most tasks had run for the monitor period.
+  stable          No reachable slot had an older spec, and the tasks had outlasted the monitor period.
   failed          The update failed, or most tasks kept exiting.
   never promoted  The version was replaced before its canaries were promoted.
   aborted         A user rolled the version back before its canaries were promoted.

@@ -1,6 +1,9 @@
 package grid
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // cause explains some violations.
 type cause struct {
@@ -9,7 +12,7 @@ type cause struct {
 }
 
 // excuses returns the causes that are no faults.
-func excuses() []cause { return append(asInSwarm(), statedLimits()...) }
+func excuses() []cause { return slices.Concat(asInSwarm(), limitsOfUpdates(), limitsOfRollbacks()) }
 
 // asInSwarm returns what a stock swarm does with docker's commands, too.
 func asInSwarm() []cause {
@@ -26,6 +29,9 @@ func asInSwarm() []cause {
 			return v.story.program == "falter" && (hasGivenUp || keepsCrashing)
 		}},
 		{"swarm: docker waits for a node for ever", func(v violation) bool { return v.wrong == hangs && v.tried().fitsNowhere() }},
+		{"swarm: docker trusts a node that has fallen silent", func(v violation) bool {
+			return v.wrong == falseSuccess && v.of.phase == first && v.story.second == "cut"
+		}},
 		{"swarm: docker fails without the managers", func(v violation) bool {
 			return v.wrong == falseFailure && v.of.phase == first && among(v.story.second, "outage", "reboot")
 		}},
@@ -40,13 +46,9 @@ func asInSwarm() []cause {
 	return all
 }
 
-// statedLimits returns the limits that docs/reference/orchestration.md states.
-func statedLimits() []cause {
+// limitsOfUpdates returns the limits of updates that docs/reference/orchestration.md states.
+func limitsOfUpdates() []cause {
 	return []cause{
-		{"limit: ctl service update makes no release", func(v violation) bool {
-			isByHand := v.story.first == "update" || among(v.story.second, "good", "crash", "back")
-			return (v.wrong == endsBroken || v.wrong == goesTooFar) && v.of.kind == goesBack && strings.Contains(v.of.line, "stack") && isByHand
-		}},
 		{"limit: a change through docker replaces a pending release", func(v violation) bool {
 			return v.wrong == falseFailure && v.of.phase == first && v.isRelease() && among(v.story.second, "docker-label", "docker-env")
 		}},
@@ -59,10 +61,41 @@ func statedLimits() []cause {
 		{"limit: a slot leaves a home that has no room", func(v violation) bool {
 			return v.wrong == leavesData && v.story.program == "large" && (v.story.first != "strict" || v.of.wasRefused())
 		}},
+		{"limit: a change that finds no task to replace is no update", func(v violation) bool {
+			isAfterStop := v.story.second == "docker-retry" && !v.tried().works() && v.of.isDocker()
+			isOnNoNode := v.isGlobal && v.story.program == "nowhere" && v.of.kind == brings && !v.of.isAtomic
+			return (v.wrong == hangs || v.wrong == endsBroken) && v.of.phase != first && (isAfterStop || isOnNoNode)
+		}},
 		{"limit: a global task stops whether or not its successor fits", func(v violation) bool {
 			return (v.wrong == spreads || v.wrong == staysDown) && v.isGlobal && v.tried().fitsNowhere()
 		}},
 	}
+}
+
+// limitsOfRollbacks returns the limits of rollbacks that the same page states.
+func limitsOfRollbacks() []cause {
+	return []cause{
+		{"limit: ctl service update makes no release", func(v violation) bool {
+			isByHand := v.story.first == "update" || among(v.story.second, "good", "crash", "back")
+			return (v.wrong == endsBroken || v.wrong == goesTooFar) && v.of.kind == goesBack && strings.Contains(v.of.line, "stack") && isByHand
+		}},
+		{"limit: a stable version fails only at its third crash", func(v violation) bool {
+			wasReplacedSoon := among(v.story.moment, "6s", "11s") && v.isOvertaken(v.commandOf(first))
+			return v.wrong == endsBroken && v.story.program == "falter" && wasReplacedSoon
+		}},
+		{"limit: a rollback needs the secrets of its target", func(v violation) bool {
+			return v.wrong == endsBroken && v.of.phase == recovery && v.ownSecrets && v.story.second == "docker-prune"
+		}},
+		{"limit: after a scaling, a second rollback is not refused", func(v violation) bool {
+			wasScaled := strings.HasSuffix(v.story.second, "up")
+			return v.wrong == goesTooFar && v.of.kind == goesBack && wasScaled && v.wasTakenBack()
+		}},
+	}
+}
+
+// wasTakenBack reports whether the first change has failed, and was to be rolled back then.
+func (r *run) wasTakenBack() bool {
+	return !r.tried().isGood() && (r.commandOf(first).isAtomic || r.failureAction == "rollback")
 }
 
 // isRelease reports whether the first change is a ctl stack deploy.

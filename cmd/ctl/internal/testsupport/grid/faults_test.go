@@ -1,45 +1,7 @@
 package grid
 
-import "strings"
-
 // knownFaults returns the faults that are not fixed yet. Nothing may be added here.
-func knownFaults() []cause {
-	return []cause{
-		{"fault: the web UI deploys a whole earlier release", func(v violation) bool {
-			return v.story.recovery == "ui-back" && (v.wrong == hitsBystander || v.of.phase == recovery)
-		}},
-		{"fault: docker waits behind a failed job", func(v violation) bool { return v.wrong == hangs && v.story.program == "badjob" }},
-		{"fault: scaling waits for a failed update", func(v violation) bool { return v.wrong == hangs && v.of.replicas > v.replicas }},
-		{"fault: a secret of the way back can be removed", func(v violation) bool {
-			return v.wrong == endsBroken && v.ownSecrets && v.story.second == "docker-prune"
-		}},
-		{"fault: docker sees a failed spec while the old one runs", func(v violation) bool {
-			return v.stops() && v.of.isDocker() && v.of.phase != first && (v.wrong == falseSuccess || v.wrong == spreads)
-		}},
-		{"fault: docker succeeds after the first node of a global service", func(v violation) bool {
-			return v.wrong == falseSuccess && v.isGlobal && v.of.isDocker()
-		}},
-		{"fault: a stop counts as the success of an update", func(v violation) bool { return v.stops() && v.misjudges() }},
-		{"fault: silence counts as the success of an update", func(v violation) bool {
-			return among(v.story.second, "cut", "outage", "reboot") && v.misjudges()
-		}},
-		{"fault: a global service without a node counts as working", func(v violation) bool {
-			return v.isGlobal && v.story.program == "nowhere" && v.misjudges()
-		}},
-		{"fault: a release takes the canaries of another update for its own", func(v violation) bool {
-			return (v.wrong == falseSuccess || v.wrong == hangs) && v.hasCanary && v.isOvertaken(v.of)
-		}},
-		{"fault: a rollback returns to a version that has not worked", func(v violation) bool {
-			return v.wrong == endsBroken && v.of.phase != first && (!v.tried().works() || strings.HasSuffix(v.story.second, "crash"))
-		}},
-		{"fault: a rollback skips a version that has served", func(v violation) bool { return v.wrong == goesTooFar && v.of.phase != first }},
-	}
-}
-
-// misjudges reports whether a violation can follow from a wrong answer to the question whether the first change has worked.
-func (v violation) misjudges() bool {
-	return v.wrong == falseSuccess || (!v.tried().works() && (v.wrong == endsBroken || v.wrong == hangs))
-}
+func knownFaults() []cause { return nil }
 
 // regressions returns a story for each fault that was found on real engines, or by the grid itself.
 func regressions() []string {
@@ -59,6 +21,11 @@ func regressions() []string {
 		"one/update/sick/6s/good/back",                                           // a rollback deployed what had never run
 		"monitor/docker-update/crash/3s/docker-backup/none",                      // stopping and starting discarded the automatic rollback
 		"moved/deploy/crash/45s/none/ui-back",                                    // the web UI sent a database back to its old directory
+		"global/docker-update/good/45s/none/none",                                // docker reported success after the first node
+		"monitor/update/crash/3s/cut/none",                                       // the silence of a node counted as the success of an update
+		"canary/atomic/stumble/6s/good/none",                                     // --atomic waited for ever for the canaries of a later update
+		"one/deploy/quit/11s/docker-up/none",                                     // docker hung in a scaling, beside a task that kept exiting with 0
+		"volume/deploy/quit/3s/backup/none",                                      // a start succeeded although its task exited at once
 		"global/deploy/nowhere/6s/crash/back",                                    // a global service without a node counted as working
 		"monitor/update/falter/6s/outage/none",                                   // an update succeeded because the managers had missed its crash
 		"one/atomic/crash/45s/none/back,docker-back",                             // a plain rollback deployed what --atomic had just taken back

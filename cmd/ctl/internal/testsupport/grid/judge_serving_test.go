@@ -59,7 +59,7 @@ func (r *run) leastHealthy(at time.Time) int {
 		return r.replicas
 	case r.startsFirst && (repeatsFirst || !mayGoBack): // the rollback config is stop-first
 		return r.replicas
-	case repeatsFirst && r.isParallel && r.tried().isBroken(): // it fails on one node before the other has the image
+	case len(changes) == 1 && r.isParallel && r.tried().isBroken(): // it fails on one node before the other has the image
 		return 1
 	}
 	return r.replicas - r.parallelism()

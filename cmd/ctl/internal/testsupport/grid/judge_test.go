@@ -85,7 +85,10 @@ func (r *run) isFulfilled(c *command, at time.Time) bool {
 		return len(running) == 0
 	case c.kind == scales: // it answers only for the slots that it adds
 		added := where(running, func(one *container) bool { return !one.Created.Before(c.began) })
-		return len(added) >= 1 && (c.replicas > r.replicas || len(added) >= c.replicas)
+		if c.replicas > r.replicas {
+			return len(added) >= 1
+		}
+		return len(where(added, func(one *container) bool { return r.hasStayedUp(one, c, at) })) >= c.replicas
 	}
 
 	wanted := r.replicas
@@ -116,11 +119,18 @@ func (r *run) hasStayedUp(one *container, c *command, at time.Time) bool {
 		case other.Image != one.Image || other.Started.IsZero() || other.Started.After(at):
 		case runsAt(other, at):
 			longest = max(longest, at.Sub(other.Started))
-		case hasCrashed(other) && !other.Created.Before(c.began):
+		case hasCrashed(other) && !other.Created.Before(c.began) && !r.isCutOff(other.Node, at):
 			least = max(least, other.Ended.Sub(other.Started))
 		}
 	}
 	return longest >= least
+}
+
+// isCutOff reports whether the managers cannot hear a node at a time.
+func (r *run) isCutOff(node string, at time.Time) bool {
+	return slices.ContainsFunc(r.commands, func(c *command) bool {
+		return c.line == node+" is cut off" && c.began.Before(at) && c.ended.After(at)
+	})
 }
 
 // hasCrashed reports whether the program of a container has ended by itself.

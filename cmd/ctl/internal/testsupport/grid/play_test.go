@@ -36,15 +36,22 @@ type player struct {
 func play(t *testing.T, s story) *run {
 	r := &run{story: s, setting: settings()[s.setting], settled: map[phase]time.Time{}}
 	synctest.Test(t, func(t *testing.T) {
+		format := uint32(clusterformat.Newest)
+		if r.isUpgraded {
+			format--
+		}
 		p := &player{run: r, t: t}
 		p.cluster = simcluster.New(t, simcluster.Config{
-			Format: clusterformat.Newest, Engines: []string{"n1", "n2"}, Stagger: 7 * time.Millisecond, Behavior: p.behavior,
+			Format: format, Engines: []string{"n1", "n2"}, Stagger: 7 * time.Millisecond, Behavior: p.behavior,
 		})
 		p.setUp()
 
 		var waiting sync.WaitGroup
 		waiting.Go(func() { p.in(first).bring(s.first, r.tried()) })
 		time.Sleep(s.delay())
+		if r.isUpgraded {
+			p.cluster.Manager.Upgrade()
+		}
 		p.in(second).take(s.second, 3)
 		waiting.Wait()
 

@@ -23,6 +23,7 @@ type setting struct {
 	longMonitor   time.Duration
 	maxAttempts   int
 
+	isUpgraded bool // the cluster has the format of the last release until just before the second action
 	isParallel bool // both slots are updated at once, and one of the nodes pulls slowly
 	hasVolume  bool // and another service has reserved most of the memory of its home
 	hasJob     bool // web waits for a migration
@@ -50,6 +51,7 @@ func settings() map[string]setting {
 		"job":                      {replicas: 2, hasJob: true},
 		"private":                  {replicas: 2, isPrivate: true, startsFirst: true},
 		"secrets":                  {replicas: 1, ownSecrets: true},
+		"upgraded":                 {replicas: 2, isUpgraded: true, failureAction: "rollback"},
 		"moved":                    {replicas: 1, wasMoved: true},
 	}
 }

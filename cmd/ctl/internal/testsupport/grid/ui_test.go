@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
@@ -42,6 +43,10 @@ func (p *player) pressRollback() simcluster.Result {
 		if err != nil {
 			return err
 		}
+		if strings.Contains(button, "release=") && p.mayHaveGoneBack() {
+			return fmt.Errorf("only %s is offered, which would undo a rollback", button)
+		}
+
 		seen, err := find(http.MethodGet, button, nil, `name="seen" value="([^"]*)"`)
 		if err != nil {
 			return err
@@ -49,4 +54,9 @@ func (p *player) pressRollback() simcluster.Result {
 		_, err = find(http.MethodPost, button, url.Values{"seen": {seen}}, `(<main)`)
 		return err
 	}))
+}
+
+// mayHaveGoneBack reports whether the stack may have been rolled back already. Its user then knows better than to name the release before.
+func (r *run) mayHaveGoneBack() bool {
+	return r.story.second == "stack-back" || slices.ContainsFunc(r.commands, func(c *command) bool { return c.isAtomic && c.Code != 0 })
 }

@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	tick      = 500 * time.Millisecond // between two steps of an engine
-	heartbeat = 5 * time.Second
+	tick = 500 * time.Millisecond // between two steps of an engine
 	// backoff is the time between two attempts to connect. A new leader therefore acts before the engines are back, as a real one does.
 	backoff = 3 * time.Second
 )
@@ -32,7 +31,7 @@ type Engine struct {
 // runEngine keeps an engine working and connected, until ctx ends.
 func (c *Cluster) runEngine(ctx context.Context, e *Engine) {
 	var session *managertest.Session
-	var beaten, retryAt time.Time
+	var beatAt, retryAt time.Time
 	steps := time.NewTicker(tick)
 	defer steps.Stop()
 
@@ -55,9 +54,9 @@ func (c *Cluster) runEngine(ctx context.Context, e *Engine) {
 		for _, r := range c.reports(e) {
 			err = errors.Join(err, session.Report(r.TaskID, r.Status))
 		}
-		if time.Since(beaten) >= heartbeat {
-			beaten = time.Now()
-			err = errors.Join(err, session.Heartbeat())
+		if err == nil && !time.Now().Before(beatAt) {
+			err = session.Heartbeat()
+			beatAt = time.Now().Add(session.Period())
 		}
 		if err != nil {
 			session.Close()

@@ -94,7 +94,7 @@ func mutants() []mutant {
 		},
 		{
 			"the canary stage hides a crashing service", stackCanary, "deploy:added",
-			"cmd/ctl/internal/deploy/rollout/waiter.go", `!now.Before(canaryStage)`, true,
+			"cmd/ctl/internal/deploy/rollout/canary.go", `!v.Converged`, false,
 		},
 		{
 			"a recorded release is a conflict", stacks, "deploy:docker:slowly",
@@ -130,11 +130,11 @@ func mutants() []mutant {
 		},
 		{
 			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s stop",
-			rules + "service_update.go", `pauseProtectsNothing(tx, s)`, false,
+			"internal/orchestration/verdict/judge.go", `progress.HasFailed(status) && hasRecovered`, false,
 		},
 		{
 			"an automatic rollback skips what has served", full, "deploy:-d wait:2m30s deploy:crash:-d",
-			rules + "service_update.go", `!servicespec.AsksForRolledOut(s)`, false,
+			"internal/orchestration/verdict/evidence.go", `task.Unplaced(t)`, false,
 		},
 		{
 			"an outage counts as the monitor period", startFirst, "scale:1 deploy:crash:-d wait:1s outage:1m30s wait:20s",

@@ -129,6 +129,7 @@ func TestDeploymentsResumeAfterScaling(t *testing.T) {
 		"docker stack deploy": {func(w *world, declared map[string]any) outcome {
 			return w.updateWithDocker(w.main(), "", func(spec map[string]any) {
 				spec["Mode"] = declared["Mode"]
+				object(spec, "TaskTemplate", "ContainerSpec")["Image"] = w.file.web
 				maps.DeleteFunc(object(spec, "Labels"), func(key string, _ any) bool { return object(declared, "Labels")[key] == nil })
 			})
 		}, true},

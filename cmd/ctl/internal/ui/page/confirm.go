@@ -107,6 +107,10 @@ func planOf(ctx context.Context, q *request) (*plan, error) {
 		return planAvailability(ctx, q, action)
 	case "rollback", "restore":
 		return planRestore(ctx, q, action)
+	case "undo":
+		return planUndoService(ctx, q)
+	case "undo-stack":
+		return planUndoStack(ctx, q)
 	case "release":
 		return planRelease(ctx, q)
 	default:

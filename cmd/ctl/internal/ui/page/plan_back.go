@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -66,6 +67,39 @@ func planRestore(ctx context.Context, q *request, action string) (*plan, error) 
 		return q.transact(ctx, []*holdfast.Precondition{unchanged}, &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: r}})
 	}
 	return p, nil
+}
+
+// planUndoService plans a rollback that names no version, as "ctl service rollback" does. The managers choose its target.
+func planUndoService(ctx context.Context, q *request) (*plan, error) {
+	s, err := resolve[*api.Service](ctx, q, kinds.Service(), "id")
+	if err != nil {
+		return nil, err
+	}
+
+	restore := &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Rollback: true}
+	rollback := &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: restore}}
+	dryRun := &holdfast.Operation{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}}
+	planned, err := q.client.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{rollback, dryRun}})
+	if err != nil {
+		return nil, err
+	}
+
+	next := *s
+	next.Spec = planned.Objects[0].GetService().GetSpec()
+	p, err := editPlan(q, kinds.Service(), s, &next)
+	if err != nil {
+		return nil, err
+	}
+
+	name := s.Spec.Annotations.Name
+	p.Title, p.args = "Roll "+name+" back", []string{"service", "rollback", name}
+	p.Back = address("service", "name", name)
+	p.Warning = strings.Join(planned.Warnings, "; ")
+
+	unchanged := &holdfast.Precondition{Kind: restore.Kind, ID: s.ID, Test: &holdfast.Precondition_Version{Version: s.Meta.Version.Index}}
+	p.run = func(ctx context.Context) error { return q.transact(ctx, []*holdfast.Precondition{unchanged}, rollback) }
+	p.Departures, err = departure.WithSpec(ctx, q.client, s.ID, &next.Spec)
+	return p, err
 }
 
 // askedVersion returns the version that the parameters kind, id and version name.

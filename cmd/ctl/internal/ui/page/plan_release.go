@@ -57,6 +57,32 @@ func planAbort(ctx context.Context, q *request) (*plan, error) {
 	return p, nil
 }
 
+// planUndoStack plans to take back what the last release has changed, as "ctl stack rollback" does.
+func planUndoStack(ctx context.Context, q *request) (*plan, error) {
+	name, releases, err := askedStack(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+
+	p, err := planStackRollback(ctx, q, holdfast.RollbackRequest{Name: name}, releases)
+	if err != nil {
+		return nil, err
+	}
+	p.Title, p.args = fmt.Sprintf("Roll %s back", name), []string{"stack", "rollback", name}
+	return p, nil
+}
+
+// canUndo reports whether the last release replaces another. The managers refuse to undo an automatic rollback or an abort.
+func canUndo(releases []*holdfast.Release) bool {
+	n := len(releases)
+	if n < 2 || releases[n-1].Status == uninstalled {
+		return false
+	}
+
+	isAutomatic := releases[n-1].RollbackOf != 0 && releases[n-1].Actor == "manager"
+	return !isAutomatic && !releases[n-2].Aborted
+}
+
 // canAbort reports whether a release is pending that replaces another, and is not itself a way back. Only the managers know where its
 // abort leads.
 func canAbort(releases []*holdfast.Release) bool {

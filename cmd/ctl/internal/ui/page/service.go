@@ -94,8 +94,9 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 // offer adds what the user can do with the service.
 func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 	s := v.service
-	if back := wayBack(s, history); back != nil && q.mayGoBack() {
-		v.Actions = append(v.Actions, rollbackLink(s.ID, back.Number))
+	if back := verdict.PlainRollback(s, history); back != nil && !progress.WasTakenBack(s) && q.mayGoBack() {
+		number := decimal(back.Number)
+		v.Actions = append(v.Actions, link{"Roll back to v" + number + "…", address("do", "action", "undo", "id", s.ID)})
 	}
 	if !q.mayChange() {
 		return
@@ -115,28 +116,6 @@ func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 	if s.Spec.GetReplicated() != nil || s.Spec.GetReplicatedJob() != nil {
 		v.Scale = new(progress.WantedSlots(s))
 	}
-}
-
-// wayBack returns the version that a service's first button leads to, or nil. That is the last stable version whose tasks differ from the
-// present ones, because a version that was only scaled or restarted has the same fault. If no such version is stable, it is the last one
-// that has not failed, and whose canaries were promoted.
-func wayBack(s *api.Service, history []*holdfast.Version) *holdfast.Version {
-	if progress.WasTakenBack(s) { // the way back has been taken
-		return nil
-	}
-	var untried *holdfast.Version
-	for earlier := range verdict.Earlier(history) {
-		spec := earlier.Object.GetService().Spec.Copy()
-		spec.Task.ForceUpdate = s.Spec.Task.ForceUpdate
-		switch result := earlier.Outcome.GetResult(); {
-		case earlier.Number >= s.Meta.Generation, spec.Equal(&s.Spec), servicespec.OnlyScales(spec, &s.Spec):
-		case result == api.VersionRecord_STABLE:
-			return earlier
-		case result == api.VersionRecord_UNKNOWN && untried == nil:
-			untried = earlier
-		}
-	}
-	return untried
 }
 
 func rollbackLink(id string, version uint64) link {

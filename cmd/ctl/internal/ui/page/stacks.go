@@ -187,8 +187,12 @@ func (v *stackView) offer(q *request, releases []*holdfast.Release) {
 	if len(held) > 0 && q.mayChange() {
 		v.Actions = append(v.Actions, link{"Promote…", address("do", "action", "promote-stack", "name", v.Name)})
 	}
-	if canAbort(releases) && q.mayGoBack() {
+	switch {
+	case !q.mayGoBack():
+	case canAbort(releases):
 		v.Actions = append(v.Actions, link{"Abort…", address("do", "action", "abort", "name", v.Name)})
+	case canUndo(releases):
+		v.Actions = append(v.Actions, link{"Roll back…", address("do", "action", "undo-stack", "name", v.Name)})
 	}
 }
 
