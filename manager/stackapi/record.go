@@ -1,6 +1,7 @@
 package stackapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -181,10 +182,27 @@ func recorded[T kinds.Typed[T], S any](r *recording, k kind[T, S]) []T {
 // recordedData returns the stack's secrets or configs without their data, in the form of a request and of a release. It leaves out those
 // that no service uses: docker stack deploy does not remove what only earlier releases had.
 func recordedData[T kinds.Typed[T], S any](r *recording, k kind[T, S]) (specs []S, used []api.Release_Object) {
-	for _, o := range recorded(r, k) {
-		if len(r.request.Services) > 0 && !inService(r.tx, k.data.users(o.GetID())) {
-			continue
+	all := slices.DeleteFunc(recorded(r, k), func(o T) bool {
+		return len(r.request.Services) > 0 && !inService(r.tx, k.data.users(o.GetID()))
+	})
+
+	// While the update after a rotation goes on, two objects with one name are in use. A request can name only the one that specs ask for.
+	rank := func(o T) uint64 {
+		for s := range find(r.tx, store.Services, k.data.users(o.GetID())) {
+			if kinds.UsesData(&s.Spec.Task, o.GetID()) {
+				return o.GetMeta().CreatedVersion.Index
+			}
 		}
+		return 0
+	}
+	slices.SortStableFunc(all, func(a, b T) int {
+		if order := strings.Compare(k.stackName(a), k.stackName(b)); order != 0 {
+			return order
+		}
+		return cmp.Compare(rank(b), rank(a))
+	})
+
+	for _, o := range slices.CompactFunc(all, func(a, b T) bool { return k.stackName(a) == k.stackName(b) }) {
 		spec, name := *k.spec(o), k.stackName(o)
 		labels := maps.Clone(k.labels(o))
 		delete(labels, nameLabel)
