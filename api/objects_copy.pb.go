@@ -223,6 +223,9 @@ func (m *Verdict) Copy() *Verdict {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *Verdict) CopyInto(c *Verdict) {
 	*c = *m
+	if m.StableAt != nil {
+		c.StableAt = &types.Timestamp{Seconds: m.StableAt.Seconds, Nanos: m.StableAt.Nanos, XXX_unrecognized: bytes.Clone(m.StableAt.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -17,14 +17,13 @@ import (
 func TestProgressDeadline(t *testing.T) {
 	const impossible = 100e9 // nanoseconds of processor time per second: no node has that
 	for _, c := range []struct {
-		name    string
-		config  api.UpdateConfig
-		running string
-		state   api.UpdateStatus_UpdateState
+		name   string
+		config api.UpdateConfig
+		state  api.UpdateStatus_UpdateState
 	}{
-		{"pause", api.UpdateConfig{Parallelism: 1}, "1@a:app:1 2@a:app:1 3@a:app:1", api.UpdateStatus_PAUSED},
-		{"roll back", api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_ROLLBACK}, "1@a:app:1 2@a:app:1 3@a:app:1", api.UpdateStatus_ROLLBACK_COMPLETED},
-		{"continue", api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_CONTINUE}, "1@a:app:1 2@a:app:1 3@a:app:1", api.UpdateStatus_UPDATING},
+		{"pause", api.UpdateConfig{Parallelism: 1}, api.UpdateStatus_PAUSED},
+		{"roll back", api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_ROLLBACK}, api.UpdateStatus_ROLLBACK_COMPLETED},
+		{"continue", api.UpdateConfig{Parallelism: 1, FailureAction: api.UpdateConfig_CONTINUE}, api.UpdateStatus_UPDATING},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -42,7 +41,7 @@ func TestProgressDeadline(t *testing.T) {
 				}
 				w.pass(2 * time.Minute)
 				s := w.status("web")
-				if s.GetState() != c.state || w.running("web") != c.running ||
+				if s.GetState() != c.state || w.running("web") != "1@a:app:1 2@a:app:1 3@a:app:1" ||
 					!strings.Contains(s.GetMessage(), "no progress for 1m0s: no suitable node: 1 node is without enough free resources") {
 					t.Errorf("%s, %v", w.running("web"), s)
 				}

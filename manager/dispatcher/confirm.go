@@ -15,12 +15,15 @@ import (
 // confirmationGap is the least time between two such heartbeats.
 const confirmationGap = 250 * time.Millisecond
 
+// maxConfirmations bounds the memory of a session. Further tasks are confirmed by the regular heartbeats.
+const maxConfirmations = 256
+
 // confirmations are the times at which an engine should send a heartbeat, in order.
 type confirmations []time.Time
 
 // add asks for the heartbeat for a task that has just started. Its service may be nil.
 func (c *confirmations) add(s *api.Service, now time.Time) {
-	if s.GetVerdict() == nil || s.Verdict.Converged {
+	if s.GetVerdict() == nil || s.Verdict.Converged || len(*c) >= maxConfirmations {
 		return
 	}
 

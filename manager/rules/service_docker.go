@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"maps"
 	"slices"
 
 	"holdfast/api"
@@ -36,10 +37,10 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 	old := store.Services.Get(tx, id)
 	spec, wasRead := withoutFailureLabel(spec)
 	if wasRead && old != nil && progress.ShownTasks(old) != nil {
-		if servicespec.SameTasksAndPorts(spec, kinds.WithTasks(&old.Spec, old.RolledOut)) {
+		if onlyScalesOrLabels(kinds.WithTasks(&old.Spec, old.RolledOut), spec) {
 			return updateBesideHidden(tx, old, version, spec)
 		}
-		wasRead = false // the client has asked for other tasks than it was shown
+		wasRead = false // it is taken literally
 	}
 
 	s, err := UpdateService(tx, id, version, excuseRemovedDependencies(tx, old, spec))
@@ -57,7 +58,14 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 	return storeService(tx, s, &again)
 }
 
-// updateBesideHidden stores a spec that has the earlier tasks which its client was shown. That neither resumes nor undoes the hidden update.
+// onlyScalesOrLabels reports whether a spec has the tasks that a client was shown, with other replicas or labels. A client that changes
+// nothing may have named the shown image, in order to return to it.
+func onlyScalesOrLabels(shown, spec *api.ServiceSpec) bool {
+	scales := spec.GetReplicated().GetReplicas() != shown.GetReplicated().GetReplicas()
+	return servicespec.SameTasksAndPorts(shown, spec) && (scales || !maps.Equal(shown.Annotations.Labels, spec.Annotations.Labels))
+}
+
+// updateBesideHidden stores a spec that has the earlier tasks which its client was shown. That neither resumes nor undoes the update.
 func updateBesideHidden(tx *store.Tx, old *api.Service, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 	spec = spec.Copy()
 	spec.Task, spec.Endpoint = old.Spec.Task, old.Spec.Endpoint

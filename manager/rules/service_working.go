@@ -20,13 +20,13 @@ func WorkingSpec(tx store.ReadTx, log store.Log, s *api.Service) (spec api.Servi
 		return s.Spec, false
 	}
 
-	outcome, _ := versionrecord.FinalOutcome(tx, s, judgedAt(tx, log))
-	if outcome == api.VersionRecord_STABLE {
+	final := versionrecord.FinalRecord(tx, s, judgedAt(tx, log))
+	if final.Served || final.Outcome == api.VersionRecord_STABLE {
 		return s.Spec, false
 	}
 
 	earlier := earlierTasks(tx, log, s)
-	hasFailed := outcome == api.VersionRecord_FAILED || s.UpdateStatus.GetProgress().GetStalled()
+	hasFailed := final.Outcome == api.VersionRecord_FAILED || s.UpdateStatus.GetProgress().GetStalled()
 	isUnreliable := earlier != nil && (hasFailed || triesAnotherProgram(s, earlier))
 	if !isUnreliable && !versionrecord.AwaitsPromotion(tx, s) {
 		return s.Spec, false
@@ -48,7 +48,7 @@ func judgedAt(tx store.ReadTx, log store.Log) time.Time {
 }
 
 // earlierTasks returns the tasks and ports to which an automatic rollback returns, or nil. They are those of the newest earlier stable
-// version. If there is none that can still run, they are what ran before the unfinished update.
+// version. If there is none that can still run on the same data, they are what ran before the unfinished update.
 func earlierTasks(tx store.ReadTx, log store.Log, s *api.Service) *api.RolledOut {
 	// Earlier releases have not recorded as stable what had served during an unfinished update.
 	if s.Verdict == nil && s.RolledOut != nil {
@@ -57,6 +57,13 @@ func earlierTasks(tx store.ReadTx, log store.Log, s *api.Service) *api.RolledOut
 
 	stable := verdict.AutomaticRollback(s, versionrecord.EarlierVersions(log, s)).GetObject().GetService()
 	if stable == nil || checkTaskSpec(tx, "", &stable.Spec.Task, true) != nil {
+		return s.RolledOut
+	}
+
+	// What ran last may have written to mounts that the stable version lacks.
+	sameMount := func(a, b *api.Mount) bool { return a.Source == b.Source && a.Target == b.Target }
+	ran := s.RolledOut.GetTask()
+	if ran != nil && !slices.EqualFunc(ran.GetContainer().GetMounts(), stable.Spec.Task.GetContainer().GetMounts(), sameMount) {
 		return s.RolledOut
 	}
 	return &api.RolledOut{SpecVersion: stable.SpecVersion, Task: &stable.Spec.Task, Endpoint: stable.Spec.Endpoint}

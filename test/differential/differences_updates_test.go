@@ -158,14 +158,11 @@ func inStartFirstUpdates() []difference {
 func inUpdateStatus() []difference {
 	return []difference{
 		{"nothing-left-to-update", explanation{
-			when:  "Scaling to 0 or a rollback leaves no task to replace.",
-			swarm: "Clears the update status, or waits for the monitor period.",
-			ours:  "Completes the update immediately, unless it is paused or waits.",
+			when:  "A rollback finds no task to replace.",
+			swarm: "Waits for the monitor period.",
+			ours:  "Completes the rollback immediately.",
 		}, func(c *situation) (bool, bounds) {
-			if c.has("rollback") {
-				return c.ours[world.Created] == "0", bounds{world.UpdatedAt: earlier(c.monitor())}
-			}
-			return c.updates() && c.scalesDown() && c.ours[world.Tasks] == "", bounds{world.Update: instead("completed", world.NoUpdate)}
+			return c.has("rollback") && c.ours[world.Created] == "0", bounds{world.UpdatedAt: earlier(c.monitor())}
 		}},
 		{"nodes-fail-no-update", explanation{
 			when:  "The node of a new task is drained or lost during the monitor period.",

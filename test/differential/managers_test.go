@@ -15,6 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
@@ -167,6 +168,9 @@ func (m *managers) deploy(tx *store.Tx, s world.Step) (err error) {
 	case service == nil:
 		err = fmt.Errorf("service %s was removed", s.Name)
 	case s.Verb == "update":
+		if shown := progress.ShownTasks(service); shown != nil && servicespec.OnlyScales(&service.Spec, spec) { // it edits what it has read
+			spec = kinds.WithTasks(spec, shown)
+		}
 		if progress.HasFailed(service.UpdateStatus) { // docker service update sends back the label that it has read
 			labels := map[string]string{kinds.FailedUpdateLabel: "true"}
 			maps.Copy(labels, spec.Annotations.Labels)
@@ -218,7 +222,8 @@ func (m *managers) refresh() error {
 			IsReplicated: s.Spec.GetReplicated() != nil, Replicas: int(s.Spec.GetReplicated().GetReplicas()),
 			Monitor: int(s.Spec.Update.GetMonitor().GetSeconds()),
 		}
-		if status := s.UpdateStatus; status != nil && !progress.IsDismissed(status) { // as package dockerview does
+		isStopped := progress.IsStopped(s) && !progress.IsRollback(s.UpdateStatus)
+		if status := s.UpdateStatus; status != nil && !progress.IsHidden(s) && !isStopped { // as package dockerview does
 			shown.Update = status.State.String()
 		}
 		for _, t := range upToDate.GetTasks() {

@@ -53,6 +53,10 @@ func placementSettings() []settingGroup {
 			check: func(x *trial) {
 				x.afterRemedy()
 				runsUntilChanged("max replicas per node")(x)
+				if x.changed { // the update would cost a task, so it waits until it is forced
+					x.ctl("service", "scale", x.name+"=0")
+					x.ctl("service", "scale", "--detach", x.name+"=2")
+				}
 				x.eventually(func() { x.want("running tasks", len(x.upToDate(task.Running)), pick(x, 2, 1)) })
 			},
 		}).inCI(),

@@ -64,7 +64,7 @@ func TestPageThroughFailures(t *testing.T) {
 	s.follow("web")
 	s.sees("#actions")
 	s.follow("Roll back to v1…")
-	s.sees("main", `"exit" → "hello"`, "service rollback web --to 1")
+	s.sees("main", `"exit" → "hello"`, "service rollback web")
 	s.until(`document.activeElement.id == "reason"`)
 	s.press("it exits\r")
 	s.sees("#slots", "v3 2 running")

@@ -141,7 +141,7 @@ var (
 	quotedIDPattern = regexp.MustCompile(`"[0-9a-z]{25}"`)
 	agePattern      = regexp.MustCompile(`(?m) \d+[smhd]$`)
 	timePattern     = regexp.MustCompile(`\b\d{4}-\d\d-\d\dT[\d:.]+Z`)
-	indexPattern    = regexp.MustCompile(`"index": "\d+"`)
+	indexPattern    = regexp.MustCompile(`"(index|since)": "\d+"`)
 	revisionPattern = regexp.MustCompile(`\brevision \d+`)
 	// These match the metadata of an object that is printed alone, and of one in an array. The transcript
 	// keeps its generation.
@@ -177,7 +177,7 @@ func (s *session) normalize(text string) string {
 	text = idPattern.ReplaceAllString(text, fmt.Sprintf("%-25s", "ID"))
 	text = agePattern.ReplaceAllString(text, " AGE")
 	text = timePattern.ReplaceAllString(text, fmt.Sprintf("%-20s", "TIME"))
-	text = indexPattern.ReplaceAllString(text, `"index": "R"`)
+	text = indexPattern.ReplaceAllString(text, `"$1": "R"`)
 	text = revisionPattern.ReplaceAllString(text, "revision R")
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {

@@ -69,7 +69,7 @@ func TestPageActions(t *testing.T) {
 	shown = says(t, p.Follow(p.Await(web, "v4 1 running v3 4 running"), "Pause…"), ok, `"UPDATING" → "PAUSED"`, command+"service pause web")
 	shown = p.Follow(says(t, p.Confirm(shown, "wait for Monday"), ok, "web paused"), "Resume…")
 	shown = p.Follow(says(t, p.Confirm(shown, ""), ok, "web updating"), "Roll back to v3…")
-	says(t, shown, ok, `"app:2" → "app:1"`, command+"service rollback web --to 3")
+	says(t, shown, ok, `"app:2" → "app:1"`, command+"service rollback web")
 	says(t, p.Confirm(shown, "too slow"), ok, "too slow")
 	p.Await(web, "web running", "v5 5 running")
 	if history := f.Ctl("service", "history", "--status", "web").Out; !strings.Contains(history, "wait for Monday") {

@@ -19,6 +19,7 @@ func ofFormat6() Fields {
 	return Fields{
 		field[api.SlotState](6, "Interrupted", "the records of slots that an update has stopped"),
 		field[api.Service](6, "Verdict", "verdicts"),
+		field[api.VersionRecord](6, "Served", "verdicts"),
 	}
 }
 

@@ -1,7 +1,10 @@
 package verdict
 
 import (
+	"cmp"
 	"time"
+
+	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
@@ -39,12 +42,33 @@ func Judge(s *api.Service, e Evidence) (_ *api.Verdict, again time.Time) {
 	found := e.weigh(s)
 	next := nextState(s, found, e.FailedJob)
 	next.Since = s.Verdict.GetSince()
+	next.StableAt = stableSince(s, next, found, e.Now)
 
 	// Only a crash ends the convergence. If a lost node did, it would cost two writes for each of its services.
 	stillHolds := s.Verdict.GetConverged() && found.crashing+found.restarted == 0
 	needsNoTask := s.Spec.GetGlobal() != nil && found.slots() == 0 && e.HasEngines
 	next.Converged = (next.State == api.Verdict_STABLE && (stillHolds || found.isComplete)) || (needsNoTask && found.isComplete)
 	return next, found.again
+}
+
+// HasServed reports whether a spec has been stable for a minute without a crash. If it crashes after that, the cause is more likely to be
+// outside of it. An older version would not help then, and may no longer fit the data.
+func HasServed(v *api.Verdict, now time.Time) bool {
+	return v.GetStableAt() != nil && now.Sub(timeOf(v.StableAt)) >= recoveryTime
+}
+
+// stableSince returns the value for Verdict.StableAt.
+func stableSince(s *api.Service, next *api.Verdict, found *tally, now time.Time) *types.Timestamp {
+	isStable := next.State == api.Verdict_STABLE
+	switch was := s.Verdict; {
+	case was == nil && (isStable || next.Cause == api.Verdict_CRASHES): // nothing tells that it has not served since its last change
+		return &types.Timestamp{Seconds: changedAt(s).Unix()}
+	case HasServed(was, now):
+		return was.StableAt
+	case isStable && found.restarted == 0:
+		return cmp.Or(was.GetStableAt(), &types.Timestamp{Seconds: now.Unix()})
+	}
+	return nil
 }
 
 func nextState(s *api.Service, found *tally, failedJob string) *api.Verdict {

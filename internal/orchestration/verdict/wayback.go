@@ -34,14 +34,28 @@ func PlainRollback(s *api.Service, versions []*holdfast.Version) *holdfast.Versi
 }
 
 // AutomaticRollback returns the newest stable version with other tasks than the present ones. It may differ from a failed one only by a
-// restart, because its old tasks may still be serving.
+// restart, because its old tasks may still be serving. It goes back no further than to a version that has served: see HasServed.
 func AutomaticRollback(s *api.Service, versions []*holdfast.Version) *holdfast.Version {
+	var served *holdfast.Version
+	for i, v := range versions {
+		isItsRecord := func(r *api.VersionRecord) bool {
+			return r.Served && r.Revision == v.Object.GetService().Meta.SpecVersion.Index
+		}
+		if slices.ContainsFunc(s.VersionRecords, isItsRecord) {
+			served, versions = v, versions[:i]
+			break
+		}
+	}
+
 	for v := range fit(versions, hasSameTasks) {
 		if isStable(v) && !hasSameTasks(v, &s.Spec) {
 			return v
 		}
 	}
-	return nil
+	if served == nil || hasSameTasks(served, &s.Spec) {
+		return nil
+	}
+	return served
 }
 
 // LastStable returns the newest stable version, which may be the current one.

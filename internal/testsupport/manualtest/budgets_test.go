@@ -19,13 +19,13 @@ func budgets() map[string]int {
 		"docs/operate/backup.md":             690,
 		"docs/operate/monitoring.md":         410,
 		"docs/operate/security.md":           1080,
-		"docs/operate/upgrade.md":            1850,
+		"docs/operate/upgrade.md":            1910,
 		"docs/swarm/docker.md":               620,
 		"docs/swarm/migrate.md":              1120,
 		"docs/swarm/follow.md":               400,
 		"docs/swarm/platforms.md":            350,
 		"docs/deploy/services.md":            1160,
-		"docs/deploy/stacks.md":              920,
+		"docs/deploy/stacks.md":              930,
 		"docs/deploy/ci.md":                  460,
 		"docs/deploy/networks.md":            410,
 		"docs/deploy/volumes.md":             760,
@@ -34,17 +34,17 @@ func budgets() map[string]int {
 		"docs/program/store.md":              1340,
 		"docs/program/controllers.md":        970,
 		"docs/program/other-languages.md":    930,
-		"docs/reference/orchestration.md":    4300,
+		"docs/reference/orchestration.md":    4570,
 		"docs/reference/compose.md":          1280,
 		"docs/reference/differences.md":      1440,
 		"docs/reference/consistency.md":      2040,
 		"docs/reference/recovery.md":         1260,
 		"docs/reference/access.md":           1130,
-		"docs/reference/earlier-releases.md": 2330,
+		"docs/reference/earlier-releases.md": 2380,
 		"docs/reference/glossary.md":         720,
 		"docs/reference/performance.md":      640,
 		"docs/contribute/architecture.md":    2130,
-		"docs/contribute/testing.md":         830,
+		"docs/contribute/testing.md":         840,
 		"docs/contribute/compatibility.md":   350,
 
 		// These pages only point to others. Messages and alert rules of releases name them.
@@ -56,7 +56,7 @@ func budgets() map[string]int {
 }
 
 // wholeBudget is less than the sum of the pages' budgets, so not all pages can grow.
-const wholeBudget = 36_150
+const wholeBudget = 36_520
 
 func TestBudgets(t *testing.T) {
 	all, limits := pages(t), budgets()

@@ -33,6 +33,7 @@ func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
 				s.current = cmp.Or(s.current, t) // the newest comes first, and the others are incumbents
 				t.outdated = c.isOutdated(t)
 				t.isBeingUpdated = t.outdated && !c.wasAway(t, s.current)
+				t.lacksSuccessor = t.outdated && s.rejects(&c.service.Spec.Task)
 			}
 			// The task itself says whether it is exclusive, since that still matters after its service was removed.
 			if task.Live(t.Task) {

@@ -19,6 +19,8 @@ type draft struct {
 
 	// isBeingUpdated is set for an outdated task, unless it only loses its slot because its node is or was away.
 	isBeingUpdated bool
+	// lacksSuccessor is set for an outdated task if the engines have rejected the present spec in its slot.
+	lacksSuccessor bool
 }
 
 // runs reports whether a task is known to run. On a node that is down, its state is only the last report.

@@ -190,6 +190,7 @@ func (e *editor) create(s *slot, nodeID string, from *template, state api.SlotSt
 		Spec: from.spec, SpecVersion: from.version, Endpoint: from.endpoint, SlotState: &state,
 		DesiredState: api.TaskState_READY, Status: api.TaskStatus{State: api.TaskState_NEW, Timestamp: now},
 	}}
+	t.lacksSuccessor = t.outdated && s.rejects(&e.service.Spec.Task)
 	if e.spec.isJob() {
 		t.JobIteration = e.service.JobStatus.GetJobIteration()
 	}

@@ -105,7 +105,8 @@ func (h handovers) isGivenBack(incumbent, successor *draft) bool {
 		return false
 	}
 
-	isStuck := h.rollout.paused || (task.Unplaced(successor.Task) && h.templates.awaitsRoom(incumbent))
+	cannotStart := task.Unplaced(successor.Task) || (incumbent.lacksSuccessor && successor.Status.State != api.TaskState_STARTING)
+	isStuck := h.rollout.paused || (cannotStart && h.templates.needsOldSpec(incumbent))
 	return isStuck && h.templates.keepsSpec(incumbent)
 }
 

@@ -135,7 +135,7 @@ func (j judge) watchProgress(found *survey, stoppedFirst api.UpdateProgress_Stop
 		return j.fail("after " + message)
 	}
 	if found.lacksRoom != "" && !isHeldUp && j.service.Spec.GetReplicated() != nil {
-		message += "; the old task keeps running; to force the update, scale the service to 0 and back"
+		message += "; the old task keeps running; to stop it and force the update, scale the service to 0 and back"
 	}
 
 	status.Progress.StoppedFirst, status.Progress.Stalled = stoppedFirst, stalled && j.format.storesFormat3()

@@ -3,6 +3,8 @@ package reconcile
 import (
 	"slices"
 
+	"holdfast/api"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 )
 
@@ -69,6 +71,15 @@ func (s *slot) serving() *draft {
 		}
 	}
 	return nil
+}
+
+// rejects reports whether a task with a spec was rejected in the slot, and none has run.
+func (s *slot) rejects(spec *api.TaskSpec) bool {
+	wasRejected := func(t *draft) bool {
+		return t.Status.State == api.TaskState_REJECTED && servicespec.SameWork(&t.Spec, spec)
+	}
+	hasRun := func(t *draft) bool { return t.hasRun() && servicespec.SameWork(&t.Spec, spec) }
+	return slices.ContainsFunc(s.tasks, wasRejected) && !slices.ContainsFunc(s.tasks, hasRun)
 }
 
 // stopAllBut tells all other tasks of the slot to stop.

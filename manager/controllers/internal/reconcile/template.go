@@ -47,16 +47,16 @@ func (ts *templates) present() *template {
 
 // keepsSpec reports whether the successor of a task gets that task's earlier spec.
 func (ts *templates) keepsSpec(t *draft) bool {
-	if !t.outdated || (!ts.rollout.withholdsSpec && !ts.awaitsRoom(t)) {
+	if !t.outdated || (!ts.rollout.withholdsSpec && !ts.needsOldSpec(t)) {
 		return false
 	}
 	return ts.cluster.CanStillRun(ts.service.ID, &t.Spec, t.Endpoint.GetSpec())
 }
 
-// awaitsRoom reports whether a slot can serve with the spec of an outdated task, but would find no node with the present one.
-func (ts *templates) awaitsRoom(t *draft) bool {
-	canServe := !t.SlotState.Final && !verdict.InCrashLoop(t.Task, ts.rollout.clock.now)
-	return canServe && ts.onlyOldSpecFits(t)
+// needsOldSpec reports whether a slot can serve with the spec of an outdated task, whereas the present one is rejected or fits nowhere.
+func (ts *templates) needsOldSpec(t *draft) bool {
+	canServe := !t.SlotState.Final && t.Status.State != api.TaskState_REJECTED && !verdict.InCrashLoop(t.Task, ts.rollout.clock.now)
+	return canServe && ((t.lacksSuccessor && ts.rollout.before != nil) || ts.onlyOldSpecFits(t))
 }
 
 // forRestart returns the template for the successor of a slot's current task, which has ended. If the engines have rejected all its new
@@ -64,8 +64,7 @@ func (ts *templates) awaitsRoom(t *draft) bool {
 func (ts *templates) forRestart(s *slot) *template {
 	t := s.current
 	isRejected := t.Status.State == api.TaskState_REJECTED && !t.outdated
-	hasRun := func(o *draft) bool { return o.hasRun() && servicespec.SameWork(&o.Spec, &t.Spec) }
-	if ts.rollout.paused && isRejected && s.incumbent() == nil && !slices.ContainsFunc(s.tasks, hasRun) {
+	if ts.rollout.paused && isRejected && s.incumbent() == nil && s.rejects(&t.Spec) {
 		return ts.forAddedSlot()
 	}
 	return ts.successorOf(t)

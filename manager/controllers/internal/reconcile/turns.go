@@ -56,7 +56,7 @@ func (ts turns) next(found *survey) (next []turn) {
 			// No new task can start until all of these have ended, so none waits for its turn.
 			next = append(next, turn{slot: s, stoppedFirst: api.UpdateProgress_ENDPOINT_MODE})
 		case room <= 0:
-		case !t.runs() && ts.templates.awaitsRoom(t): // it is about to serve again
+		case !t.runs() && ts.templates.needsOldSpec(t): // it is about to serve again
 			continue
 		default:
 			next = append(next, ts.guarded(ts.turnOf(s), t))
@@ -71,7 +71,8 @@ func (ts turns) mayStopAtOnce(s *slot, old *draft) bool {
 	return !old.runs() || !ts.format.storesReplaces() || ts.guard.mayStop(s, old, nil)
 }
 
-// guarded returns a turn that the guard allows. If its old task may not stop yet, the successor is created beside it, and shows what it waits for.
+// guarded returns a turn that the guard allows. If its old task may not stop yet, the successor is created beside it, and shows what
+// it waits for.
 func (ts turns) guarded(one turn, old *draft) turn {
 	if one.order == stopsAtOnce && !ts.mayStopAtOnce(one.slot, old) {
 		one.order = preparesFirst

@@ -11,7 +11,7 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Only this file changes the state of Service.Verdict. Package verdict has the rules.
+// This file keeps Service.Verdict up to date between two changes of the spec. Package verdict has the rules.
 
 // updateVerdict judges the present spec by the drafts of its tasks. A service whose last change has opened no verdict gets none.
 func (p *pass) updateVerdict() {

@@ -62,7 +62,7 @@ func evidence(tx store.ReadTx, s *api.Service, now time.Time) verdict.Evidence {
 // OpenVerdict gives s the verdict with which it replaces old, which is nil for a new service. Other tasks get a new verdict, and so do the
 // same tasks if their failed update is tried again.
 func OpenVerdict(tx *store.Tx, old, s *api.Service) {
-	isResumed := old != nil && progress.HasFailed(old.UpdateStatus) && progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus)
+	isResumed := progress.HasFailed(old.GetUpdateStatus()) && progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus)
 	if old != nil && !isResumed && s.Spec.Equal(&old.Spec) {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/state/store"
 )
 
@@ -24,13 +25,16 @@ func OutcomeOf(tx store.ReadTx, s *api.Service, now time.Time) (_ api.VersionRec
 	return outcomeIn(VerdictOf(tx, s, now))
 }
 
-// FinalOutcome is OutcomeOf for a version that is about to be replaced. That is not blamed for the failure of another service.
-func FinalOutcome(tx store.ReadTx, s *api.Service, now time.Time) (_ api.VersionRecord_Outcome, reason string) {
-	outcome, reason := outcomeIn(FinalVerdict(tx, s, now))
-	if outcome == api.VersionRecord_FAILED && failsWithItsStack(tx, s) {
-		return api.VersionRecord_STABLE, ""
+// FinalRecord returns the outcome of a version that is about to be replaced. That is not blamed for the failure of another service.
+func FinalRecord(tx store.ReadTx, s *api.Service, now time.Time) *api.VersionRecord {
+	v := FinalVerdict(tx, s, now)
+	r := &api.VersionRecord{Served: verdict.HasServed(v, now) && v.Cause != api.Verdict_UPDATE}
+
+	r.Outcome, r.Reason = outcomeIn(v)
+	if r.Outcome == api.VersionRecord_FAILED && failsWithItsStack(tx, s) {
+		r.Outcome, r.Reason = api.VersionRecord_STABLE, ""
 	}
-	return outcome, reason
+	return r
 }
 
 func outcomeIn(v *api.Verdict) (_ api.VersionRecord_Outcome, reason string) {
@@ -51,8 +55,11 @@ func RecordOutcome(tx *store.Tx, old, s *api.Service) {
 		return
 	}
 
-	if outcome, reason := FinalOutcome(tx, old, tx.Now()); outcome != api.VersionRecord_UNKNOWN {
-		editRecord(s, old.Meta.SpecVersion.Index, func(r *api.VersionRecord) { r.Outcome, r.Reason = outcome, shortReason(reason) })
+	if final := FinalRecord(tx, old, tx.Now()); final.Outcome != api.VersionRecord_UNKNOWN {
+		editRecord(s, old.Meta.SpecVersion.Index, func(r *api.VersionRecord) {
+			r.Outcome, r.Reason = final.Outcome, shortReason(final.Reason)
+			r.Served = final.Served && store.FormatOf(tx) >= store.FormatVerdicts
+		})
 	}
 }
 
@@ -68,6 +75,7 @@ func RecordFailure(tx *store.Tx, s *api.Service, revision uint64, reason string)
 	if keepsRecords(tx) {
 		editRecord(s, revision, func(r *api.VersionRecord) {
 			r.Outcome, r.Reason, r.Aborted = api.VersionRecord_FAILED, shortReason(reason), false
+			r.Served = false
 		})
 	}
 }

@@ -176,6 +176,11 @@ func (w *waiter) apply(u update, now time.Time) {
 		w.lostAt = now
 		w.screen.note("the connection was lost; retrying: " + u.lost.Error())
 	}
+	if u.lost == nil && w.lost[u.kind] != nil { // the time without news has shown nothing about the tasks
+		for _, s := range w.services {
+			s.moved = now
+		}
+	}
 	w.lost[u.kind] = u.lost
 	if u.lost == nil {
 		delete(w.lost, u.kind)

@@ -138,6 +138,13 @@ func (a actor) edit(action string) {
 		scale(0)
 		time.Sleep(10 * time.Second)
 		scale(a.replicas)
+	case "debug":
+		time.Sleep(settlingTime)
+		a.lacksBackend.Store(true)
+		a.happen("the backend goes down", func() { time.Sleep(40 * time.Second) })
+		a.edit("env")
+		a.edit("force")
+		a.happen("the backend returns", func() { a.lacksBackend.Store(false) })
 	case "pause":
 		a.ctl(request{}, "service pause "+web, "")
 		time.Sleep(10 * time.Second)

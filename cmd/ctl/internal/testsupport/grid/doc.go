@@ -10,7 +10,7 @@
 //
 // The name of a story is SETTING/FIRST/PROGRAM/MOMENT/SECOND/RECOVERY. A stack with the services web and db has run versions 0 and 1 of
 // web in that setting. The first change brings the program as version 2. The second action begins at the moment, while the first command
-// may still be waiting. The recovery follows once all is quiet. These two may bring versions 3 and 4. Finally, a good file brings version 5.
+// may still be waiting. The recovery follows once all is quiet. These two may bring versions 3 and 4. A good file then brings version 5.
 //
 // # Judges
 //

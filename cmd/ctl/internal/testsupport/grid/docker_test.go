@@ -63,6 +63,10 @@ func (a actor) takeWithDocker(action string, number int) {
 	case "fix":
 		v := version{1, "good"}
 		a.dockerUpdate(request{kind: brings, version: v}, "update --env-add A=1 --image "+v.image(), withVersion(v), withVariable)
+	case "revert": // the edit shows which spec the service really has
+		v := version{1, "good"}
+		a.dockerUpdate(request{kind: brings, version: v}, "update --image "+v.image(), withVersion(v))
+		a.ctl(request{}, "service update --env-add B=1 "+web, "")
 	case "up":
 		scale(a.replicas + 1)
 	case "backup":
@@ -118,8 +122,8 @@ func (p *player) removeSecrets() error {
 	return err
 }
 
-// dockerDeploy does what docker stack deploy --detach=false does with the file of a version. Unlike an update, that sends specs which do not
-// depend on the stored ones.
+// dockerDeploy does what docker stack deploy --detach=false does with the file of a version. Unlike an update, that sends specs which do
+// not depend on the stored ones.
 func (a actor) dockerDeploy(v version) {
 	a.do(request{kind: brings, version: v}, "docker stack deploy with "+v.image(), func() simcluster.Result {
 		secretID, err := a.ensureSecret(a.secretOf(v))

@@ -12,7 +12,9 @@ type cause struct {
 }
 
 // excuses returns the causes that are no faults.
-func excuses() []cause { return slices.Concat(asInSwarm(), limitsOfUpdates(), limitsOfRollbacks()) }
+func excuses() []cause {
+	return slices.Concat(asInSwarm(), limitsOfUpdates(), limitsWithoutTasks(), limitsOfRollbacks())
+}
 
 // asInSwarm returns what a stock swarm does with docker's commands, too.
 func asInSwarm() []cause {
@@ -40,6 +42,10 @@ func asInSwarm() []cause {
 			return (v.wrong == endsBroken || v.wrong == goesTooFar || returnsToStop) && v.of.kind == goesBack
 		}},
 	}
+	return onlyWithDocker(all)
+}
+
+func onlyWithDocker(all []cause) []cause {
 	for i, c := range all {
 		all[i].covers = func(v violation) bool { return v.of.isDocker() && c.covers(v) }
 	}
@@ -58,16 +64,28 @@ func limitsOfUpdates() []cause {
 		{"limit: a pause ends the wait for an update", func(v violation) bool {
 			return v.wrong == falseFailure && v.of.phase == first && !v.isRelease() && v.story.second == "pause"
 		}},
+		{"limit: a global task stops whether or not its successor fits", func(v violation) bool {
+			return (v.wrong == spreads || v.wrong == staysDown) && v.isGlobal && v.tried().fitsNowhere()
+		}},
 		{"limit: a slot leaves a home that has no room", func(v violation) bool {
 			return v.wrong == leavesData && v.story.program == "large" && (v.story.first != "strict" || v.of.wasRefused())
 		}},
+	}
+}
+
+// limitsWithoutTasks returns the limits that follow if a service has no task to go by.
+func limitsWithoutTasks() []cause {
+	return []cause{
 		{"limit: a change that finds no task to replace is no update", func(v violation) bool {
 			isAfterStop := v.story.second == "docker-retry" && !v.tried().works() && v.of.isDocker()
 			isOnNoNode := v.isGlobal && v.story.program == "nowhere" && v.of.kind == brings && !v.of.isAtomic
 			return (v.wrong == hangs || v.wrong == endsBroken) && v.of.phase != first && (isAfterStop || isOnNoNode)
 		}},
-		{"limit: a global task stops whether or not its successor fits", func(v violation) bool {
-			return (v.wrong == spreads || v.wrong == staysDown) && v.isGlobal && v.tried().fitsNowhere()
+		{"limit: exit code 0 is a failure only after a server", func(v violation) bool {
+			return v.story.program == "quit" && v.maxAttempts > 0 && v.stops() && v.wrong != doesNotHeal
+		}},
+		{"limit: a global service that is switched off needs no task", func(v violation) bool {
+			return v.wrong == falseSuccess && v.isGlobal && v.story.program == "nowhere" && v.of.phase != first && !v.of.version.isGood()
 		}},
 	}
 }

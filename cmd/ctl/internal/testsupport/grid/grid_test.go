@@ -14,7 +14,6 @@ import (
 	"holdfast/test/testcluster"
 )
 
-//nolint:gochecknoglobals // flags of the test binary
 var (
 	patterns = flag.String("stories", "", "play only the stories with these names, separated by spaces; a part may be * or a list with commas")
 	random   = flag.Int("random", 0, "play only this many random stories")

@@ -43,7 +43,7 @@ func (r *run) judgeSpread() wrong {
 
 // losesTasks reports whether the second action itself takes tasks away.
 func (r *run) losesTasks() bool {
-	return among(strings.TrimPrefix(r.story.second, "docker-"), "backup", "retry", "cut", "drain", "kill", "reboot")
+	return among(strings.TrimPrefix(r.story.second, "docker-"), "backup", "retry", "cut", "drain", "kill", "reboot", "debug")
 }
 
 // leastHealthy returns how many healthy containers the updates must leave at a time.

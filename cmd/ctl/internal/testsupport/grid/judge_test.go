@@ -208,19 +208,22 @@ func (r *run) served(before time.Time) (numbers []int) {
 	return slices.Compact(append([]int{0}, numbers...))
 }
 
+// mustArrive reports whether a command brings a good version, and nothing speaks against that.
+func (r *run) mustArrive(c *command) bool {
+	switch {
+	case c.kind != brings, !c.version.isGood(), c.breaksOther, c.phase == setup, r.isOvertaken(c):
+	case c.version.program == "large" && c.wasRefused(): // --strict is there to refuse it
+	case c.phase == first && r.story.second == "kill": // a container that is killed cannot be told from one that crashes
+	case r.story.program == "badjob" && c.Code != 0 && !strings.Contains(c.line, "stack"): // it brings no other migration
+	default:
+		return true
+	}
+	return false
+}
+
 // judgeArrival checks that a good version arrives, and that its command says so.
 func (r *run) judgeArrival(c *command) wrong {
-	if c.kind != brings || !c.version.isGood() || c.breaksOther || c.phase == setup || r.isOvertaken(c) {
-		return ""
-	}
-
-	// --strict is there to refuse this one, and a container that is killed cannot be told from one that crashes.
-	if (c.version.program == "large" && c.wasRefused()) || (c.phase == first && r.story.second == "kill") {
-		return ""
-	}
-
-	// Behind a failed migration, a change that brings no other migration may be carried out or refused.
-	if r.story.program == "badjob" && c.Code != 0 && !strings.Contains(c.line, "stack") {
+	if !r.mustArrive(c) {
 		return ""
 	}
 

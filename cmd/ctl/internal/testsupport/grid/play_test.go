@@ -3,6 +3,7 @@ package grid
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,6 +31,8 @@ type player struct {
 	*run    // the cluster's lock guards its commands
 	t       *testing.T
 	cluster *simcluster.Cluster
+
+	lacksBackend atomic.Bool // something outside the cluster is down, without which every version of web crashes
 }
 
 // play plays a story, and returns what a user could see.

@@ -90,6 +90,10 @@ func (p *player) behavior(c *container) simcluster.Behavior {
 	isUnauthorized := p.isPrivate && !c.HasCredentials
 	b.IsRejected = isUnauthorized || v.program == "nopull"
 
+	if c.Service == web && p.lacksBackend.Load() {
+		v.program = "crash"
+	}
+
 	switch v.program {
 	case "boot", "sick":
 		b.Boot, b.IsUnhealthy = 15*time.Second, v.program == "sick"

@@ -155,7 +155,8 @@ func (r *run) timeline() string {
 		key := fmt.Sprint(name, len(where(r.commands, func(cmd *command) bool { return !cmd.began.After(c.Created) })))
 		repeats[key]++
 		if !cmp.Or(c.Ended, origin).Before(origin) && (repeats[key] <= 3 || versionOf(c).works()) {
-			rows = append(rows, row{c.Created, fmt.Sprintf("  %s on %s from %s to %s %s", name, c.Node, seconds(c.Started), seconds(c.Ended), c.State)})
+			text := fmt.Sprintf("  %s on %s from %s to %s %s", name, c.Node, seconds(c.Started), seconds(c.Ended), c.State)
+			rows = append(rows, row{c.Created, text})
 		}
 	}
 

@@ -40,6 +40,7 @@ func settings() map[string]setting {
 		"two":                      {replicas: 2},
 		"two-rollback":             {replicas: 2, failureAction: "rollback"},
 		"two-start-first-rollback": {replicas: 2, startsFirst: true, failureAction: "rollback"},
+		"continue":                 {replicas: 2, failureAction: "continue"},
 		"three":                    {replicas: 3},
 		"global":                   {replicas: 2, isGlobal: true, failureAction: "rollback"},
 		"canary":                   {replicas: 2, hasCanary: true},
@@ -133,7 +134,8 @@ func (s setting) file(v version, dbProgram string) string {
 	}
 	if s.hasJob {
 		server["depends_on"] = object{"job": object{"condition": "service_completed_successfully"}}
-		services["job"] = object{"image": v.migration(), "deploy": object{"mode": "replicated-job", "restart_policy": object{"condition": "none"}}}
+		once := object{"mode": "replicated-job", "restart_policy": object{"condition": "none"}}
+		services["job"] = object{"image": v.migration(), "deploy": once}
 	}
 
 	text, _ := json.Marshal(file) // it has only plain values

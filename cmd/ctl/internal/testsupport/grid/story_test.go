@@ -21,8 +21,8 @@ func axes() [][]string {
 		strings.Fields("200ms 3s 6s 11s 45s"),
 		strings.Fields(`none label env force edits up backup good crash deploy-good atomic-crash other-fails again back stack-back pause rotate
 			docker-label docker-env docker-up docker-backup docker-good docker-crash docker-deploy-good docker-back docker-retry docker-fix
-			docker-prune elect outage reboot cut drain kill`),
-		strings.Fields("none again back stack-back stable ui-back crash atomic-crash docker-back docker-label"),
+			docker-prune elect outage reboot cut drain kill debug`),
+		strings.Fields("none again back stack-back stable ui-back crash atomic-crash docker-back docker-label docker-revert"),
 	}
 }
 
@@ -41,25 +41,48 @@ func (s story) delay() time.Duration {
 
 func among(value string, values ...string) bool { return slices.Contains(values, value) }
 
-// isValid reports whether the values of a story make sense together. Values that are empty fit all others.
-func (s story) isValid() bool {
-	isOnly := func(value string, allowed ...string) bool { return value == "" || among(value, allowed...) }
-	deploysWithDocker := s.first == "docker-deploy" || s.second == "docker-deploy-good"
-	scales := among(s.second, "up", "backup", "docker-up", "docker-backup", "docker-retry")
+// isOnly reports whether a value is one of some, or is empty.
+func isOnly(value string, allowed ...string) bool { return value == "" || among(value, allowed...) }
 
-	switch {
-	case s.second == "none" && !isOnly(s.moment, "45s"):
-	case s.setting == "global" && scales:
-	case s.setting == "parallel" && among(s.second, "up", "docker-up"): // it has one task on each node already
-	case s.setting == "secrets" && s.second == "rotate": // each version has a secret of its own
-	case deploysWithDocker && (s.setting == "job" || s.program == "badjob"): // docker knows no dependencies
-	case s.program == "badjob" && !(isOnly(s.setting, "job") && isOnly(s.first, "deploy", "atomic", "strict")):
-	case s.program == "badjob" && s.second == "docker-retry" && !isOnly(s.first, "deploy"): // it would skip the migration by hand
-	case s.program == "large" && !isOnly(s.setting, "volume"):
-	default:
-		return true
+// isValid reports whether the values of a story make sense together. Values that are empty fit all others.
+func (s story) isValid() bool { return s.fitsSetting() && s.fitsProgram() && s.fitsSecond() }
+
+func (s story) fitsSetting() bool {
+	switch s.setting {
+	case "global":
+		return !among(s.second, "up", "backup", "docker-up", "docker-backup", "docker-retry")
+	case "parallel": // it has one task on each node already
+		return !among(s.second, "up", "docker-up")
+	case "secrets": // each version has a secret of its own
+		return s.second != "rotate"
+	case "job": // docker knows no dependencies
+		return s.first != "docker-deploy" && s.second != "docker-deploy-good"
+	case "continue": // a program that starts and fails is meant to reach all slots
+		losesTask := isOnly(s.second, "kill", "reboot", "cut", "drain")
+		return isOnly(s.first, "update", "deploy") && isOnly(s.program, "nopull") && losesTask && isOnly(s.recovery, "none")
 	}
-	return false
+	return true
+}
+
+func (s story) fitsProgram() bool {
+	switch s.program {
+	case "large":
+		return isOnly(s.setting, "volume")
+	case "badjob":
+		skipsJobByHand := s.second == "docker-retry" && !isOnly(s.first, "deploy")
+		return isOnly(s.setting, "job") && isOnly(s.first, "deploy", "atomic", "strict") && s.second != "docker-deploy-good" && !skipsJobByHand
+	}
+	return true
+}
+
+func (s story) fitsSecond() bool {
+	switch s.second {
+	case "none":
+		return isOnly(s.moment, "45s")
+	case "debug": // it needs a version that has served, and whose tasks are restarted for ever
+		return isOnly(s.moment, "45s") && isOnly(s.program, "good") && isOnly(s.recovery, "none") && !among(s.setting, "attempts", "canary")
+	}
+	return true
 }
 
 // matching returns the stories that match a name, each part of which may be * or a list with commas.

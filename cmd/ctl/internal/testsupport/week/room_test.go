@@ -31,7 +31,8 @@ func (w *world) wantCount(service, image string, want int) {
 
 func TestUpdatesThatNeedEachOthersRoom(t *testing.T) {
 	onPort := func(name string, version, port int) string {
-		return fmt.Sprintf("%s: {image: app:%d-good, ports: [{target: 80, published: %d, mode: host}], deploy: {replicas: 3}}", name, version, port)
+		return fmt.Sprintf("%s: {image: app:%d-good, ports: [{target: 80, published: %d, mode: host}], deploy: {replicas: 3}}",
+			name, version, port)
 	}
 
 	for name, files := range map[string][2][]string{
@@ -92,7 +93,7 @@ func TestWaitingUpdateHasWaysOut(t *testing.T) {
 
 			time.Sleep(time.Minute)
 			w.wantCount("db", "app:1-good", 2)
-			w.wantOutput("service why db", "", "node.labels.ssd==true; the old task keeps running; to force the update, scale the service to 0")
+			w.wantOutput("service why db", "", "node.labels.ssd==true; the old task keeps running; to stop it and force the update, scale")
 
 			switch way {
 			case "room":

@@ -26,7 +26,8 @@ func TestFailureLabelIsNeverStored(t *testing.T) {
 		w.wantSuccess(w.ctl("service update --image app:crash web", ""), false)
 
 		var shown struct{ Spec map[string]any }
-		if err := w.Docker(http.MethodGet, "/services/web", nil, &shown); err != nil || object(shown.Spec, "Labels")[kinds.FailedUpdateLabel] == nil {
+		err := w.Docker(http.MethodGet, "/services/web", nil, &shown)
+		if err != nil || object(shown.Spec, "Labels")[kinds.FailedUpdateLabel] == nil {
 			w.t.Fatalf("the failed service lacks the label: %v, %v", shown, err)
 		}
 
@@ -98,5 +99,19 @@ func TestSuccessfulRerunLetsDependentsContinue(t *testing.T) {
 		w.must("service update --image job:3-work shop_migrate")
 		time.Sleep(time.Minute)
 		w.wantCount("shop_web", "web:2-good", replicas)
+	})
+}
+
+func TestOutageSendsNoServiceToAnEarlierVolume(t *testing.T) {
+	sweep(t, "after", seconds(10, 90), func(w *world, served time.Duration) {
+		w.must("service create --name shop_db db:good")
+		w.must("service create --name web --update-failure-action rollback --mount src=old,dst=/data web:1-good")
+		w.must("service update --mount-add src=new,dst=/data --image web:2-" + needsDB + " web")
+		time.Sleep(served)
+
+		w.must("service scale shop_db=0")
+		time.Sleep(30 * time.Second)
+		w.wantSuccess(w.ctl("service update --env-add DEBUG=1 web", ""), false)
+		w.wantImage("web", "web:2-"+needsDB)
 	})
 }

@@ -95,8 +95,11 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 func (v *serviceView) offer(q *request, history []*holdfast.Version) {
 	s := v.service
 	if back := verdict.PlainRollback(s, history); back != nil && !progress.WasTakenBack(s) && q.mayGoBack() {
-		number := decimal(back.Number)
-		v.Actions = append(v.Actions, link{"Roll back to v" + number + "…", address("do", "action", "undo", "id", s.ID)})
+		button := rollbackLink(s.ID, back.Number)
+		if s.Verdict != nil { // older managers and a followed swarm cannot plan a rollback that names no version
+			button.URL = address("do", "action", "undo", "id", s.ID)
+		}
+		v.Actions = append(v.Actions, button)
 	}
 	if !q.mayChange() {
 		return
