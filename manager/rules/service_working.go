@@ -63,6 +63,9 @@ func earlierTasks(tx store.ReadTx, log store.Log, s *api.Service) *api.RolledOut
 	// What ran last may have written to mounts that the stable version lacks.
 	sameMount := func(a, b *api.Mount) bool { return a.Source == b.Source && a.Target == b.Target }
 	ran := s.RolledOut.GetTask()
+	if ran == nil && s.Verdict.GetCause() == api.Verdict_CRASHES {
+		ran = &s.Spec.Task
+	}
 	if ran != nil && !slices.EqualFunc(ran.GetContainer().GetMounts(), stable.Spec.Task.GetContainer().GetMounts(), sameMount) {
 		return s.RolledOut
 	}

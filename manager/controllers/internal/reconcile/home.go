@@ -100,7 +100,8 @@ func (h *homes) settlingTime() time.Duration { return max(stableAfter, h.rollout
 
 // hasSettled reports whether a task has done its work, or has run for so long that its data counts.
 func (h *homes) hasSettled(t *draft) bool {
-	return task.Complete(t.Task) || h.clock.uptime(t) >= h.settlingTime()
+	failsItsUpdate := !h.rollout.idle() && !t.outdated && t.exitedUnexpectedly()
+	return (task.Complete(t.Task) && !failsItsUpdate) || h.clock.uptime(t) >= h.settlingTime()
 }
 
 // hasUsedData reports whether a task has shown that its spec works with the data at its home.

@@ -114,7 +114,8 @@ func (g *guard) excuseDisplaced() {
 
 // isInterrupted reports whether an update has stopped what served in a task's slot, and nothing has stayed up there since.
 func (r *rollout) isInterrupted(t *draft) bool {
-	return t.SlotState.Interrupted && !t.hasDoneItsWork() && r.clock.uptime(t) <= r.failureWindow()
+	isDone := t.hasDoneItsWork() && !t.exitedUnexpectedly()
+	return t.SlotState.Interrupted && !isDone && r.clock.uptime(t) <= r.failureWindow()
 }
 
 // isUpdate reports whether a successor takes an incumbent's place because of an update, and not only because of its node.

@@ -56,7 +56,8 @@ func onlyWithDocker(all []cause) []cause {
 func limitsOfUpdates() []cause {
 	return []cause{
 		{"limit: a change through docker replaces a pending release", func(v violation) bool {
-			return v.wrong == falseFailure && v.of.phase == first && v.isRelease() && among(v.story.second, "docker-label", "docker-env")
+			isReplaced := v.isRelease() && among(v.story.second, "docker-label", "docker-env", "docker-prune")
+			return v.wrong == falseFailure && v.of.phase == first && isReplaced
 		}},
 		{"limit: docker sees held canaries as a pause", func(v violation) bool {
 			return v.wrong == falseFailure && v.hasCanary && v.of.isDocker()

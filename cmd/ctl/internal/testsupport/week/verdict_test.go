@@ -1,6 +1,7 @@
 package week
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -103,15 +104,22 @@ func TestSuccessfulRerunLetsDependentsContinue(t *testing.T) {
 }
 
 func TestOutageSendsNoServiceToAnEarlierVolume(t *testing.T) {
-	sweep(t, "after", seconds(10, 90), func(w *world, served time.Duration) {
-		w.must("service create --name shop_db db:good")
-		w.must("service create --name web --update-failure-action rollback --mount src=old,dst=/data web:1-good")
-		w.must("service update --mount-add src=new,dst=/data --image web:2-" + needsDB + " web")
-		time.Sleep(served)
+	for flags, action := range map[string]string{"": "rollback", "--atomic": "pause"} {
+		sweep(t, action, seconds(10, 90), func(w *world, served time.Duration) {
+			deploy := func(image, directory, level string) outcome {
+				const file = "services: {web: {image: %s, volumes: [%s:/data], environment: [LEVEL=%s], " +
+					"deploy: {update_config: {failure_action: %s}}}}"
+				return w.ctl("stack deploy -c - site "+flags, fmt.Sprintf(file, image, directory, level, action))
+			}
+			w.must("service create --name shop_db db:good")
+			w.wantSuccess(deploy("web:1-good", "/old", "info"), true)
+			w.wantSuccess(deploy("web:2-"+needsDB, "/new", "info"), true)
+			time.Sleep(served)
 
-		w.must("service scale shop_db=0")
-		time.Sleep(30 * time.Second)
-		w.wantSuccess(w.ctl("service update --env-add DEBUG=1 web", ""), false)
-		w.wantImage("web", "web:2-"+needsDB)
-	})
+			w.must("service scale shop_db=0")
+			time.Sleep(30 * time.Second)
+			w.wantSuccess(deploy("web:2-"+needsDB, "/new", "debug"), false)
+			w.wantImage("site_web", "web:2-"+needsDB)
+		})
+	}
 }
