@@ -6,6 +6,12 @@ func knownFaults() []cause {
 		{"fault: a stop erases the crashes that new tasks must outlast", func(v violation) bool {
 			return v.wrong == falseSuccess && v.of.phase == first && v.story.program == "falter" && v.stops()
 		}},
+		{"fault: a rotation keeps a failed version from recovering", func(v violation) bool {
+			return v.wrong == goesTooFar && v.story.program == "stumble" && v.story.second == "rotate"
+		}},
+		{"fault: a crashing version from before the upgrade is a way back", func(v violation) bool {
+			return v.wrong == endsBroken && v.isUpgraded && v.story.program == "falter"
+		}},
 	}
 }
 
@@ -14,6 +20,10 @@ func regressions() []string {
 	return []string{
 		// An update succeeds between two crashes, because scaling to 0 has removed the task that crashed.
 		"two/update/falter/11s/backup/none",
+		// --atomic skips a version that has served, because its paused update holds back a rotated secret.
+		"volume/docker-deploy/stumble/11s/rotate/atomic-crash",
+		// --atomic returns to a version that keeps crashing, because no stored verdict shows that it has never served.
+		"upgraded/docker-update/falter/45s/other-fails/none",
 		// A task that exited with 0 at once made another node the home.
 		"volume/update/quit/6s/cut/back",
 		// A resumed update stopped the last old task, although the new one kept exiting with 0.
@@ -39,7 +49,7 @@ func regressions() []string {
 		// A label deployed the crashing image.
 		"one/docker-update/crash/45s/docker-backup/docker-label",
 		// Scaling hung after a failed start-first update.
-		"one-start-first/update/nopull/45s/up/none",
+		"one-start-first/update/nopull,crash/45s/up/none",
 		// Removing a secret took away the way back of --atomic.
 		"secrets/atomic/sick/6s/docker-prune/none",
 		// A rollback deployed what had never run.
