@@ -56,9 +56,15 @@ func TestDiskFull(t *testing.T) {
 	acknowledged := fillDisk(t, m)
 	for i := 0; m.Running() && i < 10_000; i++ { // the manager may free some space meanwhile
 		os.WriteFile(filepath.Join(m.StateDir, fmt.Sprint("junk", i)), make([]byte, 24<<20), 0o600) //nolint:errcheck,gosec // it does not fit
-		extension := &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: fmt.Sprint("e", i)}, Description: strings.Repeat("x", 1000)}
-		ctx := testcluster.Context(t, testcluster.Timeout)
-		m.NoRetryClient().Control().CreateExtension(ctx, extension) //nolint:errcheck,gosec // until it exits
+
+		// Changes of nodes are accepted however full the disk is, unlike any new data.
+		ctx, control := testcluster.Context(t, testcluster.Timeout), m.NoRetryClient().Control()
+		found, _ := control.ListNodes(ctx, &api.ListNodesRequest{}) // it fails once the manager has exited
+		for _, n := range found.GetNodes() {
+			n.Spec.Annotations.Labels = map[string]string{"filler": fmt.Sprint(i, strings.Repeat("x", 1000))}
+			update := &api.UpdateNodeRequest{NodeID: n.ID, NodeVersion: &n.Meta.Version, Spec: &n.Spec}
+			control.UpdateNode(ctx, update) //nolint:errcheck,gosec // as above
+		}
 	}
 	code, err := m.Process.WaitExit(testcluster.Timeout)
 	if err != nil || code != 1 {
