@@ -19,7 +19,7 @@
 //   - A slot of a global service is frozen while its node takes no new tasks. It keeps what it has.
 //   - The home of a slot is the node that has the data of its local volumes.
 //   - The rollout is the rolling update or rollback that goes on. It gives each outdated slot a turn, in which its task is replaced.
-//   - The verdict of a slot says whether its first new task in the rollout has stayed up, or has failed.
+//   - The trial of a slot says whether its first new task in the rollout has stayed up, or has failed.
 //   - Canaries are the slots that get a new spec first. The rollout is then held until it is promoted. That is unrelated to held tasks.
 //
 // # Stages
@@ -34,7 +34,7 @@
 //	4. Begin the rollout         beginning    transition  begin.go
 //	5. Decide each slot          decider      decision    decide.go
 //	6. Pace the disruptions      drainer      slots       drain.go
-//	                             surveyor     survey      survey.go, step.go
+//	                             surveyor     survey      survey.go, step.go, trial.go
 //	                             judge        ruling      judge.go, canary.go
 //	                             turns        turn        turns.go
 //	                             rebalancer   move        rebalance.go

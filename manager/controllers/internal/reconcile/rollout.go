@@ -8,7 +8,6 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 
@@ -122,43 +121,4 @@ func (r *rollout) firstTasksPeriod() time.Duration {
 func (r *rollout) runsOnce(t *draft) bool {
 	getsNewSpec := t.outdated && !r.withholdsSpec
 	return t.restartCondition() == api.RestartPolicy_NONE && !getsNewSpec
-}
-
-// verdict returns how a task's slot has done in the rollout, or nil if that is open. As in Swarm, only the first new task counts: it hands
-// its verdict on to its successors.
-func (r *rollout) verdict(t *draft) *api.UpdateVerdict {
-	if !r.active || t.outdated {
-		return nil
-	}
-	// The start time identifies a rollout, so one that is resumed judges its slots again.
-	id := r.status.StartedAt
-	if stored := t.SlotState.Verdict; stored != nil && stored.Update.Equal(id) {
-		return stored
-	}
-	// A canary never passes by running: it can fail for as long as the rollout is not promoted.
-	if t.runs() && !r.canariesOnly && r.clock.outlasted(t, r.failureWindow()) {
-		return &api.UpdateVerdict{Update: id, At: t.RunningAt}
-	}
-	if !task.Exited(t.Task) || t.endedAt().Before(r.started) {
-		return nil
-	}
-	verdict := &api.UpdateVerdict{Update: id, At: cmp.Or(t.RunningAt, store.Timestamp(t.endedAt()))}
-	// The end of a task has the time of its report. If that was held up, nothing shows that the task has outlasted the window.
-	wasMonitored := r.canariesOnly || t.ranFor() <= r.failureWindow() || r.clock.wasUnheard(t)
-	if t.exitedUnexpectedly() && wasMonitored {
-		verdict.FailedTask = t.ID
-	}
-	return verdict
-}
-
-// hasStayedUp reports whether a task shows that the new spec does not fail at once. Until one does, the rollout is in its first batch.
-func (r *rollout) hasStayedUp(t *draft) bool {
-	if t.outdated {
-		return false
-	}
-	if verdict := r.verdict(t); verdict != nil {
-		// A slot that was added has a verdict without a time.
-		return verdict.FailedTask == "" && !store.Time(verdict.At).Before(r.firstStarted)
-	}
-	return t.runs() && !store.Time(t.RunningAt).Before(r.firstStarted) && r.clock.outlasted(t, r.firstTasksPeriod())
 }

@@ -78,15 +78,16 @@ func (g *guard) downSlots() map[*slot]bool {
 
 func (g *guard) isDown(s *slot) bool {
 	t := s.current
-	// With a verdict, the slot has either served again, or has failed without failing the update.
-	hasVerdict := g.rollout.verdict(t) != nil
+	tried := g.rollout.trialOf(t)
+	// With a result, the slot has either served again, or has failed without failing the update.
+	hasResult := tried.first != nil
 	// No update can help a slot whose node takes no task.
 	lacksNode := isDown(t.node) || (g.spec.isGlobal() && !takesTasks(t.node))
-	if !g.rollout.isInterrupted(t) || hasVerdict || lacksNode {
+	if !g.rollout.isInterrupted(t) || hasResult || lacksNode {
 		return false
 	}
 
-	isRetried := g.rollout.retrying && s.incumbent() == nil && !g.rollout.hasStayedUp(t)
+	isRetried := g.rollout.retrying && s.incumbent() == nil && !tried.hasStayedUp
 	return s.serving() == nil || isRetried
 }
 

@@ -17,7 +17,8 @@ func (p *pass) classifier() classifier {
 }
 
 func (p *pass) handovers() handovers {
-	pastFirstBatch := sync.OnceValue(func() bool { return slices.ContainsFunc(currentTasks(p.slots.occupied()), p.rollout.hasStayedUp) })
+	hasStayedUp := func(t *draft) bool { return p.rollout.trialOf(t).hasStayedUp }
+	pastFirstBatch := sync.OnceValue(func() bool { return slices.ContainsFunc(currentTasks(p.slots.occupied()), hasStayedUp) })
 	return handovers{
 		spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, outages: p.outages, evictions: p.evictions, clock: p.clock,
 		leftData: p.leftData, guard: p.guard, pastFirstBatch: pastFirstBatch,

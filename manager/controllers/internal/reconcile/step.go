@@ -20,8 +20,8 @@ const (
 	numberOfSteps
 )
 
-// stepOf returns the step of a slot, whose verdict is given.
-func (v surveyor) stepOf(s *slot, verdict *api.UpdateVerdict) step {
+// stepOf returns the step of a slot, whose trial is given.
+func stepOf(s *slot, tried trial) step {
 	t := s.current
 	// An unplaced task waits for its predecessor first, which may hold the room.
 	unplaced := task.Unplaced(t.Task) && t.SlotState.Wait != api.SlotState_PREDECESSOR
@@ -30,11 +30,11 @@ func (v surveyor) stepOf(s *slot, verdict *api.UpdateVerdict) step {
 		return stepNodeDown
 	case t.outdated:
 		return stepOutdated
-	case v.works(t, verdict):
+	case tried.works:
 		return stepWorking
-	case verdict.GetFailedTask() != "", t.SlotState.Final:
+	case tried.first.GetFailedTask() != "", t.SlotState.Final:
 		return stepFailing
-	case verdict != nil:
+	case tried.first != nil:
 		return stepRecovering
 	case t.runs():
 		return stepMonitored
@@ -42,17 +42,4 @@ func (v surveyor) stepOf(s *slot, verdict *api.UpdateVerdict) step {
 		return stepUnplaced
 	}
 	return stepStarting
-}
-
-// works reports whether a slot does what the new spec asks for.
-func (v surveyor) works(t *draft, verdict *api.UpdateVerdict) bool {
-	if t.runs() {
-		// After a failure, the slot has recovered only once a task has outlasted the monitor period.
-		passed := verdict != nil && verdict.FailedTask == ""
-		return passed || v.clock.outlasted(t, v.rollout.monitor())
-	}
-	// A task that exits with 0 and is started again may spend most of its time between two runs.
-	awaitsRestart := t.SlotState.Wait == api.SlotState_RESTART_DELAY && !task.Ended(t.Task)
-	betweenRuns := verdict != nil && awaitsRestart && t.SlotState.Crashes == 0
-	return t.hasDoneItsWork() || betweenRuns
 }

@@ -73,8 +73,8 @@ type surveyor struct {
 // standing is how far one slot is in the rollout.
 type standing struct {
 	*slot
-	step    step
-	verdict *api.UpdateVerdict
+	trial
+	step step
 }
 
 func (v surveyor) survey(slots []*slot) *survey {
@@ -87,8 +87,8 @@ func (v surveyor) survey(slots []*slot) *survey {
 			}
 			continue
 		}
-		verdict := v.rollout.verdict(s.current)
-		standings = append(standings, standing{slot: s, step: v.stepOf(s, verdict), verdict: verdict})
+		tried := v.rollout.trialOf(s.current)
+		standings = append(standings, standing{slot: s, trial: tried, step: stepOf(s, tried)})
 	}
 	for _, s := range standings {
 		v.countStep(found, s)
@@ -167,25 +167,24 @@ func (v surveyor) countFirstTasks(found *survey, standings []standing) {
 	for _, s := range standings {
 		t := s.current
 		startedAt := store.Time(t.RunningAt)
-		if s.verdict != nil { // the first task may have a successor by now
-			startedAt = store.Time(s.verdict.At)
+		if s.first != nil { // the first task may have a successor by now
+			startedAt = store.Time(s.first.At)
 		}
 		// A task that has not started has the zero time. Tasks from before a pause count, so that resuming keeps the rest of their delay.
 		if t.outdated || startedAt.Before(v.rollout.firstStarted) {
 			continue
 		}
-		if failed := s.verdict.GetFailedTask(); failed != "" {
+		if failed := s.first.GetFailedTask(); failed != "" {
 			found.failedTasks = append(found.failedTasks, failed)
 		}
-		stayedUp := v.rollout.hasStayedUp(t)
-		oneHasStayedUp = oneHasStayedUp || stayedUp
+		oneHasStayedUp = oneHasStayedUp || s.hasStayedUp
 
 		// A slot stays busy for the update delay.
 		delayEnds := startedAt.Add(v.rollout.delay())
 		found.progressedAt(delayEnds)
 		if !v.clock.passed(delayEnds) {
 			found.busy++
-		} else if s.verdict == nil && t.runs() && !stayedUp {
+		} else if s.first == nil && t.runs() && !s.hasStayedUp {
 			tooYoung++
 		}
 	}

@@ -29,7 +29,7 @@ func TestSteps(t *testing.T) {
 		{"recovered", scene{"1@a running", nil, judged("t0")}, stepWorking},
 	}, func(p *pass) step {
 		s := p.slots.all[0]
-		return p.surveyor().stepOf(s, p.rollout.verdict(s.current))
+		return stepOf(s, p.rollout.trialOf(s.current))
 	})
 }
 

@@ -118,5 +118,5 @@ func (ts timers) addRunTimers(w *wakeUp, t *draft) {
 	}
 	w.at(running.Add(r.firstTasksPeriod()), running.Add(r.monitor()), running.Add(r.delay()))
 	// The update delay counts from the first new task of the slot, which may be an earlier one.
-	w.at(store.Time(r.verdict(t).GetAt()).Add(r.delay()))
+	w.at(store.Time(r.trialOf(t).first.GetAt()).Add(r.delay()))
 }

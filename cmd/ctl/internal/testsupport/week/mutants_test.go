@@ -142,7 +142,7 @@ func mutants() []mutant {
 		},
 		{
 			"a crash that is reported late is no failure", startFirst, "scale:1 deploy:crash:-d wait:1s outage:1m30s wait:20s",
-			r + "rollout.go", `r.clock.wasUnheard(t)`, false,
+			r + "trial.go", `r.clock.wasUnheard(t)`, false,
 		},
 		{
 			"a quick failure leaves no release", rollsBack, "deploy:crash:docker",
