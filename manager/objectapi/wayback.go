@@ -7,6 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/rules/versionrecord"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -73,8 +74,8 @@ func revive(tx *store.Tx, log store.Log, version *api.Service, namesNoVersion bo
 		return &again
 	}
 	versionrecord.RecordDrop(tx, last, &again, versionrecord.Superseded)
-	if namesNoVersion && last.PreviousSpec != nil {
-		again.Spec = *last.PreviousSpec
+	if namesNoVersion {
+		again.Spec, _ = rules.WorkingSpec(then, log, last)
 	}
 	return &again
 }

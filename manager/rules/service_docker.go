@@ -2,14 +2,13 @@ package rules
 
 import (
 	"maps"
-	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/rules/jobrun"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -23,9 +22,12 @@ func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 	if justChanged || unfinished || progress.WasTakenBack(old) {
 		return old, nil
 	}
-	if done, err := rolledOut(tx, old); err != nil || !done {
-		return old, err
+
+	// An update has no status until the controllers have seen it.
+	if versionrecord.Evidence(tx, old, tx.Now()).HasOutdatedTask(old) {
+		return old, nil
 	}
+
 	s := *old
 	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = &old.Spec, old.SpecVersion, nil
 	return storeService(tx, old, &s)
@@ -79,21 +81,6 @@ func updateBesideHidden(tx *store.Tx, old *api.Service, version *api.Version, sp
 	})
 }
 
-// rolledOut reports whether no task of a service is still to be replaced. The status of an update does not say so before the controllers
-// have seen it.
-func rolledOut(tx store.ReadTx, s *api.Service) (bool, error) {
-	tasks, err := store.Tasks.Find(tx, store.ByServiceID(s.ID))
-	if err != nil {
-		return false, err
-	}
-	for t := range tasks {
-		if task.Live(t) && !task.UpToDate(s, t) {
-			return false, nil
-		}
-	}
-	return true, nil
-}
-
 // keptStatus returns the status of an update that a new spec leaves as it is.
 //
 // In Swarm, scaling clears the status. The docker CLI relies on that: it reports a pause as the error of its own command, so a script
@@ -110,15 +97,10 @@ func keptStatus(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) *api.Upda
 		return status
 	}
 
-	isFailing := func(t *api.Task) bool {
-		hasRecovered := t.SlotState.GetAttempts() == 0 || tx.Now().Sub(store.Time(t.RunningAt)) >= progress.Monitor(old)
-		return task.Current(t) && task.UpToDate(old, t) && (!task.Running(t) || !hasRecovered)
-	}
-	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(old.ID)) // the table has this index
 	// At zero replicas, the reconciler may not have removed the tasks yet.
 	keepsNoTask := spec.GetReplicated().GetReplicas() == 0 || old.Spec.GetReplicated().GetReplicas() == 0
 	status = status.Copy()
-	status.Dismissed = keepsNoTask || !slices.ContainsFunc(tasks, isFailing)
+	status.Dismissed = keepsNoTask || !versionrecord.Evidence(tx, old, tx.Now()).HasUnsettledTask(old)
 	return status
 }
 

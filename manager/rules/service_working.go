@@ -27,6 +27,9 @@ func WorkingSpec(tx store.ReadTx, log store.Log, s *api.Service) (spec api.Servi
 
 	earlier := earlierTasks(tx, log, s)
 	hasFailed := final.Outcome == api.VersionRecord_FAILED || s.UpdateStatus.GetProgress().GetStalled()
+	if s.Verdict == nil && !hasFailed { // the status of a completed update says nothing of later crashes
+		hasFailed = versionrecord.Evidence(tx, s, judgedAt(tx, log)).CrashesSinceItsUpdate(s)
+	}
 	isUnreliable := earlier != nil && (hasFailed || triesAnotherProgram(s, earlier))
 	if !isUnreliable && !versionrecord.AwaitsPromotion(tx, s) {
 		return s.Spec, false

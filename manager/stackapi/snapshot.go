@@ -145,7 +145,9 @@ func (s *snapshot) working(log store.Log) map[string]*api.ServiceSpec {
 // service, the stack has only a part of a release.
 func (s *snapshot) isStable() bool {
 	for _, o := range s.services {
-		works := o.Verdict.GetState() == api.Verdict_STABLE && (o.Verdict.Converged || progress.IsStopped(o))
+		// A failed update that has recovered cannot converge while its pause holds back a rotation.
+		hasRecovered := o.Verdict.GetCause() == api.Verdict_RECOVERED && o.Verdict.StableAt != nil
+		works := o.Verdict.GetState() == api.Verdict_STABLE && (o.Verdict.Converged || hasRecovered || progress.IsStopped(o))
 		if servicespec.IsJob(&o.Spec) {
 			works = o.Spec.Schedule != nil || servicespec.LastJobRun(o).GetOutcome() == api.JobRun_COMPLETE
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 )
@@ -41,7 +42,11 @@ type tally struct {
 	isComplete bool // all tasks that the service wants are steady
 	hasEvicted bool // the present placement has stopped a task that ran
 	lastError  string
-	again      time.Time // when the next task will have run for long enough
+
+	unsettled    int           // the tasks with the present spec that do not run, or have been restarted and have not stayed up since
+	longestCrash time.Duration // how long a task has run before it crashed, which the others must outlast
+
+	again time.Time // when the next task will have run for long enough
 }
 
 func (found *tally) slots() int { return found.outdated + found.unplaced + found.tried() }
@@ -61,16 +66,22 @@ func (found *tally) hasLostAllNodes(s *api.Service) bool {
 	return s.Spec.GetGlobal() != nil && found.slots() == 0 && (found.hasEvicted || s.Verdict.GetCause() == api.Verdict_NO_NODE)
 }
 
+// HasOutdatedTask reports whether a reachable slot of a service is still to get the present spec.
+func (e Evidence) HasOutdatedTask(s *api.Service) bool { return e.weigh(s).outdated > 0 }
+
+// HasUnsettledTask reports whether a task with the present spec does not run, or may be between two crashes.
+func (e Evidence) HasUnsettledTask(s *api.Service) bool { return e.weigh(s).unsettled > 0 }
+
 func (e Evidence) weigh(s *api.Service) *tally {
 	// A program that crashes after eight seconds must not pass in the first five of its next run.
 	isNews := func(t *api.Task) bool { return t.Meta.Version.Index > s.Verdict.GetSince() || s.Verdict == nil }
-	stay := progress.Monitor(s) + progress.LongestFailedRun(s, e.Tasks, isNews)
+	found := &tally{longestCrash: max(progress.LongestFailedRun(s, e.Tasks, isNews), time.Duration(s.Verdict.GetLongestCrash())*time.Second)}
+	stay := progress.Monitor(s) + found.longestCrash
 	isInLoop := func(t *api.Task) bool { return task.Current(t) && t.SlotState.GetCrashes() >= maxExits }
 	if slices.ContainsFunc(e.Tasks, isInLoop) && !slices.ContainsFunc(e.Tasks, task.Failed) { // the history is too short to tell
 		stay = max(stay, recoveryTime)
 	}
 
-	found := &tally{}
 	nodes := map[string]*api.Node{}
 	for _, t := range e.Tasks {
 		if _, isKnown := nodes[t.NodeID]; !isKnown {
@@ -83,7 +94,10 @@ func (e Evidence) weigh(s *api.Service) *tally {
 		case task.Lost(t, nodes[t.NodeID]), !progress.Counts(s, t, nodes):
 		case task.Unplaced(t):
 			found.unplaced++
-		case isOutdated(s, t):
+			if progress.HasPresentSpec(s, t) {
+				found.unsettled++
+			}
+		case isOutdated(s, t) && !lacksOnlyRotation(s, t):
 			found.outdated++
 		default:
 			e.add(found, s, t, stay)
@@ -131,6 +145,9 @@ func (e Evidence) add(found *tally, s *api.Service, t *api.Task, stay time.Durat
 		found.waiting++
 	}
 
+	if !task.Running(t) || (t.SlotState.GetAttempts() > 0 && !hasStayedUp) {
+		found.unsettled++
+	}
 	if task.Failed(t) && t.Status.Err != "" {
 		found.lastError = ": " + t.Status.Err
 	}
@@ -158,6 +175,40 @@ func isOutdated(s *api.Service, t *api.Task) bool {
 	// Other managers do not record that the node of a task meets a later placement, too.
 	isRecorded := s.Verdict != nil || progress.IsUnfinished(s.UpdateStatus)
 	return !progress.HasPresentSpec(s, t) || (isRecorded && task.Live(t) && hasOtherPlacement(s, t))
+}
+
+// lacksOnlyRotation reports whether a task belongs to a failed update, whose pause has since held back other secrets or configs. Such a
+// task can still show that the update has recovered.
+func lacksOnlyRotation(s *api.Service, t *api.Task) bool {
+	wanted, before := s.Spec.Task.GetContainer(), s.RolledOut.GetTask()
+	if !progress.HasFailed(s.UpdateStatus) || before == nil || wanted == nil || t.Spec.GetContainer() == nil || hasOtherPlacement(s, t) {
+		return false
+	}
+
+	withWantedData := func(spec *api.TaskSpec) *api.TaskSpec {
+		spec = spec.Copy()
+		if c := spec.GetContainer(); c != nil {
+			c.Secrets, c.Configs = wanted.Secrets, wanted.Configs
+		}
+		return spec
+	}
+	changesMoreThanData := !servicespec.SameWork(withWantedData(before), &s.Spec.Task)
+	hasOtherData := !servicespec.SameWork(&t.Spec, &s.Spec.Task)
+	return changesMoreThanData && hasOtherData && servicespec.SameWork(withWantedData(&t.Spec), &s.Spec.Task)
+}
+
+// CrashesSinceItsUpdate reports whether the history of tasks shows that the present spec has crashed from the start.
+func (e Evidence) CrashesSinceItsUpdate(s *api.Service) (found bool) {
+	for _, t := range e.Tasks {
+		switch {
+		case !task.Failed(t) || t.RunningAt == nil || !task.UpToDate(s, t):
+		case task.RanFor(t) >= recoveryTime:
+			return false
+		case timeOf(t.RunningAt).Sub(timeOf(s.UpdateStatus.GetStartedAt())) < recoveryTime:
+			found = true
+		}
+	}
+	return found
 }
 
 func hasOtherPlacement(s *api.Service, t *api.Task) bool {

@@ -42,7 +42,10 @@ func Judge(s *api.Service, e Evidence) (_ *api.Verdict, again time.Time) {
 	found := e.weigh(s)
 	next := nextState(s, found, e.FailedJob)
 	next.Since = s.Verdict.GetSince()
-	next.StableAt = stableSince(s, next, found, e.Now)
+	next.StableAt = e.stableSince(s, next, found)
+	if next.State != api.Verdict_STABLE {
+		next.LongestCrash = uint32(found.longestCrash / time.Second) //nolint:gosec // at most a minute
+	}
 
 	// Only a crash ends the convergence. If a lost node did, it would cost two writes for each of its services.
 	stillHolds := s.Verdict.GetConverged() && found.crashing+found.restarted == 0
@@ -58,15 +61,17 @@ func HasServed(v *api.Verdict, now time.Time) bool {
 }
 
 // stableSince returns the value for Verdict.StableAt.
-func stableSince(s *api.Service, next *api.Verdict, found *tally, now time.Time) *types.Timestamp {
-	isStable := next.State == api.Verdict_STABLE
-	switch was := s.Verdict; {
-	case was == nil && (isStable || next.Cause == api.Verdict_CRASHES): // nothing tells that it has not served since its last change
+func (e Evidence) stableSince(s *api.Service, next *api.Verdict, found *tally) *types.Timestamp {
+	was, isStable := s.Verdict, next.State == api.Verdict_STABLE
+	mayHaveServed := was == nil && (isStable || next.Cause == api.Verdict_CRASHES) && !e.CrashesSinceItsUpdate(s)
+
+	switch {
+	case mayHaveServed: // without a stored verdict, nothing says since when
 		return &types.Timestamp{Seconds: changedAt(s).Unix()}
-	case HasServed(was, now):
+	case HasServed(was, e.Now):
 		return was.StableAt
 	case isStable && found.restarted == 0:
-		return cmp.Or(was.GetStableAt(), &types.Timestamp{Seconds: now.Unix()})
+		return cmp.Or(was.GetStableAt(), &types.Timestamp{Seconds: e.Now.Unix()})
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func VerdictOf(tx store.ReadTx, s *api.Service, now time.Time) *api.Verdict {
 		return s.Verdict
 	}
 
-	v, _ := verdict.Judge(s, evidence(tx, s, now))
+	v, _ := verdict.Judge(s, Evidence(tx, s, now))
 	return v
 }
 
@@ -33,7 +33,7 @@ func FinalVerdict(tx store.ReadTx, s *api.Service, now time.Time) *api.Verdict {
 		return VerdictOf(tx, s, now)
 	}
 
-	v, _ := verdict.Judge(s, evidence(tx, s, now))
+	v, _ := verdict.Judge(s, Evidence(tx, s, now))
 	return v
 }
 
@@ -42,7 +42,8 @@ func IsStable(tx *store.Tx, s *api.Service) bool {
 	return FinalVerdict(tx, s, tx.Now()).State == api.Verdict_STABLE
 }
 
-func evidence(tx store.ReadTx, s *api.Service, now time.Time) verdict.Evidence {
+// Evidence returns what the store knows about the tasks of a service.
+func Evidence(tx store.ReadTx, s *api.Service, now time.Time) verdict.Evidence {
 	e := verdict.Evidence{Node: func(id string) *api.Node { return store.Nodes.Get(tx, id) }, Now: now}
 	tasks, _ := store.Tasks.Find(tx, store.ByServiceID(s.ID)) // the table has this index
 

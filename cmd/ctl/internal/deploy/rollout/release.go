@@ -15,7 +15,6 @@ import (
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
 )
 
@@ -149,13 +148,14 @@ func (w *waiter) lackingSince(revision uint64) (ids []string) {
 	if r.GetSucceededAt() == nil || r.Meta.Version.Index > revision {
 		return nil
 	}
-	keepsExiting := func(t *api.Task) bool { return task.Current(t) && verdict.InCrashLoop(t, time.Now()) }
+
 	for id, s := range w.services {
 		if s.now == nil || s.now.Spec.Schedule != nil || progress.IsHeld(s.now.UpdateStatus) {
 			continue
 		}
-		isUnconverged := s.now.Verdict != nil && !s.now.Verdict.Converged && !progress.IsStopped(s.now)
-		if isUnconverged || !s.count(w.nodes).Reached() || slices.ContainsFunc(s.sorted(), keepsExiting) {
+
+		v, _ := verdict.Current(s.now, func() verdict.Evidence { return s.evidence(time.Now(), w.nodes) })
+		if isUnconverged := !v.Converged && !progress.IsStopped(s.now); isUnconverged || !s.count(w.nodes).Reached() {
 			ids = append(ids, id)
 		}
 	}

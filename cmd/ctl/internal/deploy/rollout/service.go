@@ -105,9 +105,14 @@ func (s *service) verdict(now time.Time, nodes map[string]*api.Node) (_ *api.Ver
 	}
 
 	return verdict.Current(s.now, func() verdict.Evidence {
-		node := func(id string) *api.Node { return nodes[id] }
-		return verdict.Evidence{Tasks: s.sorted(), Node: node, HasEngines: true, Now: now, UnchangedSince: since}
+		e := s.evidence(now, nodes)
+		e.UnchangedSince = since
+		return e
 	})
+}
+
+func (s *service) evidence(now time.Time, nodes map[string]*api.Node) verdict.Evidence {
+	return verdict.Evidence{Tasks: s.sorted(), Node: func(id string) *api.Node { return nodes[id] }, HasEngines: true, Now: now}
 }
 
 // awaitVerdict is judge for a service that is to converge.

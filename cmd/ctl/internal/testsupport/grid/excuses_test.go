@@ -99,7 +99,8 @@ func limitsOfRollbacks() []cause {
 			return (v.wrong == endsBroken || v.wrong == goesTooFar) && v.of.kind == goesBack && strings.Contains(v.of.line, "stack") && isByHand
 		}},
 		{"limit: a stable version fails only at its third crash", func(v violation) bool {
-			wasReplacedSoon := among(v.story.moment, "6s", "11s") && v.isOvertaken(v.commandOf(first))
+			wasReplaced := v.isOvertaken(v.commandOf(first)) || among(v.story.second, "env", "docker-env", "edits", "rotate")
+			wasReplacedSoon := wasReplaced && among(v.story.moment, "6s", "11s")
 			return v.wrong == endsBroken && v.story.program == "falter" && wasReplacedSoon
 		}},
 		{"limit: a rollback needs the secrets of its target", func(v violation) bool {

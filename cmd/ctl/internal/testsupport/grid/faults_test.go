@@ -1,28 +1,16 @@
 package grid
 
 // knownFaults returns the faults that are not fixed yet. Nothing may be added here.
-func knownFaults() []cause {
-	return []cause{
-		{"fault: a stop erases the crashes that new tasks must outlast", func(v violation) bool {
-			return v.wrong == falseSuccess && v.of.phase == first && v.story.program == "falter" && v.stops()
-		}},
-		{"fault: a rotation keeps a failed version from recovering", func(v violation) bool {
-			return v.wrong == goesTooFar && v.story.program == "stumble" && v.story.second == "rotate"
-		}},
-		{"fault: a crashing version from before the upgrade is a way back", func(v violation) bool {
-			return v.wrong == endsBroken && v.isUpgraded && v.story.program == "falter"
-		}},
-	}
-}
+func knownFaults() []cause { return nil }
 
 // regressions returns a story for each fault that was found on real engines, or by the grid itself.
 func regressions() []string {
 	return []string{
-		// An update succeeds between two crashes, because scaling to 0 has removed the task that crashed.
+		// An update succeeded between two crashes, because scaling to 0 had removed the task that crashed.
 		"two/update/falter/11s/backup/none",
-		// --atomic skips a version that has served, because its paused update holds back a rotated secret.
+		// --atomic skipped a version that had served, because its paused update held back a rotated secret.
 		"volume/docker-deploy/stumble/11s/rotate/atomic-crash",
-		// --atomic returns to a version that keeps crashing, because no stored verdict shows that it has never served.
+		// --atomic returned to a version that kept crashing, because no stored verdict showed that it had never served.
 		"upgraded/docker-update/falter/45s/other-fails/none",
 		// A task that exited with 0 at once made another node the home.
 		"volume/update/quit/6s/cut/back",
