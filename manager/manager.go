@@ -103,9 +103,14 @@ func withFullDiskHint(err error, stateDir string) error {
 	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		return err
 	}
+
+	remedy := "is full: free some space"
+	if peers.LacksInodes(stateDir) {
+		remedy = "has no free inodes, as df -i shows: remove some files"
+	}
 	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
-		WithHint("the disk of %s is full: free some space outside of that directory, or enlarge the disk, and start the manager again",
-			display.ShellWord(stateDir))
+		WithHint("the disk of %s %s outside of that directory, or enlarge the disk, and start the manager again",
+			display.ShellWord(stateDir), remedy)
 }
 
 // warnOfRefusals returns a function that logs refused certificates. Strangers can cause those, so it logs only a few.

@@ -132,6 +132,8 @@ func stateFamilies() []family {
 			"Number of committed entries that another manager has not yet written to disk. Reported only by the leader.", lags, "raft"),
 		gauge("holdfast_member_reachable", "Whether the leader can reach another manager. Reported only by the leader.",
 			reachable, "raft"),
+		gauge("holdfast_behind", "Whether this manager cannot apply committed changes, and sends its clients to other managers.",
+			one(func(v *view) float64 { return truth(v.node.Behind) })),
 		gauge("holdfast_disk_stalled", "Whether a write to the Raft log is taking longer than an election timeout.",
 			one(func(v *view) float64 { return truth(v.node.Stalled) })),
 		counter("holdfast_disk_damage_total", "Number of times that this manager has found its Raft log or its snapshot damaged or missing.",

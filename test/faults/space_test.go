@@ -292,3 +292,29 @@ func TestClientsLeaveAManagerThatIsBehind(t *testing.T) {
 		}
 	}
 }
+
+func TestDiskWithoutInodesIsFull(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Empty(t)
+	m := addOnSmallDisk(t, c, "256m,nr_inodes=200")
+	m.Start()
+	c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = 8 })
+
+	junk := filepath.Join(filepath.Dir(m.StateDir), "junk")
+	var err error
+	for i := 0; err == nil; i++ {
+		err = os.MkdirAll(filepath.Join(junk, fmt.Sprint(i)), 0o700)
+	}
+	awaitStatus(t, c, "has run out of inodes", true)
+	if r := c.CtlInput("x", "config", "create", "first", "-"); r.Code == 0 || !strings.Contains(r.Err, "no free inodes") {
+		t.Errorf("without inodes, got %+v", r)
+	}
+
+	if err := os.RemoveAll(junk); err != nil {
+		t.Fatal(err)
+	}
+	awaitStatus(t, c, "disk", false)
+	if r := c.CtlInput("x", "config", "create", "second", "-"); r.Code != 0 {
+		t.Errorf("with inodes, got %+v", r)
+	}
+}

@@ -74,6 +74,7 @@ type memberStatus struct {
 
 	BackupError string `json:"backupError,omitempty"`
 	DiskProblem string `json:"diskProblem,omitempty"`
+	Behind      bool   `json:"behind,omitempty"`
 }
 
 func newStatus(env *command.Env) *cobra.Command {
@@ -113,6 +114,7 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 	noteClocks(env, r.Members)
 	noteBackups(env, r.Members)
 	noteDisks(env, r.Members)
+	noteLags(env, r.Members)
 	if r.ReplacingAuthority {
 		env.Notef("%s", rotationText(r.OutdatedNodes))
 	}
@@ -195,6 +197,15 @@ func noteBackups(env *command.Env, members []*holdfast.Member) {
 	}
 }
 
+// noteLags names the managers that are behind.
+func noteLags(env *command.Env, members []*holdfast.Member) {
+	for _, m := range members {
+		if m.Upkeep.GetBehind() {
+			env.Notef("manager %s is behind the leader, and sends its clients to other managers; check its disk", cli.Clean(m.Hostname))
+		}
+	}
+}
+
 // noteDisks names the managers that lack disk space, or soon will.
 func noteDisks(env *command.Env, members []*holdfast.Member) {
 	for _, m := range members {
@@ -208,6 +219,8 @@ func diskProblem(d *holdfast.DiskState) string {
 	const mebibyte = 1 << 20
 	sizes := fmt.Sprintf("%d MiB are free, and %d MiB are needed", d.GetFreeBytes()/mebibyte, (d.GetNeededBytes()+mebibyte-1)/mebibyte)
 	switch {
+	case d.GetLacksInodes():
+		return "its disk has run out of inodes, and counts as full; while a majority lacks space, writes that add data are refused"
 	case d.GetFreeBytes() < d.GetNeededBytes():
 		return "the next snapshot does not fit on its disk: " + sizes + "; while a majority lacks space, writes that add data are refused"
 	case d.GetFreeBytes() < 2*d.GetNeededBytes():
@@ -252,6 +265,7 @@ func toJSON(r *holdfast.StatusResponse) status {
 			ClockProblem: clusterstate.ClockProblemOf(m),
 			BackupError:  m.Upkeep.GetBackupError(),
 			DiskProblem:  diskProblem(m.Upkeep.GetDisk()),
+			Behind:       m.Upkeep.GetBehind(),
 		})
 	}
 	return s

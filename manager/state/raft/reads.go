@@ -127,9 +127,12 @@ func (r *reads) noteCommit(commit uint64) {
 
 // isBehind reports whether this member has long lacked committed entries, for example because it has no room for the leader's snapshot.
 // It follows the leader all the same, so nothing else would send its clients to another member.
+//
+// A follower whose disk hangs does learn what is committed, but cannot apply it.
 func (c *core) isBehind() bool {
 	const timeouts = 3
-	return c.reads.lagging > timeouts*c.electionTicks
+	limit := timeouts * c.electionTicks
+	return c.reads.lagging > limit || (c.stalled > limit && !c.leading)
 }
 
 // ErrBehind returns the error for calls that need a current state while Node.Behind is true.

@@ -188,3 +188,36 @@ func TestReadsEndOnAMemberThatIsBehind(t *testing.T) {
 		t.Error("it is still behind")
 	}
 }
+
+func TestReadsEndOnAFollowerWhoseDiskHangs(t *testing.T) {
+	l := newLab(t)
+	l.voters(3)
+	leader, hung := l.lead(1), l.members[2]
+	tickWithoutDisk := func() {
+		for _, m := range l.members {
+			m.steps.Tick()
+		}
+		for range 10 {
+			l.members[0].work()
+			l.members[1].work()
+			hung.turn()
+			l.deliverAll()
+		}
+	}
+
+	leader.ledger.propose("a")
+	tickWithoutDisk()
+	read := hung.steps.ReadIndex()
+	for range 4 * DefaultElectionTicks {
+		tickWithoutDisk()
+	}
+	wantErr(t, read, errkind.NoLeader)
+	if !hung.node.Behind() {
+		t.Error("it is not behind")
+	}
+
+	l.tick(DefaultElectionTicks)
+	if hung.node.Behind() {
+		t.Error("it is still behind")
+	}
+}

@@ -120,7 +120,8 @@ func (n *Node) measureSpace(hasPaused bool) (wantsSnapshot bool) {
 
 func (n *Node) reportSpace(s Space) {
 	if s.IsShort() {
-		n.cfg.Logger.Warn("the disk lacks space for the next snapshot; free some, or enlarge the disk", "free", s.Free, "needed", s.Needed)
+		n.cfg.Logger.Warn("the disk lacks space for the next snapshot; free some blocks or inodes, or enlarge the disk",
+			"free", s.Free, "needed", s.Needed)
 	} else {
 		n.cfg.Logger.Info("the disk has space for the next snapshot again", "free", s.Free, "needed", s.Needed)
 	}

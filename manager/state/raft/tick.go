@@ -38,6 +38,9 @@ func (c *core) tick() {
 	if c.isBehind() {
 		c.reads.failConfirmed(ErrBehind())
 	}
+	if c.isBehind() && c.diskStalled() { // its raft clock has stopped, so it would not notice that its leader is gone
+		c.reads.fail(ErrBehind())
+	}
 	c.checkLearners()
 	c.retrySnapshots()
 	c.log.dropIdlePieces()

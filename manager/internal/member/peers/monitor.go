@@ -91,6 +91,7 @@ func (w *clusterMonitor) leaderChanged() {
 // lagChanged logs that this manager is behind or has caught up, and updates the health service.
 func (w *clusterMonitor) lagChanged() {
 	w.m.Health.set(w.leader != 0 && !w.isBehind)
+	w.m.Transport.ReportSoon()
 	if w.isBehind {
 		w.m.Logger.Warn("this manager is behind the leader, and sends its clients to other managers until it has caught up")
 	} else {

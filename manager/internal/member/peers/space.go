@@ -12,20 +12,40 @@ import (
 	"holdfast/manager/state"
 )
 
-// diskOf returns a function that measures the file system of a directory.
+// diskOf returns a function that measures the file system of a directory. One that lacks inodes counts as full.
 func diskOf(dir string) func() (free, size uint64, err error) {
 	return func() (free, size uint64, err error) {
 		var d unix.Statfs_t
 		err = unix.Statfs(dir, &d)
 		block := uint64(d.Frsize) //nolint:gosec // not negative
+		if lacksInodes(&d) {
+			d.Bavail = 0
+		}
 		return d.Bavail * block, d.Blocks * block, err
 	}
 }
 
-// rootBytes returns how much this process can write to the file system of a directory once that is full for other users.
+// reservedInodes is how many files the log may still create after its disk has begun to count as full.
+const reservedInodes = 16
+
+// lacksInodes ignores file systems that allocate inodes on demand, such as Btrfs. They report a total of 0.
+func lacksInodes(d *unix.Statfs_t) bool { return d.Files > 0 && d.Ffree < reservedInodes }
+
+// LacksInodes reports whether the file system of a directory has hardly any free inodes.
+func LacksInodes(dir string) bool {
+	var d unix.Statfs_t
+	return unix.Statfs(dir, &d) == nil && lacksInodes(&d)
+}
+
+// rootBytes returns how much this process can write to the file system of a directory once that counts as full.
 func rootBytes(dir string) uint64 {
 	var d unix.Statfs_t
-	if os.Geteuid() != 0 || unix.Statfs(dir, &d) != nil || d.Type != unix.EXT4_SUPER_MAGIC {
+	switch {
+	case unix.Statfs(dir, &d) != nil:
+		return 0
+	case lacksInodes(&d): // the files that exist can still grow
+		return d.Bavail * uint64(d.Frsize) //nolint:gosec // not negative
+	case os.Geteuid() != 0 || d.Type != unix.EXT4_SUPER_MAGIC:
 		return 0
 	}
 
@@ -43,7 +63,7 @@ func (m *Member) diskState() *holdfast.DiskState {
 	}
 	disk := &holdfast.DiskState{FreeBytes: s.Free, NeededBytes: s.Needed}
 	if s.IsShort() { // every write calls this function, and should need no system call otherwise
-		disk.RootBytes = rootBytes(m.dir)
+		disk.RootBytes, disk.LacksInodes = rootBytes(m.dir), LacksInodes(m.dir)
 	}
 	return disk
 }
@@ -81,7 +101,11 @@ func (m *Member) shortMajority(suffices func(*holdfast.DiskState) bool) (hostnam
 		voters++
 		switch disk, isRunning := m.diskOfPeer(p.RaftID); {
 		case disk.GetFreeBytes() < disk.GetNeededBytes() && !suffices(disk):
-			hostnames = append(hostnames, p.Hostname)
+			name := p.Hostname
+			if disk.LacksInodes {
+				name += " (no free inodes)"
+			}
+			hostnames = append(hostnames, name)
 		case isRunning:
 			withSpace++
 		}

@@ -29,6 +29,7 @@ func (m *Member) IssuerOf(nodeID string) string {
 func (m *Member) upkeep() *holdfast.Upkeep {
 	u := m.Self.upkeep()
 	u.Clock, u.CertificateIssuer, u.Disk = m.ClockState(), m.Keys.IssuerKeyID(), m.diskState()
+	u.Behind = m.Node.Behind()
 	u.UnlockedVersion = m.unlockedVersion.Load()
 	return u
 }
