@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/lock"
 	"holdfast/cmd/ctl/internal/root"
 	"holdfast/cmd/ctl/internal/root/complete"
 	"holdfast/internal/terminal/cli"
 )
 
 func main() {
+	lock.RunKeeper()
 	exitOnInterrupt()
 	os.Exit(run(os.Args[1:], cli.System(), os.Environ(), time.Now))
 }

@@ -244,13 +244,68 @@ func TestLockedCommandLeavesNoProcess(t *testing.T) {
 			t.Parallel()
 			c := testcluster.New(t, 1)
 			for _, atTerminal := range []bool{false, true} {
-				for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, 0} {
+				for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGKILL, 0} {
 					if isLeft := endLocked(t, c, script, atTerminal, sig); isLeft {
 						t.Errorf("a process is left; at a terminal: %v; signal: %d", atTerminal, sig)
 					}
 				}
 			}
 		})
+	}
+}
+
+func TestLockWaitsOnlyForItsCommand(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 1)
+	lock := strings.Join(c.CtlCommand(t.Context()).Args, " ") + " lock door -- sh -c "
+
+	for name, row := range map[string]struct{ script, want string }{
+		"the tee of a redirection is not waited for": {lock + `'kill -9 $$' > >(cat); echo code $?`, "code 137"},
+		"a leftover process is named":                {lock + `'sleep 5 & kill -9 $$'; true`, "it has left: sleep (PID "},
+		"a background process survives an exit":      {lock + `'(until [ -e go ]; do sleep 0.1; done; echo survived) &'; touch go`, "survived"},
+		"the command inherits descriptors":           {lock + `'echo three >&3' 3>&1`, "three"},
+		"a killed keeper leaves no process":          {lock + `'sleep 100 & kill -9 $PPID; wait'; echo code $?`, "code 137"},
+	} {
+		cmd := exec.CommandContext(testcluster.Context(t, time.Minute), "bash", "-c", row.script)
+		cmd.Dir, cmd.WaitDelay = t.TempDir(), 20*time.Second
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), row.want) {
+			t.Errorf("%s: %v: %s", name, err, out)
+		}
+	}
+}
+
+// Ctrl-Z and Ctrl-C also reach a process that has left the job, and Ctrl-C ends the script that has called ctl.
+func TestLockAtTheKeyboard(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 1)
+	lock := strings.Join(c.CtlCommand(t.Context()).Args, " ") + " lock --ttl 1m door -- "
+	cmd := exec.CommandContext(testcluster.Context(t, time.Minute), "env", "--default-signal=INT", "bash", "-c",
+		lock+`setsid sh -c 'echo $$ >pid; exec sleep 100'; exit 7`)
+	cmd.Dir = t.TempDir()
+	terminal, err := pty.Start(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer terminal.Close() //nolint:errcheck // the script has ended
+
+	for _, step := range []struct {
+		signal syscall.Signal
+		state  string
+	}{{0, "(sleep) S"}, {syscall.SIGSTOP, "(sleep) T"}, {syscall.SIGCONT, "(sleep) S"}} {
+		errSignal := syscall.Kill(-cmd.Process.Pid, step.signal)
+		testcluster.Wait(t, "the state "+step.state, func(context.Context) error {
+			pid, errPID := os.ReadFile(filepath.Join(cmd.Dir, "pid"))
+			stat, errStat := os.ReadFile(filepath.Join("/proc", strings.TrimSpace(string(pid)), "stat"))
+			if !strings.Contains(string(stat), step.state) {
+				return errors.Join(fmt.Errorf("it is %.40s", stat), errSignal, errPID, errStat)
+			}
+			return nil
+		})
+	}
+
+	_, err = terminal.WriteString("\x03")
+	if err := errors.Join(err, cmd.Wait()); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGINT {
+		t.Errorf("the script has ended with %v", err)
 	}
 }
 
@@ -292,7 +347,7 @@ func endLocked(t *testing.T, c *testcluster.Cluster, script string, atTerminal b
 	if err := cmd.Wait(); err == nil {
 		t.Error("ctl has succeeded")
 	}
-	if err := exited.SetReadDeadline(time.Now().Add(time.Second)); err != nil {
+	if err := exited.SetReadDeadline(time.Now().Add(2 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
 	_, err = io.ReadAll(exited)

@@ -2,6 +2,7 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -31,8 +33,8 @@ const (
 	pollPause = 100 * time.Millisecond
 	// confirmTimeout limits the question whether the lock was still held when the command ended.
 	confirmTimeout = 3 * time.Second
-	// exitSignal plus the number of a signal is the exit code that shells report for it.
-	exitSignal = 128
+	// quietWait is how long ctl waits for the processes that the command has left before it names them.
+	quietWait = time.Second
 )
 
 type options struct {
@@ -56,8 +58,8 @@ SIGKILL two seconds later, and fails. The next holder may have started by then. 
 holder, pass them $CTL_LOCK_REVISION, which rises with each holder.
 
 ctl forwards SIGINT, SIGTERM, SIGHUP and SIGQUIT. On Linux, each signal goes to every process that the command has
-started, and ctl then waits for all of them. Background processes keep running without the lock if the command exits by
-itself, or if you kill only ctl with SIGKILL.`,
+started, and ctl then waits for all of them. If ctl is killed or suspended, so are they. Background processes keep
+running without the lock only if the command exits by itself.`,
 		Example: "  ctl lock migrations -- ./migrate.sh\n  ctl --timeout 1m lock --ttl 30s backup -- restic backup /data",
 		Args:    checkArgs,
 		RunE:    env.RunLong(o.run),
@@ -95,45 +97,63 @@ func (o *options) run(ctx context.Context, c *client.Client, args []string) erro
 	if err != nil {
 		return err
 	}
-	err = o.runHolding(held, &exec.Cmd{Path: path, Args: args[1:]})
+	result, err := o.runHolding(held, &exec.Cmd{Path: path, Args: args[1:]})
+	err = cmp.Or(err, result.asError())
 	if err == nil && isLost(c, held) {
 		err = &errkind.Error{Kind: errkind.Refused, Msg: "the command has succeeded, but the lock was lost while it ran", Err: typed.ErrLost}
 	}
 	if errRelease := held.Close(); errRelease != nil && !errors.Is(err, typed.ErrLost) {
 		o.env.Notef("could not release the lock, so it expires within %v: %v", o.ttl, errRelease)
 	}
+
+	if result.signal == syscall.SIGINT && isFromKeyboard(os.Interrupt) {
+		dieOfInterrupt()
+	}
 	return err
+}
+
+// dieOfInterrupt ends ctl as Ctrl-C has ended its command. After a mere exit code, a shell would go on with its script. It returns if the
+// signal is ignored.
+func dieOfInterrupt() {
+	signal.Reset(os.Interrupt)
+	if self, err := os.FindProcess(os.Getpid()); err == nil && self.Signal(os.Interrupt) == nil {
+		time.Sleep(time.Second) // another thread may handle it
+	}
 }
 
 // runHolding runs a command, and stops it if the lock is lost.
 //
 // After a signal or the loss of the lock, it waits for all processes of the command. A shell exits at once, but its children may not.
-func (o *options) runHolding(held *typed.Session, cmd *exec.Cmd) error {
+func (o *options) runHolding(held *typed.Session, cmd *exec.Cmd) (result exit, _ error) {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = o.env.Streams.In, o.env.Streams.Out, o.env.Streams.Err
 	cmd.Env = append(slices.Clone(o.env.Environ), fmt.Sprint("CTL_LOCK_REVISION=", held.Revision()))
 	signals := takeSignals()
 	defer signal.Stop(signals)
-	all, stopReaping, err := start(cmd)
+	all, err := start(cmd)
 	if err != nil {
-		return fmt.Errorf("cannot run the command: %w", err)
+		return result, fmt.Errorf("cannot run the command: %w", err)
 	}
-	defer stopReaping()
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	defer all.release()
+
+	ended := make(chan exit, 1)
+	go func() { ended <- all.wait() }()
 	ticker := time.NewTicker(pollPause)
 	defer ticker.Stop()
-	var result error
+
 	var lostAt time.Time
+	var overdue <-chan time.Time
 	hasEnded, isStopping, lost := false, false, held.Context().Done()
-	for !hasEnded || isStopping && all.areLeft() {
+	for !hasEnded || (isStopping && len(all.left()) > 0) {
 		select {
 		case s := <-signals:
 			isStopping = true
-			if !isFromKeyboard(s) {
-				all.send(s)
-			}
+			all.send(s)
 		case result = <-ended:
-			hasEnded, isStopping = true, isStopping || len(signals) > 0 || wasSignaled(result)
+			// A signal for the whole job can end the command before ctl sees it.
+			hasEnded, isStopping = true, isStopping || len(signals) > 0 || result.signal != 0
+			overdue = time.After(quietWait)
+		case <-overdue:
+			o.noteLeft(all.left())
 		case <-lost:
 			isStopping, lostAt, lost = true, time.Now(), nil
 			all.send(syscall.SIGTERM)
@@ -144,9 +164,15 @@ func (o *options) runHolding(held *typed.Session, cmd *exec.Cmd) error {
 		}
 	}
 	if !lostAt.IsZero() {
-		return &errkind.Error{Kind: errkind.Refused, Msg: "the lock was lost, so the command was stopped", Err: typed.ErrLost}
+		return exit{}, &errkind.Error{Kind: errkind.Refused, Msg: "the lock was lost, so the command was stopped", Err: typed.ErrLost}
 	}
-	return exitOf(result)
+	return result, nil
+}
+
+func (o *options) noteLeft(names []string) {
+	if len(names) > 0 {
+		o.env.Notef("the command has ended; waiting for the processes that it has left: %s", cli.Clean(strings.Join(names, ", ")))
+	}
 }
 
 // takeSignals returns the signals that would end ctl. Other commands end within a second of one, but this one must hold the lock until its
@@ -169,30 +195,4 @@ func isLost(c *client.Client, held *typed.Session) bool {
 	defer cancel()
 	_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, ID: held.ID()})
 	return errkind.Is(err, errkind.NotFound) || errors.Is(context.Cause(held.Context()), typed.ErrLost)
-}
-
-// wasSignaled reports whether a signal has ended a command. One for the whole job can end the command before ctl sees it.
-func wasSignaled(result error) bool {
-	_, ok := signalOf(result)
-	return ok
-}
-
-func signalOf(result error) (syscall.Signal, bool) {
-	failed, ok := errors.AsType[*exec.ExitError](result)
-	if !ok {
-		return 0, false
-	}
-	status, ok := failed.Sys().(syscall.WaitStatus)
-	return status.Signal(), ok && status.Signaled()
-}
-
-// exitOf returns the error with which ctl exits as a command has.
-func exitOf(result error) error {
-	if s, ok := signalOf(result); ok {
-		return cli.Exited(exitSignal + int(s))
-	}
-	if failed, ok := errors.AsType[*exec.ExitError](result); ok {
-		return cli.Exited(failed.ExitCode())
-	}
-	return result
 }
