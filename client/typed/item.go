@@ -103,7 +103,7 @@ func unmarshal(path string, a *types.Any, into any) error {
 	if !jsonvalue.Is(a) {
 		return errkind.Field(path, "is not JSON: it has the type %q", a.TypeUrl)
 	}
-	if err := json.Unmarshal(a.Value, into); err != nil {
+	if err := jsonvalue.Unmarshal(a.Value, into); err != nil {
 		return &errkind.Error{Kind: errkind.Invalid, Field: path, Msg: fmt.Sprintf("cannot be decoded into the Go type: %v", err), Err: err}
 	}
 	return nil

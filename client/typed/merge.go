@@ -22,7 +22,7 @@ func merge(t reflect.Type, stored, before, after *types.Any) *types.Any {
 	}
 	var trees [3]any
 	for i, a := range []*types.Any{stored, before, after} {
-		tree, err := jsonvalue.Decode(a.Value)
+		tree, err := jsonvalue.DecodeExact(a.Value)
 		if err != nil { // it is nested too deeply, which the cluster reports
 			return after
 		}
@@ -30,11 +30,11 @@ func merge(t reflect.Type, stored, before, after *types.Any) *types.Any {
 	}
 	var m merger
 	tree, wanted := m.mergeTrees(trees[0], trees[1], trees[2]), reencode(t, after)
-	encode := func() *types.Any { return jsonvalue.Wrap(jsonvalue.Encode(tree)) }
+	encode := func() *types.Any { return jsonvalue.Wrap(jsonvalue.EncodeExact(tree)) }
 	decodesAsWanted := func() bool { return jsonvalue.Same(reencode(t, encode()), wanted) }
 	// A type with its own UnmarshalJSON may read a stored key that it never writes. That key would hide the change.
 	if !decodesAsWanted() {
-		written, _ := jsonvalue.Decode(after.Value) // once more, since the merge has changed the first tree
+		written, _ := jsonvalue.DecodeExact(after.Value) // once more, since the merge has changed the first tree
 		m.setAside(tree, written)
 		if !decodesAsWanted() {
 			return after

@@ -108,7 +108,20 @@ func Same(a, b *types.Any) bool {
 	if equal := a.Equal(b); equal || !Is(a) || !Is(b) {
 		return equal
 	}
-	x, errX := Decode(a.Value)
-	y, errY := Decode(b.Value)
-	return errX == nil && errY == nil && reflect.DeepEqual(x, y)
+
+	x, errX := DecodeExact(a.Value)
+	y, errY := DecodeExact(b.Value)
+	if errX != nil || errY != nil || !reflect.DeepEqual(x, y) {
+		return false
+	}
+
+	// The trees have only the last value of a duplicate key.
+	_, aHidesValue := DuplicateKey(a.Value)
+	_, bHidesValue := DuplicateKey(b.Value)
+	if !aHidesValue && !bHidesValue {
+		return true
+	}
+
+	var compactA, compactB bytes.Buffer
+	return json.Compact(&compactA, a.Value) == nil && json.Compact(&compactB, b.Value) == nil && compactA.String() == compactB.String()
 }

@@ -50,11 +50,11 @@ func FuzzDecode(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		tree, err := jsonvalue.Decode(data)
-		if err != nil {
+		tree, err := jsonvalue.DecodeExact(data)
+		if _, losesValue := jsonvalue.DuplicateKey(data); err != nil || losesValue {
 			return
 		}
-		if again := jsonvalue.Encode(tree); !json.Valid(data) || !jsonvalue.Same(jsonvalue.Wrap(data), jsonvalue.Wrap(again)) {
+		if again := jsonvalue.EncodeExact(tree); !json.Valid(data) || !jsonvalue.Same(jsonvalue.Wrap(data), jsonvalue.Wrap(again)) {
 			t.Errorf("%q became %q", data, again)
 		}
 	})

@@ -114,7 +114,7 @@ func commentLength(text string) int {
 }
 
 // stringLength returns the length of the string at the start of a text, with its quotes.
-func stringLength(text string) int {
+func stringLength[Text string | []byte](text Text) int {
 	for i := 1; i < len(text); i++ {
 		switch text[i] {
 		case '\\':

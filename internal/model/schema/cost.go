@@ -38,7 +38,7 @@ func (m *meter) run(check func()) (wasEnough bool) {
 	return true
 }
 
-// attach makes a subschema pay. It uses the hook for formats, which draft 2020-12 does not assert.
+// attach makes a subschema pay. It uses the hook for formats, which are not asserted.
 func (m *meter) attach(s *jsonschema.Schema) {
 	price := priceOf(s)
 	if s.Enum != nil || s.Const != nil { // the library would compare these before it calls the hook
@@ -71,6 +71,10 @@ func priceOf(s *jsonschema.Schema) price {
 	}
 	for _, required := range s.DependentRequired {
 		p.always += 1 + len(required)
+	}
+	for _, dependency := range s.Dependencies {
+		required, _ := dependency.([]string)
+		p.always += len(required)
 	}
 	if s.Const != nil {
 		p.always += weight(*s.Const)

@@ -23,7 +23,7 @@ func unusable(err error) error {
 	}
 	if invalid, ok := errors.AsType[*jsonschema.SchemaValidationError](err); ok {
 		if failed, ok := errors.AsType[*jsonschema.ValidationError](invalid.Err); ok {
-			first := slices.MinFunc(violations(failed, nil), byPlace)
+			first := deepestCause(slices.MinFunc(violations(failed, nil), byPlace))
 			return errkind.New(errkind.Invalid, "is not a JSON Schema: at %.200q: %.200s", pointer(first.InstanceLocation), reason(first))
 		}
 	}
@@ -33,7 +33,7 @@ func unusable(err error) error {
 // describe names the first place in a value that breaks a rule, and the rule.
 func describe(failed *jsonschema.ValidationError) string {
 	all := violations(failed, nil)
-	first := slices.MinFunc(all, byPlace)
+	first := deepestCause(slices.MinFunc(all, byPlace))
 	text := fmt.Sprintf("at %.200q: breaks the schema's rule %.200s: %.200s", pointer(first.InstanceLocation), rule(first), reason(first))
 	if len(all) > 1 {
 		text += fmt.Sprintf(" (and %d more)", len(all)-1)
@@ -53,6 +53,47 @@ func violations(e *jsonschema.ValidationError, all []*jsonschema.ValidationError
 		}
 	}
 	return append(all, e)
+}
+
+// deepestCause returns why the alternative of anyOf or oneOf has failed that the value most likely means. That is the one with the fewest
+// violations among those that have got furthest into the value. Any other error is its own cause.
+func deepestCause(e *jsonschema.ValidationError) *jsonschema.ValidationError {
+	_, isAnyOf := e.ErrorKind.(*kind.AnyOf)
+	_, isOneOf := e.ErrorKind.(*kind.OneOf)
+	if (!isAnyOf && !isOneOf) || len(e.Causes) == 0 {
+		return e
+	}
+
+	var best *jsonschema.ValidationError
+	var bestRank []int
+	otherTypes := &kind.Type{}
+	for _, alternative := range e.Causes {
+		all := violations(alternative, nil)
+		cause := deepestCause(slices.MinFunc(all, byPlace))
+		if mismatch, ok := cause.ErrorKind.(*kind.Type); ok && len(cause.InstanceLocation) == len(e.InstanceLocation) {
+			otherTypes.Got, otherTypes.Want = mismatch.Got, append(otherTypes.Want, mismatch.Want...)
+			continue
+		}
+
+		// A constant usually tells the alternatives apart, so the value does not mean one whose constant it misses.
+		rank := []int{1, len(cause.InstanceLocation), -len(all)}
+		if slices.ContainsFunc(all, missesConstant) {
+			rank[0] = 0
+		}
+		if slices.Compare(rank, bestRank) > 0 {
+			best, bestRank = cause, rank
+		}
+	}
+
+	if best == nil {
+		return &jsonschema.ValidationError{SchemaURL: e.Causes[0].SchemaURL, InstanceLocation: e.InstanceLocation, ErrorKind: otherTypes}
+	}
+	return best
+}
+
+func missesConstant(e *jsonschema.ValidationError) bool {
+	_, ok := e.ErrorKind.(*kind.Const)
+	return ok
 }
 
 // byPlace makes the choice of an error independent of the order of Go's maps.

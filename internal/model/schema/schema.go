@@ -28,6 +28,7 @@ const (
 	// location is the URL of a schema without an $id. Nothing is fetched from it.
 	location = "holdfast:///schema"
 	draft    = 2020
+	draft7   = 7 // common generators still write it
 )
 
 // Schema is a compiled schema. Its methods may be called concurrently.
@@ -35,9 +36,12 @@ type Schema struct {
 	mu    sync.Mutex // held during a check, which uses the meter
 	root  *jsonschema.Schema
 	meter meter
+
+	usesDraft7 bool
 }
 
-// Compile fails with errkind.Invalid or errkind.Limit unless text is a usable JSON Schema 2020-12. Its errors name no field.
+// Compile fails with errkind.Invalid or errkind.Limit unless text is a usable JSON Schema of draft 2020-12 or 7. Its errors name no
+// field.
 func Compile(text string) (*Schema, error) {
 	if len(text) > MaxBytes {
 		return nil, overLimit("64 KiB", "has %d bytes, at most %d are allowed", len(text), MaxBytes)
@@ -66,13 +70,25 @@ func Compile(text string) (*Schema, error) {
 		return nil, unusable(err)
 	}
 	for _, sub := range subschemas(c, s.root, document) {
-		if sub.DraftVersion != draft {
+		if sub.DraftVersion != draft && sub.DraftVersion != draft7 {
 			return nil, errkind.New(errkind.Invalid, "uses an earlier draft of JSON Schema").
-				WithHint("remove $schema, or set it to %s", jsonschema.Draft2020)
+				WithHint("remove $schema, or set it to %s or %s", jsonschema.Draft2020, jsonschema.Draft7)
 		}
+		s.usesDraft7 = s.usesDraft7 || sub.DraftVersion == draft7
 		s.meter.attach(sub)
 	}
 	return s, nil
+}
+
+// UsesDraft7 reports whether a part of the schema is of draft 7, which managers of release 0.6.0 cannot compile.
+func (s *Schema) UsesDraft7() bool { return s.usesDraft7 }
+
+// CheckWrite is Check for a value that is about to be stored. It also refuses a duplicate key, of which Check sees only the last value.
+func (s *Schema) CheckWrite(value []byte) error {
+	if key, found := jsonvalue.DuplicateKey(value); found {
+		return errkind.New(errkind.Invalid, "has the key %.100q twice in one object, which a kind with a schema does not allow", key)
+	}
+	return s.Check(value)
 }
 
 // Check fails with errkind.Invalid if JSON does not match the schema, and with errkind.Limit if it costs too much to find that out.

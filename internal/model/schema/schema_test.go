@@ -14,6 +14,8 @@ import (
 	"holdfast/internal/model/schema"
 )
 
+const draft7Field = `"$schema": "http://json-schema.org/draft-07/schema#"`
+
 func list(n int, item string) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
 
 // doubling returns definitions d0 to d40, each of which applies the next one twice. The last one is leaf.
@@ -50,7 +52,7 @@ func TestCompileRefuses(t *testing.T) {
 		"a server":       {`{"$ref": "http://127.0.0.1:1/s"}`, errkind.Invalid, "another document"},
 		"a metaschema":   {`{"$schema": "file://` + file + `"}`, errkind.Invalid, "another document"},
 		"no definition":  {`{"$ref": "#/$defs/a"}`, errkind.Invalid, "#/$defs/a"},
-		"draft 7":        {`{"$schema": "http://json-schema.org/draft-07/schema#"}`, errkind.Invalid, "earlier draft"},
+		"draft 4":        {`{"$schema": "http://json-schema.org/draft-04/schema#"}`, errkind.Invalid, "earlier draft"},
 		"a bad pattern":  {`{"pattern": "(?=a)"}`, errkind.Invalid, "/pattern"},
 		"large patterns": {`{"allOf": [` + strings.Join(patterns, ",") + `]}`, errkind.Invalid, "instructions"},
 		"too long":       {`{"title": "` + strings.Repeat("a", schema.MaxBytes) + `"}`, errkind.Limit, "bytes"},
@@ -78,6 +80,10 @@ func TestVerdictsAndCosts(t *testing.T) {
 		"a reference":    {widget, `{"size": 1, "a/b": ["red", "pink"]}`, `at "/a~1b/1": breaks the schema's rule #/$defs/color/enum`},
 		"several":        {widget, `{"size": "1", "a/b": [1, 2]}`, "(and 2 more)"},
 		"alternatives":   {`{"anyOf": [{"type": "null"}, {"const": 1}]}`, `2`, "rule #/anyOf"},
+		"deepest cause":  {`{"anyOf": [{"type": "null"}, {"properties": {"port": {"type": "integer"}}}]}`, `{"port": "80"}`, `at "/port"`},
+		"other types":    {`{"oneOf": [{"type": "null"}, {"type": "string"}]}`, `1`, "want null or string"},
+		"draft 7 tuple":  {`{` + draft7Field + `, "items": [{"const": 1}], "additionalItems": {"maximum": 1}}`, `[1, 2]`, "maximum"},
+		"draft 7 cost":   {`{` + draft7Field + `, "items": {"anyOf": ` + list(2000, `{"type":"null"}`) + `}}`, list(100_000, "2"), steps},
 		"false":          {`false`, `1`, "breaks"},
 		"a cycle":        {`{"$ref": "#"}`, `1`, "cycle"},
 		"a metaschema":   {`{"$ref": "https://json-schema.org/draft/2020-12/schema"}`, `{"type": 1}`, `at "/type"`},

@@ -40,7 +40,10 @@ func children(s *jsonschema.Schema) []*jsonschema.Schema {
 	if s.DynamicRef != nil {
 		all = append(all, s.DynamicRef.Ref)
 	}
-	for _, schemaOrOther := range append(slices.Collect(maps.Values(s.Dependencies)), s.AdditionalProperties) {
+	if tuple, ok := s.Items.([]*jsonschema.Schema); ok { // as draft 7 writes prefixItems
+		all = append(all, tuple...)
+	}
+	for _, schemaOrOther := range append(slices.Collect(maps.Values(s.Dependencies)), s.AdditionalProperties, s.Items, s.AdditionalItems) {
 		child, _ := schemaOrOther.(*jsonschema.Schema)
 		all = append(all, child)
 	}

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"unicode/utf8"
+
+	"holdfast/internal/encoding/jsonvalue"
 )
 
 // isJSON reports whether text is a sequence of JSON values. YAML accepts most JSON, but neither several values in a row nor all escapes.
@@ -46,6 +48,18 @@ func readJSON(text string) (all []document, _ error) {
 		}
 		all = append(all, d)
 	}
+}
+
+// Token refuses a string that the decoder would change.
+func (r *jsonReader) Token() (json.Token, error) {
+	start := r.InputOffset()
+	token, err := r.Decoder.Token()
+
+	text, _ := token.(string)
+	if strings.ContainsRune(text, utf8.RuneError) && jsonvalue.HasLoneSurrogate([]byte(r.text[start:r.InputOffset()])) {
+		return nil, errorAt(r.line(), "a string has one half of a surrogate pair, which is not valid Unicode")
+	}
+	return token, err
 }
 
 // line returns the line of the last token.
