@@ -2,6 +2,7 @@ package objectapi
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api/holdfast"
@@ -46,15 +47,15 @@ func checkPrecondition(who *rights.Rights, path string, p *holdfast.Precondition
 
 // checkPreconditions fails with errkind.OutOfSequence if a precondition does not hold before the operations.
 // It completes the check of the lists.
-func checkPreconditions(tx *store.Tx, who *rights.Rights, preconditions []*holdfast.Precondition, lists unchangedLists) error {
+func checkPreconditions(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, lists unchangedLists) error {
 	changed, known := lists.checkAtHead(tx), versionsByName{}
-	for i, p := range preconditions {
+	for i, p := range r.Preconditions {
 		var err error
 		switch {
 		case changed != nil && changed.position == i:
 			err = changed.err(tx.Revision())
 		case p.GetUnchanged() == nil:
-			err = testPrecondition(tx, who, p, known)
+			err = testPrecondition(tx, who, r, p, known)
 		}
 		if err != nil {
 			return errkind.Within(err, fmt.Sprintf("preconditions[%d]", i))
@@ -64,38 +65,55 @@ func checkPreconditions(tx *store.Tx, who *rights.Rights, preconditions []*holdf
 }
 
 // testPrecondition returns nil if a precondition on one object holds, or else the reason why it does not.
-func testPrecondition(tx *store.Tx, who *rights.Rights, p *holdfast.Precondition, known versionsByName) error {
+func testPrecondition(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, p *holdfast.Precondition, known versionsByName) error {
 	k, err := query.Table("kind", p.Kind)
 	if err != nil {
 		return err
 	}
-	now, err := currentVersion(tx, who, k, p, known)
+	now, err := lookUpSubject(tx, who, k, p, known)
 	if err != nil {
 		return err
 	}
-	e := testVersion(now, p)
-	if e == nil && p.SameIncarnation && k.IsInherited(tx, p.ID) {
+	e := testVersion(now.version, p)
+	hasEnded := (now.hasEnded && !guardsOwnWrite(r, p)) || (p.SameIncarnation && k.IsInherited(tx, p.ID))
+	if e == nil && now.version != 0 && hasEnded {
 		e = errkind.New(errkind.OutOfSequence, "is from before the cluster was restored")
 	}
 	if e == nil {
 		return nil
 	}
-	e.Seen, e.Now = p.GetVersion(), now
+	e.Seen, e.Now = p.GetVersion(), now.version
 	return e.On(k.Noun(), subject(p)).WithHint("read the object again and repeat the change")
 }
 
+// guardsOwnWrite reports whether a precondition names by its ID an object that the request itself writes. Tables add one to each write. It
+// is no fence, and must not keep a program from removing the item of an ended session.
+func guardsOwnWrite(r *holdfast.TxnRequest, p *holdfast.Precondition) bool {
+	return p.ID != "" && slices.ContainsFunc(r.Operations, func(o *holdfast.Operation) bool {
+		_, id, _ := target(o) // checkTxn has checked it
+		return id == p.ID
+	})
+}
+
 // versionsByName remembers what names refer to, so that a request decodes each object at most once under the write lock.
-type versionsByName map[tableName]uint64
+type versionsByName map[tableName]subjectState
+
+// subjectState is what a precondition tests of an object. The zero value means that the object does not exist.
+type subjectState struct {
+	version  uint64
+	hasEnded bool // see store.AnyTable.HasEnded
+}
 
 type tableName struct {
 	table              *store.AnyTable
 	resourceKind, name string
 }
 
-// currentVersion returns the version of the object that a precondition names, or 0 if it does not exist.
-func currentVersion(tx *store.Tx, who *rights.Rights, k *store.AnyTable, p *holdfast.Precondition, known versionsByName) (uint64, error) {
+// lookUpSubject returns the state of the object that a precondition names.
+func lookUpSubject(tx *store.Tx, who *rights.Rights, k *store.AnyTable, p *holdfast.Precondition, known versionsByName,
+) (subjectState, error) {
 	if p.ID != "" {
-		return who.Version(tx, k, p.ID), nil
+		return subjectState{who.Version(tx, k, p.ID), k.HasEnded(tx, p.ID)}, nil
 	}
 	key := tableName{k, strings.ToLower(p.ResourceKind), strings.ToLower(p.Name)}
 	if version, ok := known[key]; ok {
@@ -103,9 +121,9 @@ func currentVersion(tx *store.Tx, who *rights.Rights, k *store.AnyTable, p *hold
 	}
 	switch o, err := nameIn(who, p).Get(tx, k); {
 	case err == nil:
-		known[key] = o.GetMeta().Version.Index
+		known[key] = subjectState{o.GetMeta().Version.Index, k.HasEnded(tx, o.GetID())}
 	case !errkind.Is(err, errkind.NotFound):
-		return 0, err
+		return subjectState{}, err
 	}
 	return known[key], nil
 }

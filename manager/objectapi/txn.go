@@ -37,7 +37,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 	var results []*holdfast.Object
 	var ofRestores []string
 	result, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		if err := checkPreconditions(tx, who, r.Preconditions, lists); err != nil {
+		if err := checkPreconditions(tx, who, r, lists); err != nil {
 			return err
 		}
 		var err error

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -11,6 +12,7 @@ import (
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/scope"
 	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
@@ -56,6 +58,7 @@ func checkResource(tx *store.Tx, old, r *api.Resource) error {
 		func() error { return checkTTL(r.TTL) },
 		func() error { return checkResourceFormat(tx, r) },
 		func() error { return checkSession(tx, old, r) },
+		func() error { return checkStillExpires(tx, old, r) },
 		func() error { return checkValue(tx, old, r) },
 	), store.Resources.Noun(), r.Annotations.Name)
 }
@@ -99,12 +102,38 @@ func checkSession(tx *store.Tx, old, r *api.Resource) error {
 		return nil
 	}
 	switch session := store.Resources.Get(tx, r.SessionID); {
-	case session == nil:
+	case session == nil, store.Resources.HasEnded(tx, r.SessionID):
 		return SessionEnded(r.SessionID)
 	case session.TTL == nil:
 		return errkind.Field("session_id", "the resource %s is no session, because it has no time to live", r.SessionID)
 	}
 	return nil
+}
+
+// checkStillExpires refuses to make the item of a leadership or a session permanent. Its holder could no longer renew it, and neither the
+// election nor the session's items would ever be free again.
+func checkStillExpires(tx *store.Tx, old, r *api.Resource) error {
+	if old.GetTTL() == nil || kinds.Expires(r) {
+		return nil
+	}
+
+	members, err := store.Resources.Find(tx, store.ByField(kinds.FieldSession, r.ID))
+	if err != nil {
+		return err
+	}
+	isHeld := strings.EqualFold(r.Kind, scope.LeaderKind)
+	for range members {
+		isHeld = true
+		break
+	}
+
+	if !isHeld {
+		return nil
+	}
+	return &errkind.Error{
+		Kind: errkind.Refused, Field: "ttl", Msg: "cannot be removed, because the item stands for a leadership or a session",
+		Hint: "keep the time to live, or remove the item",
+	}
 }
 
 // SessionEnded returns the error for a resource that joins a session which does not exist.

@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/scope"
 )
 
 // Fields of resources.
@@ -97,8 +98,19 @@ func SplitName(kind holdfast.Kind, arg string) (resourceKind, name string) {
 }
 
 // OfResourceKind returns a selector's text that is limited to one kind of resource.
-func OfResourceKind(kind, where string) string {
-	limit := "." + FieldResourceKind + "=" + strconv.Quote(kind)
+func OfResourceKind(kind, where string) string { return OfResourceKinds([]string{kind}, where) }
+
+// OfResourceKinds is OfResourceKind for one or more kinds.
+func OfResourceKinds(either []string, where string) string {
+	quoted := make([]string, len(either))
+	for i, kind := range either {
+		quoted[i] = strconv.Quote(kind)
+	}
+
+	limit := "." + FieldResourceKind + "=" + quoted[0]
+	if len(quoted) > 1 {
+		limit = "." + FieldResourceKind + " in (" + strings.Join(quoted, ",") + ")"
+	}
 	if strings.TrimSpace(where) == "" {
 		return limit
 	}
@@ -135,3 +147,9 @@ func TTL(r *api.Resource) time.Duration {
 
 // Expires reports whether the leader removes a resource by itself, after its time to live or with its session. It is false for nil.
 func Expires(r *api.Resource) bool { return r.GetTTL() != nil || r.GetSessionID() != "" }
+
+// EndsWithRestore reports whether a resource stands for a session or a leadership. A restore ends those, because their holders may have
+// made writes that it has lost, or may have been deposed since the backup. It is false for nil.
+func EndsWithRestore(r *api.Resource) bool {
+	return Expires(r) && (strings.EqualFold(r.Kind, scope.SessionKind) || strings.EqualFold(r.Kind, scope.LeaderKind))
+}

@@ -198,6 +198,15 @@ func FormatRequestID(seen uint64, random string) string {
 	return strconv.FormatUint(seen, 10) + "." + random
 }
 
+const undatedPrefix = "0.undated:"
+
+// UndatedRequestID returns the request ID for a client that knows no revision. The store cannot tell whether it has forgotten such an ID,
+// and takes it for a new one.
+func UndatedRequestID(random string) string { return undatedPrefix + random }
+
+// IsUndated reports whether a request ID is from UndatedRequestID.
+func IsUndated(id string) bool { return strings.HasPrefix(id, undatedPrefix) }
+
 // ParseRequestID returns the revision in a request ID.
 func ParseRequestID(id string) (seen uint64, err error) {
 	number, random, ok := strings.Cut(id, ".")

@@ -26,7 +26,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/scope"
 	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/leader"
 	"holdfast/manager/query"
@@ -73,7 +72,7 @@ func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*ho
 	}
 	var r *api.Resource
 	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		if err := testFences(tx, who, request.Preconditions); err != nil {
+		if err := testFences(tx, who, request); err != nil {
 			return err
 		}
 		o, err := query.ByID(tx, store.Resources.AnyTable, request.ID)
@@ -90,8 +89,7 @@ func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*ho
 		if r.TTL == nil {
 			return errkind.New(errkind.Refused, "has no time to live").On(store.Resources.Noun(), kinds.QualifiedName(r.Kind, r.Annotations.Name))
 		}
-		// Clients of earlier releases do not fence the renewals of their sessions.
-		if isSession := r.Kind == scope.SessionKind || r.Kind == scope.LeaderKind; isSession && tx.Inherited(r.Meta.CreatedVersion.Index) {
+		if store.Resources.HasEnded(tx, r.ID) {
 			return errkind.New(errkind.Refused, "has ended, because the cluster was restored").On(r.Kind, r.Annotations.Name)
 		}
 		s.mu.Lock()

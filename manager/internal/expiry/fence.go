@@ -36,12 +36,13 @@ func checkFences(who *rights.Rights, fences []*holdfast.Precondition) error {
 }
 
 // testFences fails with errkind.OutOfSequence if a precondition does not hold.
-func testFences(tx *store.Tx, who *rights.Rights, fences []*holdfast.Precondition) error {
-	for i, p := range fences {
+func testFences(tx *store.Tx, who *rights.Rights, request *holdfast.RenewRequest) error {
+	for i, p := range request.Preconditions {
 		table := store.TableOf(p.Kind)
 		now := who.Version(tx, table, p.ID)
 		holds := now != 0 && (p.GetExists() || now == p.GetVersion())
-		if !holds || p.SameIncarnation && table.IsInherited(tx, p.ID) {
+		hasEnded := p.ID != request.ID && table.HasEnded(tx, p.ID) // the renewed item itself gets a clearer error
+		if !holds || hasEnded || (p.SameIncarnation && table.IsInherited(tx, p.ID)) {
 			return &errkind.Error{
 				Kind: errkind.OutOfSequence, Object: table.Noun(), ID: p.ID, Field: fmt.Sprintf("preconditions[%d]", i),
 				Seen: p.GetVersion(), Now: now, Msg: "was changed or removed, so nothing was renewed",

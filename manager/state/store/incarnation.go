@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state"
 )
@@ -89,6 +90,17 @@ func (t *AnyTable) IsInherited(tx *Tx, id string) bool {
 	}
 	o := t.Get(tx, id)
 	return o != nil && tx.Inherited(o.GetMeta().CreatedVersion.Index)
+}
+
+// HasEnded reports whether an object is the item of a session or a leadership that a restore has ended. The item stays until it expires,
+// but nobody can renew it, join it, or use it as a fence.
+func (t *AnyTable) HasEnded(tx *Tx, id string) bool {
+	if wasNeverRefounded := !tx.Inherited(0); wasNeverRefounded || t != Resources.AnyTable {
+		return false
+	}
+
+	r := Resources.Get(tx, id)
+	return kinds.EndsWithRestore(r) && tx.Inherited(r.Meta.CreatedVersion.Index)
 }
 
 // SameIncarnation reports whether two revisions are of one incarnation, if incarnations are counted.

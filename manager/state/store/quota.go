@@ -38,6 +38,9 @@ type size struct{ all, leases int }
 
 func (s size) plus(other size) size { return size{s.all + other.all, s.leases + other.leases} }
 
+// isGrowth reports whether a change needs room in a quota. A lease that becomes permanent does, since it may have come from the reserve.
+func (s size) isGrowth() bool { return s.all > 0 || s.all > s.leases }
+
 // usage has the size of the resources of each kind, by its name in lower case. The zero value is empty.
 type usage struct {
 	total  int
@@ -112,17 +115,23 @@ func (tx *Tx) checkQuota(used usage, changes []state.Change) error {
 	if cluster.GetFormat() < FormatQuota {
 		return nil
 	}
+
+	var whole size
+	for _, grown := range growth.byKind {
+		whole = whole.plus(grown)
+	}
+
 	quota := cluster.Spec.ResourceQuota
 	for _, kind := range slices.Sorted(maps.Keys(growth.byKind)) {
 		grown, before := growth.byKind[kind], used.byKind[kind]
 		fitsReserve := grown.all <= grown.leases && before.leases+grown.leases <= leaseReserve
-		if grown.all <= 0 || fitsReserve {
+		if !grown.isGrowth() || fitsReserve {
 			continue
 		}
 		if limit := quota.GetKindBytes()[kind]; limit > 0 && unsigned(before.all+grown.all) > limit {
 			return errQuota(&holdfast.QuotaUse{Kind: kind, UsedBytes: unsigned(before.all), QuotaBytes: limit})
 		}
-		if limit := totalQuota(quota); growth.total > 0 && unsigned(used.total+growth.total) > limit {
+		if limit := totalQuota(quota); whole.isGrowth() && unsigned(used.total+growth.total) > limit {
 			return errQuota(&holdfast.QuotaUse{UsedBytes: unsigned(used.total), QuotaBytes: limit})
 		}
 	}

@@ -249,3 +249,17 @@ func TestRequestFromTheFuture(t *testing.T) {
 		t.Errorf("of the current revision: %v", err)
 	}
 }
+
+// An undated request is recognized for as long as it is remembered, and then runs again.
+func TestUndatedRequests(t *testing.T) {
+	s := storetest.NewLeader(t, "m", store.Options{MaxRequests: 2}).Auto(true)
+	for i, step := range []struct {
+		key      int
+		replayed bool
+	}{{1, false}, {2, false}, {1, true}, {3, false}, {4, false}, {3, true}, {1, false}} {
+		ctx := requested(t.Context(), wire.UndatedRequestID(fmt.Sprintf("%016d", step.key)), 1)
+		if res, err := s.Store.Update(ctx, creating(fmt.Sprint("n", i))); err != nil || res.Replayed != step.replayed {
+			t.Errorf("step %d: %+v, %v", i, res, err)
+		}
+	}
+}

@@ -178,7 +178,7 @@ func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, 
 		}
 		// This must follow the lookup. Apply can drop the record at any time, and by an earlier floor, a forgotten request would look new
 		// and run twice.
-		newer, err := s.checkRequest(seen, h.revision)
+		newer, err := s.checkRequest(req.ID, seen, h.revision)
 		if err != nil {
 			return run{}, err
 		}
@@ -223,12 +223,12 @@ func (s *MemoryStore) known(req state.Request, seen uint64) (*pending, *holdfast
 //
 // newer is set if the ID claims a revision that does not exist yet, because such an ID would never be forgotten. That
 // error is not final: a member that no longer leads may not know the newest revisions.
-func (s *MemoryStore) checkRequest(seen, head uint64) (newer, err error) {
+func (s *MemoryStore) checkRequest(id string, seen, head uint64) (newer, err error) {
 	if seen > head {
 		return errkind.Field(wire.RequestID, "refers to revision %d, but the latest revision is %d", seen, head).
 			WithHint("begin the ID with a revision that the cluster has returned"), nil
 	}
-	if r := s.root.Load(); seen < r.requests.floor {
+	if r := s.root.Load(); seen < r.requests.floor && !wire.IsUndated(id) {
 		return nil, wire.ForgottenID(seen, r.requests.floor, r.revision)
 	}
 	return nil, nil

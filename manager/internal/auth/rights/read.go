@@ -5,7 +5,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/model/kinds"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -109,12 +108,14 @@ func (r *Rights) Select(t *store.AnyTable, path string, s *holdfast.Selector) (q
 	if err != nil || r.SeesAll() {
 		return f, err
 	}
+	if err := r.checkOverlap(t, s); err != nil {
+		return f, err
+	}
+
 	if kind := f.ResourceKind(); kind != "" { // where possible, an index does the work
 		switch prefixes := r.prefixes(kind, false); {
 		case len(prefixes) == 0:
 			return f, r.lacks("read the kind %.100s", kind)
-		case len(s.Names) == 1 && !r.covers(kind, s.Names[0], false): // an empty list would say that it does not exist
-			return f, r.lacks("read %.400s", kinds.QualifiedName(kind, s.Names[0]))
 		case slices.Contains(prefixes, ""):
 			return f, nil
 		case len(s.NamePrefixes) == 0:
