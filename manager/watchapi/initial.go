@@ -19,8 +19,11 @@ type initial struct {
 	ids []string
 }
 
-// maxChunk is the maximum number of objects in a message.
-const maxChunk = 1000
+// A message ends with the object that reaches one of these limits. A client that stops reading keeps several messages in memory.
+const (
+	maxChunk      = 1000
+	maxChunkBytes = 100 << 10
+)
 
 // next returns the next objects at a revision. done reports that there are no more. It fails with errkind.OutOfRange
 // if the revision was compacted meanwhile.
@@ -36,7 +39,7 @@ func (i *initial) next(s Store, revision uint64, mostBytes int) (found []*holdfa
 			return nil, false, err
 		}
 		for o := range rest {
-			if bytes > mostBytes || len(found) == maxChunk {
+			if bytes > min(mostBytes, maxChunkBytes) || len(found) == maxChunk {
 				return found, false, nil
 			}
 			i.after = o.GetID()

@@ -171,7 +171,7 @@ past {"color":"red"}
 list floor/1/door
 history update,create
 renew 1h0m0s
-watch text/event-stream
+watch text/event-stream; charset=utf-8
 transaction log
 delete 204
 `

@@ -61,8 +61,8 @@ func (s secured) scoped(name string, scope *api.ClientScope) ca.Bundle {
 	return ca.Bundle{Key: key, Chain: issued.Certificate, Roots: issued.Roots}
 }
 
-func (s secured) program(name string, right api.KindRight) caller {
-	return s.as(s.scoped(name, &api.ClientScope{Kinds: []api.KindRight{right}}))
+func (s secured) program(name string, rights ...api.KindRight) caller {
+	return s.as(s.scoped(name, &api.ClientScope{Kinds: rights}))
 }
 
 func (s secured) as(b ca.Bundle) caller {
@@ -83,6 +83,7 @@ const (
 	mayList // the list may still leave out the item
 	mayRead
 	mayWrite
+	mayAdminister
 )
 
 // needs returns the right that each endpoint needs for the item widget/door, and a body for it.
@@ -103,8 +104,32 @@ func needs() map[string]struct {
 		"PATCH /v1/resources/{kind}/{name}":  {mayWrite, `{"labels": {"a": "b"}}`},
 		"DELETE /v1/resources/{kind}/{name}": {mayWrite, ""},
 		"POST /v1/renew/{kind}/{name}":       {mayWrite, ""},
+		"GET /v1/kinds":                      {mayConnect, ""},
+		"GET /v1/schemas/{kind}":             {mayList, ""},
+		"PUT /v1/schemas/{kind}":             {mayAdminister, `{"title": "other"}`},
+		"DELETE /v1/schemas/{kind}":          {mayAdminister, ""},
+		"DELETE /v1/resources/{kind}":        {mayWrite, ""},
+		"POST /v1/sessions":                  {mayWrite, `{"ttl": "1h", "election": "door"}`},
+		"POST /v1/sessions/{id}/renew":       {mayWrite, ""},
+		"DELETE /v1/sessions/{id}":           {mayWrite, ""},
 		"POST /v1/transactions":              {mayWrite, `{"writes": [{"op": "delete", "kind": "widget", "name": "door"}]}`},
 	}
+}
+
+// prepare creates what an endpoint needs beside the item widget/door, and returns the request for it. That item also serves as a session.
+func (s secured) prepare(endpoint string) string {
+	switch {
+	case strings.Contains(endpoint, "schemas"):
+		s.do("PUT /v1/schemas/widget", "true").want(204)
+	case endpoint == "POST /v1/sessions":
+		s.do("DELETE /v1/resources/leader?all=true", "").want(200)
+	case endpoint == "DELETE /v1/resources/{kind}":
+		endpoint += "?prefix=door"
+	}
+
+	request := &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, ResourceKind: "widget", Name: "door"}
+	id := must(s.client.Objects().Get(s.t.Context(), request)).Object.GetResource().ID
+	return strings.NewReplacer("{kind}", "widget", "{name}", "door", "{id}", id).Replace(endpoint)
 }
 
 // checkRights calls every endpoint.
@@ -116,14 +141,15 @@ func (s secured) checkRights(name string, c caller, has right, headers ...string
 			s.t.Fatalf("add %s to needs", endpoint)
 		}
 		before := s.do("PUT "+door, `{"value": "canary", "ttl": "1h"}`)
-		r := c.open(strings.NewReplacer("{kind}", "widget", "{name}", "door").Replace(endpoint), need.body, headers...)
+		r := c.open(s.prepare(endpoint), need.body, headers...)
 		var body []byte
-		if r.Header.Get("Content-Type") != "text/event-stream" {
+		if r.Header.Get("Content-Type") != "text/event-stream; charset=utf-8" {
 			body = must(io.ReadAll(r.Body))
 		}
 		_ = r.Body.Close()
 		isAllowed := has >= need.right
-		isRight := isAllowed && r.StatusCode < 300 || !isAllowed && r.StatusCode == http.StatusForbidden
+		isHidden := has < mayRead && strings.Contains(endpoint, "{id}") && r.StatusCode == http.StatusNotFound
+		isRight := (isAllowed && r.StatusCode < 300) || (!isAllowed && r.StatusCode == http.StatusForbidden) || isHidden
 		if isLeak := has < mayRead && strings.Contains(string(body), "canary"); !isRight || isLeak {
 			s.t.Errorf("%s: %s: %s %.300s", name, endpoint, r.Status, body)
 		}
@@ -140,17 +166,18 @@ func TestRights(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t)
 	node := must(ca.ParseBundle(must(os.ReadFile(filepath.Join(s.dir, "state", "certificate.pem")))))
+	election := api.KindRight{Kind: "leader", NamePrefix: "door", Write: true}
 	revoked := s.person("eve", false)
 	must(s.client.Access().RevokeCertificate(t.Context(), &holdfast.RevokeCertificateRequest{NameOrSerial: "eve"}))
 	for name, c := range map[string]struct {
 		caller
 		right
 	}{
-		"local user":     {s.caller, mayWrite},
-		"admin":          {s.as(s.person("jane", false)), mayWrite},
+		"local user":     {s.caller, mayAdminister},
+		"admin":          {s.as(s.person("jane", false)), mayAdminister},
 		"viewer":         {s.as(s.person("joe", true)), mayRead},
 		"deployer":       {s.as(s.scoped("ci", &api.ClientScope{Stacks: []string{"shop"}, MaxReplicas: 1})), mayRead},
-		"writer":         {s.program("writer", api.KindRight{Kind: "widget", NamePrefix: "do", Write: true}), mayWrite},
+		"writer":         {s.program("writer", api.KindRight{Kind: "widget", NamePrefix: "do", Write: true}, election), mayWrite},
 		"reader":         {s.program("reader", api.KindRight{Kind: "widget"}), mayRead},
 		"another prefix": {s.program("prefix", api.KindRight{Kind: "widget", NamePrefix: "gate", Write: true}), mayList},
 		"another kind":   {s.program("kind", api.KindRight{Kind: "gadget", Write: true}), mayConnect},

@@ -30,8 +30,17 @@ type write struct {
 	value, status json.RawMessage    // the new JSON, or a merge patch; nil keeps what is stored
 	labels        map[string]*string // to set or, if nil, to remove
 	ttl           *types.Duration    // nil keeps what is stored
+	session       *string            // the ID of the session to join, or "" to leave it; nil keeps what is stored
 
 	dropsLabels, dropsTTL bool // the stored ones go first
+}
+
+// sessionID returns the session that the write names, or "".
+func (w *write) sessionID() string {
+	if w.session == nil {
+		return ""
+	}
+	return *w.session
 }
 
 // apply returns what a stored item becomes. Either is nil if there is no item. The result depends on nothing else: see replay.
@@ -51,6 +60,9 @@ func (w *write) apply(stored *api.Resource) (_ *api.Resource, err error) {
 	r.Annotations.Labels = w.applyLabels(r.Annotations.Labels)
 	if w.dropsTTL || w.ttl != nil {
 		r.TTL = w.ttl
+	}
+	if w.session != nil {
+		r.SessionID = *w.session
 	}
 	if r.Payload, err = w.applyJSON("value", r.Payload, w.value); err != nil {
 		return nil, err
@@ -108,15 +120,15 @@ func (w *write) applyJSON(field string, stored *types.Any, given json.RawMessage
 func mergePatch(document, patch []byte) (_ []byte, err error) {
 	var tree any
 	if document != nil {
-		if tree, err = jsonvalue.Decode(document); err != nil {
+		if tree, err = jsonvalue.DecodeExact(document); err != nil {
 			return nil, err
 		}
 	}
-	changes, err := jsonvalue.Decode(patch)
+	changes, err := jsonvalue.DecodeExact(patch)
 	if err != nil {
 		return nil, err
 	}
-	return jsonvalue.Encode(merge(tree, changes)), nil
+	return jsonvalue.EncodeExact(merge(tree, changes)), nil
 }
 
 func merge(tree, patch any) any {

@@ -77,6 +77,10 @@ func (q *request) commit(ctx context.Context, t *transaction) (attempt, error) {
 }
 
 func (q *request) try(ctx context.Context, p *plan) attempt {
+	if err := q.server.renewUnchanged(ctx, p); err != nil {
+		return attempt{plan: p, err: err}
+	}
+
 	reply, err := q.server.client.Objects().Txn(ctx, p.request)
 	return attempt{p, reply, err}
 }
@@ -98,7 +102,7 @@ func (q *request) tryAgain(ctx context.Context, t *transaction, last attempt) at
 	p, err := q.plan(ctx, t, reader{q.server})
 	switch {
 	case dependsOnState(err):
-		return attempt{err: cmp.Or(q.server.checkFirst(ctx, t), err)}
+		return attempt{err: cmp.Or((&plan{transaction: t}).explainFence(q.server.checkFirst(ctx, t)), err)}
 	case err != nil:
 		return attempt{err: err}
 	case last.plan != nil && !last.isConflict(last.err) && p.request.Equal(last.request):
@@ -120,7 +124,7 @@ func (s *Server) checkFirst(ctx context.Context, t *transaction) error {
 	}
 	_, err := s.client.Objects().Txn(ctx, &holdfast.TxnRequest{Preconditions: t.preconditions, Operations: []*holdfast.Operation{
 		{Op: &holdfast.Operation_Remove{Remove: &holdfast.Remove{Kind: resources, ID: "none"}}},
-		{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}},
+		dryRun(),
 	}})
 	return unlessNotFound(err)
 }
@@ -131,6 +135,7 @@ func (q *request) replay(ctx context.Context, t *transaction, revision uint64) (
 	p, err := q.plan(client.ReadAt(ctx, revision-1), t, reader{q.server})
 	a := attempt{err: err}
 	if err == nil {
+		p.renewals = nil // the first request has made them
 		a = q.try(ctx, p)
 	}
 	_, isReused := wire.IsReusedID(a.err)
@@ -147,4 +152,37 @@ func (q *request) replay(ctx context.Context, t *transaction, revision uint64) (
 		Kind: errkind.OutOfRange, Field: headerKey, Hint: "do not send it again",
 		Msg: fmt.Sprintf("a request with this key was done at revision %d, which is too long ago to repeat its answer", revision),
 	}}, false
+}
+
+// withKeyFor binds the idempotency key in a context to the text of a request that has no plan to compare. If the store knows the result,
+// it is then from the same request.
+func withKeyFor(ctx context.Context, request string) context.Context {
+	key := client.RequestID(ctx)
+	seen, err := wire.ParseRequestID(key)
+	switch {
+	case err != nil: // there is no key
+		return ctx
+	case wire.IsUndated(key):
+		return client.WithRequestID(ctx, wire.UndatedRequestID(digest(key+request)))
+	}
+	return client.WithRequestID(ctx, wire.FormatRequestID(seen, digest(key+request)))
+}
+
+// doneAt returns the revision that a request with the key in a context has made, or 0.
+func (s *Server) doneAt(ctx context.Context) (uint64, error) {
+	for {
+		err := s.checkFirst(ctx, &transaction{})
+		revision, isReused := wire.IsReusedID(err)
+		if !isReused {
+			return 0, err
+		}
+
+		// The store also knows the key of a transaction that it has not committed yet, and may never commit.
+		if revision <= s.client.Revision() {
+			return revision, nil
+		}
+		if err := pause(ctx, maxBackoff); err != nil {
+			return 0, err
+		}
+	}
 }

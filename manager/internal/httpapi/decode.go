@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/gogo/protobuf/types"
 
-	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/errcode"
@@ -87,20 +85,28 @@ func decodeItem(body []byte, w *write) error {
 	if err := jsonvalue.CheckEnclosing("body", body, 1); err != nil {
 		return err
 	}
-	o, err := decodeObject(body, "value", "labels", "ttl", "status", "version", "kind", "name")
+	o, err := decodeObject(body, "value", "labels", "ttl", "session", "status", "version", "kind", "name")
 	if err != nil {
 		return err
 	}
+	if err := o.checkTarget(w.target); err != nil {
+		return err
+	}
+	return w.decodeFields(o)
+}
+
+// checkTarget fails if a body names another item than the path.
+func (o object) checkTarget(t target) error {
 	named, err := o.target()
 	switch {
 	case err != nil:
 		return err
-	case named.kind != "" && !strings.EqualFold(named.kind, w.kind):
+	case named.kind != "" && !strings.EqualFold(named.kind, t.kind):
 		return errkind.Field("kind", "differs from the kind in the path")
-	case named.name != "" && !strings.EqualFold(named.name, w.name):
+	case named.name != "" && !strings.EqualFold(named.name, t.name):
 		return errkind.Field("name", "differs from the name in the path")
 	}
-	return w.decodeFields(o)
+	return nil
 }
 
 func (w *write) decodeFields(o object) (err error) {
@@ -109,7 +115,7 @@ func (w *write) decodeFields(o object) (err error) {
 	}
 	w.value, w.status = o["value"], o["status"]
 	w.dropsLabels, w.dropsTTL = w.verb == verbPut || isNull(o["labels"]), w.verb == verbPut || isNull(o["ttl"])
-	switch hasContent := w.value != nil || w.status != nil || o["labels"] != nil || o["ttl"] != nil; {
+	switch hasContent := w.value != nil || w.status != nil || o["labels"] != nil || o["ttl"] != nil || o["session"] != nil; {
 	case w.verb == verbPut && w.value == nil:
 		return errcode.Missing.At("value").WithHint(`send an object such as {"value": {"color": "red"}}`)
 	case w.verb == verbPatch && isNull(w.value):
@@ -120,8 +126,25 @@ func (w *write) decodeFields(o object) (err error) {
 	if w.labels, err = decodeLabels(o["labels"]); err != nil {
 		return err
 	}
+	if w.session, err = decodeSession(o); err != nil {
+		return err
+	}
 	w.ttl, err = decodeTTL(o)
 	return err
+}
+
+// decodeSession returns the value for write.session. An empty ID comes from a variable that was not set, and must not make an item
+// permanent.
+func decodeSession(o object) (session *string, _ error) {
+	id, err := o.text("session")
+	if err == nil && o.isSet("session") && id == "" {
+		return nil, errcode.Empty.At("session").WithHint("to take an item out of its session, use null")
+	}
+
+	if o["session"] != nil {
+		session = &id
+	}
+	return session, err
 }
 
 // decodeLabels takes numbers and booleans for their text, as ctl does. A label that is null is nil.
@@ -129,6 +152,9 @@ func decodeLabels(data json.RawMessage) (map[string]*string, error) {
 	var given object
 	if data != nil && json.Unmarshal(data, &given) != nil {
 		return nil, errkind.Field("labels", `must be an object, such as {"tier": "front"}`)
+	}
+	if jsonvalue.HasLoneSurrogate(data) {
+		return nil, errkind.Field("labels", "has one half of a surrogate pair, which is not valid Unicode")
 	}
 	labels := make(map[string]*string, len(given))
 	for key, value := range given {
@@ -160,118 +186,4 @@ func decodeTTL(o object) (*types.Duration, error) {
 		return nil, errkind.Field("ttl", `%.50s is not a duration with a unit, such as "90s" or "12h"`, o["ttl"])
 	}
 	return types.DurationProto(ttl), nil
-}
-
-// decodeTransaction decodes the body of a transaction.
-func decodeTransaction(body []byte) (*transaction, error) {
-	const levels = 3 // the body, its writes, and one write
-	if err := jsonvalue.CheckEnclosing("body", body, levels); err != nil {
-		return nil, err
-	}
-	o, err := decodeObject(body, "preconditions", "writes")
-	if err != nil {
-		return nil, err
-	}
-	t := &transaction{isBatch: true}
-	if t.preconditions, err = decodeEach(o, "preconditions", decodePrecondition); err != nil {
-		return nil, err
-	}
-	if t.writes, err = decodeEach(o, "writes", decodeWrite); err != nil {
-		return nil, err
-	}
-	if len(t.writes) == 0 {
-		return nil, errcode.Empty.At("writes")
-	}
-	seen := map[string]bool{}
-	for i, w := range t.writes {
-		if seen[w.key()] {
-			return nil, errkind.Field(t.path(i), "%.400s is written twice", w.target).WithHint("combine the writes")
-		}
-		seen[w.key()] = true
-	}
-	return t, nil
-}
-
-func decodeEach[T any](o object, field string, decode func([]byte) (T, error)) ([]T, error) {
-	elements, err := o.elements(field)
-	if err != nil {
-		return nil, err
-	}
-	all := make([]T, len(elements))
-	for i, data := range elements {
-		if all[i], err = decode(data); err != nil {
-			return nil, errkind.Within(err, fmt.Sprintf("%s[%d]", field, i))
-		}
-	}
-	return all, nil
-}
-
-func decodeWrite(data []byte) (*write, error) {
-	o, err := decodeObject(data, "op", "kind", "name", "value", "labels", "ttl", "status", "version")
-	if err != nil {
-		return nil, err
-	}
-	op, _ := o.text("op") // anything else gets the error below
-	w := &write{verb: verb(op)}
-	if w.verb != verbPut && w.verb != verbPatch && w.verb != verbDelete {
-		return nil, errkind.Field("op", `must be "put", "patch" or "delete"`)
-	}
-	if w.target, err = o.target(); err != nil {
-		return nil, err
-	}
-	if err := w.target.checkComplete(); err != nil {
-		return nil, err
-	}
-	return w, w.decodeFields(o)
-}
-
-func (t target) checkComplete() error {
-	switch {
-	case t.kind == "":
-		return errcode.Missing.At("kind")
-	case t.name == "":
-		return errcode.Missing.At("name")
-	}
-	return nil
-}
-
-func decodePrecondition(data []byte) (*holdfast.Precondition, error) {
-	o, err := decodeObject(data, "kind", "name", "version", "exists", "unchangedSince", "prefix", "selector")
-	if err != nil {
-		return nil, err
-	}
-	t, err := o.target()
-	if err != nil {
-		return nil, err
-	}
-	if o["unchangedSince"] != nil {
-		return decodeUnchanged(o, t)
-	}
-	if err := t.checkComplete(); err != nil {
-		return nil, err
-	}
-	p := &holdfast.Precondition{Kind: resources, ResourceKind: t.kind, Name: t.name}
-	const withOneTest = 3 // kind, name and the test
-	switch exists := string(o["exists"]); {
-	case len(o) == withOneTest && o["version"] != nil:
-		version, err := o.revision("version")
-		p.Test = &holdfast.Precondition_Version{Version: version}
-		return p, err
-	case len(o) == withOneTest && (exists == "true" || exists == "false"):
-		p.Test = &holdfast.Precondition_Exists{Exists: exists == "true"}
-		return p, nil
-	}
-	return nil, errkind.New(errkind.Invalid, "needs exactly one test: version, exists with true or false, or unchangedSince")
-}
-
-func decodeUnchanged(o object, t target) (*holdfast.Precondition, error) {
-	if t.kind == "" || o["name"] != nil || o["version"] != nil || o["exists"] != nil {
-		return nil, errkind.Field("unchangedSince", "protects a list, so it needs a kind, and may have only a prefix and a selector")
-	}
-	since, sinceErr := o.revision("unchangedSince")
-	prefix, prefixErr := o.text("prefix")
-	where, whereErr := o.text("selector")
-	unchanged := &holdfast.Unchanged{Selector: selectorOf(t.kind, prefix, where), Since: since}
-	p := &holdfast.Precondition{Kind: resources, Test: &holdfast.Precondition_Unchanged{Unchanged: unchanged}}
-	return p, cmp.Or(sinceErr, prefixErr, whereErr)
 }

@@ -16,8 +16,8 @@ const reconnectMillis = 500
 func (q *request) wantsEvents() bool { return strings.Contains(q.Header.Get("Accept"), typeEvents) }
 
 func (q *request) beginStream() error {
-	q.w.Header().Set("X-Accel-Buffering", "no") // for nginx
-	q.begin(http.StatusOK, typeEvents)
+	q.w.Header().Set("X-Accel-Buffering", "no")                     // for nginx
+	q.begin(http.StatusOK, typeEvents+"; charset=utf-8")            // some libraries read any other text as Latin-1
 	return q.send(fmt.Appendf(nil, "retry: %d\n", reconnectMillis)) // it becomes a part of the first event
 }
 

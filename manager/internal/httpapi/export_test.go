@@ -4,6 +4,7 @@ package httpapi
 const (
 	MaxBody     = maxBody
 	MaxHeld     = maxHeld
+	MaxStalled  = maxHeld/stallBytes + maxStarters
 	MaxWatches  = maxWatches
 	CallTimeout = callTimeout
 	SendTimeout = sendTimeout

@@ -168,11 +168,12 @@ type watch struct {
 	io.Closer
 }
 
+// watch watches widgets. The query may begin with further kinds.
 func (c caller) watch(query string, headers ...string) watch {
 	c.t.Helper()
 	r := c.open("GET /v1/watch/widget"+query, "", headers...)
 	c.t.Cleanup(func() { _ = r.Body.Close() })
-	if r.StatusCode != http.StatusOK || r.Header.Get("Content-Type") != "text/event-stream" {
+	if r.StatusCode != http.StatusOK || r.Header.Get("Content-Type") != "text/event-stream; charset=utf-8" {
 		c.t.Fatalf("%s: %s %s", query, r.Status, must(io.ReadAll(r.Body)))
 	}
 	return watch{c.t, bufio.NewReader(r.Body), r.Body}

@@ -27,6 +27,7 @@ type item struct {
 	Version uint64            `json:"version,string"`
 	Labels  map[string]string `json:"labels,omitempty"`
 	TTL     string            `json:"ttl,omitempty"`
+	Session string            `json:"session,omitempty"`
 	Value   json.RawMessage   `json:"value,omitempty"`
 	Status  json.RawMessage   `json:"status,omitempty"`
 	Opaque  bool              `json:"opaque,omitempty"` // the value or the status is left out, because it is not JSON
@@ -35,7 +36,7 @@ type item struct {
 func itemOf(r *api.Resource) item {
 	i := item{
 		Kind: r.Kind, Name: r.Annotations.Name, Version: r.Meta.Version.Index, Labels: r.Annotations.Labels,
-		Value: jsonOf(r.Payload), Status: jsonOf(r.Status),
+		Session: r.SessionID, Value: jsonOf(r.Payload), Status: jsonOf(r.Status),
 	}
 	i.Opaque = r.Payload != nil && i.Value == nil || r.Status != nil && i.Status == nil
 	if r.TTL != nil {

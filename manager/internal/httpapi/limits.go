@@ -17,10 +17,11 @@ const (
 	defaultPage = 1000
 	maxPage     = 10_000
 
-	maxWatches = 500 // they share the 1,000 calls of one connection with all other requests
+	maxWatchedKinds = 64
+	maxWatches      = 500 // they share the 1,000 calls of one connection with all other requests
 
-	// All requests together hold at most maxHeld bytes of bodies, items and pages. The first freeBytes of each request do not count, so
-	// that small requests pass while large ones are refused.
+	// All requests together hold at most maxHeld bytes of bodies, items, pages and unsent events. The first freeBytes of each request do
+	// not count, so that small requests pass while large ones are refused.
 	maxHeld   = 128 << 20
 	freeBytes = 64 << 10
 
@@ -39,7 +40,7 @@ const (
 
 // hold counts memory until the request ends. It does not wait, since requests that wait for each other's memory would all time out.
 func (q *request) hold(bytes int) error {
-	if more := counted(q.held+bytes) - counted(q.held); more > 0 && !q.server.memory.TryAcquire(more) {
+	if more := counted(q.held+bytes) - counted(q.held); more > 0 && !q.server.memory.acquire(more) {
 		return q.server.busy("has no memory for another large request")
 	}
 	q.held += bytes
@@ -49,12 +50,12 @@ func (q *request) hold(bytes int) error {
 // releaseTo releases what was held after q.held had the given value.
 func (q *request) releaseTo(held int) {
 	if less := counted(q.held) - counted(held); less > 0 {
-		q.server.memory.Release(less)
+		q.server.memory.release(less)
 	}
 	q.held = held
 }
 
-func counted(held int) int64 { return int64(max(0, held-freeBytes)) }
+func counted(held int) int { return max(0, held-freeBytes) }
 
 func (s *Server) busy(format string, args ...any) error {
 	s.cfg.Full()

@@ -158,7 +158,7 @@ func TestWatchesAreBounded(t *testing.T) {
 		stalled := b.watch("")
 		from := stalled.want("synced")[0].id
 		for range httpapi.MaxWatches - 1 {
-			b.watch("?prefix=other")
+			go io.Copy(io.Discard, b.watch("?prefix=other")) //nolint:errcheck // it reads until the test ends
 		}
 		b.do("GET /v1/watch/widget", "").want(429, "LIMIT")
 		b.do("PUT "+door, largeItem("a")).want(201)
@@ -202,4 +202,39 @@ func TestMemoryIsBounded(t *testing.T) {
 			t.Errorf("a body of unknown length gets %s", r.Status)
 		}
 	})
+}
+
+func TestSmallChunkedBodiesDoNotCount(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bubble) {
+		for range 2 * httpapi.MaxHeld / httpapi.MaxBody {
+			b.stall("PUT " + door + " HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n")
+		}
+		if n := b.refused.Load(); n != 0 {
+			t.Errorf("%d requests were refused", n)
+		}
+	})
+}
+
+func TestStalledWatchesMakeRoom(t *testing.T) {
+	for _, query := range []string{"", "?initial=true"} {
+		t.Run("query "+query, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b *bubble) {
+				const surplus = 20
+				b.do("PUT "+door, `{"value": 1}`).want(201)
+				idle := b.watch("?prefix=gate")
+				idle.want("synced")
+				for range httpapi.MaxStalled + surplus {
+					b.stall("GET /v1/watch/widget" + query + " HTTP/1.1\r\nHost: localhost\r\n\r\n")
+				}
+
+				time.Sleep(5 * time.Second)
+				if dropped := b.refused.Load(); dropped < surplus {
+					t.Errorf("only %d watches were dropped", dropped)
+				}
+				b.do("PUT "+widgets+"/gate", `{"value": 1}`+strings.Repeat(" ", httpapi.MaxBody-100)).want(201)
+				idle.want("create gate")
+				b.watch("?initial=true&prefix=gate").want("reset", "present gate", "synced")
+			})
+		})
+	}
 }

@@ -34,6 +34,8 @@ func (t *transaction) path(i int) string {
 type source interface {
 	// item returns nil if there is no such item.
 	item(ctx context.Context, t target) (*api.Resource, error)
+	// session returns the item of a session, or nil if there is none.
+	session(ctx context.Context, id string) (*api.Resource, error)
 	hasKind(ctx context.Context, kind string) (bool, error)
 }
 
@@ -42,6 +44,11 @@ type reader struct{ *Server }
 
 func (r reader) item(ctx context.Context, t target) (*api.Resource, error) {
 	found, err := r.read(ctx, t)
+	return found.GetObject().GetResource(), unlessNotFound(err)
+}
+
+func (r reader) session(ctx context.Context, id string) (*api.Resource, error) {
+	found, err := r.client.Objects().Get(ctx, &holdfast.GetRequest{Kind: resources, ID: id})
 	return found.GetObject().GetResource(), unlessNotFound(err)
 }
 
@@ -62,6 +69,15 @@ func (g guess) item(_ context.Context, t target) (*api.Resource, error) {
 	return r, unlessNotFound(err)
 }
 
+// session fails if it finds nothing, because the store could not check that part of the guess.
+func (g guess) session(_ context.Context, id string) (*api.Resource, error) {
+	r := store.Resources.Get(g.tx, id)
+	if r == nil || !g.who.Sees(r) {
+		return nil, errEnded(id)
+	}
+	return r, nil
+}
+
 func (g guess) hasKind(_ context.Context, kind string) (bool, error) {
 	_, err := query.Name{Name: kind, From: g.who}.Get(g.tx, store.Extensions.AnyTable)
 	return err == nil, unlessNotFound(err)
@@ -80,10 +96,18 @@ type plan struct {
 	*transaction
 	request *holdfast.TxnRequest
 	owners  []int // for each operation, the position of its write
+
+	renewals []int // the positions of the operations that only renew their items
+	fenced   []int // for each precondition that the plan has added, the position of its write
 }
 
 func (q *request) plan(ctx context.Context, t *transaction, from source) (*plan, error) {
-	p := &plan{transaction: t, request: &holdfast.TxnRequest{Preconditions: t.preconditions, KeysOnly: true}}
+	preconditions, err := completeFences(ctx, t.preconditions, from)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &plan{transaction: t, request: &holdfast.TxnRequest{Preconditions: preconditions, KeysOnly: true}}
 	checkedKinds := map[string]bool{}
 	for i, w := range t.writes {
 		stored, next, err := q.planWrite(ctx, w, from)
@@ -102,7 +126,10 @@ func (q *request) plan(ctx context.Context, t *transaction, from source) (*plan,
 				p.add(i, creating(&api.Extension{Annotations: api.Annotations{Name: w.kind}}))
 			}
 		}
-		p.add(i, operationFor(stored, next))
+		if err := p.addFences(ctx, i, stored, from); err != nil {
+			return nil, err
+		}
+		p.addWrite(i, stored, next)
 	}
 	return p, nil
 }
@@ -127,8 +154,20 @@ func (p *plan) add(owner int, o *holdfast.Operation) {
 	p.request.Operations, p.owners = append(p.request.Operations, o), append(p.owners, owner)
 }
 
+func (p *plan) addWrite(owner int, stored, next *api.Resource) {
+	if p.writes[owner].ttl != nil && stored != nil && stored.Equal(next) {
+		p.renewals = append(p.renewals, len(p.owners))
+	}
+
+	p.add(owner, operationFor(stored, next))
+}
+
 func creating(o kinds.Object) *holdfast.Operation {
 	return &holdfast.Operation{Op: &holdfast.Operation_Create{Create: query.Wrap(o)}}
+}
+
+func dryRun() *holdfast.Operation {
+	return &holdfast.Operation{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}}
 }
 
 func operationFor(stored, next *api.Resource) *holdfast.Operation {
@@ -162,7 +201,7 @@ func (p *plan) isConflict(err error) bool {
 func (p *plan) located(err error) error {
 	e, position, ok := p.failedOperation(err)
 	if !ok {
-		return err
+		return p.explainFence(err)
 	}
 	field, owner := kinds.ResourceField(e.Field), p.owners[position]
 	if p.request.Operations[position].GetCreate().GetExtension() != nil {

@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/manager/internal/rules/validate"
 )
 
 const (
@@ -58,16 +59,25 @@ func (s *Server) get(ctx context.Context, q *request) error {
 	return q.reply(http.StatusOK, itemOf(r))
 }
 
-func selectorOf(kind, prefix, where string) holdfast.Selector {
-	s := holdfast.Selector{Where: kinds.OfResourceKind(kind, where)}
+// checkKind refuses a kind that can never exist. A list or a watch of it would look as if it merely had no items.
+func checkKind(kind string) error { return validate.DataName().Check("kind", kind) }
+
+func selectorOf(prefix, where string, either ...string) holdfast.Selector {
+	s := holdfast.Selector{Where: kinds.OfResourceKinds(either, where)}
 	if prefix != "" {
 		s.NamePrefixes = []string{prefix}
 	}
 	return s
 }
 
-func (q *request) selector() holdfast.Selector {
-	return selectorOf(q.target.kind, q.query.Get("prefix"), q.query.Get("selector"))
+// selector returns what the query selects among the items of some kinds.
+func (q *request) selector(either ...string) (holdfast.Selector, error) {
+	for _, kind := range either {
+		if err := checkKind(kind); err != nil {
+			return holdfast.Selector{}, err
+		}
+	}
+	return selectorOf(q.query.Get("prefix"), q.query.Get("selector"), either...), nil
 }
 
 func (q *request) limit() (uint32, error) {
@@ -82,27 +92,36 @@ func (q *request) limit() (uint32, error) {
 }
 
 func (s *Server) list(ctx context.Context, q *request) error {
-	limit, err := q.limit()
+	selector, err := q.selector(q.target.kind)
 	if err != nil {
 		return err
 	}
-	if ctx, err = q.atRevision(ctx); err != nil {
-		return err
-	}
-	r := &holdfast.ListRequest{
-		Kind: resources, Selector: q.selector(), Sort: holdfast.Sort_SORT_NAME, Limit: limit, Continue: q.query.Get("continue"),
-	}
-	var page *holdfast.ListResponse
-	err = s.fetchers.do(ctx, func() (err error) {
-		if page, err = s.client.Objects().List(ctx, r); err != nil {
-			return err
-		}
-		return q.hold(page.Size())
-	})
+
+	page, err := q.page(ctx, resources, selector)
 	if err != nil {
 		return err
 	}
 	return replyPage(q, page.Revision, page.Continue, "items", page.Objects, func(o *holdfast.Object) any { return itemOf(o.GetResource()) })
+}
+
+// page reads the page of a list that the query asks for.
+func (q *request) page(ctx context.Context, kind holdfast.Kind, selector holdfast.Selector) (page *holdfast.ListResponse, _ error) {
+	limit, err := q.limit()
+	if err != nil {
+		return nil, err
+	}
+	if ctx, err = q.atRevision(ctx); err != nil {
+		return nil, err
+	}
+
+	r := &holdfast.ListRequest{Kind: kind, Selector: selector, Sort: holdfast.Sort_SORT_NAME, Limit: limit, Continue: q.query.Get("continue")}
+	err = q.server.fetchers.do(ctx, func() (err error) {
+		if page, err = q.server.client.Objects().List(ctx, r); err != nil {
+			return err
+		}
+		return q.hold(page.Size())
+	})
+	return page, err
 }
 
 func (s *Server) history(ctx context.Context, q *request) error {

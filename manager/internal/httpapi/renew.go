@@ -1,13 +1,18 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 
-	"github.com/gogo/protobuf/types"
-
+	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
 )
 
 type renewal struct {
@@ -15,12 +20,9 @@ type renewal struct {
 	TTL     string `json:"ttl"`
 }
 
-// renew restarts the time to live of an item. With If-Match, a client cannot renew the item that has taken over its name.
+// renew restarts the time to live of an item. With a version, a client cannot renew the item that has taken over its name.
 func (s *Server) renew(ctx context.Context, q *request) error {
-	if err := q.refuseForms(); err != nil {
-		return err
-	}
-	c, err := conditionOf(q.Header)
+	w, err := q.decodeRenewal(ctx)
 	if err != nil {
 		return err
 	}
@@ -28,24 +30,77 @@ func (s *Server) renew(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
+
 	stored := found.Object.GetResource()
-	if err := c.check(q.target, stored); err != nil {
+	if err := w.check(q.target, stored); err != nil {
 		return err
 	}
+	if w.ttl != nil && !w.ttl.Equal(stored.TTL) {
+		return errkind.Field("ttl", "differs from that of the item, which a renewal cannot change").WithHint("use a PATCH")
+	}
+
 	r := &holdfast.RenewRequest{ID: stored.ID}
-	if c.match != nil && c.match[0] != anyTag {
-		unchanged := &holdfast.Precondition_Version{Version: stored.Meta.Version.Index}
-		r.Preconditions = []*holdfast.Precondition{{Kind: resources, ID: stored.ID, Test: unchanged}}
+	if w.namesVersion() {
+		r = renewalOf(stored)
 	}
 	renewed, err := s.client.Expiry().Renew(ctx, r)
 	if err != nil {
 		return about(err, q.target, "")
 	}
-	ttl, err := types.DurationFromProto(renewed.TTL)
-	if err != nil {
-		return errkind.New(errkind.Internal, "the leader has returned an invalid time to live: %v", err)
-	}
+
 	q.setRevision(found.Revision)
 	q.w.Header().Set("ETag", entityTag(renewed.Version))
-	return q.reply(http.StatusOK, renewal{Version: renewed.Version, TTL: ttl.String()})
+	return q.reply(http.StatusOK, renewal{Version: renewed.Version, TTL: kinds.TTL(&api.Resource{TTL: renewed.TTL}).String()})
+}
+
+// decodeRenewal returns the condition of a renewal, and the time to live that its client expects.
+func (q *request) decodeRenewal(ctx context.Context) (w write, err error) {
+	if w.condition, err = conditionOf(q.Header); err != nil {
+		return w, err
+	}
+	o, err := q.fields(ctx, "version", "ttl", "kind", "name")
+	if err != nil {
+		return w, err
+	}
+
+	if w.version, err = o.revision("version"); err != nil {
+		return w, err
+	}
+	w.ttl, err = decodeTTL(o)
+	return w, cmp.Or(err, o.checkTarget(q.target))
+}
+
+// renewalOf returns the request that renews exactly this version of an item.
+func renewalOf(r *api.Resource) *holdfast.RenewRequest {
+	unchanged := &holdfast.Precondition_Version{Version: r.Meta.Version.Index}
+	return &holdfast.RenewRequest{ID: r.ID, Preconditions: []*holdfast.Precondition{{Kind: resources, ID: r.ID, Test: unchanged}}}
+}
+
+// renewUnchanged renews the items for which a plan names a time to live, and changes nothing. The store restarts that time only for a
+// change, but the client must be able to rely on it after any success.
+//
+// The renewals come before the commit, which could not be taken back if an item had expired in between. A dry run comes before them, so
+// that a transaction which fails keeps nothing alive.
+func (s *Server) renewUnchanged(ctx context.Context, p *plan) error {
+	if len(p.renewals) == 0 {
+		return nil
+	}
+
+	trial := *p.request
+	trial.Operations = append(slices.Clip(trial.Operations), dryRun())
+	if _, err := s.client.Objects().Txn(client.WithRequestID(ctx, ""), &trial); err != nil {
+		return cmp.Or(s.checkFirst(ctx, &transaction{}), err) // an earlier attempt with the same key may be the cause
+	}
+
+	for _, position := range p.renewals {
+		r := renewalOf(p.request.Operations[position].GetUpdate().Object.GetResource())
+		_, err := s.client.Expiry().Renew(client.WithRequestID(ctx, ""), r)
+		if e, ok := errors.AsType[*errkind.Error](err); ok {
+			e.Field = fmt.Sprintf("operations[%d]", position) // so it is handled like a failure of that operation
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

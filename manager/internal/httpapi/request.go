@@ -3,12 +3,9 @@ package httpapi
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"mime"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -36,7 +33,10 @@ type request struct {
 	caller call.Caller
 	route  route
 	target target // the name is empty if the path has only a kind
+	id     string // of the session in the path
 	query  url.Values
+
+	stall *stall // only for a watch
 
 	held     int  // bytes; see hold
 	hasBegun bool // the status was sent
@@ -44,43 +44,6 @@ type request struct {
 
 // line returns the method and the path, for logs.
 func (q *request) line() string { return fmt.Sprintf("%.20s %.400s", q.Method, q.URL.EscapedPath()) }
-
-// body reads the whole body.
-func (q *request) body() ([]byte, error) {
-	tooLarge := func() error {
-		return &errkind.Error{Kind: errkind.Limit, Field: "body", Max: "4 MiB", Msg: "is larger than 4 MiB"}
-	}
-	size := q.ContentLength
-	switch {
-	case size > maxBody:
-		return nil, tooLarge()
-	case size < 0: // unknown
-		size = maxBody
-	}
-	before := q.held
-	if err := q.hold(int(size)); err != nil {
-		return nil, err
-	}
-	b := bytes.NewBuffer(make([]byte, 0, max(0, q.ContentLength)+bytes.MinRead))
-	_, err := b.ReadFrom(http.MaxBytesReader(q.w, q.Body, maxBody))
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, tooLarge()
-	} else if err != nil {
-		return nil, errkind.Field("body", "has not arrived completely: %v", err)
-	}
-	q.releaseTo(before + b.Len())
-	return b.Bytes(), nil
-}
-
-// refuseForms refuses a POST with a media type that an HTML form can send. Old browsers submit forms without naming their origin.
-func (q *request) refuseForms() error {
-	media, _, _ := mime.ParseMediaType(q.Header.Get("Content-Type"))
-	if !slices.Contains([]string{"application/x-www-form-urlencoded", "multipart/form-data", "text/plain"}, media) {
-		return nil
-	}
-	return withStatus(http.StatusUnsupportedMediaType,
-		errkind.Field("Content-Type", "is %s, but must be %s", media, typeJSON).WithHint("with curl, use --json instead of -d"))
-}
 
 // parseRevision parses a revision or a version. Both begin at 1.
 func parseRevision(field, text string) (uint64, error) {
@@ -113,8 +76,10 @@ func (q *request) extendDeadline() {
 }
 
 func (q *request) send(data []byte) error {
-	_, err := q.w.Write(data)
-	return err
+	return q.stall.during(func() error {
+		_, err := q.w.Write(data)
+		return err
+	})
 }
 
 // encode returns a value as JSON without line breaks.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"holdfast/errkind"
@@ -21,26 +22,42 @@ type route struct {
 	handle       func(*Server, context.Context, *request) error
 	parameters   []string // that the query may have
 	isEndless    bool     // it lasts as long as the client wants
+	readsBody    bool     // otherwise a body must have no fields
 }
 
 func routes() []route {
-	const item = "/v1/resources/{kind}/{name}"
+	const (
+		item    = "/v1/resources/{kind}/{name}"
+		session = "/v1/sessions/{id}"
+		schema  = "/v1/schemas/{kind}"
+	)
 	return []route{
 		{method: http.MethodGet, path: item, handle: (*Server).get, parameters: []string{"revision"}},
-		{method: http.MethodPut, path: item, handle: (*Server).writeItem},
-		{method: http.MethodPatch, path: item, handle: (*Server).writeItem},
-		{method: http.MethodDelete, path: item, handle: (*Server).writeItem},
+		{method: http.MethodPut, path: item, handle: (*Server).writeItem, readsBody: true},
+		{method: http.MethodPatch, path: item, handle: (*Server).writeItem, readsBody: true},
+		{method: http.MethodDelete, path: item, handle: (*Server).writeItem, readsBody: true},
 		{
 			method: http.MethodGet, path: "/v1/resources/{kind}", handle: (*Server).list,
 			parameters: []string{"prefix", "selector", "limit", "continue", "revision"},
+		},
+		{
+			method: http.MethodDelete, path: "/v1/resources/{kind}", handle: (*Server).deleteItems,
+			parameters: []string{"prefix", "selector", "all"},
 		},
 		{method: http.MethodGet, path: "/v1/history/{kind}/{name}", handle: (*Server).history, parameters: []string{"limit", "continue"}},
 		{
 			method: http.MethodGet, path: "/v1/watch/{kind}", handle: (*Server).watch, isEndless: true,
 			parameters: []string{"prefix", "selector", "after", "initial"},
 		},
-		{method: http.MethodPost, path: "/v1/renew/{kind}/{name}", handle: (*Server).renew},
-		{method: http.MethodPost, path: "/v1/transactions", handle: (*Server).transact},
+		{method: http.MethodPost, path: "/v1/renew/{kind}/{name}", handle: (*Server).renew, readsBody: true},
+		{method: http.MethodPost, path: "/v1/transactions", handle: (*Server).transact, readsBody: true},
+		{method: http.MethodPost, path: "/v1/sessions", handle: (*Server).startSession, readsBody: true},
+		{method: http.MethodDelete, path: session, handle: (*Server).endSession},
+		{method: http.MethodPost, path: session + "/renew", handle: (*Server).renewSession},
+		{method: http.MethodGet, path: "/v1/kinds", handle: (*Server).listKinds, parameters: []string{"limit", "continue"}},
+		{method: http.MethodGet, path: schema, handle: (*Server).getSchema},
+		{method: http.MethodPut, path: schema, handle: (*Server).setSchema, readsBody: true, parameters: []string{"force"}},
+		{method: http.MethodDelete, path: schema, handle: (*Server).removeSchema},
 		{method: http.MethodGet, path: "/v1/openapi.json", handle: (*Server).describe},
 	}
 }
@@ -48,7 +65,11 @@ func routes() []route {
 // route sets the route of a request, its item and its query. http.ServeMux does not fit: it would redirect a write of the name a//b to
 // the item a/b.
 func (s *Server) route(q *request) error {
-	path, target := splitPath(q.URL.EscapedPath())
+	path, named := splitPath(q.URL.EscapedPath())
+	if strings.HasPrefix(path, "/v1/sessions/") { // it has an ID and an action instead of a kind and a name
+		path, q.id = strings.TrimSuffix("/v1/sessions/{id}/"+named.name, "/"), named.kind
+		named = target{}
+	}
 	method := q.Method
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -59,10 +80,13 @@ func (s *Server) route(q *request) error {
 			continue
 		}
 		if r.method == method {
-			q.route, q.target = r, target
+			q.route, q.target = r, named
 			return q.parseQuery()
 		}
 		allowed = append(allowed, r.method)
+		if r.method == http.MethodGet {
+			allowed = append(allowed, http.MethodHead)
+		}
 	}
 	if allowed == nil {
 		return errkind.New(errkind.NotFound, "there is no endpoint %.200q", q.URL.Path).
@@ -109,6 +133,30 @@ func (q *request) parseQuery() (err error) {
 		}
 	}
 	return nil
+}
+
+// flag returns a parameter that is true or false. The default is false.
+func (q *request) flag(name string) (bool, error) {
+	isSet, err := strconv.ParseBool(q.query.Get(name))
+	if err != nil && q.query.Has(name) {
+		return false, errkind.Field(name, "must be true or false")
+	}
+	return isSet, nil
+}
+
+// refuseUnused refuses the conditions and the fields that a route would ignore.
+func (q *request) refuseUnused(ctx context.Context) error {
+	if isAboutItem := q.target.name != ""; !isAboutItem && q.route.method != http.MethodGet {
+		if err := q.refuseConditions(); err != nil {
+			return err
+		}
+	}
+	if q.route.readsBody {
+		return nil
+	}
+
+	_, err := q.fields(ctx)
+	return err
 }
 
 func errUnknown(what, name string, known []string) error {

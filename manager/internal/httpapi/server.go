@@ -44,7 +44,8 @@ type Server struct {
 	client *client.Client
 	routes []route
 
-	watches, memory    *semaphore.Weighted
+	watches, starters  *semaphore.Weighted
+	memory             memory
 	decoders, fetchers workers
 	turns              turns
 }
@@ -57,7 +58,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	return &Server{
 		cfg: cfg, client: c, routes: routes(),
-		watches: semaphore.NewWeighted(maxWatches), memory: semaphore.NewWeighted(maxHeld),
+		watches: semaphore.NewWeighted(maxWatches), starters: semaphore.NewWeighted(maxStarters),
 		decoders: make(workers, maxWorkers), fetchers: make(workers, maxWorkers),
 	}, nil
 }
@@ -118,6 +119,12 @@ func (s *Server) handle(q *request) error {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, callTimeout)
 		defer cancel()
+	}
+	if err := q.refuseForms(); err != nil {
+		return err
+	}
+	if err := q.refuseUnused(ctx); err != nil {
+		return err
 	}
 	return q.route.handle(s, ctx, q)
 }

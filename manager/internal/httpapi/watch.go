@@ -47,6 +47,7 @@ func parsePosition(field, text string) (p position, err error) {
 // stream is one watch.
 type stream struct {
 	*request
+	kinds []string
 	start position // the client has everything up to here; zero if it has given no start
 	sent  uint64   // how many changes of the present revision have come from the store
 
@@ -55,7 +56,7 @@ type stream struct {
 }
 
 func (s *Server) watch(ctx context.Context, q *request) error {
-	w := &stream{request: q}
+	w := &stream{request: q, kinds: strings.Split(q.target.kind, ",")}
 	opts, err := w.options()
 	if err != nil {
 		return err
@@ -64,9 +65,14 @@ func (s *Server) watch(ctx context.Context, q *request) error {
 		return s.busy("has reached its limit of %d watches over HTTP", maxWatches)
 	}
 	defer s.watches.Release(1)
-	if err := s.catchUp(ctx, q.target.kind, w.start.revision); err != nil {
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := w.prepare(ctx, cancel, opts); err != nil {
 		return err
 	}
+	defer w.stall.finishStart()
+
 	// The store reports progress only while its revision rises, but proxies close silent connections.
 	asks := make(chan struct{}, 1)
 	opts.AskProgress, w.silence = asks, time.AfterFunc(progressInterval, func() {
@@ -77,8 +83,6 @@ func (s *Server) watch(ctx context.Context, q *request) error {
 	})
 	defer w.silence.Stop()
 	// The Go client would wait for this manager to recover. The caller is better off at another one.
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	var broken error
 	opts.OnBreak = func(error) {
 		broken = errkind.New(errkind.NoLeader, "this manager is stopping, or has lost its leader").WithHint("resume the watch at any manager")
@@ -102,12 +106,17 @@ func (s *Server) watch(ctx context.Context, q *request) error {
 
 // options reads the request. The header overrides the query, because an EventSource resumes with its original URL.
 func (w *stream) options() (opts client.WatchOptions, err error) {
-	opts = client.WatchOptions{Kinds: []holdfast.Kind{resources}, Selector: w.selector(), Progress: true}
-	if w.query.Has("initial") {
-		if opts.Initial, err = strconv.ParseBool(w.query.Get("initial")); err != nil {
-			return opts, errkind.Field("initial", "must be true or false")
-		}
+	if len(w.kinds) > maxWatchedKinds {
+		return opts, errkind.Field("kind", "names %d kinds, at most %d are allowed", len(w.kinds), maxWatchedKinds)
 	}
+	opts = client.WatchOptions{Kinds: []holdfast.Kind{resources}, Progress: true}
+	if opts.Selector, err = w.selector(w.kinds...); err != nil {
+		return opts, err
+	}
+	if opts.Initial, err = w.flag("initial"); err != nil {
+		return opts, err
+	}
+
 	switch last := w.Header.Get(headerPosition); {
 	case opts.Initial && w.query.Has("after"):
 		return opts, errkind.Field("after", "cannot be combined with initial")
@@ -122,15 +131,41 @@ func (w *stream) options() (opts client.WatchOptions, err error) {
 	return opts, err
 }
 
+// prepare waits until the watch can start. cancel ends it.
+func (w *stream) prepare(ctx context.Context, cancel func(), opts client.WatchOptions) error {
+	ctx, stop := context.WithTimeout(ctx, callTimeout)
+	defer stop()
+
+	s := w.server
+	if err := s.catchUp(ctx, w.kinds, w.start.revision); err != nil {
+		return err
+	}
+
+	w.stall = &stall{memory: &s.memory, drop: func() {
+		s.cfg.Full()
+		cancel()
+		_ = http.NewResponseController(w.w).SetWriteDeadline(time.Now()) // it fails only if the connection is closed
+	}}
+	if startsNow := !opts.Initial && opts.Start == (client.Start{}); startsNow {
+		return nil
+	}
+
+	if s.starters.Acquire(ctx, 1) != nil {
+		return errWaited(ctx)
+	}
+	w.stall.leaveStarter = func() { s.starters.Release(1) }
+	return nil
+}
+
 // catchUp waits until this manager is current, so that the event synced follows all changes that were made before the request. It refuses
 // a start that the cluster has not reached. The store would wait for it, and so skip changes in silence if the client has its position from
 // another cluster.
-func (s *Server) catchUp(ctx context.Context, kind string, revision uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	// Any linearizable read tells the client the current revision, even if it finds nothing.
-	if _, err := (reader{s}).hasKind(ctx, kind); err != nil {
-		return err
+func (s *Server) catchUp(ctx context.Context, kinds []string, revision uint64) error {
+	// Any linearizable read tells the client the current revision, even if it finds nothing. These also refuse a kind outside the scope.
+	for _, kind := range kinds {
+		if _, err := (reader{s}).hasKind(ctx, kind); err != nil {
+			return err
+		}
 	}
 	if now := s.client.Revision(); revision > now {
 		return errkind.New(errkind.OutOfRange, "revision %d is in the future; the cluster is at revision %d", revision, now).WithHint(hintRestart)
@@ -164,6 +199,7 @@ func (w *stream) pass(e client.Event, listsFirst bool) error {
 	case client.Changed:
 		return w.passChange(e)
 	case client.Synced:
+		w.stall.finishStart()
 		return w.passMark("synced", e.Revision)
 	case client.Progressed:
 		if time.Since(w.flushedAt) < progressInterval { // the store's progress would drown the changes in a terminal
@@ -212,5 +248,5 @@ func (w *stream) passMark(name string, revision uint64) error {
 func (w *stream) flush() error {
 	w.flushedAt = time.Now()
 	w.silence.Reset(progressInterval)
-	return http.NewResponseController(w.w).Flush()
+	return w.stall.during(http.NewResponseController(w.w).Flush)
 }

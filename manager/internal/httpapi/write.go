@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"encoding/hex"
 	"net/http"
 	"strings"
 
@@ -58,7 +59,8 @@ func (a attempt) written() (r *api.Resource, status int) {
 	if r == nil {
 		r, status = operation.GetCreate().GetResource(), http.StatusCreated
 	}
-	r.Meta = a.reply.Objects[last].GetResource().GetMeta()
+	keys := a.reply.Objects[last].GetResource()
+	r.ID, r.Meta = keys.GetID(), keys.GetMeta()
 	return r, status
 }
 
@@ -69,12 +71,6 @@ type outcome struct {
 }
 
 func (s *Server) transact(ctx context.Context, q *request) (err error) {
-	if err := q.refuseForms(); err != nil {
-		return err
-	}
-	if q.Header["If-Match"] != nil || q.Header["If-None-Match"] != nil {
-		return errkind.New(errkind.Invalid, "If-Match and If-None-Match do not apply to a transaction").WithHint("use preconditions")
-	}
 	if ctx, err = q.withWriteHeaders(ctx); err != nil {
 		return err
 	}
@@ -100,14 +96,6 @@ func (s *Server) transact(ctx context.Context, q *request) (err error) {
 	return q.reply(http.StatusOK, result)
 }
 
-func (q *request) decodeBody(ctx context.Context, decode func([]byte) error) error {
-	body, err := q.body()
-	if err != nil {
-		return err
-	}
-	return q.server.decoders.do(ctx, func() error { return decode(body) })
-}
-
 // withWriteHeaders returns a context with the idempotency key and the message of a request. It lets the client batch the caller's writes.
 func (q *request) withWriteHeaders(ctx context.Context) (context.Context, error) {
 	ctx = wire.WithSender(ctx, q.caller)
@@ -118,9 +106,19 @@ func (q *request) withWriteHeaders(ctx context.Context) (context.Context, error)
 		return ctx, nil
 	}
 	key := strings.Trim(q.Header.Get(headerKey), `"`) // the IETF's draft puts it in quotes
+	if isUUID(key) {
+		key = wire.UndatedRequestID(strings.ToLower(key))
+	}
 	if _, err := wire.ParseRequestID(key); err != nil {
-		return nil, errkind.Field(headerKey, "must be REVISION.RANDOM, with 16 to 100 random characters of printable ASCII").
-			WithHint("take REVISION from the header %s of a recent answer, and use a UUID as RANDOM", headerRevision)
+		return nil, errkind.Field(headerKey, "must be a UUID, or REVISION.RANDOM with 16 to 100 random characters of printable ASCII").
+			WithHint("REVISION is the header %s of a recent answer", headerRevision)
 	}
 	return client.WithRequestID(ctx, key), nil
+}
+
+// isUUID reports whether a text has the 32 digits of a UUID, with or without hyphens.
+func isUUID(text string) bool {
+	const uuidBytes = 16
+	data, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
+	return err == nil && len(data) == uuidBytes
 }

@@ -218,7 +218,7 @@ func TestBadRequests(t *testing.T) {
 	}{
 		{"GET /", "", "", 404, "/v1/openapi.json"},
 		{"GET " + widgets + "/", "", "", 404, "no endpoint"},
-		{"POST " + door, good, "", 405, "GET, PUT, PATCH, DELETE"},
+		{"POST " + door, good, "", 405, "GET, HEAD, PUT, PATCH, DELETE"},
 		{"GET " + widgets + "?selecter=a", "", "", 400, "unknown parameter"},
 		{"GET " + widgets + "?prefix=a&prefix=b", "", "", 400, "more than once"},
 		{"GET " + widgets + "?prefix=%zz", "", "", 400, "malformed"},
@@ -246,7 +246,7 @@ func TestBadRequests(t *testing.T) {
 		{put, `{"value": ` + nested(101) + "}", "", 413, "nested"},
 		{put, `{"value": "` + strings.Repeat("x", 1_000_000) + `"}`, "", 413, `"field":"value"`},
 		{put, good, "If-Match: ", 400, `"field":"If-Match"`},
-		{put, good, "Idempotency-Key: 8e03978e-40d5-43e8-bc93-6894a57f9324", 400, "REVISION.RANDOM"},
+		{put, good, "Idempotency-Key: 8e03978e-40d5-43e8", 400, "REVISION.RANDOM"},
 		{put, good, "Idempotency-Key: 999999.0123456789abcdef", 400, `"field":"Idempotency-Key"`},
 		{put, good, "Holdfast-Message: " + strings.Repeat("x", 2000), 400, `"field":"Holdfast-Message"`},
 		{"PUT " + widgets + "/a%20b", good, "", 400, `"field":"name"`},
@@ -277,4 +277,36 @@ func TestBadRequests(t *testing.T) {
 	// The server answers before the client has sent the body.
 	f.http.Transport.(*http.Transport).ExpectContinueTimeout = testcluster.Timeout
 	f.do(put, strings.Repeat(" ", httpapi.MaxBody+1), "Expect: 100-continue").want(413, `"limit":"4 MiB"`)
+}
+
+func TestHeadersFollowTheRFC(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bubble) {
+		const same = `{"value": 1}`
+		version := b.do("PUT "+door, same).version()
+		for header, status := range map[string]int{
+			`If-Match: "abc"`: 412, `If-Match: "a,b", W/"` + version + `",`: 200, `If-None-Match: "abc"`: 200,
+			"If-Match: ,": 400, `If-None-Match: ""`: 400, `If-None-Match: "*"`: 400, "Content-Range: bytes 0-10/99": 400,
+			"Content-Encoding: utf-8": 200, "Content-Type: application/x-www-form-urlencoded": 200,
+		} {
+			if got := b.do("PUT "+door, same, header); got.status != status {
+				t.Errorf("%s: got %d %s, want %d", header, got.status, got.body, status)
+			}
+		}
+
+		b.do("PUT "+door, "\x1f\x8b", "Content-Encoding: gzip").want(415)
+		b.do("PATCH "+door, "[]", "Content-Type: application/json-patch+json").want(415)
+		b.do("GET "+widgets, `{"prefix": "x"}`).want(400, "prefix")
+		b.do("GET "+widgets, "{}").want(200)
+		if allowed := b.do("POST "+door, "").want(405).header.Get("Allow"); allowed != "GET, HEAD, PUT, PATCH, DELETE" {
+			t.Errorf("it allows %s", allowed)
+		}
+	})
+}
+
+func TestLoneSurrogates(t *testing.T) {
+	inBubble(t, func(_ *testing.T, b *bubble) {
+		b.do("PUT "+door, `{"value": {"a": "\ud83d"}}`).want(201)
+		b.do("PATCH "+door, `{"value": {"b": "\udc00"}}`).want(200, `{"a":"\ud83d","b":"\udc00"}`)
+		b.do("PATCH "+door, `{"labels": {"a": "\ud83d"}}`).want(400, "surrogate")
+	})
 }
