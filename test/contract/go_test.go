@@ -1,0 +1,110 @@
+package contract
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"holdfast/ca"
+	"holdfast/client"
+	"holdfast/client/typed"
+	"holdfast/errkind"
+)
+
+// goDoor uses tables, wherever they can express a request.
+type goDoor struct {
+	c        *cluster
+	client   *client.Client
+	sessions map[string]*typed.Session
+}
+
+func openGo(c *cluster, b ca.Bundle) door {
+	conn := must(client.New(client.Options{Endpoints: []string{c.config.Remote}, Certificate: b.Encode()}))
+	c.t.Cleanup(func() { _ = conn.Close() })
+	return goDoor{c, conn, map[string]*typed.Session{}}
+}
+
+func (d goDoor) table(kind string) *typed.Table[json.RawMessage] {
+	return must(typed.Open[json.RawMessage](d.c.context(), d.client, kind))
+}
+
+func (i item) typed() typed.Item[json.RawMessage] {
+	return typed.Item[json.RawMessage]{Name: i.name, Value: json.RawMessage(i.value), TTL: i.ttl, Session: i.session}
+}
+
+func (d goDoor) get(kind, name string) (item, error) {
+	i, err := d.table(kind).Get(d.c.context(), name)
+	return item{kind, name, string(i.Value), i.TTL, i.Session, i.Revision}, err
+}
+
+func (d goDoor) list(kind, prefix string) (names []string, _ error) {
+	for i, err := range d.table(kind).List(d.c.context(), "", typed.Prefix(prefix)) {
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, i.Name)
+	}
+	return names, nil
+}
+
+func (d goDoor) create(i item, g guard) error {
+	ctx := client.WithRequestID(d.c.context(), g.key)
+	if g.other != nil || g.unchanged != nil {
+		return errorOf(d.client.Objects().Txn(ctx, g.request(creation(i.object("")))))
+	}
+	if g.session != "" {
+		ctx = d.sessions[g.session].Fence(ctx)
+	}
+
+	err := d.table(i.kind).Create(ctx, i.typed())
+	if errors.Is(err, typed.ErrLost) {
+		return errkind.New(errkind.OutOfSequence, "%v", err)
+	}
+	return err
+}
+
+func (d goDoor) update(i item) error {
+	table := d.table(i.kind)
+	return typed.Atomically(d.c.context(), d.client, func(ctx context.Context) error {
+		if must(table.Get(ctx, i.name)).Revision != i.version {
+			return errkind.New(errkind.OutOfSequence, "the item has changed")
+		}
+		return table.Put(ctx, i.typed())
+	})
+}
+
+func (d goDoor) remove(i item) error { return d.table(i.kind).Delete(d.c.context(), i.name) }
+
+func (d goDoor) renew(i item) error { return d.table(i.kind).Renew(d.c.context(), i.name) }
+
+func (d goDoor) watch(kind, prefix string, after uint64, n int) (changes []string, _ error) {
+	verbs := map[typed.Action]string{typed.Created: "create", typed.Updated: "update", typed.Deleted: "remove"}
+	for change, err := range d.table(kind).Prefixed(prefix).Follow(d.c.context(), "", typed.After(after)) {
+		if err == nil && verbs[change.Action] == "" {
+			continue
+		}
+		changes = append(changes, verbs[change.Action]+" "+change.Name)
+		if err != nil || len(changes) == n {
+			return changes, err
+		}
+	}
+	return changes, nil
+}
+
+func (d goDoor) startSession(election string) (_ string, err error) {
+	var s *typed.Session
+	if election == "" {
+		s, err = typed.NewSession(d.c.context(), d.client, time.Hour)
+	} else { // Lead would wait for its turn
+		s, err = d.table("leader").Hold(d.c.context(), item{name: election, value: "{}", ttl: time.Hour}.typed())
+	}
+	if err != nil {
+		return "", err
+	}
+
+	d.sessions[s.ID()] = s
+	return s.ID(), nil
+}
+
+func (d goDoor) endSession(id string) error { return d.sessions[id].Close() }
