@@ -82,7 +82,7 @@ check-generate: $(GENERATORS) ## Fail if the generated code of api/ is out of da
 	$(PROTOGEN) -check
 
 .PHONY: check-manual
-check-manual: ## Fail if a generated page is out of date, a page is over its budget, or a link is broken.
+check-manual: ## Fail if a generated page is out of date, the manual is over its budget, or a link is broken.
 	$(GO) test -count=1 -run '^TestReference$$' $(REFERENCES)
 	$(GO) test -count=1 ./internal/testsupport/manualtest
 
@@ -116,6 +116,12 @@ check-script: ## Check the types of the script of ctl ui, and lint it. Needs mic
 	$(PROGRAMS)/bin/deno check --no-config --no-remote cmd/ctl/internal/ui/page/static/*.js
 	$(PROGRAMS)/bin/deno lint --no-config cmd/ctl/internal/ui/page/static
 
+.PHONY: check-python
+check-python: ## Check the types of the example in Python, and lint it. Needs micromamba.
+	@./scripts/programs $(PROGRAMS) mypy ruff
+	$(PROGRAMS)/bin/mypy --strict --cache-dir $(CACHE)/mypy examples/leader/leader.py
+	$(PROGRAMS)/bin/ruff check --no-cache examples/leader
+
 .PHONY: check-prose
 check-prose: ## Check the wording of the README and the manual with Vale. Needs micromamba.
 	@./scripts/programs $(PROGRAMS) vale
@@ -130,7 +136,7 @@ check-workflows: ## Check the workflows for GitHub with actionlint. Needs microm
 build lint quick check-generate check-fmt check-api: export GOGC = 400
 
 .PHONY: lint
-lint: check-generate check-fmt check-api check-tidy check-script check-manual check-prose check-workflows $(TOOLS)/golangci-lint ## Run all check targets, go vet and the linters.
+lint: check-generate check-fmt check-api check-tidy check-script check-python check-prose check-workflows $(TOOLS)/golangci-lint ## Run the check targets that make test does not cover, go vet and the linters.
 	./scripts/lint $(TOOLS)/golangci-lint $(MODULES)
 
 .PHONY: quick

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/test/testcluster"
 )
 
 // except leaves out the steps whose commands have one of some texts.
@@ -23,6 +24,9 @@ func TestDockerWalkAtManagerEngine(t *testing.T) {
 	t.Parallel()
 	for _, program := range []string{oldestEngine, defaultEngine()} {
 		t.Run(program, func(t *testing.T) {
+			if program != defaultEngine() {
+				testcluster.OnlyIfWide(t)
+			}
 			t.Parallel()
 			w := newWalk(t, "docker", 2)
 			w.write("stack.yml", dockerStack)

@@ -44,7 +44,7 @@ func buildNext(t *testing.T) string {
 // format is held. Objects that need the new format must be refused until all members can read it. After that,
 // the old version must no longer start.
 func TestUpgrade(t *testing.T) {
-	prereq.Long(t) // it compiles
+	testcluster.OnlyIfWide(t) // it compiles most of the manager once more
 	next := buildNext(t)
 	c := testcluster.New(t, 3)
 	c.Configure(func(s *api.ClusterSpec) {
