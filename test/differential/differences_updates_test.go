@@ -13,7 +13,7 @@ func inUpdates() []difference {
 		{"first-tasks-are-monitored", explanation{
 			when:  "An update has several batches, and is not a rollback.",
 			swarm: "Continues as soon as the first new tasks are running.",
-			ours:  "Waits until the first new tasks have stayed up for the monitor period, but at most 30 seconds.",
+			ours:  "Waits until the first new tasks have run for the monitor period, but at most 30 seconds.",
 		}, func(c *situation) (bool, bounds) {
 			wait := later(min(c.monitor(), 30) - c.updateDelay())
 			if c.failsSoon() { // none outlasts the monitor period, so each batch is the first
@@ -129,7 +129,7 @@ func inStartFirstUpdates() []difference {
 		{"start-first-keeps-the-first-batch", explanation{
 			when:  "The first new tasks of a start-first update are running, and share no writable volume with the old ones.",
 			swarm: "Stops their old tasks immediately, and so loses them if the new tasks exit.",
-			ours:  "Keeps the old tasks until the new ones have stayed up for the monitor period, but at most 30 seconds.",
+			ours:  "Keeps the old tasks until the new ones have run for the monitor period, but at most 30 seconds.",
 		}, func(c *situation) (bool, bounds) {
 			if !c.updates() || c.spec.Update.GetOrder() != api.UpdateConfig_START_FIRST || c.hasVolume() {
 				return false, nil

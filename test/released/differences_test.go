@@ -37,7 +37,7 @@ func differences() []difference {
 		},
 		{
 			corrects: "without controllers, a rollback marked the deployed release as aborted, so that the next rollback was refused",
-			manual:   "a rollback of a stack no longer marks the deployed release as aborted",
+			manual:   "marked the deployed release as aborted, and refused the next rollback",
 			releases: []string{"0.5.0"}, scripts: []string{"deprecated", "digests_stack", "outcomes", "volume"},
 			command: "stack rollback", what: `^release shop\.2:\.(aborted|meta\.changes|meta\.generation)$`,
 		},
@@ -81,7 +81,7 @@ func (d difference) covers(f finding) bool {
 
 func TestDifferencesAreInTheManual(t *testing.T) {
 	var notes string
-	for _, page := range []string{"operate/upgrade.md", "reference/earlier-releases.md"} {
+	for _, page := range []string{"operate/upgrade.md", "reference/earlier-releases.md", "../CHANGELOG.md"} {
 		text, err := os.ReadFile("../../docs/" + page)
 		check(t, err)
 		notes += strings.Join(strings.Fields(string(text)), " ")
