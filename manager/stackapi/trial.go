@@ -35,6 +35,9 @@ type trial struct {
 	nodes    map[string]*api.Node
 	begins   time.Time // since when the tasks could start, or zero if they cannot yet
 	again    time.Time // when to look again if nothing happens, or zero
+
+	// inherited has the revisions of the atomic releases whose promise this one has taken over: see prepareRecord.
+	inherited []uint64
 }
 
 // subject is a service of the stack.
@@ -68,6 +71,12 @@ func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time
 		t.begins = latest(joined, store.Time(release.Meta.CreatedAt))
 		for c := range find(tx, store.Clusters, store.All()) { // the managers may run services only since the last change of its spec
 			t.begins = latest(t.begins, store.Time(store.SpecAt(&c.Meta)))
+		}
+	}
+	if release.Recorded && release.Atomic {
+		all := readReleases(tx, stack)
+		for r := all.find(release.Number - 1); r.GetAtomic() && r.SucceededAt == nil; r = all.find(r.Number - 1) {
+			t.inherited = append(t.inherited, r.Meta.CreatedVersion.Index)
 		}
 	}
 	log, hasLog := store.LogOf(tx)
@@ -184,7 +193,8 @@ func (t *trial) judgeSettled() finding {
 
 // hasLostAllNodes reports whether the release has changed the placement of a global service that ran, so that it needs no task any more.
 func (t *trial) hasLostAllNodes(s *subject) bool {
-	isChanged := cmp.Or(s.verdict.Since, s.Meta.SpecVersion.Index) == t.release.Meta.CreatedVersion.Index
+	changedAt := cmp.Or(s.verdict.Since, s.Meta.SpecVersion.Index)
+	isChanged := changedAt == t.release.Meta.CreatedVersion.Index || slices.Contains(t.inherited, changedAt)
 	return s.verdict.Cause == api.Verdict_NO_NODE && isChanged && t.release.RollbackOf == 0
 }
 

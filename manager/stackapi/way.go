@@ -8,6 +8,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/leader"
 	"holdfast/manager/stackapi/internal/undo"
@@ -54,12 +55,27 @@ func (d *deployment) wayBack(number uint64) (*way, error) {
 // isAutomatic reports whether the managers roll back a failed release by themselves.
 func (d *deployment) isAutomatic() bool { return d.request.Caller == leader.Caller }
 
-// releaseToTakeBack returns the deployed release, unless that only records the scaling of one that has failed.
+// releaseToTakeBack returns the deployed release, unless that only records the scaling of one that has failed, or keeps crashing.
 func (d *deployment) releaseToTakeBack(deployed *api.Release) *api.Release {
-	if base := d.lineage.withoutScalings(deployed); base != nil && base != deployed && !d.lineage.hasWorked(base) {
+	base := d.lineage.withoutScalings(deployed)
+	if base != nil && base != deployed && (!d.lineage.hasWorked(base) || d.hasBroughtCrashes(base)) {
 		return base
 	}
 	return deployed
+}
+
+// hasBroughtCrashes reports whether a release has given a service the tasks that keep crashing. Its outcome is final, and may be from
+// before that. If those tasks have served, the scaling is the more likely cause.
+func (d *deployment) hasBroughtCrashes(r *api.Release) bool {
+	before := d.lineage.replacedBy(r)
+	for _, s := range d.was.services {
+		v := s.Verdict
+		isFromRelease := before != nil && before.Meta.CreatedVersion.Index < v.GetSince() && v.GetSince() <= r.Meta.CreatedVersion.Index
+		if isFromRelease && v.Cause == api.Verdict_CRASHES && !verdict.HasServed(v, d.tx.Now()) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkNotTakenBack refuses a rollback after an automatic one or an abort, which would take back a release that works. Scripts run

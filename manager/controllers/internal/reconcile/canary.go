@@ -41,7 +41,15 @@ func (j judge) holdsAfterCanaries(found *survey) bool {
 	}
 	// The hold begins once each canary has outlasted its monitor period, or has failed. If a new constraint excludes all nodes of a global
 	// service, it begins without any. So it does if the service was scaled to zero, which would otherwise complete the update.
-	return allCreated && (canaries+found.spared > 0 || found.slots == 0) && found.decided() == canaries
+	return allCreated && (canaries+found.spared > 0 || found.slots == 0) && found.decided() == canaries && !found.awaitsConfirmation
+}
+
+// awaitsConfirmation reports whether an engine has yet to confirm that a canary has outlasted the monitor period. ctl reports success when
+// the hold begins, so the silence of a node must not begin it. Without a verdict, the dispatcher asks for no heartbeat at that time.
+func (v surveyor) awaitsConfirmation(found *survey) bool {
+	allWork := found.steps[stepWorking] == len(found.updated)
+	isOpen := v.verdict != nil && !v.verdict.Converged && !v.rollout.held
+	return allWork && isOpen && slices.ContainsFunc(found.updated, func(t *draft) bool { return t.runs() && !v.isConfirmed(t.Task) })
 }
 
 // holdCanaries keeps the rollout held, or promotes it once its canaries have run for long enough. It changes the status that it is given.

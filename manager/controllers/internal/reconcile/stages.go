@@ -59,7 +59,10 @@ func (p *pass) drainer() drainer {
 }
 
 func (p *pass) surveyor() surveyor {
-	return surveyor{rollout: p.rollout, dependency: p.in.Dependency, clock: p.clock, nodes: p.in.Cluster}
+	return surveyor{
+		rollout: p.rollout, dependency: p.in.Dependency, clock: p.clock, nodes: p.in.Cluster,
+		verdict: p.service.Verdict, isConfirmed: p.isConfirmed,
+	}
 }
 
 func (p *pass) judge() judge {

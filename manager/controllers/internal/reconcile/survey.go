@@ -27,6 +27,8 @@ type survey struct {
 	busy        int      // how many slots count against the parallelism
 	failedTasks []string // the IDs of the first new tasks that have failed
 
+	awaitsConfirmation bool // the canaries seem to work, but an engine has not been heard since
+
 	lastProgress time.Time // or the end of a wait that is intended, which may lie ahead
 	stuckOn      string    // why a slot does not get on that should, or ""
 	lacksRoom    string    // why the successor of a task that still serves has found no node, or ""
@@ -45,7 +47,7 @@ func (s *survey) undecided() int { return s.steps[stepStarting] + s.steps[stepMo
 // done reports whether the new tasks run. Failures that the update config tolerates are left out, but they cannot be all there is.
 func (s *survey) done() bool {
 	somethingWorks := s.steps[stepWorking] > 0 || s.slots == 0
-	return s.busy == 0 && s.decided() == s.slots && somethingWorks
+	return s.busy == 0 && s.decided() == s.slots && somethingWorks && !s.awaitsConfirmation
 }
 
 func (s *survey) progressedAt(at time.Time) { s.lastProgress = latest(s.lastProgress, at) }
@@ -68,6 +70,9 @@ type surveyor struct {
 	dependency Unmet
 	clock      clock
 	nodes      nodes
+
+	verdict     *api.Verdict
+	isConfirmed func(*api.Task) bool // see pass.isConfirmed
 }
 
 // standing is how far one slot is in the rollout.
@@ -96,6 +101,7 @@ func (v surveyor) survey(slots []*slot) *survey {
 	slices.SortStableFunc(found.waiting, func(a, b *slot) int { return cmp.Compare(v.rank(a), v.rank(b)) })
 	if v.rollout.canariesOnly {
 		found.spareFromCanaries()
+		found.awaitsConfirmation = v.awaitsConfirmation(found)
 	}
 	v.countFirstTasks(found, standings)
 	unplaced := v.countUnplaced(found, standings)

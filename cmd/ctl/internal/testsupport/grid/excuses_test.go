@@ -103,6 +103,11 @@ func limitsOfRollbacks() []cause {
 			wasReplacedSoon := wasReplaced && among(v.story.moment, "6s", "11s")
 			return v.wrong == endsBroken && v.story.program == "falter" && wasReplacedSoon
 		}},
+		{"limit: a rollback does not wait for its first tasks", func(v violation) bool {
+			crashedInRecovery := func(c *container) bool { return hasCrashed(c) && !c.Created.Before(v.settled[second]) }
+			isSwappedIn := v.story.program == "stumble" && v.story.recovery == "docker-back"
+			return v.wrong == spreads && isSwappedIn && slices.ContainsFunc(v.run.of(web), crashedInRecovery)
+		}},
 		{"limit: a rollback needs the secrets of its target", func(v violation) bool {
 			return v.wrong == endsBroken && v.of.phase == recovery && v.ownSecrets && v.story.second == "docker-prune"
 		}},

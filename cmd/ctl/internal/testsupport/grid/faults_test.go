@@ -6,6 +6,12 @@ func knownFaults() []cause { return nil }
 // regressions returns a story for each fault that was found on real engines, or by the grid itself.
 func regressions() []string {
 	return []string{
+		// The silence of a node counted as the success of its canary.
+		"canary/update/crash/3s/cut/atomic-crash",
+		// A stack's rollback took back only a scaling, although the release before it kept crashing.
+		"secrets/strict,docker-update/falter/200ms,11s/docker-up/stack-back",
+		// A label through docker kept --atomic from bringing back a global service that had lost all its nodes.
+		"global/strict/nowhere/200ms/docker-label/none",
 		// An update succeeded between two crashes, because scaling to 0 had removed the task that crashed.
 		"two/update/falter/11s/backup/none",
 		// --atomic skipped a version that had served, because its paused update held back a rotated secret.

@@ -59,7 +59,8 @@ func (r *run) leastHealthy(at time.Time) int {
 		return r.replicas
 	case r.startsFirst && (repeatsFirst || !mayGoBack): // the rollback config is stop-first
 		return r.replicas
-	case len(changes) == 1 && r.isParallel && r.tried().isBroken(): // it fails on one node before the other has the image
+	case len(changes) == 1 && r.isParallel && r.tried().isBroken() && r.story.second != "outage":
+		// It fails on one node before the other has the image, unless the managers are away during that pull.
 		return 1
 	}
 	return r.replicas - r.parallelism()
