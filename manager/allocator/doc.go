@@ -34,8 +34,8 @@ func New(tx *store.Tx) *Allocator {
 
 // Enabled reports whether the managers run the cluster's services. If others do, they also give out the addresses.
 func Enabled(tx store.ReadTx) bool {
-	clusters, err := store.Clusters.FindAll(tx, store.All())
-	return err == nil && len(clusters) > 0 && clusters[0].Spec.Controllers
+	cluster := store.ClusterOf(tx) // it is cached, and every write of a service asks
+	return cluster != nil && cluster.Spec.Controllers
 }
 
 // take reports whether a value was free, and takes it.
