@@ -75,7 +75,7 @@ func deepestCause(e *jsonschema.ValidationError) *jsonschema.ValidationError {
 			continue
 		}
 
-		// A constant usually tells the alternatives apart, so the value does not mean one whose constant it misses.
+		// A constant such as "type": "cat" usually selects the alternative. If the value has another constant, this alternative ranks last.
 		rank := []int{1, len(cause.InstanceLocation), -len(all)}
 		if slices.ContainsFunc(all, missesConstant) {
 			rank[0] = 0

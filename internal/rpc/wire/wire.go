@@ -200,8 +200,8 @@ func FormatRequestID(seen uint64, random string) string {
 
 const undatedPrefix = "0.undated:"
 
-// UndatedRequestID returns the request ID for a client that knows no revision. The store cannot tell whether it has forgotten such an ID,
-// and takes it for a new one.
+// UndatedRequestID returns the request ID for a client that knows no revision. Once the store has forgotten such an ID, a
+// request with it runs again.
 func UndatedRequestID(random string) string { return undatedPrefix + random }
 
 // IsUndated reports whether a request ID is from UndatedRequestID.

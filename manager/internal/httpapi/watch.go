@@ -161,7 +161,7 @@ func (w *stream) prepare(ctx context.Context, cancel func(), opts client.WatchOp
 // a start that the cluster has not reached. The store would wait for it, and so skip changes in silence if the client has its position from
 // another cluster.
 func (s *Server) catchUp(ctx context.Context, kinds []string, revision uint64) error {
-	// Any linearizable read tells the client the current revision, even if it finds nothing. These also refuse a kind outside the scope.
+	// Each read updates s.client.Revision, even if the kind does not exist. It fails if the kind is outside the caller's scope.
 	for _, kind := range kinds {
 		if _, err := (reader{s}).hasKind(ctx, kind); err != nil {
 			return err

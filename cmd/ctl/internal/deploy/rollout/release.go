@@ -155,7 +155,8 @@ func (w *waiter) lackingSince(revision uint64) (ids []string) {
 		}
 
 		v, _ := verdict.Current(s.now, func() verdict.Evidence { return s.evidence(time.Now(), w.nodes) })
-		if isUnconverged := !v.Converged && !progress.IsStopped(s.now); isUnconverged || !s.count(w.nodes).Reached() {
+		isUnconverged := !v.Converged && !progress.IsStopped(s.now)
+		if isUnconverged || !s.count(w.nodes).Reached() {
 			ids = append(ids, id)
 		}
 	}
