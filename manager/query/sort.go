@@ -5,7 +5,7 @@ import "slices"
 // sortRuns returns elements in order, in the same slice or in a new one.
 //
 // Objects that were created together follow one another both in an index and in the order of IDs. So what an index finds mostly consists
-// of a few ascending runs that do not overlap, and it is enough to sort those.
+// of a few ascending runs that hardly overlap, and it is enough to merge those.
 func sortRuns[T any](all []T, compare func(a, b T) int) []T {
 	const shortestUsefulRun = 8 // on average
 	var runs [][]T
@@ -24,9 +24,35 @@ func sortRuns[T any](all []T, compare func(a, b T) int) []T {
 		return all
 	}
 	slices.SortFunc(runs, func(a, b []T) int { return compare(a[0], b[0]) })
+	if len(runs) <= maxMergedRuns {
+		return mergeRuns(make([]T, 0, len(all)), runs, compare)
+	}
+
 	all = slices.Concat(runs...)
 	if !slices.IsSortedFunc(all, compare) { // some runs overlap
 		slices.SortFunc(all, compare)
 	}
 	return all
+}
+
+// maxMergedRuns limits the worst case of mergeRuns, which moves all runs for each element.
+const maxMergedRuns = 256
+
+// mergeRuns appends the elements of ascending runs in order. The runs must be in the order of their first elements.
+func mergeRuns[T any](to []T, runs [][]T, compare func(a, b T) int) []T {
+	for len(runs) > 1 {
+		// Everything before the start of the second run comes next.
+		more, _ := slices.BinarySearchFunc(runs[0][1:], runs[1][0], compare)
+		to = append(to, runs[0][:1+more]...)
+		rest := runs[0][1+more:]
+		if len(rest) == 0 {
+			runs = runs[1:]
+			continue
+		}
+
+		at, _ := slices.BinarySearchFunc(runs[1:], rest[0], func(run []T, first T) int { return compare(run[0], first) })
+		copy(runs, runs[1:at+1])
+		runs[at] = rest
+	}
+	return append(to, runs[0]...)
 }

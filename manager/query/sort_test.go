@@ -9,10 +9,14 @@ import (
 
 func TestSortRuns(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range 2000 {
+	for round := range 2000 {
 		var all []int
 		length, step := 1+r.IntN(40), 1+r.IntN(2) // with a step of 2, the runs overlap
-		for _, run := range r.Perm(r.IntN(8)) {
+		runs := r.IntN(8)
+		if round%100 == 0 {
+			runs = r.IntN(4 * maxMergedRuns)
+		}
+		for _, run := range r.Perm(runs) {
 			for i := range length {
 				all = append(all, run*length+i*step)
 			}
