@@ -31,6 +31,7 @@ import (
 	"holdfast/manager/internal/engines/plugins"
 	"holdfast/manager/internal/engines/workers"
 	"holdfast/manager/internal/expiry"
+	"holdfast/manager/internal/lists/storedlist"
 	"holdfast/manager/internal/member/identity"
 	"holdfast/manager/internal/member/incarnation"
 	"holdfast/manager/internal/member/listen"
@@ -116,7 +117,10 @@ func (m *Manager) serve(s *services) (err error) {
 	// containers, so these must not take the memory of other requests.
 	requests, batches, lines := receiver(receive.Limits{}), receiver(receive.Limits{Message: listen.MaxMessage}), receiver(receive.Limits{})
 	copies := receiver(receive.Limits{AllDecoded: containerapi.MaxInputBytes})
-	ofEngines := managerengine.Calls{Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder, AwaitUnlocked: member.AwaitUnlocked}
+	ofEngines := managerengine.Calls{
+		Store: member.Store, ClusterID: member.ClusterID, Feeder: s.feeder, AwaitUnlocked: member.AwaitUnlocked,
+		Lists: &storedlist.Lists{Reader: member.Reader(), Root: member.Store.Root},
+	}
 	m.servers = m.listeners.Servers(s.calls, ofEngines.Unary)
 	for _, server := range []*grpc.Server{m.servers.Control, m.servers.Remote} {
 		s.register(requests.Registrar(server))

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/encoding/protofield"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
+	"holdfast/manager/internal/lists/downnodes"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -28,7 +29,8 @@ type Server struct {
 	api.UnimplementedControlServer
 	store    Store
 	reader   query.Reader
-	down     downNodes
+	down     downnodes.Finder
+	counted  lastCounts
 	replicas replicaCounts
 	orders   *query.Orders
 }

@@ -1,18 +1,17 @@
 package controlapi
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
+	"holdfast/manager/internal/lists/downnodes"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/state/store"
 )
@@ -27,6 +26,10 @@ func (s *Server) ListServiceStatuses(
 	if err != nil {
 		return nil, err
 	}
+	if known := s.counted.get(tx, req); known != nil {
+		return known, nil
+	}
+
 	resp := &api.ListServiceStatusesResponse{
 		Statuses: make([]*api.ListServiceStatusesResponse_ServiceStatus, len(req.Services)),
 	}
@@ -47,6 +50,8 @@ func (s *Server) ListServiceStatuses(
 			}
 		}
 	}
+
+	s.counted.put(tx, req, resp)
 	return resp, nil
 }
 
@@ -69,42 +74,8 @@ type counter struct {
 	wanted, limit uint64 // the tasks of the whole cluster, read for the first note
 }
 
-// downNodes finds the nodes that are down. It decodes only those that have changed since it was asked last.
-type downNodes struct {
-	last atomic.Pointer[nodeStates]
-}
-
-type nodeStates struct {
-	versions map[string]uint64 // of all nodes, by ID
-	down     map[string]*api.Node
-}
-
-func (d *downNodes) in(tx store.ReadTx) (map[string]*api.Node, error) {
-	workers, err := store.Nodes.Versions(tx, store.ByRole(api.NodeRole_WORKER))
-	if err != nil {
-		return nil, err
-	}
-	managers, err := store.Nodes.Versions(tx, store.ByRole(api.NodeRole_MANAGER))
-	if err != nil {
-		return nil, err
-	}
-	last, now := cmp.Or(d.last.Load(), &nodeStates{}), &nodeStates{versions: workers, down: map[string]*api.Node{}}
-	maps.Copy(now.versions, managers)
-	for id, version := range now.versions {
-		node := last.down[id]
-		if last.versions[id] != version {
-			node = store.Nodes.Get(tx, id)
-		}
-		if node.GetStatus().State == api.NodeStatus_DOWN {
-			now.down[id] = node
-		}
-	}
-	d.last.Store(now)
-	return now.down, nil
-}
-
-func newCounter(tx store.ReadTx, nodes *downNodes) (*counter, error) {
-	down, err := nodes.in(tx)
+func newCounter(tx store.ReadTx, nodes *downnodes.Finder) (*counter, error) {
+	down, err := nodes.In(tx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package controlapi
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
@@ -10,12 +11,13 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
+	"holdfast/manager/internal/lists/downnodes"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
-// GetTask returns a task, as shown by asShown.
+// GetTask returns a task. If its node is down, its desired state is shown as SHUTDOWN.
 func (s *Server) GetTask(ctx context.Context, req *api.GetTaskRequest) (*api.GetTaskResponse, error) {
 	if req.TaskID == "" {
 		return nil, errcode.Empty.At("task_id")
@@ -29,18 +31,7 @@ func (s *Server) GetTask(ctx context.Context, req *api.GetTaskRequest) (*api.Get
 		return nil, err
 	}
 	t := query.Redact(o.(*api.Task)) //nolint:errcheck // the table's type
-	return &api.GetTaskResponse{Task: asShown(t, store.Nodes.Get(tx, t.NodeID))}, nil
-}
-
-// asShown returns a task with the desired state SHUTDOWN if its node is down, as in Swarm. Proxies send requests to every task whose two
-// states are RUNNING. The stored task stays as it is, so that it can continue when its node returns. node may be nil.
-func asShown(t *api.Task, node *api.Node) *api.Task {
-	if t.DesiredState > api.TaskState_RUNNING || !task.Lost(t, node) {
-		return t
-	}
-	shown := *t
-	shown.DesiredState = api.TaskState_SHUTDOWN
-	return &shown
+	return &api.GetTaskResponse{Task: downnodes.Show(t, store.Nodes.Get(tx, t.NodeID))}, nil
 }
 
 // RemoveTask removes a task.
@@ -51,14 +42,14 @@ func (s *Server) RemoveTask(ctx context.Context, req *api.RemoveTaskRequest) (*a
 	return &api.RemoveTaskResponse{}, nil
 }
 
-// ListTasks returns tasks in the order of their IDs, as shown by asShown. The labels filter matches the labels of a task and of its
+// ListTasks returns tasks in the order of their IDs, as GetTask shows them. The labels filter matches the labels of a task and of its
 // service.
 func (s *Server) ListTasks(ctx context.Context, req *api.ListTasksRequest) (*api.ListTasksResponse, error) {
 	tx, after, err := query.Open(ctx, s.reader, s.store, req.GetContinue())
 	if err != nil {
 		return nil, err
 	}
-	down, err := s.down.in(tx)
+	down, err := s.down.In(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -66,16 +57,31 @@ func (s *Server) ListTasks(ctx context.Context, req *api.ListTasksRequest) (*api
 	if err != nil {
 		return nil, err
 	}
-	var decoder task.Decoder
-	decode := func(e store.Encoded) kinds.Object { return decoder.DecodeStored(e.ID, e.Data) }
-	p, err := listIn[*api.Task](s, tx, req, query.List{Filter: f, After: after, Decode: decode})
+	p, err := listIn[*api.Task](s, tx, req, query.List{Filter: f, After: after, Decode: taskDecoder(req.Filters.GetLabels())})
 	if err != nil {
 		return nil, err
 	}
 	for i, t := range p.objects {
-		p.objects[i] = asShown(t, down[t.NodeID])
+		p.objects[i] = downnodes.Show(t, down[t.NodeID])
 	}
 	return &api.ListTasksResponse{Tasks: p.objects, Continue: p.next, Remaining: p.remaining}, nil
+}
+
+// taskDecoder skips the tasks that cannot have some labels, because their encoding lacks that text. The labels of tasks have no index, and
+// docker stack ps selects by one.
+func taskDecoder(labels map[string]string) func(store.Encoded) kinds.Object {
+	var texts [][]byte
+	for key, value := range labels {
+		texts = append(texts, []byte(value), []byte(key))
+	}
+
+	var decoder task.Decoder
+	return func(e store.Encoded) kinds.Object {
+		if slices.ContainsFunc(texts, func(text []byte) bool { return !bytes.Contains(e.Data, text) }) {
+			return nil
+		}
+		return decoder.DecodeStored(e.ID, e.Data)
+	}
 }
 
 // taskFilter returns the filter of a list of tasks. It selects by the desired state that is shown.
@@ -100,7 +106,7 @@ func taskFilter(tx store.ReadTx, filters *api.ListTasksRequest_Filters, down map
 	}
 	return f.And(func(o kinds.Object) bool {
 		t := o.(*api.Task) //nolint:errcheck // the table's type
-		inState := len(states) == 0 || slices.Contains(states, asShown(t, down[t.NodeID]).DesiredState)
+		inState := len(states) == 0 || slices.Contains(states, downnodes.Show(t, down[t.NodeID]).DesiredState)
 		return inState && (!filters.GetUpToDate() || isUpToDate(tx, t))
 	}), nil
 }

@@ -28,7 +28,8 @@ type List struct {
 	Orders    *Orders
 	Selection Selection
 
-	// Decode decodes objects in place of the table, where the store finds them in the encoded form. It may be nil.
+	// Decode decodes objects in place of the table, where the store finds them in the encoded form. It may be nil. It may return nil
+	// for an object that Keep would certainly refuse.
 	Decode func(store.Encoded) state.Object
 }
 
@@ -246,7 +247,7 @@ func (l List) Page(tx store.ReadTx, limit int) (page []state.Object, remaining u
 func (l *List) decode(all iter.Seq[store.Encoded]) iter.Seq[state.Object] {
 	return func(yield func(state.Object) bool) {
 		for e := range all {
-			if !yield(l.Decode(e)) {
+			if o := l.Decode(e); o != nil && !yield(o) {
 				return
 			}
 		}

@@ -19,6 +19,7 @@ import (
 	"holdfast/manager/call"
 	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/internal/docker/dockerview"
+	"holdfast/manager/internal/lists/storedlist"
 	"holdfast/manager/state/store"
 )
 
@@ -28,6 +29,7 @@ type Calls struct {
 	Store     *store.MemoryStore
 	ClusterID string
 	Feeder    *Feeder
+	Lists     *storedlist.Lists
 	// AwaitUnlocked waits for the managers to remove their locks. It is called when autolock was turned off.
 	AwaitUnlocked func(context.Context)
 }
@@ -51,7 +53,7 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 	}
 	caller := call.CallerFrom(ctx)
 	if caller.Role != call.ManagerEngine {
-		reply, err = handle(ctx, request)
+		reply, err = c.answer(ctx, request, handle)
 		if isShownByEngine(request) && !errkind.Is(err, errkind.NoLeader) { // the manager that has forwarded the call acts on that kind
 			err = reworded(err)
 		}
@@ -62,13 +64,21 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 		return nil, reworded(errkind.New(errkind.NoLeader, "the cluster is being handed back to Docker").WithHint("try again afterwards"))
 	}
 	if err = c.adaptRequest(ctx, caller.Name, request); err == nil {
-		reply, err = handle(ctx, request)
+		reply, err = c.answer(ctx, request, handle)
 	}
 	if err == nil {
 		showAsSwarm(request, reply)
 		err = c.adaptReply(request, reply)
 	}
 	return reply, reworded(err)
+}
+
+// answer calls the handler, unless the reply can be made of stored bytes. Such a reply is adapted already.
+func (c Calls) answer(ctx context.Context, request any, handle grpc.UnaryHandler) (any, error) {
+	if stored, err := c.Lists.Reply(ctx, request); stored != nil || err != nil {
+		return stored, err
+	}
+	return handle(ctx, request)
 }
 
 // awaitChangeOfLock waits until a change of the unlock key has taken effect, if the key is no longer the given one.
@@ -154,9 +164,10 @@ func (c Calls) adaptReply(request, reply any) error {
 			r.Nodes[i] = show(n)
 		}
 	case *api.ListServiceStatusesResponse:
+		tx := c.Store.Root()
 		for _, s := range r.Statuses { // Docker shows this also when nothing is left to do
-			if job := store.Services.Get(c.Store.Root(), s.ServiceID); job != nil && job.Spec.GetReplicatedJob() != nil {
-				s.DesiredTasks = job.Spec.GetReplicatedJob().MaxConcurrent
+			if job := c.Lists.ReplicatedJob(tx, s.ServiceID); job != nil {
+				s.DesiredTasks = job.MaxConcurrent
 			}
 		}
 	case *api.ListTasksResponse:
