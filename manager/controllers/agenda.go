@@ -1,14 +1,12 @@
 package controllers
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/leader"
@@ -21,19 +19,30 @@ const (
 	restPerTask  = 50 * time.Microsecond
 )
 
+// While a service only waits for many new tasks to start, a pass has nothing to do but to judge its version in the end. So their progress
+// is looked at less often. Any other change, such as a failure, is looked at as usual.
+const (
+	manyStarting    = 100 // tasks
+	patiencePerTask = 5 * time.Millisecond
+	maxPatience     = 3 * time.Second
+)
+
 // agenda knows which services must be reconciled, and when.
 type agenda struct {
 	// The two queues take turns, so that a change need not wait for a pass over all services.
 	changed, sweep queue
 	sweepsNext     bool
 
-	due        map[string]time.Time
-	restsUntil map[string]time.Time
-	watchNodes map[string]bool // services that any node concerns
+	due          map[string]time.Time
+	restsUntil   map[string]time.Time
+	patientUntil map[string]time.Time
+	watchNodes   map[string]bool // services that any node concerns
 }
 
 func newAgenda() *agenda {
-	return &agenda{due: map[string]time.Time{}, restsUntil: map[string]time.Time{}, watchNodes: map[string]bool{}}
+	return &agenda{
+		due: map[string]time.Time{}, restsUntil: map[string]time.Time{}, patientUntil: map[string]time.Time{}, watchNodes: map[string]bool{},
+	}
 }
 
 // next takes the service whose turn it is.
@@ -45,7 +54,7 @@ func (a *agenda) next() (id string, ok bool) {
 	return a.changed.take()
 }
 
-func (a *agenda) reconciled(id string, tasks int, r reconcile.Result, now time.Time) {
+func (a *agenda) reconciled(id string, in reconcile.Input, r reconcile.Result) {
 	delete(a.due, id)
 	if !r.Next.IsZero() {
 		a.due[id] = r.Next
@@ -54,9 +63,43 @@ func (a *agenda) reconciled(id string, tasks int, r reconcile.Result, now time.T
 	if r.WatchesNodes {
 		a.watchNodes[id] = true
 	}
+
 	delete(a.restsUntil, id)
-	if tasks > largeService {
-		a.restsUntil[id] = now.Add(time.Duration(tasks) * restPerTask)
+	if tasks := len(in.Tasks); tasks > largeService {
+		a.restsUntil[id] = in.Now.Add(time.Duration(tasks) * restPerTask)
+	}
+	delete(a.patientUntil, id)
+	if starting := onlyStarting(in.Service, in.Tasks); starting > manyStarting {
+		a.patientUntil[id] = in.Now.Add(min(maxPatience, time.Duration(starting)*patiencePerTask))
+	}
+}
+
+// onlyStarting returns how many tasks of a replicated service are on their way to running. It returns 0 if one task may wait for another.
+func onlyStarting(s *api.Service, tasks []*api.Task) (starting int) {
+	if s == nil || s.Spec.GetReplicated() == nil || progress.IsUnfinished(s.UpdateStatus) {
+		return 0
+	}
+
+	var live uint64
+	for _, t := range tasks {
+		if t.Status.State > api.TaskState_RUNNING {
+			continue
+		}
+		live++
+		if t.DesiredState != api.TaskState_RUNNING || live > progress.WantedSlots(s) {
+			return 0
+		}
+		if t.Status.State < api.TaskState_RUNNING {
+			starting++
+		}
+	}
+	return starting
+}
+
+// dueBy makes sure that a service is reconciled no later than at some time.
+func (a *agenda) dueBy(id string, at time.Time) {
+	if due, ok := a.due[id]; !ok || at.Before(due) {
+		a.due[id] = at
 	}
 }
 
@@ -78,15 +121,15 @@ func (a *agenda) pause(now time.Time) time.Duration {
 
 // observe queues the services that changes concern, and those that are due.
 func (a *agenda) observe(tx store.ReadTx, c leader.Changes, now time.Time) {
-	found := concernedBy(tx, c)
+	found := concernedBy(tx, c, a.patientUntil)
 	if found.nodes {
 		maps.Copy(found.services, a.watchNodes)
 	}
 	for id := range found.ofTasks {
-		at := a.restsUntil[id]
-		if due, ok := a.due[id]; !ok || at.Before(due) {
-			a.due[id] = at
-		}
+		a.dueBy(id, a.restsUntil[id])
+	}
+	for id := range found.advancing {
+		a.dueBy(id, slices.MaxFunc([]time.Time{a.restsUntil[id], a.patientUntil[id]}, time.Time.Compare))
 	}
 	for id, at := range a.due {
 		if !at.After(now) {
@@ -106,92 +149,6 @@ func (a *agenda) observe(tx store.ReadTx, c leader.Changes, now time.Time) {
 	for t := range placement.Tasks(tx) { // also those whose service is gone
 		a.sweep.add(t.ServiceID)
 	}
-}
-
-// concerned is what some changes concern.
-type concerned struct {
-	all      bool
-	nodes    bool              // a node has changed
-	services map[string]bool   // IDs
-	ofTasks  map[string]bool   // IDs of services whose tasks, or the nodes of those, have changed
-	names    map[string]bool   // of both
-	stacks   map[string]string // by the IDs in ofTasks, if the tasks have local volumes
-}
-
-func concernedBy(tx store.ReadTx, c leader.Changes) concerned {
-	found := concerned{
-		all: c.All, services: map[string]bool{}, ofTasks: map[string]bool{}, names: map[string]bool{}, stacks: map[string]string{},
-	}
-	for _, change := range c.Objects {
-		switch o := change.Object().(type) {
-		case *api.Service:
-			found.services[o.ID], found.names[o.Spec.Annotations.Name] = true, true
-		case *api.Task:
-			found.addTask(o)
-		case *api.Node:
-			old, _ := change.Old.(*api.Node)
-			found.addNode(tx, old, o, change.New == nil)
-		case *api.Volume:
-			if o.Spec.Availability == api.VolumeSpec_DRAIN {
-				for _, t := range find(tx, store.Tasks, store.ByField("volume", o.ID)) {
-					found.addTask(t)
-				}
-			}
-		case *api.Cluster:
-			old, _ := change.Old.(*api.Cluster)
-			found.all = found.all || old == nil || old.Format != o.Format || !old.Spec.Equal(&o.Spec)
-		}
-	}
-	for name := range found.names {
-		found.addServices(tx, store.ByDependency(name))
-		found.addServices(tx, store.ByName(name)) // such a service may wait for the tasks of a removed one
-	}
-	for id, stack := range found.stacks {
-		if store.Services.Version(tx, id) == 0 { // see view.formerUsers
-			found.addServices(tx, store.ByStack(stack))
-		}
-	}
-	return found
-}
-
-// addServices adds the services that have a value in an index, without decoding them.
-func (c *concerned) addServices(tx store.ReadTx, by store.By) {
-	ids, err := store.Services.Versions(tx, by)
-	if err != nil { // impossible: services have these indexes
-		panic(fmt.Sprintf("controllers: %v", err))
-	}
-	for id := range ids {
-		c.ofTasks[id] = true
-	}
-}
-
-func (c *concerned) addTask(t *api.Task) {
-	if t.ServiceID != "" {
-		c.ofTasks[t.ServiceID], c.names[t.ServiceAnnotations.Name] = true, true
-	}
-	if stack := t.ServiceAnnotations.Labels[store.StackLabel]; stack != "" && task.HasLocalVolume(&t.Spec) {
-		c.stacks[t.ServiceID] = stack
-	}
-}
-
-func (c *concerned) addNode(tx store.ReadTx, old, n *api.Node, removed bool) {
-	updated := old != nil && !removed
-	if !kinds.IsWorker(n) { // the address of a manager decides about node.role of the engine beside it
-		c.all = c.all || !updated || old.ManagerStatus.GetAddr() != n.ManagerStatus.GetAddr()
-		return
-	}
-	if updated && sameForTasks(old, n) {
-		return
-	}
-	c.nodes = true
-	for _, t := range find(tx, store.Tasks, store.ByNodeID(n.ID)) {
-		c.addTask(t)
-	}
-}
-
-// sameForTasks reports whether two versions of a node differ only in what the reconciler does not read, such as addresses in networks.
-func sameForTasks(a, b *api.Node) bool {
-	return a != nil && b != nil && a.Status.Equal(&b.Status) && a.Spec.Equal(&b.Spec) && a.Description.Equal(b.Description)
 }
 
 // queue is a FIFO queue of IDs, each at most once.

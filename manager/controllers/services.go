@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/controllers/internal/reconcile"
+	"holdfast/manager/internal/nodecache"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"
@@ -38,6 +39,7 @@ type Services struct {
 	backlog  backlog
 	unstored *unstored
 	detached detached
+	nodes    *nodecache.Cache
 }
 
 // Name implements leader.Task.
@@ -63,6 +65,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 	if s.agenda == nil {
 		s.since, s.agenda, s.plans, s.unstored = now, newAgenda(), map[string]*plan{}, newUnstored()
 		s.detached = detached{orphanedAt: map[string]time.Time{}}
+		s.nodes = &nodecache.Cache{}
 		c.All = true
 	}
 	s.unstored.observe(tx, c, now)
@@ -91,12 +94,13 @@ func (s *Services) reconcile(tx store.ReadTx, now time.Time, distrusted bool) er
 	if err != nil {
 		return err
 	}
+	v.decoded = s.nodes
 	history := quota.History(tx)
 	planFor := func(id string) (p *plan, reads int) {
 		in := v.input(id, now)
 		in.HistoryLimit, in.LeaderSince, in.ClockDistrusted, in.Confirmed = history, s.since, distrusted, s.Confirmed
 		result := reconcile.Service(in)
-		s.agenda.reconciled(id, len(in.Tasks), result, now)
+		s.agenda.reconciled(id, in, result)
 		p = &plan{Result: result, id: id, view: v, service: in.Service, large: len(result.Slots) > largePlan}
 		return p, 1 + len(in.Tasks) + len(result.Slots)
 	}

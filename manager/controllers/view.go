@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
+	"holdfast/manager/internal/nodecache"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -27,6 +28,7 @@ type view struct {
 	format   uint32
 	unstored *unstored
 	balance  *placement.Balance
+	decoded  *nodecache.Cache // may be nil
 
 	nodes        map[string]*api.Node
 	workers      []*api.Node
@@ -106,7 +108,7 @@ func (v *view) unmet(s *api.Service) (all reconcile.Unmet) {
 func (v *view) Node(id string) *api.Node {
 	n, known := v.nodes[id]
 	if !known {
-		n = v.unstored.withSince(store.Nodes.Get(v.tx, id))
+		n = v.unstored.withSince(v.decoded.Get(v.tx, id))
 		v.nodes[id] = n
 	}
 	return n
@@ -116,7 +118,7 @@ func (v *view) Node(id string) *api.Node {
 func (v *view) Workers() []*api.Node {
 	if v.workers == nil {
 		v.workers = []*api.Node{}
-		for _, n := range find(v.tx, store.Nodes, store.All()) {
+		for _, n := range v.decoded.All(v.tx) {
 			if kinds.IsWorker(n) {
 				v.nodes[n.ID] = v.unstored.withSince(n)
 				v.workers = append(v.workers, v.nodes[n.ID])

@@ -27,6 +27,11 @@ func (c *confirmations) add(s *api.Service, now time.Time) {
 		return
 	}
 
+	// When a large service is created, these heartbeats would be one more call for each task, to save seconds at the end.
+	if progress.WantedSlots(s) > many && s.UpdateStatus == nil {
+		return
+	}
+
 	at := now.Add(progress.Monitor(s) - verdict.ConfirmationLead + 2*confirmationGap).Truncate(confirmationGap)
 	if i, found := slices.BinarySearchFunc(*c, at, time.Time.Compare); !found {
 		*c = slices.Insert(*c, i, at)

@@ -176,9 +176,7 @@ func (l *Leader) Run(ctx context.Context, c leader.Changes) (again time.Duration
 	root, now := l.Store.Root(), l.Clock()
 	cluster := store.Clusters.Get(root, l.ClusterID)
 	if afresh := l.liveness.interrupted(now) || c.All; afresh || len(c.Objects) > 0 {
-		if err := l.liveness.track(root, Period(cluster), now, afresh); err != nil {
-			return 0, err
-		}
+		l.liveness.track(root, Period(cluster), now, afresh)
 	}
 	var least time.Duration
 	if cluster.GetFormat() < store.FormatSlots { // nobody repeats a lost report of a longer period

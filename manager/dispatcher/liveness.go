@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/manager/internal/nodecache"
 	"holdfast/manager/state/store"
 )
 
@@ -22,6 +23,8 @@ const (
 
 // liveness is what the leader knows of the heartbeats of READY workers.
 type liveness struct {
+	nodes nodecache.Cache
+
 	mu      sync.Mutex
 	workers map[string]silence // by node ID
 	checked time.Time          // zero if there were no workers at the last check
@@ -102,11 +105,9 @@ func (l *liveness) interrupted(now time.Time) bool {
 
 // track makes the READY workers in the store the ones that are watched. Those that were not heard yet get a grace period, in which they can
 // find a manager; with afresh, all do. period is that of the cluster, which they may have been told meanwhile.
-func (l *liveness) track(tx store.ReadTx, period time.Duration, now time.Time, afresh bool) error {
-	nodes, err := store.Nodes.FindAll(tx, store.All())
-	if err != nil {
-		return err
-	}
+func (l *liveness) track(tx store.ReadTx, period time.Duration, now time.Time, afresh bool) {
+	nodes := l.nodes.All(tx)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	workers := map[string]silence{}
@@ -124,7 +125,6 @@ func (l *liveness) track(tx store.ReadTx, period time.Duration, now time.Time, a
 		workers[n.ID] = s
 	}
 	l.workers = workers
-	return nil
 }
 
 // expire forgets and returns the workers that have missed too many heartbeats, and reports whether others are left. No worker is judged by

@@ -28,10 +28,12 @@ type reports struct {
 	// awaited has a value if a task runs or has ended. People and controllers wait for that, so it is sent at once while prompt allows.
 	awaited chan struct{}
 	prompt  *rate.Limiter
+	steps   *rate.Limiter // allows the steps that need not wait
 
 	mu      sync.Mutex
 	nodes   map[string]*holdfast.NodeReport
 	tasks   map[string]*holdfast.TaskReport
+	due     map[string]time.Time // of the reports in tasks that wait
 	volumes []*holdfast.VolumeReport
 	waiting []chan error // for the outcome of the next report
 }
@@ -41,6 +43,7 @@ func newReports(send func(context.Context, *holdfast.WorkersReport) error) *repo
 	return &reports{
 		send: send, wake: make(chan struct{}, 1), awaited: make(chan struct{}, 1), prompt: rate.NewLimiter(perSecond, burst),
 		nodes: map[string]*holdfast.NodeReport{}, tasks: map[string]*holdfast.TaskReport{},
+		steps: rate.NewLimiter(stepsPerSecond, many), due: map[string]time.Time{},
 	}
 }
 
@@ -82,8 +85,24 @@ func (r *reports) task(t *holdfast.TaskReport) {
 func (r *reports) taskInDueTime(t *holdfast.TaskReport) {
 	r.mu.Lock()
 	r.add(t)
+	delete(r.due, t.TaskID)
 	r.mu.Unlock()
 	r.hurry()
+}
+
+// step is like task, for a report that may wait: see isMereStep.
+func (r *reports) step(t *holdfast.TaskReport) {
+	if r.steps.Allow() {
+		r.task(t)
+		return
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.tasks[t.TaskID] == nil { // otherwise it is due with the report that it replaces
+		r.due[t.TaskID] = time.Now().Add(stepDelay)
+	}
+	r.add(t)
 }
 
 // withdrawRunning drops the report that a task runs, unless it was sent already.
@@ -155,7 +174,7 @@ func (r *reports) run(ctx context.Context, collect func()) {
 		collect()
 		report, waiting := r.take()
 		pause = gatherReports
-		if len(report.Tasks) > many {
+		if manyStart := r.steps.Tokens() < many/4; manyStart || len(report.Tasks) > many {
 			pause = gatherMany
 		}
 		if len(report.Nodes)+len(report.Tasks)+len(report.Volumes) == 0 {
@@ -212,13 +231,18 @@ func (r *reports) take() (*holdfast.WorkersReport, []chan error) {
 		report.Nodes = append(report.Nodes, n)
 		delete(r.nodes, node)
 	}
+	now := time.Now()
 	for task, t := range r.tasks {
+		if r.due[task].After(now) {
+			continue
+		}
 		if len(report.Tasks) == maxTasks {
 			r.hurry()
 			break
 		}
 		report.Tasks = append(report.Tasks, t)
 		delete(r.tasks, task)
+		delete(r.due, task)
 	}
 	slices.SortFunc(report.Tasks, func(a, b *holdfast.TaskReport) int { return a.Status.Timestamp.Compare(b.Status.Timestamp) })
 	return report, waiting
@@ -231,6 +255,7 @@ func (r *reports) giveBack(report *holdfast.WorkersReport) {
 	defer r.mu.Unlock()
 	r.volumes = append(r.volumes, report.Volumes...)
 	for _, t := range report.Tasks {
+		delete(r.due, t.TaskID)
 		if later := r.tasks[t.TaskID]; later == nil || later.NodeID == t.NodeID && !supersedes(later.Status, t.Status) {
 			r.tasks[t.TaskID] = t
 		}

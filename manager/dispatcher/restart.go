@@ -129,8 +129,7 @@ func mayBeShutdown(t *api.Task, reported *api.TaskStatus) bool {
 }
 
 // isMonitored reports whether a rollout is waiting to see if a task stays up. It would take a report that is held back for good news.
-func isMonitored(tx store.ReadTx, t *api.Task) bool {
-	s := store.Services.Get(tx, t.ServiceID)
+func isMonitored(s *api.Service, t *api.Task) bool {
 	status := s.GetUpdateStatus()
 	hasVerdict := t.SlotState.GetVerdict() != nil && t.SlotState.Verdict.Update.Equal(status.GetStartedAt())
 	return progress.IsUnfinished(status) && !progress.IsPaused(status) && !hasVerdict && task.UpToDate(s, t)

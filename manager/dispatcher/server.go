@@ -51,8 +51,9 @@ type Config struct {
 // Server implements api.DispatcherServer.
 type Server struct {
 	api.UnimplementedDispatcherServer
-	cfg     Config
-	reports *reports
+	cfg      Config
+	reports  *reports
+	services recentServices
 	// prompt lets sessions pass on changes at once while there are few. Under load, they gather them.
 	prompt *rate.Limiter
 
@@ -166,14 +167,18 @@ func (s *Server) UpdateTaskStatus(ctx context.Context, r *api.UpdateTaskStatusRe
 // meanwhile: the engine reports all tasks again in its next session, which shows whether it was restarted.
 func (s *Server) passOn(own *session, t *api.Task, status *api.TaskStatus) {
 	report := &holdfast.TaskReport{TaskID: t.ID, NodeID: own.node, Status: status}
-	var started *api.Service
-	if status.State == api.TaskState_RUNNING && !task.Running(t) {
-		started = store.Services.Get(s.cfg.Store.Root(), t.ServiceID)
+	tx := s.cfg.Store.Root()
+	service := s.services.get(tx, t.ServiceID)
+	if isMereStep(tx, service, t, status) {
+		s.reports.step(report)
+		return
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	own.confirmations.add(started, time.Now())
+	if status.State == api.TaskState_RUNNING && !task.Running(t) {
+		own.confirmations.add(service, time.Now())
+	}
 	if own.held[t.ID] {
 		return
 	}
@@ -183,7 +188,7 @@ func (s *Server) passOn(own *session, t *api.Task, status *api.TaskStatus) {
 		s.reports.taskInDueTime(report)
 		return
 	}
-	if !mayBeShutdown(t, status) || isMonitored(s.cfg.Store.Root(), t) {
+	if !mayBeShutdown(t, status) || isMonitored(service, t) {
 		s.reports.task(report)
 		return
 	}

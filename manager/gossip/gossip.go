@@ -26,6 +26,7 @@ import (
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/auth/clusterkeys"
+	"holdfast/manager/internal/nodecache"
 	"holdfast/manager/state/store"
 )
 
@@ -57,6 +58,7 @@ type Config struct {
 type Gossip struct {
 	cfg              Config
 	host, advertised string // of the addresses in Config
+	nodes            nodecache.Cache
 
 	mu      sync.Mutex
 	at      address
@@ -178,8 +180,8 @@ func (g *Gossip) isBesideEngine(tx store.ReadTx) bool {
 			own[n.IP.String()] = true
 		}
 	}
-	for o := range store.Nodes.After(tx, "") {
-		if n, _ := o.(*api.Node); kinds.IsWorker(n) && n.Status.State == api.NodeStatus_READY && own[n.Status.Addr] {
+	for _, n := range g.nodes.All(tx) {
+		if kinds.IsWorker(n) && n.Status.State == api.NodeStatus_READY && own[n.Status.Addr] {
 			return true
 		}
 	}
