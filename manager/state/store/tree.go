@@ -125,7 +125,18 @@ func (t tree) write(before, txn *memdb.Txn, changed []record) error {
 
 // with returns the records of a page after changes.
 func (p *page) with(changed []record) []record {
-	old, merged := p.records, make([]record, 0, len(p.records)+len(changed))
+	// With any other capacity, replace would copy the records again.
+	size := len(p.records)
+	for _, r := range changed {
+		if p.get(r.id).exists() {
+			size--
+		}
+		if r.exists() {
+			size++
+		}
+	}
+
+	old, merged := p.records, make([]record, 0, size)
 	for _, r := range changed {
 		at, found := search(old, r.id)
 		merged = append(merged, old[:at]...)
