@@ -75,7 +75,7 @@ func (l *lineage) newRecord(r, replaced *api.Release, s *step) *undoRecord {
 			}
 		}
 		changes := &api.ReleaseChanges{Before: failed.before(s.hasRunWith), After: failed.changes.After}
-		before = s.before(changes.After)
+		before = s.before(changes)
 		if r.RollbackOf == 0 { // the failed release may have renamed a service, whose tasks can only be found by the new name
 			before = undo.KeepUsedMounts(before, s.from.Services, s.hasRunWith)
 		}
@@ -135,7 +135,8 @@ func (l *lineage) pastStep(replaced, r *api.Release) *step {
 	if from == nil || err != nil {
 		return nil
 	}
-	return stepBetween(l.log, from, to, func(name string) bool { return !r.Recorded && serviceIn(request, name) != nil })
+	deploys := func(name string) bool { return !r.Recorded && serviceIn(request, name) != nil }
+	return stepBetween(l.log, from, to, store.Time(r.Meta.CreatedAt), deploys)
 }
 
 // replacedBy returns the release that was deployed when another one was created, or nil if there was none or it was removed.

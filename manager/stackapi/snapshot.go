@@ -5,11 +5,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
+	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/rules"
 	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state/store"
@@ -143,11 +145,17 @@ func (s *snapshot) working(log store.Log) map[string]*api.ServiceSpec {
 
 // isStable reports whether all services work with the specs that their users have given them. After the automatic rollback of a single
 // service, the stack has only a part of a release.
-func (s *snapshot) isStable() bool {
+func (s *snapshot) isStable(at time.Time) bool {
 	for _, o := range s.services {
+		// A service has no stored verdict until its first change after an upgrade. Steps from before the upgrade keep their meaning.
+		v := o.Verdict
+		if v == nil && store.FormatOf(s.tx) >= store.FormatVerdicts {
+			v = versionrecord.VerdictOf(s.tx, o, at)
+		}
+
 		// A failed update that has recovered cannot converge while its pause holds back a rotation.
-		hasRecovered := o.Verdict.GetCause() == api.Verdict_RECOVERED && o.Verdict.StableAt != nil
-		works := o.Verdict.GetState() == api.Verdict_STABLE && (o.Verdict.Converged || hasRecovered || progress.IsStopped(o))
+		hasRecovered := v.GetCause() == api.Verdict_RECOVERED && v.StableAt != nil
+		works := v.GetState() == api.Verdict_STABLE && (v.Converged || hasRecovered || progress.IsStopped(o))
 		if servicespec.IsJob(&o.Spec) {
 			works = o.Spec.Schedule != nil || servicespec.LastJobRun(o).GetOutcome() == api.JobRun_COMPLETE
 		}

@@ -3,8 +3,10 @@ package stackapi
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/stackapi/internal/undo"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -22,25 +24,37 @@ type step struct {
 
 // stepBetween returns the step from one snapshot to another. deploys reports whether the release has a service in its file. It takes over
 // the unfinished update of such a service, even if it does not change the spec.
-func stepBetween(log store.Log, from, to *snapshot, deploys func(service string) bool) *step {
-	s := &step{from: from.state(), to: to.state(), working: from.working(log), hasRunWith: from.hasRunWith, wasStable: from.isStable()}
+func stepBetween(log store.Log, from, to *snapshot, at time.Time, deploys func(service string) bool) *step {
+	s := &step{from: from.state(), to: to.state(), working: from.working(log), hasRunWith: from.hasRunWith, wasStable: from.isStable(at)}
 	maps.DeleteFunc(s.working, func(name string, _ *api.ServiceSpec) bool {
 		return !deploys(name) && s.from.Services[name].Equal(s.to.Services[name])
 	})
 	return s
 }
 
-// before returns what has really run before the step. The services that still have their specs from a failed release keep these, since
-// that release's own record takes them back more exactly. failed is the state after that release, or nil.
-func (s *step) before(failed *api.StackState) *api.StackState {
+// before returns what has really run before the step. The services that still have their tasks from a failed release keep these, since
+// that release's own record takes them back more exactly. failed is what that release has changed, or nil.
+func (s *step) before(failed *api.ReleaseChanges) *api.StackState {
 	before := *s.from
 	before.Services = maps.Clone(before.Services)
 	for name, working := range s.working {
-		if now := before.Services[name]; now != nil && !sameButForData(now, failed.GetServices()[name]) {
+		now := before.Services[name]
+		if now == nil {
+			continue
+		}
+
+		isFromFailed := sameButForData(now, failed.GetAfter().GetServices()[name]) && !sameTasks(failed, name)
+		if !isFromFailed {
 			before.Services[name] = working
 		}
 	}
 	return &before
+}
+
+// sameTasks reports whether a release has changed a service, but not its tasks.
+func sameTasks(c *api.ReleaseChanges, service string) bool {
+	before, after := c.Before.GetServices()[service], c.After.GetServices()[service]
+	return before != nil && after != nil && servicespec.SameTasksAndPorts(before, after)
 }
 
 // dockerStep returns what Docker's clients have done to a stack after a revision, up to a snapshot. Changes through ctl are no part of it.
@@ -58,7 +72,7 @@ func dockerStep(log store.Log, stack string, after uint64, now *snapshot) *step 
 			continue
 		}
 		if len(changes) == 0 {
-			s.wasStable = takeSnapshot(then, stack).isStable()
+			s.wasStable = takeSnapshot(then, stack).isStable(revision.At)
 		}
 		from, to := ofRevision(then, stack, revision.Changes)
 		c := undo.Between(from.state(), to.state())

@@ -22,7 +22,7 @@ func (d *deployment) newUndo(p *plan, r, replaced *api.Release) (*api.ReleaseUnd
 	s := p.step
 	if s == nil {
 		deploys := func(name string) bool { return d.takesBack == nil && p.services.paths[name] != "" }
-		s = stepBetween(d.lineage.log, d.was, takeSnapshot(d.tx, d.stack), deploys)
+		s = stepBetween(d.lineage.log, d.was, takeSnapshot(d.tx, d.stack), d.tx.Now(), deploys)
 	}
 	u := d.lineage.newRecord(r, replaced, s)
 	if u == nil {

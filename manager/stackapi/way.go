@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/verdict"
@@ -134,6 +135,9 @@ func (d *deployment) wayFrom(r *api.Release) (*way, error) {
 		w.target = d.releases.find(u.returnsTo)
 		w.changes = &api.ReleaseChanges{Before: u.before(d.was.hasRunWith), After: u.changes.After}
 		w.changes.Before = undo.KeepRunning(w.changes, func(name string) uint64 { return d.releases.replicasInFile(name, u.returnsTo) })
+		if r.Failure != "" {
+			w.changes.Before = d.withoutInheritedCrashes(w.changes, r)
+		}
 		w.foreign = d.foreignUpdates(r, w.changes)
 	}
 	// The release before has the whole state then. Deploying it also brings back the secrets that the swarm has not kept.
@@ -148,6 +152,21 @@ func (d *deployment) wayFrom(r *api.Release) (*way, error) {
 			On("stack", d.stack).WithHint("to list the releases: ctl stack history %s", d.stack)
 	}
 	return w, nil
+}
+
+// withoutInheritedCrashes returns the state before a failed release. The release may have changed only the labels of a service that still
+// counted as stable, and has kept crashing since. That service gets its last stable tasks, as it would if the release had come later.
+func (d *deployment) withoutInheritedCrashes(c *api.ReleaseChanges, r *api.Release) *api.StackState {
+	before := *c.Before
+	before.Services = maps.Clone(before.Services)
+	for name, working := range d.was.working(d.lineage.log) {
+		v := d.was.services[name].Verdict
+		isInherited := v.GetCause() == api.Verdict_CRASHES && v.Since < r.Meta.CreatedVersion.Index && sameTasks(c, name)
+		if isInherited && !d.lineage.isScaling(r) {
+			before.Services[name] = kinds.WithTasks(before.Services[name], &api.RolledOut{Task: &working.Task, Endpoint: working.Endpoint})
+		}
+	}
+	return &before
 }
 
 // foreignUpdates returns the names of the services whose updates have failed or are held, and are not those of a release.

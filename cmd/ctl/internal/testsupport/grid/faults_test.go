@@ -6,6 +6,10 @@ func knownFaults() []cause { return nil }
 // regressions returns a story for each fault that was found on real engines, or by the grid itself.
 func regressions() []string {
 	return []string{
+		// --atomic went back past a repair, because another service had no stored verdict since the upgrade.
+		"upgraded/docker-update/boot/6s/good/atomic-crash",
+		// A rollback returned to a version that kept crashing, because the release that had failed with it only added a label.
+		"one/atomic/falter/11s/docker-label/atomic-crash,stack-back",
 		// The silence of a node counted as the success of its canary.
 		"canary/update/crash/3s/cut/atomic-crash",
 		// A stack's rollback took back only a scaling, although the release before it kept crashing.
