@@ -155,6 +155,7 @@ func (f *fixture) task(id, node string) {
 type engine struct {
 	f    *fixture
 	node string
+	lies bool // it also sends the lines of tasks that it was not asked for
 
 	mu      sync.Mutex
 	lines   []api.LogMessage
@@ -247,6 +248,9 @@ func (e *engine) publish(ctx context.Context, c api.LogBrokerClient, m *api.Subs
 			p.Messages = []api.LogMessage{e.lines[next]}
 		}
 		e.mu.Unlock()
+		if ids := m.Selector.TaskIDs; !over && !e.lies && len(ids) > 0 && !slices.Contains(ids, p.Messages[0].Context.TaskID) {
+			continue
+		}
 		if over && m.Options.Follow {
 			next--
 			select {

@@ -53,6 +53,31 @@ func TestLogs(t *testing.T) {
 	})
 }
 
+// An engine can hang if it sends the logs of several tasks on one stream.
+func TestOneTaskAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, "m1", "m2")
+		n1 := f.engine("n1")
+		for _, id := range []string{"t1", "t2", "t3"} {
+			f.task(id, "n1")
+		}
+		n1.connect("m2")
+		n1.prints("t3", "one")
+		n1.prints("t1", "two")
+
+		began := time.Now()
+		got, err := f.read("m1", nil).all()
+		if !errors.Is(err, io.EOF) || !slices.Equal(got, []string{"t1@n1 two", "t3@n1 one"}) || time.Since(began) > 0 {
+			t.Errorf("got %q and %v after %v", got, err, time.Since(began))
+		}
+		for _, m := range n1.now().asked {
+			if len(m.Selector.TaskIDs) != 1 || len(m.Selector.ServiceIDs) > 0 {
+				t.Errorf("the engine was asked for %v", m.Selector)
+			}
+		}
+	})
+}
+
 func TestBrokenRelayIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, "m1", "m2")
@@ -251,6 +276,7 @@ func TestWorkerCannotLie(t *testing.T) {
 		n1 := f.engine("n1")
 		f.engine("n2").connect("m1")
 		n1.prints("t2", "a lie")
+		n1.lies = true
 		n1.connect("m1")
 		lines, err := f.read("m1", nil).all()
 		if len(lines) > 0 || !strings.Contains(err.Error(), "node n1: task t2: worker n1 may not send logs of this task") {

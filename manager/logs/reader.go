@@ -132,6 +132,9 @@ func (r *reader) find(tx store.ReadTx) error {
 		if r.parts[t.NodeID] == nil {
 			r.parts[t.NodeID] = &part{node: t.NodeID, late: r.revision != 0}
 		}
+		if p := r.parts[t.NodeID]; !r.options.Follow {
+			p.unread = append(p.unread, t.ID)
+		}
 	}
 	for node, p := range r.parts {
 		p.position.Forget(func(id string) bool { return tasks[id] == nil })
@@ -166,7 +169,8 @@ func (r *reader) handle(e event) error {
 		return nil
 	case e.reply.Problem == "" && !r.options.Follow:
 		delete(r.reading, p.subscription)
-		p.done, p.problem = true, ""
+		p.finishTask()
+		return r.ask()
 	default:
 		r.lost(p, e.reply.Problem)
 	}
