@@ -38,6 +38,9 @@ func (s logsServer) SubscribeLogs(r *api.SubscribeLogsRequest, stream api.Logs_S
 			lost = true
 			continue
 		}
+		if t.Status.State == api.TaskState_FAILED { // it ran before the others
+			at -= 60
+		}
 		for _, text := range []string{first, "a \x1b[31mred\x1b[0m word\n", "the begin", " and the end\n"} {
 			if text == "" {
 				continue

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -56,6 +57,9 @@ func TestLogs(t *testing.T) {
 	follows("the first lines", map[string]int{"first": 3})
 	m.ctl("service", "update", "--args", "second", "web")
 	follows("the lines of later containers", map[string]int{"first": 3, "second": 3})
+	if lines := slices.Collect(strings.Lines(logs("-t", "web").Out)); len(lines) != 6 || !slices.IsSorted(lines) {
+		t.Errorf("the lines are not in the order of their times: %q", lines)
+	}
 	if err := m.processes[1].Signal(syscall.SIGKILL); err != nil { // both the engine and ctl must go to another one
 		t.Fatal(err)
 	}

@@ -1,8 +1,10 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"strconv"
 
 	"github.com/gogo/protobuf/types"
@@ -12,6 +14,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/logsort"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
@@ -29,6 +32,9 @@ func newLogs(env *command.Env) *cobra.Command {
 		Use:   "logs [flags] SERVICE|TASK",
 		Short: "Show the logs of a service or task",
 		Long: `Show the logs of a service or task.
+
+Without --follow, the lines of all tasks are printed in the order of their times, once all have arrived. Beyond 16 MiB,
+they wait in a temporary file. If that cannot be written, or reaches 1 GiB, they are sorted in parts, with a warning.
 
 If a node's logs are unavailable, the command shows the logs from the other nodes, and then an error that names the
 node.
@@ -73,7 +79,33 @@ func (o *logsOptions) run(ctx context.Context, env *command.Env, c *client.Clien
 	out := &logPrinter{o: o, names: &taskNames{o: o, c: c, digits: digits, cache: map[string]string{}}}
 	out.out = logStream{to: env.Streams.Out, clean: !o.raw && cli.IsTerminal(env.Streams.Out)}
 	out.err = logStream{to: env.Streams.Err, clean: !o.raw && cli.IsTerminal(env.Streams.Err)}
-	for m, err := range c.ReadLogs(ctx, &api.SubscribeLogsRequest{Selector: selector, Options: options}) {
+
+	logs := c.ReadLogs(ctx, &api.SubscribeLogsRequest{Selector: selector, Options: options})
+	write := func(m *api.LogMessage) error { return out.print(ctx, m) }
+	if o.follow {
+		return o.read(ctx, env, logs, write)
+	}
+
+	sorter := logsort.New(write, func(err error) {
+		env.Notef("warning: the lines are sorted only in parts: %v; to read less, use --since or --tail", err)
+	})
+	err = o.read(ctx, env, logs, func(m *api.LogMessage) error {
+		// The name is cached now, because the line is printed even if the connection is lost or the timeout is reached.
+		if !o.raw {
+			if _, err := out.names.of(ctx, m.Context); err != nil {
+				return err
+			}
+		}
+		return sorter.Add(m)
+	})
+	return cmp.Or(sorter.Flush(), err)
+}
+
+// read passes each line to take, and prints the notices.
+func (o *logsOptions) read(
+	ctx context.Context, env *command.Env, logs iter.Seq2[*api.SubscribeLogsMessage, error], take func(*api.LogMessage) error,
+) error {
+	for m, err := range logs {
 		if err != nil && o.follow && ctx.Err() != nil { // interrupted, or after --timeout
 			return nil
 		}
@@ -83,8 +115,10 @@ func (o *logsOptions) run(ctx context.Context, env *command.Env, c *client.Clien
 		for _, text := range m.Notices {
 			env.Notef("%s", text)
 		}
-		if err := out.print(ctx, m.Messages); err != nil {
-			return err
+		for i := range m.Messages {
+			if err := take(&m.Messages[i]); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

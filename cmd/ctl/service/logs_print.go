@@ -39,21 +39,17 @@ type logStream struct {
 	open  string // the task whose last line has not ended yet
 }
 
-func (p *logPrinter) print(ctx context.Context, lines []api.LogMessage) error {
-	for i := range lines {
-		m, s := &lines[i], &p.out
-		if m.Stream == api.LogStreamStderr {
-			s = &p.err
-		}
-		text, err := p.text(ctx, s, m)
-		if err != nil {
-			return err
-		}
-		if _, err := s.to.Write(text); err != nil {
-			return err
-		}
+func (p *logPrinter) print(ctx context.Context, m *api.LogMessage) error {
+	s := &p.out
+	if m.Stream == api.LogStreamStderr {
+		s = &p.err
 	}
-	return nil
+
+	text, err := p.text(ctx, s, m)
+	if err == nil {
+		_, err = s.to.Write(text)
+	}
+	return err
 }
 
 // text returns what to print for a message. Engines send a long line in parts, and only the last one has its end.
