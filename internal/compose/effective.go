@@ -23,6 +23,9 @@ func (c *converter) effective() (string, error) {
 		return "", err
 	}
 	var out strings.Builder
+	if c.raw(containerOptionsKey) != nil {
+		out.WriteString(containerOptionsKey + ": true\n")
+	}
 	for _, name := range []string{"services", "networks", "volumes", "secrets", "configs"} {
 		section, ok := sections[name].(map[string]any)
 		if !ok || len(section) == 0 {

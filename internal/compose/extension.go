@@ -71,6 +71,18 @@ func (e extension) text() string {
 	return fmt.Sprint(e.value)
 }
 
+// boolean also accepts text, which is what a variable gives, and the words that compose-go accepts for other keys.
+func (e extension) boolean() bool {
+	switch strings.ToLower(e.text()) {
+	case "true", "yes", "y", "on", "1":
+		return true
+	case "false", "no", "n", "off", "0", "":
+		return false
+	}
+	e.fail("must be true or false")
+	return false
+}
+
 func (e extension) bytes() int64 {
 	if e.value == nil {
 		return 0

@@ -144,7 +144,9 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 		delete(model, "name")
 	}
 	selectProfiles(model, o.Profiles, rep)
-	supportedKeys().prune(model, "", rep.ignored)
+	if err := pruneUnsupported(model, rep); err != nil {
+		return nil, written.explain(err)
+	}
 	written.warnOfRewrites(model, rep)
 	written.warnOfIncludedEnvFiles(rep)
 	pass := newPassing(details, name, written)

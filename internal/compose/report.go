@@ -26,6 +26,12 @@ func (r *report) ignored(path string) {
 	r.keys = append(r.keys, path)
 }
 
+// ignoredWithRemedy is ignored for a key that the user can turn on.
+func (r *report) ignoredWithRemedy(path, remedy string) {
+	r.warn(path + ": not supported, ignored; " + remedy)
+	r.keys = append(r.keys, path)
+}
+
 // ignoredBecause reports a key that is ignored for another reason.
 func (r *report) ignoredBecause(path, why string) {
 	r.warn(fmt.Sprintf("%s: ignored: %s", path, why))

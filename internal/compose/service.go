@@ -83,6 +83,7 @@ func (c *converter) container(path, key string, s types.ServiceConfig) (*api.Con
 	spec.Secrets = c.secretReferences(&f, path, s.Secrets)
 	spec.Configs = c.configReferences(&f, path, s)
 	spec.Privileges = c.privileges(&f, path, s.CredentialSpec)
+	c.applyContainerOptions(&f, path, s, spec)
 	return spec, f.err
 }
 

@@ -35,11 +35,11 @@ var warningTests = []struct {
 			"services.web.build: not supported, ignored",
 			"services.web.container_name: not supported, ignored",
 			"services.web.expose: not supported, ignored",
-			"services.web.group_add: not supported, ignored",
+			"services.web.group_add: not supported, ignored" + optInRemedy,
 			"services.web.links: not supported, ignored",
 			"services.web.privileged: not supported, ignored",
 			"services.web.scale: not supported, ignored",
-			"services.web.tmpfs: not supported, ignored",
+			"services.web.tmpfs: not supported, ignored" + optInRemedy,
 		},
 	},
 	{
@@ -229,6 +229,9 @@ func TestNothingIsLost(t *testing.T) {
 		var want []string
 		if _, supported := serviceKeys()[key]; !supported {
 			want = []string{"services.web." + key + ": not supported, ignored"}
+		}
+		if slices.Contains([]string{"group_add", "shm_size", "tmpfs"}, key) {
+			want[0] += optInRemedy
 		}
 		if diff := cmp.Diff(want, result.Warnings); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", key, diff)

@@ -18,6 +18,7 @@ func fieldsWithoutEdits() map[string]string {
 	const (
 		notInFiles = "a Compose file cannot set it"
 		noFlag     = "ctl service update has no flag for it"
+		optIn      = "a file sets it only with x-holdfast-container-options"
 		drawn      = "it is drawn with the stack"
 	)
 	return map[string]string{
@@ -38,14 +39,14 @@ func fieldsWithoutEdits() map[string]string {
 		"Task.Resources.MemorySwappiness":      notInFiles,
 		"Task.Resources.Limits.Generic":        "generic resources can only be reserved",
 		"Task.Resources.Reservations.Generic":  "the simulated engines have no generic resources",
-		"Container.Groups":                     notInFiles,
+		"Container.Groups":                     optIn,
 		"Container.OpenStdin":                  noFlag,
 		"Container.PullOptions.RegistryAuth":   "clients cannot read credentials",
 		"Container.Privileges.SelinuxContext":  notInFiles,
 		"Container.Privileges.Seccomp.Mode":    notInFiles,
 		"Container.Privileges.Seccomp.Profile": notInFiles,
 		"Container.Privileges.Apparmor.Mode":   notInFiles,
-		"Container.Privileges.NoNewPrivileges": notInFiles,
+		"Container.Privileges.NoNewPrivileges": optIn,
 	}
 }
 
