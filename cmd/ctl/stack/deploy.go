@@ -115,6 +115,10 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		warnOfDepartures(ctx, env, c, done, nil)
 		o.wait.ForRelease(name, done.Release, done.Revision)
 	}
+
+	isChange := func(ch *holdfast.StackChange) bool { return ch.Action != holdfast.StackChange_UNCHANGED }
+	defer o.resolve.NoteSkipped(env, withStored(r, stored), slices.ContainsFunc(done.Changes, isChange))
+
 	// Before the first release, the stack may have been deployed by another tool.
 	return printDeployed(env, name, done, o.dryRun, done.Release > 1)
 }

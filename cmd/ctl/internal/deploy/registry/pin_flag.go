@@ -133,3 +133,27 @@ func (f *PinFlag) Apply(ctx context.Context, env *command.Env, services ...Servi
 	}
 	return err
 }
+
+// NoteSkipped names the unchanged tags that Apply has not looked up, where the user probably expects a newly pushed image, as with docker.
+// These are all tags if a deployment has changed nothing, and otherwise "latest". A user who has chosen a mode needs no note.
+func (f *PinFlag) NoteSkipped(env *command.Env, services []Service, hasChanges bool) {
+	if f.mode != implicit || env.Quiet() {
+		return
+	}
+
+	var r report
+	for _, s := range services {
+		// Apply has reported a digest that it has kept, and the engines pull a new tag anyway.
+		image, isTagged := parse(imageOf(s.Spec)).(reference.NamedTagged)
+		if !isTagged || hasDigest(image) || !s.unchanged(image, parse(imageOf(s.Stored))) {
+			continue
+		}
+		if !hasChanges || image.Tag() == "latest" {
+			r.skipped(image)
+		}
+	}
+
+	for _, note := range r.lines() {
+		env.Notef("%s", note)
+	}
+}

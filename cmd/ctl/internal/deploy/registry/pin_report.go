@@ -25,6 +25,11 @@ func (r *report) kept(image reference.Named) {
 	r.add("keeping the pinned digest of ", image, "; to get the newest image: --"+PinFlagName+" always")
 }
 
+// skipped reports a tag that may have moved in its registry.
+func (r *report) skipped(image reference.Named) {
+	r.add("the tag of ", image, " was not looked up; to deploy what was last pushed to a tag: --"+PinFlagName+" always")
+}
+
 // failed reports an image that could not be resolved. pinned says whether its service has a digest all the same.
 func (r *report) failed(image reference.Named, pinned bool, err error) {
 	switch {
