@@ -108,6 +108,9 @@ func (k dataKind[T]) checkSame(old, spec dataParts) error {
 
 func (k dataKind[T]) remove(tx *store.Tx, id string) (T, error) {
 	o, err := get(tx, k.table, id)
+	if err == nil {
+		err = removeEndedOneOffs(tx, k.users(id))
+	}
 	if err != nil {
 		return o, err
 	}

@@ -130,6 +130,9 @@ func RemoveNetwork(tx *store.Tx, id string) (*api.Network, error) {
 	if IsPredefined(n) {
 		return nil, errcode.PredefinedNetwork.New().On(store.Networks.Noun(), name)
 	}
+	if err := removeEndedOneOffs(tx, store.ByNetworkID(id)); err != nil {
+		return nil, err
+	}
 	usesIt := func(s *api.Service) bool { return slices.Contains(inuse.Networks(s), id) }
 	if err := notUsedByServices(tx, store.ByNetworkID(id), usesIt); err != nil {
 		return nil, errkind.Naming(err, store.Networks.Noun(), name)
