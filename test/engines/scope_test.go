@@ -69,6 +69,7 @@ func TestCIGuide(t *testing.T) {
 	// A job knows only the follower m1 and its certificate.
 	const job = `unset CTL_SOCKET; export CTL_ADDR=$(cat m1.ip):2377 CTL_CERT=$(cat ci.pem); `
 	deploy, issue := ciCommand(t, "ctl stack deploy"), ciCommand(t, "ctl cluster client-cert")
+	deploy += " --resolve-image never" // the images of this test are in no registry
 	release := func(tag string) string { return "export TAG=" + tag + "; " + deploy }
 	forbidden := func(command string) string { return `code=0; { ` + command + `; } 2>&1 || code=$?; test $code = 4` }
 	runs := func(images string) step {
@@ -111,6 +112,7 @@ func TestCIGuide(t *testing.T) {
 		{works, `as ci docker swarm ca`, `BEGIN CERTIFICATE`},
 		{soon, `! as ci docker service update --detach --mount-add type=volume,dst=/d shop_web 2>&1`, `lacks the right to change [^\n]*mounts`},
 
+		{works, job + forbidden(`ctl service run shop_web -- true`), `lacks the right`},
 		{works, job + forbidden(`ctl service exec shop_web /app true`), `lacks the right`},
 		{works, job + forbidden(`ctl service cp shop_web:/app copy`), `lacks the right`},
 		{works, `on worker4 docker ps --filter name=shop_web --format '{{.Names}}' | tee container`, `^shop_web\.\S+$`},

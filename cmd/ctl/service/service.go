@@ -8,6 +8,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/objects/verbs"
+	"holdfast/cmd/ctl/internal/oneoff"
 	"holdfast/cmd/ctl/internal/taskexec"
 	"holdfast/internal/model/kinds"
 )
@@ -26,6 +27,7 @@ func New(env *command.Env) *cobra.Command {
 		newRebalance(env),
 		newHome(env),
 		newPs(env),
+		oneoff.New(env),
 		newRuns(env),
 		newRollback(env),
 		newPause(env),

@@ -1,0 +1,200 @@
+package oneoff
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/registry"
+	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/cli"
+)
+
+// Interrupted is the cause of a cancellation that stops the command. After any other cancellation, the command runs to its end.
+const Interrupted = cli.ExitStatus(130)
+
+// writeTimeout limits the creation and the removal of the job, which no cancellation may cut short.
+const writeTimeout = 30 * time.Second
+
+// Options say what to run, and where.
+type Options struct {
+	Service        string // its name or ID
+	Command        []string
+	SkipEntrypoint bool
+	Slot           uint64 // 0 if the user has not chosen one
+	Node           string // a name or ID, or empty
+	ShareVolumes   bool
+	Auth           registry.Flag
+}
+
+// LogReader is the type of client.Client.ReadLogs.
+type LogReader func(context.Context, *api.SubscribeLogsRequest) iter.Seq2[*api.SubscribeLogsMessage, error]
+
+// Runner runs one-off commands. All fields are required.
+type Runner struct {
+	Env    *command.Env
+	Client *client.Client
+	Logs   LogReader
+}
+
+// Run runs a command to its end. If its exit code is not 0, the error is a cli.ExitStatus.
+func (r *Runner) Run(ctx context.Context, o Options) error {
+	spec, err := r.plan(ctx, o)
+	if err != nil {
+		return err
+	}
+
+	writing, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+	defer cancel()
+	created, err := r.Client.Control().CreateService(writing, &api.CreateServiceRequest{Spec: spec})
+	if cli.ExitCode(err) == cli.ExitNoAnswer {
+		return leave(spec, "the command may have started", err)
+	}
+	if err != nil {
+		return err
+	}
+
+	r.Env.Notef("created the job %s with the image %s", spec.Annotations.Name, spec.Task.GetContainer().Image)
+	return r.attend(ctx, created.Service)
+}
+
+// plan returns the spec of the job. It changes nothing.
+func (r *Runner) plan(ctx context.Context, o Options) (*api.ServiceSpec, error) {
+	s, err := command.ResolveAs[*api.Service](ctx, r.Client, kinds.Service(), o.Service)
+	if err != nil {
+		return nil, err
+	}
+	name := s.Spec.Annotations.Name
+	if s.Spec.Task.GetContainer() == nil {
+		return nil, errkind.New(errkind.Invalid, "does not run containers").On("service", name)
+	}
+
+	at, err := r.findPlace(ctx, s, o)
+	if err != nil {
+		return nil, err
+	}
+	if at.nodeID == "" && task.HasLocalVolume(&s.Spec.Task) {
+		r.Env.Notef("warning: no node is known to have %s, so %s may not see what the command writes", localdata.Volumes(&s.Spec), name)
+	}
+	if len(localdata.Left(s)) > 0 {
+		r.Env.Notef("warning: %s has left data on another node; for details: ctl service home %[1]s", name)
+	}
+
+	spec, err := jobSpec(s, at, o)
+	if err == nil && !o.ShareVolumes {
+		err = r.checkSharing(ctx, &spec.Task, at)
+	}
+	if err != nil {
+		return nil, errkind.Naming(err, "service", name)
+	}
+	return spec, o.Auth.Apply(ctx, r.Env, spec.Task.GetContainer())
+}
+
+// attend prints the output of a job until it ends, and decides whether the job is removed.
+func (r *Runner) attend(ctx context.Context, job *api.Service) error {
+	out := newOutput(r.Env, r.Logs, job.ID)
+	defer out.stopFollowing()
+
+	t, err := r.awaitEnd(ctx, job.ID, func() { out.follow(ctx) })
+	var outputErr error
+	if err == nil && t.Status.State != api.TaskState_REJECTED {
+		outputErr = out.finish(ctx)
+	}
+
+	switch {
+	case errors.Is(context.Cause(ctx), Interrupted):
+		return r.stop(context.WithoutCancel(ctx), job)
+	case errors.As(err, new(unplacedError)):
+		if removeErr := r.remove(ctx, job); removeErr != nil {
+			return cli.Errors{err, leave(&job.Spec, "the command may still start", removeErr)}
+		}
+		return err
+	case errkind.Is(err, errkind.NotFound):
+		return fmt.Errorf("the job %s was removed before the command had ended", job.Spec.Annotations.Name)
+	case err != nil:
+		return leave(&job.Spec, "the command may still be running", err)
+	case outputErr != nil:
+		// The job has the only copy of the output, and a script must not take a part of it for the whole.
+		how := cmp.Or(outcome(t), error(cli.ExitStatus(0)))
+		return leave(&job.Spec, fmt.Sprintf("the command has ended (%v), but its output is incomplete", how), outputErr)
+	}
+
+	if err := r.remove(ctx, job); err != nil {
+		r.Env.Notef("warning: cannot remove the job: %v; to try again: ctl service rm %s", err, job.Spec.Annotations.Name)
+	}
+
+	// An exit status is not printed, but the engine may know more than the code, for example that the program does not exist.
+	result := outcome(t)
+	isPlainExit := t.Status.Err == "" || strings.HasPrefix(t.Status.Err, "task: non-zero exit")
+	if errors.As(result, new(cli.ExitStatus)) && !isPlainExit {
+		r.Env.Notef("error: %s", t.Status.Err)
+	}
+	return result
+}
+
+// outcome returns the result of a task that has ended.
+func outcome(t *api.Task) error {
+	why := cmp.Or(t.Status.Err, t.Status.Message, "no reason was given")
+	code := int(t.Status.GetContainer().GetExitCode())
+
+	switch {
+	case task.Complete(t):
+		return nil
+	case t.Status.State == api.TaskState_REJECTED:
+		return errkind.New(errkind.Invalid, "the command could not start: %s", why).
+			WithHint("if the image is private, add --with-registry-auth")
+	case code <= 0 || code > 255: // a shell would read 256 as a success
+		return fmt.Errorf("the command did not complete: %s", why)
+	}
+	return cli.ExitStatus(code)
+}
+
+// stop removes a job after Ctrl-C. It waits for the container, so that the user can start the next command safely.
+func (r *Runner) stop(ctx context.Context, job *api.Service) error {
+	if err := r.remove(ctx, job); err != nil {
+		return leave(&job.Spec, "the command may still be running", err)
+	}
+
+	r.Env.Notef("removed the job %s; waiting for its container to stop", job.Spec.Annotations.Name)
+	if err := r.awaitStop(ctx, job); err != nil {
+		r.Env.Notef("warning: the container may still be running: %v", err)
+	}
+	return Interrupted
+}
+
+func (r *Runner) remove(ctx context.Context, job *api.Service) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+	defer cancel()
+
+	_, err := r.Client.Control().RemoveService(ctx, &api.RemoveServiceRequest{ServiceID: job.ID})
+	if errkind.Is(err, errkind.NotFound) {
+		return nil
+	}
+	return err
+}
+
+// leave returns the error for a job that remains, with the commands that the user needs next.
+func leave(job *api.ServiceSpec, state string, cause error) error {
+	name := job.Annotations.Name
+	return &cli.Detailed{Err: fmt.Errorf("%s: %w", state, cause), Lines: []string{
+		"to see its state: ctl service ps " + name,
+		"to see its output: ctl service logs " + name,
+		"to remove it: ctl service rm " + name,
+	}}
+}
+
+func (r *Runner) tasksOf(ctx context.Context, serviceID string) ([]*api.Task, error) {
+	return rollout.TasksOf(ctx, r.Client, holdfast.Selector{ServiceIDs: []string{serviceID}})
+}

@@ -1,0 +1,125 @@
+package oneoff
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
+)
+
+const (
+	pollInterval = 250 * time.Millisecond
+
+	refusalPatience   = 10 * time.Second // for a task that all nodes refuse
+	placementPatience = 2 * time.Minute  // for a task that waits for the managers, or for a cluster volume
+	nodePatience      = time.Minute      // for a node that does not report
+)
+
+// unplacedError says why the command has not started on any node.
+type unplacedError string
+
+func (e unplacedError) Error() string { return "the command cannot be placed: " + string(e) }
+
+// awaitEnd returns the task of a job once it has ended. It calls onRunning whenever it sees that the task runs.
+func (r *Runner) awaitEnd(ctx context.Context, jobID string, onRunning func()) (*api.Task, error) {
+	began := time.Now()
+	lastSeenUp := began
+	for {
+		job, t, node, err := r.observe(ctx, jobID)
+		if err != nil {
+			return nil, err
+		}
+		if t == nil || !task.Lost(t, node) {
+			lastSeenUp = time.Now()
+		}
+
+		switch {
+		case t != nil && task.Ended(t):
+			return t, nil
+		case t == nil, !task.Assigned(t), task.AwaitsVolumes(t):
+			if err := checkPlacement(job, t, time.Since(began)); err != nil {
+				return nil, err
+			}
+		case time.Since(lastSeenUp) > nodePatience:
+			return nil, errkind.New(errkind.UnknownOutcome, "its node %s is down", kinds.Node().Name(node))
+		case task.Running(t):
+			onRunning()
+		}
+
+		if err := pause(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// observe reads a job, its task, and the node of that task. The last two can be nil.
+func (r *Runner) observe(ctx context.Context, jobID string) (*api.Service, *api.Task, *api.Node, error) {
+	tasks, err := r.tasksOf(ctx, jobID)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	job, err := command.ResolveAs[*api.Service](ctx, r.Client, kinds.Service(), jobID)
+	if err != nil || len(tasks) == 0 {
+		return job, nil, nil, err
+	}
+
+	t := tasks[0]
+	if t.NodeID == "" {
+		return job, t, nil, nil
+	}
+	nodes, err := command.FindAs[*api.Node](ctx, r.Client, kinds.Node(), holdfast.Selector{IDs: []string{t.NodeID}})
+	return job, t, cmp.Or(nodes...), err
+}
+
+// checkPlacement fails if a task that cannot start yet has waited for too long. t is nil if the job has no task.
+func checkPlacement(job *api.Service, t *api.Task, waited time.Duration) error {
+	switch {
+	case t != nil && task.Unplaced(t) && waited > refusalPatience:
+		return unplacedError(t.Status.Err)
+	case waited <= placementPatience:
+		return nil
+	case t == nil:
+		return unplacedError("its job has no task; check whether the cluster's controllers are turned off")
+	}
+	return unplacedError(strings.Join(progress.Explain(job, []*api.Task{t}, nil), "; "))
+}
+
+// awaitStop returns when the container of a removed job has stopped.
+func (r *Runner) awaitStop(ctx context.Context, job *api.Service) error {
+	grace := time.Duration(job.Spec.Task.GetContainer().GetStopGracePeriod().GetSeconds()) * time.Second
+	ctx, cancel := context.WithTimeout(ctx, grace+nodePatience)
+	defer cancel()
+
+	for {
+		tasks, err := r.tasksOf(ctx, job.ID)
+		if err != nil || !slices.ContainsFunc(tasks, task.OnNode) {
+			return err
+		}
+		if err := pause(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func pause(ctx context.Context) error {
+	select {
+	case <-time.After(pollInterval):
+		return nil
+	case <-ctx.Done():
+	}
+
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return errkind.New(errkind.DeadlineReached, "the timeout was reached")
+	}
+	return errkind.New(errkind.Canceled, "ctl was terminated")
+}
