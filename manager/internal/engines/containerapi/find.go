@@ -68,11 +68,13 @@ func checkContainer(t *api.Task, b *holdfast.ContainerBegin) error {
 	// A task with a health check is STARTING until it is healthy, which is when operators need a shell most.
 	runs := t.Status.State == api.TaskState_STARTING || task.Running(t)
 	// An engine keeps the container of a task that has ended. It never starts that container again, so writing to it would be in vain.
-	readsLeftFiles := task.Ended(t) && (b.GetStat() != nil || b.GetCopyFrom() != nil)
+	// Docker's API inspects a container by name before an exec, and relies on the refusal if it has ended.
+	inspectsTask := b.GetInspect() != nil && b.TaskID != ""
+	readsRemains := task.Ended(t) && (b.GetStat() != nil || b.GetCopyFrom() != nil || inspectsTask)
 	switch {
-	case readsLeftFiles && !hasContainer:
+	case readsRemains && !hasContainer:
 		return refuse("has ended without a container; its state is %s", display.Word(t.Status.State))
-	case !readsLeftFiles && (!runs || !hasContainer):
+	case !readsRemains && (!runs || !hasContainer):
 		return refuse("has no running container; its state is %s", display.Word(t.Status.State))
 	case !isContainerID(containerOf(t)): // the ID becomes part of a URL, and an engine has reported it
 		return refuse("its engine has reported an invalid container ID")

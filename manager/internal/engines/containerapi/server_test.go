@@ -125,6 +125,7 @@ func TestEndedTask(t *testing.T) {
 	const accepted, refused = "not connected to any manager", "has no running container"
 	path := &holdfast.ContainerPath{Path: "/f"}
 	copyFrom := &holdfast.ContainerBegin_CopyFrom{CopyFrom: path}
+	inspect := &holdfast.ContainerBegin_Inspect{Inspect: &holdfast.ContainerInspect{}}
 	for _, state := range []api.TaskState{api.TaskState_COMPLETE, api.TaskState_SHUTDOWN, api.TaskState_FAILED} {
 		for _, c := range []struct {
 			begin       holdfast.ContainerBegin
@@ -132,6 +133,8 @@ func TestEndedTask(t *testing.T) {
 			want        string
 		}{
 			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: copyFrom}, want: accepted},
+			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: inspect}, want: accepted},
+			{begin: holdfast.ContainerBegin{Container: "aaaaaaaaaaaa", Operation: inspect}, want: refused},
 			{begin: holdfast.ContainerBegin{Container: "aaaaaaaaaaaa", Operation: copyFrom}, want: accepted},
 			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: &holdfast.ContainerBegin_Stat{Stat: path}}, want: accepted},
 			{begin: holdfast.ContainerBegin{TaskID: taskID, Operation: &holdfast.ContainerBegin_CopyTo{}}, want: refused},
