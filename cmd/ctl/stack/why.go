@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -43,11 +44,19 @@ func runWhy(ctx context.Context, env *command.Env, c *client.Client, name string
 		return err
 	}
 	slices.SortFunc(services, func(a, b kinds.Object) int { return cmp.Compare(a.Annotated().Name, b.Annotated().Name) })
+
+	// Logs that do not arrive must not use up the time that the other services need.
+	forClues, cancel := context.WithTimeout(ctx, cmp.Or(env.Timeout()/3, time.Minute))
+	defer cancel()
+
 	for _, o := range services {
 		s, _ := o.(*api.Service)
 		tasks, err := rollout.TasksOf(ctx, c, holdfast.Selector{ServiceIDs: []string{s.ID}})
 		if err == nil {
 			err = service.PrintWhy(ctx, env, c, s, tasks, nodes, "  ")
+		}
+		if err == nil {
+			err = service.PrintLines(env, "  ", service.Clues(forClues, c, s, tasks, nodes))
 		}
 		if err != nil {
 			return err

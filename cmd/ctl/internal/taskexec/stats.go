@@ -13,6 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/diagnosis"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -48,20 +49,12 @@ func statsView() cli.View[*answer[container.StatsResponse]] {
 
 // cpuUsage counts one busy processor as 100%.
 func cpuUsage(s *container.StatsResponse) string {
-	own := float64(s.CPUStats.CPUUsage.TotalUsage) - float64(s.PreCPUStats.CPUUsage.TotalUsage)
-	system := float64(s.CPUStats.SystemUsage) - float64(s.PreCPUStats.SystemUsage)
-	if own <= 0 || system <= 0 {
-		return "0.00%"
-	}
-	processors := cmp.Or(int(s.CPUStats.OnlineCPUs), len(s.CPUStats.CPUUsage.PercpuUsage))
-	return fmt.Sprintf("%.2f%%", 100*own/system*float64(processors))
+	return fmt.Sprintf("%.2f%%", 100*diagnosis.UsageOf(s).CPUs)
 }
 
-// memoryUsage leaves out the page cache that the kernel can reclaim. Its name differs between cgroup v1 and v2.
 func memoryUsage(s *container.StatsResponse) string {
-	m := s.MemoryStats
-	cache := min(cmp.Or(m.Stats["total_inactive_file"], m.Stats["inactive_file"]), m.Usage)
-	return units.BytesSize(float64(m.Usage-cache)) + " / " + units.BytesSize(float64(m.Limit))
+	u := diagnosis.UsageOf(s)
+	return units.BytesSize(float64(u.Memory)) + " / " + units.BytesSize(float64(u.MemoryLimit))
 }
 
 func networkIO(s *container.StatsResponse) string {

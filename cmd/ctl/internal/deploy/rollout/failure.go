@@ -1,30 +1,17 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"iter"
-	"strings"
-	"time"
 
 	"holdfast/api"
+	"holdfast/cmd/ctl/internal/diagnosis"
 	"holdfast/errkind"
-	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
 )
-
-const (
-	shownLogLines = 10
-	maxLogLine    = 160 // characters
-	// logTimeout keeps a node that does not answer from delaying the error.
-	logTimeout = 3 * time.Second
-)
-
-// logReader is the part of a client that reads logs.
-type logReader interface {
-	ReadLogs(ctx context.Context, q *api.SubscribeLogsRequest) iter.Seq2[*api.SubscribeLogsMessage, error]
-}
 
 // fail ends waiting with a short error, and with details that say which tasks do not run and why.
 func (s *service) fail(nodes map[string]*api.Node, why string) {
@@ -47,45 +34,56 @@ func isForward(u *api.UpdateStatus) bool {
 	return u.GetState() == api.UpdateStatus_UPDATING || u.GetState() == api.UpdateStatus_PAUSED
 }
 
-// lastFailed returns the last task whose container has failed since waiting began, or nil.
-func (s *service) lastFailed() (last *api.Task) {
+// lastFailed returns the last task whose container has failed since waiting began, or nil. If there is none, a task that has exited with
+// 0 counts unless that was its purpose, because many servers exit like that when a failed health check stops them.
+func (s *service) lastFailed() *api.Task {
+	hasFailed := func(t *api.Task) bool { return t.Status.State == api.TaskState_FAILED }
+	hasQuit := func(t *api.Task) bool {
+		isRestarted := task.Complete(t) && t.JobIteration == nil && !task.Final(t)
+		return diagnosis.HasContainer(t) && (isRestarted || task.StoppedServing(t))
+	}
+	return cmp.Or(s.lastChanged(hasFailed), s.lastChanged(hasQuit))
+}
+
+// lastChanged returns the matching task that has changed last since waiting began, or nil.
+func (s *service) lastChanged(matches func(*api.Task) bool) (last *api.Task) {
 	for _, t := range s.tasks {
 		isNewer := t.Meta.Version.Index > max(s.since, last.GetMeta().Version.Index)
-		if t.Status.State == api.TaskState_FAILED && isNewer {
+		if isNewer && matches(t) {
 			last = t
 		}
 	}
 	return last
 }
 
-// addLogs adds the end of a failed task's log to the error of each service that has not converged.
-func (w *waiter) addLogs(ctx context.Context, c logReader) {
-	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+// suspect returns the task whose container may explain why a service has not converged, or nil.
+func (s *service) suspect() *api.Task {
+	isStarting := func(t *api.Task) bool { return t.Status.State == api.TaskState_STARTING && diagnosis.HasContainer(t) }
+	return cmp.Or(s.lastFailed(), s.lastChanged(isStarting))
+}
+
+// addLogs adds the end of a failed task's log to the error of each service that has not converged. With canAsk, it also names the command
+// that asks the engine, where that may help.
+func (w *waiter) addLogs(ctx context.Context, c diagnosis.LogReader, canAsk bool) {
+	ctx, cancel := context.WithTimeout(ctx, diagnosis.LogTimeout)
 	defer cancel()
+
 	for _, s := range w.sorted() {
 		failure, ok := errors.AsType[*cli.Detailed](s.err)
-		t := s.lastFailed()
+		t := s.suspect()
 		if !ok || t == nil {
 			continue
 		}
-		if lines := lastLines(ctx, c, t); len(lines) > 0 {
-			failure.Lines = append(append(failure.Lines, "the log of task "+kinds.Task().Name(t)+" ends with:"), lines...)
+
+		failure.Lines = append(failure.Lines, lastLines(ctx, c, t)...)
+		if canAsk && diagnosis.EngineMayKnowMore(t) {
+			failure.Lines = append(failure.Lines, diagnosis.Hint(s.name))
 		}
 	}
 }
 
-// lastLines returns the end of a task's log. It ignores errors: the hint names the command that reports them.
-func lastLines(ctx context.Context, c logReader, t *api.Task) (lines []string) {
-	request := &api.SubscribeLogsRequest{
-		Selector: &api.LogSelector{TaskIDs: []string{t.ID}}, Options: &api.LogSubscriptionOptions{Tail: -shownLogLines - 1},
-	}
-	for reply, err := range c.ReadLogs(ctx, request) {
-		if err != nil {
-			break
-		}
-		for _, m := range reply.Messages {
-			lines = append(lines, "| "+cli.Cut(strings.TrimRight(string(m.Data), "\r\n"), maxLogLine))
-		}
-	}
-	return lines[max(0, len(lines)-shownLogLines):]
+// lastLines returns the end of a task's log, with a heading.
+func lastLines(ctx context.Context, c diagnosis.LogReader, t *api.Task) []string {
+	log, _ := diagnosis.LogEnd(ctx, c, t) //nolint:errcheck // the hint names the command that reports it
+	return log.Lines()
 }

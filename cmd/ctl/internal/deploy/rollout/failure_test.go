@@ -48,7 +48,7 @@ func TestFailureShowsLogsAndNextSteps(t *testing.T) {
 			failed.Meta.Version.Index, s.tasks[failed.ID] = revision, failed
 		}
 		s.fail(nil, "a reason")
-		(&waiter{services: map[string]*service{"web": s}}).addLogs(t.Context(), brokenLogs{})
+		(&waiter{services: map[string]*service{"web": s}}).addLogs(t.Context(), brokenLogs{}, true)
 		var out strings.Builder
 		cli.Report(&out, s.err)
 		got := out.String()
@@ -57,6 +57,47 @@ func TestFailureShowsLogsAndNextSteps(t *testing.T) {
 		if !hasFrame || strings.Contains(got, "panic") != (c.log != "") || strings.Contains(got, "\x1b") {
 			t.Errorf("%s: got\n%s", name, got)
 		}
+	}
+}
+
+func TestFailureSuggestsAskingTheEngine(t *testing.T) {
+	for name, c := range map[string]struct {
+		state        api.TaskState
+		code         int32
+		canAsk, want bool
+	}{
+		"a kill":                     {failure, 137, true, true},
+		"a server that exits with 0": {api.TaskState_COMPLETE, 0, true, true},
+		"an ordinary error":          {failure, 1, true, false},
+		"a cluster without exec":     {failure, 137, false, false},
+	} {
+		ended := newTask("a", 1, c.state)
+		ended.Meta.Version.Index = 1
+		ended.Status.RuntimeStatus = &api.TaskStatus_Container{Container: &api.ContainerStatus{ContainerID: "c", ExitCode: c.code}}
+		s := newService("web", 0)
+		s.now, s.tasks["a"] = web(1), ended
+		s.fail(nil, "a reason")
+		(&waiter{services: map[string]*service{"web": s}}).addLogs(t.Context(), brokenLogs{}, c.canAsk)
+
+		r := &release{number: 1, all: map[string]*api.Release{"r": {Number: 1}}}
+		logs := &releaseLogs{reader: brokenLogs{}, canAsk: c.canAsk, byService: map[string]*taskLog{}}
+		logs.fetch(t.Context(), r, []*service{s})
+
+		for _, err := range []error{s.err, logs.addTo(r.error("has failed: service web: down", "a hint"))} {
+			var out strings.Builder
+			cli.Report(&out, err)
+			if got := out.String(); strings.Contains(got, "why --ask-engine web") != c.want || !strings.Contains(got, "panic in a") {
+				t.Errorf("%s: got\n%s", name, got)
+			}
+		}
+	}
+}
+
+func TestWhyGivesRemedyAfterUnlock(t *testing.T) {
+	rejected := with(newTask("a", 1, api.TaskState_REJECTED), running, "swarm is not active")
+	lines, err := Why(t.Context(), nil, web(1), []*api.Task{rejected}, map[string]*api.Node{"na": node("na", api.NodeSpec_ACTIVE)})
+	if got := strings.Join(lines, "\n"); err != nil || !strings.Contains(got, "run docker swarm unlock again") {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 

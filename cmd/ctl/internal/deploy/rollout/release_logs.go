@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/model/kinds"
+	"holdfast/cmd/ctl/internal/diagnosis"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -20,11 +20,13 @@ const (
 // releaseLogs has the ends of the logs of the tasks that fail during a release. They are read at once, because a rollback removes the
 // services that the release has added, and their containers with them.
 type releaseLogs struct {
-	reader    logReader
+	reader    diagnosis.LogReader
+	canAsk    bool                // the cluster lets admins ask its engines
 	byService map[string]*taskLog // by name
 }
 
 type taskLog struct {
+	service *service
 	taskID  string // the last one that was asked for
 	fetches int
 	lines   []string // with a heading
@@ -39,7 +41,7 @@ func (l *releaseLogs) fetch(ctx context.Context, r *release, services []*service
 	if now == nil || r.failed != nil { // the tasks of the rollback have another spec
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	ctx, cancel := context.WithTimeout(ctx, diagnosis.LogTimeout)
 	defer cancel()
 	for _, s := range services {
 		t, log := s.lastFailed(), l.byService[s.name]
@@ -47,7 +49,7 @@ func (l *releaseLogs) fetch(ctx context.Context, r *release, services []*service
 			continue
 		}
 		if log == nil && len(l.byService) < maxLoggedServices {
-			log = &taskLog{}
+			log = &taskLog{service: s}
 			l.byService[s.name] = log
 		}
 		if log == nil || log.taskID == t.ID || log.fetches == maxFetches {
@@ -55,7 +57,7 @@ func (l *releaseLogs) fetch(ctx context.Context, r *release, services []*service
 		}
 		log.taskID, log.fetches = t.ID, log.fetches+1
 		if lines := lastLines(ctx, l.reader, t); len(lines) > 0 {
-			log.lines = append([]string{"the log of task " + kinds.Task().Name(t) + " ends with:"}, lines...)
+			log.lines = lines
 		}
 	}
 }
@@ -68,8 +70,17 @@ func (l *releaseLogs) addTo(err error) error {
 	var lines []string
 	words := strings.FieldsFunc(err.Error(), func(r rune) bool { return strings.ContainsRune(" :;,", r) })
 	for _, name := range slices.Sorted(maps.Keys(l.byService)) {
-		if slices.Contains(words, name) {
-			lines = append(lines, l.byService[name].lines...)
+		if !slices.Contains(words, name) {
+			continue
+		}
+
+		log := l.byService[name]
+		lines = append(lines, log.lines...)
+
+		// If the rollback has removed the service, there is no container left to ask about.
+		t := log.service.lastFailed()
+		if l.canAsk && log.service.now != nil && t != nil && diagnosis.EngineMayKnowMore(t) {
+			lines = append(lines, diagnosis.Hint(name))
 		}
 	}
 	if len(lines) == 0 {

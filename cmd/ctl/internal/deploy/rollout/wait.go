@@ -13,6 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/diagnosis"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 )
@@ -48,6 +49,7 @@ type Wait struct {
 	// releaseAsOf is the revision of the response that named the release. If the release had already succeeded at that revision, the
 	// command has changed nothing.
 	releaseAsOf uint64
+	canAsk      bool // the cluster lets admins ask its engines
 }
 
 // AddFlag adds --detach.
@@ -95,7 +97,7 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			return err
 		}
 		since = c.Revision()
-		can, failed := canRun(ctx, env, c)
+		can, failed := w.canRun(ctx, env, c)
 		if !can {
 			w.forget()
 		}
@@ -105,7 +107,7 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 		case w.release != 0:
 			waiter := newReleaseWaiter(env, w.stack, w.release)
 			if !env.Quiet() {
-				waiter.logs = &releaseLogs{reader: c, byService: map[string]*taskLog{}}
+				waiter.logs = &releaseLogs{reader: c, canAsk: w.canAsk, byService: map[string]*taskLog{}}
 			}
 			err := waiter.run(ctx, c)
 			waiter.release.noteKept(ctx, env, c)
@@ -123,7 +125,7 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			}
 			err := waiter.run(ctx, c)
 			if err != nil && !env.Quiet() {
-				waiter.addLogs(ctx, c)
+				waiter.addLogs(ctx, c, w.canAsk)
 			}
 			return err
 		}
@@ -143,15 +145,17 @@ func unknown(err error) error {
 }
 
 // canRun reports whether the managers run services on engines. If no engine has joined, it prints how to add one, unless only IDs are
-// wanted.
-func canRun(ctx context.Context, env *command.Env, c *client.Client) (bool, error) {
-	clusters, err := client.Collect(command.Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}))
-	runsServices := func(o kinds.Object) bool { return o.(*api.Cluster).Spec.Controllers } //nolint:errcheck // Find has checked the kind
+// wanted. It also sets canAsk.
+func (w *Wait) canRun(ctx context.Context, env *command.Env, c *client.Client) (bool, error) {
+	clusters, err := command.FindAs[*api.Cluster](ctx, c, kinds.Cluster(), holdfast.Selector{})
+	w.canAsk = slices.ContainsFunc(clusters, diagnosis.CanAsk)
+
+	runsServices := func(cluster *api.Cluster) bool { return cluster.Spec.Controllers }
 	if err != nil || !slices.ContainsFunc(clusters, runsServices) {
 		return false, err
 	}
 	nodes, err := client.Collect(command.Find(ctx, c, kinds.Node(), &holdfast.ListRequest{}))
-	isWorker := func(o kinds.Object) bool { return kinds.IsWorker(o.(*api.Node)) } //nolint:errcheck // as above
+	isWorker := func(o kinds.Object) bool { return kinds.IsWorker(o.(*api.Node)) } //nolint:errcheck // Find has checked the kind
 	if err != nil || slices.ContainsFunc(nodes, isWorker) {
 		return err == nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/diagnosis"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
@@ -28,6 +29,7 @@ func Why(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Tas
 	if crashes := verdict.Crashes(tasks, time.Now()); crashes != "" {
 		lines = append(lines, crashes)
 	}
+	lines = append(lines, diagnosis.Remedies(tasks, nodes)...)
 	if progress.LacksSlots(s, tasks) { // the note of "service ls" says if that is because of the task limit
 		statuses, err := StatusesOf(ctx, c, []kinds.Object{s})
 		if err != nil {

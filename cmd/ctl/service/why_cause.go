@@ -1,0 +1,105 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
+)
+
+// Clues returns the end of a failed task's log, and the command that asks the engine if that may help. It starts no relay. It cannot fail,
+// because the explanation before it is of use without it.
+func Clues(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
+	suspects := diagnosis.Suspects(s, tasks, nodes, time.Now())
+	if len(suspects) == 0 {
+		return nil
+	}
+
+	lines := logLines(ctx, c, suspects[0])
+	if !slices.ContainsFunc(suspects, diagnosis.EngineMayKnowMore) {
+		return lines
+	}
+
+	clusters, err := command.FindAs[*api.Cluster](ctx, c, kinds.Cluster(), holdfast.Selector{})
+	if err == nil && slices.ContainsFunc(clusters, diagnosis.CanAsk) {
+		lines = append(lines, diagnosis.Hint(s.Spec.Annotations.Name))
+	}
+	return lines
+}
+
+// logLines returns the end of a task's log. A user who may not read logs is not told so each time.
+func logLines(ctx context.Context, c *client.Client, t *api.Task) []string {
+	log, err := diagnosis.LogEnd(ctx, c, t)
+	if err == nil || errkind.Is(err, errkind.NotAllowed) {
+		return log.Lines()
+	}
+	return append(log.Lines(), fmt.Sprintf("gave up reading the log of task %s: %v", kinds.Task().Name(t), err))
+}
+
+// askEngines prints what the engines know about the suspects of a service, or else about the task that has exited last.
+func askEngines(
+	ctx context.Context, env *command.Env, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node,
+) error {
+	suspects := diagnosis.Suspects(s, tasks, nodes, time.Now())
+	if len(suspects) == 0 {
+		last := diagnosis.LastExited(tasks)
+		if last == nil {
+			return env.Printf("no engine was asked, because no task has a container that has exited or is starting")
+		}
+		suspects = append(suspects, last)
+	}
+
+	var errs cli.Errors
+	for _, t := range suspects {
+		err := askEngine(ctx, env, c, t, nodes[t.NodeID])
+		if err != nil {
+			errs = append(errs, err)
+		}
+		if ctx.Err() != nil || errkind.Is(err, errkind.NotAllowed) { // the other tasks would repeat the error
+			break
+		}
+	}
+	if len(errs) == 0 {
+		return nil
+	}
+	return errs
+}
+
+func askEngine(ctx context.Context, env *command.Env, c *client.Client, t *api.Task, n *api.Node) error {
+	node := t.NodeID
+	if n != nil {
+		node = kinds.Node().Name(n)
+	}
+
+	heading := fmt.Sprintf("task %s on node %s (%s, %s ago):",
+		kinds.Task().Name(t), node, display.Word(t.Status.State), display.Age(kinds.InStateSince(t), env.Clock()))
+	if err := env.Printf("\n%s", cli.Clean(heading)); err != nil {
+		return err
+	}
+
+	// The log comes first, so that the user has it even if the engine does not answer.
+	if err := PrintLines(env, "  ", logLines(ctx, c, t)); err != nil {
+		return err
+	}
+
+	findings, err := diagnosis.AskEngine(ctx, c.Containers(), t, func(text string) { env.Notef("%s", text) })
+	if err != nil {
+		return fmt.Errorf("could not ask the engine: %w", err)
+	}
+
+	var lines []string
+	for _, f := range findings {
+		lines = append(lines, f.Lines()...)
+	}
+	return PrintLines(env, "  ", lines)
+}
