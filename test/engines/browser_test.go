@@ -91,6 +91,22 @@ func (b *browser) follow(text string) {
 	b.press("\r")
 }
 
+// click presses the first button with a text, and waits for the page that it leads to.
+func (b *browser) click(text string) {
+	b.t.Helper()
+	b.until(fmt.Sprintf(`([...document.querySelectorAll("main button, main .button")].find(b => b.innerText == %q)?.focus(),
+		document.activeElement.innerText == %[1]q)`, text))
+	b.submit()
+}
+
+// submit presses Enter, and waits for the next page.
+func (b *browser) submit() {
+	b.t.Helper()
+	b.until(`window.isPrevious = true`)
+	b.press("\r")
+	b.until(`!window.isPrevious`)
+}
+
 // press types into the element that has the focus.
 func (b *browser) press(keys string) {
 	b.t.Helper()

@@ -21,8 +21,9 @@ import (
 type pageSite struct {
 	*managers
 	*browser
-	page  *testcluster.Page
-	image string
+	page   *testcluster.Page
+	image  string
+	engine *engine
 }
 
 func newPageSite(t *testing.T, managers int) pageSite {
@@ -31,11 +32,12 @@ func newPageSite(t *testing.T, managers int) pageSite {
 	t.Parallel()
 	machines := testcluster.NewMachines(t, managers+1)
 	e := newEngine(t, machines[managers])
-	s := pageSite{managers: newManagers(t, machines[:managers]), image: "app:1"}
+	s := pageSite{managers: newManagers(t, machines[:managers]), image: "app:1", engine: e}
 	e.must("tag", e.image(), s.image)
 	e.must("swarm", "join", "--token", strings.TrimSpace(s.ctl("cluster", "token", "worker", "-q")), machines[0].IP+":2377")
-	s.page = testcluster.OpenPage(t, "--socket", strings.Join(s.sockets, ","))
 	s.browser = newBrowser(t, chromium)
+	s.must("node", "update", "--label-add", "holdfast.engine-socket="+e.dir+"/docker.sock", s.workerID())
+	s.page = testcluster.OpenPage(t, "--socket", strings.Join(s.sockets, ","))
 	return s
 }
 
@@ -141,29 +143,14 @@ func TestReturnToAFailedVersion(t *testing.T) {
 	}
 }
 
-func TestPagePromotesCanaries(t *testing.T) {
-	s := newPageSite(t, 1)
-	s.must("service", "create", "--name", "web", "--replicas", "2", "--update-canary", "1", "--update-monitor", "1s", s.image, "one")
-	s.must("service", "update", "--args", "two", "web")
-	s.open(s.page.URL + "service?name=web")
-	s.sees("main", "canary", "1 of 2 tasks updated")
-	s.follow("Promote…")
-	s.sees("main", "Promote the canaries of", "Applies to cluster", `"one" → "two"`)
-	s.until(`document.activeElement.id == "reason"`)
-	s.press("it works\r")
-	s.sees("#slots", "v2 2 running")
-}
-
-// TestPageSearchesLogs searches and downloads the logs of a service, and then restarts it, with the keyboard alone.
-func TestPageSearchesLogs(t *testing.T) {
-	s := newPageSite(t, 1)
-	s.must("service", "create", "--name", "web", "--update-monitor", "1s", s.image, "one")
-	s.must("service", "update", "--args", "two", "web")
+// searchLogs searches and downloads the logs of the service web, whose two slots have printed "one" and then "two".
+func (s pageSite) searchLogs() {
+	t := s.browser.t
 	s.open(s.page.URL + "logs?service=web")
 	s.sees("#lines", "one open", "two open")
 	s.until(`(document.querySelector("[name=text]").focus(), true)`)
 	s.press("TWO\r")
-	s.sees("#matches", "showing 1 of")
+	s.sees("#matches", "showing 2 of")
 	s.sees("#lines", "two open")
 
 	file := s.page.Get("logs?service=web&text=two&lines=5000&download=1")
@@ -173,14 +160,6 @@ func TestPageSearchesLogs(t *testing.T) {
 	if !strings.Contains(file.HTML, " web.1.") || !strings.Contains(file.HTML, " two ") || strings.Contains(file.HTML, " one ") {
 		t.Errorf("the download is %q", file.HTML)
 	}
-
-	s.follow("web")
-	s.sees("#actions")
-	s.follow("Restart…")
-	s.sees("main", "service update --force web")
-	s.until(`document.activeElement.id == "reason"`)
-	s.press("it hangs\r")
-	s.sees("#slots", "v3 1 running")
 }
 
 // Against a manager of an earlier release, each view works or says that the manager is too old.
@@ -215,7 +194,7 @@ func TestPageWithEarlierReleases(t *testing.T) {
 			"": "shop_api", "services": "shop_api", "service?name=shop_api": "Networks shop_default", "stacks": "shop",
 			"stack?name=shop": "has changed since release 1", "nodes": "No engine has joined", "networks?text=shop": "shop_api",
 			"secrets": "shop_api", "configs": "shop_api", "resources?text=widget/": "No resource matches", "changes": changes,
-			"volumes":               "There are no cluster volumes",
+			"volumes": "There are no cluster volumes", "compose?name=shop": "image: app", "logs?stack=shop": "No task has started",
 			"logs?service=shop_api": "No task has started", "do?action=restart&id=shop_api": "--force", "do?action=run&id=job": "--force",
 		} {
 			if v := p.Get(path); !strings.Contains(v.Text(), text) {

@@ -107,6 +107,33 @@ func TestPageActions(t *testing.T) {
 	says(t, p.Get("nodes?skip=9223372036854775807"), ok, "No node matches")
 }
 
+// A version that the managers would refuse has the reason in place of its button.
+func TestPageOffersOnlyPossibleRestores(t *testing.T) {
+	t.Parallel()
+	f := &fleet{Cluster: testcluster.New(t, 1), t: t}
+	files := strings.NewReplacer("ONE", f.write("one", "1"), "TWO", f.write("two", "2"))
+	for _, line := range []string{
+		"config create site ONE", "config rotate site TWO",
+		"secret create key ONE", "service create -d --name web --secret key app", "service update -d --secret-rm key web",
+		"secret rm key", "secret create KEY TWO",
+		"network create back", "service create -d --name db --replicas 0 --network back app", "service rm db",
+		"network rm back", "network create back",
+	} {
+		f.change(strings.Fields(files.Replace(line))...)
+	}
+
+	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
+	for path, reasons := range map[string][]string{
+		"changes":              {"it was replaced", "another secret has its name", "another network has its name", "because the network"},
+		"changes?what=updated": {"it was replaced", "the secret key was removed"},
+		"service?name=web":     {"the secret key was removed"},
+	} {
+		if v := says(t, p.Get(path), http.StatusOK, reasons...); regexp.MustCompile(`action=(restore|rollback|undo)`).MatchString(v.HTML) {
+			t.Errorf("%s offers a way back: %s", path, v.Text())
+		}
+	}
+}
+
 // crawl returns all views that links lead to, by their address.
 func crawl(t *testing.T, p *testcluster.Page) map[string]testcluster.View {
 	t.Helper()
@@ -137,7 +164,7 @@ func TestPageRights(t *testing.T) {
 	f.change("secret", "rm", "gone")
 	f.change("cluster", "token", "--rotate", "worker")
 	// The pattern includes the attribute, because the views also have IDs in quotes, and an ID can begin with "do".
-	actionOrLogs := regexp.MustCompile(`(href|action)="(do|logs)["?]`)
+	actionOrLogs := regexp.MustCompile(`(href|action)="(do|logs|compose)["?]`)
 	for _, viewer := range []bool{false, true} {
 		file := filepath.Join(t.TempDir(), "user.pem")
 		f.change("cluster", "client-cert", fmt.Sprint("--read-only=", viewer), "--file", file, "user")
@@ -159,6 +186,7 @@ func TestPageRights(t *testing.T) {
 		says(t, p.Get("configs"), http.StatusOK, "shop_settings", "shop_api")
 		if viewer {
 			says(t, p.Get("stack?name=shop"), http.StatusOK, "not known whether the stack still matches release 2", "Release 2 deployed")
+			says(t, p.Get("compose?name=shop"), http.StatusForbidden, "only with an admin's certificate")
 			says(t, p.Post("do?action=scale&id=shop_api&replicas=0", url.Values{}), http.StatusForbidden, "only allows reading")
 		}
 	}

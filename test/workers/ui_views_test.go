@@ -49,11 +49,13 @@ func TestPageShowsSettings(t *testing.T) {
 	f.change("resource", "apply", "-f", f.write("all.yml", `[{kind: widget, name: door, value: "<b>"}, {kind: part, name: door, value: 7}]`))
 	f.serve(1, "--env", "LEVEL=<i>chatty", "--constraint", "node.labels.gpu==true", "--reserve-cpu", "0.5", "--limit-memory", "64m",
 		"--mount", "type=volume,source=data,target=/data,readonly", "--network", "name=back,alias=api", "--publish", "80:80",
+		"--publish", "mode=host,target=53,protocol=udp", "--restart-max-attempts", "4",
 		"--secret", "source=key,target=tls.key", "--config", "settings", "--replicas-max-per-node", "2",
 		"--health-cmd", "probe <b>", "--health-interval", "5s", "--health-retries", "2", "--mount", "type=tmpfs,target=/tmp,tmpfs-size=8m")
 
 	web := says(t, p.Get("service?name=web"), ok, "Environment LEVEL=<i>chatty", "Constraints node.labels.gpu==true",
 		"Placement at most 2 on each node", "Reservations 0.5 CPUs", "Limits 64MiB of memory", "Mounts data → /data volume, read-only",
+		"Ports 80 → 80/tcp ingress mode any free port → 53/udp host mode", "Restart policy any delay 5s, max attempts 4",
 		"Networks back as api", "Secrets key as tls.key", "Configs settings",
 		"Health check probe <b> every 5s, unhealthy after 2 failures", "/tmp tmpfs, 8MiB")
 	if strings.Index(web.HTML, `id="tasks"`) > strings.Index(web.HTML, `id="versions"`) {

@@ -5,6 +5,7 @@
 //	app after TIME ARGUMENT…   do any of this later
 //	app cat         print the input, until it ends
 //	app describe    print the user, the directory and $GREETING, and fail
+//	app devour      use more and more memory, up to 256 MiB
 //	app converse    repeat each line of the input, until it is "exit"
 //	app visit FILE  append the hostname to a file, print the file, and run until the end
 //	app get URL     ask another one, and print what it says
@@ -32,7 +33,7 @@ import (
 )
 
 func main() {
-	if run := map[string]func(){"describe": describe, "converse": converse}[strings.Join(os.Args[1:], " ")]; run != nil {
+	if run := map[string]func(){"describe": describe, "converse": converse, "devour": devour}[strings.Join(os.Args[1:], " ")]; run != nil {
 		run()
 	}
 	if len(os.Args) == 3 {

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
@@ -21,25 +22,27 @@ import (
 
 // What the view of logs reads at most.
 const (
-	logTasks     = 10
-	logLines     = 200  // of each task, unless the user asks for more
-	logShown     = 2000 // lines in the view; a download has all
-	logBytes     = 32 << 20
-	logLineBytes = 4 << 10
-	logWait      = 5 * time.Second
+	logTasks      = 10
+	stackLogTasks = 50
+	logLines      = 200  // of each task, unless the user asks for more
+	logShown      = 2000 // lines in the view; a download has all
+	logBytes      = 32 << 20
+	logLineBytes  = 4 << 10
+	logWait       = 5 * time.Second
 )
 
 // logDepths returns the numbers of lines of each task that the user can choose from.
 func logDepths() []int { return []int{logLines, 1000, 5000} }
 
 type logsView struct {
-	Service, Task string // the task is empty for the newest ones
-	Tasks, Tail   int
-	Depths        []int
-	Text          string // the search
-	Lines         []logLine
-	Read, Hidden  int    // the lines before the search, and the older matches that the view has no room for
-	Missing       string // why lines may be missing
+	Noun, Name   string // of the service or the stack; the noun is also its view, and the parameter that names it
+	Task         string // empty for the newest ones
+	Tasks, Tail  int
+	Depths       []int
+	Text         string // the search
+	Lines        []logLine
+	Read, Hidden int    // the lines before the search, and the older matches that the view has no room for
+	Missing      string // why lines may be missing
 }
 
 type logLine struct {
@@ -52,35 +55,73 @@ type logLine struct {
 func (q *request) mayReadLogs() bool { return !q.Viewer && !q.Follows }
 
 func logs(ctx context.Context, q *request) (v logsView, _ error) {
-	q.Section = "services"
-	s, err := resolve[*api.Service](ctx, q, kinds.Service(), "service")
+	v = logsView{Task: q.form.Get("task"), Text: q.form.Get("text"), Depths: logDepths()}
+	services, limit, err := v.findSubject(ctx, q)
 	if err != nil {
 		return v, err
 	}
-	v = logsView{Service: s.Spec.Annotations.Name, Task: q.form.Get("task"), Text: q.form.Get("text"), Depths: logDepths()}
+	q.Section = v.Noun + "s"
+
 	v.Tail, err = strconv.Atoi(cmp.Or(q.form.Get("lines"), strconv.Itoa(logLines)))
 	if err != nil || !slices.Contains(v.Depths, v.Tail) {
 		return v, errkind.Field("lines", "%q is not one of %v", q.form.Get("lines"), v.Depths)
 	}
 	q.Still = v.Tail > logLines // the engines would send all those lines again for each refresh
-	q.Title = "Logs of " + v.Service
-	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{ServiceIDs: []string{s.ID}})
+	q.Title = "Logs of " + v.Name
+	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{ServiceIDs: services})
 	if err != nil {
 		return v, err
 	}
 	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !mayHaveLogs(t) || v.Task != "" && t.ID != v.Task })
-	slices.SortStableFunc(tasks, func(a, b *api.Task) int { return b.Meta.CreatedAt.Compare(a.Meta.CreatedAt) })
-	tasks = first(tasks, logTasks).First
+	tasks = newestOfEach(tasks, limit)
 	if len(tasks) > 0 {
 		v.read(ctx, q, tasks)
 	}
 	v.search()
 	if q.form.Has("download") {
-		q.download = &download{v.Service + ".log", v.file()}
+		q.download = &download{v.Name + ".log", v.file()}
 	}
 	v.Hidden = max(0, len(v.Lines)-logShown)
 	v.Lines = v.Lines[v.Hidden:]
 	return v, nil
+}
+
+// findSubject returns the IDs of the services whose logs were asked for, and how many of their tasks to read.
+func (v *logsView) findSubject(ctx context.Context, q *request) (ids []string, limit int, _ error) {
+	stack := q.form.Get("stack")
+	if stack == "" {
+		s, err := resolve[*api.Service](ctx, q, kinds.Service(), "service")
+		if err != nil {
+			return nil, 0, err
+		}
+		v.Noun, v.Name = "service", s.Spec.Annotations.Name
+		return []string{s.ID}, logTasks, nil
+	}
+
+	v.Noun, v.Name = "stack", stack
+	selector := holdfast.Selector{Labels: map[string]string{kinds.StackLabel: stack}}
+	services, err := command.FindAs[*api.Service](ctx, q.client, kinds.Service(), selector)
+	if err == nil && len(services) == 0 {
+		err = errkind.New(errkind.NotFound, "has no services").On("stack", stack)
+	}
+	for _, s := range services {
+		ids = append(ids, s.ID)
+	}
+	return ids, stackLogTasks, err
+}
+
+// newestOfEach returns the newest tasks. The services take turns, so that one that keeps crashing does not crowd out the others. It
+// reorders the tasks.
+func newestOfEach(tasks []*api.Task, limit int) []*api.Task {
+	slices.SortStableFunc(tasks, func(a, b *api.Task) int { return b.Meta.CreatedAt.Compare(a.Meta.CreatedAt) })
+
+	turn, seen := map[*api.Task]int{}, map[string]int{}
+	for _, t := range tasks {
+		turn[t] = seen[t.ServiceID]
+		seen[t.ServiceID]++
+	}
+	slices.SortStableFunc(tasks, func(a, b *api.Task) int { return cmp.Compare(turn[a], turn[b]) })
+	return first(tasks, limit).First
 }
 
 // search keeps the lines that contain the text of the search.
@@ -127,7 +168,7 @@ func (v *logsView) read(ctx context.Context, q *request, tasks []*api.Task) {
 			size += len(text)
 			v.Lines = append(v.Lines, logLine{line.Timestamp, names[line.Context.TaskID], text, line.Stream == api.LogStreamStderr})
 		}
-		if len(v.Lines) > 2*logTasks*v.Tail || size > logBytes { // a long line comes in many parts
+		if len(v.Lines) > 2*max(logTasks, len(tasks))*v.Tail || size > logBytes { // a long line comes in many parts
 			v.Missing = "the lines are too long"
 			break
 		}

@@ -65,10 +65,9 @@ func cardOf(q *request, n *api.Node, tasks []*api.Task, draining drains) nodeCar
 	})
 	card.Tasks = first(tiles, maxNodeTiles)
 	if total := n.Description.GetResources(); total != nil {
-		const nano = 1e9
 		size := func(n int64) string { return units.BytesSize(float64(n)) }
 		card.Gauges = []gauge{
-			{"CPUs", fmt.Sprintf("%.4g of %.4g", float64(cpus)/nano, float64(total.NanoCPUs)/nano), cpus, total.NanoCPUs},
+			{"CPUs", fmt.Sprintf("%.4g of %.4g", float64(cpus)/nanoCPUs, float64(total.NanoCPUs)/nanoCPUs), cpus, total.NanoCPUs},
 			{"Memory", size(memory) + " of " + size(total.MemoryBytes), memory, total.MemoryBytes},
 		}
 	}
@@ -166,6 +165,7 @@ type nodeView struct {
 	Labels  []string
 	Message string
 	Table   taskTable
+	Usage   *usageView
 }
 
 func node(ctx context.Context, q *request) (v nodeView, _ error) {
@@ -182,8 +182,10 @@ func node(ctx context.Context, q *request) (v nodeView, _ error) {
 	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{NodeIDs: []string{n.ID}})
 	slices.SortStableFunc(tasks, func(a, b *api.Task) int { return cmp.Compare(a.ServiceAnnotations.Name, b.ServiceAnnotations.Name) })
 	image := func(t *api.Task) string { return imageOf(&t.Spec) }
+	byID := map[string]*api.Node{n.ID: n}
 	return nodeView{
 		nodeCard: cardOf(q, n, tasks, draining), Labels: labelsOf(n.Spec.Annotations.Labels), Message: n.Status.Message,
-		Table: tableOf(q, tasks, map[string]*api.Node{n.ID: n}, func(t *api.Task) state { return taskState(t, n) }, image),
+		Table: tableOf(q, tasks, byID, func(t *api.Task) state { return taskState(t, n) }, image),
+		Usage: usageOf(ctx, q, tasks, byID, n.Description.GetResources()),
 	}, err
 }

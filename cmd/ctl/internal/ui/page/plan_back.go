@@ -123,10 +123,15 @@ func askedVersion(ctx context.Context, q *request, action string) (*kinds.Kind, 
 	if err := q.needTimeline(ctx); err != nil {
 		return nil, nil, err
 	}
+	v, err := readVersion(ctx, q, k, id, number)
+	return k, v, err
+}
+
+func readVersion(ctx context.Context, q *request, k *kinds.Kind, id string, number uint64) (*holdfast.Version, error) {
 	for v, err := range q.client.History(ctx, &holdfast.HistoryRequest{Kind: k.Number, ID: id, Timeline: &holdfast.Timeline{}}) {
 		if err != nil || v.Number == number {
-			return k, v, err
+			return v, err
 		}
 	}
-	return nil, nil, errkind.New(errkind.NotFound, "has no version %d, or it is no longer kept", number).On(noun, id)
+	return nil, errkind.New(errkind.NotFound, "has no version %d, or it is no longer kept", number).On(k.Noun, id)
 }

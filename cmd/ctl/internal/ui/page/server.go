@@ -4,9 +4,9 @@
 //	fmt.Println(s.URL(listener.Addr()))
 //	err = s.Serve(ctx, listener)
 //
-// It keeps no copy of the cluster, and remembers only which stacks have drifted. Each request reads what its view needs, with the user's
-// rights, and renders a template. A watch only tells the script in the browser when to ask again. All views are in one folder, whose name
-// is a secret token, and link to each other with relative addresses.
+// It keeps no copy of the cluster. It remembers only which stacks have drifted, and the engines' latest answers while somebody looks at
+// them. Each request reads what its view needs, with the user's rights, and renders a template. A watch only tells the script in the
+// browser when to ask again. All views are in one folder, whose name is a secret token, and link to each other with relative addresses.
 package page
 
 import (
@@ -23,6 +23,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/diagnosis"
 	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/encoding/fielddiff"
 	"holdfast/internal/model/kinds"
@@ -48,6 +49,8 @@ type Server struct {
 	differ    fielddiff.Differ
 	changes   changes
 	drifts    driftSurvey
+	usage     *inquiries[diagnosis.Usage]
+	findings  *inquiries[[]diagnosis.Finding]
 }
 
 // New returns a server. It fails if no manager answers, or if the user may not read.
@@ -62,6 +65,8 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, token: rand.Text(), differ: fielddiff.New(described)}
+	s.usage = newInquiries[diagnosis.Usage](s.changes.note)
+	s.findings = newInquiries[[]diagnosis.Finding](s.changes.note)
 	s.templates, err = template.New("").Funcs(functions(cfg.Clock)).ParseFS(files, "templates/*.html")
 	return s, err
 }
@@ -73,6 +78,9 @@ func (s *Server) URL(listening net.Addr) string {
 
 // Serve serves until ctx ends.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
+	defer s.usage.close()
+	defer s.findings.close()
+
 	var group sync.WaitGroup
 	defer group.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -93,9 +101,11 @@ func (s *Server) routes() http.Handler {
 	mux.Handle("GET /{$}", show(s, "overview", overview))
 	mux.Handle("GET /services", show(s, "services", services))
 	mux.Handle("GET /service", show(s, "service", service))
+	mux.Handle("GET /task", show(s, "task", taskDetails))
 	mux.Handle("GET /logs", show(s, "logs", logs))
 	mux.Handle("GET /stacks", show(s, "stacks", stacks))
 	mux.Handle("GET /stack", show(s, "stack", stack))
+	mux.Handle("GET /compose", show(s, "compose", compose))
 	mux.Handle("GET /nodes", show(s, "nodes", nodes))
 	mux.Handle("GET /node", show(s, "node", node))
 	mux.Handle("GET /networks", show(s, "objects", objects(kinds.Network(), "Networks", "Driver", "Subnets")))

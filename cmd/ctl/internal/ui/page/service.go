@@ -25,6 +25,8 @@ type serviceView struct {
 	Scale        *uint64 // the present number, if the user can change it
 	Actions      []link
 	Logs         bool
+	Cause        *cause
+	Usage        *usageView
 	Picture      picture
 	Tasks        taskTable
 	Versions     []entry
@@ -63,7 +65,7 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	if err != nil {
 		return v, err
 	}
-	if v.Settings, err = readSettings(ctx, q, &s.Spec); err != nil {
+	if v.Settings, err = readSettings(ctx, q, s); err != nil {
 		return v, err
 	}
 	history := &holdfast.HistoryResponse{}
@@ -79,28 +81,60 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	states := taskStates(s, tasks, nodes)
 	v.Picture, v.Tasks = pictureOf(tasks, nodes, states, versions), tableOf(q, tasks, nodes, states, versions.of)
 	v.MoreVersions = history.Continue != ""
-	for _, one := range history.Versions {
-		e := entryOf(one)
-		e.Present = one.Number == v.Version && one.Action != holdfast.Action_ACTION_REMOVE
-		if !e.Present && q.mayGoBack() {
-			e.Action = new(rollbackLink(s.ID, one.Number))
-		}
-		v.Versions = append(v.Versions, e)
+	if err := v.listVersions(ctx, q, history.Versions); err != nil {
+		return v, err
 	}
-	v.offer(q, history.Versions)
+	if err := v.offerRollback(ctx, q, history.Versions); err != nil {
+		return v, err
+	}
+	v.offer(q)
+
+	v.Usage = usageOf(ctx, q, tasks, nodes, nil)
+	v.Cause = causeOf(ctx, q, s, tasks, nodes)
 	return v, nil
 }
 
-// offer adds what the user can do with the service.
-func (v *serviceView) offer(q *request, history []*holdfast.Version) {
-	s := v.service
-	if back := verdict.PlainRollback(s, history); back != nil && !progress.WasTakenBack(s) && q.mayGoBack() {
-		button := rollbackLink(s.ID, back.Number)
-		if s.Verdict != nil { // older managers and a followed swarm cannot plan a rollback that names no version
-			button.URL = address("do", "action", "undo", "id", s.ID)
+// listVersions adds the versions, with a button for each that the service can return to.
+func (v *serviceView) listVersions(ctx context.Context, q *request, history []*holdfast.Version) error {
+	v.Versions = make([]entry, len(history))
+	var ways []wayBack
+	for i, one := range history {
+		e := &v.Versions[i]
+		*e = entryOf(one)
+		e.Present = one.Number == v.Version && one.Action != holdfast.Action_ACTION_REMOVE
+		if !e.Present && q.mayGoBack() {
+			e.Action = new(rollbackLink(v.ID, one.Number))
+			ways = append(ways, wayBack{entry: e, kind: kinds.Service(), then: one.Object.Value(), now: v.service})
 		}
+	}
+	return withdrawBlocked(ctx, q, ways)
+}
+
+// offerRollback adds the button that takes the last change back, if that can work.
+func (v *serviceView) offerRollback(ctx context.Context, q *request, history []*holdfast.Version) error {
+	s := v.service
+	back := verdict.PlainRollback(s, history)
+	if back == nil || progress.WasTakenBack(s) || !q.mayGoBack() {
+		return nil
+	}
+
+	button := rollbackLink(s.ID, back.Number)
+	way := wayBack{entry: &entry{Action: &button}, kind: kinds.Service(), then: back.Object.Value(), now: s}
+	if s.Verdict != nil { // older managers and a followed swarm cannot plan a rollback that names no version
+		button.URL = address("do", "action", "undo", "id", s.ID)
+		way.then = withoutSharedData(back.Object.GetService(), s)
+	}
+
+	err := withdrawBlocked(ctx, q, []wayBack{way})
+	if way.entry.Action != nil {
 		v.Actions = append(v.Actions, button)
 	}
+	return err
+}
+
+// offer adds what else the user can do with the service.
+func (v *serviceView) offer(q *request) {
+	s := v.service
 	if !q.mayChange() {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/terminal/display"
 )
 
@@ -29,9 +30,9 @@ type settingValue struct {
 }
 
 // readSettings returns the settings of a service.
-func readSettings(ctx context.Context, q *request, spec *api.ServiceSpec) ([]setting, error) {
+func readSettings(ctx context.Context, q *request, s *api.Service) ([]setting, error) {
 	names := map[string]string{}
-	if ids := kinds.NetworksOf(spec); len(ids) > 0 { // an empty selector would select all networks
+	if ids := kinds.NetworksOf(&s.Spec); len(ids) > 0 { // an empty selector would select all networks
 		networks, err := command.FindAs[*api.Network](ctx, q.client, kinds.Network(), holdfast.Selector{IDs: ids})
 		if err != nil {
 			return nil, err
@@ -40,16 +41,17 @@ func readSettings(ctx context.Context, q *request, spec *api.ServiceSpec) ([]set
 			names[n.ID] = n.Spec.Annotations.Name
 		}
 	}
-	return settingsOf(spec, names), nil
+	return settingsOf(s, names), nil
 }
 
-// settingsOf returns the settings that a spec has values for. networks has the names of networks by their IDs.
-func settingsOf(spec *api.ServiceSpec, networks map[string]string) (all []setting) {
+// settingsOf returns the settings that a service has values for. networks has the names of networks by their IDs.
+func settingsOf(s *api.Service, networks map[string]string) (all []setting) {
 	add := func(name string, values []settingValue) {
 		if len(values) > 0 {
 			all = append(all, setting{name, values})
 		}
 	}
+	spec := &s.Spec
 	c, resources := spec.Task.GetContainer(), spec.Task.Resources
 	add("Schedule", scheduleValues(spec.Schedule))
 	add("Entrypoint", plain(commandLine(c.GetCommand())))
@@ -57,10 +59,12 @@ func settingsOf(spec *api.ServiceSpec, networks map[string]string) (all []settin
 	add("User", plain(c.GetUser()))
 	add("Environment", plain(c.GetEnv()...))
 	add("Health check", healthValues(c.GetHealthcheck()))
+	add("Restart policy", restartValues(s))
 	add("Constraints", plain(spec.Task.Placement.GetConstraints()...))
 	add("Placement", placementValues(spec.Task.Placement))
 	add("Reservations", plain(resourcesText(resources.GetReservations())))
 	add("Limits", plain(resourcesText(resources.GetLimits())))
+	add("Ports", portValues(s))
 	add("Mounts", mountValues(c.GetMounts()))
 	add("Networks", networkValues(spec, networks))
 	var secrets, configs []settingValue
@@ -141,6 +145,50 @@ func healthValues(h *api.HealthConfig) []settingValue {
 	return []settingValue{v}
 }
 
+// restartValues includes the defaults, because they decide what happens after a failure.
+func restartValues(s *api.Service) []settingValue {
+	policy := servicespec.WithDefaults(s).Spec.Task.Restart
+	condition := "any"
+	switch {
+	case policy.Condition == api.RestartPolicy_NONE:
+		return plain("none")
+	case policy.Condition == api.RestartPolicy_ON_FAILURE, servicespec.IsJob(&s.Spec): // a job's task that completes is never restarted
+		condition = "on-failure"
+	}
+
+	var options []string
+	addDuration := func(name string, value *types.Duration) {
+		if d, err := types.DurationFromProto(value); err == nil && d > 0 {
+			options = append(options, name+" "+d.String())
+		}
+	}
+	addDuration("delay", policy.Delay)
+	addDuration("max delay", s.Spec.RestartMaxDelay)
+	if policy.MaxAttempts > 0 {
+		options = append(options, "max attempts "+decimal(policy.MaxAttempts))
+	}
+	addDuration("window", policy.Window)
+	return []settingValue{{link{Text: condition}, strings.Join(options, ", ")}}
+}
+
+// portValues prefers the allocated ports, since a spec may leave the number to the managers.
+func portValues(s *api.Service) (values []settingValue) {
+	ports := s.Endpoint.GetPorts()
+	if len(ports) == 0 {
+		ports = s.Spec.Endpoint.GetPorts()
+	}
+
+	for _, p := range ports {
+		published := "any free port"
+		if p.PublishedPort != 0 {
+			published = fmt.Sprint(p.PublishedPort)
+		}
+		text := fmt.Sprintf("%s → %d/%s", published, p.TargetPort, display.Word(p.Protocol))
+		values = append(values, settingValue{link{Text: text}, display.Word(p.PublishMode) + " mode"})
+	}
+	return values
+}
+
 func placementValues(p *api.Placement) []settingValue {
 	var texts []string
 	for _, preference := range p.GetPreferences() {
@@ -153,10 +201,9 @@ func placementValues(p *api.Placement) []settingValue {
 }
 
 func resourcesText(r *api.Resources) string {
-	const nano = 1e9
 	var parts []string
 	if r.GetNanoCPUs() > 0 {
-		parts = append(parts, fmt.Sprintf("%g CPUs", float64(r.NanoCPUs)/nano))
+		parts = append(parts, fmt.Sprintf("%g CPUs", float64(r.NanoCPUs)/nanoCPUs))
 	}
 	if r.GetMemoryBytes() > 0 {
 		parts = append(parts, units.BytesSize(float64(r.MemoryBytes))+" of memory")
@@ -180,6 +227,9 @@ func mountValues(mounts []*api.Mount) (values []settingValue) {
 		}
 		if m.GetType() == api.Mount_CLUSTER {
 			v.URL = address("volumes", "text", m.Source)
+		}
+		if driver := m.GetVolumeOptions().GetDriverConfig().GetName(); driver != "" {
+			v.Note += ", driver " + driver
 		}
 		if size := m.GetTmpfsOptions().GetSizeBytes(); size > 0 {
 			v.Note += ", " + units.BytesSize(float64(size))

@@ -90,13 +90,14 @@ func stacks(ctx context.Context, q *request) (v stacksView, _ error) {
 }
 
 type stackView struct {
-	Name     string
-	State    state
-	Services []*serviceRow
-	Held     some[string] // the services whose canaries await a promotion
-	Actions  []link
-	Releases []releaseRow // the newest first
-	Drift    *drift       // nil if no release is deployed
+	Name        string
+	State       state
+	Services    []*serviceRow
+	Held        some[string] // the services whose canaries await a promotion
+	Actions     []link
+	Logs, Files bool         // the user may read the logs, and the Compose files
+	Releases    []releaseRow // the newest first
+	Drift       *drift       // nil if no release is deployed
 }
 
 // drift is how the objects of a stack differ from its deployed release.
@@ -177,6 +178,9 @@ func stack(ctx context.Context, q *request) (v stackView, err error) {
 
 // offer adds what the user can do with the stack as a whole.
 func (v *stackView) offer(q *request, releases []*holdfast.Release) {
+	v.Logs = q.mayReadLogs() && len(v.Services) > 0
+	v.Files = !q.Viewer && len(releases) > 0
+
 	var held []string
 	for _, row := range v.Services {
 		if progress.AwaitsPromotion(row.service.UpdateStatus) {

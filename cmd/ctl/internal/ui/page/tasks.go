@@ -18,11 +18,11 @@ const maxTasks = 100
 type taskTable struct{ Present, Past some[taskRow] }
 
 type taskRow struct {
-	ID, Service, Name, Version, Error string
-	Node                              link
-	State                             state
-	Since                             *types.Timestamp
-	Logs                              string // the address, if there are any
+	ID, Version, Error string
+	Task, Node         link
+	State              state
+	Since              *types.Timestamp
+	Logs               string // the address, if there are any
 }
 
 // tableOf returns the table of tasks. version names what a task runs.
@@ -47,11 +47,8 @@ func tableOf(
 		table := some[taskRow]{All: shown.All, More: shown.More}
 		for _, t := range shown.First {
 			row := taskRow{
-				ID: t.ID, Service: t.ServiceAnnotations.Name, Name: taskName(t), Version: version(t), Error: t.Status.Err,
-				State: states(t), Since: kinds.InStateSince(t), Node: link{Text: shortID(t.NodeID)},
-			}
-			if n := nodes[t.NodeID]; n != nil {
-				row.Node = link{nodeName(n), address("node", "id", n.ID)}
+				ID: t.ID, Task: taskLink(t), Version: version(t), Error: t.Status.Err,
+				State: states(t), Since: kinds.InStateSince(t), Node: nodeLink(t, nodes[t.NodeID]),
 			}
 			if q.mayReadLogs() && mayHaveLogs(t) {
 				row.Logs = address("logs", "service", t.ServiceID, "task", t.ID)
@@ -61,6 +58,16 @@ func tableOf(
 		return table
 	}
 	return taskTable{rows(present), rows(past)}
+}
+
+func taskLink(t *api.Task) link { return link{taskName(t), address("task", "id", t.ID)} }
+
+// nodeLink returns the link to a task's node. n is nil if the task has no node, or if that was removed.
+func nodeLink(t *api.Task, n *api.Node) link {
+	if n == nil {
+		return link{Text: shortID(t.NodeID)}
+	}
+	return link{nodeName(n), address("node", "id", n.ID)}
 }
 
 // taskName returns SERVICE.SLOT, or SERVICE for a task without a slot.

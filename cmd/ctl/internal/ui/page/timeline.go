@@ -31,6 +31,7 @@ type entry struct {
 	Outcome                    *state // of a version of a service, if it is known
 	Failure, Rollback          string
 	Action                     *link
+	Obstacle                   string // why there is no action
 }
 
 // diff is how an object differs.
@@ -115,6 +116,9 @@ func timeline(ctx context.Context, q *request) (timelineView, error) {
 		return v, err
 	}
 	present, err := presentOf(ctx, q, found.Versions)
+	if err != nil {
+		return v, err
+	}
 	for _, one := range found.Versions {
 		v.Entries = append(v.Entries, timelineEntry(q, one, present))
 	}
@@ -127,7 +131,7 @@ func timeline(ctx context.Context, q *request) (timelineView, error) {
 	if r.Continue != "" {
 		v.Newest = page("")
 	}
-	return v, err
+	return v, withdrawFromTimeline(ctx, q, v.Entries, found.Versions, present)
 }
 
 // objectKey names an object.
