@@ -84,6 +84,6 @@ func (w *waiter) addLogs(ctx context.Context, c diagnosis.LogReader, canAsk bool
 
 // lastLines returns the end of a task's log, with a heading.
 func lastLines(ctx context.Context, c diagnosis.LogReader, t *api.Task) []string {
-	log, _ := diagnosis.LogEnd(ctx, c, t) //nolint:errcheck // the hint names the command that reports it
+	log, _ := diagnosis.LogEnd(ctx, c, t) // the hint names the command that reports an error
 	return log.Lines()
 }
