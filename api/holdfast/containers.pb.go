@@ -224,9 +224,9 @@ func (m *TerminalSize) GetColumns() uint32 {
 
 // ContainerBegin selects a container and an operation.
 type ContainerBegin struct {
-	// The ID of a running task. For stat and copy_from, the task may also have ended.
+	// The ID of a running task. For stat, copy_from and inspect, the task may also have ended.
 	TaskID string `protobuf:"bytes,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
-	// Instead of task_id: the name of such a task's container, its ID, or a unique prefix of its ID.
+	// Instead of task_id: the name of such a task's container, its ID, or a unique prefix of its ID. Then inspect needs a running task.
 	Container string `protobuf:"bytes,2,opt,name=container,proto3" json:"container,omitempty"`
 	// Types that are valid to be assigned to Operation:
 	//	*ContainerBegin_Exec
