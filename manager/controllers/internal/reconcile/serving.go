@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/orchestration/task"
+	"holdfast/manager/state/store"
 )
 
 // roomPoll is how often an update that waits for room looks at the updates of other services. Their changes cause no pass.
@@ -116,7 +117,14 @@ func (g *guard) excuseDisplaced() {
 // isInterrupted reports whether an update has stopped what served in a task's slot, and nothing has stayed up there since.
 func (r *rollout) isInterrupted(t *draft) bool {
 	isDone := t.hasDoneItsWork() && !t.exitedUnexpectedly()
-	return t.SlotState.Interrupted && !isDone && r.clock.uptime(t) <= r.failureWindow()
+	if !t.SlotState.Interrupted || isDone {
+		return false
+	}
+
+	// A task whose end was reported late seems to have run for longer.
+	isNew := !store.Time(t.RunningAt).Before(store.Time(r.status.GetStartedAt()))
+	mayHaveFailedEarly := isNew && t.exitedUnexpectedly() && r.clock.wasUnheard(t)
+	return r.clock.uptime(t) <= r.failureWindow() || mayHaveFailedEarly
 }
 
 // isUpdate reports whether a successor takes an incumbent's place because of an update, and not only because of its node.

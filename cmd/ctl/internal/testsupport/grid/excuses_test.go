@@ -59,6 +59,11 @@ func limitsOfUpdates() []cause {
 			isReplaced := v.isRelease() && among(v.story.second, "docker-label", "docker-env", "docker-prune")
 			return v.wrong == falseFailure && v.of.phase == first && isReplaced
 		}},
+		{"limit: one crash after the monitor period does not fail a release", func(v violation) bool {
+			isLate := v.wrong == falseSuccess && v.of.phase == first && v.isRelease() && v.story.program == "falter"
+			delayedAt := v.of.began.Add(v.story.delay())
+			return isLate && delayedAt.Before(v.of.ended) && v.isFulfilled(v.of, delayedAt)
+		}},
 		{"limit: docker sees held canaries as a pause", func(v violation) bool {
 			return v.wrong == falseFailure && v.hasCanary && v.of.isDocker()
 		}},

@@ -10,6 +10,8 @@ func regressions() []string {
 		"upgraded/docker-update/boot/6s/good/atomic-crash",
 		// A rollback returned to a version that kept crashing, because the release that had failed with it only added a label.
 		"one/atomic/falter/11s/docker-label/atomic-crash,stack-back",
+		// A resumed update stopped the last old task, because an outage had counted as the uptime of the first new one.
+		"parallel/deploy/quit/3s/outage/docker-label",
 		// The silence of a node counted as the success of its canary.
 		"canary/update/crash/3s/cut/atomic-crash",
 		// A stack's rollback took back only a scaling, although the release before it kept crashing.
