@@ -46,7 +46,7 @@ func layers() []layer {
 		}},
 		{"Rules", []string{
 			"manager/rules", "manager/internal/rules", "manager/allocator", "manager/query", "manager/internal/auth", "manager/call",
-			"manager/receive", "manager/socket",
+			"manager/receive", "manager/socket", "manager/internal/nodes",
 		}},
 		{"Store", []string{"manager/state", "watch"}},
 		{"Clients", []string{"client", "ca"}},

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/encoding/protofield"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/lists/downnodes"
+	"holdfast/manager/internal/nodes/downnodes"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

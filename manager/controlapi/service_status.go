@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
-	"holdfast/manager/internal/lists/downnodes"
+	"holdfast/manager/internal/nodes/downnodes"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/state/store"
 )

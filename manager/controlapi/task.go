@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/internal/lists/downnodes"
+	"holdfast/manager/internal/nodes/downnodes"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

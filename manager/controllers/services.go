@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/controllers/internal/reconcile"
-	"holdfast/manager/internal/nodecache"
+	"holdfast/manager/internal/nodes/nodecache"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/leader"
 	"holdfast/manager/state/store"

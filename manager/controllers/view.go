@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
-	"holdfast/manager/internal/nodecache"
+	"holdfast/manager/internal/nodes/nodecache"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"

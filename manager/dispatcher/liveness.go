@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/manager/internal/nodecache"
+	"holdfast/manager/internal/nodes/nodecache"
 	"holdfast/manager/state/store"
 )
 

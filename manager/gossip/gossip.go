@@ -26,7 +26,7 @@ import (
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/auth/clusterkeys"
-	"holdfast/manager/internal/nodecache"
+	"holdfast/manager/internal/nodes/nodecache"
 	"holdfast/manager/state/store"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/objects/verbs"
-	"holdfast/cmd/ctl/internal/oneoff"
 	"holdfast/cmd/ctl/internal/taskexec"
 	"holdfast/internal/model/kinds"
 )

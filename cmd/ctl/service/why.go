@@ -10,8 +10,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
-	"holdfast/cmd/ctl/internal/diagnosis"
 	"holdfast/internal/orchestration/verdict"
 	"holdfast/internal/terminal/cli"
 )

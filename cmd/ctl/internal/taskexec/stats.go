@@ -13,7 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/terminal/cli"
 )
 

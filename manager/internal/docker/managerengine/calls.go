@@ -19,7 +19,7 @@ import (
 	"holdfast/manager/call"
 	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/internal/docker/dockerview"
-	"holdfast/manager/internal/lists/storedlist"
+	"holdfast/manager/internal/docker/storedlist"
 	"holdfast/manager/state/store"
 )
 

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/encoding/codec"
 	"holdfast/manager/call"
 	"holdfast/manager/controlapi"
-	"holdfast/manager/internal/lists/storedlist"
+	"holdfast/manager/internal/docker/storedlist"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/terminal/cli"
 )
 

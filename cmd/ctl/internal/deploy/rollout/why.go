@@ -12,7 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/orchestration/task"
 )
 

@@ -1,6 +1,6 @@
 package page
 
-import "holdfast/cmd/ctl/internal/diagnosis"
+import "holdfast/cmd/ctl/internal/containers/diagnosis"
 
 // mayAskEngines reports whether the user can start a relay now.
 func (q *request) mayAskEngines() bool { return q.mayChange() && diagnosis.CanAsk(q.cluster) }

@@ -23,7 +23,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/client"
-	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/encoding/fielddiff"
 	"holdfast/internal/model/kinds"

@@ -9,7 +9,7 @@ import (
 	"github.com/docker/go-units"
 
 	"holdfast/api"
-	"holdfast/cmd/ctl/internal/diagnosis"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/orchestration/task"
 )
 

@@ -16,7 +16,7 @@ import (
 	"holdfast/ca"
 	"holdfast/internal/encoding/codec"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/lists/downnodes"
+	"holdfast/manager/internal/nodes/downnodes"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )

@@ -15,7 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/oneoff"
+	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
 	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/terminal/cli"

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/docker/dockerview"
-	"holdfast/manager/internal/lists/downnodes"
+	"holdfast/manager/internal/nodes/downnodes"
 	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
