@@ -57,6 +57,7 @@ func (r results) tables() (all []table) {
 		{"bare", "bare", plainGRPC},
 		{"release", released, "holdfast"},
 		{"controllers", "etcd", withControllers},
+		{"services", "swarmkit", withControllers},
 	} {
 		if !r.has(c.other) || !r.has(c.own) {
 			continue
@@ -120,10 +121,23 @@ func (r results) compare(b *strings.Builder, other, own string) {
 		memory := func(m measured) float64 { return m.Memory }
 		a, h := values(other, rate), values(own, rate)
 		ac, hc := values(other, cpu), values(own, cpu)
-		fmt.Fprintf(b, "| %s | %d | %s | %s | %s | %.1f, %.1f | %.2f | %.0f, %.0f |\n",
-			k.work, k.clients, short(a.median), short(h.median), r.ratios(other, own, k, rate), ac.median, hc.median,
-			hc.median/max(ac.median, 0.001), values(other, memory).median, values(own, memory).median)
+		cpuRatio := ""
+		if ac.median > 0 {
+			cpuRatio = fmt.Sprintf("%.2f", hc.median/ac.median)
+		}
+
+		fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s | %s | %s |\n",
+			k.work, strings.TrimPrefix(fmt.Sprint(k.clients), "0"), short(a.median), short(h.median), r.ratios(other, own, k, rate),
+			pair(1, ac, hc), cpuRatio, pair(0, values(other, memory), values(own, memory)))
 	}
+}
+
+// pair formats the medians of both systems. It is empty for what a work does not measure.
+func pair(decimals int, other, own spread) string {
+	if other.median == 0 && own.median == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.*f, %.*f", decimals, other.median, decimals, own.median)
 }
 
 // ratios divides each round's figure of one system by the other's of the same round, in which the machine was about as fast for both.

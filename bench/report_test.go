@@ -18,10 +18,10 @@ func TestTablesReplaceTheFigures(t *testing.T) {
 	if err := r.report(options{out: out}); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"etcd.md", "grpc.md", "swarmkit.md", "bare.md", "release.md", "controllers.md"} {
+	for _, name := range []string{"etcd.md", "grpc.md", "swarmkit.md", "bare.md", "release.md", "controllers.md", "services.md"} {
 		for _, dir := range []string{out, "figures"} {
-			if text, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.Contains(string(text), "\n| create | 1 |") {
-				t.Errorf("%s in %s has no row for creates: %v\n%s", name, dir, err, text)
+			if text, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.Contains(string(text), " | 1 | ") {
+				t.Errorf("%s in %s has no row for one client: %v\n%s", name, dir, err, text)
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -22,7 +23,7 @@ const (
 	largeObjects, largeBytes = 300, 100_000
 	pastReaders              = 24
 	stalledWatchers          = 100
-	listers                  = 4
+	listers, listsPerSecond  = 4, 8
 	expiring                 = 10_000
 	expiryTTL                = 4 * time.Second
 )
@@ -61,7 +62,8 @@ type strain struct {
 	*bench
 	strainable
 	strainer
-	then uint64 // a revision at which the large objects existed
+	then  uint64       // a revision at which the large objects existed
+	lists atomic.Int64 // that were served during this disturbance
 }
 
 func (b *bench) strain(ctx context.Context) (err error) {
@@ -129,11 +131,12 @@ func (s *strain) beside(ctx context.Context, name string, disturb disturbance) e
 		times = append(times, time.Since(at))
 	}
 	rate, peak := float64(len(times))/time.Since(began).Seconds(), s.peakMemory(false)
+	lists := float64(s.lists.Swap(0)) / time.Since(began).Seconds()
 	_, later, err := s.status(ctx)
 	slices.Sort(times)
 	s.add(measured{
 		Work: name, Clients: 1, Rate: rate, P50: ms(times[len(times)/2]), P99: ms(times[len(times)*99/100]), Max: ms(times[len(times)-1]),
-		Memory: peak, Strain: &strained{MemoryBefore: before, Elections: later - term},
+		Memory: peak, Strain: &strained{MemoryBefore: before, Elections: later - term, Lists: lists},
 	})
 	return errors.Join(err, <-disturbed)
 }
@@ -178,8 +181,14 @@ func repeatedly(clients int, call func(ctx context.Context, client int) error) d
 	}
 }
 
+// largeLists asks both systems for the same rate. Otherwise the one that lists faster would be disturbed more.
 func (s *strain) largeLists(context.Context) (disturbance, error) {
-	return repeatedly(listers, func(ctx context.Context, i int) error { return s.clients[i].listBytes(ctx, "list-", listed) }), nil
+	turns := time.Tick(time.Second / listsPerSecond)
+	return repeatedly(listers, func(ctx context.Context, i int) error {
+		<-turns
+		defer s.lists.Add(1)
+		return s.clients[i].listBytes(ctx, "list-", listed)
+	}), nil
 }
 
 // catchUp lets a member miss the large objects, and drops the leader's files from the kernel's cache.
@@ -277,6 +286,7 @@ func (s *strain) killLeader(ctx context.Context) (disturbance, error) {
 type strained struct {
 	MemoryBefore float64 `json:"memoryBeforeMiB"`
 	Elections    uint64  `json:"elections"`
+	Lists        float64 `json:"listsPerSecond"`
 }
 
 // compareStrain writes a table of the disturbances.
@@ -293,8 +303,13 @@ func (r results) compareStrain(b *strings.Builder, other string) {
 		aBefore, hBefore := both(func(m measured) float64 { return m.Strain.MemoryBefore })
 		aPeak, hPeak := both(func(m measured) float64 { return m.Memory })
 		aElections, hElections := both(func(m measured) float64 { return float64(m.Strain.Elections) })
+		name := k.work
+		if aLists, hLists := both(func(m measured) float64 { return m.Strain.Lists }); aLists.median > 0 {
+			name += " (per second: " + pair(1, aLists, hLists) + ")"
+		}
+
 		fmt.Fprintf(b, "| %s | %.1f, %.1f | %s | %.0f, %.0f | **%.2f** | %.0f, %.0f | %.0f, %.0f | %.0f, %.0f |\n",
-			k.work, a99.median, h99.median, r.ratios(other, "holdfast", k, func(m measured) float64 { return m.P99 }),
+			name, a99.median, h99.median, r.ratios(other, "holdfast", k, func(m measured) float64 { return m.P99 }),
 			aGap.median, hGap.median, hGap.median/aGap.median,
 			aBefore.median, aPeak.median, hBefore.median, hPeak.median, aElections.high, hElections.high)
 	}

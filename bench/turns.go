@@ -19,6 +19,8 @@ type work struct {
 	steps func(o options) []step
 	// anew gives each round a new cluster, for a work that cannot be repeated on the same one. It then has at most fewRounds.
 	anew bool
+	// needsControllers leaves out the systems that do not name the work.
+	needsControllers bool
 }
 
 const fewRounds = 3
@@ -34,8 +36,10 @@ type contender struct {
 
 // measure does a work with those systems that can do it. dir is for the files of their clusters.
 func (r *results) measure(ctx context.Context, w work, all []contender, dir string, o options) error {
-	all = slices.DeleteFunc(slices.Clone(all), func(c contender) bool { return c.works != nil && !slices.Contains(c.works, w.name) })
-	if w.name == "memory" {
+	all = slices.DeleteFunc(slices.Clone(all), func(c contender) bool {
+		return (c.works != nil || w.needsControllers) && !slices.Contains(c.works, w.name)
+	})
+	if w.name == "memory" || w.name == "typed" {
 		o.gogc = "" // the figure is to be the one that users get
 	}
 	if !w.anew {

@@ -59,6 +59,7 @@ func works() []work {
 	just := func(steps ...step) func(options) []step { return func(options) []step { return steps } }
 	return []work{
 		{name: "create", steps: func(o options) []step { return forEach(o.clients, (*bench).creates) }},
+		{name: "services", steps: just(forEach([]int{1, 64}, (*bench).services)...), anew: true, needsControllers: true},
 		{name: "put", steps: just((*bench).puts)},
 		{name: "together", steps: func(o options) []step { return forEach(o.clients, (*bench).together) }},
 		{name: "transaction", steps: just((*bench).transactions)},

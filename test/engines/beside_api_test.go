@@ -33,11 +33,14 @@ func newTimedAPI(b *testing.B, socket string) timedAPI {
 
 // try sends a body unless it is nil, and decodes the reply unless into is nil.
 func (a timedAPI) try(path string, body, into any) error {
-	method, data := http.MethodGet, []byte(nil)
-	if body != nil {
-		method = http.MethodPost
-		data, _ = json.Marshal(body) //nolint:errchkjson // the specs of this file
+	if body == nil {
+		return a.send(http.MethodGet, path, nil, into)
 	}
+	data, _ := json.Marshal(body) //nolint:errchkjson // the specs of this file
+	return a.send(http.MethodPost, path, data, into)
+}
+
+func (a timedAPI) send(method, path string, data []byte, into any) error {
 	request, err := http.NewRequestWithContext(a.b.Context(), method, "http://docker/v"+a.version+path, bytes.NewReader(data))
 	if err != nil {
 		return err

@@ -62,13 +62,13 @@ func pullingCluster(b *testing.B, e *engine) string {
 	return socket
 }
 
-// measureSlowPull updates a service with one replica and default settings three times. It returns the median of the seconds from the
+// measureSlowPull updates a service with one replica and default settings several times. It returns the median of the seconds from the
 // end of the old container to the start of the new one, as the engine has recorded them.
 //
 // It has a cluster of its own, because the engines of the other measurements pull no images.
 func measureSlowPull(b *testing.B, start func(*testing.B, *engine) (socket string)) float64 {
 	b.Helper()
-	const name, updates, poll = "pulled", 3, 250 * time.Millisecond
+	const name, updates, poll = "pulled", samples, 250 * time.Millisecond
 	e := newEngineOf(b, testcluster.NewMachines(b, 1)[0], wrappedEngine(b, "unset DOCKER_SERVICE_PREFER_OFFLINE_IMAGE", ""))
 	api, registry, built := newTimedAPI(b, start(b, e)), newSlowRegistry(b, e), e.image()
 	e.must("tag", built, "built") // keeps the image when its other tags are removed
@@ -83,6 +83,8 @@ func measureSlowPull(b *testing.B, start func(*testing.B, *engine) (socket strin
 	spec.TaskTemplate.ContainerSpec.Image = push(0)
 	api.call("/services/create", spec, nil)
 	api.await(name, 1, dockerswarm.TaskStateRunning, spec.TaskTemplate.ContainerSpec.Image, poll)
+
+	var gaps []float64
 	for i := range updates {
 		image := push(i + 1)
 		registry.holdsNext.Store(true)
@@ -92,16 +94,13 @@ func measureSlowPull(b *testing.B, start func(*testing.B, *engine) (socket strin
 			b.Fatalf("%s was not pulled", image)
 		}
 		time.Sleep(6 * time.Second) // for the monitor period
+
+		runs, err := (&site{engines: []*engine{e}}).runs(b.Context(), name)
+		if err != nil || len(runs) < 2 {
+			b.Fatalf("the containers are %v: %v", runs, err)
+		}
+		slices.SortFunc(runs, func(x, y containerRun) int { return y.StartedAt.Compare(x.StartedAt) })
+		gaps = append(gaps, runs[0].StartedAt.Sub(runs[1].FinishedAt).Seconds())
 	}
-	runs, err := (&site{engines: []*engine{e}}).runs(b.Context(), name)
-	if err != nil || len(runs) != updates+1 {
-		b.Fatalf("the containers are %v: %v", runs, err)
-	}
-	slices.SortFunc(runs, func(x, y containerRun) int { return x.StartedAt.Compare(y.StartedAt) })
-	var gaps []float64
-	for i := range updates {
-		gaps = append(gaps, runs[i+1].StartedAt.Sub(runs[i].FinishedAt).Seconds())
-	}
-	slices.Sort(gaps)
-	return gaps[updates/2]
+	return median(gaps)
 }

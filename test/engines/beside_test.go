@@ -3,6 +3,8 @@ package engines
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,20 +20,27 @@ import (
 
 // What BenchmarkBesideSwarm measures, in seconds unless it says otherwise.
 const (
-	startOne      = "create a service with one task, until the task runs"
-	startBeside   = "create a service with one task while 10,000 other tasks are pending"
-	updateSix     = "rolling update of 6 tasks, until all new tasks run"
-	slowPull      = "time without a running task in an update of one replica, whose pull takes 5 seconds"
-	createMany    = "create 1,000 services from 16 clients"
-	listServices  = "list 1,000 services"
-	makePending   = "create 10,000 tasks, until all are pending"
-	listTasks     = "list 10,000 tasks"
-	scaleDown     = "scale a service from 10,000 tasks to 0"
-	leaderMemory  = "resident memory of the leader with these services and tasks, in MiB"
-	cached        = ", repeated call (cached in Holdfast)"
-	uncached      = ", first call (not cached)"
-	throughEngine = " at a manager engine's socket, repeated call"
+	startOne       = "create a service with one task, until the task runs"
+	startBeside    = "create a service with one task while 10,000 other tasks are pending"
+	updateSix      = "rolling update of 6 tasks, until all new tasks run"
+	slowPull       = "time without a running task in an update of one replica, whose pull takes 5 seconds"
+	createMany     = "create 1,000 services from 16 clients"
+	listServices   = "list 1,000 services"
+	makePending    = "create 10,000 tasks, until all are pending"
+	listTasks      = "list 10,000 tasks"
+	scaleDown      = "scale a service from 10,000 tasks to 0"
+	leaderMemory   = "resident memory of the leader with these services and tasks, in MiB"
+	cached         = ", repeated call (cached in Holdfast)"
+	uncached       = ", first call (not cached)"
+	throughEngine  = " at a manager engine's socket, repeated call"
+	afterWrite     = " at a manager engine's socket, right after a write"
+	tasksOfService = "list the 6 running tasks of a service, as Traefik does,"
+	tasksOfStack   = "list the 6 tasks of a stack among 10,000, as docker stack ps does,"
+	atFollower     = " at a follower's engine"
 )
+
+// Each row is a median. Quick calls vary more, and get more samples.
+const samples, quickSamples = 5, 25
 
 type measured map[string]float64
 
@@ -45,8 +54,9 @@ func BenchmarkBesideSwarm(b *testing.B) {
 	table := figures.Table{{"measurement", "stock swarm", "Holdfast", "ratio"}}
 	for _, name := range []string{
 		startOne, startBeside, updateSix, slowPull, createMany,
-		listServices + cached, listServices + uncached, listServices + throughEngine,
+		listServices + cached, listServices + uncached, listServices + throughEngine, listServices + afterWrite,
 		makePending, listTasks + cached, listTasks + uncached, listTasks + throughEngine,
+		tasksOfStack + throughEngine, tasksOfService + throughEngine, tasksOfService + atFollower,
 		scaleDown, leaderMemory,
 	} {
 		if stock[name] == 0 || ours[name] == 0 {
@@ -78,7 +88,7 @@ func measureStock(b *testing.B) measured {
 		e.must("swarm", "join", "--token", engines[0].must("swarm", "join-token", "-q", "manager"), machines[0].IP+":2377")
 	}
 	api := newTimedAPI(b, engines[0].dir+"/docker.sock")
-	return measure(b, api, api, engines[0].process)
+	return measure(b, api, engines, engines[0].process)
 }
 
 func measureHoldfast(b *testing.B) measured {
@@ -90,9 +100,11 @@ func measureHoldfast(b *testing.B) measured {
 	for i, e := range engines {
 		e.must("swarm", "join", "--token", token, "--listen-addr", "0.0.0.0:2378", machines[i].IP+":2377")
 	}
-	atEngine := newTimedAPI(b, engines[0].dir+"/docker.sock")
-	testcluster.Wait(b, "the manager engine", func(context.Context) error { return atEngine.try("/services", nil, nil) })
-	return measure(b, newTimedAPI(b, socket), atEngine, m.processes[0])
+	for _, e := range engines {
+		atEngine := newTimedAPI(b, e.dir+"/docker.sock")
+		testcluster.Wait(b, "a manager engine", func(context.Context) error { return atEngine.try("/services", nil, nil) })
+	}
+	return measure(b, newTimedAPI(b, socket), engines, m.processes[0])
 }
 
 // medianOf returns the median of the seconds that some calls take.
@@ -103,54 +115,133 @@ func medianOf(n int, do func(i int)) float64 {
 		do(i)
 		all = append(all, time.Since(began).Seconds())
 	}
-	slices.Sort(all)
-	return all[n/2]
+	return median(all)
 }
 
-func measure(b *testing.B, api, atEngine timedAPI, leader *testcluster.Process) measured {
+func median(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
+
+// sampler measures one system.
+type sampler struct {
+	api, atEngine, atFollower timedAPI
+	samples                   map[string][]float64
+}
+
+// once adds a sample.
+func (s sampler) once(name string, do func()) {
+	began := time.Now()
+	do()
+	s.samples[name] = append(s.samples[name], time.Since(began).Seconds())
+}
+
+// repeat adds some samples, after a pause for what the last step has left to do.
+func (s sampler) repeat(name string, n int, do func(i int)) {
+	time.Sleep(2 * time.Second)
+	for i := range n {
+		s.once(name, func() { do(i) })
+	}
+}
+
+func measure(b *testing.B, api timedAPI, engines []*engine, leader *testcluster.Process) measured {
 	b.Helper()
+	s := sampler{api, newTimedAPI(b, engines[0].dir+"/docker.sock"), newTimedAPI(b, engines[1].dir+"/docker.sock"), map[string][]float64{}}
+	s.repeat(startOne, 9, func(i int) { api.start(fmt.Sprint("a", i), 1) })
+	s.updates()
+	s.manyServices()
+	s.manyTasks(leader)
+
 	f := measured{}
-	step := func(name string, n int, do func(int)) {
-		time.Sleep(2 * time.Second) // for what the last step has left to do
-		f[name] = medianOf(n, do)
+	for name, all := range s.samples {
+		f[name] = median(all)
 	}
-	list := func(name, path string) {
-		step(name+cached, 9, func(int) { api.call(path, nil, nil) })
-		// Holdfast keeps the JSON of objects for each version of the API, so another one shows the cost without that.
-		other := api
-		other.version = "1.43"
-		step(name+uncached, 1, func(int) { other.call(path, nil, nil) })
-		step(name+throughEngine, 9, func(int) { atEngine.call(path, nil, nil) })
+	return f
+}
+
+func (s sampler) updates() {
+	const poll = 50 * time.Millisecond
+	s.api.start("web", 6)
+	for i := range samples {
+		time.Sleep(4 * time.Second) // for the rest of the monitor period
+		s.repeat(updateSix, 1, func(int) {
+			image := fmt.Sprint("app:", 2-i%2)
+			s.api.update("web", func(spec *dockerswarm.ServiceSpec) {
+				spec.TaskTemplate.ContainerSpec.Image = image
+				if i == samples-1 { // so that the stack has only the last six tasks
+					spec.Labels = map[string]string{"com.docker.stack.namespace": "shop"}
+				}
+			})
+			s.api.await("web", 6, dockerswarm.TaskStateRunning, image, poll)
+		})
 	}
-	const many, poll = 10_000, 250 * time.Millisecond
-	step(startOne, 9, func(i int) { api.start(fmt.Sprint("a", i), 1) })
-	api.start("web", 6)
-	step(updateSix, 1, func(int) {
-		api.update("web", func(s *dockerswarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "app:2" })
-		api.await("web", 6, dockerswarm.TaskStateRunning, "app:2", 50*time.Millisecond)
-	})
-	step(createMany, 1, func(int) {
+}
+
+func (s sampler) manyServices() {
+	const path = "/services?status=true"
+	forAll := func(do func(name string) error) {
 		var clients errgroup.Group
 		clients.SetLimit(16)
 		for i := range 1000 {
-			clients.Go(func() error { return api.try("/services/create", specOf(fmt.Sprint("s", i), 0), nil) })
+			clients.Go(func() error { return do(fmt.Sprint("s", i)) })
 		}
 		if err := clients.Wait(); err != nil {
-			b.Fatal(err)
+			s.api.b.Fatal(err)
 		}
-	})
-	list(listServices, "/services?status=true")
-	step(makePending, 1, func(int) {
-		api.call("/services/create", specOf("big", many, "node.labels.no==1"), nil)
-		api.await("big", many, dockerswarm.TaskStatePending, "app:1", poll)
-	})
-	time.Sleep(5 * time.Second)
-	list(listTasks, "/tasks")
-	step(startBeside, 9, func(i int) { api.start(fmt.Sprint("b", i), 1) })
-	f[leaderMemory] = leader.ResidentMiB()
-	step(scaleDown, 1, func(int) {
-		api.update("big", func(s *dockerswarm.ServiceSpec) { *s.Mode.Replicated.Replicas = 0 })
-		api.await("big", 0, "", "app:1", poll)
-	})
-	return f
+	}
+
+	for i := range samples {
+		if i > 0 {
+			forAll(func(name string) error { return s.api.send(http.MethodDelete, "/services/"+name, nil, nil) })
+		}
+		s.repeat(createMany, 1, func(int) {
+			forAll(func(name string) error { return s.api.try("/services/create", specOf(name, 0), nil) })
+		})
+		s.lists(listServices, path)
+
+		for n := range quickSamples / samples {
+			s.api.update(fmt.Sprint("s", n), func(spec *dockerswarm.ServiceSpec) { spec.Labels = map[string]string{"changed": "true"} })
+			s.once(listServices+afterWrite, func() { s.atEngine.call(path, nil, nil) })
+		}
+	}
+}
+
+// lists measures the lists of objects that have just been created.
+func (s sampler) lists(name, path string) {
+	// Holdfast keeps the JSON of objects for each version of the API. Only the usual one may have been used while they were created.
+	other := s.api
+	other.version = "1.43"
+	s.repeat(name+uncached, 1, func(int) { other.call(path, nil, nil) })
+	for range quickSamples / samples {
+		s.once(name+cached, func() { other.call(path, nil, nil) })
+	}
+	for range quickSamples / samples {
+		s.once(name+throughEngine, func() { s.atEngine.call(path, nil, nil) })
+	}
+}
+
+func (s sampler) manyTasks(leader *testcluster.Process) {
+	const many, poll = 10_000, 250 * time.Millisecond
+	ofService := "/tasks?filters=" + url.QueryEscape(`{"service":["web"],"desired-state":["running"]}`)
+	ofStack := "/tasks?" + filter("label", "com.docker.stack.namespace=shop")
+
+	for i := range samples {
+		name := fmt.Sprint("big", i)
+		s.repeat(makePending, 1, func(int) {
+			s.api.call("/services/create", specOf(name, many, "node.labels.no==1"), nil)
+			s.api.await(name, many, dockerswarm.TaskStatePending, "app:1", poll)
+		})
+
+		time.Sleep(5 * time.Second)
+		s.lists(listTasks, "/tasks")
+		for range quickSamples / samples {
+			s.once(tasksOfStack+throughEngine, func() { s.atEngine.call(ofStack, nil, nil) })
+			s.once(tasksOfService+throughEngine, func() { s.atEngine.call(ofService, nil, nil) })
+			s.once(tasksOfService+atFollower, func() { s.atFollower.call(ofService, nil, nil) })
+		}
+		s.repeat(startBeside, 2, func(n int) { s.api.start(fmt.Sprintf("b%d-%d", i, n), 1) })
+		s.samples[leaderMemory] = append(s.samples[leaderMemory], leader.ResidentMiB())
+
+		s.repeat(scaleDown, 1, func(int) {
+			s.api.update(name, func(spec *dockerswarm.ServiceSpec) { *spec.Mode.Replicated.Replicas = 0 })
+			s.api.await(name, 0, "", "app:1", poll)
+		})
+	}
 }
