@@ -159,6 +159,12 @@ func resumed(tx store.ReadTx, paused, next *api.UpdateStatus) *api.UpdateStatus 
 // changeSpec checks s, which is to replace old, and completes it: the spec of old becomes the previous one. If the
 // specs are equal, it checks nothing, because objects that the spec refers to may have been removed.
 func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, err error) {
+	if from == Edited || from == Declared { // nothing may stand in the way of a rollback
+		if err := checkNoOneOffWrites(tx, old, s); err != nil {
+			return false, err
+		}
+	}
+
 	if s.Spec.Equal(&old.Spec) {
 		return false, nil
 	}

@@ -70,6 +70,7 @@ func TestOneOff(t *testing.T) {
 	const run = "ctl service run --share-volumes shop_web "
 	check("ctl service run shop_web -- true", 6, "^$", "--share-volumes")
 	check(run+"-- describe", 7, `^0 / shop_web <nil>\n$`, "with the image app:1\non stderr")
+	check(run+"-- true <shop.yml", 0, "", "does not get the standard input")
 	check(run+"--entrypoint /app -- true", 0, `^true sesame <nil>\n$`, "")
 	check(run+"--entrypoint= -- /absent", 127, "^$", "/absent: no such file")
 	check(run+"-- lookup web", 0, `^[0-9.]+\n$`, "") // only the service's own task has that name

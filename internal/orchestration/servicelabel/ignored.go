@@ -69,7 +69,7 @@ func Overridden(old, spec *api.ServiceSpec) (all []Finding) {
 func misspelt(label string) string {
 	const longest = 64 // a longer one is close to none, and comparing takes time
 	ofOtherObjects := strings.HasPrefix(label, prefix+"stack.") || strings.HasPrefix(label, prefix+"release.")
-	if len(label) <= len(prefix) || ofOtherObjects || label == OneOff || slices.Contains(known(), label) {
+	if len(label) <= len(prefix) || ofOtherObjects || label == OneOff || label == OneOffShares || slices.Contains(known(), label) {
 		return ""
 	}
 	guess := display.DidYouMean(label[:min(len(label), longest)], known())

@@ -7,6 +7,7 @@ package oneoff
 
 import (
 	"context"
+	"io"
 	"os"
 	"os/signal"
 
@@ -27,9 +28,11 @@ health check, schedule, dependencies or reservations. Templates in variables and
 those in secrets and configs do not. Stored registry credentials cannot be copied, so use --with-registry-auth.
 
 With a local volume, the command runs on the node that has the data. If another task writes to one of its volumes or
-bind mounts, or is about to, it needs --share-volumes. It fails if no node accepts it for 10 seconds.
+bind mounts, or is about to, it needs --share-volumes. Without that flag, only a rollback can start the stopped service
+before the command has ended. The command fails if no node accepts it for 10 seconds.
 
 The command has no input and no terminal. Its output passes through the engine's log, which is not safe for binary data.
+That log is a file on the node, whatever the service's log driver is.
 
 It runs as a job outside of any stack, so you need the right to create services, and a deployment does not stop it. It
 is never retried or moved. Ctrl-C stops and removes it. If ctl is killed, reaches --timeout, or finds the node down for
@@ -68,11 +71,25 @@ func New(env *command.Env) *cobra.Command {
 			o.Command = append([]string{entrypoint}, o.Command...)
 		}
 
+		if isFileWithData(env.Streams.In) {
+			env.Notef("warning: the command does not get the standard input; for that, use ctl service exec -i")
+		}
+
 		ctx, stop := catchInterrupt(ctx)
 		defer stop()
 		return (&Runner{Env: env, Client: c, Logs: c.ReadLogs}).Run(ctx, o)
 	})
 	return cmd
+}
+
+// isFileWithData reports whether the input is redirected from a file. A pipe says nothing, because CI gives one to every command.
+func isFileWithData(in io.Reader) bool {
+	file, ok := in.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode().IsRegular() && info.Size() > 0
 }
 
 // checkArgs insists on the "--". Without it, ctl would take flags such as -q away from the command.

@@ -25,6 +25,9 @@ import (
 // Interrupted is the cause of a cancellation that stops the command. After any other cancellation, the command runs to its end.
 const Interrupted = cli.ExitStatus(130)
 
+// killed is the result of a command that got SIGKILL.
+const killed = cli.ExitStatus(137)
+
 // writeTimeout limits the creation and the removal of the job, which no cancellation may cut short.
 const writeTimeout = 30 * time.Second
 
@@ -140,6 +143,9 @@ func (r *Runner) attend(ctx context.Context, job *api.Service) error {
 	isPlainExit := t.Status.Err == "" || strings.HasPrefix(t.Status.Err, "task: non-zero exit")
 	if errors.As(result, new(cli.ExitStatus)) && !isPlainExit {
 		r.Env.Notef("error: %s", t.Status.Err)
+	}
+	if limit := t.Spec.Resources.GetLimits().GetMemoryBytes(); limit > 0 && errors.Is(result, killed) {
+		r.Env.Notef("the command was killed, possibly for exceeding the service's memory limit of %d MiB", limit>>20)
 	}
 	return result
 }

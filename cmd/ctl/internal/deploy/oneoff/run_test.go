@@ -273,6 +273,22 @@ func (s *scene) checkData(volume string, slot uint64) {
 	}
 }
 
+func TestStoppedServiceWaitsForItsCommand(t *testing.T) {
+	const file = `{services: {db: {image: "db:1", volumes: ["data:/data"]}}, volumes: {data: {}}}`
+	for shares, code := range map[bool]int{false: 6, true: 0} {
+		play(t, fmt.Sprint("shares ", shares), func(s *scene) {
+			s.ctl(0, "stack deploy -c - s", file)
+			s.ctl(0, "service scale s_db=0")
+			s.start(oneoff.Options{Service: "s_db", ShareVolumes: shares})
+			s.ctl(code, "stack deploy -c - s", file)
+			s.ctl(code, "service scale s_db=1")
+
+			s.ends(0, "", 0)
+			s.ctl(0, "stack deploy -c - s", file)
+		})
+	}
+}
+
 func TestUsage(t *testing.T) {
 	play(t, "nothing runs", func(s *scene) {
 		for _, args := range []string{"", "shop_web", "shop_web --", "shop_web ls -q", "-- shop_web ls", "--slot 0 shop_web -- ls"} {

@@ -44,11 +44,13 @@ func jobSpec(s *api.Service, at place, o Options) (*api.ServiceSpec, error) {
 		n.Aliases, n.Addresses = nil, nil
 	}
 
-	// The output reaches ctl through the log.
-	if t.LogDriver.GetName() == "none" {
-		t.LogDriver = &api.Driver{Name: "json-file"}
-	}
+	// The output reaches ctl through the log, which must drop nothing. The engine's own defaults may rotate it, and it knows no size that
+	// means unlimited.
+	t.LogDriver = &api.Driver{Name: "json-file", Options: map[string]string{"max-size": "1000g"}}
 
+	if o.ShareVolumes {
+		job.Annotations.Labels[servicelabel.OneOffShares] = "true"
+	}
 	adaptContainer(t.GetContainer(), o)
 	return job, newTemplateValues(s.ID, declared.Annotations, at).expandAll(t.GetContainer())
 }

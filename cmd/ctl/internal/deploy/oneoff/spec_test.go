@@ -27,7 +27,7 @@ func TestJobSpec(t *testing.T) {
 		Schedule:    &api.Schedule{Cron: "@daily"}, DependsOn: []*api.Dependency{{}}, Update: &api.UpdateConfig{}, Rebalance: true,
 	}}
 	s.Spec.Task.Resources.Reservations = &api.Resources{MemoryBytes: 1 << 30}
-	s.Spec.Task.LogDriver = &api.Driver{Name: "none"}
+	s.Spec.Task.LogDriver = &api.Driver{Name: "json-file", Options: map[string]string{"max-size": "1m"}}
 	c := s.Spec.Task.GetContainer()
 	c.Args = []string{"serve"}
 	c.Hostname = "web"
@@ -47,7 +47,7 @@ func TestJobSpec(t *testing.T) {
 	}
 	want.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_NONE}
 	want.Task.Networks = []*api.NetworkAttachmentConfig{{Target: "n"}}
-	want.Task.LogDriver = &api.Driver{Name: "json-file"}
+	want.Task.LogDriver = &api.Driver{Name: "json-file", Options: map[string]string{"max-size": "1000g"}}
 	want.Task.Placement.Constraints = []string{"node.labels.a==b", "node.id==n1"}
 	want.Task.GetContainer().Args = []string{"migrate"}
 	want.Task.GetContainer().Healthcheck = &api.HealthConfig{Test: []string{"NONE"}}
