@@ -17,13 +17,19 @@ type replicaCount struct {
 	replicas   uint64
 }
 
-func (r *replicaCounts) of(tx store.ReadTx, ids []string) map[string]replicaCount {
+// of returns the counts of the services that exist, and whose status is not known.
+func (r *replicaCounts) of(tx store.ReadTx, ids []string, known []*serviceStatus) map[string]replicaCount {
 	var last map[string]replicaCount
 	if kept := r.last.Load(); kept != nil {
 		last = *kept
 	}
-	now := make(map[string]replicaCount, len(ids))
-	for _, id := range ids {
+	now, isPartial := map[string]replicaCount{}, false
+	for i, id := range ids {
+		if known[i] != nil {
+			isPartial = true
+			continue
+		}
+
 		version := store.Services.Version(tx, id)
 		switch {
 		case version == 0:
@@ -34,6 +40,9 @@ func (r *replicaCounts) of(tx store.ReadTx, ids []string) map[string]replicaCoun
 			now[id] = replicaCount{version, s.JobStatus == nil && s.Spec.GetReplicated() != nil, s.Spec.GetReplicated().GetReplicas()}
 		}
 	}
-	r.last.Store(&now)
+
+	if !isPartial {
+		r.last.Store(&now)
+	}
 	return now
 }

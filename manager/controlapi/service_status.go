@@ -26,13 +26,6 @@ func (s *Server) ListServiceStatuses(
 	if err != nil {
 		return nil, err
 	}
-	if known := s.counted.get(tx, req); known != nil {
-		return known, nil
-	}
-
-	resp := &api.ListServiceStatusesResponse{
-		Statuses: make([]*api.ListServiceStatusesResponse_ServiceStatus, len(req.Services)),
-	}
 	counts, err := newCounter(tx, &s.down)
 	if err != nil {
 		return nil, err
@@ -40,8 +33,13 @@ func (s *Server) ListServiceStatuses(
 	if req.Notes {
 		counts.notes, counts.crashes = maxNoted, maxNoted
 	}
-	wanted := s.replicas.of(tx, req.Services)
+
+	resp := &api.ListServiceStatusesResponse{Statuses: s.counted.get(tx, req)}
+	wanted := s.replicas.of(tx, req.Services, resp.Statuses)
 	for i, id := range req.Services {
+		if resp.Statuses[i] != nil {
+			continue
+		}
 		status := &api.ListServiceStatusesResponse_ServiceStatus{ServiceID: id}
 		resp.Statuses[i] = status
 		if count, exists := wanted[id]; exists {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
@@ -16,6 +17,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/internal/docker/dockerview"
@@ -62,6 +64,9 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 	// The engine's users would take the stand-in for their manager, and its state is discarded if the hand-back is interrupted.
 	if c.Feeder.StandsIn && strings.HasPrefix(info.FullMethod, "/"+api.Control_ServiceDesc.ServiceName+"/") {
 		return nil, reworded(errkind.New(errkind.NoLeader, "the cluster is being handed back to Docker").WithHint("try again afterwards"))
+	}
+	if _, counts := request.(*api.ListServiceStatusesRequest); counts { // the engine's list has just brought this manager up to date
+		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(wire.Read, wire.Freshness{Mode: wire.Local}.String()))
 	}
 	if err = c.adaptRequest(ctx, caller.Name, request); err == nil {
 		reply, err = c.answer(ctx, request, handle)

@@ -36,7 +36,8 @@ func (w *listWorld) Read(context.Context) (store.ReadTx, error) { return w.store
 func oneOf[T any](w *listWorld, values ...T) T { return values[w.IntN(len(values))] }
 
 func (w *listWorld) taskSpec() api.TaskSpec {
-	container := &api.ContainerSpec{Image: oneOf(w, "a", "b"), PullOptions: oneOf(w, nil, &api.ContainerSpec_PullOptions{RegistryAuth: password})}
+	pull := oneOf(w, nil, &api.ContainerSpec_PullOptions{RegistryAuth: password})
+	container := &api.ContainerSpec{Image: oneOf(w, "a", "b"), PullOptions: pull}
 	usual := api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: container}}
 	return oneOf(w, usual, usual, usual, usual, api.TaskSpec{},
 		api.TaskSpec{Runtime: &api.TaskSpec_Generic{Generic: &api.GenericRuntimeSpec{Kind: "plugin"}}},
@@ -70,10 +71,14 @@ func (w *listWorld) task(id string) *api.Task {
 	}
 }
 
-// change creates, replaces or removes an object of each kind.
+// change creates, replaces or removes some objects.
 func (w *listWorld) change(tx *store.Tx) (err error) {
 	node := &api.Node{ID: oneOf(w, "n0", "n1"), Status: api.NodeStatus{State: oneOf(w, api.NodeStatus_READY, api.NodeStatus_DOWN)}}
 	for _, o := range []state.Object{node, w.service(fmt.Sprint("s", w.IntN(6))), w.task(fmt.Sprint("t", w.IntN(20)))} {
+		if w.IntN(2) == 0 {
+			continue
+		}
+
 		table := store.TableOf(store.KindOf(o).Number)
 		switch old := table.Get(tx, o.GetID()); {
 		case old == nil:
@@ -129,10 +134,10 @@ func (w listWorld) withoutCaches() *listWorld {
 
 func TestStoredListsEqualDecodedOnes(t *testing.T) {
 	w := listWorld{Rand: rand.New(rand.NewPCG(1, 2)), t: t, store: storetest.New(t)}.withoutCaches()
-	for round := range 150 {
+	for round := range 200 {
 		must(w.store.Update(t.Context(), w.change))
 		runtimes, limit := oneOf(w, nil, []string{"container"}, []string{"container", ""}, []string{"plugin"}), oneOf[uint32](w, 0, 0, 3, 100)
-		statuses := &api.ListServiceStatusesRequest{Services: []string{"s0", "s1", "s2", "s3", "s4", "s5"}}
+		statuses := &api.ListServiceStatusesRequest{Services: []string{"s0", "s1", "s2", "s3", "s4", "s5"}[w.IntN(8)/7:]}
 
 		for _, role := range []ca.Role{call.ManagerEngine, call.LocalUser, ca.Admin, ca.Viewer, ca.Scoped, ca.Manager, ca.Worker, ""} {
 			// A filter that every object matches selects the ordinary path.
@@ -154,7 +159,6 @@ func TestStoredListsEqualDecodedOnes(t *testing.T) {
 			if seesAll := role == call.ManagerEngine || role == call.LocalUser || role == ca.Admin; limit != 3 && isStored != seesAll {
 				t.Fatalf("round %d, role %q: the use of stored bytes is %v", round, role, isStored)
 			}
-			statuses.Services = statuses.Services[min(w.IntN(4)/3, len(statuses.Services)):]
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package storedlist
 
 import (
+	"bytes"
 	"cmp"
 
 	"holdfast/api"
@@ -17,7 +18,7 @@ type shownServices struct {
 }
 
 type shownService struct {
-	version uint64
+	stored  []byte // shared with the store, so a comparison with the same version takes no time
 	runtime string
 	job     *api.ReplicatedJob
 	changed []byte // nil if the caller sees the stored bytes
@@ -54,9 +55,9 @@ func (s *shownServices) at(tx store.ReadTx, isEngine bool) (_ *shownServices, er
 	now := &shownServices{tx.Revision(), make(map[string]*shownService, len(s.byID))}
 	all, _ := store.Services.Encoded(tx, store.All(), "") // encode has checked that
 	for e := range all {
-		one, version := s.byID[e.ID], store.Services.Version(tx, e.ID)
-		if one == nil || one.version != version {
-			if one, err = showService(store.Services.Get(tx, e.ID), version, isEngine); err != nil {
+		one := s.byID[e.ID]
+		if one == nil || !bytes.Equal(one.stored, e.Data) {
+			if one, err = showService(store.Services.Get(tx, e.ID), e.Data, isEngine); err != nil {
 				return nil, err
 			}
 		}
@@ -65,13 +66,13 @@ func (s *shownServices) at(tx store.ReadTx, isEngine bool) (_ *shownServices, er
 	return now, nil
 }
 
-func showService(stored *api.Service, version uint64, isEngine bool) (s *shownService, err error) {
+func showService(stored *api.Service, data []byte, isEngine bool) (s *shownService, err error) {
 	shown := query.Redact(stored)
 	if isEngine {
 		shown = dockerview.Service(shown)
 	}
 
-	s = &shownService{version: version, runtime: kinds.Runtime(&stored.Spec.Task), job: stored.Spec.GetReplicatedJob()}
+	s = &shownService{stored: data, runtime: kinds.Runtime(&stored.Spec.Task), job: stored.Spec.GetReplicatedJob()}
 	if shown != stored && !shown.Equal(stored) {
 		s.changed, err = shown.Marshal()
 	}
@@ -81,7 +82,7 @@ func showService(stored *api.Service, version uint64, isEngine bool) (s *shownSe
 // ReplicatedJob returns the mode of a service if that is a replicated job, or nil. It decodes no service that an engine has just listed.
 func (l *Lists) ReplicatedJob(tx store.ReadTx, id string) *api.ReplicatedJob {
 	if shown := l.forEngines.Load(); shown != nil && shown.byID[id] != nil {
-		if s := shown.byID[id]; shown.revision == tx.Revision() || s.version == store.Services.Version(tx, id) {
+		if s := shown.byID[id]; shown.revision == tx.Revision() || bytes.Equal(s.stored, store.Services.Encode(tx, id)) {
 			return s.job
 		}
 	}
