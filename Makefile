@@ -233,7 +233,7 @@ figures: ## As root, on an idle machine, run all benchmarks of the manual and up
 bench: bench-etcd bench-swarm bench-memory ## Run the three benchmarks below.
 
 .PHONY: bench-swarm
-bench-swarm: docker ## As root, compare with a stock swarm on the same engines, for about four minutes.
+bench-swarm: docker ## As root, compare with a stock swarm on the same engines, for about a quarter of an hour.
 	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench BesideSwarm -benchtime 1x -v ./test/engines
 
 .PHONY: bench-exec

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,23 +19,18 @@ import (
 
 // What BenchmarkBesideSwarm measures, in seconds unless it says otherwise.
 const (
-	startOne       = "create a service with one task, until the task runs"
-	startBeside    = "create a service with one task while 10,000 other tasks are pending"
-	updateSix      = "rolling update of 6 tasks, until all new tasks run"
-	slowPull       = "time without a running task in an update of one replica, whose pull takes 5 seconds"
-	createMany     = "create 1,000 services from 16 clients"
-	listServices   = "list 1,000 services"
-	makePending    = "create 10,000 tasks, until all are pending"
-	listTasks      = "list 10,000 tasks"
-	scaleDown      = "scale a service from 10,000 tasks to 0"
-	leaderMemory   = "resident memory of the leader with these services and tasks, in MiB"
-	cached         = ", repeated call (cached in Holdfast)"
-	uncached       = ", first call (not cached)"
-	throughEngine  = " at a manager engine's socket, repeated call"
-	afterWrite     = " at a manager engine's socket, right after a write"
-	tasksOfService = "list the 6 running tasks of a service, as Traefik does,"
-	tasksOfStack   = "list the 6 tasks of a stack among 10,000, as docker stack ps does,"
-	atFollower     = " at a follower's engine"
+	startOne     = "create a service with one task, until the task runs"
+	startBeside  = "create a service with one task while 10,000 other tasks are pending"
+	updateSix    = "rolling update of 6 tasks, until all new tasks run"
+	slowPull     = "time without a running task in an update of one replica, whose pull takes 5 seconds"
+	createMany   = "create 1,000 services from 16 clients"
+	listServices = "list 1,000 services"
+	makePending  = "create 10,000 tasks, until all are pending"
+	listTasks    = "list 10,000 tasks"
+	scaleDown    = "scale a service from 10,000 tasks to 0"
+	leaderMemory = "resident memory of the leader with these services and tasks, in MiB"
+	cached       = ", repeated call (cached in Holdfast)"
+	uncached     = ", first call (not cached)"
 )
 
 // Each row is a median. Quick calls vary more, and get more samples.
@@ -47,16 +41,15 @@ type measured map[string]float64
 // BenchmarkBesideSwarm lets a stock swarm and then Holdfast do the same, on three machines that each have a manager and an engine.
 func BenchmarkBesideSwarm(b *testing.B) {
 	stock, ours := measured{}, measured{}
-	b.Run("stock", func(b *testing.B) { stock = measureStock(b) })
-	b.Run("holdfast", func(b *testing.B) { ours = measureHoldfast(b) })
+	b.Run("stock", func(b *testing.B) { stock = measure(startStock(b)) })
+	b.Run("holdfast", func(b *testing.B) { ours = measure(startHoldfast(b)) })
 	b.Run("stock-pull", func(b *testing.B) { stock[slowPull] = measureSlowPull(b, pullingSwarm) })
 	b.Run("holdfast-pull", func(b *testing.B) { ours[slowPull] = measureSlowPull(b, pullingCluster) })
 	table := figures.Table{{"measurement", "stock swarm", "Holdfast", "ratio"}}
 	for _, name := range []string{
 		startOne, startBeside, updateSix, slowPull, createMany,
-		listServices + cached, listServices + uncached, listServices + throughEngine, listServices + afterWrite,
-		makePending, listTasks + cached, listTasks + uncached, listTasks + throughEngine,
-		tasksOfStack + throughEngine, tasksOfService + throughEngine, tasksOfService + atFollower,
+		listServices + cached, listServices + uncached,
+		makePending, listTasks + cached, listTasks + uncached,
 		scaleDown, leaderMemory,
 	} {
 		if stock[name] == 0 || ours[name] == 0 {
@@ -80,7 +73,7 @@ func threeEngines(b *testing.B) (machines []*testcluster.Machine, engines []*eng
 	return machines, engines
 }
 
-func measureStock(b *testing.B) measured {
+func startStock(b *testing.B) sampler {
 	b.Helper()
 	machines, engines := threeEngines(b)
 	engines[0].must("swarm", "init", "--advertise-addr", machines[0].IP)
@@ -88,10 +81,10 @@ func measureStock(b *testing.B) measured {
 		e.must("swarm", "join", "--token", engines[0].must("swarm", "join-token", "-q", "manager"), machines[0].IP+":2377")
 	}
 	api := newTimedAPI(b, engines[0].dir+"/docker.sock")
-	return measure(b, api, engines, engines[0].process)
+	return newSampler(b, api, engines, engines[0].process)
 }
 
-func measureHoldfast(b *testing.B) measured {
+func startHoldfast(b *testing.B) sampler {
 	b.Helper()
 	machines, engines := threeEngines(b)
 	socket := filepath.Join(testcluster.ShortDir(b), "docker.sock")
@@ -104,18 +97,7 @@ func measureHoldfast(b *testing.B) measured {
 		atEngine := newTimedAPI(b, e.dir+"/docker.sock")
 		testcluster.Wait(b, "a manager engine", func(context.Context) error { return atEngine.try("/services", nil, nil) })
 	}
-	return measure(b, newTimedAPI(b, socket), engines, m.processes[0])
-}
-
-// medianOf returns the median of the seconds that some calls take.
-func medianOf(n int, do func(i int)) float64 {
-	var all []float64
-	for i := range n {
-		began := time.Now()
-		do(i)
-		all = append(all, time.Since(began).Seconds())
-	}
-	return median(all)
+	return newSampler(b, newTimedAPI(b, socket), engines, m.processes[0])
 }
 
 func median(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
@@ -123,6 +105,7 @@ func median(all []float64) float64 { return slices.Sorted(slices.Values(all))[le
 // sampler measures one system.
 type sampler struct {
 	api, atEngine, atFollower timedAPI
+	leader                    *testcluster.Process
 	samples                   map[string][]float64
 }
 
@@ -141,13 +124,19 @@ func (s sampler) repeat(name string, n int, do func(i int)) {
 	}
 }
 
-func measure(b *testing.B, api timedAPI, engines []*engine, leader *testcluster.Process) measured {
+func newSampler(b *testing.B, api timedAPI, engines []*engine, leader *testcluster.Process) sampler {
 	b.Helper()
-	s := sampler{api, newTimedAPI(b, engines[0].dir+"/docker.sock"), newTimedAPI(b, engines[1].dir+"/docker.sock"), map[string][]float64{}}
-	s.repeat(startOne, 9, func(i int) { api.start(fmt.Sprint("a", i), 1) })
+	return sampler{
+		api: api, atEngine: newTimedAPI(b, engines[0].dir+"/docker.sock"), atFollower: newTimedAPI(b, engines[1].dir+"/docker.sock"),
+		leader: leader, samples: map[string][]float64{},
+	}
+}
+
+func measure(s sampler) measured {
+	s.repeat(startOne, 9, func(i int) { s.api.start(fmt.Sprint("a", i), 1) })
 	s.updates()
 	s.manyServices()
-	s.manyTasks(leader)
+	s.manyTasks()
 
 	f := measured{}
 	for name, all := range s.samples {
@@ -163,43 +152,41 @@ func (s sampler) updates() {
 		time.Sleep(4 * time.Second) // for the rest of the monitor period
 		s.repeat(updateSix, 1, func(int) {
 			image := fmt.Sprint("app:", 2-i%2)
-			s.api.update("web", func(spec *dockerswarm.ServiceSpec) {
-				spec.TaskTemplate.ContainerSpec.Image = image
-				if i == samples-1 { // so that the stack has only the last six tasks
-					spec.Labels = map[string]string{"com.docker.stack.namespace": "shop"}
-				}
-			})
+			s.api.update("web", func(spec *dockerswarm.ServiceSpec) { spec.TaskTemplate.ContainerSpec.Image = image })
 			s.api.await("web", 6, dockerswarm.TaskStateRunning, image, poll)
 		})
 	}
 }
 
-func (s sampler) manyServices() {
-	const path = "/services?status=true"
-	forAll := func(do func(name string) error) {
-		var clients errgroup.Group
-		clients.SetLimit(16)
-		for i := range 1000 {
-			clients.Go(func() error { return do(fmt.Sprint("s", i)) })
-		}
-		if err := clients.Wait(); err != nil {
-			s.api.b.Fatal(err)
-		}
+// forManyServices lets 16 clients do something with 1,000 names.
+func (s sampler) forManyServices(do func(name string) error) {
+	var clients errgroup.Group
+	clients.SetLimit(16)
+	for i := range 1000 {
+		clients.Go(func() error { return do(fmt.Sprint("s", i)) })
 	}
+	if err := clients.Wait(); err != nil {
+		s.api.b.Fatal(err)
+	}
+}
 
+func (s sampler) createStopped(name string) error {
+	return s.api.try("/services/create", specOf(name, 0), nil)
+}
+
+func (s sampler) createPending(name string) {
+	const many = 10_000
+	s.api.call("/services/create", specOf(name, many, "node.labels.no==1"), nil)
+	s.api.await(name, many, dockerswarm.TaskStatePending, "app:1", 250*time.Millisecond)
+}
+
+func (s sampler) manyServices() {
 	for i := range samples {
 		if i > 0 {
-			forAll(func(name string) error { return s.api.send(http.MethodDelete, "/services/"+name, nil, nil) })
+			s.forManyServices(func(name string) error { return s.api.send(http.MethodDelete, "/services/"+name, nil, nil) })
 		}
-		s.repeat(createMany, 1, func(int) {
-			forAll(func(name string) error { return s.api.try("/services/create", specOf(name, 0), nil) })
-		})
-		s.lists(listServices, path)
-
-		for n := range quickSamples / samples {
-			s.api.update(fmt.Sprint("s", n), func(spec *dockerswarm.ServiceSpec) { spec.Labels = map[string]string{"changed": "true"} })
-			s.once(listServices+afterWrite, func() { s.atEngine.call(path, nil, nil) })
-		}
+		s.repeat(createMany, 1, func(int) { s.forManyServices(s.createStopped) })
+		s.lists(listServices, "/services?status=true")
 	}
 }
 
@@ -212,32 +199,18 @@ func (s sampler) lists(name, path string) {
 	for range quickSamples / samples {
 		s.once(name+cached, func() { other.call(path, nil, nil) })
 	}
-	for range quickSamples / samples {
-		s.once(name+throughEngine, func() { s.atEngine.call(path, nil, nil) })
-	}
 }
 
-func (s sampler) manyTasks(leader *testcluster.Process) {
-	const many, poll = 10_000, 250 * time.Millisecond
-	ofService := "/tasks?filters=" + url.QueryEscape(`{"service":["web"],"desired-state":["running"]}`)
-	ofStack := "/tasks?" + filter("label", "com.docker.stack.namespace=shop")
-
+func (s sampler) manyTasks() {
+	const poll = 250 * time.Millisecond
 	for i := range samples {
 		name := fmt.Sprint("big", i)
-		s.repeat(makePending, 1, func(int) {
-			s.api.call("/services/create", specOf(name, many, "node.labels.no==1"), nil)
-			s.api.await(name, many, dockerswarm.TaskStatePending, "app:1", poll)
-		})
+		s.repeat(makePending, 1, func(int) { s.createPending(name) })
 
 		time.Sleep(5 * time.Second)
 		s.lists(listTasks, "/tasks")
-		for range quickSamples / samples {
-			s.once(tasksOfStack+throughEngine, func() { s.atEngine.call(ofStack, nil, nil) })
-			s.once(tasksOfService+throughEngine, func() { s.atEngine.call(ofService, nil, nil) })
-			s.once(tasksOfService+atFollower, func() { s.atFollower.call(ofService, nil, nil) })
-		}
 		s.repeat(startBeside, 2, func(n int) { s.api.start(fmt.Sprintf("b%d-%d", i, n), 1) })
-		s.samples[leaderMemory] = append(s.samples[leaderMemory], leader.ResidentMiB())
+		s.samples[leaderMemory] = append(s.samples[leaderMemory], s.leader.ResidentMiB())
 
 		s.repeat(scaleDown, 1, func(int) {
 			s.api.update(name, func(spec *dockerswarm.ServiceSpec) { *spec.Mode.Replicated.Replicas = 0 })
