@@ -30,18 +30,16 @@ func summaries() []summary {
 		{"README.md", "swarm", []string{"seconds, with three engines", "Swarm", "Holdfast"}, []int{1, 2}, []quoted{
 			{"create a service, and wait until it runs", "create a service with one task,"},
 			{"create 1,000 services, 16 clients", "create 1,000 services"},
-			{"list 1,000 services at an engine's socket", "list 1,000 services at"},
 			{"update six tasks", "rolling update"},
 			{"downtime during a 5-second pull", "time without a running task"},
 		}},
 		{"README.md", "etcd", []string{"per second, without controllers", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
-			{"creates of 512 bytes, one client", "create | 1 |"},
-			{"creates of 512 bytes, 64 clients", "create | 64 |"},
 			{"linearizable reads, 64 clients", "get | 64 |"},
 			{"events, 1,000 watchers", "events |"},
 		}},
-		{"README.md", "controllers", []string{"per second, with controllers", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
-			{"creates, 64 clients; Holdfast adds a task for each", "create | 64 |"},
+		{"README.md", "controllers", []string{"per second, with default settings", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
+			{"typed creates, one client", "typed create | 1 |"},
+			{"typed creates, 64 clients", "typed create | 64 |"},
 		}},
 		{"README.md", "swarmkit", []string{"per second, without Holdfast's controllers", "SwarmKit's store", "Holdfast"}, []int{2, 3}, []quoted{
 			{"creates, one client", "create | 1 |"},
@@ -53,11 +51,14 @@ func summaries() []summary {
 			{"downtime of one replica in an update with a 5-second pull", "time without a running task"},
 			{"create 1,000 services from 16 clients", "create 1,000 services"},
 			{"list 1,000 services, first call", "list 1,000 services, first call"},
-			{"list 1,000 services at a manager engine's socket", "list 1,000 services at"},
 			{"create 10,000 tasks, until all are pending", "create 10,000 tasks"},
 			{"list 10,000 tasks, first call", "list 10,000 tasks, first call"},
-			{"list 10,000 tasks at a manager engine's socket", "list 10,000 tasks at"},
 			{"memory of the leader, in MiB", "resident memory"},
+		}},
+		{performance, "swarm-lists", []string{"at a manager engine's socket", "stock swarm", "Holdfast", "ratio"}, []int{1, 2, 3}, []quoted{
+			{"list 1,000 services", "list 1,000"},
+			{"list 10,000 tasks", "list 10,000"},
+			{"list one service's tasks", "list a service's"},
 		}},
 		{performance, "etcd", []string{"workload", "clients", "etcd, per second", "Holdfast, per second", "ratio"}, []int{1, 2, 3, 4}, []quoted{
 			{"create an object of 512 bytes", "create | 1 |"},
