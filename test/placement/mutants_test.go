@@ -31,7 +31,7 @@ func mutants() []mutant {
 	return []mutant{
 		always("a slot gets two tasks", c+"plan.go", `version <= revision`),
 		never("a plan for an earlier spec is written", c+"plan.go", `store.Services.Version(now.tx, p.id) != p.version()`),
-		never("changes of tasks are missed", c+"agenda.go", `t.ServiceID != ""`),
+		never("changes of tasks are missed", c+"concerned.go", `t.ServiceID != ""`),
 		never("a delay never ends", c+"agenda.go", `!r.Next.IsZero()`),
 		never("a removed service is not waited for", c+"view.go", `in.Service.Spec.NodeLoss.GetWait()`),
 		never("format 1 stores the progress", c+"write.go", `p.view.format < store.FormatSlots && status != nil`),
