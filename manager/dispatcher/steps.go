@@ -17,7 +17,7 @@ const (
 	stepsPerSecond = 50              // that need not wait, after a first burst
 )
 
-// isMereStep reports whether a new state only tells people how far a task has come. s may be nil.
+// isMereStep reports whether a new state is an intermediate one on which no decision depends. s may be nil.
 func isMereStep(tx store.ReadTx, s *api.Service, t *api.Task, status *api.TaskStatus) bool {
 	// A task that is held is started when it is prepared.
 	isOnItsWay := status.State < api.TaskState_RUNNING && status.Err == "" && t.DesiredState == api.TaskState_RUNNING

@@ -46,7 +46,8 @@ type wholeList struct {
 }
 
 func (w wholeList) selects(runtime string) bool {
-	return len(w.runtimes) == 0 || runtime != "" && slices.Contains(w.runtimes, runtime)
+	isNamed := runtime != "" && slices.Contains(w.runtimes, runtime)
+	return len(w.runtimes) == 0 || isNamed
 }
 
 func (w wholeList) fitsOnePage(tx store.ReadTx) bool {
