@@ -59,7 +59,7 @@ func TestOneOff(t *testing.T) {
 	}
 
 	check("ctl stack deploy -c shop.yml shop", 0, "", "")
-	check("ctl stack deploy -d -c shop.yml shop", 0, "", "app:1 was not looked up")
+	check("ctl stack deploy -d -c shop.yml shop", 0, "", "app:1; to deploy what was last pushed")
 	proc := "/proc/" + e.must("inspect", "--format", "{{.State.Pid}}", e.must("ps", "-q"))
 	check("grep -E ' /(dev/shm|scratch) ' "+proc+"/mounts | sort -k2", 0, `^.*size=131072k.*\n.*size=2048k`, "")
 	check("grep Groups "+proc+"/status", 0, "4242", "")

@@ -27,7 +27,7 @@ func (r *report) kept(image reference.Named) {
 
 // skipped reports a tag that may have moved in its registry.
 func (r *report) skipped(image reference.Named) {
-	r.add("the tag of ", image, " was not looked up; to deploy what was last pushed to a tag: --"+PinFlagName+" always")
+	r.add("the registry was not asked for ", image, "; to deploy what was last pushed to a tag: --"+PinFlagName+" always")
 }
 
 // failed reports an image that could not be resolved. pinned says whether its service has a digest all the same.
