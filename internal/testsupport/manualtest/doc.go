@@ -1,6 +1,6 @@
 // Package manualtest tests the Markdown pages of the repository: their length, their links, and the pages that it generates.
 //
-// Each written page of the manual has a budget of words, which budgets_test.go lists. Generated pages and ADRs have none. Each relative
+// The written pages of the manual share one budget of words, which is in budgets_test.go. Generated pages and ADRs have none. Each relative
 // link must lead to a file, and to a heading if it has an anchor. The README must link to every guide and every reference page.
 //
 // TestReference generates limits.md from the constants of the code, packages.md from the package comments, and benchmarks.md from
