@@ -65,7 +65,7 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 	if c.Feeder.StandsIn && strings.HasPrefix(info.FullMethod, "/"+api.Control_ServiceDesc.ServiceName+"/") {
 		return nil, reworded(errkind.New(errkind.NoLeader, "the cluster is being handed back to Docker").WithHint("try again afterwards"))
 	}
-	if _, counts := request.(*api.ListServiceStatusesRequest); counts { // the engine's list has just brought this manager up to date
+	if followsOwnRead(request) {
 		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(wire.Read, wire.Freshness{Mode: wire.Local}.String()))
 	}
 	if err = c.adaptRequest(ctx, caller.Name, request); err == nil {
@@ -76,6 +76,18 @@ func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInf
 		err = c.adaptReply(request, reply)
 	}
 	return reply, reworded(err)
+}
+
+// followsOwnRead reports whether an engine makes a request only after another read for the same call of its user. It lists services before
+// it counts their tasks, and looks up each service or node that a filter names. That read has asked a quorum, so this one need not.
+func followsOwnRead(request any) bool {
+	switch r := request.(type) {
+	case *api.ListServiceStatusesRequest:
+		return true
+	case *api.ListTasksRequest:
+		return len(r.Filters.GetServiceIDs()) > 0 || len(r.Filters.GetNodeIDs()) > 0
+	}
+	return false
 }
 
 // answer calls the handler, unless the reply can be made of stored bytes. Such a reply is adapted already.
