@@ -58,7 +58,7 @@ func inStopFirstUpdates() []difference {
 		{"updates-prepare-first", explanation{
 			when:  "A stop-first update replaces a running task, and is not a rollback.",
 			swarm: "Stops the old task while it prepares the new one. The slot is down during the pull, and stays down if the pull fails.",
-			ours:  "Stops the old task only [when the new one is prepared](orchestration.md#rolling-updates).",
+			ours:  "Stops the old task only [when the new one is prepared](orchestration.md#when-old-tasks-stop).",
 		}, func(c *situation) (bool, bounds) {
 			switch {
 			case c.keptOldTasks() && c.has("rollback"): // no task has to be replaced
@@ -174,7 +174,7 @@ func inUpdateStatus() []difference {
 		}},
 		{"exit-0-is-no-failure", explanation{
 			when: "A new task exits with code 0, and is not restarted. Its service runs to an end, and " +
-				"[is not a server](orchestration.md#rolling-updates).",
+				"[is not a server](orchestration.md#when-an-update-fails).",
 			swarm: "Fails the update.",
 			ours:  "Completes the update.",
 		}, func(c *situation) (bool, bounds) {

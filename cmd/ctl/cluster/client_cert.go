@@ -59,7 +59,7 @@ For a user who is named ls or revoke, put -- before the name.`,
 	cmd.Flags().StringVar(&dockerDir, "docker-dir", "",
 		"write ca.pem, cert.pem and key.pem for the docker CLI to the directory `DIR`, instead of a single file")
 	cmd.Flags().DurationVar(&ttl, "ttl", defaultTTL, "how long the certificate is valid")
-	cmd.Flags().BoolVar(&readOnly, "read-only", false, "grant read-only access, which excludes config data and join tokens")
+	cmd.Flags().BoolVar(&readOnly, "read-only", false, "grant read-only access, which excludes config data, service logs and join tokens")
 	limits.addFlags(cmd.Flags())
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		if file != "" && dockerDir != "" {

@@ -38,7 +38,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 			"If another deployment creates a release while this one reads the stack, this one fails without changing anything.\n" +
 			"A deployment replaces a release that is still pending, and stops the run of an unscheduled job that it changes.\n" +
 			"If a stack is too large for one request, its secrets and configs are stored first.\n\n" + rollout.HelpRelease + "\n\n" +
-			"With --atomic, if the release fails, the managers redeploy the last successful release as a new release.\n" +
+			"With --atomic, if the release fails, the managers undo its changes in a new release.\n" +
 			"If there is no successful release, or if the rollback also fails, the services are left as they are.\n" +
 			"The command waits for the rollback to finish, and exits with code 1.",
 		Example: `  ctl stack deploy -c app.yml shop
@@ -56,7 +56,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 	o.releaseFlags.addFlags(cmd.Flags())
 	o.auth.AddFlag(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
-	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, roll back to the last successful release")
+	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, undo its changes")
 	o.resolve.AddFlag(cmd.Flags())
 	return cmd
 }

@@ -38,8 +38,8 @@ func summaries() []summary {
 			{"events, 1,000 watchers", "events |"},
 		}},
 		{"README.md", "controllers", []string{"per second, with default settings", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
-			{"typed creates, one client", "typed create | 1 |"},
-			{"typed creates, 64 clients", "typed create | 64 |"},
+			{"create your own objects, one client", "typed create | 1 |"},
+			{"create your own objects, 64 clients", "typed create | 64 |"},
 		}},
 		{"README.md", "swarmkit", []string{"per second, without Holdfast's controllers", "SwarmKit's store", "Holdfast"}, []int{2, 3}, []quoted{
 			{"creates, one client", "create | 1 |"},

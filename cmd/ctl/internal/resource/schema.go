@@ -33,7 +33,8 @@ func newSchemaSet(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set [flags] KIND FILE|-",
 		Short: "Set the JSON Schema of a kind",
-		Long: `Set the JSON Schema (draft 2020-12) of a kind. If no extension defines the kind yet, the extension is created.
+		Long: `Set the JSON Schema of a kind. If no extension defines the kind yet, the extension is created.
+The schema is read as draft 2020-12, unless its "$schema" names draft 7.
 
 The command fails if stored resources do not match the schema, and names them.`,
 		Example: "  ctl resource schema set widget widget.schema.json -m 'require a color'",

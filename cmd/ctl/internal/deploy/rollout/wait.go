@@ -31,7 +31,7 @@ when the next run is due.`
 
 // HelpRelease describes waiting for a release, for the help of commands that do it.
 const HelpRelease = `The command then waits until the release succeeds or fails. A release succeeds when all services are stable and run
-all their tasks, and all jobs have completed. It fails if an update is paused or rolled back, if
+all their tasks, and all jobs have completed. It fails if an update fails or is rolled back, if
 tasks keep exiting, or if the stack makes no progress for 10 minutes. The managers record the result even if no
 command is waiting; see "ctl stack history".
 
@@ -54,7 +54,7 @@ type Wait struct {
 
 // AddFlag adds --detach.
 func (w *Wait) AddFlag(fs *pflag.FlagSet) {
-	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait until the tasks are running")
+	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait for the tasks")
 }
 
 // For adds the ID of a service to wait for.
