@@ -179,6 +179,6 @@ func (s *services) leaderTasks() []leader.Task {
 			Store: m.Store, Driver: plugins.CSI{Dial: s.dialCSI}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
 			ConnectedFor: s.workers.ConnectedFor, Go: s.driverCalls.Go,
 		},
-		controls(&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock}),
+		controls(&stackapi.Outcomes{Stacks: s.stacks, Store: m.Store, Clock: m.Clock, Confirmed: s.workers.Confirmed}),
 	)
 }

@@ -12,7 +12,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
@@ -28,7 +30,10 @@ type Outcomes struct {
 	Stacks *Server
 	Store  Recorded
 	Clock  func() time.Time
+	// Confirmed is dispatcher.Leader.Confirmed. If it is nil, the stored states of tasks count as true.
+	Confirmed func(nodeID string) time.Time
 
+	since uint64 // the revision at which this manager began to lead
 	// open has the stacks whose newest release still needs something, and when to look at them again. Zero means only if something happens.
 	open map[string]time.Time
 }
@@ -54,6 +59,9 @@ func (o *Outcomes) Run(ctx context.Context, c leader.Changes) (again time.Durati
 	if !allocator.Enabled(tx) { // nobody here knows how the tasks should be
 		o.open = nil
 		return 0, nil
+	}
+	if c.All {
+		o.since = tx.Revision()
 	}
 	o.note(tx, c, now.Add(gathering))
 	var errs []error
@@ -116,11 +124,31 @@ func (o *Outcomes) look(ctx context.Context, tx store.ReadTx, stack string, now 
 	if err != nil {
 		return err
 	}
-	if v := t.judge(); v.succeeded || v.failure != "" {
+
+	switch v := t.judge(); {
+	case v.succeeded && o.awaitsNews(t):
+		o.open[stack] = now.Add(gathering) // heartbeats change no object
+	case v.succeeded || v.failure != "":
 		return o.record(ctx, t, stack, v)
+	default:
+		o.open[stack] = t.again
 	}
-	o.open[stack] = t.again
 	return nil
+}
+
+// awaitsNews reports whether a release began under another leader, and one of its engines has not reported since. That engine's tasks may
+// have ended while nobody could hear of it.
+func (o *Outcomes) awaitsNews(t *trial) bool {
+	if o.Confirmed == nil || t.release.Meta.CreatedVersion.Index > o.since {
+		return false
+	}
+
+	isUnconfirmed := func(one *api.Task) bool {
+		n := t.nodes[one.NodeID]
+		isExpected := n != nil && kinds.IsWorker(n) && n.Status.State == api.NodeStatus_READY
+		return task.Running(one) && isExpected && o.Confirmed(n.ID).IsZero()
+	}
+	return slices.ContainsFunc(t.services, func(s *subject) bool { return slices.ContainsFunc(s.tasks, isUnconfirmed) })
 }
 
 // record stores the outcome of a release, unless something has changed since it was found out. That change makes the task run again.

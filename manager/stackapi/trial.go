@@ -181,8 +181,8 @@ func (t *trial) judge() finding {
 func (t *trial) judgeSettled() finding {
 	var stopped, overwritten []string
 	for _, s := range t.services {
-		if t.hasLostAllNodes(s) {
-			stopped = append(stopped, s.says(s.verdict.Reason+"; "+t.howToSwitchOff()))
+		if why := t.whyWithoutNodes(s); why != "" {
+			stopped = append(stopped, s.says(why+"; "+t.howToSwitchOff()))
 		} else if t.isOverwritten(s) {
 			overwritten = append(overwritten, s.says("another update has replaced its spec before its tasks had stayed up"))
 		}
@@ -191,11 +191,24 @@ func (t *trial) judgeSettled() finding {
 	return finding{succeeded: failure == "", repaired: failure != "" && len(stopped) == 0, failure: failure}
 }
 
-// hasLostAllNodes reports whether the release has changed the placement of a global service that ran, so that it needs no task any more.
-func (t *trial) hasLostAllNodes(s *subject) bool {
-	changedAt := cmp.Or(s.verdict.Since, s.Meta.SpecVersion.Index)
-	isChanged := changedAt == t.release.Meta.CreatedVersion.Index || slices.Contains(t.inherited, changedAt)
-	return s.verdict.Cause == api.Verdict_NO_NODE && isChanged && t.release.RollbackOf == 0
+// whyWithoutNodes returns the reason of the verdict if the release has changed the placement of a global service that ran, so that it needs
+// no task any more. Otherwise it returns "".
+func (t *trial) whyWithoutNodes(s *subject) string {
+	isOwn := func(revision uint64) bool {
+		return t.release.RollbackOf == 0 && (revision == t.release.Meta.CreatedVersion.Index || slices.Contains(t.inherited, revision))
+	}
+	if s.verdict.Cause == api.Verdict_NO_NODE && isOwn(cmp.Or(s.verdict.Since, s.Meta.SpecVersion.Index)) {
+		return s.verdict.Reason
+	}
+
+	// A later update has stopped no task, so only the record of the release's version has the failure.
+	hasNoNode := s.Spec.GetGlobal() != nil && s.count.Wanted == 0
+	for _, r := range s.VersionRecords {
+		if hasNoNode && r.Outcome == api.VersionRecord_FAILED && isOwn(r.Revision) {
+			return r.Reason
+		}
+	}
+	return ""
 }
 
 // howToSwitchOff says how to leave a global service without a node on purpose. Only the release that changes the placement fails.

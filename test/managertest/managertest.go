@@ -160,7 +160,7 @@ func (m *Manager) Elect() {
 		&controllers.Services{Store: m.store, ClusterID: ClusterID, Clock: m.now, Confirmed: workers.Confirmed},
 		&controllers.Scheduler{Store: m.store, ClusterID: ClusterID, Clock: m.now},
 		&controllers.Networks{Store: m.store, ClusterID: ClusterID},
-		&stackapi.Outcomes{Stacks: p.stacks, Store: m.store, Clock: m.now},
+		&stackapi.Outcomes{Stacks: p.stacks, Store: m.store, Clock: m.now, Confirmed: workers.Confirmed},
 	}
 	term, end := context.WithCancel(p.ctx)
 	var leading sync.WaitGroup

@@ -67,6 +67,10 @@ func limitsOfUpdates() []cause {
 		{"limit: docker sees held canaries as a pause", func(v violation) bool {
 			return v.wrong == falseFailure && v.hasCanary && v.of.isDocker()
 		}},
+		{"limit: docker returns early if the update of a global service is delayed", func(v violation) bool {
+			isDelayed := v.of.phase == first && v.story.second == "elect" && strings.HasSuffix(v.of.Output, "updating")
+			return v.wrong == falseSuccess && v.isGlobal && v.of.isDocker() && isDelayed
+		}},
 		{"limit: a pause ends the wait for an update", func(v violation) bool {
 			return v.wrong == falseFailure && v.of.phase == first && !v.isRelease() && v.story.second == "pause"
 		}},
@@ -112,6 +116,9 @@ func limitsOfRollbacks() []cause {
 			crashedInRecovery := func(c *container) bool { return hasCrashed(c) && !c.Created.Before(v.settled[second]) }
 			isSwappedIn := v.story.program == "stumble" && v.story.recovery == "docker-back"
 			return v.wrong == spreads && isSwappedIn && slices.ContainsFunc(v.run.of(web), crashedInRecovery)
+		}},
+		{"limit: a version from an earlier format is judged by its task history", func(v violation) bool {
+			return v.wrong == endsBroken && v.isUpgraded && v.story.program == "falter" && v.of.phase == recovery && v.of.kind == brings
 		}},
 		{"limit: a rollback needs the secrets of its target", func(v violation) bool {
 			return v.wrong == endsBroken && v.of.phase == recovery && v.ownSecrets && v.story.second == "docker-prune"

@@ -92,5 +92,9 @@ func regressions() []string {
 		"two-rollback/update/nowhere/11s/crash/none",
 		// A command succeeded although another one had replaced its image.
 		"two/update,deploy/good/3s/good,env,force/none",
+		// A new leader let a release succeed with tasks that had ended during the outage.
+		"one-start-first/atomic/good/6s/reboot/none",
+		// Another update hid that a release had left a global service without a node.
+		"global/atomic/nowhere/3s/env/none",
 	}
 }
