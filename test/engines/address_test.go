@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/test/testcluster"
 )
 
 // A single machine needs no runbook when its address changes: neither with a restart, nor without one.
 func TestOneMachineFollowsItsAddress(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	l := newLayout(t, 1, 0)
 	h := l.managers[0]

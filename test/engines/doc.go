@@ -19,7 +19,9 @@
 //   - A manager that follows a Docker swarm is killed, and so is the swarm's leader. The test compares the recorded state with what
 //     docker shows. It then starts the swarm again from a backup.
 //   - Holdfast takes over swarms and hands them back while writes and requests continue. make soak adds killed processes, five managers,
-//     and traffic through the ingress network.
+//     plugins, a firewall, hand-backs without a running manager, and traffic through the ingress network.
+//
+// CI runs the main scenario of each feature. Long variations call testcluster.OnlyIfWide, and run in make soak.
 //
 // The plugins are those of test/plugins. No cloud driver is tested.
 //

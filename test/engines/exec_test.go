@@ -215,7 +215,7 @@ func TestExecEnds(t *testing.T) {
 
 // TestExecAfterTakeover reaches a manager engine and a worker, and checks that a hand-back removes their relays.
 func TestExecAfterTakeover(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	m := newMigration(t, defaultEngine())
 	m.managerd("managerd take-over")

@@ -71,7 +71,7 @@ func TestAbortHandBack(t *testing.T) {
 
 // TestAbortOfflineHandBack kills a hand-back without running managers before the engines have the state, and goes on with Holdfast.
 func TestAbortOfflineHandBack(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	m := newMigration(t, defaultEngine())
 	m.managerd("managerd take-over")
@@ -100,7 +100,7 @@ func TestAbortOfflineHandBack(t *testing.T) {
 // TestHandBackWithoutManager hands back the backup that the takeover has saved. The manager's directory knows nothing of that. The
 // worker has never learned the manager's address, so it can reach the hand-back only through the manager engine.
 func TestHandBackWithoutManager(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	m := newMigration(t, defaultEngine())
 	m.managerd("managerd take-over")

@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/test/testcluster"
 )
 
 func TestTakeOverBehindFirewall(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	l := newLayout(t, 2, 1).swarm()
 	leader, other, worker := l.managers[0], l.managers[1], l.workers[0]

@@ -134,7 +134,7 @@ func TestManagerEngines(t *testing.T) {
 
 // TestManagerEnginesRestart stops all processes, and starts them in both orders, and then with autolock.
 func TestManagerEnginesRestart(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	m := newMachines(t)
 	stopAll := func() {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/test/testcluster"
 )
 
 // platformGuide has the code blocks of docs/swarm/platforms.md.
@@ -110,6 +111,7 @@ func TestPlatformsOnNewCluster(t *testing.T) {
 // TestPlatformsAfterTakeOver follows the guide for an existing installation. Then the engine leaves. Port 2377 is free after a takeover,
 // so it can create a swarm of its own.
 func TestPlatformsAfterTakeOver(t *testing.T) {
+	testcluster.OnlyIfWide(t)
 	p := newPlatformSite(t)
 	p.first.run("sh " + quote(p.scripts+"/dokploy.sh"))
 	p.installCapRover()

@@ -121,6 +121,7 @@ func (m *managers) restart(i int) {
 
 // A volume stays with a lost node until somebody removes that node. Faults of the driver show in its own words.
 func TestClusterVolumeOfALostNode(t *testing.T) {
+	testcluster.OnlyIfWide(t)
 	s := newVolumeSite(t)
 	first, lost := s.engines[0], s.engines[1]
 	for name, flags := range map[string]string{"full": "--driver csi --opt fail=out-of-disks", "absent": "--driver other"} {
@@ -155,7 +156,7 @@ func TestClusterVolumeOfALostNode(t *testing.T) {
 
 // A task keeps its container and its volume through a takeover and a hand-back, and its volume can move in between.
 func TestMigrateWithPlugins(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	if defaultEngine() == oldestEngine {
 		prereq.Optional(t, "this engine has no cluster volumes")
 	}

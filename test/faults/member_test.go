@@ -16,7 +16,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -171,7 +170,7 @@ const (
 // TestRejoinBySnapshot removes a member of a cluster whose log is compacted, and lets it join again: it must
 // receive one big snapshot.
 func TestRejoinBySnapshot(t *testing.T) {
-	prereq.Long(t)
+	testcluster.OnlyIfWide(t)
 	c := testcluster.NewNetwork(t, 3)
 	c.Configure(func(s *api.ClusterSpec) {
 		s.Raft.SnapshotInterval, s.Raft.LogEntriesForSlowFollowers = 1<<20, 10

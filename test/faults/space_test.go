@@ -65,6 +65,7 @@ func awaitStatus(t *testing.T, c *testcluster.Cluster, text string, want bool) {
 }
 
 func TestSmallDisksAreFilledAndCleanedUp(t *testing.T) {
+	testcluster.OnlyIfWide(t)
 	t.Parallel()
 	c := testcluster.Empty(t)
 	for range 3 {
