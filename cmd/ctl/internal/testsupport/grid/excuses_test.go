@@ -13,7 +13,7 @@ type cause struct {
 
 // excuses returns the causes that are no faults.
 func excuses() []cause {
-	return slices.Concat(asInSwarm(), limitsOfUpdates(), limitsWithoutTasks(), limitsOfRollbacks())
+	return slices.Concat(asInSwarm(), limitsWithDocker(), limitsOfUpdates(), limitsWithoutTasks(), limitsOfRollbacks(), limitsOfLateCrashes())
 }
 
 // asInSwarm returns what a stock swarm does with docker's commands, too.
@@ -55,22 +55,6 @@ func onlyWithDocker(all []cause) []cause {
 // limitsOfUpdates returns the limits of updates that docs/reference/orchestration.md states.
 func limitsOfUpdates() []cause {
 	return []cause{
-		{"limit: a change through docker replaces a pending release", func(v violation) bool {
-			isReplaced := v.isRelease() && among(v.story.second, "docker-label", "docker-env", "docker-prune")
-			return v.wrong == falseFailure && v.of.phase == first && isReplaced
-		}},
-		{"limit: one crash after the monitor period does not fail a release", func(v violation) bool {
-			isLate := v.wrong == falseSuccess && v.of.phase == first && v.isRelease() && v.story.program == "falter"
-			delayedAt := v.of.began.Add(v.story.delay())
-			return isLate && delayedAt.Before(v.of.ended) && v.isFulfilled(v.of, delayedAt)
-		}},
-		{"limit: docker sees held canaries as a pause", func(v violation) bool {
-			return v.wrong == falseFailure && v.hasCanary && v.of.isDocker()
-		}},
-		{"limit: docker returns early if the update of a global service is delayed", func(v violation) bool {
-			isDelayed := v.of.phase == first && v.story.second == "elect" && strings.HasSuffix(v.of.Output, "updating")
-			return v.wrong == falseSuccess && v.isGlobal && v.of.isDocker() && isDelayed
-		}},
 		{"limit: a pause ends the wait for an update", func(v violation) bool {
 			return v.wrong == falseFailure && v.of.phase == first && !v.isRelease() && v.story.second == "pause"
 		}},
@@ -79,6 +63,42 @@ func limitsOfUpdates() []cause {
 		}},
 		{"limit: a slot leaves a home that has no room", func(v violation) bool {
 			return v.wrong == leavesData && v.story.program == "large" && (v.story.first != "strict" || v.of.wasRefused())
+		}},
+	}
+}
+
+// limitsWithDocker returns the limits of docker's commands that a stock swarm does not have.
+func limitsWithDocker() []cause {
+	return []cause{
+		{"limit: a change through docker replaces a pending release", func(v violation) bool {
+			isReplaced := v.isRelease() && among(v.story.second, "docker-label", "docker-env", "docker-prune")
+			return v.wrong == falseFailure && v.of.phase == first && isReplaced
+		}},
+		{"limit: docker sees held canaries as a pause", func(v violation) bool {
+			return v.wrong == falseFailure && v.hasCanary && v.of.isDocker()
+		}},
+		{"limit: docker returns early if the update of a global service is delayed", func(v violation) bool {
+			isDelayed := v.of.phase == first && v.story.second == "elect" && strings.HasSuffix(v.of.Output, "updating")
+			return v.wrong == falseSuccess && v.isGlobal && v.of.isDocker() && isDelayed
+		}},
+	}
+}
+
+// limitsOfLateCrashes returns the limits for a program that crashes only after the monitor period.
+func limitsOfLateCrashes() []cause {
+	return []cause{
+		{"limit: one crash after the monitor period does not fail a release", func(v violation) bool {
+			isLate := v.wrong == falseSuccess && v.of.phase == first && v.isRelease() && v.story.program == "falter"
+			delayedAt := v.of.began.Add(v.story.delay())
+			return isLate && delayedAt.Before(v.of.ended) && v.isFulfilled(v.of, delayedAt)
+		}},
+		{"limit: a stable version fails only at its third crash", func(v violation) bool {
+			wasReplaced := v.isOvertaken(v.commandOf(first)) || among(v.story.second, "env", "docker-env", "edits", "rotate")
+			wasReplacedSoon := wasReplaced && among(v.story.moment, "6s", "11s")
+			return v.wrong == endsBroken && v.story.program == "falter" && wasReplacedSoon
+		}},
+		{"limit: a version from an earlier format is judged by its task history", func(v violation) bool {
+			return v.wrong == endsBroken && v.isUpgraded && v.story.program == "falter" && v.of.phase == recovery && v.of.kind == brings
 		}},
 	}
 }
@@ -107,18 +127,10 @@ func limitsOfRollbacks() []cause {
 			isByHand := v.story.first == "update" || among(v.story.second, "good", "crash", "back")
 			return (v.wrong == endsBroken || v.wrong == goesTooFar) && v.of.kind == goesBack && strings.Contains(v.of.line, "stack") && isByHand
 		}},
-		{"limit: a stable version fails only at its third crash", func(v violation) bool {
-			wasReplaced := v.isOvertaken(v.commandOf(first)) || among(v.story.second, "env", "docker-env", "edits", "rotate")
-			wasReplacedSoon := wasReplaced && among(v.story.moment, "6s", "11s")
-			return v.wrong == endsBroken && v.story.program == "falter" && wasReplacedSoon
-		}},
 		{"limit: a rollback does not wait for its first tasks", func(v violation) bool {
 			crashedInRecovery := func(c *container) bool { return hasCrashed(c) && !c.Created.Before(v.settled[second]) }
 			isSwappedIn := v.story.program == "stumble" && v.story.recovery == "docker-back"
 			return v.wrong == spreads && isSwappedIn && slices.ContainsFunc(v.run.of(web), crashedInRecovery)
-		}},
-		{"limit: a version from an earlier format is judged by its task history", func(v violation) bool {
-			return v.wrong == endsBroken && v.isUpgraded && v.story.program == "falter" && v.of.phase == recovery && v.of.kind == brings
 		}},
 		{"limit: a rollback needs the secrets of its target", func(v violation) bool {
 			return v.wrong == endsBroken && v.of.phase == recovery && v.ownSecrets && v.story.second == "docker-prune"
