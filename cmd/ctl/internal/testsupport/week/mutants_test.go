@@ -28,6 +28,7 @@ func mutants() []mutant {
 		plain       = setting{kind: replicated, failureAction: "pause"}
 		canary      = setting{kind: replicated, failureAction: "pause", canary: 1}
 		timer       = setting{kind: replicated, failureAction: "pause", canary: 1, promoteAfter: time.Minute}
+		eagerTimer  = setting{kind: replicated, failureAction: "pause", canary: 1, promoteAfter: time.Minute, startFirst: true}
 		crowded     = setting{kind: replicated, failureAction: "pause", canary: 1, onePerNode: true}
 		startFirst  = setting{kind: replicated, failureAction: "pause", startFirst: true}
 		everywhere  = setting{kind: global, failureAction: "pause", canary: 1}
@@ -61,7 +62,7 @@ func mutants() []mutant {
 			"internal/orchestration/verdict/wayback.go", `servicespec.SameTasksAndPorts(&other, spec)`, false,
 		},
 		{
-			"a promotion needs no evidence", timer, "deploy:late outage:1m30s",
+			"a promotion needs no evidence", eagerTimer, "deploy:late outage:1m30s",
 			r + "clock.go", `c.confirmed == nil`, true,
 		},
 		{
@@ -183,6 +184,20 @@ func mutants() []mutant {
 	}
 }
 
+// secondGuards returns the further conditions of the mutants whose fault the product prevents in two ways.
+func secondGuards() []mutant {
+	return []mutant{
+		{
+			name: "a rollback goes to an unpromoted version", file: "internal/orchestration/verdict/wayback.go",
+			condition: `servicespec.SameTasksAndPorts(&earlier.Spec, &s.Spec)`, value: true, // it need not be stable
+		},
+		{
+			name: "scaling to zero promotes", file: "manager/controllers/internal/reconcile/judge.go",
+			condition: `progress.IsStopped(j.service)`, value: false,
+		},
+	}
+}
+
 // TestMutants builds this test with all mutants in the product, and there plays the script of each. Except in a soak,
 // it only checks that the mutants still fit the source.
 func TestMutants(t *testing.T) {
@@ -193,7 +208,7 @@ func TestMutants(t *testing.T) {
 		return
 	}
 	source := testcluster.NewOverlay(t)
-	for _, m := range mutants() {
+	for _, m := range append(mutants(), secondGuards()...) {
 		forced := fmt.Sprintf("(!planted.Has(%q) && (%s))", m.name, m.condition)
 		if m.value {
 			forced = fmt.Sprintf("(planted.Has(%q) || %s)", m.name, m.condition)
