@@ -75,14 +75,23 @@ func (b beginning) prepare(status *api.UpdateStatus, slots []*slot) *api.UpdateS
 	// Despite its name, IdleSlots is how many slots serve as the rollout begins. The surveyor blames the rollout only if fewer do later.
 	status.Progress = &api.UpdateProgress{}
 	for _, s := range slots {
-		// A slot that has the new spec and does not run may have been stopped by this rollout, before it was paused.
-		hasNewSpec := !s.current.outdated && s.current.stored != nil
-		stoppedByRollout := hasNewSpec || b.rollout.isInterrupted(s.current)
-		if !s.frozen && (s.serving() != nil || stoppedByRollout) {
+		if !s.frozen && (s.serving() != nil || b.wasStoppedByUpdate(s.current)) {
 			status.Progress.IdleSlots++
 		}
 	}
 	return status
+}
+
+// wasStoppedByUpdate reports whether an update is the reason why a task's slot does not serve. A slot for which there never was room must
+// not count, because the rollout would wait for it for ever.
+func (b beginning) wasStoppedByUpdate(t *draft) bool {
+	// The earlier formats do not record that. There, a slot that has the new spec may have been stopped before the rollout was paused.
+	status := b.rollout.status
+	wasPausedBeforeUpgrade := status.GetRetrying() && status.Progress == nil
+	mustGuess := !b.format.storesInterruptions() || wasPausedBeforeUpgrade
+	hasNewSpec := !t.outdated && t.stored != nil
+
+	return b.rollout.isInterrupted(t) || (mustGuess && hasNewSpec)
 }
 
 // findEarlierSpec returns the spec of an outdated slot that has run, or nil. A spec that has never run is nothing to fall back on.

@@ -10,7 +10,9 @@ import (
 )
 
 func TestBeginning(t *testing.T) {
-	resumed := func(f *fixture) { f.Service.UpdateStatus.Progress = nil }
+	resumed := func(f *fixture) { f.Service.UpdateStatus.StartedAt, f.Service.UpdateStatus.Retrying = nil, true }
+	upgraded := func(f *fixture) { f.Service.UpdateStatus.Progress = nil }
+	interrupted := func(f *fixture) { f.Tasks[0].SlotState = &api.SlotState{Interrupted: true} }
 	changedAgain := func(f *fixture) { f.Service.UpdateStatus, f.Service.RolledOut.Task.GetContainer().Image = nil, "first" }
 	format2 := func(f *fixture) { f.Format = store.FormatSlots }
 	runStage(t, []stageCase[string]{
@@ -20,7 +22,9 @@ func TestBeginning(t *testing.T) {
 		{"it has run before a restart", scene{tasks: "1@a failed old stopped, 1 new old held"}, `updating, 0 served, from "app:0"`},
 		{"format 2 has no RolledOut", scene{"1@a running old", nil, with{format2}}, `updating, 1 served, from ""`},
 		{"the rollout goes on", scene{"1@a running old", nil, with{inUpdate}}, "nothing"},
-		{"it was resumed", scene{"1@a failed, 2@a running old", nil, with{inUpdate, resumed}}, `updating, 2 served, from "app:0"`},
+		{"it was resumed", scene{"1 unplaced, 2@a running old", nil, with{inUpdate, resumed, interrupted}}, `updating, 2 served, from "app:0"`},
+		{"a slot had no room", scene{"1 unplaced, 2@a running old", nil, with{inUpdate, resumed}}, `updating, 1 served, from "app:0"`},
+		{"after an upgrade", scene{"1@a failed, 2@a running old", nil, with{inUpdate, resumed, upgraded}}, `updating, 2 served, from "app:0"`},
 		{"it was overtaken", scene{"1@a running old", nil, with{inUpdate, changedAgain}}, `updating, 1 served, from "first"`},
 		{"it has completed", scene{"1@a running old", nil, with{rollingOut(api.UpdateStatus_COMPLETED)}}, "nothing"},
 	}, func(p *pass) string {

@@ -154,6 +154,9 @@ func (j judge) fail(why string) ruling {
 	if was.Canary.GetPromoted() { // it is not held a second time when it is resumed
 		status.Canary = was.Canary
 	}
+	if j.format.storesInterruptions() { // guard.excuseDisplaced needs it during the pause
+		status.Progress = &api.UpdateProgress{IdleSlots: was.GetProgress().GetIdleSlots()}
+	}
 	failed := &transition{status: status, rolledOut: j.rollout.before}
 	switch {
 	case j.rollout.rollback:

@@ -92,8 +92,8 @@ func (g *guard) isDown(s *slot) bool {
 	return s.serving() == nil || isRetried
 }
 
-// excuseDisplaced ends the interruption of the slots without a node, once as many slots serve as before the rollout. In a service that is
-// too large for the cluster, another slot may get the room that an old task has left.
+// excuseDisplaced ends the interruption of the slots that hold no room, once as many slots serve as before the rollout. In a service that
+// is too large for the cluster, another slot may get the room that an old task has left.
 func (g *guard) excuseDisplaced() {
 	progress := g.rollout.status.GetProgress()
 	if progress == nil {
@@ -108,7 +108,8 @@ func (g *guard) excuseDisplaced() {
 	}
 
 	for _, s := range slots {
-		if serving >= count(progress.IdleSlots) && task.Unplaced(s.current.Task) {
+		hasNoRoom := task.Unplaced(s.current.Task) || task.Ended(s.current.Task)
+		if serving >= count(progress.IdleSlots) && hasNoRoom {
 			s.current.SlotState.Interrupted = false
 		}
 	}

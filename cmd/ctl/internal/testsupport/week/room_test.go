@@ -146,3 +146,32 @@ func TestServiceThatIsTooLargeCanBeEdited(t *testing.T) {
 		w.wantCount("web", "app:4-good", 3)
 	})
 }
+
+// A slot for which there never was room must hold up no rollout, even if its task happens to have the spec that is rolled out.
+func TestSlotWithoutRoomHoldsNothingUp(t *testing.T) {
+	type story struct {
+		update, then, want string
+	}
+	stories := []story{
+		{"--update-canary 1 --image app:1-good", "rollback", "app:0-good"},
+		{"--update-canary 2 --image app:1-good", "rollback", "app:0-good"},
+		{"--update-canary 1 --image app:1-good", "update --image app:0-good", "app:0-good"},
+		{"--update-canary 1 --update-failure-action rollback --image app:1-stumble", "update --image app:2-good", "app:2-good"},
+		{"--image app:1-stumble", "update --label-add resumed=true", "app:1-stumble"},
+		{"--image app:1-crash", "update --image app:2-good", "app:2-good"},
+		{"--image app:1-crash --restart-condition none", "update --image app:2-good", "app:2-good"},
+		{"--update-canary 1 --image app:1-stumble", "update --update-canary 0 --image app:2-good", "app:2-good"},
+		{"--update-canary 1 --image app:1-stumble --restart-condition none", "update --update-canary 0 --image app:2-good", "app:2-good"},
+		{"--image app:1-crash", "rollback", "app:0-good"},
+	}
+	sweep(t, "story", stories, func(w *world, s story) {
+		w.must("service create -d --name web --replicas 4 --replicas-max-per-node 1 app:0-good")
+		time.Sleep(time.Minute)
+		w.must("service update -d " + s.update + " web")
+		time.Sleep(time.Minute)
+
+		w.must("service " + s.then + " -d web")
+		time.Sleep(time.Minute)
+		w.wantCount("web", s.want, 3)
+	})
+}
