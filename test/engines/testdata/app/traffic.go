@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -55,11 +56,17 @@ func send(targets []string) {
 	const pause, most = 200 * time.Millisecond, time.Hour
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+
+	// The load balancer takes a datagram from a port that it has seen in the last five minutes for part of the same connection. It sends it
+	// to the same task, even if that has exited. The kernel chooses ports at random, so it would repeat some.
+	const firstPort, ports = 10000, 20000
+	var sent atomic.Int64
+
 	var all sync.WaitGroup
 	for _, target := range targets {
 		all.Go(func() {
 			for end := time.Now().Add(most); ctx.Err() == nil && time.Now().Before(end); time.Sleep(pause) {
-				answer, err := request(target)
+				answer, err := request(target, firstPort+int(sent.Add(1)%ports))
 				if err != nil {
 					answer = fmt.Sprintln("lost:", err)
 				}
@@ -70,11 +77,16 @@ func send(targets []string) {
 	all.Wait()
 }
 
-// request looks the name up, and makes a new connection.
-func request(target string) (string, error) {
+// request looks the name up, and makes a new connection. A datagram comes from udpPort, unless that is 0.
+func request(target string, udpPort int) (string, error) {
 	const patience = 5 * time.Second
 	network, address, _ := strings.Cut(target, "/")
-	c, err := net.DialTimeout(network+"4", address, patience)
+	dialer := net.Dialer{Timeout: patience}
+	if network == "udp" {
+		dialer.LocalAddr = &net.UDPAddr{Port: udpPort}
+	}
+
+	c, err := dialer.Dial(network+"4", address)
 	if err != nil {
 		return "", err
 	}
@@ -91,7 +103,7 @@ func request(target string) (string, error) {
 }
 
 func requestOnce(target string) {
-	answer, err := request(target)
+	answer, err := request(target, 0)
 	if err != nil {
 		answer = fmt.Sprintln("lost:", err)
 	}
