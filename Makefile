@@ -33,6 +33,9 @@ TOOLS := $(CACHE)/tools/$(TOOLS_HASH)
 # Programs of other projects that tests run. Remove the directory to get newer ones.
 export PROGRAMS := $(CACHE)/programs
 
+# The test binaries of the last run.
+export LINKED := $(CACHE)/tests
+
 export GOTESTSUM := $(TOOLS)/gotestsum
 
 MODULES := . tools contrib test/swarmkit test/moby test/plugins bench
@@ -151,7 +154,7 @@ test: ## Run the package tests, a failover with real processes and, as root, a s
 	@./scripts/test short
 
 .PHONY: test-full
-test-full: ## Run the other tests. STEPS selects among race, processes and modules.
+test-full: ## Run the other tests. STEPS selects among race, processes, simulators and modules.
 	@./scripts/test full $(STEPS)
 
 .PHONY: unit
@@ -276,7 +279,7 @@ microbench: ## Run the benchmarks of the packages.
 
 .PHONY: clean
 clean: ## Remove the build output, but not the tools.
-	rm -rf bin dist
+	rm -rf bin dist '$(LINKED)'
 
 .PHONY: help
 help: ## List the targets.

@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [lint, test, race, processes, modules]
+        step: [lint, test, race, processes, simulators, modules]
     uses: ./.github/workflows/step.yml
     with:
       command: .ci/run ${{ matrix.step }}

@@ -21,8 +21,8 @@ type oracle struct {
 	process *os.Process
 }
 
-// playLimit is how long the oracle may take for one scenario. A soak has no other time limit.
-const playLimit = 5 * time.Minute
+// playLimit is how long the oracle may take for one scenario, even at the lowest priority. A soak has no other time limit.
+const playLimit = 20 * time.Minute
 
 func newOracle(t *testing.T) oracle {
 	prereq.Long(t)
