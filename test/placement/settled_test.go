@@ -63,12 +63,19 @@ func (w *world) missingOf(s *api.Service) string {
 	if len(good) != want {
 		return fmt.Sprintf("it has %d tasks, want %d", len(good), want)
 	}
-	state := s.UpdateStatus.GetState()
 	fits := s.Spec.GetReplicated().GetReplicas() <= uint64(len(good))
-	if fits && !broken && (state == api.UpdateStatus_UPDATING || state == api.UpdateStatus_ROLLBACK_STARTED) {
+	if fits && !broken && hasRolloutToFinish(s) {
 		return "the update is never completed: " + s.UpdateStatus.Message
 	}
 	return ""
+}
+
+// hasRolloutToFinish reports whether a rollout is in progress that needs nothing from the user. An update without replicas waits for them,
+// since nothing has shown that its spec works.
+func hasRolloutToFinish(s *api.Service) bool {
+	state, replicated := s.UpdateStatus.GetState(), s.Spec.GetReplicated()
+	awaitsReplicas := replicated != nil && replicated.Replicas == 0 && s.Verdict.GetState() != api.Verdict_STABLE
+	return (state == api.UpdateStatus_UPDATING && !awaitsReplicas) || state == api.UpdateStatus_ROLLBACK_STARTED
 }
 
 // updateLacksNode reports whether an update says that it waits for a node, and there are too few indeed. A slot that has lost its node
