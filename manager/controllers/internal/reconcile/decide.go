@@ -84,10 +84,23 @@ func (d decider) decideUnstarted(s *slot) decision {
 	if deadline, applies := d.clock.startDeadline(t, d.spec); applies && d.clock.passed(deadline) {
 		return replaceBecause("its node did not start it")
 	}
+	// Its successor gets a node only where there is room without that task.
+	if d.needsRoomOfHungTask(s) {
+		return replaceBecause("the previous task has not stopped")
+	}
 	if task.Held(t.Task) {
 		return decision{action: actionTryStart}
 	}
 	return waitFor(api.SlotState_NOTHING)
+}
+
+// needsRoomOfHungTask reports whether the held task of a slot counts on the host port or the reservations of a task that does not stop.
+func (d decider) needsRoomOfHungTask(s *slot) bool {
+	old := s.hungPredecessor(d.clock)
+	if old == nil || !task.Assigned(s.current.Task) || old.NodeID != s.current.NodeID {
+		return false
+	}
+	return d.spec.needsHostPortOf(old) || old.Spec.Resources.GetReservations().Size() > 0
 }
 
 // decideUnreachable decides about a task whose node is down. Nobody knows whether its container runs.

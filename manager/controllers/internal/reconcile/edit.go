@@ -226,7 +226,10 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 	// With the same spec, the slot keeps its record, so that moving it is no way around the restart policy.
 	old := t.SlotState
 	state.Attempts, state.Restarts, state.NextStart = old.Attempts, old.Restarts, old.NextStart
-	state.Verdict, state.Replaces = e.rollout.trialOf(t).first, old.Replaces
+	state.Verdict = e.rollout.trialOf(t).first
+	if s.hungPredecessor(e.clock) == nil {
+		state.Replaces = old.Replaces
+	}
 	state.DataUntried = old.DataUntried && !e.homes.hasUsedData(t)
 	if !e.clock.wasStable(t) {
 		state.Crashes = old.Crashes

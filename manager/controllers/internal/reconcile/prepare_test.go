@@ -31,6 +31,40 @@ func TestOldTaskRunsUntilItsSuccessorIsPrepared(t *testing.T) {
 	}
 }
 
+// The old container may still have its port and its memory. A successor that failed on that would fail the update.
+func TestSuccessorDoesNotTakeTheRoomOfATaskThatHangs(t *testing.T) {
+	port := func(s *api.ServiceSpec) {
+		s.Endpoint = &api.EndpointSpec{Ports: []*api.PortConfig{{PublishMode: api.PortConfig_HOST, TargetPort: 80, PublishedPort: 80}}}
+	}
+	memory := func(s *api.ServiceSpec) {
+		s.Task.Resources = &api.ResourceRequirements{Reservations: &api.Resources{MemoryBytes: 1 << 30}}
+	}
+	for name, c := range map[string]struct {
+		needs      func(*api.ServiceSpec)
+		node, want string
+	}{
+		"a host port":     {port, "a", "t1 shutdown, t2 shutdown, t3 running"},
+		"a reservation":   {memory, "a", "t1 shutdown, t2 shutdown, t3 running"},
+		"on another node": {port, "b", "t1 shutdown, t2 running"},
+		"nothing":         {func(*api.ServiceSpec) {}, "a", "t1 shutdown, t2 running"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, c.needs)
+			ports := &api.Endpoint{Spec: f.Service.Spec.Endpoint, Ports: f.Service.Spec.Endpoint.GetPorts()}
+			f.task("t1").Endpoint = ports
+			f.report("t1@a running")
+			f.pass(time.Hour)
+
+			f.change(newImage)
+			f.task("t2").Endpoint = ports
+			f.report("t2@" + c.node + " ready")
+			f.pass(defaultGrace + reportMargin)
+			f.want(c.want)
+			f.wantUpdate(api.UpdateStatus_UPDATING)
+		})
+	}
+}
+
 func TestRejectedSuccessorStopsNothing(t *testing.T) {
 	f := preparing(t)
 	f.report("t2@a rejected")

@@ -106,3 +106,14 @@ func currentTasks(slots []*slot) []*draft {
 	}
 	return tasks
 }
+
+// hungPredecessor returns the task whose place the current one is to take, if its engine should have killed it by now. Otherwise it is nil.
+func (s *slot) hungPredecessor(c clock) *draft {
+	for _, t := range s.tasks {
+		isStopping := t.mayRun() && !task.Wanted(t.Task) && !isDown(t.node)
+		if s.current.replaces(t) && isStopping && c.passed(c.killedBy(t)) {
+			return t
+		}
+	}
+	return nil
+}
