@@ -3,6 +3,7 @@ package placement
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
@@ -61,7 +62,7 @@ func (w *world) missingOf(s *api.Service) string {
 		}
 	}
 	if len(good) != want {
-		return fmt.Sprintf("it has %d tasks, want %d", len(good), want)
+		return fmt.Sprintf("it has %d tasks, want %d; its update: %v", len(good), want, s.UpdateStatus)
 	}
 	fits := s.Spec.GetReplicated().GetReplicas() <= uint64(len(good))
 	if fits && !broken && hasRolloutToFinish(s) {
@@ -82,7 +83,13 @@ func hasRolloutToFinish(s *api.Service) bool {
 // uses up the update's parallelism, as it does in Swarm. The slots whose turn has not come must go on running with the old spec.
 func (w *world) updateLacksNode(s *api.Service) bool {
 	replicas := int(min(s.Spec.GetReplicated().GetReplicas(), engines))
-	return w.capacity(s) < replicas && s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_NODE_DOWN
+	waits := s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_NODE_DOWN
+
+	// Format 1 stores no progress, so only the message says that. After an election, it cannot tell either whether the update has stopped
+	// the slot without a node. It then pauses, rather than risk another slot.
+	saysSo := w.past.upgraded && strings.Contains(s.UpdateStatus.GetMessage(), "no suitable node")
+
+	return w.capacity(s) < replicas && (waits || saysSo)
 }
 
 // capacity returns how many tasks of a service can run on the nodes that take tasks.
