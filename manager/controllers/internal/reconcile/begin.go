@@ -87,8 +87,9 @@ func (b beginning) prepare(status *api.UpdateStatus, slots []*slot) *api.UpdateS
 func (b beginning) wasStoppedByUpdate(t *draft) bool {
 	// The earlier formats do not record that. There, a slot that has the new spec may have been stopped before the rollout was paused.
 	status := b.rollout.status
-	wasPausedBeforeUpgrade := status.GetRetrying() && status.Progress == nil
-	mustGuess := !b.format.storesInterruptions() || wasPausedBeforeUpgrade
+	hasBegunBefore := status.GetRetrying() || (status.GetStartedAt() != nil && status.State == api.UpdateStatus_UPDATING)
+	isFromEarlierFormat := hasBegunBefore && status.Progress == nil
+	mustGuess := !b.format.storesInterruptions() || isFromEarlierFormat
 	hasNewSpec := !t.outdated && t.stored != nil
 
 	return b.rollout.isInterrupted(t) || (mustGuess && hasNewSpec)
