@@ -1,6 +1,8 @@
 package reconcile
 
 import (
+	"slices"
+
 	"holdfast/api"
 	"holdfast/internal/orchestration/task"
 )
@@ -38,6 +40,14 @@ func (h history) prune(s *slot) {
 	if h.limit < 0 {
 		return
 	}
+
+	// Only the last rejected task shows why the slot has returned to the old spec.
+	if s.current != nil && s.current.lacksSuccessor && h.rollout.active {
+		if i := slices.IndexFunc(ended, func(t *draft) bool { return t.Status.State == api.TaskState_REJECTED }); i >= 0 {
+			ended, room = slices.Delete(ended, i, i+1), room-1
+		}
+	}
+
 	kept := min(len(ended), max(room, h.needed(s)))
 	for _, t := range ended[kept:] {
 		t.deleted = true

@@ -101,6 +101,19 @@ func TestOldTaskOfAFailedUpdateIsKeptRunning(t *testing.T) {
 	}
 }
 
+// Without a task history, the slot must not forget the rejection. It would change between the two specs without a pause.
+func TestSlotOnADrainedNodeRemembersARejection(t *testing.T) {
+	f := preparing(t)
+	f.nodeA(func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN })
+	f.report("t2@b rejected")
+	f.want("t1 running, t2 shutdown, t3 ready placement")
+
+	f.report("t3@b ready", "t1 shutdown", "t3 running")
+	if got := f.task("t3").Spec.GetContainer().Image; got != "app:1" {
+		t.Errorf("the slot gets %s; tasks: %s", got, f)
+	}
+}
+
 func TestSuccessorWithoutANodeStopsTheOldTask(t *testing.T) {
 	f := preparing(t)
 	f.report("t2 unplaced")
