@@ -15,12 +15,20 @@ import (
 const steps = 200 // events of one run, before everything recovers
 
 func TestPlacement(t *testing.T) {
-	explore(t, func(pick func(int) int) string { return run(t, steps, pick) })
+	explore(t, func(t testing.TB, pick func(int) int) string { return run(t, steps, pick) })
 }
+
+// runScope cleans up when a run ends. The test would keep the stores of all its runs, which take gigabytes in a soak.
+type runScope struct {
+	testing.TB
+	run *rapid.T
+}
+
+func (o runScope) Cleanup(f func()) { o.run.Cleanup(f) }
 
 // explore makes random decisions. If a run fails, it looks for simpler decisions that also fail. Only a soak draws new seeds, so that
 // other runs fail because of a change, and not by chance.
-func explore(t *testing.T, simulate func(pick func(n int) int) (failed string)) {
+func explore(t *testing.T, simulate func(t testing.TB, pick func(n int) int) (failed string)) {
 	t.Helper()
 	if seed := flag.Lookup("rapid.seed").Value; testcluster.Soak(t) == 0 && seed.String() == "0" {
 		if err := seed.Set("1"); err != nil {
@@ -35,7 +43,7 @@ func explore(t *testing.T, simulate func(pick func(n int) int) (failed string)) 
 	}
 	for soak, began := testcluster.Soak(t), time.Now(); ; {
 		rapid.Check(t, func(rt *rapid.T) {
-			if failed := simulate(func(n int) int { return rapid.IntRange(0, n-1).Draw(rt, "pick") }); failed != "" {
+			if failed := simulate(runScope{t, rt}, func(n int) int { return rapid.IntRange(0, n-1).Draw(rt, "pick") }); failed != "" {
 				rt.Fatal(failed)
 			}
 		})

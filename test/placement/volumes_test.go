@@ -16,7 +16,7 @@ import (
 )
 
 func TestVolumes(t *testing.T) {
-	explore(t, func(pick func(int) int) string { return runVolumes(t, pick) })
+	explore(t, func(t testing.TB, pick func(int) int) string { return runVolumes(t, pick) })
 }
 
 // volumeSpecs returns volumes with each kind of access.
