@@ -40,6 +40,7 @@ func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
 				t.SlotState.Exclusive = c.spec.exclusive()
 			}
 		}
+		s.linkOriginal()
 	}
 	return table
 }

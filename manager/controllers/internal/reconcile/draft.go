@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
@@ -21,6 +22,8 @@ type draft struct {
 	isBeingUpdated bool
 	// lacksSuccessor is set for an outdated task if the engines have rejected the present spec in its slot.
 	lacksSuccessor bool
+	// original is the incumbent whose spec an outdated successor has, or nil.
+	original *draft
 }
 
 // runs reports whether a task is known to run. On a node that is down, its state is only the last report.
@@ -41,6 +44,10 @@ func (t *draft) mayHaveStarted() bool {
 // replaces reports whether a task is held in a stop-first update, in which another one keeps running until this one is prepared.
 func (t *draft) replaces(other *draft) bool {
 	return other.ID != "" && t.SlotState.Replaces == other.ID
+}
+
+func (t *draft) wasRejectedWith(spec *api.TaskSpec) bool {
+	return t.Status.State == api.TaskState_REJECTED && servicespec.SameWork(&t.Spec, spec)
 }
 
 // hasRun reports whether a task's container has worked. A short one may be complete before it was reported as running.

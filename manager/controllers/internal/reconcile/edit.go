@@ -195,6 +195,7 @@ func (e *editor) create(s *slot, nodeID string, from *template, state api.SlotSt
 		t.JobIteration = e.service.JobStatus.GetJobIteration()
 	}
 	s.tasks, s.current = slices.Insert(s.tasks, 0, t), t
+	s.linkOriginal()
 	e.gate.tryStart(s)
 }
 

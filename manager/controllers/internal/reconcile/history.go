@@ -43,7 +43,7 @@ func (h history) prune(s *slot) {
 
 	// Only the last rejected task shows why the slot has returned to the old spec.
 	if s.current != nil && s.current.lacksSuccessor && h.rollout.active {
-		if i := slices.IndexFunc(ended, func(t *draft) bool { return t.Status.State == api.TaskState_REJECTED }); i >= 0 {
+		if i := slices.IndexFunc(ended, func(t *draft) bool { return t.wasRejectedWith(&h.spec.Task) }); i >= 0 {
 			ended, room = slices.Delete(ended, i, i+1), room-1
 		}
 	}

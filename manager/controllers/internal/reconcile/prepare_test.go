@@ -114,6 +114,13 @@ func TestSlotOnADrainedNodeRemembersARejection(t *testing.T) {
 	}
 }
 
+func TestSlotOnADrainedNodeWaitsIfBothSpecsAreRejected(t *testing.T) {
+	f := preparing(t)
+	f.nodeA(func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN })
+	f.report("t2@b rejected", "t3@b rejected")
+	f.want("t1 running, t2 shutdown, t4 ready restart_delay")
+}
+
 func TestSuccessorWithoutANodeStopsTheOldTask(t *testing.T) {
 	f := preparing(t)
 	f.report("t2 unplaced")

@@ -75,9 +75,7 @@ func (s *slot) serving() *draft {
 
 // rejects reports whether a task with a spec was rejected in the slot, and none has run.
 func (s *slot) rejects(spec *api.TaskSpec) bool {
-	wasRejected := func(t *draft) bool {
-		return t.Status.State == api.TaskState_REJECTED && servicespec.SameWork(&t.Spec, spec)
-	}
+	wasRejected := func(t *draft) bool { return t.wasRejectedWith(spec) }
 	hasRun := func(t *draft) bool { return t.hasRun() && servicespec.SameWork(&t.Spec, spec) }
 	return slices.ContainsFunc(s.tasks, wasRejected) && !slices.ContainsFunc(s.tasks, hasRun)
 }
@@ -116,4 +114,14 @@ func (s *slot) hungPredecessor(c clock) *draft {
 		}
 	}
 	return nil
+}
+
+// linkOriginal sets draft.original for the current task.
+func (s *slot) linkOriginal() {
+	if s.current == nil || !s.current.outdated {
+		return
+	}
+	if t := s.incumbent(); t != nil && t.outdated && servicespec.SameWork(&t.Spec, &s.current.Spec) {
+		s.current.original = t
+	}
 }

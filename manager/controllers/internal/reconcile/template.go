@@ -55,6 +55,11 @@ func (ts *templates) keepsSpec(t *draft) bool {
 
 // needsOldSpec reports whether a slot can serve with the spec of an outdated task, whereas the present one is rejected or fits nowhere.
 func (ts *templates) needsOldSpec(t *draft) bool {
+	// If the two disagreed, the successor would get the present spec, and the slot would give that back at once, without an end.
+	if t.original != nil && task.Current(t.original.Task) && ts.needsOldSpec(t.original) {
+		return true
+	}
+
 	canServe := !t.SlotState.Final && t.Status.State != api.TaskState_REJECTED && !verdict.InCrashLoop(t.Task, ts.rollout.clock.now)
 	return canServe && ((t.lacksSuccessor && ts.rollout.before != nil) || ts.onlyOldSpecFits(t))
 }

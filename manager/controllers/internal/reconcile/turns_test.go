@@ -40,6 +40,7 @@ func TestTurns(t *testing.T) {
 			t.Networks = []*api.NetworkAttachment{{Addresses: []string{"10.0.0.2/24"}}}
 		}
 	}
+	neverRan := func(f *fixture) { f.task("t2").RunningAt = nil }
 	asksForRolledOut := func(f *fixture) { f.Service.RolledOut.Task = &f.Service.Spec.Task }
 	joinsNetwork := func(f *fixture) { f.Service.Spec.Task.Networks = []*api.NetworkAttachmentConfig{{Target: "n"}} }
 	hasPlugin := func(f *fixture) {
@@ -53,6 +54,7 @@ func TestTurns(t *testing.T) {
 	}
 	runStage(t, []stageCase[string]{
 		{"one at a time", scene{two, nil, with{inUpdate}}, "t1 prepares first"},
+		{"rejected, and drained", scene{"1@a running old, 1@b rejected stopped", nil, with{inUpdate, aIsDrained, neverRan}}, ""},
 		{"a rollback", scene{two, nil, with{inRollback}}, "t1"},
 		{"the last spec that worked", scene{two, nil, with{inUpdate, asksForRolledOut}}, "t1"},
 		{"format 4", scene{two, nil, with{inUpdate, func(f *fixture) { f.Format = 4 }}}, "t1"},
