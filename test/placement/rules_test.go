@@ -83,7 +83,9 @@ func (w *world) started(t *api.Task) {
 // checkAtRest checks what must hold whenever the controllers have nothing left to do for the moment.
 func (w *world) checkAtRest() {
 	soon := func(j *job) bool { return j.all || !j.due.IsZero() && j.due.Sub(w.now) < 100*time.Millisecond }
-	if w.leader.behind > 0 || slices.ContainsFunc(w.leader.tasks, soon) {
+	// A new leader may have caught up only after the services had their turn.
+	hasNews := func(j *job) bool { return j.seen < w.store.Root().Revision() }
+	if w.leader.behind > 0 || slices.ContainsFunc(w.leader.tasks, soon) || slices.ContainsFunc(w.leader.tasks, hasNews) {
 		return
 	}
 	if w.rested == w.store.Root().Revision() {

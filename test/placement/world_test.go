@@ -302,11 +302,21 @@ const endless = 2000
 // work lets everybody do what is to be done for some time, and returns the number of revisions.
 func (w *world) work(d time.Duration) (revisions uint64) {
 	first := w.store.Root().Revision()
+	second, atSecond := w.now, first
 	for end := w.now.Add(d); w.now.Before(end); {
 		before := w.store.Root().Revision()
 		if before-first > endless {
 			w.fail("it settles: there were more than %d revisions", endless)
 		}
+
+		// With an unlimited history, it would take minutes to reach that number.
+		const mostPerSecond = 200
+		if w.now.Sub(second) >= time.Second {
+			second, atSecond = w.now, before
+		} else if before-atSecond > mostPerSecond {
+			w.fail("it settles: there were more than %d revisions in a second", mostPerSecond)
+		}
+
 		for _, e := range w.engines {
 			e.work()
 		}
