@@ -85,8 +85,8 @@ func (w *world) updateLacksNode(s *api.Service) bool {
 	replicas := int(min(s.Spec.GetReplicated().GetReplicas(), engines))
 	waits := s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_NODE_DOWN
 
-	// Format 1 stores no progress, so only the message says that. After an election, it cannot tell either whether the update has stopped
-	// the slot without a node. It then pauses, rather than risk another slot.
+	// Format 1 does not store the hold, so the model reads the message. The update may also be paused there: a new leader does not know
+	// which slots the update has stopped, and must not stop another one.
 	saysSo := w.past.upgraded && strings.Contains(s.UpdateStatus.GetMessage(), "no suitable node")
 
 	return w.capacity(s) < replicas && (waits || saysSo)
