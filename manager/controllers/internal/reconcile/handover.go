@@ -105,9 +105,12 @@ func (h handovers) isGivenBack(incumbent, successor *draft) bool {
 		return false
 	}
 
+	if h.rollout.paused {
+		return h.templates.keepsSpec(incumbent)
+	}
+
 	cannotStart := task.Unplaced(successor.Task) || (incumbent.lacksSuccessor && successor.Status.State != api.TaskState_STARTING)
-	isStuck := h.rollout.paused || (cannotStart && h.templates.needsOldSpec(incumbent))
-	return isStuck && h.templates.keepsSpec(incumbent)
+	return cannotStart && h.templates.fallsBack(incumbent)
 }
 
 // isInTheWay reports whether the first successor in a stop-first update cannot be prepared while the old task runs. After a rejection,

@@ -53,6 +53,9 @@ func (ts *templates) keepsSpec(t *draft) bool {
 	return ts.cluster.CanStillRun(ts.service.ID, &t.Spec, t.Endpoint.GetSpec())
 }
 
+// fallsBack reports whether the successor of a task gets that task's earlier spec because the present one cannot run.
+func (ts *templates) fallsBack(t *draft) bool { return ts.needsOldSpec(t) && ts.keepsSpec(t) }
+
 // needsOldSpec reports whether a slot can serve with the spec of an outdated task, whereas the present one is rejected or fits nowhere.
 func (ts *templates) needsOldSpec(t *draft) bool {
 	// If the two disagreed, the successor would get the present spec, and the slot would give that back at once, without an end.

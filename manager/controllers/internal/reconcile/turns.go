@@ -58,7 +58,7 @@ func (ts turns) next(found *survey) (next []turn) {
 		case room <= 0:
 		case !t.runs() && ts.templates.needsOldSpec(t): // it is about to serve again
 			continue
-		case isDrained(t.node) && ts.templates.needsOldSpec(t) && ts.templates.keepsSpec(t):
+		case isDrained(t.node) && ts.templates.fallsBack(t):
 			// The drain moves it first. It would give this turn back at once: see handovers.isGivenBack.
 			continue
 		default:
