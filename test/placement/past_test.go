@@ -94,7 +94,7 @@ func (w *world) rememberHomes(before, after store.ReadTx) {
 			delete(w.past.homes, slot)
 		}
 		homes := w.past.homes[slot]
-		if t.RunningAt == nil || old == nil || !wanted(old) {
+		if t.RunningAt == nil || old == nil || !wanted(old) || isMovingOut(after, t) {
 			continue
 		}
 		isGone := func(id string) bool { return store.Nodes.Get(after, id) == nil }
@@ -107,6 +107,12 @@ func (w *world) rememberHomes(before, after store.ReadTx) {
 			w.past.homes[slot] = append(homes, t.NodeID)
 		}
 	}
+}
+
+// isMovingOut reports whether rebalancing has given a task a successor. Its node does not become the home again while that one starts.
+func isMovingOut(tx store.ReadTx, t *api.Task) bool {
+	isSuccessor := func(o *api.Task) bool { return wanted(o) && o.Meta.CreatedVersion.Index > t.Meta.CreatedVersion.Index }
+	return t.Moves && slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), isSuccessor)
 }
 
 // maySpread reports whether a new task may leave its slot's volume, because a user has asked for that. The lowest slot never does.
