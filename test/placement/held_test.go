@@ -110,7 +110,7 @@ func (w *world) checkServed() {
 			runs := func(t *api.Task) bool { return wanted(t) && task.Up(t, store.Nodes.Get(tx, t.NodeID)) && !w.breaks(t) }
 			if slices.ContainsFunc(slot, runs) {
 				running++
-			} else if i := slices.IndexFunc(slot, task.Current); i >= 0 && w.shouldServe(s, slot[i]) {
+			} else if i := slices.IndexFunc(slot, task.Current); i >= 0 && w.shouldServe(s, slot[i]) && !slices.ContainsFunc(slot, w.isInGrace) {
 				idle = slot[i]
 			}
 		}
@@ -118,6 +118,12 @@ func (w *world) checkServed() {
 			w.fail("a slot that has served runs again: %s", describe(idle))
 		}
 	}
+}
+
+// isInGrace reports whether a task was told to stop, and may still take its time. Its successor must wait for it.
+func (w *world) isInGrace(t *api.Task) bool {
+	stopped, isTold := w.past.stopped[t.ID]
+	return isTold && task.Running(t) && w.now.Sub(stopped) <= grace(t)
 }
 
 // shouldServe reports whether nothing excuses that the current task of a slot does not run.
