@@ -23,6 +23,9 @@ contents:
   - { src: package/needrestart.conf, dst: /etc/needrestart/conf.d/holdfast.conf, type: config|noreplace, file_info: { mode: 0644 } }
   # dpkg and rpm remove a directory only if it is empty.
   - { dst: /var/backups/holdfast, type: dir, file_info: { mode: 0700 } }
+# The default is level 9, which takes several times as long, and saves a few percent.
+deb: { compression: "gzip:5" }
+rpm: { compression: "gzip:5" }
 scripts:
   postinstall: package/reload
   preremove: package/stop
