@@ -3,6 +3,7 @@ package placement
 import (
 	"context"
 	"slices"
+	"testing"
 	"time"
 
 	"holdfast/api"
@@ -20,6 +21,17 @@ import (
 
 // writeTime is how long a task runs before its data counts. It is longer than the time after which a node becomes the home.
 const writeTime = 2 * time.Minute
+
+func TestLocalData(t *testing.T) { explore(t, runLocalData) }
+
+// runLocalData is run with only the service that has a local volume. In the other runs, it seldom lives long enough to leave data behind.
+func runLocalData(t testing.TB, pick func(n int) int) (failed string) {
+	specs := slices.DeleteFunc(delicateServices(), func(s *api.ServiceSpec) bool { return !task.HasLocalVolume(&s.Task) })
+	return runWith(t, steps, pick, func(w *world) {
+		w.specs = specs
+		w.happen()
+	})
+}
 
 // serving returns the tasks that do the work of slots with local data, in a cluster that records what they leave.
 func (w *world) serving() (all []*api.Task) {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,16 +48,9 @@ func mutants() []mutant {
 		never("a job without restarts runs twice", r+"restart.go", `s.isJob() && t.restartCondition() == api.RestartPolicy_NONE`),
 		always("an ended task stays desired", r+"edit.go", `!e.format.storesSlotState()`),
 		always("the tasks of lost nodes stay", r+"outage.go", `o.spec.isGlobal() || sticks`),
-		never("a restore moves a slot from its data", "rules/refound.go", `kinds.IsWorker(n)`),
-		always("a slot waits for a home that it has left", r+"handover.go", `!hasMovedOn`),
 		always("start-first wins over never", r+"rollout.go", `!spec.exclusive()`),
 		always("an old task ends before the new one runs", r+"handover.go", `successor.runs() || successor.hasDoneItsWork()`),
 		always("a slot has no home", r+"home.go", `!t.hasRun()`),
-		never("a slot stays on a node where it fails", r+"home.go", `next.Crashes%crashesAtHome == 0`),
-		never("left data is not reported", r+"left_data.go", `f.storesLeftData()`),
-		always("left data is forgotten when the new node is the home", r+"left_data.go", `t.NodeID == data.id`),
-		never("the second copy of a slot that returns is not reported", r+"handover.go", `!t.Moves`),
-		always("a node that returns hides newer data", r+"home.go", `h.firstWins`),
 		always("a restart spreads a held update", r+"template.go", `!ts.rollout.withholdsSpec`),
 		never("scaling spreads a held update", r+"template.go", `ts.rollout.withholdsSpec && ts.rolledOut() != nil`),
 		never("an old task waits for a failed dependency", r+"start.go", `t.outdated || g.rollout.rollback || g.hasStarted()`),
@@ -89,6 +83,20 @@ func mutants() []mutant {
 	}
 }
 
+// localDataMutants returns the faults that the simulation with a local volume must find.
+func localDataMutants() []mutant {
+	const r = "controllers/internal/reconcile/"
+	return []mutant{
+		never("a restore moves a slot from its data", "rules/refound.go", `kinds.IsWorker(n)`),
+		always("a slot waits for a home that it has left", r+"handover.go", `!hasMovedOn`),
+		never("a slot stays on a node where it fails", r+"home.go", `next.Crashes%crashesAtHome == 0`),
+		never("left data is not reported", r+"left_data.go", `f.storesLeftData()`),
+		always("left data is forgotten when the new node is the home", r+"left_data.go", `t.NodeID == data.id`),
+		never("the second copy of a slot that returns is not reported", r+"handover.go", `!t.Moves`),
+		always("a node that returns hides newer data", r+"home.go", `h.firstWins`),
+	}
+}
+
 // volumeMutants returns the faults that the simulation with cluster volumes must find.
 func volumeMutants() []mutant {
 	const v = "controllers/internal/volumes/"
@@ -112,6 +120,9 @@ func volumeMutants() []mutant {
 // it only checks that the mutants still fit the source.
 func TestMutants(t *testing.T) {
 	if planted.InProduct {
+		for _, m := range localDataMutants() {
+			t.Run(m.name, func(t *testing.T) { m.run(t, simulateLocalData) })
+		}
 		for _, m := range mutants() {
 			t.Run(m.name, func(t *testing.T) { m.run(t, simulate) }) // a test keeps its stores until it ends
 		}
@@ -121,7 +132,7 @@ func TestMutants(t *testing.T) {
 		return
 	}
 	source := testcluster.NewOverlay(t)
-	for _, m := range append(mutants(), volumeMutants()...) {
+	for _, m := range slices.Concat(mutants(), localDataMutants(), volumeMutants()) {
 		now := strings.ReplaceAll(m.now, "MUTANT", fmt.Sprintf("planted.Has(%q)", m.name))
 		if err := source.Edit(testcluster.Edit{File: m.file, Old: m.old, New: now}); err != nil {
 			t.Errorf("mutant %q no longer fits the source; adapt it: %v", m.name, err)
@@ -167,6 +178,10 @@ func (m mutant) run(t *testing.T, simulate func(*testing.T, uint64) string) {
 
 func simulate(t *testing.T, seed uint64) (failed string) {
 	return run(t, steps, rand.New(rand.NewPCG(seed, 0)).IntN) //nolint:gosec // the same numbers each time
+}
+
+func simulateLocalData(t *testing.T, seed uint64) (failed string) {
+	return runLocalData(t, rand.New(rand.NewPCG(seed, 0)).IntN) //nolint:gosec // the same numbers each time
 }
 
 func simulateVolumes(t *testing.T, seed uint64) (failed string) {
