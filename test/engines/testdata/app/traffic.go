@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/signal"
@@ -53,7 +54,7 @@ func check(err error) {
 
 // send prints "TARGET ANSWER" or "TARGET lost: REASON" for each request. It ends by itself, in case its test does not end it.
 func send(targets []string) {
-	const pause, most = 200 * time.Millisecond, time.Hour
+	const most = time.Hour
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 
@@ -62,10 +63,13 @@ func send(targets []string) {
 	const firstPort, ports = 10000, 20000
 	var sent atomic.Int64
 
+	// TCP and UDP share one round robin. With equal pauses, two targets would take turns, and each would always reach the same task.
+	pause := func() time.Duration { return 100*time.Millisecond + rand.N(200*time.Millisecond) }
+
 	var all sync.WaitGroup
 	for _, target := range targets {
 		all.Go(func() {
-			for end := time.Now().Add(most); ctx.Err() == nil && time.Now().Before(end); time.Sleep(pause) {
+			for end := time.Now().Add(most); ctx.Err() == nil && time.Now().Before(end); time.Sleep(pause()) {
 				answer, err := request(target, firstPort+int(sent.Add(1)%ports))
 				if err != nil {
 					answer = fmt.Sprintln("lost:", err)
