@@ -128,12 +128,25 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 			old, s, n := store.Tasks.Get(before, t.ID), store.Services.Get(after, t.ServiceID), store.Nodes.Get(after, t.NodeID)
 			fits := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE &&
 				n.Spec.Annotations.Labels["avoid"] != "yes"
-			if old != nil && s != nil && fits && old.DesiredState == api.TaskState_RUNNING && t.DesiredState == api.TaskState_SHUTDOWN &&
-				t.Status.State == api.TaskState_RUNNING && !t.Spec.Equal(&s.Spec.Task) && !yield(t, s) {
+			isStopped := old.GetDesiredState() == api.TaskState_RUNNING && t.DesiredState == api.TaskState_SHUTDOWN && task.Running(t)
+			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || yieldsToItsHome(after, t) {
+				continue
+			}
+
+			if !yield(t, s) {
 				return
 			}
 		}
 	}
+}
+
+// yieldsToItsHome reports whether a task has stood in for one with the same spec, which gets the slot back because it is with the data.
+func yieldsToItsHome(tx store.ReadTx, t *api.Task) bool {
+	return slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool {
+		isOlder := o.Meta.CreatedVersion.Index < t.Meta.CreatedVersion.Index
+		isWithTheData := o.NodeID != t.NodeID && o.NodeID == t.SlotState.GetHome()
+		return wanted(o) && isOlder && isWithTheData && o.Spec.Equal(&t.Spec)
+	})
 }
 
 func startsFirst(before, after store.ReadTx) string {
