@@ -26,11 +26,10 @@ func TestLocalData(t *testing.T) { explore(t, runLocalData) }
 
 // runLocalData is run with only the service that has a local volume. In the other runs, it seldom lives long enough to leave data behind.
 func runLocalData(t testing.TB, pick func(n int) int) (failed string) {
-	specs := slices.DeleteFunc(delicateServices(), func(s *api.ServiceSpec) bool { return !task.HasLocalVolume(&s.Task) })
-	return runWith(t, steps, pick, func(w *world) {
-		w.specs = specs
-		w.happen()
-	})
+	withVolume := func(*world) []*api.ServiceSpec {
+		return slices.DeleteFunc(delicateServices(), func(s *api.ServiceSpec) bool { return !task.HasLocalVolume(&s.Task) })
+	}
+	return runWith(t, steps, pick, withVolume, (*world).happen)
 }
 
 // serving returns the tasks that do the work of slots with local data, in a cluster that records what they leave.

@@ -56,13 +56,13 @@ func (w *world) tracef(format string, args ...any) {
 // run simulates a cluster for a number of events, and then until it has recovered. It returns what failed, with the last
 // events and all tasks, or "".
 func run(t testing.TB, steps int, pick func(n int) int) (failed string) {
-	return runWith(t, steps, pick, (*world).happen)
+	return runWith(t, steps, pick, (*world).someServices, (*world).happen)
 }
 
-// runWith is run with another source of events.
-func runWith(t testing.TB, steps int, pick func(n int) int, happen func(*world)) (failed string) {
+// runWith is run with other services, or another source of events.
+func runWith(t testing.TB, steps int, pick func(n int) int, services func(*world) []*api.ServiceSpec, happen func(*world)) (failed string) {
 	w := &world{pick: pick, now: storetest.Start(), past: newPast()}
-	w.specs = w.someServices()
+	w.specs = services(w)
 	w.store = storetest.NewLeader(t, "m", store.Options{ClusterID: clusterID, Clock: w.clock, Distrusts: w.distrusts}).Auto(true).Store
 	defer w.explainFailure(&failed)
 	w.seen = w.store.Root()
