@@ -129,7 +129,7 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 			fits := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE &&
 				n.Spec.Annotations.Labels["avoid"] != "yes"
 			isStopped := old.GetDesiredState() == api.TaskState_RUNNING && t.DesiredState == api.TaskState_SHUTDOWN && task.Running(t)
-			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || yieldsToItsHome(after, t) {
+			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || yieldsToItsHome(before, t) {
 				continue
 			}
 
@@ -140,12 +140,12 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 	}
 }
 
-// yieldsToItsHome reports whether a task has stood in for one with the same spec, which gets the slot back because it is with the data.
+// yieldsToItsHome reports whether a task has stood in for one that gets the slot back, because the node with the data has returned.
 func yieldsToItsHome(tx store.ReadTx, t *api.Task) bool {
 	return slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool {
 		isOlder := o.Meta.CreatedVersion.Index < t.Meta.CreatedVersion.Index
 		isWithTheData := o.NodeID != t.NodeID && o.NodeID == t.SlotState.GetHome()
-		return wanted(o) && isOlder && isWithTheData && o.Spec.Equal(&t.Spec)
+		return task.Current(o) && isOlder && isWithTheData && !isDown(store.Nodes.Get(tx, o.NodeID))
 	})
 }
 
