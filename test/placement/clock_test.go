@@ -104,5 +104,7 @@ func TestClockSteps(t *testing.T) {
 		}
 		w.happen()
 	}
-	explore(t, func(t testing.TB, pick func(int) int) string { return runWith(t, steps/2, pick, (*world).someServices, happen) })
+	explore(t, func(t testing.TB, pick func(int) int) string {
+		return runWith(t, steps/2, pick, (*world).someServices, happen)
+	})
 }
