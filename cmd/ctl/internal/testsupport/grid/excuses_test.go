@@ -107,7 +107,8 @@ func limitsOfLateCrashes() []cause {
 func limitsWithoutTasks() []cause {
 	return []cause{
 		{"limit: a change that finds no task to replace is no update", func(v violation) bool {
-			isAfterStop := v.story.second == "docker-retry" && !v.tried().works() && v.of.isDocker()
+			keepsSpec := v.wrong == endsBroken && v.story.recovery == "again" && !v.of.isAtomic
+			isAfterStop := v.story.second == "docker-retry" && !v.tried().works() && (v.of.isDocker() || keepsSpec)
 			isOnNoNode := v.isGlobal && v.story.program == "nowhere" && v.of.kind == brings && !v.of.isAtomic
 			return (v.wrong == hangs || v.wrong == endsBroken) && v.of.phase != first && (isAfterStop || isOnNoNode)
 		}},
