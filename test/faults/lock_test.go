@@ -274,6 +274,20 @@ func TestLockWaitsOnlyForItsCommand(t *testing.T) {
 	}
 }
 
+// The script has its own session, as under cron or systemd. Neither it nor its stopped child may get a signal when the command ends.
+func TestLockLeavesItsCallerAlone(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 1)
+	lock := strings.Join(c.CtlCommand(t.Context()).Args, " ") + " lock door -- "
+	script := `sleep 100 & kill -STOP $!; ` + lock + `sleep 1 && grep State /proc/$!/status; kill -KILL $!`
+	cmd := exec.CommandContext(testcluster.Context(t, time.Minute), "env", "--default-signal=HUP", "sh", "-c", script)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "T (stopped)") {
+		t.Errorf("the script has ended with %v: %s", err, out)
+	}
+}
+
 // Ctrl-Z and Ctrl-C also reach a process that has left the job, and Ctrl-C ends the script that has called ctl.
 func TestLockAtTheKeyboard(t *testing.T) {
 	t.Parallel()

@@ -131,7 +131,11 @@ func startBelow(path string, args []string) (pid int, _ error) {
 	}
 
 	// The command stays in ctl's job. The keeper leaves it, so that it survives a SIGKILL for the whole job.
-	return command.Pid, syscall.Setpgid(0, 0)
+	//
+	// It must leave the session, too. Otherwise, the command's exit could orphan the caller's process group, whose stopped processes would
+	// then get SIGHUP from the kernel.
+	_, err = syscall.Setsid()
+	return command.Pid, err
 }
 
 // adoptOrphans makes this process the parent of any descendant whose own parent exits.
