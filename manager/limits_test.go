@@ -3,11 +3,11 @@ package manager_test
 import (
 	"fmt"
 	"testing"
-
-	"google.golang.org/grpc"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
@@ -18,7 +18,14 @@ import (
 func TestLargestTransaction(t *testing.T) {
 	prereq.Long(t)
 	managers := startThree(t, manager.Config{})
-	objects := holdfast.NewObjectsClient(managers[1].remote(t))
+
+	// With the race detector on a busy machine, such a write can outlast the election timeout. The Go client retries it.
+	follower := managers[1]
+	c := must(client.New(client.Options{
+		Endpoints: []string{follower.ready.Remote}, Certificate: follower.certificate(t), RetryFor: time.Minute,
+	}))
+	defer c.Close()
+
 	const step = 128
 	for missing := 0; ; missing += step {
 		request := &holdfast.TxnRequest{}
@@ -28,8 +35,8 @@ func TestLargestTransaction(t *testing.T) {
 				Create: &holdfast.Object{Target: &holdfast.Object_Config{Config: &api.Config{Spec: spec}}},
 			}})
 		}
-		resp, err := objects.Txn(t.Context(), request, grpc.MaxCallRecvMsgSize(2*store.MaxTransactionBytes))
-		if errkind.Is(errkind.FromStatus(err), errkind.Limit) && missing < 64*step {
+		resp, err := c.Objects().Txn(t.Context(), request)
+		if errkind.Is(err, errkind.Limit) && missing < 64*step {
 			continue
 		}
 		if err != nil {
