@@ -97,18 +97,25 @@ func newList(began, end int64) list { return list{time.Unix(0, began), time.Dura
 
 func (m *meter) watchMemory(ctx context.Context) {
 	for ctx.Err() == nil {
-		memory := 0
-		m.mu.Lock()
-		for _, pid := range m.pids {
-			memory += resident(pid)
-		}
-		m.memory = max(m.memory, memory)
-		m.mu.Unlock()
+		m.sampleMemory()
 		select {
 		case <-time.After(time.Second):
 		case <-ctx.Done():
 		}
 	}
+}
+
+// sampleMemory measures the managers' memory, and returns the peak of the current step.
+func (m *meter) sampleMemory() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	memory := 0
+	for _, pid := range m.pids {
+		memory += resident(pid)
+	}
+	m.memory = max(m.memory, memory)
+	return m.memory
 }
 
 // ctl runs a command of ctl, and returns what it prints.
@@ -130,9 +137,7 @@ func (m *meter) step(name string, do func()) step {
 	for pid, now := range m.processor() {
 		cpu += now - before[pid]
 	}
-	m.mu.Lock()
-	memory := m.memory
-	m.mu.Unlock()
+	memory := m.sampleMemory() // a short step can fall between two samples
 	row := []string{
 		name, fmt.Sprintf("%.1f", end.Sub(began).Seconds()), fmt.Sprintf("%.1f", cpu),
 		fmt.Sprint(m.fleet.revision() - revision), fmt.Sprint(memory >> 20),
