@@ -88,17 +88,28 @@ func (c *connections) peerOf(ctx context.Context) (Caller, error) {
 		}
 		return Caller{Identity: ca.Identity{Name: local.User, Role: LocalUser}}, nil
 	}
-	key := weak.Make(p)
-	known, _ := c.peers.Load(key)
+	known, _ := c.peers.Load(weak.Make(p))
 	if caller, ok := known.(*Caller); ok {
 		return *caller, nil
 	}
 	caller, err := remotePeer(ctx, p)
 	if err == nil {
-		c.peers.Store(key, new(caller))
-		runtime.AddCleanup(p, func(key weak.Pointer[peer.Peer]) { c.peers.Delete(key) }, key)
+		c.remember(p, caller)
 	}
 	return caller, err
+}
+
+// remember stores the caller until the connection is freed.
+func (c *connections) remember(p *peer.Peer, caller Caller) {
+	key := weak.Make(p)
+	c.peers.Store(key, &caller)
+
+	// The cleanup must not keep c alive. From c, the whole manager is reachable, and so p may be. Neither would ever be freed.
+	runtime.AddCleanup(p, func(owner weak.Pointer[connections]) {
+		if alive := owner.Value(); alive != nil {
+			alive.peers.Delete(key)
+		}
+	}, weak.Make(c))
 }
 
 // remotePeer reads the certificate and the address of a connection.

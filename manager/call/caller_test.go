@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"testing"
 	"time"
+	"weak"
 
 	"google.golang.org/grpc/peer"
 )
@@ -38,4 +39,24 @@ func TestConnectionsForgetClosedOnes(t *testing.T) {
 		t.Errorf("%d connections are remembered, want only the open one", n)
 	}
 	runtime.KeepAlive(open)
+}
+
+// A stopped manager is freed, even if it still refers to the connection of a call.
+func TestConnectionsDoNotKeepTheirOwner(t *testing.T) {
+	owner := &struct {
+		peer        *peer.Peer
+		connections connections
+	}{peer: &peer.Peer{Addr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}}}
+	if _, err := owner.connections.peerOf(peer.NewContext(t.Context(), owner.peer)); err != nil {
+		t.Fatal(err)
+	}
+
+	remains := weak.Make(owner)
+	for range 10 {
+		runtime.GC()
+		if remains.Value() == nil {
+			return
+		}
+	}
+	t.Error("the owner of the connections is still in memory")
 }
