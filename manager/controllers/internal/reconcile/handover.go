@@ -52,7 +52,7 @@ func (h handovers) settle(slots []*slot) {
 			if t == s.current || !task.Current(t.Task) {
 				continue
 			}
-			switch h.fateOf(t, s.current) {
+			switch h.fateOf(s, t) {
 			case stays:
 			case yields:
 				if !isUpdate(t, s.current) || !t.runs() || h.guard.mayStop(s, t, s.current) {
@@ -72,10 +72,12 @@ func (h handovers) settle(slots []*slot) {
 }
 
 // fateOf returns what becomes of an incumbent. It changes nothing.
-func (h handovers) fateOf(incumbent, successor *draft) fate {
+func (h handovers) fateOf(s *slot, incumbent *draft) fate {
+	successor := s.current
+
 	var f fate
 	switch {
-	case h.isGivenBack(incumbent, successor):
+	case h.isGivenBack(s, incumbent):
 		f = reinstated
 	case task.Ended(incumbent.Task):
 		f = h.fateAfterItsEnd(incumbent, successor)
@@ -99,7 +101,13 @@ func (h handovers) fateOf(incumbent, successor *draft) fate {
 
 // isGivenBack reports whether a slot takes back its turn in an update that does not get on, because the old task has ended or must leave
 // its node. The slot then gets another task with the old spec, like those that have not had their turn.
-func (h handovers) isGivenBack(incumbent, successor *draft) bool {
+func (h handovers) isGivenBack(s *slot, incumbent *draft) bool {
+	// An incumbent on a lost node may have been replaced before the update. Returning to it would stop the task that does the work.
+	if serving := s.serving(); serving != nil && serving != incumbent {
+		return false
+	}
+
+	successor := s.current
 	canStay := incumbent.runs() && !isDrained(incumbent.node) && h.evictions.reason(incumbent) == ""
 	if canStay || !isUpdate(incumbent, successor) || tookOver(successor) {
 		return false

@@ -171,8 +171,20 @@ func TestFateOfAnIncumbent(t *testing.T) {
 		{"it has done its work", scene{"1@a complete, 1@b ready held", specs{noRestart}, nil}, reinstated},
 	}, func(p *pass) fate {
 		s := p.slots.all[0]
-		return p.handovers().fateOf(s.tasks[1], s.current)
+		return p.handovers().fateOf(s, s.tasks[1])
 	})
 }
 
 func justCreated(f *fixture) { f.task("t2").Meta.CreatedAt = f.ago(0) }
+
+// A slot that has left a lost node keeps the task there as an incumbent, because it has the data.
+func TestPausedUpdateAfterALostNode(t *testing.T) {
+	paused := with{aIsDownFor(time.Hour), inPause}
+	runStage(t, []stageCase[fate]{
+		{"nothing runs", scene{"1@a running old, 1@b failed home=a", specs{volume}, paused}, reinstated},
+		{"the slot runs elsewhere", scene{"1@a running old, 1@b running old home=a, 1@b failed home=a", specs{volume}, paused}, stays},
+	}, func(p *pass) fate {
+		s := p.slots.all[0]
+		return p.handovers().fateOf(s, s.incumbent())
+	})
+}
