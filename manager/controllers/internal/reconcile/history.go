@@ -41,8 +41,10 @@ func (h history) prune(s *slot) {
 		return
 	}
 
-	// Only the last rejected task shows why the slot has returned to the old spec.
-	if s.current != nil && s.current.lacksSuccessor && h.rollout.active {
+	// Only the last rejected task shows why the slot has returned to the old spec. Unlike a paused update, a paused rollback would
+	// otherwise give the slot the rejected spec again.
+	offersSpec := h.rollout.active || (h.rollout.paused && h.rollout.rollback)
+	if s.current != nil && s.current.lacksSuccessor && offersSpec {
 		if i := slices.IndexFunc(ended, func(t *draft) bool { return t.wasRejectedWith(&h.spec.Task) }); i >= 0 {
 			ended, room = slices.Delete(ended, i, i+1), room-1
 		}
