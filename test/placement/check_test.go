@@ -129,7 +129,7 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 			fits := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE &&
 				n.Spec.Annotations.Labels["avoid"] != "yes"
 			isStopped := old.GetDesiredState() == api.TaskState_RUNNING && t.DesiredState == api.TaskState_SHUTDOWN && task.Running(t)
-			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || yieldsToItsHome(before, t) {
+			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || yieldsToItsHome(before, t) || isSentBack(before, t) {
 				continue
 			}
 
@@ -138,6 +138,13 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 			}
 		}
 	}
+}
+
+// isSentBack reports whether a user has asked for a task to be stopped, so that its slot returns to earlier data.
+func isSentBack(tx store.ReadTx, t *api.Task) bool {
+	return slices.ContainsFunc(store.Services.Get(tx, t.ServiceID).GetLeftData(), func(d *api.LeftData) bool {
+		return d.Slot == t.Slot && d.Decision == api.LeftData_GO_BACK
+	})
 }
 
 // yieldsToItsHome reports whether a task has stood in for one that gets the slot back, because the node with the data has returned.

@@ -146,6 +146,11 @@ func (e *editor) retry(s *slot) {
 // sendHome stops the tasks of a slot, and creates a successor with the home that a user has chosen. A crash loop on the wrong data is
 // no reason to wait, so the successor keeps only the verdict.
 func (e *editor) sendHome(s *slot) {
+	// The slot gives back its turn in an update that does not get on. With the new spec, it might never serve again.
+	if serving := s.serving(); serving != nil && e.templates.keepsSpec(serving) {
+		s.current = serving
+	}
+
 	t, next := s.current, e.templates.successorOf(s.current)
 	state := api.SlotState{Verdict: e.inheritance(s, next).Verdict, DataUntried: true}
 	e.homes.set(&state, e.homes.of(t))
