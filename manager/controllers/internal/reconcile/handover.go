@@ -61,14 +61,27 @@ func (h handovers) settle(slots []*slot) {
 			case stops:
 				t.stop(whyReplaced, h.clock)
 			case reinstated:
-				if !t.Moves { // the successor of a move has a home as soon as it runs, however briefly
-					h.leftData.add(t, h.homes.of(s.current))
-				}
-				s.stopAllBut(t, "no longer needed", h.clock)
-				s.current = t
+				h.reinstate(s, t)
 			}
 		}
 	}
+}
+
+// reinstate gives a slot back to an incumbent.
+func (h handovers) reinstate(s *slot, incumbent *draft) {
+	if !incumbent.Moves { // the successor of a move has a home as soon as it runs, however briefly
+		h.leftData.add(incumbent, h.homes.of(s.current))
+	}
+
+	// The incumbent may itself be the successor in an update. That handover goes on, since the new spec may yet be rejected.
+	position := slices.Index(s.tasks, incumbent)
+	for i, t := range s.tasks {
+		awaitsIt := i > position && t.runs() && isUpdate(t, incumbent) && !tookOver(incumbent)
+		if t != incumbent && !awaitsIt {
+			t.stop("no longer needed", h.clock)
+		}
+	}
+	s.current = incumbent
 }
 
 // fateOf returns what becomes of an incumbent. It changes nothing.

@@ -168,12 +168,16 @@ func TestFateOfAnIncumbent(t *testing.T) {
 		{"but not for an earlier home", scene{"1@a running, 1@b ready held home=b", specs{volume}, restored}, stays},
 		{"nor does a slot that became sticky later", scene{"1@a running, 1@b ready held home=b", specs{volume, sticky}, lostLongAgo}, stays},
 		{"the incumbent has failed", scene{tasks: "1@a failed, 1@b ready held"}, stops},
+		{"it has settled during a drain", scene{"1@a running home=b, 1 unplaced held home=b", specs{volume}, with{aIsDrained}}, stays},
+		{"its home was removed", scene{"1@a running young home=b, 1 unplaced held home=b", specs{volume}, with{aIsDrained, bIsGone}}, stays},
 		{"it has done its work", scene{"1@a complete, 1@b ready held", specs{noRestart}, nil}, reinstated},
 	}, func(p *pass) fate {
 		s := p.slots.all[0]
 		return p.handovers().fateOf(s, s.tasks[1])
 	})
 }
+
+func bIsGone(f *fixture) { delete(f.nodes, "b") }
 
 func justCreated(f *fixture) { f.task("t2").Meta.CreatedAt = f.ago(0) }
 
@@ -186,5 +190,18 @@ func TestPausedUpdateAfterALostNode(t *testing.T) {
 	}, func(p *pass) fate {
 		s := p.slots.all[0]
 		return p.handovers().fateOf(s, s.incumbent())
+	})
+}
+
+// The first successor has lost its node together with the old task. When it gets the slot back, the update goes on where it was.
+func TestOldTaskOutlastsTheReturnOfItsSuccessor(t *testing.T) {
+	replacing := func(f *fixture) { f.task("t2").SlotState.Replaces, f.task("t3").SlotState.Replaces = "t1", "t1" }
+	updating := with{rollingOut(api.UpdateStatus_UPDATING), replacing}
+	runStage(t, []stageCase[bool]{
+		{"stop-first", scene{"1@a running old home=a, 1@a assigned held home=a, 1@a assigned held home=a", specs{volume}, updating}, true},
+	}, func(p *pass) bool {
+		s := p.slots.all[0]
+		p.handovers().settle(p.slots.all)
+		return s.current.ID == "t2" && s.serving() != nil
 	})
 }

@@ -171,7 +171,9 @@ func (h *homes) isSuperseded(incumbent, successor *draft) bool {
 	}
 	now := h.of(successor).id
 	successorIsHome := now == successor.NodeID && successor.hasRun()
-	return now != "" && now != incumbent.NodeID && (successorIsHome || now != h.of(incumbent).id)
+	// The incumbent's node may have become the home during the handover. The home that it has handed on is then the older one.
+	isNewHome := now != h.of(incumbent).id && now != incumbent.inheritedHome().id
+	return now != "" && now != incumbent.NodeID && (successorIsHome || isNewHome)
 }
 
 // keepers has the number of the lowest slot at each home, by the ID of the node. If the slots on a node share their volumes, only that one
