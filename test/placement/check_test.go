@@ -19,14 +19,14 @@ type check struct {
 	wrong func(before, after store.ReadTx) string
 }
 
-func checks() []check {
+func (w *world) checks() []check {
 	return []check{
 		{"states only grow", grows},
 		{"no more tasks than the service wants", count},
 		{"with start-first, an old task stays until the new one runs", startsFirst},
 		{"with stop-first, an old task stays until the new one is prepared", preparesFirst},
 		{"a task moves to another node when its successor runs", movesFirst},
-		{"tasks leave a drained node a few at a time, when others can take over", leavesLate},
+		{"tasks leave a drained node a few at a time, when others can take over", w.leavesLate},
 		{"a paused update replaces nothing", pauses},
 		{"what is done is not done again", doneOnce},
 		{"a service starts after those that it depends on", dependenciesFirst},
@@ -129,7 +129,7 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 			fits := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE &&
 				n.Spec.Annotations.Labels["avoid"] != "yes"
 			isStopped := old.GetDesiredState() == api.TaskState_RUNNING && t.DesiredState == api.TaskState_SHUTDOWN && task.Running(t)
-			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || yieldsToItsHome(before, t) || isSentBack(before, t) {
+			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || goesHome(before, t) {
 				continue
 			}
 
@@ -139,6 +139,9 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 		}
 	}
 }
+
+// goesHome reports whether a task has to stop because its slot returns to its data. That is no step of an update or of a drain.
+func goesHome(tx store.ReadTx, t *api.Task) bool { return yieldsToItsHome(tx, t) || isSentBack(tx, t) }
 
 // isSentBack reports whether a user has asked for a task to be stopped, so that its slot returns to earlier data.
 func isSentBack(tx store.ReadTx, t *api.Task) bool {

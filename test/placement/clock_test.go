@@ -62,7 +62,7 @@ func (w *world) correctClock() {
 // checksInForce returns what must be true of each revision. A step cuts delays short, so only the checks without times hold after one.
 func (w *world) checksInForce() []check {
 	if !w.wall.hasStepped {
-		return slices.Concat(checks(), w.rules(), w.endpointRules())
+		return slices.Concat(w.checks(), w.rules(), w.endpointRules())
 	}
 	timeless := []check{
 		{"states only grow", grows},

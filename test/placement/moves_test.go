@@ -60,6 +60,9 @@ func ends(before, after store.ReadTx, yield func(t *api.Task, s *api.Service, fo
 			old.DesiredState != api.TaskState_RUNNING || t.DesiredState != api.TaskState_SHUTDOWN || t.Status.State != api.TaskState_RUNNING {
 			continue
 		}
+		if isSentBack(before, t) {
+			continue
+		}
 		follows := slices.DeleteFunc(slices.Clone(tasks), func(o *api.Task) bool {
 			return place(o) != place(t) || o.Meta.CreatedVersion.Index <= t.Meta.CreatedVersion.Index
 		})
@@ -88,7 +91,7 @@ func movesFirst(before, after store.ReadTx) string {
 }
 
 // leavesLate looks at tasks that leave a drained node.
-func leavesLate(before, after store.ReadTx) string {
+func (w *world) leavesLate(before, after store.ReadTx) string {
 	return ends(before, after, func(t *api.Task, s *api.Service, follows []*api.Task) string {
 		least, most := api.TaskState_READY, uint64(1)
 		if u := s.Spec.Update; u != nil {
@@ -107,7 +110,7 @@ func leavesLate(before, after store.ReadTx) string {
 		for _, o := range tasks {
 			// One that has not started is replaced at once. If no node takes its successor, the drain does not wait for that slot.
 			if leaves(after, o) && o.Status.State == api.TaskState_RUNNING && o.DesiredState == api.TaskState_SHUTDOWN &&
-				o.Spec.Equal(&s.Spec.Task) {
+				o.Spec.Equal(&s.Spec.Task) && !w.past.relieved[o.ID] && !goesHome(before, o) {
 				empty[place(o)] = true
 			}
 		}

@@ -27,6 +27,7 @@ type past struct {
 	data          map[string][]string  // by slot: the nodes with data that no user has given up
 	writers       map[string]*api.Task // by slot: the last task whose data counts
 	chosen        map[string]bool      // by slot: a user has chosen its home
+	relieved      map[string]bool      // by task: it was stopped in favor of another that ran, or of earlier data
 }
 
 // failures are those of one slot with one version of its service.
@@ -40,6 +41,7 @@ func newPast() past {
 		released: map[string]time.Time{}, stopped: map[string]time.Time{}, down: map[string]time.Time{},
 		homes: map[string][]string{}, failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
 		served: map[string]bool{}, data: map[string][]string{}, writers: map[string]*api.Task{}, chosen: map[string]bool{},
+		relieved: map[string]bool{},
 	}
 }
 
@@ -81,7 +83,11 @@ func (w *world) remember(before, after store.ReadTx) {
 		}
 	}
 	for _, t := range tasks {
-		w.rememberTask(store.Tasks.Get(before, t.ID), t, current[place(t)] == t)
+		old := store.Tasks.Get(before, t.ID)
+		w.rememberTask(old, t, current[place(t)] == t)
+		if mayStart(old) && !mayStart(t) {
+			w.past.relieved[t.ID] = anotherHasRun(before, t) || goesHome(before, t)
+		}
 	}
 }
 
