@@ -103,6 +103,9 @@ func (w *world) rememberHomes(before, after store.ReadTx) {
 		if t.RunningAt == nil || old == nil || !wanted(old) || isMovingOut(after, t) {
 			continue
 		}
+		if !wanted(t) && isMovingOut(before, old) { // its slot is scaled away in the middle of the move
+			continue
+		}
 		isGone := func(id string) bool { return store.Nodes.Get(after, id) == nil }
 		ran, alone := w.now.Sub(store.Time(t.RunningAt)), len(find(after, store.BySlot(t.ServiceID, t.Slot))) == 1
 		switch {
