@@ -77,17 +77,15 @@ func (w *world) admit(t *api.Task, now time.Time) *api.Task {
 	return &next
 }
 
-// otherUser returns the obstacle if the scope or the sharing of a volume does not let a task use it beside another one. Of two tasks that
-// both wait, the older one goes first.
+// otherUser returns the obstacle if the scope or the sharing of a volume does not let a task use it beside another one.
 func (w *world) otherUser(v *api.Volume, t *api.Task) (worst obstacle) {
 	if !task.IsSingleNode(v) && v.Spec.AccessMode.GetSharing() == api.VolumeAccessMode_ALL {
 		return worst
 	}
 	name, writes := v.Spec.Annotations.Name, task.WritesTo(t, v.ID)
-	for _, other := range w.usersOf(v.ID) {
-		goesFirst := task.HoldsVolumes(other) || task.Live(other) && byAge(other, t) < 0
+	for _, other := range w.usersAhead(v, t) {
 		cannotShare, isElsewhere := task.CannotShare(v, writes, other), task.IsSingleNode(v) && other.NodeID != t.NodeID
-		if other.ID == t.ID || !goesFirst || !cannotShare && !isElsewhere {
+		if !cannotShare && !isElsewhere {
 			continue
 		}
 		n := w.node(other.NodeID)
@@ -106,6 +104,25 @@ func (w *world) otherUser(v *api.Volume, t *api.Task) (worst obstacle) {
 		worst = worst.or(found)
 	}
 	return worst
+}
+
+// usersAhead returns the tasks that have a volume, or get it before t. Of two tasks that both wait, the older one goes first.
+func (w *world) usersAhead(v *api.Volume, t *api.Task) (ahead []*api.Task) {
+	users := w.usersOf(v.ID)
+
+	// The scheduler sends a task to the node where the volume is in use. If it had to make way for one that waits on another node, so would
+	// each of its successors.
+	keepsItHere := func(o *api.Task) bool { return o.NodeID == t.NodeID && task.HoldsVolumes(o) && task.KeepsVolumes(o, t) }
+	staysHere := task.IsSingleNode(v) && task.KeepsVolumesOn(w.node(t.NodeID)) && slices.ContainsFunc(users, keepsItHere)
+
+	for _, other := range users {
+		waitsLonger := task.Live(other) && byAge(other, t) < 0
+		waitsInVain := staysHere && other.NodeID != t.NodeID
+		if other.ID != t.ID && (task.HoldsVolumes(other) || (waitsLonger && !waitsInVain)) {
+			ahead = append(ahead, other)
+		}
+	}
+	return ahead
 }
 
 // missingAttachment returns the obstacle if a volume is not attached to a node.

@@ -11,6 +11,7 @@ func TestAdmit(t *testing.T) {
 	const admitted, attachment = api.VolumeWait_VOLUME_WAIT_NOTHING, api.VolumeWait_VOLUME_WAIT_ATTACHMENT
 	lostPlugin := func(s *scene) { s.nodes["b"].Description.CSIInfo = nil }
 	refused := func(s *scene) { s.volume.PublishStatus[0].Message = "no such disk" }
+	shared := func(s *scene) { s.volume.Spec.AccessMode.Sharing = api.VolumeAccessMode_ALL }
 	for name, c := range map[string]struct {
 		scene []change // the task that waits is added last, in slot 1 on node b
 		wait  api.VolumeWait
@@ -29,6 +30,9 @@ func TestAdmit(t *testing.T) {
 		"a shared volume":  {[]change{multiNode, on("b", attached), user(2, "b")}, admitted, "its volumes are attached"},
 		"no plugin":        {[]change{lostPlugin}, attachment, "orphaned: its node no longer has the CSI plugin csi"},
 		"a removed volume": {[]change{on("b", attached), isDeleted}, attachment, "orphaned: its volume was removed"},
+
+		"an older waiter elsewhere": {[]change{shared, on("b", attached), user(2, "a", waits)}, attachment, "orphaned: another task"},
+		"whose incumbent is here":   {[]change{shared, on("b", attached), user(2, "b"), user(2, "a", waits)}, admitted, "its volumes are"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(newStore(t, append(c.scene, user(1, "b", waits))...).Root(), sightings{})
