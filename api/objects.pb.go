@@ -1504,7 +1504,7 @@ type Task struct {
 	AssignedGenericResources []*GenericResource   `protobuf:"bytes,15,rep,name=assigned_generic_resources,json=assignedGenericResources,proto3" json:"assigned_generic_resources,omitempty"`
 	JobIteration             *Version             `protobuf:"bytes,16,opt,name=job_iteration,json=jobIteration,proto3" json:"job_iteration,omitempty"`
 	Volumes                  []*VolumeAttachment  `protobuf:"bytes,17,rep,name=volumes,proto3" json:"volumes,omitempty"`
-	// Holdfast's own fields: when the managers learned that the task runs, and that it has ended.
+	// Holdfast's own fields: when the managers learned that the task runs, and that it has ended. A premature exit may be dated back.
 	RunningAt *types.Timestamp `protobuf:"bytes,1000,opt,name=running_at,json=runningAt,proto3" json:"running_at,omitempty"`
 	EndedAt   *types.Timestamp `protobuf:"bytes,1001,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
 	// The task runs on until another one runs in its place, on another node. If that one fails, this stays set, so that it is not tried again.

@@ -154,7 +154,7 @@ func updateStatus(tx *store.Tx, r *holdfast.TaskReport) error {
 	if r.Status.State == api.TaskState_RUNNING && old.Status.State < api.TaskState_RUNNING {
 		t.RunningAt = store.Timestamp(tx.Now())
 	} else if task.Ended(t) {
-		t.EndedAt = store.Timestamp(tx.Now())
+		noteEnd(old, t, tx.Now())
 	}
 	noteFailedHealthCheck(tx, old, t)
 	_, err := store.Tasks.Update(tx, t)

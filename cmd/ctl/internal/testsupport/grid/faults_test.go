@@ -6,6 +6,8 @@ func knownFaults() []cause { return nil }
 // regressions returns a story for each fault that was found on real engines, or by the grid itself.
 func regressions() []string {
 	return []string{
+		// An outage made a server that had exited with 0 at once look like a program that had done its work.
+		"attempts/docker-deploy/quit/3s/outage/docker-back",
 		// --atomic went back past a repair, because another service had no stored verdict since the upgrade.
 		"upgraded/docker-update/boot/6s/good/atomic-crash",
 		// A rollback returned to a version that kept crashing, because the release that had failed with it only added a label.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/manager/state/store"
 )
 
 // Behavior is what a container does. With the zero value, it starts at once, and runs until it is stopped.
@@ -103,6 +104,10 @@ func (c *Container) start(b Behavior, now time.Time) {
 // status returns what an engine reports about the container.
 func (c *Container) status() *api.TaskStatus {
 	switch c.State {
+	case api.TaskState_RUNNING:
+		return &api.TaskStatus{State: c.State, Timestamp: store.Timestamp(c.Started)}
+	case api.TaskState_COMPLETE:
+		return &api.TaskStatus{State: c.State, Timestamp: store.Timestamp(c.Ended)}
 	case api.TaskState_FAILED:
 		return &api.TaskStatus{State: c.State, Err: "task: non-zero exit (1)"}
 	case api.TaskState_REJECTED:
