@@ -92,7 +92,7 @@ func localDataMutants() []mutant {
 		never("a slot stays on a node where it fails", r+"home.go", `next.Crashes%crashesAtHome == 0`),
 		never("left data is not reported", r+"left_data.go", `f.storesLeftData()`),
 		always("left data is forgotten when the new node is the home", r+"left_data.go", `t.NodeID == data.id`),
-		never("the second copy of a slot that returns is not reported", r+"handover.go", `!t.Moves`),
+		never("the second copy of a slot that returns is not reported", r+"handover.go", `!incumbent.Moves`),
 		always("a node that returns hides newer data", r+"home.go", `h.firstWins`),
 	}
 }
