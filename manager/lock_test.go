@@ -43,6 +43,9 @@ func newGroup(t *testing.T) *group {
 		}
 	})
 	g.start(0, 1, 2)
+	for i := range g.running {
+		g.waitRecorded(i)
+	}
 	return g
 }
 

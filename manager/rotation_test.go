@@ -83,6 +83,16 @@ func (g *group) waitForCertificate(i int, root []byte) {
 	})
 }
 
+// waitRecorded waits until the node of a manager that has joined has its certificate. Only then do the others know its key.
+func (g *group) waitRecorded(i int) {
+	g.t.Helper()
+	control := api.NewControlClient(g.conn(i))
+	eventually(g.t, func() bool {
+		r, err := control.GetNode(g.t.Context(), &api.GetNodeRequest{NodeID: g.running[i].NodeID})
+		return err == nil && len(r.Node.Certificate.Certificate) > 0
+	})
+}
+
 func TestRotation(t *testing.T) {
 	prereq.Long(t)
 	g := newGroup(t)

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/errkind"
 	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/state/store"
 )
@@ -176,6 +177,7 @@ const returnPause = 3 * time.Second
 
 // FollowAuthority calls returnToCluster while there is no leader, until ctx ends.
 func (k *Keeper) FollowAuthority(ctx context.Context) error {
+	hasWarned := false
 	for {
 		changed := k.Member.Node.Changed()
 		if k.Member.Node.Leader() != 0 {
@@ -195,7 +197,12 @@ func (k *Keeper) FollowAuthority(ctx context.Context) error {
 			if k.Member.Node.Leader() != 0 {
 				break
 			}
-			if err := k.returnToCluster(ctx, addr); err != nil {
+			switch err := k.returnToCluster(ctx, addr); {
+			case errkind.Is(err, errkind.NotAllowed) && !hasWarned:
+				hasWarned = true
+				k.self.Logger.Warn("the root CA was rotated, and this manager was refused a new certificate; "+
+					"remove it, and join it again with an empty state directory", "through", addr, "err", err)
+			case err != nil:
 				k.self.Logger.Debug("could not fetch the cluster's root CA", "through", addr, "err", err)
 			}
 		}
