@@ -93,6 +93,14 @@ func keptStatus(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) *api.Upda
 		status = status.Copy()
 		status.Dismissed = false
 	}
+
+	// A job can fail while the service that waits for it is stopped. That must end like a stop after the failure.
+	mayYetBeBlocked := len(spec.DependsOn) > 0 && status.State == api.UpdateStatus_UPDATING && old.Verdict != nil && !progress.IsBlocked(old)
+	if onlyScales && mayYetBeBlocked {
+		status = status.Copy()
+		status.Dismissed = spec.GetReplicated().GetReplicas() == 0
+	}
+
 	if !progress.IsBlocked(old) || !onlyScales || store.FormatOf(tx) < store.FormatDismissal {
 		return status
 	}
