@@ -61,6 +61,10 @@ func limitsOfUpdates() []cause {
 		{"limit: a global task stops whether or not its successor fits", func(v violation) bool {
 			return (v.wrong == spreads || v.wrong == staysDown) && v.isGlobal && v.tried().fitsNowhere()
 		}},
+		{"limit: a resumed update retries a failed slot whose old task has returned", func(v violation) bool {
+			hasReturned := v.hasVolume && v.story.second == "cut"
+			return v.wrong == spreads && v.of.phase == recovery && v.of.kind == labels && hasReturned
+		}},
 		{"limit: a slot leaves a home that has no room", func(v violation) bool {
 			return v.wrong == leavesData && v.story.program == "large" && (v.story.first != "strict" || v.of.wasRefused())
 		}},
