@@ -3,8 +3,9 @@ package simcluster
 import (
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
-	"holdfast/manager/state/store"
 )
 
 // Behavior is what a container does. With the zero value, it starts at once, and runs until it is stopped.
@@ -105,9 +106,9 @@ func (c *Container) start(b Behavior, now time.Time) {
 func (c *Container) status() *api.TaskStatus {
 	switch c.State {
 	case api.TaskState_RUNNING:
-		return &api.TaskStatus{State: c.State, Timestamp: store.Timestamp(c.Started)}
+		return &api.TaskStatus{State: c.State, Timestamp: timestamp(c.Started)}
 	case api.TaskState_COMPLETE:
-		return &api.TaskStatus{State: c.State, Timestamp: store.Timestamp(c.Ended)}
+		return &api.TaskStatus{State: c.State, Timestamp: timestamp(c.Ended)}
 	case api.TaskState_FAILED:
 		return &api.TaskStatus{State: c.State, Err: "task: non-zero exit (1)"}
 	case api.TaskState_REJECTED:
@@ -115,4 +116,9 @@ func (c *Container) status() *api.TaskStatus {
 	default:
 		return &api.TaskStatus{State: c.State}
 	}
+}
+
+func timestamp(t time.Time) *types.Timestamp {
+	stamp, _ := types.TimestampProto(t) // the simulated time is in its range
+	return stamp
 }
