@@ -8,10 +8,10 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// noteEnd records in t, whose end is reported now, when it has ended.
+// noteEnd sets t.EndedAt, usually to the time of the report.
 //
-// That is the time of the report, unless the delay of the report would hide that the task has exited too soon. After an outage, a server
-// that has quit at once would look like a program that has done its work, and its update would go on.
+// After an outage, reports arrive late. A server that quit at once would then seem to have done its work, and its update would go on. The
+// end of such a task is therefore computed from the engine's timestamps.
 func noteEnd(old, t *api.Task, now time.Time) {
 	t.EndedAt = store.Timestamp(now)
 	hasEngineTimes := task.Running(old) && old.Status.Timestamp != nil && t.Status.Timestamp != nil
