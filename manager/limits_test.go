@@ -19,7 +19,7 @@ func TestLargestTransaction(t *testing.T) {
 	prereq.Long(t)
 	managers := startThree(t, manager.Config{})
 
-	// With the race detector on a busy machine, such a write can outlast the election timeout. The Go client retries it.
+	// With the race detector on a busy machine, such a write can outlast the election timeout. The Go client retries it, and the reads.
 	follower := managers[1]
 	c := must(client.New(client.Options{
 		Endpoints: []string{follower.ready.Remote}, Certificate: follower.certificate(t), RetryFor: time.Minute,
@@ -45,7 +45,9 @@ func TestLargestTransaction(t *testing.T) {
 		t.Logf("accepted with %d bytes", request.Size())
 		for i, m := range managers {
 			id := resp.Objects[4].GetConfig().ID
-			got, err := api.NewControlClient(m.control(t)).GetConfig(t.Context(), &api.GetConfigRequest{ConfigID: id})
+			reader := must(client.New(client.Options{Endpoints: []string{"unix://" + m.ready.Control}, RetryFor: time.Minute}))
+			defer reader.Close()
+			got, err := api.NewControlClient(reader.Conn()).GetConfig(t.Context(), &api.GetConfigRequest{ConfigID: id})
 			if err != nil || len(got.Config.Spec.Data) != len(request.Operations[4].GetCreate().GetConfig().Spec.Data) {
 				t.Errorf("manager %d: %v", i+1, err)
 			}
