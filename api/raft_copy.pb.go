@@ -38,6 +38,7 @@ func (m *JoinRequest) Copy() *JoinRequest {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *JoinRequest) CopyInto(c *JoinRequest) {
 	*c = *m
+	c.CSR = bytes.Clone(m.CSR)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -43,20 +43,20 @@ func newGroup(t *testing.T) *group {
 		}
 	})
 	g.start(0, 1, 2)
-	for i := range g.running {
-		g.waitRecorded(i)
-	}
 	return g
 }
 
 // start starts managers, and returns when they serve.
 func (g *group) start(which ...int) {
 	g.t.Helper()
-	started := make(chan error)
+	ctx, cancel := context.WithTimeout(g.t.Context(), 2*time.Minute)
+	defer cancel()
+
+	started := make(chan error, len(which))
 	for _, i := range which {
 		go func() {
 			var err error
-			g.running[i], err = manager.Start(context.Background(), g.configs[i])
+			g.running[i], err = manager.Start(ctx, g.configs[i])
 			started <- err
 		}()
 	}

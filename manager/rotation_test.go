@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 	"holdfast/manager/backup"
+	"holdfast/test/testcluster"
 )
 
 // rotate replaces the certificate authority through a manager.
@@ -83,16 +84,6 @@ func (g *group) waitForCertificate(i int, root []byte) {
 	})
 }
 
-// waitRecorded waits until the node of a manager that has joined has its certificate. Only then do the others know its key.
-func (g *group) waitRecorded(i int) {
-	g.t.Helper()
-	control := api.NewControlClient(g.conn(i))
-	eventually(g.t, func() bool {
-		r, err := control.GetNode(g.t.Context(), &api.GetNodeRequest{NodeID: g.running[i].NodeID})
-		return err == nil && len(r.Node.Certificate.Certificate) > 0
-	})
-}
-
 func TestRotation(t *testing.T) {
 	prereq.Long(t)
 	g := newGroup(t)
@@ -135,6 +126,27 @@ func TestReturnsAfterRotation(t *testing.T) {
 			g.waitRotated(nil, 2)
 		})
 	}
+}
+
+// The cluster knows a manager's key from the moment at which it has joined.
+func TestReturnsAfterRotationWithoutHavingRun(t *testing.T) {
+	prereq.Long(t)
+	g := newGroup(t)
+	old := g.cluster(0).RootCA
+	cfg := manager.Config{
+		StateDir: t.TempDir(), Control: filepath.Join(t.TempDir(), "s"), Remote: testcluster.ReservePort(t),
+		Join: g.configs[0].Remote, Token: old.JoinTokens.Manager, Logger: slog.New(slog.DiscardHandler),
+	}
+	if err := manager.Join(t.Context(), cfg); err != nil {
+		t.Fatal(err)
+	}
+
+	g.rotate(0)
+	root := g.waitRotated(old.CACert, 0, 1, 2)
+
+	g.configs, g.running = append(g.configs, cfg), append(g.running, nil)
+	g.start(3)
+	g.waitForCertificate(3, root)
 }
 
 // A rotation can end before a manager has received the certificate that was issued to it. That manager must not need the others to get

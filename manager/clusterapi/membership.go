@@ -1,9 +1,11 @@
 package clusterapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	"holdfast/api"
@@ -12,6 +14,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/manager/call"
+	"holdfast/manager/internal/auth/certificates"
+	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft/membership"
@@ -102,6 +106,11 @@ func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest)
 		return holdfast.Peer{}, errkind.New(errkind.Refused, "this cluster follows a Docker swarm, so no other manager can join it").
 			WithHint("to add a second follower, run managerd follow on the other machine")
 	}
+	certificate, err := m.certify(nodeID, r.CSR)
+	if err != nil {
+		return holdfast.Peer{}, err
+	}
+
 	at := m.cfg.Store.Applied()
 	peer := holdfast.Peer{
 		RaftID: membership.NewRaftID(m.cfg.RandomID, at.Peers, at.Removed),
@@ -110,13 +119,40 @@ func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest)
 	if err := m.cfg.Node.Change(ctx, state.AddLearner, peer); err != nil {
 		return peer, err
 	}
-	_, err := m.cfg.Store.Update(ctx, func(tx *store.Tx) error {
+	_, err = m.cfg.Store.Update(ctx, func(tx *store.Tx) error {
 		if err := rules.RemoveFormerManagers(tx, r.Hostname, r.Replaces); err != nil { // otherwise two nodes would have the same name
 			return err
 		}
-		return recordReplaced(tx, nodeID, r)
+		return recordJoin(tx, peer, r.Replaces, certificate)
 	})
 	return peer, err
+}
+
+// certify returns a certificate that records a new manager's key. The one that the manager has was issued before there was a node to keep
+// it in. A manager of an earlier release sends no request, and has its key recorded once it runs.
+func (m *Membership) certify(nodeID string, request []byte) (api.Certificate, error) {
+	if len(request) == 0 {
+		return api.Certificate{}, nil
+	}
+	owner := ca.Identity{Name: nodeID, Role: ca.Manager, Cluster: m.cfg.ClusterID}
+	chain, err := certificates.SignNode(store.ClusterOf(m.cfg.Store.Root()), request, owner, m.cfg.Clock())
+	return certificates.Issued(owner, request, chain), err
+}
+
+// recordJoin stores the certificate of a new manager in its node, and the --replace with which it has joined.
+func recordJoin(tx *store.Tx, peer holdfast.Peer, replaces string, certificate api.Certificate) error {
+	if !slices.ContainsFunc(tx.Peers(), func(p holdfast.Peer) bool { return p.NodeID == peer.NodeID }) {
+		return nil // it was removed meanwhile, and its node must not come back
+	}
+
+	n, write := store.Nodes.Get(tx, peer.NodeID).Copy(), store.Nodes.Update
+	if n == nil {
+		n, write = leader.NewMember(peer.NodeID, peer.Hostname), store.Nodes.Create
+		n.ManagerStatus = &api.ManagerStatus{RaftID: peer.RaftID, Addr: peer.Addr} // without it, a removal would not dismiss the node
+	}
+	n.Replaced, n.Certificate = cmp.Or(replaces, n.Replaced), certificate
+	_, err := write(tx, n)
+	return err
 }
 
 func (m *Membership) response(raftID uint64) *api.JoinResponse {

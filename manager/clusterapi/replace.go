@@ -63,20 +63,6 @@ func (m *Membership) joinedWith(r *api.JoinRequest, peers []holdfast.Peer) *hold
 	return nil
 }
 
-// recordReplaced notes on the node of a new manager with which --replace it has joined.
-func recordReplaced(tx *store.Tx, nodeID string, r *api.JoinRequest) (err error) {
-	if r.Replaces == "" {
-		return nil
-	}
-	n, write := leader.NewMember(nodeID, r.Hostname), store.Nodes.Create
-	if old := store.Nodes.Get(tx, nodeID); old != nil {
-		n, write = old.Copy(), store.Nodes.Update
-	}
-	n.Replaced = r.Replaces
-	_, err = write(tx, n)
-	return err
-}
-
 // checkRemoved fails unless the name of a manager to replace is empty, or that of one that was removed. A typing error must not add a voter.
 func (m *Membership) checkRemoved(name string, peers []holdfast.Peer) error {
 	if name == "" {

@@ -81,7 +81,16 @@ func Visitor(c *api.Cluster) (*ca.Keychain, error) {
 
 // Join gets a certificate with a join token, joins the cluster, and creates an empty log.
 func (i *Identity) Join(ctx context.Context, token string) error {
-	ident, err := i.self.Join(ctx, func(ctx context.Context) error { return i.enroll(ctx, token) })
+	ident, err := i.self.Join(ctx, func(ctx context.Context) ([]byte, error) {
+		if err := i.enroll(ctx, token); err != nil {
+			return nil, err
+		}
+		b, err := i.dir.Certificate()
+		if err != nil {
+			return nil, err
+		}
+		return ca.Request(b.Key)
+	})
 	if err != nil {
 		return err
 	}

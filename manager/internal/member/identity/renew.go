@@ -193,7 +193,7 @@ func (k *Keeper) FollowAuthority(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		for _, addr := range k.Member.Peers() {
+		for _, addr := range k.knownManagers() {
 			if k.Member.Node.Leader() != 0 {
 				break
 			}
@@ -207,4 +207,12 @@ func (k *Keeper) FollowAuthority(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// knownManagers returns the addresses of the other managers. Until it has the log, a manager knows only the one that it has joined.
+func (k *Keeper) knownManagers() []string {
+	if hasNoLog := len(k.Member.Store.Applied().Peers) == 0; hasNoLog && k.self.JoinAddr != "" {
+		return []string{k.self.JoinAddr}
+	}
+	return k.Member.Peers()
 }

@@ -24,15 +24,19 @@ const (
 )
 
 // Join asks a member to let this node join, after enroll has got its certificate. It returns the identity for its empty log. Before the
-// leader agrees, it calls back at this node's address.
-func (s *Self) Join(ctx context.Context, enroll func(context.Context) error) (storage.Identity, error) {
+// leader agrees, it calls back at this node's address. enroll returns a request for the certificate's key.
+func (s *Self) Join(ctx context.Context, enroll func(context.Context) (csr []byte, err error)) (storage.Identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	var resp *api.JoinResponse
-	err := s.persist(ctx, func() error { return enroll(ctx) })
+	var csr []byte
+	err := s.persist(ctx, func() (err error) {
+		csr, err = enroll(ctx)
+		return err
+	})
 	if err == nil {
 		err = s.persist(ctx, func() (err error) {
-			resp, err = s.callJoin(ctx, s.JoinAddr, "")
+			resp, err = s.callJoin(ctx, s.JoinAddr, "", csr)
 			return err
 		})
 	}
@@ -81,9 +85,9 @@ func isOver(ctx context.Context) bool {
 }
 
 // callJoin calls Join once. clusterID is the cluster of this manager's log, or "" if it has no log.
-func (s *Self) callJoin(ctx context.Context, addr, clusterID string) (*api.JoinResponse, error) {
+func (s *Self) callJoin(ctx context.Context, addr, clusterID string, csr []byte) (*api.JoinResponse, error) {
 	return connection.Call[api.JoinResponse](ctx, addr, s.Keys.Client(), api.RaftMembership_Join_FullMethodName, &api.JoinRequest{
-		Addr: s.Addr(), Hostname: s.Hostname, ClusterID: clusterID, Replaces: s.Replace,
+		Addr: s.Addr(), Hostname: s.Hostname, ClusterID: clusterID, Replaces: s.Replace, CSR: csr,
 	})
 }
 
@@ -132,7 +136,7 @@ func (m *Member) announceOnce(ctx context.Context) {
 		return // this manager has not caught up yet
 	}
 	err := m.ThroughAny(ctx, func(ctx context.Context, addr string) error {
-		_, err := m.callJoin(ctx, addr, ident.ClusterID)
+		_, err := m.callJoin(ctx, addr, ident.ClusterID, nil)
 		return err
 	})
 	if err != nil {

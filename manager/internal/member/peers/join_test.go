@@ -14,12 +14,12 @@ import (
 func TestJoinKeepsTheCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		self, attempts := &Self{Logger: slog.New(slog.DiscardHandler)}, 0
-		_, err := self.Join(t.Context(), func(ctx context.Context) error {
+		_, err := self.Join(t.Context(), func(ctx context.Context) ([]byte, error) {
 			if attempts++; attempts == 1 {
-				return errkind.New(errkind.NoLeader, "connection refused")
+				return nil, errkind.New(errkind.NoLeader, "connection refused")
 			}
 			<-ctx.Done()
-			return ctx.Err()
+			return nil, ctx.Err()
 		})
 		if err == nil || !strings.Contains(err.Error(), "refused") {
 			t.Errorf("got %v", err)
