@@ -61,9 +61,10 @@ func limitsOfUpdates() []cause {
 		{"limit: a global task stops whether or not its successor fits", func(v violation) bool {
 			return (v.wrong == spreads || v.wrong == staysDown) && v.isGlobal && v.tried().fitsNowhere()
 		}},
-		{"limit: a resumed update retries a failed slot whose old task has returned", func(v violation) bool {
-			hasReturned := v.hasVolume && v.story.second == "cut"
-			return v.wrong == spreads && v.of.phase == recovery && v.of.kind == labels && hasReturned
+		{"limit: a resumed update retries a failed slot that runs the old version after a lost node", func(v violation) bool {
+			isResumed := v.of.phase == recovery && v.of.kind == labels
+			costsOneTask := len(v.healthy(v.settled[recovery])) == len(v.healthy(v.of.began))-1
+			return v.wrong == spreads && isResumed && v.story.second == "cut" && costsOneTask
 		}},
 		{"limit: a slot leaves a home that has no room", func(v violation) bool {
 			return v.wrong == leavesData && v.story.program == "large" && (v.story.first != "strict" || v.of.wasRefused())
