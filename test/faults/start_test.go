@@ -21,11 +21,18 @@ type badStart struct {
 	code  int
 	want  []string
 	dir   string // must not change; if it is new, it may get a node ID, but no log
+
+	owner *testcluster.Member // runs in dir, and is paused so that its own writes do not count
 }
 
 // checkBadStart runs managerd until it fails, and checks the exit code, the message and the state folder.
 func checkBadStart(t *testing.T, b badStart, good []string) {
 	t.Helper()
+	if b.owner != nil {
+		b.owner.Pause()
+		defer b.owner.Resume()
+	}
+
 	before := hashFiles(t, b.dir)
 	p := testcluster.Start(t, b.name, append(slices.Clone(good), b.flags...)...)
 	code, err := p.WaitExit(testcluster.Timeout)
@@ -98,7 +105,7 @@ func badFolders(live, other *testcluster.Member, token string) []badStart {
 			want:  []string{other.StateDir, "cluster", "hint: "},
 		},
 		{
-			name: "folder in use", dir: live.StateDir, code: 1,
+			name: "folder in use", dir: live.StateDir, owner: live, code: 1,
 			flags: []string{"--state-dir", live.StateDir}, want: []string{"--state-dir", live.StateDir, "in use", "hint: "},
 		},
 	}
