@@ -49,7 +49,7 @@ func (j judge) review(found *survey) ruling {
 	}
 	status := j.rollout.status
 	// The slots that were retried after a pause have shown how they do, so the others may follow.
-	if j.rollout.retrying && found.undecided() == 0 {
+	if j.rollout.retrying && found.undecided() == 0 && len(found.toRetry) == 0 {
 		status = status.Copy()
 		status.Retrying = false
 	}

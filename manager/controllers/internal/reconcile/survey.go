@@ -23,6 +23,7 @@ type survey struct {
 	updatedFrozen int
 
 	waiting     []*slot  // the slots at stepOutdated, in the order of their turns
+	toRetry     []*slot  // those of them that a resumed update must try before all others
 	spared      int      // how many more are at that step, but cannot be canaries
 	busy        int      // how many slots count against the parallelism
 	failedTasks []string // the IDs of the first new tasks that have failed
@@ -103,10 +104,20 @@ func (v surveyor) survey(slots []*slot) *survey {
 		found.spareFromCanaries()
 		found.awaitsConfirmation = v.awaitsConfirmation(found)
 	}
+	found.toRetry = v.toRetry(found)
 	v.countFirstTasks(found, standings)
 	unplaced := v.countUnplaced(found, standings)
 	found.hold, found.holdReason = v.hold(found, standings, unplaced)
 	return found
+}
+
+// toRetry returns the failed slots of a resumed update, if a rotation has changed its spec during the pause. No slot has that spec yet, so
+// they need a turn to be retried.
+func (v surveyor) toRetry(found *survey) []*slot {
+	if !v.rollout.retrying || len(found.updated) > 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(found.waiting), func(s *slot) bool { return !v.rollout.isInterrupted(s.current) })
 }
 
 // countStep adds what follows from the step of one slot.

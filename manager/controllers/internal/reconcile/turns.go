@@ -41,16 +41,22 @@ type turns struct {
 
 // next returns the turns that begin now.
 func (ts turns) next(found *survey) (next []turn) {
-	// A running task is not given up for one that would have to wait. Nor is it before a resumed update has shown that it works now:
-	// some tools resume it every few seconds.
-	if ts.dependency.Why != "" || ts.rollout.retrying {
+	// A running task is not given up for one that would have to wait.
+	if ts.dependency.Why != "" {
 		return nil
 	}
+
+	// Nor is it before a resumed update has shown that it works now: some tools resume it every few seconds.
+	waiting := found.waiting
+	if ts.rollout.retrying {
+		waiting = found.toRetry
+	}
+
 	room := ts.rollout.parallelism() - found.busy
 	if ts.rollout.canariesOnly {
 		room = min(room, ts.rollout.missingCanaries(found))
 	}
-	for _, s := range found.waiting {
+	for _, s := range waiting {
 		switch t := s.current; {
 		case ts.spec.hasOtherEndpointMode(t) && ts.mayStopAtOnce(s, t):
 			// No new task can start until all of these have ended, so none waits for its turn.
