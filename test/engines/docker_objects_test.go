@@ -84,7 +84,8 @@ var serviceSteps = []step{
 	{works, `docker service ps --no-trunc ours`, `Failed .*non-zero exit \(3\)`},
 	{works, `docker service rollback ours`, `converged`},
 	{works, `docker service update --update-monitor 20s --update-failure-action rollback --args exit ours`, `rollback: .*converged`},
-	{works, `running ours`, `^/app$`},
+	// The CLI may return early. It compares the time since it saw the failing task run with the monitor period that the rollback restores.
+	{soon, `running ours`, `^/app$`},
 	{works, `docker service rm ours`, `^ours$`},
 	{fails, `docker service update --force ours`, notFound("service", "ours")},
 }

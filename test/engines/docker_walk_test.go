@@ -129,7 +129,8 @@ func (w *walk) run(steps []step) {
 			testcluster.Wait(w.t, "a step", func(context.Context) error { return w.try(s) })
 		default:
 			if err := w.try(s); err != nil {
-				w.t.Error(err)
+				tasks := w.shell(`ctl --timeout 5s task ls`) // the CLI's progress does not say what a task waits for
+				w.t.Errorf("%v\nthe tasks are\n%s%s", err, tasks.Out, tasks.Err)
 			}
 		}
 		if m := subcommand.FindStringSubmatch(s.command); m != nil {
