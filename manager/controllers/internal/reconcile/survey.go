@@ -117,7 +117,11 @@ func (v surveyor) toRetry(found *survey) []*slot {
 	if !v.rollout.retrying || len(found.updated) > 0 {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(found.waiting), func(s *slot) bool { return !v.rollout.isInterrupted(s.current) })
+	return slices.DeleteFunc(slices.Clone(found.waiting), func(s *slot) bool {
+		t := s.current
+		isHealthy := t.runs() && v.clock.outlasted(t, v.rollout.monitor()) // it still counts as interrupted during a long update delay
+		return isHealthy || !v.rollout.isInterrupted(t)
+	})
 }
 
 // countStep adds what follows from the step of one slot.

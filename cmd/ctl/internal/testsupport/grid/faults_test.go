@@ -17,7 +17,7 @@ func regressions() []string {
 		// A resumed update stopped the last old task, because an outage had counted as the uptime of the first new one.
 		"parallel/deploy/quit/3s/outage/docker-label",
 		// A resumed update stopped the last old task, because a rotation had left no slot with the new spec.
-		"parallel/update/crash/45s/rotate/docker-label",
+		"parallel/update/crash,quit/45s/rotate/docker-label",
 		// The silence of a node counted as the success of its canary.
 		"canary/update/crash/3s/cut/atomic-crash",
 		// A stack's rollback took back only a scaling, although the release before it kept crashing.
