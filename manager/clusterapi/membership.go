@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -32,7 +33,12 @@ type Membership struct {
 }
 
 // NewMembership returns the RaftMembership service.
-func NewMembership(cfg Config) *Membership { return &Membership{cfg: cfg} }
+func NewMembership(cfg Config) *Membership {
+	if cfg.Clock == nil { // earlier releases did not need it
+		cfg.Clock = time.Now
+	}
+	return &Membership{cfg: cfg}
+}
 
 // Join implements api.RaftMembershipServer. It first calls the node back at its address, and changes nothing if that
 // fails. A new node joins as a learner, and becomes a voter once it has caught up. For a member that still has its
