@@ -188,8 +188,7 @@ func (e *engine) unlock(unlock func()) {
 	e.t.Helper()
 	for range 3 {
 		unlock()
-		_, err := e.shell("docker network rm $(docker network create --driver overlay probe-" + e.hostname() + ")")
-		if err == nil || !strings.Contains(err.Error(), "no VNI provided") {
+		if !e.hasLostNetworks() {
 			return
 		}
 		e.t.Logf("%s has lost its overlay networks in docker swarm unlock, and is restarted", e.hostname())
@@ -197,6 +196,13 @@ func (e *engine) unlock(unlock func()) {
 		e.start()
 	}
 	e.t.Fatalf("%s loses its overlay networks each time that it is unlocked", e.hostname())
+}
+
+// hasLostNetworks reports whether the network controller of a manager engine has left the swarm. With --scope, each version of the engine
+// then fails with the words that the runbook quotes.
+func (e *engine) hasLostNetworks() bool {
+	_, err := e.shell("docker network rm $(docker network create --driver overlay --scope swarm probe-" + e.hostname() + ")")
+	return err != nil && strings.Contains(err.Error(), "swarm is not active")
 }
 
 // docker runs a command of the docker CLI, and returns its output.

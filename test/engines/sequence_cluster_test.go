@@ -1,14 +1,12 @@
 package engines
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"holdfast/test/testcluster"
 )
@@ -170,26 +168,12 @@ func (s *sequence) restore() {
 	s.eventually(`docker ps --quiet --filter name=^web`, `^\w+$`)
 	s.eventually(`docker swarm init --force-new-cluster --advertise-addr `+e.machine.IP, `is now a manager`)
 	s.eventually(`docker service ls --quiet --filter name=undone`, `^$`)
-	s.restartIfStuck(e)
-	s.settle()
-}
-
-// restartIfStuck restarts an engine that starts no container after its swarm was forced. On a busy machine, it can wait for ever for its
-// own network agent. The restart keeps the swarm's state, so a fault in that state still fails the test.
-func (s *sequence) restartIfStuck(e *engine) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
-	defer cancel()
-	err := testcluster.Poll(ctx, "a container", func(context.Context) error {
-		_, err := e.shell(`test -n "$(docker ps --quiet --filter name=^web)"`)
-		return err
-	})
-	if err == nil {
-		return
+	if e.hasLostNetworks() { // forcing a swarm has the same race as unlocking it
+		s.t.Logf("%s has lost its overlay networks in docker swarm init --force-new-cluster, and is restarted", e.hostname())
+		e.stop(syscall.SIGTERM)
+		e.start()
 	}
-
-	s.t.Logf("%s starts no container after docker swarm init --force-new-cluster, and is restarted", e.hostname())
-	e.stop(syscall.SIGTERM)
-	e.start()
+	s.settle()
 }
 
 // TestClockStepsUnderEngines draws only steps of the clocks, with one manager and with several.
