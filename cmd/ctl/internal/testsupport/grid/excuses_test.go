@@ -120,10 +120,18 @@ func limitsWithoutTasks() []cause {
 		{"limit: exit code 0 is a failure only after a server", func(v violation) bool {
 			return v.story.program == "quit" && v.maxAttempts > 0 && v.stops() && v.wrong != doesNotHeal
 		}},
-		{"limit: a global service that is switched off needs no task", func(v violation) bool {
-			return v.wrong == falseSuccess && v.isGlobal && v.story.program == "nowhere" && v.of.phase != first && !v.of.version.isGood()
-		}},
+		{"limit: a global service that is switched off needs no task", staysSwitchedOff},
 	}
+}
+
+func staysSwitchedOff(v violation) bool {
+	succeeds := v.wrong == falseSuccess && v.of.phase != first && !v.of.version.isGood()
+
+	// The stack's rollback keeps the constraint that was added by hand, and --atomic later returns to that release.
+	wasReleased := v.story.first == "update" && v.story.second == "stack-back"
+	returnsToIt := v.wrong == endsBroken && v.of.phase == recovery && v.of.isAtomic && wasReleased
+
+	return v.isGlobal && v.story.program == "nowhere" && (succeeds || returnsToIt)
 }
 
 // limitsOfRollbacks returns the limits of rollbacks that the same page states.
