@@ -156,6 +156,31 @@ func TestGlobalServiceKeepsATask(t *testing.T) {
 	})
 }
 
+// A stack's rollback keeps a constraint that was set by hand, so --atomic later returns to a service without tasks. --to starts it again.
+func TestRollbackKeepsAGlobalServiceSwitchedOff(t *testing.T) {
+	global := func(image string) string { return "web: {image: web:" + image + ", deploy: {mode: global}}" }
+
+	sweep(t, "", seconds(3, 60), func(w *world, pause time.Duration) {
+		w.wantSuccess(w.deployFile("", global("1-good")), true)
+		w.wantSuccess(w.deployFile("", global("2-good")), true)
+		w.must("service update --constraint-add node.hostname==none shop_web")
+		time.Sleep(pause)
+
+		w.wantOutput("stack rollback shop", "", "ctl stack rollback shop --to 1")
+		w.wantImage("shop_web", "web:1-good")
+		w.wantNodes("shop_web", "")
+
+		time.Sleep(time.Minute)
+		w.wantSuccess(w.deployFile("--atomic", global("3-"+crashes)), false)
+		time.Sleep(time.Minute)
+		w.wantImage("shop_web", "web:1-good")
+		w.wantNodes("shop_web", "")
+
+		w.must("stack rollback shop --to 1")
+		w.wantNodes("shop_web", "n1 n2 n3")
+	})
+}
+
 // A rollback skips an update that never worked, even if the service was scaled up from 0 just before that update.
 func TestRollbackSkipsWhatNeverRanAfterAStop(t *testing.T) {
 	for _, image := range []string{"web:2-" + boots, "web:2-" + crashes} {
