@@ -108,7 +108,7 @@ func awaitsSkippedJob(tx store.ReadTx, s *api.Service, spec *api.ServiceSpec) bo
 	}
 	return slices.ContainsFunc(spec.DependsOn, func(need *api.Dependency) bool {
 		found, _ := store.Services.FindAll(tx, store.ByName(need.Service)) // the table has this index
-		return len(found) > 0 && isSkipped(found[0])
+		return len(found) > 0 && needsWorkOf(&next, found[0]) && isSkipped(found[0])
 	})
 }
 
@@ -229,11 +229,16 @@ func pauseFor(tx *store.Tx, job, waiting *api.Service, skipped *skip) error {
 	return err
 }
 
-// awaiting returns the services for which it matters whether a service is complete. A complete job meets every condition.
+// awaiting returns the services for which it matters whether a service is complete.
 func awaiting(tx store.ReadTx, s *api.Service) []*api.Service {
-	name := s.Spec.Annotations.Name
-	dependents, _ := store.Services.FindAll(tx, store.ByDependency(name)) // the table has this index
-	return slices.DeleteFunc(dependents, func(d *api.Service) bool { return !servicespec.IsJob(&s.Spec) && !awaitsCompletion(d, name) })
+	dependents, _ := store.Services.FindAll(tx, store.ByDependency(s.Spec.Annotations.Name)) // the table has this index
+	return slices.DeleteFunc(dependents, func(d *api.Service) bool { return !needsWorkOf(d, s) })
+}
+
+// needsWorkOf reports whether a dependency of a service has work that could be skipped. A job always has, because a complete job meets
+// every condition.
+func needsWorkOf(s, dependency *api.Service) bool {
+	return servicespec.IsJob(&dependency.Spec) || awaitsCompletion(s, dependency.Spec.Annotations.Name)
 }
 
 // IsAwaitedAsComplete reports whether any service waits for the completion of the one with a name. That one is meant to end.

@@ -137,6 +137,34 @@ func TestSkippedOneShotServiceStartsNothing(t *testing.T) {
 	}
 }
 
+// A dependency at 0 replicas keeps an update paused only if it has work to complete. A server has none.
+func TestEditOfAPausedUpdateWaitsOnlyForSkippedWork(t *testing.T) {
+	for name, c := range map[string]struct{ mode, condition, first, want string }{
+		"a job":                   {"replicated-job", "completed_successfully", "one:work", "one:good"},
+		"a job that has to start": {"replicated-job", "started", "one:work", "one:good"},
+		"a one-shot service":      {"replicated", "completed_successfully", "one:work", "one:good"},
+		"a server":                {"replicated", "started", "one:good", "three:good"},
+	} {
+		edits := strings.NewReplacer("replicated-job", c.mode, "completed_successfully", c.condition)
+		unplaced := strings.Replace(migrating("two:work", "two:good"), "mode:", "placement: {constraints: [node.hostname==none]}, mode:", 1)
+
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, setting{})
+				w.wantOutput("stack deploy -c - shop", edits.Replace(migrating(c.first, "one:good")), "release 1")
+				w.wantOutput("stack deploy -d -c - shop", edits.Replace(unplaced), "release 2")
+				time.Sleep(10 * time.Second)
+				w.must("service pause shop_web")
+				w.must("service scale -d shop_migrate=0")
+
+				w.must("service update -d --image three:good shop_web")
+				w.wantNeverStarted("shop_web", "two:good")
+				w.wantRunning("shop_web", c.want)
+			})
+		})
+	}
+}
+
 func TestAutomaticRollbackOfAOneShotServiceStartsNothing(t *testing.T) {
 	file := func(job, web string) string {
 		return strings.Replace(migrating(job, web), "mode: replicated-job", "update_config: {failure_action: rollback}", 1)
