@@ -48,6 +48,7 @@ type walk struct {
 	t        *testing.T
 	dir      string
 	managers *managers
+	added    []*engine
 	socket   string          // name of the socket that docker talks to by default
 	seen     map[string]bool // such as "node ls works"
 }
@@ -81,6 +82,7 @@ func (w *walk) addEngine(n int, machine *testcluster.Machine, program string) *e
 	e.must("tag", image, "app:1")
 	e.must("tag", image, "app:2")
 	w.link(fmt.Sprintf("worker%d.sock", n), filepath.Join(e.dir, "docker.sock"))
+	w.added = append(w.added, e)
 	return e
 }
 
@@ -131,6 +133,7 @@ func (w *walk) run(steps []step) {
 			if err := w.try(s); err != nil {
 				tasks := w.shell(`ctl --timeout 5s task ls`) // the CLI's progress does not say what a task waits for
 				w.t.Errorf("%v\nthe tasks are\n%s%s", err, tasks.Out, tasks.Err)
+				w.logEngines()
 			}
 		}
 		if m := subcommand.FindStringSubmatch(s.command); m != nil {
@@ -197,5 +200,24 @@ func (w *walk) checkComplete() {
 	w.t.Logf("the help lists %d subcommands", n)
 	if n < 44 {
 		w.t.Error("CLI 20.10 has 44, and later ones have more")
+	}
+}
+
+// logEngines logs what the engines have said lately, and where their tasks wait. The walk goes on, so the end of their logs shows neither.
+func (w *walk) logEngines() {
+	w.t.Helper()
+	for _, e := range w.added {
+		lines := strings.Split(e.process.Stderr(), "\n")
+		w.t.Logf("the log of the engine at %s ends with\n%s", e.machine.IP, strings.Join(lines[max(0, len(lines)-30):], "\n"))
+
+		stacks, err := e.shell(`curl -sS -m 10 --unix-socket ` + e.dir + `/docker.sock 'http://localhost/debug/pprof/goroutine?debug=1'`)
+		if err != nil {
+			w.t.Log(err)
+		}
+		for stack := range strings.SplitSeq(stacks, "\n\n") {
+			if strings.Contains(stack, "/executor/container.") {
+				w.t.Log(stack)
+			}
+		}
 	}
 }
