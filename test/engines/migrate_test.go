@@ -100,7 +100,11 @@ func TestMigrateTwice(t *testing.T) {
 	m.stateDir += "2"
 	m.underLoad("third", takeOver)
 	save := `ctl cluster snapshot save --passphrase-file passphrase `
-	m.run([]step{{works, save + `early; docker service update --detach --label-add a=b idle; sleep 1; ` + save + `late`, ``}})
+	m.run([]step{
+		{works, save + `early`, ``},
+		{works, `docker service update --detach --label-add a=b idle; sleep 1`, ``},
+		{works, save + `late`, ``},
+	})
 	m.end(syscall.SIGKILL)
 	m.managerd("managerd hand-back", filepath.Join(m.dir, "early"))
 	m.says("--force")

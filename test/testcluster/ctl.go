@@ -54,7 +54,7 @@ func run(t testing.TB, stdin, name string, args ...string) Result {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errOut
 	var exit *exec.ExitError
 	if err := cmd.Run(); err != nil && (!errors.As(err, &exit) || ctx.Err() != nil) {
-		t.Fatalf("%s %s: %v", name, strings.Join(args, " "), err)
+		t.Fatalf("%s %s: %v; it had printed:\n%s%s", name, strings.Join(args, " "), errors.Join(err, ctx.Err()), &out, &errOut)
 	}
 	return Result{Code: cmd.ProcessState.ExitCode(), Out: out.String(), Err: errOut.String()}
 }
