@@ -36,7 +36,10 @@ type failure struct {
 	weight int
 }
 
-func (f failure) counts(now time.Time) bool { return f.weight > 0 && now.Sub(f.at) < failureWindow }
+// counts reports whether a failure is recent. A time far in the future comes from a wrong clock, and could otherwise count for years.
+func (f failure) counts(now time.Time) bool {
+	return f.weight > 0 && now.Sub(f.at).Abs() < failureWindow
+}
 
 // suspect reports whether a task may speak against its node.
 func suspect(t *api.Task) bool {
@@ -49,10 +52,10 @@ func hasRun(t *api.Task) bool {
 
 // failureOf returns what a suspect task says against its node.
 func failureOf(v *view, t *api.Task) failure {
-	ended, stopped := store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt, t.Meta.CreatedAt)), v.now
-	if at := cmp.Or(t.SlotState.GetStopRequestedAt(), t.EndedAt); at != nil {
-		stopped = store.Time(at)
-	}
+	// Format 1 stores neither time, so the last change of the task stands for both.
+	endedAt := cmp.Or(t.EndedAt, t.Meta.UpdatedAt, t.Meta.CreatedAt)
+	ended, stopped := store.Time(endedAt), store.Time(cmp.Or(t.SlotState.GetStopRequestedAt(), endedAt))
+
 	byItself := !stopped.Before(ended)
 	switch {
 	case byItself && t.Status.State == api.TaskState_REJECTED:

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -186,6 +187,8 @@ func TestFailingNodes(t *testing.T) {
 	}{
 		"rejected":            {1, api.TaskState_REJECTED, ago(1), ago(1), nil, "on b"},
 		"rejected long ago":   {1, api.TaskState_REJECTED, ago(6), ago(6), nil, "on a"},
+		"clock was far ahead": {1, api.TaskState_REJECTED, ago(-120), ago(-120), nil, "on a"},
+		"clock is skewed":     {1, api.TaskState_REJECTED, ago(-1), ago(-1), nil, "on b"},
 		"failed twice":        {2, api.TaskState_FAILED, ago(9), ago(1), nil, "on a"},
 		"failed three times":  {3, api.TaskState_FAILED, ago(9), ago(1), nil, "on b"},
 		"failed when stopped": {3, api.TaskState_FAILED, ago(9), ago(1), &api.SlotState{StopRequestedAt: ago(2)}, "on a"},
@@ -204,6 +207,33 @@ func TestFailingNodes(t *testing.T) {
 			}
 			w.task("s.new")
 			w.want("s.new", c.want)
+		})
+	}
+}
+
+// A task of format 1 does not say when it was stopped. It must not look like a fresh failure to each new leader.
+func TestFailingNodesWithoutStopTimes(t *testing.T) {
+	for name, c := range map[string]struct {
+		preparedFor, stoppedFor time.Duration
+		want                    string
+	}{
+		"stopped early":       {4 * time.Minute, 2 * time.Minute, "on a"},
+		"missed the deadline": {6 * time.Minute, time.Minute, "on b"},
+		"missed it long ago":  {6 * time.Minute, time.Hour, "on a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, "a", "b")
+				w.service("s", func(s *api.ServiceSpec) { s.StartDeadline = types.DurationProto(5 * time.Minute) })
+				w.task("s.old", func(t *api.Task) { t.NodeID, t.Status.State = "a", api.TaskState_PREPARING })
+
+				time.Sleep(c.preparedFor)
+				change(w, store.Tasks, "s.old", stopping)
+				time.Sleep(c.stoppedFor)
+
+				w.task("s.new")
+				w.want("s.new", c.want)
+			})
 		})
 	}
 }
