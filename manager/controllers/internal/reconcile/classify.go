@@ -52,7 +52,9 @@ func (c classifier) wasAway(t, current *draft) bool {
 		return false
 	}
 
-	hasReturned := store.Time(t.node.Status.Since).After(store.Time(current.Meta.CreatedAt))
+	// After the clock was set back, the times alone would say this of every new task, and each would be dropped as soon as it has a node.
+	hasChanged := t.node.Meta.Version.Index >= current.Meta.CreatedVersion.Index
+	hasReturned := hasChanged && store.Time(t.node.Status.Since).After(store.Time(current.Meta.CreatedAt))
 	return isDown(t.node) || (hasReturned && current.NodeID != "" && current.NodeID != t.NodeID)
 }
 

@@ -168,6 +168,7 @@ func (f *fixture) nodeA(change func(*api.Node)) {
 	n := f.nodes["a"]
 	before := n.Status.State
 	change(n)
+	n.Meta.Version.Index = f.created
 	if n.Meta.UpdatedAt = store.Timestamp(f.Now); n.Status.State != before {
 		n.Status.Since = n.Meta.UpdatedAt
 	}

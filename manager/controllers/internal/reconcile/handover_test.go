@@ -63,6 +63,50 @@ func TestLostNodeIsBack(t *testing.T) {
 	}
 }
 
+// After the clock was set back, a node seems to have become ready later than any task was created.
+func TestUpdateLeavesANodeThatIsReadySinceTheFuture(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile []func(*api.Node)
+		want      api.TaskState
+	}{
+		"it was never away": {nil, api.TaskState_READY},
+		"it has returned":   {[]func(*api.Node){down, up}, api.TaskState_SHUTDOWN},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, volume)
+			f.report("t1@a running")
+			f.nodeA(func(n *api.Node) { n.Status.Since = store.Timestamp(f.Now.Add(time.Hour)) })
+
+			f.change(newImage)
+			f.report("t2@b preparing")
+			for _, change := range c.meanwhile {
+				f.pass(time.Second)
+				f.nodeA(change)
+			}
+
+			if got := f.task("t2").DesiredState; got != c.want {
+				t.Errorf("the successor should be %v, want %v: %s", got, c.want, f)
+			}
+		})
+	}
+}
+
+// A drain's successor is dropped together with its failure. The slot then has its turn in the update, where its data is.
+func TestTurnAfterACanceledDrain(t *testing.T) {
+	f := newFixture(t, volume)
+	f.report("t1@a running")
+	f.nodes["a"].Spec.Availability = api.NodeSpec_DRAIN
+	f.change(newImage)
+
+	f.nodes["a"].Spec.Availability = api.NodeSpec_ACTIVE
+	f.report("t2@b rejected")
+
+	f.want("t1 running, t3 ready placement")
+	if state := f.task("t3").SlotState; state.Replaces != "t1" || state.Home != "a" || state.Attempts != 0 {
+		t.Errorf("the new task has the state %v", state)
+	}
+}
+
 func TestReplaceAfterCountsFromTheOutage(t *testing.T) {
 	f := newFixture(t, func(s *api.ServiceSpec) { s.NodeLoss = &api.NodeLoss{Delay: types.DurationProto(time.Minute)} })
 	f.report("t1@a running")
