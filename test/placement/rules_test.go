@@ -135,9 +135,10 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
 		old, failed := store.Tasks.Get(before, t.ID), w.past.failures[place(t)]
 		isRetry := store.Services.Get(after, t.ServiceID).GetUpdateStatus().GetRetrying() // a resumed update tries again at once
-		if isRetry && old == nil {
+		if old == nil && (isRetry || followsCanceledMove(before, t)) {
 			// the new attempt has all restarts of the policy again
 			delete(w.past.failures, place(t))
+			continue
 		}
 		if w.past.upgraded || failed.version != attempt(t) || isRetry {
 			continue
@@ -154,6 +155,21 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 		}
 	}
 	return ""
+}
+
+// followsCanceledMove reports whether a task that was to leave its node gets its slot back in the same revision in which the slot has its
+// turn in an update. If there is a revision in between, remember sees the running task, and forgets the failures then.
+func followsCanceledMove(before store.ReadTx, t *api.Task) bool {
+	incumbent := store.Tasks.Get(before, t.SlotState.GetReplaces())
+	if incumbent == nil {
+		return false
+	}
+
+	nodeChanged := store.Nodes.Get(before, incumbent.NodeID).GetMeta().Version.Index
+	return slices.ContainsFunc(find(before, store.BySlot(t.ServiceID, t.Slot)), func(other *api.Task) bool {
+		isSuccessor := place(other) == place(t) && other.ID > incumbent.ID && other.DesiredState < api.TaskState_SHUTDOWN
+		return isSuccessor && other.SlotState.GetReplaces() == "" && other.Meta.CreatedVersion.Index < nodeChanged
+	})
 }
 
 func (w *world) updatesAreTrue(before, after store.ReadTx) string {
