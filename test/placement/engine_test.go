@@ -38,6 +38,7 @@ type container struct {
 	stopsAt        time.Time // when its grace period ends, once it was told to stop
 	doneAt         time.Time // when a batch has done its work; zero if it is done at once
 	dead           bool      // it has ended with its engine, which has not noticed yet
+	removed        bool      // a backup has it as prepared; its engine notices that it is gone when it tries to start it
 }
 
 // What the containers of an image do.
@@ -140,6 +141,8 @@ func (c *container) next(now time.Time) api.TaskState {
 		return api.TaskState_COMPLETE
 	case runs, c.state >= c.desired:
 		return c.state
+	case c.removed:
+		return api.TaskState_ORPHANED
 	case c.state == api.TaskState_PREPARING && c.image == absent:
 		return api.TaskState_REJECTED
 	}
@@ -198,6 +201,7 @@ func (e *engine) assignments() {
 		if e.containers[t.ID] == nil {
 			e.containers[t.ID] = &container{state: t.Status.State, image: t.Spec.GetContainer().GetImage(), task: t}
 			e.containers[t.ID].dead = task.Running(t) // it is from a backup
+			e.containers[t.ID].removed = t.Status.State == api.TaskState_READY
 		}
 		c := e.containers[t.ID]
 		if c.desired = t.DesiredState; c.desired >= api.TaskState_SHUTDOWN && c.stopsAt.IsZero() {
