@@ -125,5 +125,5 @@ func isUpToDate(tx store.ReadTx, t *api.Task) bool {
 	if ofLastRun || t.SpecVersion != nil && t.SpecVersion.Equal(s.SpecVersion) {
 		return true
 	}
-	return servicespec.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || servicespec.SamePorts(t.Endpoint.Spec, s.Spec.Endpoint))
+	return servicespec.SameWork(&t.Spec, &s.Spec.Task) && (t.Endpoint == nil || task.HasPortsOf(s, t))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"testing"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -12,6 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -206,12 +208,64 @@ func sharesNetworkName(a, b *api.Task) bool {
 func (w *world) sameEndpoint(_, after store.ReadTx) string {
 	for _, t := range protected(after) {
 		s := store.Services.Get(after, t.ServiceID)
-		if s == nil || w.past.upgraded || !wanted(t) || !task.UpToDate(s, t) {
+		if s == nil || w.past.upgraded || !wanted(t) {
 			continue
 		}
-		if !t.Endpoint.Equal(s.Endpoint) {
+
+		w.past.portClaimed[t.ID] = w.past.portClaimed[t.ID] || w.anotherPublishesPortOf(t)
+		hasSpec := servicespec.SameWork(&t.Spec, &s.Spec.Task) && servicespec.SamePorts(t.Endpoint.GetSpec(), s.Spec.Endpoint)
+		makesWay := w.past.portClaimed[t.ID] && !task.UpToDate(s, t)
+		if hasSpec && !makesWay && !t.Endpoint.Equal(s.Endpoint) {
 			return fmt.Sprintf("%s has\n%v, and its service\n%v", describe(t), t.Endpoint, s.Endpoint)
 		}
 	}
 	return ""
+}
+
+func (w *world) anotherPublishesPortOf(t *api.Task) bool {
+	return len(t.Endpoint.GetPorts()) > 0 && slices.ContainsFunc(w.services(), func(s *api.Service) bool {
+		return s.ID != t.ServiceID && sharesPort(t, &api.Task{Endpoint: s.Endpoint})
+	})
+}
+
+// An update gives up an automatically assigned port, and another service asks for that number before the update is rolled back.
+func TestRollbackAfterItsPortWasClaimed(t *testing.T) {
+	story := func(w *world) {
+		var s *api.Service
+		first, second := named(wired), named(rewired)
+		first.Endpoint = &api.EndpointSpec{Ports: []*api.PortConfig{{TargetPort: 80}}}
+		w.update("create the first service", func(tx *store.Tx) (err error) {
+			s, err = rules.CreateService(tx, first)
+			return err
+		})
+		w.calm = true
+		w.work(time.Minute)
+
+		s = store.Services.Get(w.store.Root(), s.ID)
+		second.Endpoint = &api.EndpointSpec{Ports: s.Endpoint.Ports}
+		w.update("move its port to the second one", func(tx *store.Tx) (err error) {
+			if s, err = rules.UpdateService(tx, s.ID, &s.Meta.Version, named(wired)); err == nil {
+				_, err = rules.CreateService(tx, second)
+			}
+			return err
+		})
+		w.update("roll the first one back", func(tx *store.Tx) error {
+			_, err := rules.RollbackService(tx, s.ID, &store.Services.Get(tx, s.ID).Meta.Version)
+			return err
+		})
+		w.work(time.Minute)
+
+		running := find(w.store.Root(), store.ByTaskState(api.TaskState_RUNNING))
+		for _, s := range w.services() {
+			isAmiss := func(t *api.Task) bool { return t.ServiceID != s.ID || !t.Endpoint.Equal(s.Endpoint) }
+			if serving := slices.DeleteFunc(slices.Clone(running), isAmiss); uint64(len(serving)) != s.Spec.GetReplicated().Replicas {
+				w.fail("%d tasks of %s serve the ports that it shows", len(serving), s.Spec.Annotations.Name)
+			}
+		}
+	}
+
+	noServices := func(*world) []*api.ServiceSpec { return nil }
+	if failed := runWith(t, 1, func(int) int { return 0 }, noServices, story); failed != "" {
+		t.Fatal(failed)
+	}
 }

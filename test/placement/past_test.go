@@ -21,6 +21,7 @@ type past struct {
 	starts            map[string]int       // by run of a job and slot
 	worked            map[string]bool      // by version of a service
 	served            map[string]bool      // by slot
+	portClaimed       map[string]bool      // by task: another service has asked for one of its ports
 
 	recordsData   bool                 // the cluster began with the format that records left data
 	firstHomeWins bool                 // its services are from before that format
@@ -41,7 +42,7 @@ func newPast() past {
 		released: map[string]time.Time{}, stopped: map[string]time.Time{}, down: map[string]time.Time{},
 		homes: map[string][]string{}, failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
 		served: map[string]bool{}, data: map[string][]string{}, writers: map[string]*api.Task{}, chosen: map[string]bool{},
-		relieved: map[string]bool{},
+		relieved: map[string]bool{}, portClaimed: map[string]bool{},
 	}
 }
 

@@ -65,7 +65,30 @@ func OfRun(s *api.Service, t *api.Task) bool {
 
 // UpToDate reports whether an assigned task runs what its service asks for now, with the same ports.
 func UpToDate(s *api.Service, t *api.Task) bool {
-	return servicespec.SameWork(&t.Spec, &s.Spec.Task) && servicespec.SamePorts(t.Endpoint.GetSpec(), s.Spec.Endpoint)
+	return servicespec.SameWork(&t.Spec, &s.Spec.Task) && HasPortsOf(s, t)
+}
+
+// HasPortsOf reports whether an assigned task has the ports of its service. The specs alone do not tell: a rollback gets a new number for
+// an automatically assigned port if another service has asked for the old one meanwhile.
+func HasPortsOf(s *api.Service, t *api.Task) bool {
+	if !servicespec.SamePorts(t.Endpoint.GetSpec(), s.Spec.Endpoint) {
+		return false
+	}
+
+	isAssigned := func(p *api.PortConfig) bool { return p.GetPublishedPort() != 0 && p.PublishMode == api.PortConfig_INGRESS }
+	isAutomatic := func(p *api.PortConfig) bool { return p.GetPublishedPort() == 0 && p.GetPublishMode() == api.PortConfig_INGRESS }
+	present := s.Endpoint.GetPorts()
+	if !slices.ContainsFunc(s.Spec.Endpoint.GetPorts(), isAutomatic) || !slices.ContainsFunc(present, isAssigned) {
+		return true
+	}
+
+	for _, own := range t.Endpoint.GetPorts() {
+		isSame := func(p *api.PortConfig) bool { return p.GetPublishedPort() == own.PublishedPort && p.Protocol == own.Protocol }
+		if isAssigned(own) && !slices.ContainsFunc(present, isSame) {
+			return false
+		}
+	}
+	return true
 }
 
 // ServiceFor returns a service as an unassigned task needs it. A task that keeps an earlier spec needs the networks and ports of that spec,

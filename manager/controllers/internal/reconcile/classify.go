@@ -125,7 +125,7 @@ func (c classifier) isOutdated(t *draft) bool {
 	}
 	// A task gets the service's ports with its node, unless it keeps those of an earlier spec.
 	hasPorts := task.Assigned(t.Task) || t.Endpoint != nil
-	if hasPorts && !servicespec.SamePorts(t.Endpoint.GetSpec(), want.Endpoint) {
+	if hasPorts && !task.HasPortsOf(c.service, t.Task) {
 		return true
 	}
 	return !c.acceptPlacement(t, want.Task.Placement)
