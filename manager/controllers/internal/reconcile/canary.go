@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
@@ -25,6 +26,15 @@ func (r *rollout) missingCanaries(found *survey) int {
 		canaries += found.updatedFrozen
 	}
 	return max(0, count(r.config.Canary)-canaries)
+}
+
+// losesCanary reports whether this pass takes the new spec away from a slot. Slots are written one by one, and that write may be left out,
+// so only the next pass may choose another canary.
+func (r *rollout) losesCanary(slots []*slot) bool {
+	wasCanary := func(t *draft) bool { return t.stored != nil && task.Current(t.stored) && !t.outdated && !task.Current(t.Task) }
+	return r.canariesOnly && slices.ContainsFunc(slots, func(s *slot) bool {
+		return (s.current == nil || s.current.outdated) && slices.ContainsFunc(s.tasks, wasCanary)
+	})
 }
 
 // holdsAfterCanaries reports whether the rollout must wait for its promotion now.

@@ -155,7 +155,7 @@ func (p *pass) continueRollout(slots []*slot) (failed *transition) {
 		return review.failed
 	}
 	p.follow(review)
-	if !review.givesTurns {
+	if !review.givesTurns || p.rollout.losesCanary(p.slots.all) {
 		return nil
 	}
 

@@ -191,3 +191,22 @@ func TestEarlierSpecHasAPlacementThatReplacedNoTask(t *testing.T) {
 		t.Errorf("a rollback would return to the placement %v", got)
 	}
 }
+
+// The change of one slot can be left out while that of another is written.
+func TestNextCanaryWaitsUntilTheLastIsRemoved(t *testing.T) {
+	f := newFixture(t, replicas(2), updates(api.UpdateConfig{Parallelism: 1, Canary: 1}))
+	f.report("t1@a running", "t2@b assigned")
+	f.change(newImage)
+	f.report("t2 shutdown")
+	f.want("t1 running, t3 running")
+
+	replicas(1)(&f.Service.Spec)
+	for _, change := range Service(f.Input).Slots {
+		if change.Slot.Number != 2 {
+			t.Errorf("the pass that removes the canary also changes slot %d", change.Slot.Number)
+		}
+	}
+
+	f.settle()
+	f.want("t1 running, t4 ready placement")
+}
