@@ -75,15 +75,21 @@ func HasPortsOf(s *api.Service, t *api.Task) bool {
 		return false
 	}
 
-	isAssigned := func(p *api.PortConfig) bool { return p.GetPublishedPort() != 0 && p.PublishMode == api.PortConfig_INGRESS }
-	isAutomatic := func(p *api.PortConfig) bool { return p.GetPublishedPort() == 0 && p.GetPublishMode() == api.PortConfig_INGRESS }
+	isAssigned := func(p *api.PortConfig) bool {
+		return p.GetPublishedPort() != 0 && p.PublishMode == api.PortConfig_INGRESS
+	}
+	isAutomatic := func(p *api.PortConfig) bool {
+		return p.GetPublishedPort() == 0 && p.GetPublishMode() == api.PortConfig_INGRESS
+	}
 	present := s.Endpoint.GetPorts()
 	if !slices.ContainsFunc(s.Spec.Endpoint.GetPorts(), isAutomatic) || !slices.ContainsFunc(present, isAssigned) {
 		return true
 	}
 
 	for _, own := range t.Endpoint.GetPorts() {
-		isSame := func(p *api.PortConfig) bool { return p.GetPublishedPort() == own.PublishedPort && p.Protocol == own.Protocol }
+		isSame := func(p *api.PortConfig) bool {
+			return p.GetPublishedPort() == own.PublishedPort && p.Protocol == own.Protocol
+		}
 		if isAssigned(own) && !slices.ContainsFunc(present, isSame) {
 			return false
 		}

@@ -31,7 +31,9 @@ func (r *rollout) missingCanaries(found *survey) int {
 // losesCanary reports whether this pass takes the new spec away from a slot. Slots are written one by one, and that write may be left out,
 // so only the next pass may choose another canary.
 func (r *rollout) losesCanary(slots []*slot) bool {
-	wasCanary := func(t *draft) bool { return t.stored != nil && task.Current(t.stored) && !t.outdated && !task.Current(t.Task) }
+	wasCanary := func(t *draft) bool {
+		return t.stored != nil && task.Current(t.stored) && !t.outdated && !task.Current(t.Task)
+	}
 	return r.canariesOnly && slices.ContainsFunc(slots, func(s *slot) bool {
 		return (s.current == nil || s.current.outdated) && slices.ContainsFunc(s.tasks, wasCanary)
 	})
