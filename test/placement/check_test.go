@@ -29,7 +29,7 @@ func (w *world) checks() []check {
 		{"tasks leave a drained node a few at a time, when others can take over", w.leavesLate},
 		{"a paused update replaces nothing", pauses},
 		{"what is done is not done again", doneOnce},
-		{"a service starts after those that it depends on", dependenciesFirst},
+		{"a service starts after those that it depends on", w.dependenciesFirst},
 		{"a run of a job begins when the one before it has ended", oneRun},
 		{"a job runs when it is due", runsAsDue},
 		{"the tasks of a node fit on it", fit},

@@ -2,9 +2,12 @@ package placement
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 
@@ -40,7 +43,7 @@ func isMet(tx store.ReadTx, s *api.Service, condition api.Dependency_Condition) 
 }
 
 // dependenciesFirst looks at tasks that may run from now on, unless one like them has run before, or they go back to an earlier spec.
-func dependenciesFirst(before, after store.ReadTx) string {
+func (w *world) dependenciesFirst(before, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
 		s, old := store.Services.Get(before, t.ServiceID), store.Tasks.Get(before, t.ID)
 		if s == nil || t.DesiredState != api.TaskState_RUNNING || old != nil && old.DesiredState == api.TaskState_RUNNING ||
@@ -51,9 +54,23 @@ func dependenciesFirst(before, after store.ReadTx) string {
 		hasRun := func(o *api.Task) bool {
 			return o.RunningAt != nil && o.Spec.Equal(&t.Spec) || !t.Spec.Equal(&s.Spec.Task)
 		}
-		if d := unmet(before, s); d != nil && !slices.ContainsFunc(find(before, store.ByServiceID(s.ID)), hasRun) {
+		if d := unmet(before, s); d != nil && !slices.ContainsFunc(find(before, store.ByServiceID(s.ID)), hasRun) && !w.outlivesDependencies(before, s) {
 			return fmt.Sprintf("%s\nmay start, although it needs %v", describe(t), d)
 		}
 	}
 	return ""
+}
+
+// outlivesDependencies reports whether a service has worked, and now lacks only services that do not exist. Outside of an update, it starts
+// without them, or it could not return from zero replicas.
+func (w *world) outlivesDependencies(tx store.ReadTx, s *api.Service) bool {
+	rest := s.Copy()
+	rest.Spec.DependsOn = slices.DeleteFunc(rest.Spec.DependsOn, func(d *api.Dependency) bool {
+		found, err := store.Services.FindAll(tx, store.ByName(d.Service))
+		return err == nil && len(found) == 0
+	})
+
+	isOwn := func(version string) bool { return strings.HasPrefix(version, s.ID) }
+	hasWorked := slices.ContainsFunc(slices.Collect(maps.Keys(w.past.worked)), isOwn)
+	return hasWorked && !progress.IsUnfinished(s.UpdateStatus) && unmet(tx, rest) == nil
 }
