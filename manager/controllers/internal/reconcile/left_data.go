@@ -65,9 +65,15 @@ func (l *leftData) add(t *draft, left home) {
 	}
 	from, to := l.span(t.Slot)
 	isKnown := slices.ContainsFunc(l.all[from:to], func(d *api.LeftData) bool { return d.NodeID == left.id })
-	if isKnown || to-from >= maxLeftPerSlot || len(l.all) >= maxLeftData {
+	// The record of the task's own node is about to end, so it takes no room.
+	elsewhere := to - from
+	if slices.ContainsFunc(l.all[from:to], func(d *api.LeftData) bool { return d.NodeID == t.NodeID }) {
+		elsewhere--
+	}
+	if isKnown || elsewhere >= maxLeftPerSlot || len(l.all) >= maxLeftData {
 		return
 	}
+
 	hostname := cmp.Or(l.homes.nodes.Node(left.id).GetDescription().GetHostname(), left.hostname)
 	l.all = slices.Insert(slices.Clone(l.all), to, l.seenFrom(t, &api.LeftData{Slot: t.Slot, NodeID: left.id, Hostname: hostname}))
 	l.hasGrown = true
