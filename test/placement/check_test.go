@@ -73,6 +73,14 @@ func grows(before, after store.ReadTx) string {
 	return ""
 }
 
+// fillsSlot reports whether a vacant slot of a service gets a task. A slot whose task has ended and awaits its restart is not vacant.
+func fillsSlot(before, after store.ReadTx, serviceID string) bool {
+	occupies := func(t *api.Task) bool { return t.DesiredState < api.TaskState_SHUTDOWN }
+	return slices.ContainsFunc(find(after, store.ByServiceID(serviceID)), func(t *api.Task) bool {
+		return wanted(t) && !slices.ContainsFunc(find(before, store.BySlot(serviceID, t.Slot)), occupies)
+	})
+}
+
 // count looks at revisions that add a task. When a service is scaled down, it has too many until its tasks are removed.
 func count(before, after store.ReadTx) string {
 	places := map[string][]*api.Task{}
@@ -91,7 +99,7 @@ func count(before, after store.ReadTx) string {
 	were := number(before)
 	for id, n := range number(after) {
 		s := store.Services.Get(after, id)
-		if n <= were[id] || s == nil || s.Spec.GetReplicated() == nil {
+		if n <= were[id] || s == nil || s.Spec.GetReplicated() == nil || !fillsSlot(before, after, id) {
 			continue
 		}
 		if most := s.Spec.GetReplicated().Replicas; uint64(n) > most { //nolint:gosec // positive
