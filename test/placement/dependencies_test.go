@@ -54,7 +54,8 @@ func (w *world) dependenciesFirst(before, after store.ReadTx) string {
 		hasRun := func(o *api.Task) bool {
 			return o.RunningAt != nil && o.Spec.Equal(&t.Spec) || !t.Spec.Equal(&s.Spec.Task)
 		}
-		if d := unmet(before, s); d != nil && !slices.ContainsFunc(find(before, store.ByServiceID(s.ID)), hasRun) && !w.outlivesDependencies(before, s) {
+		d := unmet(before, s)
+		if d != nil && !slices.ContainsFunc(find(before, store.ByServiceID(s.ID)), hasRun) && !w.outlivesDependencies(before, s) {
 			return fmt.Sprintf("%s\nmay start, although it needs %v", describe(t), d)
 		}
 	}
