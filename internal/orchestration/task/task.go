@@ -68,8 +68,8 @@ func UpToDate(s *api.Service, t *api.Task) bool {
 	return servicespec.SameWork(&t.Spec, &s.Spec.Task) && HasPortsOf(s, t)
 }
 
-// HasPortsOf reports whether an assigned task has the ports of its service. The specs alone do not tell: a rollback gets a new number for
-// an automatically assigned port if another service has asked for the old one meanwhile.
+// HasPortsOf reports whether an assigned task has the ports of its service. It compares the specs and the published numbers.
+// After a rollback, an automatically assigned port has a new number if another service has taken the old one.
 func HasPortsOf(s *api.Service, t *api.Task) bool {
 	if !servicespec.SamePorts(t.Endpoint.GetSpec(), s.Spec.Endpoint) {
 		return false
