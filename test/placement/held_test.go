@@ -68,6 +68,11 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 		if earlier == nil || !old.Spec.Equal(&s.Spec) || earlier.Equal(&s.Spec.Task) || status.GetState() >= api.UpdateStatus_ROLLBACK_STARTED {
 			continue
 		}
+		// A service without tasks gets no update, and so no canaries. RolledOut is left from an earlier update until the next pass.
+		if status == nil && !slices.ContainsFunc(find(before, store.ByServiceID(s.ID)), task.Current) {
+			continue
+		}
+
 		were, are := renewed(before, s), renewed(after, s)
 		created := slices.ContainsFunc(find(after, store.ByServiceID(s.ID)), func(t *api.Task) bool {
 			return store.Tasks.Get(before, t.ID) == nil && are[place(t)] && !were[place(t)]
