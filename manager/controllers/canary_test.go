@@ -62,6 +62,28 @@ func TestScalingPromotesNoCanary(t *testing.T) {
 	})
 }
 
+// A scaling and a new spec can reach the reconciler together, while the service still has the record of a held update.
+func TestCanariesNeedTasksToReplace(t *testing.T) {
+	t.Run("a service with tasks is held", func(t *testing.T) {
+		inWorld(t, canaries(1), func(w *world) {
+			w.deployWeb(image("app:2"))
+			w.deployWeb(replicas(4), image("app:3"))
+			w.wantHeld("after the second update", "app:3 app:1 app:1 app:1")
+		})
+	})
+	t.Run("a service without tasks gets the new spec at once", func(t *testing.T) {
+		inWorld(t, canaries(1), func(w *world) {
+			w.deployWeb(image("app:2"))
+			w.deployWeb(replicas(0))
+			w.deployWeb(replicas(2), image("app:3"))
+			w.want("after the second update", "web", "1@a:app:3 2@a:app:3")
+			if s := w.web(); s.UpdateStatus != nil || s.RolledOut != nil {
+				t.Errorf("the status is %v, and the earlier spec is %v", s.UpdateStatus, s.RolledOut)
+			}
+		})
+	})
+}
+
 func TestAbortingCanaries(t *testing.T) {
 	for name, abort := range map[string]func(*world){
 		"rollback":            (*world).rollBackWeb,
