@@ -104,7 +104,8 @@ func (w *world) rememberHomes(before, after store.ReadTx) {
 		if t.RunningAt == nil || old == nil || !wanted(old) || isMovingOut(after, t) {
 			continue
 		}
-		if !wanted(t) && isMovingOut(before, old) { // its slot is scaled away in the middle of the move
+		// If a slot is scaled away in the middle of a move, only the formats with FormerHome know where it was.
+		if !wanted(t) && isMovingOut(before, old) && !w.past.recordsData {
 			continue
 		}
 		isGone := func(id string) bool { return store.Nodes.Get(after, id) == nil }

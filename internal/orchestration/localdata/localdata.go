@@ -69,7 +69,12 @@ func Homes(s *api.Service, tasks []*api.Task) []*api.SlotHome {
 		bySlot[home.GetSlot()] = home
 	}
 	for _, t := range Newest(tasks) {
-		if home := HomeOf(t); home.NodeID != "" && t.Slot <= MaxSlot {
+		home := HomeOf(t)
+		if home.NodeID == "" { // the slot may be moving, and then its data is still at the home that it has given up
+			former := t.SlotState.GetFormerHome()
+			home.NodeID, home.Hostname = former.GetNodeID(), former.GetHostname()
+		}
+		if home.NodeID != "" && t.Slot <= MaxSlot {
 			bySlot[t.Slot] = home
 		}
 	}

@@ -58,6 +58,11 @@ func (t *draft) hasRun() bool {
 // inheritedHome returns the home that a task has stored.
 func (t *draft) inheritedHome() home { return home{t.SlotState.Home, t.SlotState.HomeHostname} }
 
+// formerHome returns the home that the slot of a task has given up in order to be spread.
+func (t *draft) formerHome() home {
+	return home{t.SlotState.FormerHome.GetNodeID(), t.SlotState.FormerHome.GetHostname()}
+}
+
 // ownNode returns the node of a task in the form of a home.
 func (t *draft) ownNode() home { return home{t.NodeID, t.node.GetDescription().GetHostname()} }
 

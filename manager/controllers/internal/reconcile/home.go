@@ -202,8 +202,10 @@ func (h *homes) remember(stored []*api.SlotHome, leaving []*draft, highestKept u
 		return stored
 	}
 	for _, t := range leaving {
+		// A slot that has given up its home has no other until a task has run. Its data is still where it was.
 		var state api.SlotState
-		h.set(&state, h.of(t))
+		h.set(&state, cmp.Or(h.of(t), t.formerHome()))
+
 		next := &api.SlotHome{Slot: t.Slot, NodeID: state.Home, Hostname: state.HomeHostname}
 		next.PassedOver = t.Slot < highestKept && h.format.storesPassedOver()
 		i, found := findHome(stored, t.Slot)

@@ -53,7 +53,7 @@ func (l *leftData) notice(slots []*slot) {
 			t.SlotState.LeftVolumeOn, t.SlotState.FormerHome = "", nil
 		default:
 			l.add(t, t.inheritedHome())
-			l.add(t, home{t.SlotState.FormerHome.GetNodeID(), t.SlotState.FormerHome.GetHostname()})
+			l.add(t, t.formerHome())
 		}
 	}
 }
