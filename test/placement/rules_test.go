@@ -135,7 +135,7 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
 		old, failed := store.Tasks.Get(before, t.ID), w.past.failures[place(t)]
 		isRetry := store.Services.Get(after, t.ServiceID).GetUpdateStatus().GetRetrying() // a resumed update tries again at once
-		if old == nil && (isRetry || followsCanceledMove(before, t)) {
+		if old == nil && (isRetry || followsCanceledMove(before, after, t)) {
 			// the new attempt has all restarts of the policy again
 			delete(w.past.failures, place(t))
 			continue
@@ -159,8 +159,8 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 
 // followsCanceledMove reports whether a task that was to leave its node gets its slot back in the same revision in which the slot has its
 // turn in an update. If there is a revision in between, remember sees the running task, and forgets the failures then.
-func followsCanceledMove(before store.ReadTx, t *api.Task) bool {
-	incumbent := store.Tasks.Get(before, t.SlotState.GetReplaces())
+func followsCanceledMove(before, after store.ReadTx, t *api.Task) bool {
+	incumbent := replacedBy(before, after, t)
 	if incumbent == nil {
 		return false
 	}
@@ -170,6 +170,21 @@ func followsCanceledMove(before store.ReadTx, t *api.Task) bool {
 		isSuccessor := place(other) == place(t) && other.ID > incumbent.ID && other.DesiredState < api.TaskState_SHUTDOWN
 		return isSuccessor && other.SlotState.GetReplaces() == "" && other.Meta.CreatedVersion.Index < nodeChanged
 	})
+}
+
+// replacedBy returns the running task whose slot a new task gets in a stop-first update, or nil.
+func replacedBy(before, after store.ReadTx, t *api.Task) *api.Task {
+	if store.FormatOf(before) >= store.FormatPreparation {
+		return store.Tasks.Get(before, t.SlotState.GetReplaces())
+	}
+
+	// The earlier formats do not store that. They stop the old task in the revision that creates the new one.
+	for old := range replaced(before, after) {
+		if place(old) == place(t) {
+			return old
+		}
+	}
+	return nil
 }
 
 func (w *world) updatesAreTrue(before, after store.ReadTx) string {
