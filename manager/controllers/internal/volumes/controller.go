@@ -63,8 +63,8 @@ type Controller struct {
 	busy       map[string]string // the driver that is being called, by the ID of a volume
 	queued     map[string]bool   // volumes whose turn may have come when a call has ended
 	retries    map[call]retry
-	attachedAt map[string]time.Time // see sightings, by the ID of a volume
-	ended      chan struct{}        // closed when a call ends
+	attachedAt map[string]map[string]time.Time // see sightings, by the ID of a volume
+	ended      chan struct{}                   // closed when a call ends
 }
 
 // retry is when a call that has failed is made again.
@@ -96,7 +96,7 @@ func (c *Controller) Run(ctx context.Context, changes leader.Changes) (again tim
 	root, now := c.Store.Root(), c.Clock()
 	if c.due == nil {
 		c.due, c.busy, c.queued, c.retries = map[string]time.Time{}, map[string]string{}, map[string]bool{}, map[call]retry{}
-		c.attachedAt = map[string]time.Time{}
+		c.attachedAt = map[string]map[string]time.Time{}
 	}
 	ids := c.concerned(root, changes, now)
 	if len(ids) > 0 && !rules.ManagesVolumes(root) {
@@ -202,7 +202,21 @@ func (c *Controller) settle(ctx context.Context, id string, now time.Time) (next
 func (c *Controller) sightingsOf(id string) sightings {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return sightings{connectedFor: c.ConnectedFor, attachedAt: c.attachedAt[id]}
+	return sightings{connectedFor: c.ConnectedFor, attachedAt: maps.Clone(c.attachedAt[id])}
+}
+
+// noteAttachment records that the driver has just attached v to a node, and forgets the nodes that v has left.
+func (c *Controller) noteAttachment(v *api.Volume, nodeID string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	byNode := c.attachedAt[v.ID]
+	if byNode == nil {
+		byNode = map[string]time.Time{}
+		c.attachedAt[v.ID] = byNode
+	}
+
+	maps.DeleteFunc(byNode, func(other string, _ time.Time) bool { return clustervolume.StatusOn(v, other) == nil })
+	byNode[nodeID] = c.Clock()
 }
 
 // startCall begins a call that a volume needs, unless one is under way. It returns when a failed call is due again, or zero.
@@ -258,9 +272,7 @@ func (c *Controller) call(ctx context.Context, one call) (ok bool) {
 		return false
 	}
 	if one.verb == attach && a.err == nil { // before a step can see the answer, and ask again
-		c.mu.Lock()
-		c.attachedAt[one.volume] = c.Clock()
-		c.mu.Unlock()
+		c.noteAttachment(v, one.node)
 	}
 	name, isGone := v.Spec.Annotations.Name, false
 	_, err := c.Store.Update(ctx, func(tx *store.Tx) error {

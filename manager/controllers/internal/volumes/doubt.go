@@ -31,7 +31,8 @@ const (
 type sightings struct {
 	// connectedFor returns for how long the engine of a node has had its session. It may be nil.
 	connectedFor func(nodeID string) time.Duration
-	attachedAt   time.Time // when the driver has last attached the volume
+	// attachedAt is when the driver has last attached the volume, by the ID of a node.
+	attachedAt map[string]time.Time
 }
 
 // isUnheard reports whether a status is from before a restore, and containers that the managers do not know may still run on its node. The
@@ -83,7 +84,7 @@ func (w *world) confirmAt(v *api.Volume, status *api.VolumePublishStatus, now ti
 		if t.NodeID != status.NodeID || !task.Live(t) || t.Status.State != api.TaskState_PREPARING {
 			continue
 		}
-		since, last := store.Time(t.AssignedAt), w.seen.attachedAt
+		since, last := store.Time(t.AssignedAt), w.seen.attachedAt[status.NodeID]
 		if last.Before(since) || last.After(now) { // a later time is from before the clock was set back
 			last = since
 		}

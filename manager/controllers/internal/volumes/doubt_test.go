@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/clustervolume"
+	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -138,4 +140,52 @@ func detachWith(t *testing.T, s *store.MemoryStore, d Driver) *api.Volume {
 		t.Fatal(err)
 	}
 	return store.Volumes.Get(s.Root(), "v")
+}
+
+// obliging is a driver that attaches to any node, and notes to which.
+type obliging struct {
+	Driver
+	nodes []string
+}
+
+func (d *obliging) Attach(_ context.Context, _ *api.Volume, node string, _ map[string]string) (map[string]string, error) {
+	d.nodes = append(d.nodes, node)
+	return map[string]string{}, nil
+}
+
+// Otherwise, tasks that come and go on other nodes could keep a lost attachment from ever being repaired.
+func TestEachNodeHasItsOwnPauses(t *testing.T) {
+	prepares := func(t *api.Task) { t.Status.State, t.AssignedAt = api.TaskState_PREPARING, store.Timestamp(now) }
+	s := newStore(t, multiNode, on("a", attached), user(1, "a", prepares), user(2, "b", waits))
+
+	var calls []func()
+	at, driver := now, &obliging{}
+	c := &Controller{
+		Store: s, Driver: driver, Clock: func() time.Time { return at }, Logger: slog.New(slog.DiscardHandler),
+		Confirm: func(context.Context) error { return nil }, Go: func(call func()) { calls = append(calls, call) },
+	}
+	if _, err := s.Update(t.Context(), func(tx *store.Tx) error {
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: store.Format, Spec: api.ClusterSpec{Controllers: true}})
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, moment := range []struct {
+		second int
+		want   string
+	}{{15, "csi-b"}, {19, ""}, {20, "csi-a"}, {39, ""}, {40, "csi-a"}, {79, ""}, {80, "csi-a"}} {
+		at, driver.nodes = now.Add(time.Duration(moment.second)*time.Second), nil
+		if _, err := c.Run(t.Context(), leader.Changes{All: true}); err != nil {
+			t.Fatal(err)
+		}
+		for _, call := range calls {
+			call()
+		}
+		calls = nil
+
+		if got := strings.Join(driver.nodes, " "); got != moment.want {
+			t.Errorf("after %d seconds, the volume is attached to %q, want %q", moment.second, got, moment.want)
+		}
+	}
 }
