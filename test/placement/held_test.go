@@ -90,10 +90,12 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 	return ""
 }
 
-// hasOnlyPresentSpec reports whether a task of a service runs, and all current ones have its present spec.
+// hasOnlyPresentSpec reports whether all current tasks of a service have its present spec, and that spec works. A spec that was stable
+// stays so when its last task has lost its node.
 func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
 	current := slices.DeleteFunc(find(tx, store.ByServiceID(s.ID)), func(t *api.Task) bool { return !task.Current(t) })
-	return slices.ContainsFunc(current, task.Running) && !slices.ContainsFunc(current, func(t *api.Task) bool { return !task.UpToDate(s, t) })
+	works := slices.ContainsFunc(current, task.Running) || store.Services.Get(tx, s.ID).GetVerdict().GetState() == api.Verdict_STABLE
+	return works && !slices.ContainsFunc(current, func(t *api.Task) bool { return !task.UpToDate(s, t) })
 }
 
 // checkServed checks that a slot which has served runs again whenever a node can take it, whatever state its update and its dependencies
