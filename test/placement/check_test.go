@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
@@ -160,9 +161,11 @@ func isSentBack(tx store.ReadTx, t *api.Task) bool {
 
 // yieldsToItsHome reports whether a task has stood in for one that gets the slot back, because the node with the data has returned.
 func yieldsToItsHome(tx store.ReadTx, t *api.Task) bool {
+	firstWins := servicespec.FirstHomeWins(store.ClusterOf(tx), store.Services.Get(tx, t.ServiceID))
 	return slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool {
 		isOlder := o.Meta.CreatedVersion.Index < t.Meta.CreatedVersion.Index
-		isWithTheData := o.NodeID != t.NodeID && o.NodeID == t.SlotState.GetHome()
+		isAtFirstHome := firstWins && o.NodeID == o.SlotState.GetHome()
+		isWithTheData := o.NodeID != t.NodeID && (o.NodeID == t.SlotState.GetHome() || isAtFirstHome)
 		return task.Current(o) && isOlder && isWithTheData && !isDown(store.Nodes.Get(tx, o.NodeID))
 	})
 }

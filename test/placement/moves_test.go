@@ -100,7 +100,7 @@ func (w *world) leavesLate(before, after store.ReadTx) string {
 				least = api.TaskState_RUNNING
 			}
 		}
-		if !leaves(after, t) || anotherHasRun(before, t) || store.Nodes.Get(after, t.NodeID).Spec.Drain.GetEvict() {
+		if !leaves(after, t) || anotherHasRun(before, t) || goesHome(before, t) || store.Nodes.Get(after, t.NodeID).Spec.Drain.GetEvict() {
 			return ""
 		}
 		if !slices.ContainsFunc(follows, func(o *api.Task) bool { return o.Status.State >= least }) {
