@@ -76,12 +76,20 @@ func (h handovers) reinstate(s *slot, incumbent *draft) {
 	// The incumbent may itself be the successor in an update. That handover goes on, since the new spec may yet be rejected.
 	position := slices.Index(s.tasks, incumbent)
 	for i, t := range s.tasks {
-		awaitsIt := i > position && t.runs() && isUpdate(t, incumbent) && !tookOver(incumbent)
-		if t != incumbent && !awaitsIt {
+		awaitsIt := t.runs() && isUpdate(t, incumbent) && !tookOver(incumbent)
+		goesOn := i > position && (awaitsIt || h.standsInFor(incumbent, t))
+		if t != incumbent && !goesOn {
 			t.stop("no longer needed", h.clock)
 		}
 	}
 	s.current = incumbent
+}
+
+// standsInFor reports whether a task is away from its home only because that node is down, with an older task on it. Without the older
+// task, the slot would not return to its data when the node does.
+func (h handovers) standsInFor(t, older *draft) bool {
+	olderIsAtHome := h.homes.of(t).id == older.NodeID && t.NodeID != older.NodeID
+	return olderIsAtHome && task.Live(older.Task) && isDown(older.node) && h.homes.holdsPlaceAtHome(older)
 }
 
 // fateOf returns what becomes of an incumbent. It changes nothing.

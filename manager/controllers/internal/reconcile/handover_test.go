@@ -249,3 +249,22 @@ func TestOldTaskOutlastsTheReturnOfItsSuccessor(t *testing.T) {
 		return s.current.ID == "t2" && s.serving() != nil
 	})
 }
+
+// The task that stands in for one on a lost node gets the slot back in a rollback. The slot must still return to its data.
+func TestRollbackKeepsThePlaceAtHome(t *testing.T) {
+	const young = "1@a running, 1@b running young home=a, 1@b ready held old home=a"
+	const settled = "1@a running, 1@b running home=a, 1@b ready held old home=a"
+	lost := with{aIsDownFor(time.Minute), inRollback}
+	runStage(t, []stageCase[bool]{
+		{"the home is away", scene{young, specs{volume}, lost}, true},
+		{"the slot has settled elsewhere", scene{settled, specs{volume}, lost}, false},
+		{"there is no volume", scene{young, nil, lost}, false},
+	}, func(p *pass) bool {
+		s := p.slots.all[0]
+		p.handovers().settle(p.slots.all)
+		if s.current.ID != "t2" {
+			t.Errorf("%s has the slot, want t2", s.current.ID)
+		}
+		return s.incumbent() != nil
+	})
+}

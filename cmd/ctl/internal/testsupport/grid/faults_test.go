@@ -102,5 +102,7 @@ func regressions() []string {
 		"one-start-first/atomic/good/6s/reboot/none",
 		// Another update hid that a release had left a global service without a node.
 		"global/atomic/nowhere/3s/env/none",
+		// A slot stayed on an empty volume, because a rollback had stopped the task on its home while that node was down.
+		"volume/atomic/nopull/200ms/cut/docker-revert",
 	}
 }
