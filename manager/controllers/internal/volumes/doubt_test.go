@@ -153,7 +153,7 @@ func (d *obliging) Attach(_ context.Context, _ *api.Volume, node string, _ map[s
 	return map[string]string{}, nil
 }
 
-// Otherwise, tasks that come and go on other nodes could keep a lost attachment from ever being repaired.
+// Tasks that come and go on other nodes must not keep a lost attachment from being repaired.
 func TestEachNodeHasItsOwnPauses(t *testing.T) {
 	prepares := func(t *api.Task) { t.Status.State, t.AssignedAt = api.TaskState_PREPARING, store.Timestamp(now) }
 	s := newStore(t, multiNode, on("a", attached), user(1, "a", prepares), user(2, "b", waits))
