@@ -6,6 +6,8 @@ func knownFaults() []cause { return nil }
 // regressions returns a story for each fault that was found on real engines, or by the grid itself.
 func regressions() []string {
 	return []string{
+		// docker's monitor period goes on if an edit replaces the task between two of its polls.
+		"one-start-first/docker-update/good/200ms/edits/docker-revert",
 		// docker reported success with the old image, because the job had failed only after the service was stopped.
 		"job/deploy/badjob/200ms/docker-retry,docker-backup/none",
 		// An outage made a server that had exited with 0 at once look like a program that had done its work.
