@@ -62,6 +62,62 @@ func TestScalingPromotesNoCanary(t *testing.T) {
 	})
 }
 
+// overtakeWeb updates web to app:2, and then to app:3 before the first update has completed.
+func (w *world) overtakeWeb() {
+	w.t.Helper()
+	w.deployWeb(image("app:2"))
+	w.editStatus(promoted)
+	w.pass(time.Second)
+	w.wantImages("after the promotion", "app:2 app:2 app:2", api.UpdateStatus_UPDATING)
+	w.deployWeb(image("app:3"))
+}
+
+func TestScalingBringsNoReplacedSpecBack(t *testing.T) {
+	for name, scalings := range map[string][]uint64{"up": {4}, "to zero and back": {0, 4}} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, canaries(1), func(w *world) {
+				w.overtakeWeb()
+				for _, n := range scalings {
+					w.deployWeb(replicas(n))
+				}
+				w.wantHeld("after scaling", "app:3 app:2 app:2 app:2")
+			})
+		})
+	}
+}
+
+func TestAbortingCanariesOfAnOvertakingUpdate(t *testing.T) {
+	for name, abort := range map[string]func(*world){
+		"rollback":           (*world).rollBackWeb,
+		"the spec that runs": func(w *world) { w.deployWeb(image("app:2")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, canaries(1), func(w *world) {
+				w.overtakeWeb()
+				abort(w)
+				w.want("after the abort", "web", "1@a:app:2 2@a:app:2 3@a:app:2")
+				if status := w.web().UpdateStatus; status.CompletedAt == nil {
+					t.Errorf("the status is %v", status)
+				}
+			})
+		})
+	}
+}
+
+// The canary is the only task, and stays up for as long as its successor finds no node.
+func TestAddedSlotsGetNoUnpromotedSpec(t *testing.T) {
+	inWorld(t, canaries(1), func(w *world) {
+		w.deployWeb(replicas(1))
+		w.deployWeb(image("app:2"))
+		w.deployWeb(image("app:3"), func(s *api.ServiceSpec) {
+			s.Update.Order = api.UpdateConfig_START_FIRST
+			s.Task.Placement = &api.Placement{Constraints: []string{"node.labels.none==true"}}
+		})
+		w.deployWeb(replicas(2))
+		w.want("after scaling", "web", "1@a:app:2 2@a:app:1")
+	})
+}
+
 // A scaling and a new spec can reach the reconciler together, while the service still has the record of a held update.
 func TestCanariesNeedTasksToReplace(t *testing.T) {
 	t.Run("a service with tasks is held", func(t *testing.T) {

@@ -105,17 +105,20 @@ func findEarlierSpec(slots []*slot) *api.RolledOut {
 		}
 		// The current task may be between two restarts, so its history counts, too.
 		i := slices.IndexFunc(s.tasks, func(t *draft) bool { return t.hasRun() && servicespec.SameWork(&t.Spec, &s.current.Spec) })
-		if i < 0 {
-			continue
+		if i >= 0 {
+			return rolledOutBy(s.tasks[i])
 		}
-		t := s.tasks[i]
-		found := &api.RolledOut{SpecVersion: t.SpecVersion, Endpoint: t.Endpoint.GetSpec()}
-		spec := t.Spec
-		spec.Placement = t.placement() // a change of the placement alone may have replaced no task
-		if spec.Size() <= maxRolledOutBytes {
-			found.Task = &spec
-		}
-		return found
 	}
 	return nil
+}
+
+// rolledOutBy returns the value for Service.RolledOut that names the spec of a task.
+func rolledOutBy(t *draft) *api.RolledOut {
+	found := &api.RolledOut{SpecVersion: t.SpecVersion, Endpoint: t.Endpoint.GetSpec()}
+	spec := t.Spec
+	spec.Placement = t.placement() // a change of the placement alone may have replaced no task
+	if spec.Size() <= maxRolledOutBytes {
+		found.Task = &spec
+	}
+	return found
 }

@@ -29,7 +29,8 @@
 //	stage                        input        result      files
 //	1. Classify the slots        classifier   slotTable   classify.go, adopt.go, left_data.go
 //	2. End handovers             handovers    fate        handover.go
-//	3. Scale                     replicated   scaling     scale.go
+//	3. Scale                     overtaking   transition  overtake.go
+//	                             replicated   scaling     scale.go
 //	                             global                   global.go
 //	4. Begin the rollout         beginning    transition  begin.go
 //	5. Decide each slot          decider      decision    decide.go

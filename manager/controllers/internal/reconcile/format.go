@@ -16,6 +16,9 @@ func (f format) storesFormat3() bool { return uint32(f) >= store.FormatCanaries 
 // storesFailedCanary reports whether Service.FailedCanary may be written.
 func (f format) storesFailedCanary() bool { return uint32(f) >= store.FormatPromotions }
 
+// storesPromotions reports whether a service's records say which versions were never promoted.
+func (f format) storesPromotions() bool { return uint32(f) >= store.FormatPromotions }
+
 // storesEarlyExits reports whether SlotState.MustStayUp may be written.
 func (f format) storesEarlyExits() bool { return uint32(f) >= store.FormatEarlyExits }
 

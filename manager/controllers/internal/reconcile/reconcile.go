@@ -37,13 +37,17 @@ func Service(in Input) Result {
 	return p.collector().collect(p.slots)
 }
 
-// runService reconciles a replicated or global service. It returns a transition if the rollout begins or fails, and otherwise nil.
+// runService reconciles a replicated or global service. It returns the transition of the rollout, or nil.
 func (p *pass) runService() *transition {
 	// Stage 2: end the handovers that are done, or no longer needed.
 	p.guard.excuseDisplaced()
 	p.handovers().settle(p.slots.all)
 
 	// Stage 3: fill and vacate slots. The later stages see only those that have a task.
+	// The tasks that show which spec was last rolled out must be read before they are removed.
+	if overtaken := p.overtaking().decide(p.slots.all); overtaken != nil {
+		return overtaken
+	}
 	slots := p.scale()
 
 	// Stage 4: begin a rollout if tasks are outdated.

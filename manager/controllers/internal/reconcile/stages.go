@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 
@@ -42,6 +43,11 @@ func (p *pass) global() global {
 
 func (p *pass) job() job {
 	return job{service: p.in.Service, spec: p.spec, outages: p.outages, clock: p.clock}
+}
+
+func (p *pass) overtaking() overtaking {
+	s := p.in.Service
+	return overtaking{service: s, rollout: p.rollout, monitor: progress.Monitor(s), cluster: p.in.Cluster, clock: p.clock, format: p.format}
 }
 
 func (p *pass) beginning() beginning {
