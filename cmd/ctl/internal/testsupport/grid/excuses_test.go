@@ -25,13 +25,7 @@ func asInSwarm() []cause {
 		{"swarm: docker waits for whatever spec is the newest", func(v violation) bool {
 			return v.wrong == falseSuccess && (v.isOvertaken(v.of) || (v.of.phase == first && v.stops()))
 		}},
-		{"swarm: docker overlooks a task that is replaced between two of its polls", func(v violation) bool {
-			isQuickSuccessor := func(c *container) bool {
-				return c.Created.After(v.of.began) && runsAt(c, v.of.ended) && c.Started.Sub(c.Created) <= dockerPoll
-			}
-			isEdited := v.of.phase == first && v.story.second == "edits" && v.tried().isGood()
-			return v.wrong == falseSuccess && isEdited && slices.ContainsFunc(v.run.of(web), isQuickSuccessor)
-		}},
+		{"swarm: docker overlooks a task that is replaced between two of its polls", isReplacedUnseen},
 		{"swarm: docker overlooks crashes after the monitor period", func(v violation) bool {
 			hasGivenUp := v.wrong == hangs && v.maxAttempts > 0
 			keepsCrashing := (v.wrong == falseSuccess || v.wrong == hangs) && v.isTrying(v.tried(), v.of.ended)
@@ -50,6 +44,15 @@ func asInSwarm() []cause {
 		}},
 	}
 	return onlyWithDocker(all)
+}
+
+// isReplacedUnseen reports whether docker may have counted the uptime of two tasks of a working version as that of one.
+func isReplacedUnseen(v violation) bool {
+	isQuickSuccessor := func(c *container) bool {
+		return c.Created.After(v.of.began) && runsAt(c, v.of.ended) && c.Started.Sub(c.Created) <= dockerPoll
+	}
+	isEdited := v.of.phase == first && v.story.second == "edits" && v.tried().isGood()
+	return v.wrong == falseSuccess && isEdited && slices.ContainsFunc(v.run.of(web), isQuickSuccessor)
 }
 
 func onlyWithDocker(all []cause) []cause {
