@@ -108,7 +108,7 @@ func limitsOfLateCrashes() []cause {
 			return isLate && delayedAt.Before(v.of.ended) && v.isFulfilled(v.of, delayedAt)
 		}},
 		{"limit: a stable version fails only at its third crash", func(v violation) bool {
-			wasReplaced := v.isOvertaken(v.commandOf(first)) || among(v.story.second, "env", "docker-env", "edits", "rotate")
+			wasReplaced := v.isOvertaken(v.commandOf(first)) || among(v.story.second, "env", "docker-env", "edits", "force", "rotate")
 			wasReplacedSoon := wasReplaced && among(v.story.moment, "6s", "11s")
 			return v.wrong == endsBroken && v.story.program == "falter" && wasReplacedSoon
 		}},
