@@ -131,8 +131,8 @@ func (w *walk) run(steps []step) {
 			testcluster.Wait(w.t, "a step", func(context.Context) error { return w.try(s) })
 		default:
 			if err := w.try(s); err != nil {
-				tasks := w.shell(`ctl --timeout 5s task ls`) // the CLI's progress does not say what a task waits for
-				w.t.Errorf("%v\nthe tasks are\n%s%s", err, tasks.Out, tasks.Err)
+				w.t.Error(err)
+				w.logTasks()
 				w.logEngines()
 			}
 		}
@@ -201,6 +201,16 @@ func (w *walk) checkComplete() {
 	if n < 44 {
 		w.t.Error("CLI 20.10 has 44, and later ones have more")
 	}
+}
+
+// logTasks logs what the tasks wait for, which the CLI's progress does not say.
+func (w *walk) logTasks() {
+	w.t.Helper()
+	if len(w.managers.sockets) == 0 { // in a stock swarm, ctl would fall back on the default socket, which is the host's
+		return
+	}
+	tasks := w.shell(`ctl --timeout 5s task ls`)
+	w.t.Logf("the tasks are\n%s%s", tasks.Out, tasks.Err)
 }
 
 // logEngines logs what the engines have said lately, and where their tasks wait. The walk goes on, so the end of their logs shows neither.
