@@ -21,12 +21,14 @@ func traefikSteps(engine, flags string) []step {
 	api := get + `:8080/api/http/services/shop@swarm`
 	return []step{
 		// Depending on its build, it needs the loader and the C library, as the shell does.
-		{works, `tar -ch traefik $(ldd /bin/sh | grep -o '/[^ ]*') | on ` + engine + ` docker import - traefik:1`, `^sha256:`},
+		// Traefik itself is mounted, because importing a program of that size can outlast the timeout on a busy machine.
+		{works, `tar -ch $(ldd /bin/sh | grep -o '/[^ ]*') | on ` + engine + ` docker import - traefik:1`, `^sha256:`},
 		{works, `docker network create --driver overlay --attachable front`, anID},
 		{works, create + `--no-resolve-image --name shop --replicas 2 --network front --label traefik.enable=true \
 			--label 'traefik.http.routers.shop.rule=Path("/shop")' --label traefik.http.services.shop.loadbalancer.server.port=8080 \
 			app:1 the shop`, `converged$`},
-		{works, create + `--no-resolve-image --name proxy --network front --endpoint-mode dnsrr ` + flags + ` traefik:1 /traefik \
+		{works, create + `--no-resolve-image --name proxy --network front --endpoint-mode dnsrr ` + flags + ` \
+			--mount type=bind,src=$(realpath traefik),dst=/traefik,readonly traefik:1 /traefik \
 			--api.insecure --global.checknewversion=false --providers.swarm.exposedbydefault=false \
 			--providers.swarm.refreshseconds=1`, `converged$`},
 		{works, `on ` + engine + ` docker run --detach --name client --network front app:1`, anID},
