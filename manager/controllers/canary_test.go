@@ -104,6 +104,30 @@ func TestAbortingCanariesOfAnOvertakingUpdate(t *testing.T) {
 	}
 }
 
+// That spec runs nowhere any more, so it needs canaries like any other.
+func TestSpecFromBeforeAnOvertakenUpdateAbortsNothing(t *testing.T) {
+	inWorld(t, canaries(1), func(w *world) {
+		w.overtakeWeb()
+		w.deployWeb(image("app:1"))
+		w.wantHeld("with the first spec again", "app:1 app:2 app:2")
+
+		w.editStatus(promoted)
+		w.pass(time.Minute)
+		w.wantImages("after the promotion", "app:1 app:1 app:1", api.UpdateStatus_COMPLETED)
+	})
+}
+
+// An overtaken version gets no verdict, and an automatic rollback returns to a stable one.
+func TestAutomaticRollbackSkipsAnOvertakenVersion(t *testing.T) {
+	inWorld(t, canaries(1), func(w *world) {
+		w.deployWeb(func(s *api.ServiceSpec) { s.Update.FailureAction = api.UpdateConfig_ROLLBACK })
+		w.overtakeWeb()
+		w.crash("web", 1)
+		w.pass(time.Hour)
+		w.wantImages("after the canary has crashed", "app:1 app:1 app:1", api.UpdateStatus_ROLLBACK_COMPLETED)
+	})
+}
+
 // The canary is the only task, and stays up for as long as its successor finds no node.
 func TestAddedSlotsGetNoUnpromotedSpec(t *testing.T) {
 	inWorld(t, canaries(1), func(w *world) {

@@ -28,12 +28,14 @@ func TestOvertaking(t *testing.T) {
 	failedBefore := recorded(api.VersionRecord{Revision: 4, Outcome: api.VersionRecord_FAILED})
 	returns := func(f *fixture) { f.Service.RolledOut.Task = f.Service.Spec.Task.Copy() }
 	silent := func(f *fixture) { f.Confirmed = func(string) time.Time { return f.Now.Add(-time.Hour) } }
+	secretRemoved := func(f *fixture) { f.lacksSecret = true }
 	format3 := func(f *fixture) { f.Format = store.FormatCanaries }
 
 	runStage(t, []stageCase[string]{
 		{"the overtaken spec has stayed up", scene{twoOld, nil, with{inUpdate, overtaken}}, "app:0"},
 		{"beside a canary", scene{"1@a running, 2@b running old", nil, with{inHold, overtaken}}, "app:0"},
 		{"an earlier version has failed", scene{twoOld, nil, with{inUpdate, overtaken, failedBefore}}, "app:0"},
+		{"a global service", scene{"0@a running old, 0@b running old", specs{everywhere}, with{inUpdate, overtaken}}, "app:0"},
 		{"it is recorded already", scene{twoOld, nil, with{inUpdate}}, ""},
 		{"no task has it any more", scene{"1@a running", nil, with{inUpdate, overtaken}}, ""},
 		{"a slot has the recorded spec", scene{twoOld, nil, with{inUpdate, overtaken, secondHas("first")}}, ""},
@@ -44,6 +46,7 @@ func TestOvertaking(t *testing.T) {
 		{"the engines are silent", scene{twoOld, nil, with{inUpdate, overtaken, silent}}, ""},
 		{"it was never promoted", scene{twoOld, nil, with{inUpdate, overtaken, unpromoted}}, ""},
 		{"it has failed", scene{twoOld, nil, with{inUpdate, overtaken, failed}}, ""},
+		{"its secret was removed", scene{twoOld, nil, with{inUpdate, overtaken, secretRemoved}}, ""},
 		{"it is being rolled back", scene{twoOld, nil, with{inRollback, overtaken}}, ""},
 		{"the recorded spec is deployed again", scene{twoOld, nil, with{inUpdate, returns}}, ""},
 		{"format 3 records no promotions", scene{twoOld, nil, with{inUpdate, overtaken, format3}}, ""},
