@@ -256,7 +256,7 @@ bench-strain: ## Compare small writes beside disturbances with etcd, for about f
 	$(GO) -C bench run . -works strain -rounds 3 -time 3s $(BENCH)
 
 # RELEASE is the commit of the last release.
-RELEASE ?= 4289b78c
+RELEASE ?= c1ac300a
 
 .PHONY: bench-release
 bench-release: ## Compare the checkout with the last release, for about five minutes. Run it after a change to the write path.
