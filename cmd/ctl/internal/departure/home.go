@@ -44,6 +44,18 @@ func (all nodes) excludes(n *api.Node, spec *api.ServiceSpec) string {
 	return ""
 }
 
+// hasAlternative reports whether tasks with a spec could move from their home to another node. A node that is down, paused or drained
+// counts, because it may take the waiting tasks before their home does.
+func (all nodes) hasAlternative(home *api.Node, spec *api.ServiceSpec) bool {
+	for _, n := range all.byID {
+		isOtherEngine := n.ID != home.ID && kinds.IsWorker(n)
+		if isOtherEngine && all.excludes(n, spec) == "" && constraint.RunsOn(spec.Task.Placement.GetPlatforms(), n) {
+			return true
+		}
+	}
+	return false
+}
+
 // home is a node with the slots of one service that have their data there.
 type home struct {
 	node      *api.Node
@@ -59,7 +71,7 @@ func (h home) leaving(ctx context.Context, c *client.Client, all nodes) (slots [
 	replaced := slices.DeleteFunc(slices.Clone(h.residents), func(t *api.Task) bool {
 		return t.NodeID == h.node.ID && servicespec.SameWork(&t.Spec, &h.spec.Task)
 	})
-	if len(replaced) == 0 {
+	if len(replaced) == 0 || !all.hasAlternative(h.node, h.spec) {
 		return nil, "", nil
 	}
 	if why := h.takesNoTasks(); why != "" {

@@ -33,3 +33,28 @@ func TestRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestHasAlternative(t *testing.T) {
+	engine := func(id, system string) *api.Node {
+		description := &api.NodeDescription{Engine: &api.EngineDescription{}, Platform: &api.Platform{Os: system}}
+		return &api.Node{ID: id, Description: description}
+	}
+	home := engine("home", "linux")
+	placement := &api.Placement{Constraints: []string{"node.id!=excluded"}, Platforms: []*api.Platform{{Os: "linux"}}}
+
+	for name, c := range map[string]struct {
+		other *api.Node
+		want  bool
+	}{
+		"the home is the only node":           {home, false},
+		"a manager runs no tasks":             {&api.Node{ID: "manager", Role: api.NodeRole_MANAGER, ManagerStatus: &api.ManagerStatus{}}, false},
+		"a constraint excludes the other":     {engine("excluded", "linux"), false},
+		"the other node has another platform": {engine("other", "windows"), false},
+		"the other node is not ready yet":     {engine("other", "linux"), true},
+	} {
+		all := nodes{byID: map[string]*api.Node{home.ID: home, c.other.ID: c.other}}
+		if got := all.hasAlternative(home, &api.ServiceSpec{Task: api.TaskSpec{Placement: placement}}); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package week
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -94,6 +95,39 @@ func TestEachMoveIsAnnouncedAndReported(t *testing.T) {
 				w.must("service home --accept db")
 				time.Sleep(time.Second)
 				w.wantReport(false)
+			})
+		})
+	}
+}
+
+// A task that has no other node waits for its home, so --strict has nothing to refuse.
+func TestStrictAcceptsATaskThatCannotMove(t *testing.T) {
+	const file = `{services: {db: {image: "db:%s", volumes: ["data:/data"], deploy: {placement: {constraints: [%s]}}}}, volumes: {data: {}}}`
+	for name, c := range map[string]struct {
+		before, constraint string
+		canMove            bool
+	}{
+		"a constraint excludes the rest": {before: "node activate n2 n3", constraint: "node.id==n1"},
+		"another node is active":         {before: "node activate n2", constraint: "node.id!=none", canMove: true},
+		"another node may return first":  {before: "node drain n2", constraint: "node.id!=none", canMove: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, setting{})
+				w.must("node drain n2 n3")
+				w.wantOutput("stack deploy -c - shop", fmt.Sprintf(file, "good", c.constraint), "release 1")
+				w.must(c.before)
+				w.must("node update --availability pause n1")
+
+				o := w.ctl("stack deploy --strict --detach -c - shop", fmt.Sprintf(file, "2-good", c.constraint))
+				if (o.code != 0) != c.canMove || strings.Contains(o.output, "leaves") != c.canMove {
+					t.Fatalf("exit code %d: %s", o.code, o.output)
+				}
+
+				time.Sleep(5 * time.Minute)
+				w.must("node activate n1")
+				time.Sleep(time.Minute)
+				w.wantNodes("shop_db", "n1")
 			})
 		})
 	}
