@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/specwarn"
 	"holdfast/internal/terminal/cli"
@@ -103,8 +104,9 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if o.rollback {
 		req.Rollback = api.UpdateServiceRequest_PREVIOUS
 	}
+	var stored *api.ServiceSpec
 	updated, err := changeSpec(ctx, env, c, name, req, func(spec *api.ServiceSpec) error {
-		stored := spec.Copy()
+		stored = spec.Copy()
 		for _, edit := range []edit{removeRefs, o.edits.apply, add} {
 			if err := edit(spec); err != nil {
 				return err
@@ -120,6 +122,11 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
+	if o.edits.fs.Changed("image") {
+		replacesTasks := !servicespec.SameWork(&stored.Task, &updated.Spec.Task)
+		o.resolve.NoteSkipped(env, []registry.Service{{Spec: &updated.Spec, Stored: stored}}, replacesTasks)
+	}
+
 	// The managers take a spec that differs only in its replicas for a scaling. The same spec again resumes the update.
 	if o.edits.fs.Changed("replicas") && o.edits.anyBut("replicas") && progress.HasFailed(updated.UpdateStatus) {
 		again := &api.UpdateServiceRequest{ServiceID: updated.ID, ServiceVersion: &updated.Meta.Version, Spec: &updated.Spec}
