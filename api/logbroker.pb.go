@@ -413,7 +413,7 @@ func (m *SubscribeLogsRequest) GetOptions() *LogSubscriptionOptions {
 
 type SubscribeLogsMessage struct {
 	Messages []LogMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages"`
-	// While following: why the logs of a node are missing, or that they continue.
+	// While following: why the logs of a node are missing, or that they continue. Otherwise: which silent nodes the logs wait for.
 	Notices          []string `protobuf:"bytes,1000,rep,name=notices,proto3" json:"notices,omitempty"`
 	XXX_unrecognized []byte   `json:"-"`
 }

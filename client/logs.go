@@ -16,7 +16,7 @@ import (
 )
 
 // ReadLogs streams what containers print. If the logs of a node are missing, it ends with an error that names the node, after the logs of
-// the others. With options.follow, a message can also have notices for the user, such as that a node is down.
+// the others. A message can also have notices for the user, such as that a node is down or silent.
 //
 // While following, it continues through the next endpoint when the connection or the manager is lost, and retries until ctx ends. Each
 // loop over the sequence reads anew.

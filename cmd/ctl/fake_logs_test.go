@@ -41,6 +41,12 @@ func (s logsServer) SubscribeLogs(r *api.SubscribeLogsRequest, stream api.Logs_S
 		if t.Status.State == api.TaskState_FAILED { // it ran before the others
 			at -= 60
 		}
+		if t.Status.State == api.TaskState_SHUTDOWN { // it ran before the others, and its node is slow
+			at -= 120
+			if err := stream.Send(&api.SubscribeLogsMessage{Notices: []string{"waiting for the logs of node one"}}); err != nil {
+				return err
+			}
+		}
 		for _, text := range []string{first, "a \x1b[31mred\x1b[0m word\n", "the begin", " and the end\n"} {
 			if text == "" {
 				continue

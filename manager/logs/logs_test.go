@@ -128,6 +128,12 @@ func TestMissing(t *testing.T) {
 				synctest.Wait()
 				began := time.Now()
 				lines, err := f.read("m1", nil).all()
+				if c.within > 2*time.Second {
+					if last := len(lines) - 1; last < 0 || lines[last] != "waiting for the logs of node n2" {
+						t.Fatalf("the silent node was not named: %q", lines)
+					}
+					lines = lines[:len(lines)-1]
+				}
 				if want := []string{"t1@n1 one", "t2@n2 late"}; c.want == "" && (!errors.Is(err, io.EOF) || !slices.Equal(lines, want)) {
 					t.Errorf("got %q, %v", lines, err)
 				}
@@ -140,6 +146,38 @@ func TestMissing(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A frozen engine keeps its connection, and stays ready until it has missed its heartbeats.
+func TestFrozenWorkersAreNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, "m1")
+		for _, n := range []string{"1", "2", "3"} {
+			f.task("t"+n, "n"+n)
+		}
+		n1 := f.engine("n1")
+		n1.prints("t1", "one")
+		n1.connect("m1")
+		for _, node := range []string{"n2", "n3"} {
+			f.engine(node)
+			ctx := metadata.AppendToOutgoingContext(t.Context(), "node", node)
+			if _, err := api.NewLogBrokerClient(f.managers["m1"].conn).ListenSubscriptions(ctx, &api.ListenSubscriptionsRequest{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+
+		began := time.Now()
+		c := f.read("m1", nil)
+		c.want("at first", "t1@n1 one", "waiting for the logs of node n2, node n3")
+		if took := time.Since(began); took != 2*time.Second {
+			t.Errorf("the notice took %v", took)
+		}
+
+		time.Sleep(10 * time.Second)
+		f.node("n2", func(n *api.Node) { n.Status.State = api.NodeStatus_DOWN })
+		c.want("when one is down", "waiting for the logs of node n3")
+	})
 }
 
 // A worker that is lost in the middle of its log is named, and its log does not begin again.

@@ -21,7 +21,8 @@ import (
 const (
 	interval = time.Second // between two looks at the state
 	patience = 11          // looks until a worker is missing: engines need up to 8 s to go to another manager
-	maxNamed = 10          // nodes in an error
+	silence  = 2           // looks without a line until the client hears which workers it waits for
+	maxNamed = 10          // nodes in an error or a notice
 )
 
 // reader is one call of SubscribeLogs. All fields belong to the goroutine of the call.
@@ -38,6 +39,9 @@ type reader struct {
 	at       map[string][]*manager // the managers to which a worker is connected, by node ID
 	parts    map[string]*part      // by node ID
 	reading  map[string]*part      // by the ID of the subscription
+
+	silentLooks int    // the looks at the state since a worker has last sent something
+	awaited     string // the last notice about silent workers
 }
 
 func (r *reader) run(ctx context.Context, tx store.ReadTx) error {
@@ -49,7 +53,9 @@ func (r *reader) run(ctx context.Context, tx store.ReadTx) error {
 		case e := <-r.events:
 			err = r.handle(e)
 		case <-ticker.C:
-			err = r.look(ctx, r.cfg.Store.Root())
+			if err = r.look(ctx, r.cfg.Store.Root()); err == nil {
+				err = r.nameSilentWorkers()
+			}
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
@@ -84,10 +90,39 @@ func (r *reader) missing() error {
 	if len(all) == 0 {
 		return nil
 	}
-	if more := len(all) - maxNamed; more > 0 {
-		all = append(all[:maxNamed], fmt.Sprintf("and %d more nodes", more))
+	return errkind.New(errkind.Refused, "some logs are missing: %s", joinNodes(all, "; "))
+}
+
+// joinNodes joins the first texts of a list that has one for each node.
+func joinNodes(texts []string, separator string) string {
+	if more := len(texts) - maxNamed; more > 0 {
+		texts = append(texts[:maxNamed], fmt.Sprintf("and %d more nodes", more))
 	}
-	return errkind.New(errkind.Refused, "some logs are missing: %s", strings.Join(all, "; "))
+	return strings.Join(texts, separator)
+}
+
+// nameSilentWorkers tells the client which logs are outstanding, once all workers have been silent for a moment. A client that sorts the
+// lines can then print those that it has, instead of waiting until a frozen engine counts as down.
+func (r *reader) nameSilentWorkers() error {
+	r.silentLooks++
+	if r.options.Follow || r.silentLooks < silence {
+		return nil
+	}
+
+	var names []string
+	for _, p := range r.parts {
+		if !p.done {
+			names = append(names, "node "+p.name)
+		}
+	}
+	slices.Sort(names)
+
+	notice := "waiting for the logs of " + joinNodes(names, ", ")
+	if len(names) == 0 || notice == r.awaited {
+		return nil
+	}
+	r.awaited = notice
+	return r.send(&api.SubscribeLogsMessage{Notices: []string{notice}})
 }
 
 // look reads the state: which managers and nodes there are.
@@ -161,6 +196,7 @@ func (r *reader) handle(e event) error {
 	if p == nil {
 		return r.ask()
 	}
+	r.silentLooks = 0
 	if lines := p.position.New(e.reply.Messages); len(lines) > 0 {
 		return r.send(&api.SubscribeLogsMessage{Messages: lines})
 	}

@@ -36,8 +36,8 @@ func newLogs(env *command.Env) *cobra.Command {
 Without --follow, the lines of all tasks are printed in the order of their times, once all have arrived. Beyond 16 MiB,
 they wait in a temporary file. If that cannot be written, or reaches 1 GiB, they are sorted in parts, with a warning.
 
-If a node's logs are unavailable, the command shows the logs from the other nodes, and then an error that names the
-node.
+If a node is silent for two seconds, the command prints the lines of the other nodes, and names that node. Its lines
+follow when they arrive. If its logs remain unavailable, the command fails.
 
 With --follow, the output includes tasks that are added later, and the command continues if a manager fails.
 On a terminal, control characters other than color codes are filtered out. Use --raw to print the logs unchanged.`,
@@ -83,7 +83,7 @@ func (o *logsOptions) run(ctx context.Context, env *command.Env, c *client.Clien
 	logs := c.ReadLogs(ctx, &api.SubscribeLogsRequest{Selector: selector, Options: options})
 	write := func(m *api.LogMessage) error { return out.print(ctx, m) }
 	if o.follow {
-		return o.read(ctx, env, logs, write)
+		return o.read(ctx, env, logs, write, func() error { return nil })
 	}
 
 	sorter := logsort.New(write, func(err error) {
@@ -97,13 +97,15 @@ func (o *logsOptions) run(ctx context.Context, env *command.Env, c *client.Clien
 			}
 		}
 		return sorter.Add(m)
-	})
+	}, sorter.Flush)
 	return cmp.Or(sorter.Flush(), err)
 }
 
-// read passes each line to take, and prints the notices.
+// read passes each line to take, and prints the notices. A notice means that the next line may be long in coming, so read first calls
+// flush, which prints the lines that take has held back.
 func (o *logsOptions) read(
-	ctx context.Context, env *command.Env, logs iter.Seq2[*api.SubscribeLogsMessage, error], take func(*api.LogMessage) error,
+	ctx context.Context, env *command.Env, logs iter.Seq2[*api.SubscribeLogsMessage, error],
+	take func(*api.LogMessage) error, flush func() error,
 ) error {
 	for m, err := range logs {
 		if err != nil && o.follow && ctx.Err() != nil { // interrupted, or after --timeout
@@ -113,6 +115,9 @@ func (o *logsOptions) read(
 			return err
 		}
 		for _, text := range m.Notices {
+			if err := flush(); err != nil {
+				return err
+			}
 			env.Notef("%s", text)
 		}
 		for i := range m.Messages {

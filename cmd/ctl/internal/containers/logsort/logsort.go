@@ -115,7 +115,7 @@ func (s *Sorter) sort() {
 	slices.SortStableFunc(s.entries, func(a, b entry) int { return a.compare(b.key) })
 }
 
-// Flush prints all lines that were added, and removes the temporary file.
+// Flush prints all lines that were added, and removes the temporary file. Lines that are added later are sorted among themselves.
 func (s *Sorter) Flush() error {
 	s.sort()
 	rest := s.entries
