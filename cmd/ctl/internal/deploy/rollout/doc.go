@@ -1,7 +1,7 @@
 // Package rollout waits until services run as their specs say, shows how far they are, and says why if they do not.
 //
 //	w := &rollout.Wait{}
-//	w.AddFlag(cmd.Flags()) // --detach
+//	w.AddFlag(cmd.Flags()) // --detach and --wait-timeout
 //	cmd.RunE = w.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 //		…
 //		w.For(service.ID)

@@ -36,6 +36,15 @@ func (s *service) progress(nodes map[string]*api.Node) string {
 	return fmt.Sprintf("%d of %d tasks updated, %d running the previous version", c.Good, c.Wanted, earlier)
 }
 
+// summary says in one line how far a service is, and what holds it up.
+func (s *service) summary(nodes map[string]*api.Node) string {
+	line := fmt.Sprintf("%s: %s", s.name, s.progress(nodes))
+	if reason := s.reason(nodes); reason != "" {
+		line += "; " + reason
+	}
+	return line
+}
+
 // reason returns the first reason why tasks of a service do not run, or "".
 func (s *service) reason(nodes map[string]*api.Node) string {
 	tasks := s.sorted()

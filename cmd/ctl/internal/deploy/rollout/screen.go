@@ -58,11 +58,7 @@ func (d *screen) show(now time.Time, services []*service, nodes map[string]*api.
 	case d.height > 0:
 		var lines []string
 		for _, s := range services {
-			line := fmt.Sprintf("%s: %s", s.name, s.progress(nodes))
-			if reason := s.reason(nodes); reason != "" {
-				line += "; " + reason
-			}
-			lines = append(lines, line)
+			lines = append(lines, s.summary(nodes))
 		}
 		d.redraw(lines)
 	default:

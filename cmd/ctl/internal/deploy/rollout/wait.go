@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -16,13 +17,14 @@ import (
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/terminal/cli"
 )
 
 // Help describes waiting, for the help of commands that do it.
 const Help = `The command then waits until the service is stable: its tasks have outlasted the --update-monitor period (5s
 by default). After a crash, they must also outlast the task that crashed. The command fails if tasks keep exiting, or
 if there is no progress for twice the --timeout. While an engine is pulling an image or starting a task, the limit is
-10 times the --timeout. The change remains in effect even if the wait fails.
+10 times the --timeout. --wait-timeout limits the whole wait. The change remains in effect even if the wait fails.
 
 For an update with canaries, the command succeeds once the update is held, and prints the next step.
 
@@ -35,12 +37,16 @@ all their tasks, and all jobs have completed. It fails if an update fails or is 
 tasks keep exiting, or if the stack makes no progress for 10 minutes. The managers record the result even if no
 command is waiting; see "ctl stack history".
 
+--timeout limits only the requests that make the change. To limit the wait, use --wait-timeout. When that time is up,
+the command exits with code 1, and the release continues.
+
 If updates are held after their canaries, the command succeeds. The release stays pending until you run
 "ctl stack promote".`
 
 // Wait makes a command wait for the services that it has changed, unless --detach is given.
 type Wait struct {
 	detach  bool
+	limit   time.Duration // --wait-timeout
 	ids     []string
 	scaled  []*api.Service // those of ids for which only a scaling is waited for
 	asked   []*api.Service // those of ids that got a new spec, as they were stored
@@ -52,9 +58,10 @@ type Wait struct {
 	canAsk      bool // the cluster lets admins ask its engines
 }
 
-// AddFlag adds --detach.
+// AddFlag adds --detach and --wait-timeout.
 func (w *Wait) AddFlag(fs *pflag.FlagSet) {
 	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait for the tasks")
+	fs.DurationVar(&w.limit, "wait-timeout", 0, "fail if the wait for the tasks takes longer than this; the change continues (default: no limit)")
 }
 
 // For adds the ID of a service to wait for.
@@ -90,7 +97,7 @@ func (w *Wait) ForRelease(stack string, number, revision uint64) {
 // Run returns a cobra RunE that calls do, and then waits for the services that it has added, also if do has failed for others.
 func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []string) error {
 	var since uint64
-	return env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
+	run := env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 		err := do(ctx, c, args)
 		if w.detach || len(w.ids) == 0 && w.release == 0 {
 			w.forget()
@@ -105,32 +112,60 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 	}, func(ctx context.Context, c *client.Client, _ []string) error {
 		switch {
 		case w.release != 0:
-			waiter := newReleaseWaiter(env, w.stack, w.release)
-			if !env.Quiet() {
-				waiter.logs = &releaseLogs{reader: c, canAsk: w.canAsk, byService: map[string]*taskLog{}}
-			}
-			err := waiter.run(ctx, c)
-			waiter.release.noteKept(ctx, env, c)
-			if lacking := waiter.lackingSince(w.releaseAsOf); err == nil && ctx.Err() == nil && len(lacking) > 0 {
-				return newWaiter(env, lacking, since).run(ctx, c)
-			}
-			return err
+			return w.awaitRelease(ctx, env, c, since)
 		case len(w.ids) > 0:
-			waiter := newWaiter(env, w.ids, since)
-			for _, s := range w.scaled {
-				waiter.services[s.ID].scaling = &scaling{revision: s.Meta.SpecVersion.Index, kept: map[uint64]bool{}}
-			}
-			for _, s := range w.asked {
-				waiter.services[s.ID].asked = s
-			}
-			err := waiter.run(ctx, c)
-			if err != nil && !env.Quiet() {
-				waiter.addLogs(ctx, c, w.canAsk)
-			}
-			return err
+			return w.awaitServices(ctx, env, c, since)
 		}
 		return nil
 	})
+
+	return func(cmd *cobra.Command, args []string) error {
+		switch {
+		case w.limit < 0:
+			return cli.Usagef("--wait-timeout %v is negative", w.limit)
+		case w.limit > 0 && w.detach:
+			return cli.Usagef("--detach and --wait-timeout cannot be used together")
+		}
+		return run(cmd, args)
+	}
+}
+
+// awaitRelease waits for the outcome of the release. since is the revision at which waiting begins.
+func (w *Wait) awaitRelease(ctx context.Context, env *command.Env, c *client.Client, since uint64) error {
+	limited, cancel := withLimit(ctx, w.limit)
+	defer cancel()
+
+	waiter := newReleaseWaiter(env, w.stack, w.release)
+	if !env.Quiet() {
+		waiter.logs = &releaseLogs{reader: c, canAsk: w.canAsk, byService: map[string]*taskLog{}}
+	}
+	err := waiter.run(limited, c)
+	waiter.release.noteKept(ctx, env, c)
+
+	if lacking := waiter.lackingSince(w.releaseAsOf); err == nil && ctx.Err() == nil && len(lacking) > 0 {
+		return newWaiter(env, lacking, since).run(limited, c)
+	}
+	return err
+}
+
+// awaitServices waits until the services run as they should. since is the revision at which waiting begins.
+func (w *Wait) awaitServices(ctx context.Context, env *command.Env, c *client.Client, since uint64) error {
+	limited, cancel := withLimit(ctx, w.limit)
+	defer cancel()
+
+	waiter := newWaiter(env, w.ids, since)
+	for _, s := range w.scaled {
+		waiter.services[s.ID].scaling = &scaling{revision: s.Meta.SpecVersion.Index, kept: map[uint64]bool{}}
+	}
+	for _, s := range w.asked {
+		waiter.services[s.ID].asked = s
+	}
+
+	err := waiter.run(limited, c)
+	if err != nil && !env.Quiet() {
+		waiter.addLogs(ctx, c, w.canAsk)
+	}
+	return err
 }
 
 // forget makes the command not wait.

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -75,7 +76,7 @@ func (w *waiter) selectors() map[holdfast.Kind]holdfast.Selector {
 }
 
 // run waits until each service runs as it should, or will not. It returns an error for each of the latter. If ctx is canceled, only the waiting
-// ends, and run prints that.
+// ends, and run prints that. If ctx comes from withLimit and reaches its limit, run fails.
 func (w *waiter) run(ctx context.Context, c watcher) error {
 	watching, stop := context.WithCancel(ctx)
 	updates, ofDependencies := make(chan update), make(chan update)
@@ -121,6 +122,9 @@ func (w *waiter) run(ctx context.Context, c watcher) error {
 			soon = false
 			look.Reset(again)
 		case <-ctx.Done():
+			if limit, isReached := errors.AsType[limitError](context.Cause(ctx)); isReached {
+				return w.giveUp(limit)
+			}
 			w.env.Notef("stopped waiting; the change was made, and the rollout continues: see \"%s\"", w.elsewhere())
 			return nil
 		}
