@@ -83,6 +83,12 @@ linters:
       # The tables are all the kinds there are; they stand in one file, and are only read.
       - linters: [gochecknoglobals]
         path: ^manager/state/store/tables\.go$
+      # Users have X25519 keys for their backups, which must keep working.
+      - linters: [staticcheck]
+        text: "SA1019: filippo.io/age.(ParseRecipients|GenerateX25519Identity) "
+      # S2 packs the change log only in memory, and is no reason for another dependency.
+      - linters: [staticcheck]
+        text: "SA1019: github.com/klauspost/compress/s2"
       # A fake raft is what has the clock.
       - linters: [forbidigo]
         path: ^manager/state/store/storetest/
