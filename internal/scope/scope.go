@@ -183,5 +183,16 @@ func Flags(s *api.ClientScope) string {
 // SessionPrefix returns how the names of a user's sessions begin. It is a digest, because the name of a user may have any characters.
 func SessionPrefix(user string) string {
 	sum := sha256.Sum256([]byte(user))
-	return hex.EncodeToString(sum[:8]) + "."
+	return hex.EncodeToString(sum[:userDigestBytes]) + "."
+}
+
+const userDigestBytes = 8
+
+// CutSessionPrefix returns a name without the SessionPrefix of any user, and reports whether the name has one.
+func CutSessionPrefix(name string) (rest string, found bool) {
+	prefix, rest, hasDot := strings.Cut(name, ".")
+	if digest, err := hex.DecodeString(prefix); !hasDot || err != nil || len(digest) != userDigestBytes {
+		return name, false
+	}
+	return rest, true
 }

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -12,7 +11,6 @@ import (
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/scope"
 	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
@@ -121,7 +119,7 @@ func checkStillExpires(tx *store.Tx, old, r *api.Resource) error {
 	if err != nil {
 		return err
 	}
-	isHeld := strings.EqualFold(r.Kind, scope.LeaderKind)
+	isHeld := kinds.IsLeadership(old)
 	for range members {
 		isHeld = true
 		break

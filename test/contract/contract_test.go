@@ -121,6 +121,30 @@ func TestRestoreEndsFences(t *testing.T) {
 	})
 }
 
+// A program may keep its own items in the kinds that Holdfast's clients use. They behave like those of any other kind.
+func TestOwnItemsAreNoFences(t *testing.T) {
+	throughEachDoor(t, func(c *cluster) {
+		c.door = c.scoped(api.KindRight{Kind: "widget", Write: true},
+			api.KindRight{Kind: "session", NamePrefix: "ann", Write: true}, api.KindRight{Kind: "leader", NamePrefix: "ann", Write: true})
+
+		var all []item
+		for _, kind := range []string{"session", "leader"} {
+			own := item{kind: kind, name: "ann", value: `{"cart":1}`, ttl: time.Hour}
+			c.ok(c.update(c.add(own).withTTL(0)))
+			c.ok(c.update(must(c.get(kind, own.name)).withTTL(time.Hour)))
+			all = append(all, must(c.get(kind, own.name)))
+		}
+		c.refound()
+
+		for _, own := range all {
+			c.ok(c.renew(own))
+			c.ok(c.create(widget(own.kind), guard{other: &own}))
+			c.ok(c.update(own.withValue(`{"cart":2}`)))
+			c.fails(c.update(own.withValue(`{"cart":3}`)), errkind.OutOfSequence)
+		}
+	})
+}
+
 func TestScopes(t *testing.T) {
 	throughEachDoor(t, func(c *cluster) {
 		own, other := c.add(widget("eu/1")), c.add(widget("us/1"))

@@ -11,7 +11,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
-	"holdfast/internal/scope"
 )
 
 // Fields of resources.
@@ -147,9 +146,3 @@ func TTL(r *api.Resource) time.Duration {
 
 // Expires reports whether the leader removes a resource by itself, after its time to live or with its session. It is false for nil.
 func Expires(r *api.Resource) bool { return r.GetTTL() != nil || r.GetSessionID() != "" }
-
-// EndsWithRestore reports whether a resource stands for a session or a leadership. A restore ends those, because their holders may have
-// made writes that it has lost, or may have been deposed since the backup. It is false for nil.
-func EndsWithRestore(r *api.Resource) bool {
-	return Expires(r) && (strings.EqualFold(r.Kind, scope.SessionKind) || strings.EqualFold(r.Kind, scope.LeaderKind))
-}

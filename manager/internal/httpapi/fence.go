@@ -18,17 +18,16 @@ import (
 // client, any change of its item ends a leadership.
 func fenceOf(id string, item *api.Resource) *holdfast.Precondition {
 	p := &holdfast.Precondition{Kind: resources, ID: id, SameIncarnation: true, Test: &holdfast.Precondition_Exists{Exists: true}}
-	if isLeadership(item) {
+
+	// The client has named the item as its session, so the kind is enough. kinds.IsLeadership would miss a leadership whose value was
+	// replaced, and let its former holder pass.
+	if strings.EqualFold(item.GetKind(), scope.LeaderKind) {
 		p.Test = &holdfast.Precondition_Version{Version: item.Meta.CreatedVersion.Index}
 	}
 	return p
 }
 
 func isFence(p *holdfast.Precondition) bool { return p.SameIncarnation }
-
-func isLeadership(item *api.Resource) bool {
-	return strings.EqualFold(item.GetKind(), scope.LeaderKind)
-}
 
 // completeFences returns a copy of a client's preconditions, in which each fence fits the item of its session.
 func completeFences(ctx context.Context, given []*holdfast.Precondition, from source) ([]*holdfast.Precondition, error) {

@@ -80,6 +80,18 @@ func TestLeadershipIsThatOfGo(t *testing.T) {
 	f.do("POST /v1/sessions", campaign, uuidKey).want(409, "has already ended")
 }
 
+// After such a change, the item looks like a program's own. Its former holder must be refused all the same.
+func TestOverwrittenLeadershipHasEnded(t *testing.T) {
+	t.Parallel()
+	f := start(t, manager.Config{})
+	id := f.do("POST /v1/sessions", `{"ttl": "1h", "election": "painter"}`).want(201).id()
+	f.do("PUT /v1/resources/leader/painter", `{"value": {"score": 1}, "ttl": "1h"}`).want(200)
+
+	f.do("POST /v1/transactions", fenced(id)).want(412, "has ended")
+	f.do("POST /v1/sessions/"+id+"/renew", "").want(404, "has ended")
+	f.do("PUT "+door, fmt.Sprintf(`{"value": 1, "session": %q}`, id)).want(409, "has ended")
+}
+
 func TestSessionsOfOthersAreHidden(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t)
