@@ -53,11 +53,6 @@ func Compile(text string) (*Schema, error) {
 	if n := countParts(document); n > maxParts {
 		return nil, overLimit(fmt.Sprint(maxParts), "has %d JSON values, at most %d are allowed", n, maxParts)
 	}
-	switch document.(type) {
-	case map[string]any, bool:
-	default: // the library panics
-		return nil, errkind.New(errkind.Invalid, "is not a JSON Schema: it must be an object, true or false")
-	}
 	c, expressions := jsonschema.NewCompiler(), &patterns{}
 	c.DefaultDraft(jsonschema.Draft2020)
 	c.UseLoader(noLoader{}) // the default reads files

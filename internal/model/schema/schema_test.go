@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -104,6 +105,57 @@ func TestVerdictsAndCosts(t *testing.T) {
 		}
 		if err := s.Check([]byte(c.value)); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+func TestStringsAreNoNumbers(t *testing.T) {
+	for _, c := range []struct {
+		schema, value string
+		matches       bool
+	}{
+		{`{"const": "8080"}`, `8080`, false},
+		{`{"const": 8080}`, `"8080"`, false},
+		{`{"const": 8080}`, `8.08e3`, true},
+		{`{"const": {"ports": ["80"]}}`, `{"ports": [80]}`, false},
+		{`{"enum": ["1/2", "0x10", true]}`, `0.5`, false},
+		{`{"enum": ["80", 443]}`, `80`, false},
+		{`{"not": {"const": "1"}}`, `1`, true},
+		{`{"oneOf": [{"const": "1"}, {"const": 1}]}`, `1`, true},
+		{`{"uniqueItems": true}`, `["1", 1]`, true},
+		{`{"uniqueItems": true}`, `[1, "1"]`, true},
+		{`{"uniqueItems": true}`, `[1, 1.0]`, false},
+	} {
+		s, err := schema.Compile(c.schema)
+		if err != nil {
+			t.Fatalf("%s: %v", c.schema, err)
+		}
+		if err := s.Check([]byte(c.value)); (err == nil) != c.matches {
+			t.Errorf("%s with the value %s: got %v, want a match: %v", c.schema, c.value, err, c.matches)
+		}
+	}
+}
+
+// The budget does not pay for reading a string as a number. Allocated bytes show that work, whatever the speed of the machine.
+func TestStringsThatSpellHugeNumbersAreCheap(t *testing.T) {
+	const maxAllocated = 200 << 10 // the number 1e999999 alone has twice as many bytes
+	for _, c := range []struct{ schema, value string }{
+		{`{"uniqueItems": true}`, `["1e999999", 1]`},
+		{`{"not": {"const": "1e999999"}}`, `1`},
+		{`{"enum": ["1e999999", 1]}`, `1`},
+	} {
+		s, err := schema.Compile(c.schema)
+		if err != nil {
+			t.Fatalf("%s: %v", c.schema, err)
+		}
+
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		err = s.Check([]byte(c.value))
+		runtime.ReadMemStats(&after)
+
+		if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > maxAllocated {
+			t.Errorf("%s with the value %s: got %v, and %d bytes were allocated", c.schema, c.value, err, allocated)
 		}
 	}
 }
