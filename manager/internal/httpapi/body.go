@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
@@ -39,17 +40,47 @@ func (q *request) body() ([]byte, error) {
 		}
 
 		b.Grow(int(step) + bytes.MinRead)
+		q.hasAskedForBody = true
 		n, err := b.ReadFrom(io.LimitReader(limited, step))
 		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 			return nil, tooLarge()
 		} else if err != nil {
+			q.hasBodyEnded = true
 			return nil, errkind.Field("body", "has not arrived completely: %v", err)
 		}
 		isComplete = n < step || q.ContentLength >= 0
 	}
 
+	q.hasBodyEnded = true
 	q.releaseTo(before + b.Len())
 	return b.Bytes(), nil
+}
+
+// discardBody reads the rest of the body of a request that is about to be refused. Many clients, such as Python's, send their whole body
+// before they read. Package http would close the connection meanwhile, and they would never see the answer. If discardBody gives
+// up, package http closes the connection after the answer.
+func (q *request) discardBody() {
+	if q.ContentLength == 0 || q.hasBodyEnded {
+		return
+	}
+	awaitsPermission := q.Header.Get("Expect") != "" && !q.hasAskedForBody
+	if awaitsPermission || q.ContentLength > maxDiscarded {
+		return
+	}
+
+	// What has arrived so far is garbage, and must not keep other requests out.
+	q.releaseTo(0)
+
+	control := http.NewResponseController(q.w)
+	end := time.Now().Add(discardTimeout)
+	rest := io.LimitReader(q.Body, maxDiscarded)
+	buffer := make([]byte, bodyStep)
+	for err := error(nil); err == nil; {
+		patience := min(discardPause, time.Until(end))
+		if err = control.SetReadDeadline(time.Now().Add(patience)); err == nil {
+			_, err = rest.Read(buffer)
+		}
+	}
 }
 
 func (q *request) decodeBody(ctx context.Context, decode func([]byte) error) error {

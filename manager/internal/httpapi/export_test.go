@@ -8,6 +8,10 @@ const (
 	MaxWatches  = maxWatches
 	CallTimeout = callTimeout
 	SendTimeout = sendTimeout
+
+	MaxDiscarded   = maxDiscarded
+	DiscardTimeout = discardTimeout
+	DiscardPause   = discardPause
 )
 
 // Endpoints returns the parameters in the query of each route, such as "GET /v1/resources/{kind}".

@@ -36,6 +36,12 @@ const (
 	sendTimeout    = 30 * time.Second // for a reply, or for one event of a watch
 	idleTimeout    = 2 * time.Minute
 	leaderPatience = 5 * time.Second // an election takes less
+
+	// Before it refuses a request, the server discards up to maxDiscarded bytes of its body. It gives up after discardTimeout, or when the
+	// client has sent nothing for discardPause.
+	maxDiscarded   = 64 << 20
+	discardTimeout = 10 * time.Second
+	discardPause   = 2 * time.Second
 )
 
 // hold counts memory until the request ends. It does not wait, since requests that wait for each other's memory would all time out.

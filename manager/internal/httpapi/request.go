@@ -40,6 +40,9 @@ type request struct {
 
 	held     int  // bytes; see hold
 	hasBegun bool // the status was sent
+
+	hasAskedForBody bool // the first read tells a client that has sent the header Expect to continue
+	hasBodyEnded    bool // it was read completely, or reading it has failed
 }
 
 // line returns the method and the path, for logs.

@@ -99,6 +99,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	if err := s.handle(q); err != nil {
+		q.discardBody()
 		q.fail(err)
 	}
 }
