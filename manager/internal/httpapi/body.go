@@ -102,20 +102,27 @@ func (q *request) decodeBody(ctx context.Context, decode func([]byte) error) err
 }
 
 // fields reads a body that is an object with some of the known fields. A missing body has none.
-func (q *request) fields(ctx context.Context, known ...string) (o object, err error) {
+func (q *request) fields(ctx context.Context, known ...string) (object, error) {
+	return q.checkedFields(ctx, func(o object) error { return o.refuseUnknown(known) })
+}
+
+// checkedFields reads a body that is an object, and checks its fields. A missing body has none.
+func (q *request) checkedFields(ctx context.Context, check func(object) error) (o object, err error) {
 	if q.ContentLength == 0 {
 		return o, nil
 	}
 
 	err = q.decodeBody(ctx, func(body []byte) (err error) {
-		if text := string(bytes.TrimSpace(body)); text == "" || text == "null" || text == `""` { // how libraries spell no body
+		if slices.Contains([]string{"", "null", `""`, "[]"}, string(bytes.TrimSpace(body))) { // how libraries spell no body
 			return nil
 		}
 		if err := jsonvalue.CheckEnclosing("body", body, 1); err != nil {
 			return err
 		}
-		o, err = decodeObject(body, known...)
-		return err
+		if o, err = decodeAnyObject(body); err != nil {
+			return err
+		}
+		return check(o)
 	})
 	return o, err
 }

@@ -24,16 +24,28 @@ import (
 type object map[string]json.RawMessage
 
 // decodeObject decodes valid JSON that must be an object with some of the known fields.
-func decodeObject(data []byte, known ...string) (o object, _ error) {
+func decodeObject(data []byte, known ...string) (object, error) {
+	o, err := decodeAnyObject(data)
+	if err != nil {
+		return nil, err
+	}
+	return o, o.refuseUnknown(known)
+}
+
+func decodeAnyObject(data []byte) (o object, _ error) {
 	if json.Unmarshal(data, &o) != nil || o == nil {
 		return nil, errkind.New(errkind.Invalid, "a JSON object is required")
 	}
+	return o, nil
+}
+
+func (o object) refuseUnknown(known []string) error {
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if !slices.Contains(known, name) {
-			return nil, errUnknown("field", name, known)
+			return errUnknown("field", name, known)
 		}
 	}
-	return o, nil
+	return nil
 }
 
 func isNull(data json.RawMessage) bool { return string(data) == "null" }

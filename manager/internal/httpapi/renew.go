@@ -22,7 +22,7 @@ type renewal struct {
 
 // renew restarts the time to live of an item. With a version, a client cannot renew the item that has taken over its name.
 func (s *Server) renew(ctx context.Context, q *request) error {
-	w, err := q.decodeRenewal(ctx)
+	body, err := q.decodeRenewal(ctx)
 	if err != nil {
 		return err
 	}
@@ -32,15 +32,12 @@ func (s *Server) renew(ctx context.Context, q *request) error {
 	}
 
 	stored := found.Object.GetResource()
-	if err := w.check(q.target, stored); err != nil {
+	if err := s.compare(ctx, body.object, func() error { return body.accept(stored) }); err != nil {
 		return err
-	}
-	if w.ttl != nil && !w.ttl.Equal(stored.TTL) {
-		return errkind.Field("ttl", "differs from that of the item, which a renewal cannot change").WithHint("use a PATCH")
 	}
 
 	r := &holdfast.RenewRequest{ID: stored.ID}
-	if w.namesVersion() {
+	if body.namesVersion() {
 		r = renewalOf(stored)
 	}
 	renewed, err := s.client.Expiry().Renew(ctx, r)
@@ -53,21 +50,36 @@ func (s *Server) renew(ctx context.Context, q *request) error {
 	return q.reply(http.StatusOK, renewal{Version: renewed.Version, TTL: kinds.TTL(&api.Resource{TTL: renewed.TTL}).String()})
 }
 
-// decodeRenewal returns the condition of a renewal, and the time to live that its client expects.
-func (q *request) decodeRenewal(ctx context.Context) (w write, err error) {
-	if w.condition, err = conditionOf(q.Header); err != nil {
-		return w, err
-	}
-	o, err := q.fields(ctx, "version", "ttl", "kind", "name")
-	if err != nil {
-		return w, err
+// decodeRenewal returns the condition of a renewal, and what its client expects of the item.
+func (q *request) decodeRenewal(ctx context.Context) (_ *renewalBody, err error) {
+	b := &renewalBody{write: write{target: q.target}}
+	if b.condition, err = conditionOf(q.Header); err != nil {
+		return nil, err
 	}
 
-	if w.version, err = o.revision("version"); err != nil {
-		return w, err
+	b.object, err = q.checkedFields(ctx, func(o object) (err error) {
+		if err := o.refuseUnknown(itemFields()); err != nil {
+			return err
+		}
+		if b.version, err = o.revision("version"); err != nil {
+			return err
+		}
+		if b.labels, err = decodeLabels(o["labels"]); err != nil {
+			return err
+		}
+		b.ttl, err = decodeTTL(o)
+		return cmp.Or(err, o.checkTarget(q.target))
+	})
+	return b, err
+}
+
+// compare runs a comparison of a body with an item. It waits for a decoder only if the body has JSON to decode, so that a plain renewal
+// is never late because of large writes.
+func (s *Server) compare(ctx context.Context, body object, comparison func() error) error {
+	if !body.isSet("value") && !body.isSet("status") {
+		return comparison()
 	}
-	w.ttl, err = decodeTTL(o)
-	return w, cmp.Or(err, o.checkTarget(q.target))
+	return s.decoders.do(ctx, comparison)
 }
 
 // renewalOf returns the request that renews exactly this version of an item.

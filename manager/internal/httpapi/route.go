@@ -22,7 +22,7 @@ type route struct {
 	handle       func(*Server, context.Context, *request) error
 	parameters   []string // that the query may have
 	isEndless    bool     // it lasts as long as the client wants
-	readsBody    bool     // otherwise a body must have no fields
+	readsBody    bool     // otherwise a body must ask for nothing: see refuseFields
 }
 
 func routes() []route {
@@ -53,7 +53,7 @@ func routes() []route {
 		{method: http.MethodPost, path: "/v1/transactions", handle: (*Server).transact, readsBody: true},
 		{method: http.MethodPost, path: "/v1/sessions", handle: (*Server).startSession, readsBody: true},
 		{method: http.MethodDelete, path: session, handle: (*Server).endSession},
-		{method: http.MethodPost, path: session + "/renew", handle: (*Server).renewSession},
+		{method: http.MethodPost, path: session + "/renew", handle: (*Server).renewSession, readsBody: true},
 		{method: http.MethodGet, path: "/v1/kinds", handle: (*Server).listKinds, parameters: []string{"limit", "continue"}},
 		{method: http.MethodGet, path: schema, handle: (*Server).getSchema},
 		{method: http.MethodPut, path: schema, handle: (*Server).setSchema, readsBody: true, parameters: []string{"force"}},
@@ -155,7 +155,7 @@ func (q *request) refuseUnused(ctx context.Context) error {
 		return nil
 	}
 
-	_, err := q.fields(ctx)
+	_, err := q.checkedFields(ctx, q.refuseFields)
 	return err
 }
 

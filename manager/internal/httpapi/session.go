@@ -131,8 +131,15 @@ func (s *Server) sessionItem(ctx context.Context, id string) (*api.Resource, err
 }
 
 func (s *Server) renewSession(ctx context.Context, q *request) error {
+	body, err := q.fields(ctx, "ttl", "election", "value", "id", "revision", "kind", "name")
+	if err != nil {
+		return err
+	}
 	r, err := s.sessionItem(ctx, q.id)
 	if err != nil {
+		return err
+	}
+	if err := s.compare(ctx, body, func() error { return checkSessionRenewal(body, r) }); err != nil {
 		return err
 	}
 
