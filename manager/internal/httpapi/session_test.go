@@ -58,6 +58,30 @@ func TestSessions(t *testing.T) {
 	f.do("POST /v1/transactions", fenced("")).want(400)
 }
 
+// 0.6.0 ignored the field session in a write, but programs rely on it since 0.7.0.
+func TestCopiesJoinTheSession(t *testing.T) {
+	t.Parallel()
+	f := start(t, manager.Config{})
+	session := f.do("POST /v1/sessions", `{"ttl": "1h"}`).want(201).id()
+	f.do("PUT "+door, fmt.Sprintf(`{"value": 1, "session": %q}`, session)).want(201)
+
+	var copied map[string]any
+	if err := json.Unmarshal([]byte(f.do("GET "+door, "").want(200).body), &copied); err != nil {
+		t.Fatal(err)
+	}
+	for _, field := range []string{"kind", "name", "version"} {
+		delete(copied, field)
+	}
+
+	const archive = "/v1/resources/archive"
+	f.do("PUT "+archive+"/joined", string(must(json.Marshal(copied)))).want(201, session)
+	delete(copied, "session")
+	f.do("PUT "+archive+"/kept", string(must(json.Marshal(copied)))).want(201, "!session")
+
+	f.do("DELETE /v1/sessions/"+session, "").want(204)
+	f.do("GET "+archive, "").want(200, "kept", "!joined")
+}
+
 func TestLeadershipIsThatOfGo(t *testing.T) {
 	t.Parallel()
 	f := start(t, manager.Config{})
