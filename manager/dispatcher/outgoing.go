@@ -47,6 +47,11 @@ func outgoing(t *api.Task, c *api.Cluster) (*api.Task, error) {
 			t.LogDriver = d
 		}
 	}
+
+	// The engine would still start the task if the image appeared, for example because the task's successor has pulled it.
+	if hasFailedPull(t) {
+		t.DesiredState = max(t.DesiredState, api.TaskState_SHUTDOWN)
+	}
 	return t, nil
 }
 

@@ -157,7 +157,8 @@ func (s *Server) UpdateTaskStatus(ctx context.Context, r *api.UpdateTaskStatusRe
 		case t == nil:
 			s.reportToGuest(own, u.TaskID, bounded(u.Status))
 		case t.NodeID == own.node:
-			s.passOn(own, t, bounded(own.restart.blame(t, u.Status)))
+			status := rejectFailedPull(root, t, u.Status)
+			s.passOn(own, t, bounded(own.restart.blame(t, status)))
 		}
 	}
 	return &api.UpdateTaskStatusResponse{}, nil
