@@ -52,7 +52,33 @@ func outgoing(t *api.Task, c *api.Cluster) (*api.Task, error) {
 	if hasFailedPull(t) {
 		t.DesiredState = max(t.DesiredState, api.TaskState_SHUTDOWN)
 	}
+	if c := t.Spec.GetContainer(); slices.ContainsFunc(filesOf(c), lacksOwner) {
+		t.Spec.Runtime = &api.TaskSpec_Container{Container: withOwners(c)}
+	}
 	return t, nil
+}
+
+// withOwners returns a copy of a container's spec in which root owns the secrets and configs that have no owner. An engine cannot start
+// the container otherwise. The result depends only on the spec, so an engine sees no change when any manager sends the task again.
+func withOwners(c *api.ContainerSpec) *api.ContainerSpec {
+	c = c.Copy()
+	for _, f := range filesOf(c) {
+		f.UID, f.GID = cmp.Or(f.UID, "0"), cmp.Or(f.GID, "0")
+	}
+	return c
+}
+
+func lacksOwner(f *api.FileTarget) bool { return f.UID == "" || f.GID == "" }
+
+// filesOf returns the files in which a container gets its secrets and configs. c may be nil.
+func filesOf(c *api.ContainerSpec) (files []*api.FileTarget) {
+	for _, r := range c.GetSecrets() {
+		files = append(files, r.GetFile())
+	}
+	for _, r := range c.GetConfigs() {
+		files = append(files, r.GetFile())
+	}
+	return slices.DeleteFunc(files, func(f *api.FileTarget) bool { return f == nil }) // a config for the runtime has no file
 }
 
 // checkContainer looks for what an engine expects to be there.

@@ -192,3 +192,35 @@ func TestOutgoing(t *testing.T) {
 		t.Error("a complete node is changed")
 	}
 }
+
+// An engine cancels what it is doing for a task that differs from the one it has. So the owner must not depend on the task's state.
+func TestFilesAreSentWithAnOwner(t *testing.T) {
+	type owner struct{ uid, gid string }
+	for stored, want := range map[owner]owner{{"", ""}: {"0", "0"}, {"7", ""}: {"7", "0"}, {"", "8"}: {"0", "8"}, {"7", "8"}: {"7", "8"}} {
+		for _, state := range []api.TaskState{api.TaskState_ASSIGNED, api.TaskState_STARTING, api.TaskState_RUNNING} {
+			for _, file := range []func(*api.ContainerSpec) *api.FileTarget{
+				func(c *api.ContainerSpec) *api.FileTarget { return c.Secrets[0].GetFile() },
+				func(c *api.ContainerSpec) *api.FileTarget { return c.Configs[0].GetFile() },
+			} {
+				withOwners := func(ofFile owner) *api.Task {
+					task := fullTask()
+					task.Status.State = state
+					c := task.Spec.GetContainer()
+					for _, f := range []*api.FileTarget{c.Secrets[0].GetFile(), c.Configs[0].GetFile()} {
+						f.UID, f.GID = "1", "1"
+					}
+					file(c).UID, file(c).GID = ofFile.uid, ofFile.gid
+					return task
+				}
+
+				task := withOwners(stored)
+				if sent, err := outgoing(task, &api.Cluster{}); err != nil || !sent.Equal(withOwners(want)) {
+					t.Errorf("owner %q, state %v: the engine gets %v, %v", stored, state, sent, err)
+				}
+				if !task.Equal(withOwners(stored)) {
+					t.Errorf("owner %q, state %v: the stored task has changed", stored, state)
+				}
+			}
+		}
+	}
+}
