@@ -175,17 +175,27 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) s
 		}
 		return cmp.Or(t.Status.Err, "waiting for a node that is down, where an earlier task may still run; see: ctl node ls")
 	}
-	if t.SlotState.GetReplaces() != "" && task.Assigned(t) && t.Status.Err == "" {
+	return whyEngineWaits(t, older)
+}
+
+// whyEngineWaits returns what a task waits for that the managers do not hold back.
+func whyEngineWaits(t *api.Task, older []*api.Task) string {
+	// An engine reports a task as running only once its container is healthy. It waits for that even if it cannot run the check.
+	isStarting := t.Status.State == api.TaskState_STARTING
+	test := t.Spec.GetContainer().GetHealthcheck().GetTest()
+	isUnknownTest := len(test) > 0 && !slices.Contains([]string{"CMD", "CMD-SHELL", "NONE"}, test[0])
+
+	switch {
+	case t.Status.Err != "":
+		return t.Status.Err
+	case isStarting && isUnknownTest:
+		return fmt.Sprintf("its health check never runs, because the test begins with %q instead of CMD, CMD-SHELL or NONE", test[0])
+	case t.SlotState.GetReplaces() != "" && task.Assigned(t):
 		return "waiting for its image and its container, before the previous task is stopped"
-	}
-	// An engine reports a task as running only once its container is healthy.
-	if t.Status.State == api.TaskState_STARTING && t.Status.Err == "" {
-		switch test := t.Spec.GetContainer().GetHealthcheck().GetTest(); {
-		case len(test) == 0:
-			return "waiting for its container to start, and to pass the image's health check if there is one" + afterFailure(t, older)
-		case test[0] != "NONE":
-			return "waiting for its health check to pass" + afterFailure(t, older)
-		}
+	case isStarting && len(test) == 0:
+		return "waiting for its container to start, and to pass the image's health check if there is one" + afterFailure(t, older)
+	case isStarting && test[0] != "NONE":
+		return "waiting for its health check to pass" + afterFailure(t, older)
 	}
 	return reported(t)
 }

@@ -86,3 +86,28 @@ func TestReasonAfterARestore(t *testing.T) {
 		}
 	}
 }
+
+func TestReasonOfAStartingTask(t *testing.T) {
+	const unknown = "its health check never runs, because the test begins with %q instead of CMD, CMD-SHELL or NONE"
+	for name, c := range map[string]struct {
+		test     []string
+		replaces string
+		want     string
+	}{
+		"no test":             {want: "waiting for its container to start, and to pass the image's health check if there is one"},
+		"NONE":                {test: []string{"NONE"}, want: "no reason was given"},
+		"CMD":                 {test: []string{"CMD", "true"}, want: "waiting for its health check to pass"},
+		"CMD-SHELL":           {test: []string{"CMD-SHELL", "true"}, want: "waiting for its health check to pass"},
+		"a bare command":      {test: []string{"curl", "localhost"}, want: fmt.Sprintf(unknown, "curl")},
+		"lower case":          {test: []string{"none"}, want: fmt.Sprintf(unknown, "none")},
+		"one string":          {test: []string{"CMD true"}, want: fmt.Sprintf(unknown, "CMD true")},
+		"an empty string":     {test: []string{""}, want: fmt.Sprintf(unknown, "")},
+		"in a rolling update": {test: []string{"true"}, replaces: "old", want: fmt.Sprintf(unknown, "true")},
+	} {
+		starting := parse("1 RUNNING STARTING up", &api.SlotState{Replaces: c.replaces})
+		starting.Spec.Runtime = &api.TaskSpec_Container{Container: &api.ContainerSpec{Healthcheck: &api.HealthConfig{Test: c.test}}}
+		if got := Reason(&api.Service{}, starting, nil, nil); got != c.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", name, got, c.want)
+		}
+	}
+}
