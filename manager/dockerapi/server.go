@@ -138,7 +138,7 @@ func (s *Server) routes() []route {
 		{"GET /services/{name}/logs", s.serviceLogs, deployers | endless | counted},
 
 		{"GET /tasks", s.listTasks, viewers},
-		{"GET /tasks/{name}", inspect(s, shownTask), viewers},
+		{"GET /tasks/{name}", s.inspectTask, viewers},
 		{"GET /tasks/{name}/logs", s.taskLogs, deployers | endless | counted},
 
 		{"GET /secrets", s.listSecrets, viewers},

@@ -2,6 +2,7 @@ package dockerapi
 
 import (
 	"context"
+	"net/http"
 
 	"github.com/moby/moby/api/types/swarm"
 
@@ -67,6 +68,20 @@ func (s *Server) listTasks(ctx context.Context, q *request) error {
 		return err
 	}
 	return q.replyListed(withRuntimes(all, f), nil)
+}
+
+// inspectTask shows a task as the list does. Both read it through the Control service, which takes the state of its node into account.
+func (s *Server) inspectTask(ctx context.Context, q *request) error {
+	stored, err := resolve[*api.Task](ctx, s, q.name)
+	if err != nil {
+		return err
+	}
+
+	r, err := s.client.Control().GetTask(ctx, &api.GetTaskRequest{TaskID: stored.ID})
+	if err != nil {
+		return err
+	}
+	return q.reply(http.StatusOK, shownTask(r.Task))
 }
 
 // shownInStack returns which tasks of a stack are listed. docker stack rm --detach=false miscounts tasks that have ended, and may then wait

@@ -111,6 +111,8 @@ func (w *listWorld) ask(role ca.Role, request any, into listReply) (text string,
 			return w.control.ListServices(ctx, r)
 		case *api.ListTasksRequest:
 			return w.control.ListTasks(ctx, r)
+		case *api.GetTaskRequest:
+			return w.control.GetTask(ctx, r)
 		}
 		return w.control.ListServiceStatuses(ctx, request.(*api.ListServiceStatusesRequest))
 	}))
@@ -158,6 +160,22 @@ func TestStoredListsEqualDecodedOnes(t *testing.T) {
 			}
 			if seesAll := role == call.ManagerEngine || role == call.LocalUser || role == ca.Admin; limit != 3 && isStored != seesAll {
 				t.Fatalf("round %d, role %q: the use of stored bytes is %v", round, role, isStored)
+			}
+		}
+	}
+}
+
+func TestInspectedTaskEqualsListedOne(t *testing.T) {
+	w := listWorld{Rand: rand.New(rand.NewPCG(3, 4)), t: t, store: storetest.New(t)}.withoutCaches()
+	for round := range 200 {
+		must(w.store.Update(t.Context(), w.change))
+
+		var list api.ListTasksResponse
+		w.ask(call.ManagerEngine, &api.ListTasksRequest{Filters: &api.ListTasksRequest_Filters{}}, &list)
+		for _, listed := range list.Tasks {
+			var one api.GetTaskResponse
+			if w.ask(call.ManagerEngine, &api.GetTaskRequest{TaskID: listed.ID}, &one); !one.Task.Equal(listed) {
+				t.Fatalf("round %d: got\n%v\nbut the list has\n%v", round, one.Task, listed)
 			}
 		}
 	}
