@@ -156,7 +156,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	holdfast.RegisterClusterServer(r, clusterServer{clusterapi.New(cluster), backupSender(m)})
 	holdfast.RegisterAccessServer(r, clusterapi.NewAccess(cluster))
 	holdfast.RegisterScopesServer(r, clusterapi.NewScopes(cluster))
-	certificates := caapi.New(caapi.Config{Store: writes, Reader: reads, ClusterID: m.ClusterID, Clock: m.Clock, Showing: s.keeper.Showing})
+	certificates := caapi.New(caapi.Config{Store: writes, Reader: reads, ClusterID: m.ClusterID, Clock: m.Clock, Showing: s.showUnlockKey})
 	api.RegisterCAServer(r, certificates)
 	api.RegisterNodeCAServer(r, certificates)
 	api.RegisterDispatcherServer(r, s.workers.Dispatcher)
@@ -174,6 +174,13 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	api.RegisterWatchServer(r, watchapi.NewSwarm(s.watches))
 	api.RegisterHealthServer(r, m.Health)
 	healthpb.RegisterHealthServer(r, m.Health.Server)
+}
+
+// showUnlockKey prepares for the reply that gives a person a new unlock key. The keeper comes last, because it counts the key as shown if
+// the caller is still there when it returns.
+func (s *services) showUnlockKey(ctx context.Context, key []byte) {
+	s.feeder.Showing(ctx, key)
+	s.keeper.Showing(ctx, key)
 }
 
 // clusterServer implements the Cluster service.

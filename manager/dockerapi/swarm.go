@@ -66,6 +66,9 @@ func (s *Server) updateSwarm(ctx context.Context, q *request) error {
 }
 
 func (s *Server) unlockKey(ctx context.Context, q *request) error {
+	c, err := s.cluster(ctx, q)
+	wasPending := err == nil && c.UnshownUnlockKey != nil
+
 	r, err := api.NewCAClient(s.client.Conn()).GetUnlockKey(ctx, &api.GetUnlockKeyRequest{})
 	if err != nil {
 		return err
@@ -77,8 +80,9 @@ func (s *Server) unlockKey(ctx context.Context, q *request) error {
 	if err := q.reply(http.StatusOK, reply); err != nil || len(r.UnlockKey) == 0 {
 		return err
 	}
-	// The key is in force once it has been sent. The manager would see to that, too, but only a moment after the command has ended.
-	if c, err := s.cluster(ctx, q); err == nil && c.UnshownUnlockKey != nil && q.send(nil) == nil {
+
+	// The key is in force once it has been sent. The manager sees to that too, but only this call makes the client wait for the engines.
+	if wasPending && q.send(nil) == nil {
 		digest := sha256.Sum256(r.UnlockKey)
 		if _, err := s.client.Access().ConfirmUnlockKey(ctx, &holdfast.ConfirmUnlockKeyRequest{Digest: digest[:]}); err != nil {
 			s.cfg.Logger.Debug("could not report that the unlock key was shown", "err", err)

@@ -50,6 +50,36 @@ func TestAutolockWithManagerEngine(t *testing.T) {
 	h.prints(pending, `unlockKeyPending": ""`)
 }
 
+// An engine that stops right after a change of the unlock key comes back as that change says.
+func TestEngineHasTheUnlockKeyAtOnce(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	l := oneMachine(t)
+	h := l.managers[0]
+	keyFile := h.engine.dir + "/data/swarm/certificates/swarm-node.key"
+	// The file has the version of the cluster object from which its key is.
+	const header = "grep -E 'ENCRYPTED|kek-version' "
+
+	for _, c := range []struct {
+		command  string
+		isLocked bool
+	}{
+		{"docker swarm update --autolock", true},
+		{"docker swarm unlock-key --rotate", true},
+		{"docker swarm update --autolock=false", false},
+		{"ctl cluster update --autolock", true},
+		{"ctl cluster unlock-key --rotate", true},
+		{"ctl cluster update --autolock=false", false},
+	} {
+		before := h.run(header + keyFile)
+		after := h.run(c.command + " >/dev/null && " + header + keyFile)
+		if after == before || strings.Contains(after, "ENCRYPTED") != c.isLocked {
+			t.Errorf("after %s, the engine's key file has %q; before, it had %q", c.command, after, before)
+		}
+		h.prints("ctl cluster status -o json | grep -o 'unlockKeyPending.*'", `unlockKeyPending": ""`)
+	}
+}
+
 func TestHandBackKeepsTheKeyInForce(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()

@@ -65,6 +65,12 @@ func newUnlockKey(env *command.Env) *cobra.Command {
 
 // printUnlockKey prints the key that unlocks managers.
 func printUnlockKey(ctx context.Context, env *command.Env, c *client.Client) error {
+	isPending := func() bool {
+		found, err := find(client.ReadLocal(ctx), c)
+		return err == nil && found.UnshownUnlockKey != nil
+	}
+	wasPending := isPending()
+
 	r, err := api.NewCAClient(c.Conn()).GetUnlockKey(ctx, &api.GetUnlockKeyRequest{})
 	if err != nil {
 		return err
@@ -76,9 +82,10 @@ func printUnlockKey(ctx context.Context, env *command.Env, c *client.Client) err
 	if err := showUnlockKey(env, ca.FormatUnlockKey(r.UnlockKey)); err != nil {
 		return err
 	}
-	// The manager confirms the key, too, but only a moment after this command has ended.
+
+	// The manager confirms the key too, and may have done so already. Only this call lets the command wait for the manager engines.
 	digest := sha256.Sum256(r.UnlockKey)
-	if found, err := find(client.ReadLocal(ctx), c); err == nil && found.UnshownUnlockKey != nil {
+	if wasPending || isPending() {
 		_, err = c.Access().ConfirmUnlockKey(ctx, &holdfast.ConfirmUnlockKeyRequest{Digest: digest[:]})
 		return err
 	}

@@ -19,7 +19,6 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
-	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/internal/docker/dockerview"
 	"holdfast/manager/internal/docker/storedlist"
 	"holdfast/manager/state/store"
@@ -39,7 +38,14 @@ type Calls struct {
 // Unary is a grpc.UnaryServerInterceptor. It must come after the one that finds out who calls.
 func (c Calls) Unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (reply any, err error) {
 	switch r := request.(type) {
-	case *api.UpdateClusterRequest, *holdfast.ConfirmUnlockKeyRequest:
+	case *holdfast.ConfirmUnlockKeyRequest:
+		// The manager that has shown the key confirms it too. If that call came first, this one changes nothing, but must still wait.
+		defer func() {
+			if err == nil {
+				c.Feeder.awaitUnlockKey(ctx)
+			}
+		}()
+	case *api.UpdateClusterRequest:
 		before := c.unlockKey()
 		defer func() {
 			if err == nil {
@@ -125,7 +131,7 @@ func isShownByEngine(request any) bool {
 // unlockKey returns the key that engines are fed, or nil.
 func (c Calls) unlockKey() (key []byte) {
 	if cluster := store.Clusters.Get(c.Store.Root(), c.ClusterID); cluster != nil {
-		key = clusterkeys.KeyInForce(cluster)
+		key = c.Feeder.unlockKeyOf(cluster)
 	}
 	return key
 }
@@ -164,6 +170,11 @@ func (c Calls) adaptRequest(ctx context.Context, engineID string, request any) (
 // adaptReply changes a reply.
 func (c Calls) adaptReply(request, reply any) error {
 	switch r := reply.(type) {
+	case *api.GetUnlockKeyResponse:
+		// An engine that has locked itself renews its certificate, and then asks for the key. The key in force would undo the lock.
+		if key := c.Feeder.shownKey(store.Clusters.Get(c.Store.Root(), c.ClusterID)); key != nil {
+			r.UnlockKey = key
+		}
 	case *api.GetNodeResponse:
 		show, _, err := c.nodeView()
 		if err == nil {

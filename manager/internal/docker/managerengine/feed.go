@@ -45,6 +45,8 @@ type feed struct {
 	names   names
 	guesses int       // of the engine's position, since it has last answered
 	visited time.Time // when meetAsVisitor has last connected
+
+	renewals <-chan chan struct{} // see running
 }
 
 // run brings the engine up to date, and keeps it so until something fails.
@@ -77,6 +79,11 @@ func (f *feed) run(ctx context.Context) error {
 		case e := <-w.Events():
 			err = f.pass(ctx, w, e)
 			time.Sleep(gather)
+		case done := <-f.renewals:
+			if err = f.renewMark(ctx); err == nil {
+				err = f.awaitMark(ctx)
+			}
+			close(done)
 		case <-ticker.C:
 			if slices.Equal(f.members, f.managers()) {
 				err = cmp.Or(w.Err(), f.log.append(ctx))
@@ -192,7 +199,8 @@ func (f *feed) replace(ctx context.Context, tx store.ReadTx, index uint64) error
 func (f *feed) marked(index uint64) (*api.Cluster, error) {
 	incarnation, _ := f.Store.Position()
 	tx := f.Store.Root()
-	return leanCluster(store.Clusters.Get(tx, f.ClusterID), mark{incarnation, f.log.term, index, f.members}, tx.Revision())
+	c := store.Clusters.Get(tx, f.ClusterID)
+	return leanCluster(c, f.unlockKeyOf(c), mark{incarnation, f.log.term, index, f.members}, tx.Revision())
 }
 
 // renewMark sends the present managers and the cluster object.
@@ -216,15 +224,23 @@ func (f *feed) renewMark(ctx context.Context) error {
 
 // applied returns the engine's objects, once it has applied the last entry, which must be a mark.
 func (f *feed) applied(ctx context.Context) ([]state.Object, error) {
+	if err := f.awaitMark(ctx); err != nil {
+		return nil, err
+	}
+	return f.log.objects(ctx)
+}
+
+// awaitMark returns once the engine has applied the last entry, which must be a mark.
+func (f *feed) awaitMark(ctx context.Context) error {
 	for end := time.Now().Add(answerTimeout); time.Now().Before(end); time.Sleep(applyPoll) {
 		switch last, err := f.readMark(ctx); {
 		case err != nil:
-			return nil, err
+			return err
 		case last != nil && last.Term == f.log.term && last.Index == f.log.index:
-			return f.log.objects(ctx)
+			return nil
 		}
 	}
-	return nil, errSilent
+	return errSilent
 }
 
 // pass sends the change in an event, and those that wait behind it.

@@ -49,6 +49,8 @@ type Feeder struct {
 	mu      sync.Mutex
 	running map[string]*running // by the ID of the node
 	group   sync.WaitGroup
+
+	beingShown atomic.Pointer[[]byte] // the last new unlock key that a person has asked for through an engine
 }
 
 // running is the goroutine for one engine.
@@ -57,8 +59,9 @@ type running struct {
 	box   *mailbox
 	stop  context.CancelFunc
 	ended chan struct{}
-	link  link        // set before takes
 	takes atomic.Bool // whether the engine is up to date, and answers
+	// renewals asks the feed to send the cluster object. The feed closes the channel that it receives once the engine has applied that.
+	renewals chan chan struct{}
 	// heardFrom is the IP address that the engine's last message came from.
 	heardFrom atomic.Pointer[string]
 }
@@ -138,7 +141,7 @@ func (f *Feeder) follow(ctx context.Context, id string, n *api.Node) {
 		return
 	}
 	ctx, stop := context.WithCancel(ctx)
-	r := &running{target: t, box: newMailbox(), stop: stop, ended: make(chan struct{})}
+	r := &running{target: t, box: newMailbox(), stop: stop, ended: make(chan struct{}), renewals: make(chan chan struct{})}
 	if f.running == nil {
 		f.running = map[string]*running{}
 	}
@@ -186,7 +189,6 @@ func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
 	if err != nil {
 		return err
 	}
-	r.link = l
 	log := raftLog{link: l, box: r.box, from: f.RaftID, to: r.RaftID, sent: f.Metrics.Fed}
 	switch {
 	case f.StandsIn:
@@ -195,7 +197,7 @@ func (f *Feeder) serve(ctx context.Context, r *running) (err error) {
 		dismiss(ctx, &log)
 	default:
 		f.group.Go(func() { f.locate(ctx, r) })
-		f.keepFeeding(ctx, &r.takes, &feed{Feeder: f, engine: r.member, log: log})
+		f.keepFeeding(ctx, &r.takes, &feed{Feeder: f, engine: r.member, log: log, renewals: r.renewals})
 	}
 	return l.Close()
 }

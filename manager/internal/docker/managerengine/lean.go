@@ -9,7 +9,6 @@ import (
 	"holdfast/ca"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/internal/docker/dockerview"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -89,7 +88,7 @@ func markOf(c *api.Cluster) (m *mark) {
 
 // leanCluster returns the cluster object as it is fed. revision must not be below an earlier one: an engine takes a new unlock key only
 // from a later version.
-func leanCluster(c *api.Cluster, m mark, revision uint64) (*api.Cluster, error) {
+func leanCluster(c *api.Cluster, unlockKey []byte, m mark, revision uint64) (*api.Cluster, error) {
 	text, err := json.Marshal(m)
 	out := &api.Cluster{
 		ID: c.ID, Meta: api.Meta{Version: api.Version{Index: revision}, CreatedAt: c.Meta.CreatedAt, UpdatedAt: c.Meta.UpdatedAt},
@@ -97,10 +96,9 @@ func leanCluster(c *api.Cluster, m mark, revision uint64) (*api.Cluster, error) 
 		RootCA: api.RootCA{CACert: c.RootCA.CACert, CACertHash: c.RootCA.CACertHash},
 	}
 	out.Spec.Annotations.Labels = map[string]string{markLabel: string(text)}
-	// An engine has only one key. If it restarted with one that nobody has seen, and that key was then replaced, it would be lost.
-	if key := clusterkeys.KeyInForce(c); key != nil {
+	if unlockKey != nil {
 		out.Spec.EncryptionConfig.AutoLockManagers = true
-		out.UnlockKeys = []*api.EncryptionKey{{Subsystem: string(ca.Manager), Key: key}}
+		out.UnlockKeys = []*api.EncryptionKey{{Subsystem: string(ca.Manager), Key: unlockKey}}
 	}
 	return out, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/id"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state/store"
 )
 
@@ -121,7 +122,8 @@ func (g Group) Convert(ctx context.Context, s *store.MemoryStore, clusterID stri
 	incarnation, _ := s.Position()
 	tx, p := s.Root(), s.Applied().Peers[0]
 	self := member{p.RaftID, p.NodeID, p.Addr}
-	c, err := leanCluster(store.Clusters.Get(tx, clusterID), mark{incarnation, term, incarnation, []member{self}}, incarnation)
+	stored := store.Clusters.Get(tx, clusterID)
+	c, err := leanCluster(stored, clusterkeys.KeyInForce(stored), mark{incarnation, term, incarnation, []member{self}}, incarnation)
 	if err != nil {
 		return err
 	}
