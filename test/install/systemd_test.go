@@ -121,6 +121,8 @@ func cleanReboot(m *machine) {
 	m.reboot()
 
 	m.run(`cd /var/backups; test $(($(stat -c %Y docker.stopped) - $(stat -c %Y holdfast.stopped))) -ge 15; docker rm slow`)
+	// A target that is not stopped would survive a soft reboot, which the systemd of this machine is too old to perform.
+	m.run(`journalctl --unit holdfast-boot.target`, "Stopped target")
 	m.await(`docker node ls`)
 	m.run(`ctl node leave-engine --yes`)
 }
