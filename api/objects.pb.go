@@ -1931,7 +1931,8 @@ func (m *SlotState) GetInterrupted() bool {
 	return false
 }
 
-// UpdateVerdict says how the first new task of a slot has done in a rolling update, a message of Holdfast's own.
+// UpdateVerdict is the result of a slot: how its first new task has done in a rolling update. It is unrelated to the Verdict of a service,
+// and is a message of Holdfast's own.
 type UpdateVerdict struct {
 	// The started_at of the update.
 	Update *types.Timestamp `protobuf:"bytes,1000,opt,name=update,proto3" json:"update,omitempty"`

@@ -154,7 +154,7 @@ func (s *services) leaderTasks() []leader.Task {
 	if s.handsBack {
 		return []leader.Task{leader.Nodes{Raft: m.Node, Store: m.Store}, s.feeder}
 	}
-	if m.Clocks.Verdict().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
+	if m.Clocks.Assessment().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
 		always = append(always, &controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Doubts: m.Clocks.Doubts})
 	}
 	controls := func(t leader.Task) leader.Task {

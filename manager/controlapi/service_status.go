@@ -9,8 +9,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/nodes/downnodes"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/state/store"
@@ -119,7 +119,7 @@ func (c *counter) crashNote(id string, running uint64) (string, error) {
 	}
 	tasks, err := store.Tasks.FindAll(c.tx, store.ByServiceID(id))
 	c.crashes = max(0, c.crashes-len(tasks))
-	return verdict.Crashes(tasks, time.Now()), err
+	return servicestate.Crashes(tasks, time.Now()), err
 }
 
 // in returns the number of a service's tasks in a state.

@@ -131,6 +131,6 @@ func mayBeShutdown(t *api.Task, reported *api.TaskStatus) bool {
 // isMonitored reports whether a rollout is waiting to see if a task stays up. It would take a report that is held back for good news.
 func isMonitored(s *api.Service, t *api.Task) bool {
 	status := s.GetUpdateStatus()
-	hasVerdict := t.SlotState.GetVerdict() != nil && t.SlotState.Verdict.Update.Equal(status.GetStartedAt())
-	return progress.IsUnfinished(status) && !progress.IsPaused(status) && !hasVerdict && task.UpToDate(s, t)
+	hasResult := t.SlotState.GetVerdict() != nil && t.SlotState.Verdict.Update.Equal(status.GetStartedAt())
+	return progress.IsUnfinished(status) && !progress.IsPaused(status) && !hasResult && task.UpToDate(s, t)
 }

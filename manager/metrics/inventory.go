@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/manager/state/store"
 )
 
@@ -57,7 +57,7 @@ func takeInventory(tx store.ReadTx, now time.Time) (inventory, error) {
 
 // mostUrgent returns at most maxObjects objects, and the number of the others. Equally urgent objects keep their order, so that
 // successive scrapes choose the same ones.
-func mostUrgent[T any](all []T, urgency func(T) verdict.Level) (kept []T, omitted int) {
+func mostUrgent[T any](all []T, urgency func(T) servicestate.Level) (kept []T, omitted int) {
 	if len(all) <= maxObjects {
 		return all, 0
 	}
@@ -65,36 +65,36 @@ func mostUrgent[T any](all []T, urgency func(T) verdict.Level) (kept []T, omitte
 	return all[:maxObjects], len(all) - maxObjects
 }
 
-func serviceUrgency(h *serviceHealth) verdict.Level {
+func serviceUrgency(h *serviceHealth) servicestate.Level {
 	switch {
 	case h.restarts > 0, skippedRuns(h.Service) > 0, rolledBackAt(h.Service) != nil:
-		return max(h.state.Level(), verdict.Warning)
+		return max(h.state.Level(), servicestate.Warning)
 	case nextRun(h.Service) != nil: // a job can only be found overdue if it has series
-		return max(h.state.Level(), verdict.InProgress)
+		return max(h.state.Level(), servicestate.InProgress)
 	}
 	return h.state.Level()
 }
 
-func releaseUrgency(r *api.Release) verdict.Level {
+func releaseUrgency(r *api.Release) servicestate.Level {
 	switch {
 	case r.Failure != "":
-		return verdict.Failure
+		return servicestate.Failure
 	case isAutomaticRollback(r):
-		return verdict.Warning
+		return servicestate.Warning
 	case r.SucceededAt == nil:
-		return verdict.InProgress
+		return servicestate.InProgress
 	}
-	return verdict.Good
+	return servicestate.Good
 }
 
-func nodeUrgency(n *api.Node) verdict.Level {
+func nodeUrgency(n *api.Node) servicestate.Level {
 	switch {
 	case n.Status.State == api.NodeStatus_READY:
-		return verdict.Good
+		return servicestate.Good
 	case n.Status.State == api.NodeStatus_DOWN && n.Spec.Availability != api.NodeSpec_DRAIN:
-		return verdict.Failure
+		return servicestate.Failure
 	}
-	return verdict.Warning
+	return servicestate.Warning
 }
 
 // newestReleases returns the newest release of each stack that is installed, sorted by stack. No two have the same label.

@@ -9,8 +9,8 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/state/store"
 )
 
@@ -28,7 +28,7 @@ const (
 type serviceHealth struct {
 	*api.Service
 	replicas progress.Replicas
-	state    verdict.State
+	state    servicestate.State
 	restarts uint64
 	tasks    int // the number of stored tasks, including the history
 }
@@ -80,7 +80,7 @@ func (s *survey) estimate(service *api.Service, sample int) (*serviceHealth, err
 	if h.replicas, err = s.count(service); err != nil {
 		return nil, err
 	}
-	h.state = verdict.OfCounts(service, h.replicas)
+	h.state = servicestate.OfCounts(service, h.replicas)
 	for _, id := range newest(versions, sample) {
 		h.restarts = max(h.restarts, s.restarts(store.Tasks.Get(s.tx, id)))
 	}
@@ -149,7 +149,7 @@ func (s *survey) in(service *api.Service, state api.TaskState) (uint64, error) {
 // smallest services come first.
 func (s *survey) refine(all []*serviceHealth) (estimated int, err error) {
 	unsure := slices.DeleteFunc(slices.Clone(all), func(h *serviceHealth) bool {
-		return isReplicated(h.Service) && h.state.Level() < verdict.InProgress && h.restarts == 0
+		return isReplicated(h.Service) && h.state.Level() < servicestate.InProgress && h.restarts == 0
 	})
 	slices.SortStableFunc(unsure, func(a, b *serviceHealth) int {
 		return cmp.Or(cmp.Compare(b.state.Level(), a.state.Level()), cmp.Compare(a.tasks, b.tasks))
@@ -166,7 +166,7 @@ func (s *survey) refine(all []*serviceHealth) (estimated int, err error) {
 			return 0, err
 		}
 		task.Sort(tasks)
-		h.replicas, h.state = progress.ReplicasOf(h.Service, slices.Values(tasks), s.nodes), verdict.Of(h.Service, tasks, s.nodes, s.now)
+		h.replicas, h.state = progress.ReplicasOf(h.Service, slices.Values(tasks), s.nodes), servicestate.Of(h.Service, tasks, s.nodes, s.now)
 		for _, t := range tasks {
 			h.restarts = max(h.restarts, s.restarts(t))
 		}

@@ -3,7 +3,7 @@ package metrics
 import (
 	"holdfast/api"
 	"holdfast/internal/model/clustervolume"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/terminal/display"
 )
 
@@ -37,12 +37,12 @@ func perVolume(name, help string, read func(*api.Volume, emit), more ...string) 
 	}, append([]string{"id", "volume", "driver"}, more...)...)
 }
 
-func volumeUrgency(o *api.Volume) verdict.Level {
+func volumeUrgency(o *api.Volume) servicestate.Level {
 	switch {
 	case clustervolume.Failure(o) != "":
-		return verdict.Failure
+		return servicestate.Failure
 	case o.PendingDelete, o.VolumeInfo == nil:
-		return verdict.InProgress
+		return servicestate.InProgress
 	}
-	return verdict.Good
+	return servicestate.Good
 }

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
 	"holdfast/internal/terminal/display"
@@ -141,10 +142,10 @@ func (t *trial) judge() finding {
 	var late []*subject
 	settled := true
 	for _, s := range t.services {
-		why, stuck, rollout := "", s.stuck(t.nodes), verdict.OfRollout(s.Service)
+		why, stuck, rollout := "", s.stuck(t.nodes), servicestate.OfRollout(s.Service)
 		switch {
 		case s.Spec.Schedule != nil: // its runs are not part of the deployment
-		case rollout == verdict.Canary, rollout == verdict.Paused: // somebody will resume or promote it, or deploy something else
+		case rollout == servicestate.Canary, rollout == servicestate.Paused: // somebody will resume or promote it, or deploy something else
 			settled = false
 		case t.isUndone(s):
 			why = t.undone(s)
@@ -264,7 +265,7 @@ func (t *trial) isSettled(s *subject) bool {
 
 	// A service that the release has not changed gets the time to suffer from the others.
 	hasHadTime := t.over(t.begins.Add(progress.Monitor(s.Service)))
-	return hasHadTime && s.verdict.Converged && verdict.OfRollout(s.Service).Level() != verdict.InProgress
+	return hasHadTime && s.verdict.Converged && servicestate.OfRollout(s.Service).Level() != servicestate.InProgress
 }
 
 // giveUp returns why services that do not run yet never will, or nothing if they still may. A service may need others of the stack, and fail

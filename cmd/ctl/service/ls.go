@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -101,13 +101,13 @@ func addRuns(notes map[string]string, services []kinds.Object) {
 
 // addUpdates adds a note to services whose update has stopped. Their old tasks may all be running, so nothing else in the row shows it.
 func addUpdates(notes map[string]string, services []kinds.Object) {
-	texts := map[verdict.State]string{
-		verdict.Canary: "canary: waiting for ctl service promote", verdict.Paused: "update paused: waiting for ctl service resume",
-		verdict.UpdateFailed: "update failed", verdict.RollbackFailed: "rollback failed",
+	texts := map[servicestate.State]string{
+		servicestate.Canary: "canary: waiting for ctl service promote", servicestate.Paused: "update paused: waiting for ctl service resume",
+		servicestate.UpdateFailed: "update failed", servicestate.RollbackFailed: "rollback failed",
 	}
 	for _, o := range services {
 		s, _ := o.(*api.Service)
-		prependNote(notes, s.ID, texts[verdict.OfRollout(s)])
+		prependNote(notes, s.ID, texts[servicestate.OfRollout(s)])
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -80,7 +80,7 @@ func PrintWhy(
 	if err != nil {
 		return err
 	}
-	if err := env.Printf("%s: %s", cli.Clean(s.Spec.Annotations.Name), verdict.Of(s, tasks, nodes, time.Now())); err != nil {
+	if err := env.Printf("%s: %s", cli.Clean(s.Spec.Annotations.Name), servicestate.Of(s, tasks, nodes, time.Now())); err != nil {
 		return err
 	}
 	return PrintLines(env, indent, lines)

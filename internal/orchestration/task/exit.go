@@ -31,6 +31,21 @@ func ExitedTooSoon(t *api.Task) bool {
 	return least != nil && Complete(t) && RanFor(t) <= duration(least)
 }
 
+// longRestartDelay is the restart delay from which a service that exits with 0 is taken to run periodically.
+const longRestartDelay = 30 * time.Second
+
+// HasLongRestartDelay reports whether a task's restart delay suggests periodic work. Swarm's users run such work that way.
+func HasLongRestartDelay(t *api.Task) bool {
+	return duration(t.Spec.Restart.GetDelay()) >= longRestartDelay
+}
+
+// Rests reports whether a task waits for the next run of periodic work. Its predecessor has exited with 0, and had the same spec, because
+// a new spec resets the attempts.
+func Rests(t *api.Task) bool {
+	followsSuccess := t.SlotState.GetAttempts() > 0 && t.SlotState.Crashes == 0
+	return Held(t) && followsSuccess && HasLongRestartDelay(t)
+}
+
 // RanFor returns for how long a task that has ended was running.
 func RanFor(t *api.Task) time.Duration {
 	if t.RunningAt == nil {

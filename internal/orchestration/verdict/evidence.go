@@ -158,9 +158,7 @@ func hasDoneItsWork(t *api.Task) bool {
 	if task.Complete(t) {
 		return t.Spec.Restart != nil && t.Spec.Restart.Condition != api.RestartPolicy_ANY && !task.StoppedServing(t)
 	}
-
-	followsSuccess := t.SlotState.GetAttempts() > 0 && t.SlotState.Crashes == 0
-	return task.Held(t) && followsSuccess && hasLongRestartDelay(t)
+	return task.Rests(t)
 }
 
 // hasGivenUp reports whether a slot has failed, and gets no other task. One such failure does not outweigh that a spec has been stable.

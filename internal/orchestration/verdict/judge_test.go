@@ -4,8 +4,31 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 )
+
+const now = 1_000_000
+
+func secondsAgo(n int64) *types.Timestamp { return &types.Timestamp{Seconds: now - n} }
+
+func specOf(image string) api.TaskSpec {
+	return api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: image}}}
+}
+
+func serviceWith(u *api.UpdateStatus) *api.Service {
+	return &api.Service{UpdateStatus: u, Spec: api.ServiceSpec{
+		Task: specOf("new"), Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
+	}}
+}
+
+func running(image string, seconds int64, crashes uint32) *api.Task {
+	return &api.Task{
+		Slot: 1, Spec: specOf(image), DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: api.TaskState_RUNNING},
+		RunningAt: secondsAgo(seconds), SlotState: &api.SlotState{Crashes: crashes},
+	}
+}
 
 const trying, held, stable, failed = api.Verdict_TRYING, api.Verdict_HELD, api.Verdict_STABLE, api.Verdict_FAILED
 

@@ -99,10 +99,10 @@ func (e *editor) fill(table *slotTable, vacant []task.Slot) {
 		var state api.SlotState
 		e.homes.set(&state, e.homes.ofVacant(e.service.Homes, s.Number))
 		state.DataUntried = state.Home != "" && e.format.storesFormat3() // the spec may have changed since the slot was vacated
-		// A slot that is added takes no part in the rollout. It begins with a verdict, so that it neither delays nor fails it.
+		// A slot that is added takes no part in the rollout. It begins with a result, so that it neither delays nor fails it.
 		// But after a stop, there is nothing else to judge the update by.
 		if e.rollout.active && !next.earlier && (hasOthers || e.service.Verdict == nil) {
-			state.Verdict = &api.UpdateVerdict{Update: e.rollout.status.StartedAt}
+			state.Verdict = &slotResult{Update: e.rollout.status.StartedAt}
 		}
 		e.create(s, s.NodeID, next, state)
 	}
@@ -132,7 +132,7 @@ func (e *editor) restart(s *slot) {
 	e.create(s, s.NodeID, next, state)
 }
 
-// retry replaces the task of a slot with one that keeps the home, but none of the attempts, the delay or the verdict.
+// retry replaces the task of a slot with one that keeps the home, but none of the attempts, the delay or the result.
 func (e *editor) retry(s *slot) {
 	t, next := s.current, e.templates.present()
 	inherited := e.inheritance(s, next)
@@ -144,7 +144,7 @@ func (e *editor) retry(s *slot) {
 }
 
 // sendHome stops the tasks of a slot, and creates a successor with the home that a user has chosen. A crash loop on the wrong data is
-// no reason to wait, so the successor keeps only the verdict.
+// no reason to wait, so the successor keeps only the result.
 func (e *editor) sendHome(s *slot) {
 	// The slot gives back its turn in an update that does not get on. With the new spec, it might never serve again.
 	if serving := s.serving(); serving != nil && e.templates.keepsSpec(serving) {

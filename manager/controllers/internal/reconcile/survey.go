@@ -155,7 +155,7 @@ func (v surveyor) countStep(found *survey, s standing) {
 		}
 	case stepMonitored: // countFirstTasks decides whether it is busy
 		found.progressedAt(store.Time(t.RunningAt).Add(v.rollout.monitor()))
-	default: // the slot has its verdict
+	default: // the slot has its result
 	}
 }
 

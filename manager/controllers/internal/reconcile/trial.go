@@ -8,12 +8,16 @@ import (
 	"holdfast/manager/state/store"
 )
 
+// slotResult says how the first new task of a slot has done in a rollout. It is no verdict, although the released names of its message and
+// of its field, SlotState.Verdict, say so.
+type slotResult = api.UpdateVerdict
+
 // trial is how one slot has done with the new spec. It paces a rollout, and fails it. Whether the spec as a whole has worked is the
 // verdict of the service.
 type trial struct {
 	// first is the result of the slot's first new task, or nil while that is open. As in Swarm, only that task can fail an update. It hands
 	// the result on to its successors.
-	first *api.UpdateVerdict
+	first *slotResult
 	// hasStayedUp means that the new spec does not fail at once. Until one slot shows that, the rollout is in its first batch.
 	hasStayedUp bool
 	// works means that the slot does what the new spec asks for.
@@ -50,7 +54,7 @@ func (r *rollout) trialOf(t *draft) trial {
 }
 
 // firstResult returns the value for trial.first.
-func (r *rollout) firstResult(t *draft) *api.UpdateVerdict {
+func (r *rollout) firstResult(t *draft) *slotResult {
 	if !r.active {
 		return nil
 	}
@@ -63,17 +67,17 @@ func (r *rollout) firstResult(t *draft) *api.UpdateVerdict {
 
 	// A canary never passes by running: it can fail for as long as the rollout is not promoted.
 	if t.runs() && !r.canariesOnly && r.clock.outlasted(t, r.failureWindow()) {
-		return &api.UpdateVerdict{Update: id, At: t.RunningAt}
+		return &slotResult{Update: id, At: t.RunningAt}
 	}
 	if !task.Exited(t.Task) || t.endedAt().Before(r.started) {
 		return nil
 	}
 
-	verdict := &api.UpdateVerdict{Update: id, At: cmp.Or(t.RunningAt, store.Timestamp(t.endedAt()))}
+	result := &slotResult{Update: id, At: cmp.Or(t.RunningAt, store.Timestamp(t.endedAt()))}
 	// The end of a task has the time of its report. If that was held up, nothing shows that the task has outlasted the window.
 	wasMonitored := r.canariesOnly || t.ranFor() <= r.failureWindow() || r.clock.wasUnheard(t)
 	if t.exitedUnexpectedly() && wasMonitored {
-		verdict.FailedTask = t.ID
+		result.FailedTask = t.ID
 	}
-	return verdict
+	return result
 }

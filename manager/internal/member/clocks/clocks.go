@@ -2,7 +2,7 @@
 // the monotonic clock.
 //
 //	w := clocks.NewWatch(time.Now)
-//	verdict, changed := w.Check(voters, peers) // once a second
+//	assessment, changed := w.Check(voters, peers) // once a second
 //	if w.Distrusts(now) { … }                  // before a decision that cannot be undone
 package clocks
 
@@ -29,8 +29,8 @@ type Peer struct {
 	Stepped bool      // it is on probation, so it confirms nobody's step
 }
 
-// Verdict is the result of a check.
-type Verdict struct {
+// Assessment is the result of a check.
+type Assessment struct {
 	// Difference is how far the clock is ahead of the majority's. It is 0 if there is no majority, or the clock is part of it.
 	Difference time.Duration
 	// Successor is a member of that majority if Difference is not 0.
@@ -46,7 +46,7 @@ type Verdict struct {
 
 // reading is a check, with both clocks at that moment.
 type reading struct {
-	Verdict
+	Assessment
 	wall, monotonic time.Time
 }
 
@@ -69,12 +69,12 @@ type Watch struct {
 // NewWatch returns a watch that trusts the clock until it has a reason not to.
 func NewWatch(clock func() time.Time) *Watch {
 	w := &Watch{clock: clock, began: time.Now(), changed: make(chan struct{})}
-	w.last.Store(&reading{Verdict{Trusted: true}, clock().Round(0), time.Now()})
+	w.last.Store(&reading{Assessment{Trusted: true}, clock().Round(0), time.Now()})
 	return w
 }
 
-// Verdict returns the result of the last check.
-func (w *Watch) Verdict() Verdict { return w.last.Load().Verdict }
+// Assessment returns the result of the last check.
+func (w *Watch) Assessment() Assessment { return w.last.Load().Assessment }
 
 // Distrusts reports whether a time that the clock has just shown may be wrong. It also notices a step since the last check.
 func (w *Watch) Distrusts(now time.Time) bool {
@@ -83,7 +83,7 @@ func (w *Watch) Distrusts(now time.Time) bool {
 }
 
 // Doubts is like Distrusts, but is also true while the clock is not confirmed.
-func (w *Watch) Doubts(now time.Time) bool { return !w.Verdict().Confirmed || w.Distrusts(now) }
+func (w *Watch) Doubts(now time.Time) bool { return !w.Assessment().Confirmed || w.Distrusts(now) }
 
 // Unchecked returns the large step that the clock has made between the last check and a time that it has just shown, or 0.
 func (w *Watch) Unchecked(now time.Time) time.Duration {
@@ -101,7 +101,7 @@ func (w *Watch) Changed() <-chan struct{} {
 }
 
 // Check reads the clock and judges it. voters counts this manager too, and peers are those of the others that have reported recently.
-func (w *Watch) Check(voters int, peers []Peer) (v Verdict, changed bool) {
+func (w *Watch) Check(voters int, peers []Peer) (v Assessment, changed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	last, now := w.last.Load(), w.clock().Round(0)

@@ -87,11 +87,11 @@ func TestNewClockIsNotConfirmed(t *testing.T) {
 		alone.Check(1, nil)
 		witnessed.Check(3, []clocks.Peer{{RaftID: 1, Time: time.Now()}})
 		if !alone.Doubts(time.Now()) || alone.Distrusts(time.Now()) || witnessed.Doubts(time.Now()) {
-			t.Errorf("alone: %+v, with a witness: %+v", alone.Verdict(), witnessed.Verdict())
+			t.Errorf("alone: %+v, with a witness: %+v", alone.Assessment(), witnessed.Assessment())
 		}
 		time.Sleep(clocks.Probation)
 		if _, changed := alone.Check(1, nil); changed || alone.Doubts(time.Now()) {
-			t.Errorf("later: %+v, changed: %v", alone.Verdict(), changed)
+			t.Errorf("later: %+v, changed: %v", alone.Assessment(), changed)
 		}
 	})
 }

@@ -94,7 +94,7 @@ func (k *Keeper) updateCertificate(ctx context.Context, c *api.Cluster, due bool
 	if err != nil {
 		return false, err
 	}
-	if k.Member.Clocks.Verdict().Difference != 0 { // the certificate only looks wrong, and a new one would be
+	if k.Member.Clocks.Assessment().Difference != 0 { // the certificate only looks wrong, and a new one would be
 		return false, nil
 	}
 	if now, valid := k.self.Clock(), k.self.Keys.Valid(); !now.Before(valid.Until) || now.Before(valid.From) {

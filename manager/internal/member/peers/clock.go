@@ -44,7 +44,7 @@ func (m *Member) WatchClock(ctx context.Context) error {
 }
 
 // checkClock judges the clock, and logs a change of the verdict.
-func (m *Member) checkClock() clocks.Verdict {
+func (m *Member) checkClock() clocks.Assessment {
 	voters, peers := 0, []clocks.Peer(nil)
 	for _, p := range m.Store.Applied().Peers {
 		if p.Learner {
@@ -56,7 +56,7 @@ func (m *Member) checkClock() clocks.Verdict {
 			peers = append(peers, clocks.Peer{RaftID: p.RaftID, Time: store.Time(c.Time).Add(age), Stepped: c.Step != nil})
 		}
 	}
-	was := m.Clocks.Verdict()
+	was := m.Clocks.Assessment()
 	v, changed := m.Clocks.Check(voters, peers)
 	switch {
 	case changed && !v.Trusted:
@@ -69,7 +69,7 @@ func (m *Member) checkClock() clocks.Verdict {
 
 // ClockState returns what this manager reports about its clock.
 func (m *Member) ClockState() *holdfast.ClockState {
-	v := m.Clocks.Verdict()
+	v := m.Clocks.Assessment()
 	now := m.Clock()
 	// A step since the last check must not look like the time of a steady clock.
 	c := &holdfast.ClockState{Time: store.Timestamp(now), Distrusted: !v.Trusted}

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
 )
@@ -18,8 +19,8 @@ const maxSuspects = 3
 // Suspects returns the tasks whose containers can explain the present trouble of a service, one for each error. Those that have ended come
 // first, beginning with the newest. The tasks must be sorted as by task.Sort.
 func Suspects(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, now time.Time) []*api.Task {
-	level := verdict.Of(s, tasks, nodes, now).Level()
-	isTroubled := level == verdict.Failure || level == verdict.Warning
+	level := servicestate.Of(s, tasks, nodes, now).Level()
+	isTroubled := level == servicestate.Failure || level == servicestate.Warning
 
 	failedSpec := specOfFailedRollout(s, tasks)
 
@@ -29,7 +30,7 @@ func Suspects(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, now
 		for _, t := range slot {
 			// Many programs exit with 0 when a failed health check stops them. In a service that is well, they have done their work.
 			isFault := task.Failed(t) || isTroubled
-			keepsSlotDown := t == culprit && isFault && verdict.HasLetDown(s, t, nodes)
+			keepsSlotDown := t == culprit && isFault && servicestate.HasLetDown(s, t, nodes)
 
 			// The slot of such a task may be well again, with the previous version.
 			isOfRun := t.JobIteration == nil || (task.Failed(t) && task.OfRun(s, t))
@@ -84,7 +85,7 @@ func culpritOf(slot []*api.Task, now time.Time) *api.Task {
 
 // specOfFailedRollout returns the spec of the last update or run, if that has failed or was rolled back. Otherwise it returns nil.
 func specOfFailedRollout(s *api.Service, tasks []*api.Task) *api.TaskSpec {
-	if verdict.OfRollout(s).Level() == verdict.Failure {
+	if servicestate.OfRollout(s).Level() == servicestate.Failure {
 		return &s.Spec.Task
 	}
 	if !progress.IsRollback(s.UpdateStatus) {

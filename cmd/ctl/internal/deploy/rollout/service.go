@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
 	"holdfast/internal/terminal/display"
@@ -85,7 +86,7 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		s.end(s.replacedError())
 	case s.isScheduled(), s.awaitsPromotion() && s.scaling == nil && !s.wasStopped():
 		s.end(nil)
-	case servicespec.JobWaits(s.now) && verdict.OfRollout(s.now) == verdict.RunFailed:
+	case servicespec.JobWaits(s.now) && servicestate.OfRollout(s.now) == servicestate.RunFailed:
 		s.fail(nodes, "its run has failed")
 	case servicespec.JobWaits(s.now):
 		s.end(nil)
@@ -100,7 +101,7 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 // verdict returns what the managers have found. If they store no verdict, it is derived, and may change at the time again.
 func (s *service) verdict(now time.Time, nodes map[string]*api.Node) (_ *api.Verdict, again time.Time) {
 	since := s.moved
-	if verdict.OfRollout(s.now) == verdict.Updating || verdict.OfRollout(s.now) == verdict.RollingBack {
+	if servicestate.OfRollout(s.now) == servicestate.Updating || servicestate.OfRollout(s.now) == servicestate.RollingBack {
 		since = since.Add(completionGrace)
 	}
 

@@ -16,8 +16,8 @@ import (
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
 )
 
 // statusPage is the number of services in one request for their status.
@@ -26,7 +26,7 @@ const statusPage = 10_000
 // Why returns the lines of "ctl service why". The tasks are those of TasksOf.
 func Why(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) ([]string, error) {
 	lines := progress.Explain(s, tasks, nodes)
-	if crashes := verdict.Crashes(tasks, time.Now()); crashes != "" {
+	if crashes := servicestate.Crashes(tasks, time.Now()); crashes != "" {
 		lines = append(lines, crashes)
 	}
 	lines = append(lines, diagnosis.Remedies(tasks, nodes)...)

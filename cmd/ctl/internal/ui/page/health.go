@@ -3,15 +3,15 @@ package page
 import (
 	"holdfast/api"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
 	"holdfast/internal/terminal/display"
 )
 
 // stateOf returns how the web UI shows the state of a service.
-func stateOf(v verdict.State) state {
-	levels := map[verdict.Level]level{
-		verdict.Failure: bad, verdict.Warning: warn, verdict.InProgress: busy, verdict.Good: good, verdict.Idle: idle,
+func stateOf(v servicestate.State) state {
+	levels := map[servicestate.Level]level{
+		servicestate.Failure: bad, servicestate.Warning: warn, servicestate.InProgress: busy, servicestate.Good: good, servicestate.Idle: idle,
 	}
 	return state{levels[v.Level()], string(v)}
 }
@@ -43,7 +43,7 @@ func taskStates(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) f
 	justFailed := map[*api.Task]bool{}
 	for slot := range progress.Slots(tasks) {
 		if len(slot) > 1 && task.Live(slot[0]) && !task.Running(slot[0]) && task.Exited(slot[1]) {
-			justFailed[slot[1]] = verdict.HasLetDown(s, slot[1], nodes)
+			justFailed[slot[1]] = servicestate.HasLetDown(s, slot[1], nodes)
 		}
 	}
 	return func(t *api.Task) state {

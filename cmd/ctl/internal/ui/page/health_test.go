@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/orchestration/servicestate"
 )
 
 func TestStateOfService(t *testing.T) {
@@ -50,7 +50,7 @@ func TestStateOfService(t *testing.T) {
 		s := &api.Service{UpdateStatus: &c.update, Spec: api.ServiceSpec{
 			Task: spec("new"), Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
 		}}
-		if got := stateOf(verdict.Of(s, c.tasks, nodes, time.Time{})); got != c.want {
+		if got := stateOf(servicestate.Of(s, c.tasks, nodes, time.Time{})); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 		if got := taskStates(s, c.tasks, nodes)(failed); (got.Level == bad) != (name == "a start after a failure") {

@@ -13,7 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/orchestration/servicestate"
 )
 
 // A list reads the tasks of so many services, to say what "service why" says. Further ones get the note of "service ls".
@@ -54,7 +54,7 @@ func (row *serviceRow) explain(ctx context.Context, q *request, nodes map[string
 		return nil, err
 	}
 	row.Replicas, row.Count = progress.ReplicasOf(s, slices.Values(tasks), nodes), progress.Of(s, tasks, nodes)
-	row.State = stateOf(verdict.Of(s, tasks, nodes, time.Now()))
+	row.State = stateOf(servicestate.Of(s, tasks, nodes, time.Now()))
 	row.Why, err = rollout.Why(ctx, q.client, s, tasks, nodes)
 	return tasks, err
 }
@@ -77,12 +77,12 @@ func serviceRows(ctx context.Context, q *request, selector holdfast.Selector) ([
 	for i, s := range all {
 		row, status := rowOf(s), statuses[s.ID]
 		row.Replicas = progress.Replicas{Running: status.RunningTasks, Desired: status.DesiredTasks, Completed: status.CompletedTasks}
-		row.State, rows[i] = stateOf(verdict.OfCounts(s, row.Replicas)), row
+		row.State, rows[i] = stateOf(servicestate.OfCounts(s, row.Replicas)), row
 		if status.Note != "" {
 			row.Why = []string{status.Note}
 		}
 		if status.Note != "" && status.RunningTasks >= status.DesiredTasks && !row.State.IsProblem() { // the only note for such a service
-			row.State = stateOf(verdict.Crashing)
+			row.State = stateOf(servicestate.Crashing)
 		}
 	}
 	slices.SortFunc(rows, func(a, b *serviceRow) int { return cmp.Or(cmp.Compare(a.Stack, b.Stack), cmp.Compare(a.Name, b.Name)) })

@@ -1,13 +1,10 @@
-package verdict
+package servicestate
 
 import (
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 )
-
-// maxExits is the number of tasks that may exit in one slot before the rollout of a spec counts as failed.
-const maxExits = 3
 
 // OfRollout returns the state that a service's update or its last run is in, or "" if neither needs attention. Whoever waits for a service
 // has nothing more to expect in a state with the level Failure.
@@ -31,9 +28,4 @@ func OfRollout(s *api.Service) State {
 		return Updating
 	}
 	return ""
-}
-
-// KeepsExiting reports whether too many tasks with the current spec have exited in one slot. It counts the tasks for which counts is true.
-func KeepsExiting(s *api.Service, tasks []*api.Task, counts func(*api.Task) bool) bool {
-	return progress.Failures(s, tasks, counts) >= maxExits
 }

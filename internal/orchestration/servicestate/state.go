@@ -1,11 +1,13 @@
-// Package verdict summarizes the state of a service in one or two words. The web UI, ctl, the metrics and the outcomes of
-// releases and versions all use it, so that they agree.
+// Package servicestate summarizes the state of a service in one or two words. The web UI, ctl, the metrics and the outcomes of releases
+// all use it, so that they agree.
 //
 //	task.Sort(tasks)
-//	if state := verdict.Of(service, tasks, nodes, time.Now()); state.Level() == verdict.Failure {
+//	if state := servicestate.Of(service, tasks, nodes, time.Now()); state.Level() == servicestate.Failure {
 //		fmt.Println(service.Spec.Annotations.Name, state)
 //	}
-package verdict
+//
+// A state describes the present, and is never stored. Whether a spec has worked is the subject of package verdict.
+package servicestate
 
 import (
 	"slices"

@@ -1,4 +1,4 @@
-package verdict
+package servicestate
 
 import (
 	"slices"
@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/verdict"
 )
 
 const now = 1_000_000
@@ -63,7 +64,8 @@ func TestStateBetweenExits(t *testing.T) {
 		"a server that exits early": {after(api.TaskState_COMPLETE, 5), Down},
 	} {
 		s, at := serviceWith(nil), time.Unix(now, 0)
-		outcome := judged(s, c.tasks).State
+		judged, _ := verdict.Judge(s, verdict.Evidence{Tasks: c.tasks, Node: func(string) *api.Node { return nil }, Now: at})
+		outcome := judged.State
 		if got := Of(s, c.tasks, nil, at); got != c.want || (got == Crashing) != (outcome == api.Verdict_FAILED) {
 			t.Errorf("%s: the state is %q, want %q; the outcome of the version is %v", name, got, c.want, outcome)
 		}
