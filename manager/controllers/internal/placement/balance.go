@@ -17,7 +17,8 @@ type Balance struct {
 	view    *view
 	cluster *cluster
 
-	// unread has the old tasks whose successors have found no node, by their services. waitingUpdates turns them into waiting.
+	// unread has the old tasks whose successors have found no node, by their services. For a global service, it has those successors,
+	// because their predecessors are gone. waitingUpdates turns them into waiting.
 	unread  map[string][]string
 	waiting []succession
 }
@@ -107,6 +108,8 @@ func (b *Balance) load(now time.Time) (err error) {
 		b.cluster.failures.see(b.view, t)
 		if old := t.SlotState.GetReplaces(); old != "" && isPending(t) && task.Unplaced(t) {
 			b.unread[t.ServiceID] = append(b.unread[t.ServiceID], old)
+		} else if awaitsItsNode(t) {
+			b.unread[t.ServiceID] = append(b.unread[t.ServiceID], t.ID)
 		}
 		switch {
 		case isPending(t) && t.NodeID != "" && t.Slot != 0:

@@ -50,8 +50,22 @@ func (b *Balance) SuccessorFits(s *api.Service, old *api.Task, now time.Time) bo
 		if len(fitting) == len(all) {
 			return true
 		}
-		all = fitting
+		all = withoutBlockedUpdates(all, fitting)
 	}
+}
+
+// awaitsItsNode reports whether a task of a global service has no room on its node. Its predecessor has stopped without waiting for that.
+func awaitsItsNode(t *api.Task) bool { return t.Slot == 0 && isPending(t) && task.Unplaced(t) }
+
+// withoutBlockedUpdates returns the successions that fit, except those of a global service whose waiting task does not. That update never
+// reaches its other nodes, and so frees nothing there.
+func withoutBlockedUpdates(all, fitting []succession) []succession {
+	for _, s := range all {
+		if awaitsItsNode(s.old) && !slices.Contains(fitting, s) {
+			fitting = slices.DeleteFunc(fitting, func(o succession) bool { return o.old.ServiceID == s.old.ServiceID })
+		}
+	}
+	return fitting
 }
 
 // OnlyOldSpecFits reports whether a successor of a task finds a node with that task's spec, and none with the service's present one.
@@ -108,7 +122,8 @@ func (b *Balance) successionOf(s *api.Service, old, next *api.Task) (_ successio
 	return found, !slices.ContainsFunc(task.ClusterMounts(&next.Spec), isMissing)
 }
 
-// waitingUpdates returns the old tasks of all services whose updates are under way, and have a successor without a node.
+// waitingUpdates returns the old tasks of all services whose updates are under way, and have a successor without a node. A task that
+// awaits its node stands for the old task that it has replaced.
 func (b *Balance) waitingUpdates() []succession {
 	for _, id := range slices.Sorted(maps.Keys(b.unread)) {
 		s := b.view.service(id)
@@ -123,7 +138,8 @@ func (b *Balance) waitingUpdates() []succession {
 		hasCanaries := s.Spec.Update.GetCanary() > 0 && !s.UpdateStatus.Canary.GetPromoted()
 		for _, t := range tasks {
 			isOld := !task.UpToDate(s, t) || !servicespec.SameTasks(&t.Spec, &s.Spec.Task)
-			if !task.Live(t) || !task.OnNode(t) || !isOld || (hasCanaries && turn(t) < 0) {
+			willStop := task.Live(t) && task.OnNode(t) && isOld && (!hasCanaries || turn(t) >= 0)
+			if !willStop && !awaitsItsNode(t) {
 				continue
 			}
 			if one, isPossible := b.successionOf(s, t, successorOf(s, t)); isPossible {
