@@ -106,9 +106,37 @@ func (c *counter) tasks(id string, wanted replicaCount, status *api.ListServiceS
 	if err == nil && status.RunningTasks < status.DesiredTasks && c.notes > 0 {
 		status.Note, err = c.note(store.Services.Get(c.tx, id))
 	} else if err == nil && status.RunningTasks > 0 && c.notes > 0 {
-		status.Note, err = c.crashNote(id, status.RunningTasks)
+		status.Note, err = c.noteBesideRunning(id, status.RunningTasks)
 	}
 	return err
+}
+
+// noteBesideRunning returns a note for a service that lacks no task, and so looks healthy by its numbers.
+func (c *counter) noteBesideRunning(id string, running uint64) (string, error) {
+	if note, err := c.updateNote(id); note != "" || err != nil {
+		return note, err
+	}
+	return c.crashNote(id, running)
+}
+
+// updateNote returns a note if the old tasks of a service keep running, because their successors fit on no node.
+func (c *counter) updateNote(id string) (string, error) {
+	pending, err := store.Tasks.Find(c.tx, store.ByServiceState(id, api.TaskState_PENDING))
+	if err != nil {
+		return "", err
+	}
+
+	for t := range pending {
+		if c.crashes == 0 {
+			break
+		}
+		c.crashes--
+
+		if task.Live(t) && task.Unplaced(t) && progress.IsUnfinished(store.Services.Get(c.tx, id).UpdateStatus) {
+			return "the update is waiting, and the previous version still runs: " + t.Status.Err, nil
+		}
+	}
+	return "", nil
 }
 
 // crashNote returns a note if a task of a service runs between two crashes. Most services have no failed task, and need no decoding.
