@@ -75,7 +75,7 @@ func New(t testing.TB, engines ...string) *Manager {
 func NewInFormat(t testing.TB, format uint32, engines ...string) *Manager {
 	t.Helper()
 	m := &Manager{t: t, metrics: metrics.New(), logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
-	m.store = storetest.NewLeader(t, "m", store.Options{ClusterID: ClusterID, Clock: m.now}).Auto(true).Store
+	m.store = storetest.NewLeader(t, "m", store.Options{ClusterID: ClusterID, Clock: m.now, Confirmed: m.confirmed}).Auto(true).Store
 	_, err := m.store.Update(t.Context(), func(tx *store.Tx) error { return found(tx, format, engines) })
 	m.check(err)
 	m.files, err = descriptors.New()
@@ -121,6 +121,13 @@ func (m *Manager) check(err error) {
 }
 
 func (m *Manager) now() time.Time { return time.Now().Add(time.Duration(m.Ahead.Load())) }
+
+func (m *Manager) confirmed(nodeID string) time.Time {
+	if p := m.process.Load(); p != nil && p.workers.Load() != nil {
+		return p.workers.Load().Confirmed(nodeID)
+	}
+	return time.Time{}
+}
 
 // Start starts the manager, unless it runs. Only the store is left from before.
 func (m *Manager) Start() {

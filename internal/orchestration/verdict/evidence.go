@@ -16,6 +16,16 @@ import (
 // ConfirmationLead is how long before the end of a monitor period a heartbeat may come that confirms it.
 const ConfirmationLead = time.Second
 
+// ConfirmationDue returns until when the engine of a running task must have reported, to confirm that the task outlasts the monitor period.
+// The dispatcher can ask for that heartbeat only in its reply to an earlier one, so the time is zero for a shorter monitor period.
+func ConfirmationDue(s *api.Service, t *api.Task, n *api.Node) time.Time {
+	monitor := progress.Monitor(s)
+	if heartbeat, _ := types.DurationFromProto(n.GetStatus().HeartbeatPeriod); monitor < heartbeat { // 0 if it is not known
+		return time.Time{}
+	}
+	return timeOf(t.RunningAt).Add(monitor - ConfirmationLead)
+}
+
 // Evidence is what is known about the tasks of a service.
 type Evidence struct {
 	Tasks      []*api.Task // in any order
@@ -71,6 +81,12 @@ func (e Evidence) HasOutdatedTask(s *api.Service) bool { return e.weigh(s).outda
 
 // HasUnsettledTask reports whether a task with the present spec does not run, or may be between two crashes.
 func (e Evidence) HasUnsettledTask(s *api.Service) bool { return e.weigh(s).unsettled > 0 }
+
+// HasMostlyCrashed reports whether most slots with the present spec have crashed, and have not stayed up since.
+func (e Evidence) HasMostlyCrashed(s *api.Service) bool {
+	found := e.weigh(s)
+	return found.crashing+found.restarted > found.tried()/2
+}
 
 func (e Evidence) weigh(s *api.Service) *tally {
 	// A program that crashes after eight seconds must not pass in the first five of its next run.

@@ -30,6 +30,14 @@ func (s *MemoryStore) stamp(h *head) (now time.Time, distrusted bool) {
 // ClockIsTrusted reports whether Now may be used for a decision that cannot be undone.
 func (tx *Tx) ClockIsTrusted() bool { return !tx.distrusted }
 
+// Confirmed returns the result of Options.Confirmed for a node. It is zero if the leader has not heard that node yet.
+func (tx *Tx) Confirmed(nodeID string) time.Time {
+	if tx.store.opts.Confirmed == nil {
+		return tx.now
+	}
+	return tx.store.opts.Confirmed(nodeID)
+}
+
 // HasPassed reports whether a time has certainly passed. It is false while the leader's clock may be wrong.
 func (tx *Tx) HasPassed(at time.Time) bool { return !tx.distrusted && at.Before(tx.now) }
 

@@ -20,6 +20,9 @@ type Options struct {
 	Wait      state.Wait       // state.Block if nil
 	// Distrusts reports whether a time that Clock has just returned may be wrong. Nothing expires by such a time. It may be nil.
 	Distrusts func(time.Time) bool
+	// Confirmed returns until when the leader knows the stored states of a node's tasks to have been true. It runs under the write lock.
+	// If it is nil, these states count as true.
+	Confirmed func(nodeID string) time.Time
 	// Committed is called with the times that a committed write took. It may be nil.
 	Committed func(Stages)
 	// Full is called once for each write that arrives while too many are pending. It may be nil.

@@ -55,17 +55,13 @@ func (p *pass) evidence() verdict.Evidence {
 // isConfirmed implements verdict.Evidence.IsConfirmed. Heartbeats cause no pass, so it asks for another one if the answer is no.
 func (p *pass) isConfirmed(stored *api.Task) bool {
 	t := &draft{Task: stored, node: p.in.Cluster.Node(stored.NodeID)}
-	monitor := progress.Monitor(&p.service)
-	end := store.Time(t.RunningAt).Add(monitor)
-
-	// The dispatcher asks for a heartbeat just before the end. It can do so only in its reply to an earlier one.
-	canBeAsked := monitor >= duration(t.node.GetStatus().HeartbeatPeriod)
-	if !p.clock.awaitsNews(t) && (!canBeAsked || p.clock.isConfirmed(t, end.Add(-verdict.ConfirmationLead))) {
+	if !p.clock.awaitsNews(t) && p.clock.isConfirmed(t, verdict.ConfirmationDue(&p.service, stored, t.node)) {
 		return true
 	}
 
 	const soon = 200 * time.Millisecond
 	if !p.service.Verdict.GetConverged() {
+		end := store.Time(t.RunningAt).Add(progress.Monitor(&p.service))
 		p.wakeAt(p.clock.now.Add(min(max(soon, p.clock.now.Sub(end)), evidencePoll)))
 	}
 	return false

@@ -30,6 +30,7 @@ type Workers struct {
 func New(m *peers.Member, gossipAddr string, started func(time.Duration), provide dispatcher.ProvideFunc) (w *Workers, err error) {
 	w = &Workers{member: m}
 	w.Leader = &dispatcher.Leader{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Started: started, Logger: m.Logger}
+	m.SetConfirmed(w.Confirmed)
 	w.Dispatcher = dispatcher.New(dispatcher.Config{
 		Store: m.Store, ClusterID: m.ClusterID, HasLeader: m.HasLeader, Report: w.toLeader, Starts: w.freePort, Provide: provide,
 		Read: func(ctx context.Context) (store.ReadTx, error) {

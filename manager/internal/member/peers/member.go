@@ -88,6 +88,18 @@ type Member struct {
 	users  certificates.InUse
 
 	unlockedVersion atomic.Uint64 // see holdfast.Upkeep
+
+	confirmed atomic.Pointer[func(nodeID string) time.Time]
+}
+
+// SetConfirmed supplies store.Options.Confirmed. The part of a manager that hears the engines is created after its store.
+func (m *Member) SetConfirmed(confirmed func(nodeID string) time.Time) { m.confirmed.Store(&confirmed) }
+
+func (m *Member) confirmedUntil(nodeID string) time.Time {
+	if confirmed := m.confirmed.Load(); confirmed != nil {
+		return (*confirmed)(nodeID)
+	}
+	return time.Time{}
 }
 
 // Open loads the log in a state directory. The caller runs the node.
@@ -102,7 +114,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 		m.Store, err = store.New(store.Options{
 			ClusterID: ident.ClusterID, Proposer: n, Clock: m.Clock, NewID: id.NewSequence(m.Clock).New, NewTxnID: id.NewTransaction,
 			Distrusts: m.Clocks.Distrusts, MaxPending: maxPending, Committed: counts.Committed, Full: counts.Counter(metrics.PendingWrites),
-			Admit: AdmitUnlessHandedBack, AdmitRequest: m.admitWrite,
+			Admit: AdmitUnlessHandedBack, AdmitRequest: m.admitWrite, Confirmed: m.confirmedUntil,
 		})
 		return m.Store, m.Transport, err
 	}

@@ -28,12 +28,22 @@ func VerdictOf(tx store.ReadTx, s *api.Service, now time.Time) *api.Verdict {
 
 // FinalVerdict returns the verdict of a spec that is about to be replaced. The docker CLI has a clock of its own for the monitor period, so
 // its user's next change can arrive just before the reconciler's verdict. A rollback of that change must not skip this spec.
+//
+// Like the reconciler, a write transaction believes only what the engines have confirmed.
 func FinalVerdict(tx store.ReadTx, s *api.Service, now time.Time) *api.Verdict {
 	if s.Verdict.GetState() != api.Verdict_TRYING {
 		return VerdictOf(tx, s, now)
 	}
 
-	v, _ := verdict.Judge(s, Evidence(tx, s, now))
+	e := Evidence(tx, s, now)
+	if write, ok := tx.(*store.Tx); ok {
+		e.IsConfirmed = func(t *api.Task) bool {
+			until := write.Confirmed(t.NodeID)
+			return !until.IsZero() && !until.Before(verdict.ConfirmationDue(s, t, e.Node(t.NodeID)))
+		}
+	}
+
+	v, _ := verdict.Judge(s, e)
 	return v
 }
 
@@ -61,7 +71,7 @@ func Evidence(tx store.ReadTx, s *api.Service, now time.Time) verdict.Evidence {
 }
 
 // OpenVerdict gives s the verdict with which it replaces old, which is nil for a new service. Other tasks get a new verdict, and so do the
-// same tasks if their failed update is tried again.
+// same tasks if their failed update is tried again. A label or a scaling copies the verdict, which only the reconciler moves on.
 func OpenVerdict(tx *store.Tx, old, s *api.Service) {
 	isResumed := progress.HasFailed(old.GetUpdateStatus()) && progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus)
 	if old != nil && !isResumed && s.Spec.Equal(&old.Spec) {
@@ -74,7 +84,7 @@ func OpenVerdict(tx *store.Tx, old, s *api.Service) {
 	case old == nil, !servicespec.SameTasksAndPorts(&old.Spec, &s.Spec), isResumed && !IsStable(tx, old):
 		s.Verdict = &api.Verdict{State: api.Verdict_TRYING, Since: tx.Revision() + 1}
 	default:
-		s.Verdict = FinalVerdict(tx, old, tx.Now()).Copy()
+		s.Verdict = VerdictOf(tx, old, tx.Now()).Copy()
 		s.Verdict.Converged = false
 		if isResumed { // another failure counts again
 			s.Verdict.Cause = api.Verdict_NONE

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/state/store"
 )
@@ -31,10 +32,32 @@ func FinalRecord(tx store.ReadTx, s *api.Service, now time.Time) *api.VersionRec
 	r := &api.VersionRecord{Served: verdict.HasServed(v, now) && v.Cause != api.Verdict_UPDATE}
 
 	r.Outcome, r.Reason = outcomeIn(v)
-	if r.Outcome == api.VersionRecord_FAILED && failsWithItsStack(tx, s) {
+	isBetweenCrashes := r.Outcome == api.VersionRecord_STABLE && !r.Served && hasMostlyCrashed(tx, s, now)
+	if r.Outcome != api.VersionRecord_FAILED && !isBetweenCrashes {
+		return r
+	}
+
+	switch {
+	case failsWithItsStack(tx, s):
 		r.Outcome, r.Reason = api.VersionRecord_STABLE, ""
+	case isBetweenCrashes && wasRecordedAsStable(s): // only a failure outweighs that record
+		r.Outcome, r.Reason = api.VersionRecord_FAILED, "its tasks had crashed when it was replaced"
+	case isBetweenCrashes: // it might have recovered
+		r.Outcome = api.VersionRecord_UNKNOWN
 	}
 	return r
+}
+
+func hasMostlyCrashed(tx store.ReadTx, s *api.Service, now time.Time) bool {
+	return !servicespec.IsJob(&s.Spec) && Evidence(tx, s, now).HasMostlyCrashed(s)
+}
+
+// wasRecordedAsStable reports whether a scaling or a label has recorded a version with the present tasks of a service as stable.
+func wasRecordedAsStable(s *api.Service) bool {
+	since := s.Verdict.GetSince()
+	return since != 0 && slices.ContainsFunc(s.VersionRecords, func(r *api.VersionRecord) bool {
+		return r.Revision >= since && r.Outcome == api.VersionRecord_STABLE
+	})
 }
 
 func outcomeIn(v *api.Verdict) (_ api.VersionRecord_Outcome, reason string) {
