@@ -50,6 +50,8 @@ type subject struct {
 	up      time.Time // when the last of the tasks that are as wanted came up
 	// untried is the release's spec, if somebody has changed the service before the tasks of that spec had stayed up.
 	untried *api.ServiceSpec
+	// isExcused is set if its crashes do not count against the release: see excuseNeighbors.
+	isExcused bool
 }
 
 // finding is the outcome of a release, if it is known.
@@ -101,8 +103,14 @@ func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time
 		t.services = append(t.services, s)
 	}
 	slices.SortFunc(t.services, func(a, b *subject) int { return strings.Compare(a.Spec.Annotations.Name, b.Spec.Annotations.Name) })
+
+	if hasLog && slices.ContainsFunc(t.services, (*subject).hasCrashed) {
+		t.excuseNeighbors(tx, log, readReleases(tx, stack))
+	}
 	return t, nil
 }
+
+func (s *subject) hasCrashed() bool { return slices.ContainsFunc(s.tasks, task.HasCrashed) }
 
 func (t *trial) verdictOf(s *subject) *api.Verdict {
 	v, again := verdict.Current(s.Service, func() verdict.Evidence {
@@ -145,6 +153,7 @@ func (t *trial) judge() finding {
 		why, stuck, rollout := "", s.stuck(t.nodes), servicestate.OfRollout(s.Service)
 		switch {
 		case s.Spec.Schedule != nil: // its runs are not part of the deployment
+		case s.isExcused:
 		case rollout == servicestate.Canary, rollout == servicestate.Paused: // somebody will resume or promote it, or deploy something else
 			settled = false
 		case t.isUndone(s):

@@ -6,7 +6,8 @@
 //	}
 //
 // A replicated service runs as it should when the wanted number of tasks with its present spec run, and no others are wanted. A global
-// service has such a task on each node that gets new ones. The tasks of a job must be complete.
+// service has such a task on each node that gets new ones. The tasks of a job must be complete. A slot of periodic work also counts while
+// it rests between two runs.
 package progress
 
 import (
@@ -42,7 +43,7 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 		if !Counts(s, t, nodes) {
 			continue
 		}
-		slot, isGood := task.SlotOf(t), IsGood(s, t, nodes)
+		slot, isGood := task.SlotOf(t), IsGood(s, t, nodes) || rests(s, t)
 		if !isGood {
 			c.Others++
 		} else if !hasGood[slot] {
@@ -72,7 +73,7 @@ func OfScaling(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) Co
 			continue
 		}
 		slots[task.SlotOf(t)] = true
-		if task.Up(t, nodes[t.NodeID]) || isDone(s, t) {
+		if task.Up(t, nodes[t.NodeID]) || isDone(s, t) || rests(s, t) {
 			good[task.SlotOf(t)] = true
 		}
 	}
@@ -99,6 +100,11 @@ func isDone(s *api.Service, t *api.Task) bool {
 	r := s.Spec.Task.Restart
 	mayEnd := r != nil && r.Condition != api.RestartPolicy_ANY && !task.StoppedServing(t)
 	return task.Complete(t) && (servicespec.IsJob(&s.Spec) || mayEnd && task.UpToDate(s, t))
+}
+
+// rests reports whether a slot has done its work with the present spec, and waits for the next run.
+func rests(s *api.Service, t *api.Task) bool {
+	return task.Live(t) && task.Rests(t) && !servicespec.IsJob(&s.Spec) && HasPresentSpec(s, t)
 }
 
 // IsStuck reports whether a task will never be as its service wants it, unless the controllers replace it at once. A task with an

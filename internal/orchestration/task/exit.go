@@ -46,6 +46,9 @@ func Rests(t *api.Task) bool {
 	return Held(t) && followsSuccess && HasLongRestartDelay(t)
 }
 
+// HasCrashed reports whether a task has failed, or replaces one that has.
+func HasCrashed(t *api.Task) bool { return Failed(t) || t.SlotState.GetCrashes() > 0 }
+
 // RanFor returns for how long a task that has ended was running.
 func RanFor(t *api.Task) time.Duration {
 	if t.RunningAt == nil {
