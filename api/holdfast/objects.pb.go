@@ -2358,9 +2358,9 @@ type Restore struct {
 	ID   string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Number of the version. 0 means the last one that is not the present one.
 	Number uint64 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
-	// Only for services: roll the tasks back as the service's rollback config says. Without a number, the service gets the newest earlier
-	// spec that has not failed and whose canaries were promoted, and keeps its number of replicas. If there is no such spec, and the last
-	// change was a scaling, the rollback takes back that scaling.
+	// Only for services: roll the tasks back as the service's rollback config says. Without a number, the managers choose the version as for
+	// ctl service rollback, and the service keeps its number of replicas. The warnings of the response name the versions that were skipped.
+	// If there is no other spec to return to, and the last change was a scaling, the rollback takes back that scaling.
 	Rollback bool `protobuf:"varint,4,opt,name=rollback,proto3" json:"rollback,omitempty"`
 	// Only for a rollback to a number: the service keeps its number of replicas, and an abort keeps rotations, as without a number.
 	KeepReplicas     bool   `protobuf:"varint,5,opt,name=keep_replicas,json=keepReplicas,proto3" json:"keep_replicas,omitempty"`

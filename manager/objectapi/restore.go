@@ -1,7 +1,6 @@
 package objectapi
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -54,8 +53,9 @@ func (s *Server) readRestores(ctx context.Context, operations []*holdfast.Operat
 
 // choice is what one operation restores.
 type choice struct {
-	version state.Object // nil if a service has no version to return to
-	scales  bool         // a rollback that names no version takes back a scaling
+	version state.Object // nil if the operation is refused
+	refusal error
+	scales  bool // a rollback that names no version takes back a scaling
 }
 
 // choices returns what a transaction restores.
@@ -71,12 +71,16 @@ func (r restores) choices(tx *store.Tx) map[int]choice {
 			c.version = relink(r.tx, r.log, service)
 		case store.Services.Get(tx, service.ID) == nil:
 			c.version = revive(tx, r.log, service, chosen)
-		case way.unscaled != nil && (way.none || olderclient.ExpectsScalingTakenBack(tx, store.Services.Get(tx, service.ID))):
+		case way.unscaled != nil && olderclient.ExpectsScalingTakenBack(tx, store.Services.Get(tx, service.ID)):
 			c = choice{version: way.unscaled, scales: true}
-		case chosen && way.none:
-			c.version = nil
-		case chosen && way.to != nil:
-			c.version = way.to
+		case way.refusal != nil:
+			c = choice{refusal: way.refusal}
+		case way.unscaled != nil && way.none:
+			c = choice{version: way.unscaled, scales: true}
+		case way.none:
+			c = choice{refusal: noWayBack(service.Spec.Annotations.Name, way.Skipped)}
+		case way.Target != nil:
+			c.version = way.Target.Object.GetService()
 		}
 		choices[i] = c
 	}
@@ -92,10 +96,8 @@ func restore(tx *store.Tx, t *store.AnyTable, r *holdfast.Restore, c choice) (st
 			return nil, err
 		}
 	}
-	if version == nil {
-		name := cmp.Or(now.GetSpec().Annotations.Name, r.ID)
-		return nil, errkind.New(errkind.NotFound, "has no other spec that has not failed, and whose canaries were promoted").On(t.Noun(), name).
-			WithHint("to deploy a particular version, find it with ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
+	if c.refusal != nil {
+		return nil, c.refusal
 	}
 	// A user who names no version wants other tasks, and neither another number of them nor an earlier password.
 	if earlier, ok := version.(*api.Service); ok && now != nil && r.Rollback && (r.Number == 0 || r.KeepReplicas) && !store.Verbatim(tx) {

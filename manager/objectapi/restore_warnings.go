@@ -41,6 +41,7 @@ func restoreWarnings(operations []*holdfast.Operation, before, after store.ReadT
 			if warning, isSkipped := skippedScaling(before, after, r.ID); isSkipped {
 				all = append(all, warning)
 			}
+			all = append(all, choiceWarnings(before, after, r)...)
 		}
 		all = append(all, pausedDependents(before, after, r.ID)...)
 	}

@@ -1,10 +1,12 @@
 package objectapi
 
 import (
+	"fmt"
 	"slices"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/errkind"
 	"holdfast/internal/orchestration/verdict"
 	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/rules"
@@ -13,9 +15,10 @@ import (
 
 // wayBack is where a service goes if a request names no version. The zero value means its last version.
 type wayBack struct {
-	to       *api.Service
+	verdict.Choice
 	none     bool         // no version is a place to return to
 	unscaled *api.Service // for a rollback that follows a scaling, the version before that scaling
+	refusal  error        // why a rollback must name its version, or nil
 }
 
 // findWayBack asks verdict.PlainRollback where a service goes.
@@ -29,24 +32,58 @@ func findWayBack(tx store.ReadTx, log store.Log, r *holdfast.Restore) wayBack {
 	if last := outcomes[kept[len(kept)-2].Meta.SpecVersion.Index]; !r.Rollback && !last.GetNeverPromoted() && !last.GetAwaitsPromotion() {
 		return wayBack{}
 	}
+
 	var versions []*holdfast.Version
-	add := func(s *api.Service, o *holdfast.VersionOutcome) {
-		versions = append(versions, &holdfast.Version{Object: &holdfast.Object{Target: &holdfast.Object_Service{Service: s}}, Outcome: o})
+	add := func(s *api.Service, number uint64) {
+		object := &holdfast.Object{Target: &holdfast.Object_Service{Service: s}}
+		versions = append(versions, &holdfast.Version{Object: object, Number: number, Outcome: outcomes[s.Meta.SpecVersion.Index]})
 	}
 	for _, s := range slices.Backward(kept) {
-		add(s, outcomes[s.Meta.SpecVersion.Index])
+		add(s, s.Meta.Generation)
 	}
+
+	var way wayBack
+	if r.Rollback {
+		way.unscaled = beforeScaling(tx, now)
+		if needs, wasAborted := verdict.NeedsNamedTarget(now, versions); needs {
+			way.refusal = rules.AlreadyTakenBack(now, wasAborted)
+		}
+	}
+
 	if isUpdating(now) && now.PreviousSpec != nil { // the history may no longer have that spec
 		before := *now
 		before.Spec, before.Meta.SpecVersion.Index = *now.PreviousSpec, now.PreviousSpecVersion.GetIndex()
-		add(&before, outcomes[before.Meta.SpecVersion.Index])
+		add(&before, 0)
 	}
-	var unscaled *api.Service
-	if r.Rollback {
-		unscaled = beforeScaling(tx, now)
+	way.Choice = verdict.PlainRollback(now, versions)
+	way.none = way.Target == nil
+	return way
+}
+
+// noWayBack returns the error for a service that has no version to return to. skipped has the versions that it does have.
+func noWayBack(name string, skipped []verdict.Skip) error {
+	text := "has no other spec to return to"
+	for _, skip := range skipped {
+		text += fmt.Sprintf("; version %d %s", skip.Number, skip.Reason)
 	}
-	to := verdict.PlainRollback(now, versions).GetObject().GetService()
-	return wayBack{to: to, none: to == nil, unscaled: unscaled}
+	return errkind.New(errkind.NotFound, "%s", text).On(store.Services.Noun(), name).
+		WithHint("to deploy a particular version, find it with ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
+}
+
+// choiceWarnings returns why a rollback that names no version has skipped versions, and what speaks against its target.
+func choiceWarnings(before, after store.ReadTx, r *holdfast.Restore) []string {
+	log, hasLog := store.LogOf(before)
+	rolledBack := store.Services.Get(after, r.ID)
+	if !hasLog || rolledBack == nil {
+		return nil
+	}
+
+	// The rollback may have taken back a scaling instead.
+	way := findWayBack(before, log, r)
+	if way.Target == nil || way.Target.Object.GetService().Meta.SpecVersion.Index != rolledBack.SpecVersion.GetIndex() {
+		return nil
+	}
+	return way.Warnings(rolledBack.Spec.Annotations.Name)
 }
 
 // isUpdating reports whether a service has an update that is under way or paused. A rollback is no such update.

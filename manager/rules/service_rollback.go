@@ -60,8 +60,13 @@ func CheckPlainRollback(s *api.Service) error {
 	if !progress.WasTakenBack(s) {
 		return nil
 	}
+	return AlreadyTakenBack(s, s.PreviousSpecAborted)
+}
+
+// AlreadyTakenBack returns the error of a rollback that names no version, after an automatic rollback or an abort.
+func AlreadyTakenBack(s *api.Service, wasAborted bool) error {
 	code, name := errcode.AlreadyRolledBack, s.Spec.Annotations.Name
-	if s.PreviousSpecAborted {
+	if wasAborted {
 		code = errcode.AlreadyAborted
 	}
 	return code.New().On(store.Services.Noun(), name).

@@ -32,8 +32,9 @@ func newRollback(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [flags] NAME|ID",
 		Short: "Roll a service back to an earlier version",
-		Long: "Roll a service back to an earlier version. The default is the newest stable one, or else the newest one that has\n" +
-			"not failed. It skips versions that differ only in the number of replicas, and keeps that number. If the last\n" +
+		Long: "Roll a service back to an earlier version. The default is the newest one that was stable, or else the newest one\n" +
+			"that has not failed. The command names that version and what changes, and warns of each version that it skips.\n\n" +
+			"It ignores versions that differ only in the number of replicas, and keeps that number. If the last\n" +
 			"change was a scaling, a warning says how to take back only the scaling. If the service has no other spec to return\n" +
 			"to, the rollback takes back that scaling. A version that you name by its number also sets the number of replicas.\n" +
 			"To list the versions and their outcomes, run \"ctl service history\".\n\n" + rollout.Help,
@@ -52,10 +53,11 @@ func newRollback(env *command.Env) *cobra.Command {
 func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.Client, name string) error {
 	r := &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE, Rollback: true, Number: o.to.number}
 	if o.to.stable {
-		s, stable, err := lastStable(ctx, c, name)
+		s, choice, err := lastStable(ctx, c, name)
 		if err != nil {
 			return err
 		}
+		stable := choice.Target
 		// A script may run this after an automatic rollback, or twice.
 		if servicespec.SameButForReplicas(&stable.Object.GetService().Spec, &s.Spec) {
 			env.Notef("%s already has the spec of version %d, which is its last stable version", s.Spec.Annotations.Name, stable.Number)
@@ -65,6 +67,7 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 			o.wait.For(s.ID)
 			return command.PrintCreated(env, kinds.Service(), s)
 		}
+		past.Warn(env, choice.Warnings(s.Spec.Annotations.Name))
 		r.Number, r.KeepReplicas = stable.Number, true
 	}
 	if o.dryRun {
@@ -98,20 +101,20 @@ func warnOfEarlierData(ctx context.Context, env *command.Env, c *client.Client, 
 }
 
 // lastStable returns a service, and the newest of its versions that ran stably. That may be the current one.
-func lastStable(ctx context.Context, c *client.Client, name string) (*api.Service, *holdfast.Version, error) {
+func lastStable(ctx context.Context, c *client.Client, name string) (*api.Service, verdict.Choice, error) {
 	found, err := command.Resolve(ctx, c, kinds.Service(), name)
 	if err != nil {
-		return nil, nil, err
+		return nil, verdict.Choice{}, err
 	}
 	s, _ := found.(*api.Service)
 	versions, err := past.ServiceVersions(ctx, c, s.ID)
 	if err != nil {
-		return nil, nil, err
+		return nil, verdict.Choice{}, err
 	}
-	if v := verdict.LastStable(versions); v != nil {
-		return s, v, nil
+	if choice := verdict.LastStable(s, versions); choice.Target != nil {
+		return s, choice, nil
 	}
-	return nil, nil, errkind.New(errkind.NotFound, "has no version that is known to have run stably").On("service", name).
+	return nil, verdict.Choice{}, errkind.New(errkind.NotFound, "has no version that is known to have run stably").On("service", name).
 		WithHint("choose a version from ctl service history %s, and run ctl service rollback %[1]s --to NUMBER", name)
 }
 

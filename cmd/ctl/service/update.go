@@ -14,6 +14,8 @@ import (
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/deploy/switchoff"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
@@ -32,6 +34,7 @@ type updateOptions struct {
 	resolve     registry.PinFlag
 	auth        registry.Flag
 	wait        rollout.Wait
+	switchOff   switchoff.Flag
 }
 
 func newUpdate(env *command.Env) *cobra.Command {
@@ -83,6 +86,7 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
+	o.switchOff.AddFlag(fs)
 }
 
 func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updateOptions, name string) error {
@@ -92,6 +96,13 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if o.clearLegacy && !o.editsSpec() {
 		return clearLegacyDefaults(ctx, env, c, name)
 	}
+
+	ctx, cancel, err := o.confirmConstraints(ctx, env, c, name)
+	defer cancel()
+	if err != nil {
+		return err
+	}
+
 	add, err := o.refs.resolve(ctx, c)
 	if err != nil {
 		return err
@@ -122,30 +133,60 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
+
+	if o.rollback {
+		past.NoteRollback(ctx, env, c, updated, 0)
+	}
 	if o.edits.fs.Changed("image") {
 		replacesTasks := !servicespec.SameWork(&stored.Task, &updated.Spec.Task)
 		o.resolve.NoteSkipped(env, []registry.Service{{Spec: &updated.Spec, Stored: stored}}, replacesTasks)
 	}
 
-	// The managers take a spec that differs only in its replicas for a scaling. The same spec again resumes the update.
-	if o.edits.fs.Changed("replicas") && o.edits.anyBut("replicas") && progress.HasFailed(updated.UpdateStatus) {
-		again := &api.UpdateServiceRequest{ServiceID: updated.ID, ServiceVersion: &updated.Meta.Version, Spec: &updated.Spec}
-		if _, err := c.Control().UpdateService(ctx, again); err != nil {
-			return err
-		}
-		o.wait.For(updated.ID)
-	} else if o.edits.fs.Changed("replicas") {
-		o.wait.ForScaling(env, updated)
-	} else {
-		o.wait.For(updated.ID)
-	}
-	if o.edits.anyBut("replicas") {
-		o.wait.Expect(updated)
+	if err := o.awaitUpdate(ctx, env, c, updated); err != nil {
+		return err
 	}
 	if err := command.PrintCreated(env, kinds.Service(), updated); err != nil || !o.edits.fs.Changed("depends-on-add") {
 		return err
 	}
 	return noteMissing(ctx, env, c, &updated.Spec)
+}
+
+// awaitUpdate tells the wait what to expect of a service that was just updated.
+func (o *updateOptions) awaitUpdate(ctx context.Context, env *command.Env, c *client.Client, updated *api.Service) error {
+	scales, editsMore := o.edits.fs.Changed("replicas"), o.edits.anyBut("replicas")
+	switch {
+	case scales && editsMore && progress.HasFailed(updated.UpdateStatus):
+		// The managers take a spec that differs only in its replicas for a scaling. The same spec again resumes the update.
+		again := &api.UpdateServiceRequest{ServiceID: updated.ID, ServiceVersion: &updated.Meta.Version, Spec: &updated.Spec}
+		if _, err := c.Control().UpdateService(ctx, again); err != nil {
+			return err
+		}
+		o.wait.For(updated.ID)
+	case scales:
+		o.wait.ForScaling(env, updated)
+	default:
+		o.wait.For(updated.ID)
+	}
+
+	if editsMore {
+		o.wait.Expect(updated)
+	}
+	return nil
+}
+
+// confirmConstraints is switchoff.Flag.Confirm for the update. It leaves invalid flags and names to the update itself.
+func (o *updateOptions) confirmConstraints(
+	ctx context.Context, env *command.Env, c *client.Client, name string,
+) (context.Context, context.CancelFunc, error) {
+	var changes []switchoff.Change
+	if o.edits.fs.Changed("constraint-add") && o.switchOff.Asks(env) {
+		if s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name); err == nil {
+			if planned := s.Spec.Copy(); o.edits.apply(planned) == nil {
+				changes = append(changes, switchoff.Change{Before: &s.Spec, After: planned})
+			}
+		}
+	}
+	return o.switchOff.Confirm(ctx, env, c, changes...)
 }
 
 func (o *updateOptions) editsSpec() bool {

@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/deploy/switchoff"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/specwarn"
 )
@@ -21,10 +22,11 @@ import (
 type deployOptions struct {
 	files
 	releaseFlags
-	atomic  bool
-	resolve registry.PinFlag
-	auth    registry.Flag
-	wait    rollout.Wait
+	atomic    bool
+	resolve   registry.PinFlag
+	auth      registry.Flag
+	wait      rollout.Wait
+	switchOff switchoff.Flag
 }
 
 func newDeploy(env *command.Env) *cobra.Command {
@@ -56,6 +58,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 	o.releaseFlags.addFlags(cmd.Flags())
 	o.auth.AddFlag(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
+	o.switchOff.AddFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, undo its changes")
 	o.resolve.AddFlag(cmd.Flags())
 	return cmd
@@ -86,6 +89,13 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 			env.Notef("warning: service %s: %s", spec.Annotations.Name, warning)
 		}
 	}
+
+	ctx, cancel, err := o.switchOff.Confirm(ctx, env, c, o.specChanges(r, stored)...)
+	defer cancel()
+	if err != nil {
+		return err
+	}
+
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {
 		return err
 	}
@@ -121,6 +131,17 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 
 	// Before the first release, the stack may have been deployed by another tool.
 	return printDeployed(env, name, done, o.dryRun, done.Release > 1)
+}
+
+// specChanges returns what a deployment does to the specs of its services. A dry run does nothing.
+func (o *deployOptions) specChanges(r *holdfast.DeployRequest, stored specs) (changes []switchoff.Change) {
+	if o.dryRun {
+		return nil
+	}
+	for i := range r.Services {
+		changes = append(changes, switchoff.Change{Before: stored.named(&r.Services[i]), After: &r.Services[i]})
+	}
+	return changes
 }
 
 // releaseFlags are the flags that deploy and rollback share.

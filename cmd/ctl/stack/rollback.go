@@ -1,7 +1,9 @@
 package stack
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -67,7 +69,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		if err := printDeployed(env, name, done, o.dryRun, false); err != nil { // another rollback may be refused, or go further back
 			return err
 		}
-		o.explain(env, name, done, !o.dryRun)
+		o.explain(ctx, env, c, name, done, !o.dryRun)
 		return nil
 	}
 	if o.dryRun {
@@ -79,23 +81,41 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 			return false, err
 		}
 		err = printDryRun(preview, name, planned)
-		o.explain(preview, name, planned, false)
+		o.explain(ctx, preview, c, name, planned, false)
 		return true, err
 	}, change)
 }
 
-// explain says where a rollback without --to leads, and what it keeps. withFields adds what goes back, which a dry run has shown already.
-func (o *rollbackOptions) explain(env *command.Env, stack string, r *holdfast.DeployResponse, withFields bool) {
-	if o.to != 0 || r.RollbackOf == 0 { // managers of earlier releases do not say it
+// explain says where a rollback leads, and what it skips and keeps. withFields adds what goes back, which a dry run has shown already.
+func (o *rollbackOptions) explain(
+	ctx context.Context, env *command.Env, c *client.Client, stack string, r *holdfast.DeployResponse, withFields bool,
+) {
+	target := cmp.Or(o.to, r.RollbackOf)
+	if target == 0 { // managers of earlier releases do not say it
 		return
 	}
-	env.Notef("the stack returns to release %d", r.RollbackOf)
+	if o.to == 0 {
+		past.WarnOfSkippedReleases(ctx, env, c, stack, target, r.Release)
+	}
+	if env.Quiet() {
+		return
+	}
+
+	env.Notef("the stack returns to release %d", target)
+	hasFields := false
 	for _, change := range r.Changes {
 		if withFields && change.Kind == holdfast.Kind_KIND_SERVICE && len(change.Fields) > 0 {
-			env.Notef("goes back: service %s: %s", change.Name, past.FieldNames(change.Fields))
+			past.NoteGoesBack(env, change.Name, change.Fields)
+			hasFields = true
 		}
 	}
-	past.NoteKept(env, stack, r.RollbackOf, r.Kept)
+
+	// The managers name no fields if they deploy a release as it was.
+	isUpdate := func(change *holdfast.StackChange) bool { return change.Action == holdfast.StackChange_UPDATED }
+	if withFields && !hasFields && slices.ContainsFunc(r.Changes, isUpdate) {
+		past.NoteWhatWentBack(ctx, env, c, r.Revision)
+	}
+	past.NoteKept(env, stack, target, r.Kept)
 }
 
 // warnOfFailedRelease prints a warning if the release with a number has failed. If the history cannot be read, the rollback says why.

@@ -49,20 +49,37 @@ func (f *Confirm) Run(
 			Hint: "add --yes to change the swarm without confirmation",
 		}
 	}
-	unlimited, ok := ctx.Value(unlimitedKey{}).(context.Context)
-	if !ok {
-		unlimited = ctx
-	}
-	if err := env.ask(unlimited, "Change the Docker swarm? [y/N] "); err != nil {
+	ctx, cancel, err := env.AskMidway(ctx, "Change the Docker swarm?")
+	defer cancel()
+	if err != nil {
 		return err
 	}
-	ctx = unlimited
-	if env.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(unlimited, env.timeout)
-		defer cancel()
-	}
 	return change(ctx)
+}
+
+// AskMidway asks a question on the terminal while a command runs, and fails unless the user agrees. The time for an answer does not count
+// towards --timeout, so the command must continue with the returned context. The caller must call cancel, even after an error.
+func (e *Env) AskMidway(ctx context.Context, question string) (_ context.Context, cancel context.CancelFunc, _ error) {
+	err := e.ask(withoutTimeout(ctx), question+" [y/N] ")
+	ctx, cancel = e.RestartTimeout(ctx)
+	return ctx, cancel, err
+}
+
+// RestartTimeout returns the context of a command, with a --timeout that begins now.
+func (e *Env) RestartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	unlimited := withoutTimeout(ctx)
+	ctx = context.WithValue(unlimited, unlimitedKey{}, unlimited)
+	if e.timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, e.timeout)
+}
+
+func withoutTimeout(ctx context.Context) context.Context {
+	if unlimited, ok := ctx.Value(unlimitedKey{}).(context.Context); ok {
+		return unlimited
+	}
+	return ctx
 }
 
 // OnStandardError returns an Env that prints for people, and to standard error, so that standard output has only the result.

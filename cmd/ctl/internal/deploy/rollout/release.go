@@ -2,17 +2,12 @@ package rollout
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"holdfast/api"
-	"holdfast/api/holdfast"
-	"holdfast/client"
-	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/verdict"
@@ -60,21 +55,6 @@ func (r *release) judge() (over bool, news string, err error) {
 			"to see the outcome of that release: ctl stack history %s", r.stack)
 	}
 	return false, "", nil
-}
-
-// noteKept says what an automatic rollback has left as it was. The command fails anyway, so an error here is of no interest.
-func (r *release) noteKept(ctx context.Context, env *command.Env, c *client.Client) {
-	back, _ := r.neighbours()
-	if r.failed == nil || back == nil {
-		return
-	}
-	found, err := c.Stacks().Compare(ctx, &holdfast.CompareStackRequest{Name: r.stack, From: back.RollbackOf})
-	if err != nil {
-		return
-	}
-	// A release that was deployed without pruning does not have all objects.
-	kept := slices.DeleteFunc(found.Objects, func(o *holdfast.ObjectDiff) bool { return o.Action == holdfast.Action_ACTION_CREATE })
-	past.NoteKept(env, r.stack, back.RollbackOf, kept)
 }
 
 // rollbackNews says that the managers go back from a failed release, and if they have given up waiting for jobs.

@@ -104,6 +104,9 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 			return err
 		}
 		since = c.Revision()
+
+		ctx, cancel := env.RestartTimeout(ctx) // do may have waited for the user's answer
+		defer cancel()
 		can, failed := w.canRun(ctx, env, c)
 		if !can {
 			w.forget()
@@ -140,11 +143,12 @@ func (w *Wait) awaitRelease(ctx context.Context, env *command.Env, c *client.Cli
 		waiter.logs = &releaseLogs{reader: c, canAsk: w.canAsk, byService: map[string]*taskLog{}}
 	}
 	err := waiter.run(limited, c)
-	waiter.release.noteKept(ctx, env, c)
+	waiter.noteRollbacks(ctx, c, w.releaseAsOf)
 
 	if lacking := waiter.lackingSince(w.releaseAsOf); err == nil && ctx.Err() == nil && len(lacking) > 0 {
 		return newWaiter(env, lacking, since).run(limited, c)
 	}
+	waiter.warnOfCrashingServices()
 	return err
 }
 
@@ -162,6 +166,7 @@ func (w *Wait) awaitServices(ctx context.Context, env *command.Env, c *client.Cl
 	}
 
 	err := waiter.run(limited, c)
+	waiter.noteRollbacks(ctx, c, since)
 	if err != nil && !env.Quiet() {
 		waiter.addLogs(ctx, c, w.canAsk)
 	}

@@ -3,6 +3,7 @@ package past
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api"
@@ -95,6 +96,12 @@ func warnOfFailedVersion(ctx context.Context, env *command.Env, c *client.Client
 			env.Notef("warning: the canaries of version %d of %s were never promoted; all tasks get it now", asked, s.Spec.Annotations.Name)
 		}
 	}
+}
+
+// isExplained reports whether the managers have chosen a version that has served. They say themselves if it has crashed since.
+func isExplained(r *holdfast.Restore, s *api.Service) bool {
+	isServedTarget := func(v *api.VersionRecord) bool { return v.Served && v.Revision == s.SpecVersion.GetIndex() }
+	return r.Rollback && r.Number == 0 && slices.ContainsFunc(s.VersionRecords, isServedTarget)
 }
 
 // wasRestored reports whether the last change of a service has created it again.

@@ -136,9 +136,7 @@ func sendRestore(
 	if err != nil {
 		return nil, calling(err, k, r.ID, arg)
 	}
-	for _, warning := range done.Warnings {
-		env.Notef("warning: %s", warning)
-	}
+	Warn(env, done.Warnings)
 	return done.Objects[0], nil
 }
 
@@ -152,7 +150,12 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 		return err
 	}
 	if s := restored.GetService(); s != nil {
-		warnOfFailedVersion(ctx, env, c, s, r.Number)
+		if r.Rollback {
+			NoteRollback(ctx, env, c, s, r.Number)
+		}
+		if !isExplained(r, s) {
+			warnOfFailedVersion(ctx, env, c, s, r.Number)
+		}
 		departure.Warn(ctx, env, c, s.ID, &s.Spec)
 		if wasRestored(s) && localdata.Matters(&s.Spec) && len(s.Homes) == 0 {
 			env.Notef("warning: the managers no longer know which nodes have %s of %s, so its tasks may start without that data; "+

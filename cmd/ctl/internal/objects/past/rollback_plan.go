@@ -46,17 +46,19 @@ func PlanRollback(ctx context.Context, env *command.Env, c *client.Client, r *ho
 		return nil, err
 	}
 	after := done.GetService()
-	number, err := restoredNumber(ctx, c, r, after)
+	number, err := RestoredNumber(ctx, c, r, after)
 	if err != nil {
 		return nil, err
 	}
-	warnOfFailedVersion(ctx, env, c, after, number)
+	if !isExplained(r, after) {
+		warnOfFailedVersion(ctx, env, c, after, number)
+	}
 	departure.Warn(ctx, env, c, after.ID, &after.Spec)
 	return after, PrintRollbackPlan(env, before, after, number)
 }
 
-// restoredNumber returns the number of the version that a rollback gives a service, or 0 if the history no longer has it.
-func restoredNumber(ctx context.Context, c *client.Client, r *holdfast.Restore, after *api.Service) (uint64, error) {
+// RestoredNumber returns the number of the version that a rollback gives a service, or 0 if the history no longer has it.
+func RestoredNumber(ctx context.Context, c *client.Client, r *holdfast.Restore, after *api.Service) (uint64, error) {
 	if r.Number != 0 {
 		return r.Number, nil
 	}

@@ -82,6 +82,54 @@ func TestUpdateDoesNotCountOnRoomThatStaysTaken(t *testing.T) {
 	}
 }
 
+// The update of a global service stops its first task without waiting, and only then needs the room of the other update.
+func TestGlobalServiceSwapsItsHostPort(t *testing.T) {
+	file := func(version, webPort, proxyPort int, webDeploy, proxyDeploy string) []string {
+		const line = "%s: {image: app:%d-good, ports: [{target: 80, published: %d, mode: host}], deploy: {%s}}"
+		return []string{
+			fmt.Sprintf(line, "web", version, webPort, webDeploy), fmt.Sprintf(line, "proxy", version, proxyPort, "mode: global"+proxyDeploy),
+		}
+	}
+	begin := func(w *world, first string) {
+		w.wantSuccess(w.deployFile("", file(1, 80, 81, "placement: {constraints: [node.hostname=="+first+"]}", "")...), true)
+		w.wantSuccess(w.deployFile("", file(1, 80, 81, "replicas: 3", "")...), true)
+	}
+
+	sweep(t, "the first replica is on", []string{"n1", "n2", "n3"}, func(w *world, first string) {
+		begin(w, first)
+		w.wantSuccess(w.deployFile("", file(2, 81, 80, "replicas: 3", "")...), true)
+		w.must("stack rollback shop")
+	})
+
+	sweep(t, "the global service fits nowhere, and the first replica is on", []string{"n1", "n2", "n3"}, func(w *world, first string) {
+		begin(w, first)
+		w.wantSuccess(w.deployFile("-d", file(2, 81, 80, "replicas: 3", ", resources: {reservations: {memory: 100G}}")...), true)
+		time.Sleep(2 * time.Minute)
+		w.wantRunningCount("shop_web", 3)
+	})
+}
+
+func (w *world) wantRunningCount(service string, want int) {
+	w.t.Helper()
+	w.Locked(func() {
+		if got := len(w.running(service)); got != want {
+			w.t.Errorf("%d containers of %s run, want %d", got, service, want)
+		}
+	})
+}
+
+func TestListSaysThatAnUpdateFitsNowhere(t *testing.T) {
+	sweep(t, "", []string{"stop-first", "start-first"}, func(w *world, order string) {
+		w.must("service create --name web --update-order " + order + " app:1-good")
+		w.must("service update -d --image app:2-good --constraint-add node.labels.typo==1 web")
+		time.Sleep(10 * time.Second)
+		w.wantWords(w.must("service ls"), "1/1", "the update is waiting, and the previous version still runs: no suitable node")
+
+		w.must("service rollback web")
+		w.wantWords(w.must("service ls"), "!NOTE")
+	})
+}
+
 // Some of these changes would otherwise stop the old task before it has a successor.
 func TestWaitingUpdateHasWaysOut(t *testing.T) {
 	for _, change := range []string{"--env-add A=1", "--network-add other", "--endpoint-mode dnsrr"} {

@@ -19,6 +19,7 @@ import (
 type plan struct {
 	Title, Note string
 	Warning     string   // set if the action deploys something that has failed, which the user must accept separately
+	Caveats     []string // what a rollback skips, and what else the user may not expect of it
 	Departures  []string // the tasks that leave their local volumes
 	Diffs       []diff   // none if there is nothing to do
 	Seen        string   // the state that the diffs start from

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -84,8 +83,8 @@ func planUndoService(ctx context.Context, q *request) (*plan, error) {
 		return nil, err
 	}
 
-	next := *s
-	next.Spec = planned.Objects[0].GetService().GetSpec()
+	after, next := planned.Objects[0].GetService(), *s
+	next.Spec = after.GetSpec()
 	p, err := editPlan(q, kinds.Service(), s, &next)
 	if err != nil {
 		return nil, err
@@ -94,7 +93,17 @@ func planUndoService(ctx context.Context, q *request) (*plan, error) {
 	name := s.Spec.Annotations.Name
 	p.Title, p.args = "Roll "+name+" back", []string{"service", "rollback", name}
 	p.Back = address("service", "name", name)
-	p.Warning = strings.Join(planned.Warnings, "; ")
+	p.Caveats = planned.Warnings
+
+	number, err := past.RestoredNumber(ctx, q.client, restore, after)
+	if err != nil {
+		return nil, err
+	}
+	p.Note = "The service returns to the spec from before its update."
+	if number != 0 {
+		p.Note = fmt.Sprintf("The service returns to v%d.", number)
+	}
+	p.Seen += " " + decimal(number) // an outcome can change the target without a new spec
 
 	unchanged := &holdfast.Precondition{Kind: restore.Kind, ID: s.ID, Test: &holdfast.Precondition_Version{Version: s.Meta.Version.Index}}
 	p.run = func(ctx context.Context) error { return q.transact(ctx, []*holdfast.Precondition{unchanged}, rollback) }

@@ -125,6 +125,7 @@ func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackReque
 	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
 	if r.Number == 0 && planned.RollbackOf != 0 { // managers of earlier releases do not say it
 		p.Note = fmt.Sprintf("The stack returns to release %d. %s", planned.RollbackOf, p.Note)
+		p.Caveats = past.SkippedReleases(r.Name, releases, planned.RollbackOf, planned.Release)
 	}
 	if kept := past.KeptFields(planned.Kept); len(kept) > 0 {
 		p.Note += " The result differs from that release in these fields: " + strings.Join(kept, "; ") + "."

@@ -113,8 +113,8 @@ func (v *serviceView) listVersions(ctx context.Context, q *request, history []*h
 // offerRollback adds the button that takes the last change back, if that can work.
 func (v *serviceView) offerRollback(ctx context.Context, q *request, history []*holdfast.Version) error {
 	s := v.service
-	back := verdict.PlainRollback(s, history)
-	if back == nil || progress.WasTakenBack(s) || !q.mayGoBack() {
+	back := verdict.PlainRollback(s, history).Target
+	if needsTarget, _ := verdict.NeedsNamedTarget(s, history); back == nil || needsTarget || !q.mayGoBack() {
 		return nil
 	}
 
