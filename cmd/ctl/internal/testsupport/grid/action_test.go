@@ -145,6 +145,13 @@ func (a actor) edit(action string) {
 		a.edit("env")
 		a.edit("force")
 		a.happen("the backend returns", func() { a.lacksBackend.Store(false) })
+	case "unheard-label":
+		node := a.cluster.Engine(a.newest().Node)
+		a.happen(node.Name+" falls silent", func() { a.cluster.Locked(func() { node.CutOff = true }) })
+		time.Sleep(6 * time.Second)
+		a.ctl(request{kind: labels, isDetached: true}, "service update -d --label-add a=b "+web, "")
+		a.bring("update", version{3, "crash"})
+		a.happen(node.Name+" returns", func() { a.cluster.Locked(func() { node.CutOff = false }) })
 	case "pause":
 		a.ctl(request{}, "service pause "+web, "")
 		time.Sleep(10 * time.Second)

@@ -23,7 +23,7 @@
 //  5. Deploying a good file always heals.
 //
 // A violation fails the test, unless an excuse or a known fault covers it. An excuse is what a stock swarm does with docker's commands, or
-// a limit that the manual states. The list of known faults only shrinks.
+// a limit of Holdfast. Each cites the section of the manual that states it. The list of known faults only shrinks.
 //
 // # The sample
 //

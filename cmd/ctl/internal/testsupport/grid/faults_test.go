@@ -6,6 +6,20 @@ func knownFaults() []cause { return nil }
 // regressions returns a story for each fault that was found on real engines, or by the grid itself.
 func regressions() []string {
 	return []string{
+		// A plain rollback skipped a version that had served, because it had crashed while its backend was away.
+		"one/update/good/45s/debug/back",
+		// A version counted as stable although its only task had crashed, because it was replaced before the third crash.
+		"one/update/falter/11s/env/stable,back",
+		// A second rollback deployed what the first had taken back.
+		"young/update/sick/3s/back/back",
+		// A scaling let a rollback through after an automatic one.
+		"one-rollback/update/crash/45s/up/back",
+		// A label made a version stable whose task had crashed on a silent node.
+		"one-rollback/update/crash/3s/unheard-label/none",
+		// A good release failed because of a neighbor that had been crashing before it, or that rested between two runs.
+		"neighbor,timer/atomic/good/45s/none/none",
+		// A replicated and a global service could not swap their host ports.
+		"swap/deploy/good/45s/none/none",
 		// docker's monitor period goes on if an edit replaces the task between two of its polls.
 		"one-start-first/docker-update/good/200ms/edits/docker-revert",
 		// docker reported success with the old image, because the job had failed only after the service was stopped.

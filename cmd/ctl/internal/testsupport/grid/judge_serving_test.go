@@ -10,7 +10,7 @@ import (
 
 // judgeBystander checks that the database is left alone, and keeps its directory.
 func (r *run) judgeBystander() wrong {
-	mayRestart := among(r.story.second, "other-fails", "cut", "drain", "reboot")
+	mayRestart := among(r.story.second, "other-fails", "cut", "drain", "reboot", "unheard-label")
 	for _, c := range r.of(db) {
 		if c.Started.After(r.settled[setup]) && (!mayRestart || c.Volume != r.directoryOf(r.tried())) {
 			return hitsBystander
@@ -43,7 +43,7 @@ func (r *run) judgeSpread() wrong {
 
 // losesTasks reports whether the second action itself takes tasks away.
 func (r *run) losesTasks() bool {
-	return among(strings.TrimPrefix(r.story.second, "docker-"), "backup", "retry", "cut", "drain", "kill", "reboot", "debug")
+	return among(strings.TrimPrefix(r.story.second, "docker-"), "backup", "retry", "cut", "drain", "kill", "reboot", "debug", "unheard-label")
 }
 
 // leastHealthy returns how many healthy containers the updates must leave at a time.

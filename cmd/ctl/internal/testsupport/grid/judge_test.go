@@ -173,7 +173,8 @@ func (r *run) judgeRollback(c *command) wrong {
 func (r *run) oldestTarget(c *command) int {
 	served := r.served(c.began)
 	newest := served[len(served)-1]
-	if c.kind != goesBack || strings.Contains(c.line, "stable") {
+	onlyUndoesEdits := r.story.second == "debug" // the image has served, whatever has happened to it since
+	if c.kind != goesBack || strings.Contains(c.line, "stable") || onlyUndoesEdits {
 		return newest
 	}
 

@@ -79,7 +79,16 @@ func play(t *testing.T, s story) *run {
 // setUp lets versions 0 and 1 serve.
 func (p *player) setUp() {
 	a := p.in(setup)
-	a.bring("deploy", version{0, "good"})
+	switch {
+	case p.isYoung:
+	case p.swapsPorts: // the updates of web and of the proxy must begin on different nodes
+		a.ctl(request{}, "node drain n1", "")
+		a.ctl(request{}, "stack deploy -d -c - s", a.file(version{0, "good"}, "good"))
+		time.Sleep(5 * time.Second)
+		a.ctl(request{}, "node activate n1", "")
+	default:
+		a.bring("deploy", version{0, "good"})
+	}
 	if p.hasVolume {
 		a.ctl(request{}, "service create -d --name neighbor --reserve-memory 50G --constraint node.hostname=="+p.newest().Node+" app:0-good", "")
 	}

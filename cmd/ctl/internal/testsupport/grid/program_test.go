@@ -31,6 +31,8 @@ const (
 //	huge     It comes with a reservation that fits on no node.
 //	large    It comes with a reservation that does not fit on the node with its data.
 //	badjob   It comes with a migration that fails.
+//
+// A neighbor of web may also have the program late, which crashes after 30 seconds, or work, which exits with 0 after 15 seconds.
 type version struct {
 	number  int
 	program string
@@ -101,6 +103,10 @@ func (p *player) behavior(c *container) simcluster.Behavior {
 		b.Exit, b.Lifetime = api.TaskState_FAILED, 2*time.Second
 	case "falter":
 		b.Exit, b.Lifetime = api.TaskState_FAILED, 8*time.Second
+	case "late":
+		b.Exit, b.Lifetime = api.TaskState_FAILED, 30*time.Second
+	case "work":
+		b.Exit, b.Lifetime = api.TaskState_COMPLETE, 15*time.Second
 	case "quit":
 		b.Exit, b.Lifetime = api.TaskState_COMPLETE, 2*time.Second
 	case "stumble":

@@ -30,6 +30,10 @@ type setting struct {
 	isPrivate  bool // the registry needs credentials
 	ownSecrets bool // each version has a secret with another name
 	wasMoved   bool // after version 1, the database got another directory by hand; later files have that one
+
+	isYoung    bool   // the stack has no version 0
+	neighbor   string // the program of a third service, which no file changes
+	swapsPorts bool   // from version 2 on, web and a global proxy have each other's host ports
 }
 
 func settings() map[string]setting {
@@ -54,6 +58,10 @@ func settings() map[string]setting {
 		"secrets":                  {replicas: 1, ownSecrets: true},
 		"upgraded":                 {replicas: 2, isUpgraded: true, failureAction: "rollback"},
 		"moved":                    {replicas: 1, wasMoved: true},
+		"young":                    {replicas: 1, isYoung: true},
+		"neighbor":                 {replicas: 1, neighbor: "late"},
+		"timer":                    {replicas: 1, neighbor: "work"},
+		"swap":                     {replicas: 2, swapsPorts: true},
 	}
 }
 
@@ -137,7 +145,28 @@ func (s setting) file(v version, dbProgram string) string {
 		once := object{"mode": "replicated-job", "restart_policy": object{"condition": "none"}}
 		services["job"] = object{"image": v.migration(), "deploy": once}
 	}
+	s.addNeighbors(services, server, v)
 
 	text, _ := json.Marshal(file) // it has only plain values
 	return string(text)
+}
+
+// addNeighbors adds the services of a file that only some settings have. server is web.
+func (s setting) addNeighbors(services, server object, v version) {
+	switch s.neighbor {
+	case "late":
+		services["neighbor"] = object{"image": "neighbor:0-late"}
+	case "work":
+		services["neighbor"] = object{"image": "neighbor:0-work", "deploy": object{"restart_policy": object{"delay": "24h"}}}
+	}
+
+	if s.swapsPorts {
+		onHost := func(port int) []object { return []object{{"target": 80, "published": port, "mode": "host"}} }
+		own, other := 8001, 8002
+		if v.number > 1 {
+			own, other = other, own
+		}
+		server["ports"] = onHost(own)
+		services["proxy"] = object{"image": "proxy:0-good", "ports": onHost(other), "deploy": object{"mode": "global"}}
+	}
 }

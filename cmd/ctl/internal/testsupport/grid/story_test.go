@@ -21,7 +21,7 @@ func axes() [][]string {
 		strings.Fields("200ms 3s 6s 11s 45s"),
 		strings.Fields(`none label env force edits up backup good crash deploy-good atomic-crash other-fails again back stack-back pause rotate
 			docker-label docker-env docker-up docker-backup docker-good docker-crash docker-deploy-good docker-back docker-retry docker-fix
-			docker-prune elect outage reboot cut drain kill debug`),
+			docker-prune elect outage reboot cut drain kill debug unheard-label`),
 		strings.Fields("none again back stack-back stable ui-back crash atomic-crash docker-back docker-label docker-revert"),
 	}
 }
@@ -60,8 +60,19 @@ func (s story) fitsSetting() bool {
 	case "continue": // a program that starts and fails is meant to reach all slots
 		losesTask := isOnly(s.second, "kill", "reboot", "cut", "drain")
 		return isOnly(s.first, "update", "deploy") && isOnly(s.program, "nopull") && losesTask && isOnly(s.recovery, "none")
+	case "young": // it matters only to a second rollback
+		return isOnly(s.first, "update") && isOnly(s.second, "back") && isOnly(s.recovery, "back", "stable")
+	case "neighbor": // the same file again is no release, and reports the neighbor's crashes
+		return s.isPlainRelease() && isOnly(s.recovery, "none", "stack-back")
+	case "timer", "swap":
+		return s.isPlainRelease() && isOnly(s.recovery, "none", "again", "stack-back")
 	}
 	return true
+}
+
+// isPlainRelease reports whether a story deploys a good file, and no user interferes with that.
+func (s story) isPlainRelease() bool {
+	return isOnly(s.first, "deploy", "atomic") && isOnly(s.program, "good", "boot") && isOnly(s.second, "none", "elect")
 }
 
 func (s story) fitsProgram() bool {
@@ -80,7 +91,11 @@ func (s story) fitsSecond() bool {
 	case "none":
 		return isOnly(s.moment, "45s")
 	case "debug": // it needs a version that has served, and whose tasks are restarted for ever
-		return isOnly(s.moment, "45s") && isOnly(s.program, "good") && isOnly(s.recovery, "none") && !among(s.setting, "attempts", "canary")
+		hasServed := isOnly(s.moment, "45s") && isOnly(s.program, "good")
+		return hasServed && isOnly(s.recovery, "none", "back") && !among(s.setting, "attempts", "canary")
+	case "unheard-label": // it needs a task that was reported as running, and has not crashed yet
+		isAboutToCrash := isOnly(s.program, "crash") && isOnly(s.moment, "3s")
+		return isAboutToCrash && isOnly(s.setting, "one-rollback") && isOnly(s.first, "update") && isOnly(s.recovery, "none", "stable")
 	}
 	return true
 }
