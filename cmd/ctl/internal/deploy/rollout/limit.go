@@ -13,7 +13,9 @@ import (
 // limitError is the cause with which --wait-timeout ends a context. It tells that end from an interrupt, which is no failure.
 type limitError struct{ limit time.Duration }
 
-func (e limitError) Error() string { return fmt.Sprintf("the --wait-timeout of %v has passed", e.limit) }
+func (e limitError) Error() string {
+	return fmt.Sprintf("the --wait-timeout of %v has passed", e.limit)
+}
 
 // withLimit returns a context that ends after limit. A limit of 0 never ends it.
 func withLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
