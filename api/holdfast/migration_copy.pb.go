@@ -76,5 +76,6 @@ func (m *HandBackResponse) CopyInto(c *HandBackResponse) {
 	c.Missed = slices.Clone(m.Missed)
 	c.Addrs = slices.Clone(m.Addrs)
 	c.HeldCanaries = slices.Clone(m.HeldCanaries)
+	c.SecretVariables = slices.Clone(m.SecretVariables)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }

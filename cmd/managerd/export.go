@@ -7,7 +7,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/secretenv"
 	"holdfast/internal/terminal/cli"
 	"holdfast/manager"
 	"holdfast/manager/backup"
@@ -18,6 +20,7 @@ import (
 // exportCommand returns the command that makes the directory of a Docker swarm's manager from a backup.
 func (p *program) exportCommand() *cobra.Command {
 	var advertise string
+	var accept []string
 	keys := backup.Keys{}
 	cmd := &cobra.Command{
 		Use:   "export-swarm FILE DIR",
@@ -48,6 +51,9 @@ become workers. The surviving nodes find the new manager only if it has an addre
 			if err != nil {
 				return err
 			}
+			if err := clusterstate.CheckSecretVariables(secretenv.Users(s.Services), accept); err != nil {
+				return err
+			}
 			if err := swarmdir.Write(args[1], s, swarmdir.WriteOptions{Addr: advertise}); err != nil {
 				return aboutAdvertiseAddr(err)
 			}
@@ -63,6 +69,8 @@ It becomes the manager of swarm %s at %s. To add more managers, run:
 	cmd.Flags().StringVar(&keys.PassphraseFile, "passphrase-file", "", "file with the backup's passphrase (default: prompt for it)")
 	cmd.Flags().StringVar(&advertise, "advertise-addr", "",
 		"IP[:PORT] at which other nodes reach the engine (default: this machine's outbound address)")
+	cmd.Flags().StringSliceVar(&accept, "accept", nil,
+		"continue even though the service with this `NAME` has secrets as variables; can be repeated")
 	return cmd
 }
 

@@ -28,12 +28,13 @@ func TestExportSwarm(t *testing.T) {
 		t.Fatal(err)
 	}
 	version := func(n uint64) api.Meta { return api.Meta{Version: api.Version{Index: n}} }
+	withVariable := api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Env: []string{`P={{secret "p"}}`}}}}
 	swarm := &api.StoreSnapshot{
 		Clusters: []*api.Cluster{{
 			ID: "swarm", Meta: version(7), Spec: api.ClusterSpec{Annotations: api.Annotations{Name: "default"}},
 			RootCA: api.RootCA{CACert: root.Certificate, CAKey: root.Key, JoinTokens: api.JoinTokens{Manager: "SWMTKN-1-m"}},
 		}},
-		Services: []*api.Service{{ID: "web", Meta: version(8), Spec: api.ServiceSpec{Annotations: api.Annotations{Name: "web"}}}},
+		Services: []*api.Service{{ID: "web", Meta: version(8), Spec: api.ServiceSpec{Annotations: api.Annotations{Name: "web"}, Task: withVariable}}},
 		Secrets:  []*api.Secret{{ID: "password", Meta: version(9), Spec: api.SecretSpec{Annotations: api.Annotations{Name: "p"}, Data: []byte("s3cr3t")}}},
 	}
 	key, err := age.GenerateX25519Identity()
@@ -49,7 +50,7 @@ func TestExportSwarm(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := storetest.NewLeader(t, "m", store.Options{}).Auto(true).Store
-	export := func(addr string) (code int, output string) {
+	export := func(addr string, flags ...string) (code int, output string) {
 		t.Helper()
 		file := filepath.Join(dir, "backup")
 		if _, err := backup.Create(file, []age.Recipient{key.Recipient()}, func(w io.Writer) error {
@@ -58,9 +59,9 @@ func TestExportSwarm(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out bytes.Buffer
-		code = run(t.Context(), []string{
+		code = run(t.Context(), append([]string{
 			"export-swarm", "--identity-file", identity, "--advertise-addr", addr, file, filepath.Join(dataRoot, "swarm"),
-		}, &out, &out)
+		}, flags...), &out, &out)
 		return code, out.String()
 	}
 	if code, output := export("192.0.2.1"); code != exitError || !strings.Contains(output, "does not follow") {
@@ -69,10 +70,13 @@ func TestExportSwarm(t *testing.T) {
 	if err := (follow.Importer{Store: s}).Restore(t.Context(), 10, swarm.Copy()); err != nil {
 		t.Fatal(err)
 	}
-	if code, output := export("0.0.0.0"); code != exitError || !strings.HasPrefix(output, `error: --advertise-addr: "0.0.0.0"`) {
+	if code, output := export("192.0.2.1"); code == exitDone || !strings.Contains(output, "--accept web") {
+		t.Fatalf("a secret as a variable: exit code %d: %s", code, output)
+	}
+	if code, output := export("0.0.0.0", "--accept", "web"); code != exitError || !strings.HasPrefix(output, `error: --advertise-addr: "0.0.0.0"`) {
 		t.Fatalf("a wildcard address: exit code %d: %s", code, output)
 	}
-	if code, output := export("192.0.2.1"); code != exitDone || !strings.Contains(output, "swarm at 192.0.2.1") {
+	if code, output := export("192.0.2.1", "--accept", "web"); code != exitDone || !strings.Contains(output, "swarm at 192.0.2.1") {
 		t.Fatalf("exit code %d: %s", code, output)
 	}
 	got, err := swarmdir.Read(dataRoot, "")

@@ -46,7 +46,7 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 				planned, err := o.Plan(cmd.Context())
 				if err == nil {
 					p.printLines(clusterstate.HandBackPlan(planned.Plan))
-					err = clusterstate.CheckCanaries(planned.Plan.HeldCanaries, o.Accept)
+					err = clusterstate.CheckAccepted(planned.Plan, o.Accept)
 				}
 				return err
 			}
@@ -56,7 +56,7 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 			}
 			done, err := manager.HandBack(cmd.Context(), o, logger, func(r *holdfast.HandBackResponse) error {
 				p.printLines(clusterstate.HandBackPlan(r))
-				if err := clusterstate.CheckCanaries(r.HeldCanaries, o.Accept); err != nil {
+				if err := clusterstate.CheckAccepted(r, o.Accept); err != nil {
 					return err
 				}
 				if err := p.confirm(clusterstate.HandBackQuestion, yes); err != nil {

@@ -246,6 +246,7 @@ func (a *assigned) look(tx store.ReadTx, t *api.Task, c *api.Cluster) (*api.Task
 		a.report(refusal(t, err))
 		return nil, nil, nil
 	}
+	out = withSecretValues(tx, out)
 	if s.waits() { // the engine can pull the image meanwhile, and keeps a container that it has
 		out.DesiredState = api.TaskState_READY
 	}

@@ -157,7 +157,7 @@ func (s *Server) UpdateTaskStatus(ctx context.Context, r *api.UpdateTaskStatusRe
 		case t == nil:
 			s.reportToGuest(own, u.TaskID, bounded(u.Status))
 		case t.NodeID == own.node:
-			status := rejectFailedPull(root, t, u.Status)
+			status := explainUnavailable(root, t, rejectFailedPull(root, t, u.Status))
 			s.passOn(own, t, bounded(own.restart.blame(t, status)))
 		}
 	}

@@ -5,7 +5,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/secretenv"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
@@ -50,7 +52,24 @@ func checkContainerRuntime(tx store.ReadTx, c *api.ContainerSpec) error {
 	if err := checkReferences(tx, "secrets", store.Secrets, secretReferences(c)); err != nil {
 		return err
 	}
-	return checkReferences(tx, "configs", store.Configs, configReferences(c))
+	if err := checkReferences(tx, "configs", store.Configs, configReferences(c)); err != nil {
+		return err
+	}
+	return checkSecretVariables(tx, c)
+}
+
+// checkSecretVariables makes sure that the dispatcher can give a container its variables. The data of a secret never changes, and a
+// rotation updates the services, so it is checked here too.
+func checkSecretVariables(tx store.ReadTx, c *api.ContainerSpec) error {
+	if len(secretenv.Of(c)) == 0 {
+		return nil
+	}
+	if format := store.FormatOf(tx); format < store.FormatSecretVariables {
+		return clusterformat.Refusal("secrets as variables", store.FormatSecretVariables, format)
+	}
+
+	_, err := secretenv.Expand(c, func(id string) *api.Secret { return store.Secrets.Get(tx, id) })
+	return err
 }
 
 const minRuntimeKind = 3

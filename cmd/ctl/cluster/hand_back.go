@@ -49,7 +49,7 @@ If no managers are running, use "managerd hand-back" instead.`,
 		if err := printLines(env, clusterstate.HandBackPlan(r)); err != nil {
 			return err
 		}
-		if err := clusterstate.CheckCanaries(r.HeldCanaries, accept); err != nil || dryRun {
+		if err := clusterstate.CheckAccepted(r, accept); err != nil || dryRun {
 			return err
 		}
 		if err := env.Ask(ctx, clusterstate.HandBackQuestion, yes); err != nil {

@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/secretenv"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -34,7 +35,7 @@ func (r *references) flags(fs *pflag.FlagSet, network, secret, config string) {
 	fs.StringArrayVar(&r.networks, network, nil,
 		"attach to the network `NAME`, or name=NAME,alias=ALIAS,driver-opt=KEY=VALUE")
 	fs.StringArrayVar(&r.secrets, secret, nil,
-		"expose the secret `NAME`, or source=NAME,target=FILE,uid=UID,gid=GID,mode=0400")
+		"expose the secret `NAME`, or source=NAME,target=FILE,uid=UID,gid=GID,mode=0400,env=VARIABLE")
 	fs.StringArrayVar(&r.configs, config, nil,
 		"expose the config `NAME`, or source=NAME,target=PATH,uid=UID,gid=GID,mode=0400")
 }
@@ -50,11 +51,14 @@ func (r *references) check() error {
 			return cli.Usagef("--%s: %v", r.names[0], err)
 		}
 	}
-	for i, list := range [][]string{r.secrets, r.configs} {
-		for _, v := range list {
-			if _, err := values.ParseReference(v); err != nil {
-				return cli.Usagef("--%s: %v", r.names[i+1], err)
-			}
+	for _, v := range r.secrets {
+		if _, err := values.ParseSecretReference(v); err != nil {
+			return cli.Usagef("--%s: %v", r.names[1], err)
+		}
+	}
+	for _, v := range r.configs {
+		if _, err := values.ParseReference(v); err != nil {
+			return cli.Usagef("--%s: %v", r.names[2], err)
 		}
 	}
 	return nil
@@ -66,15 +70,11 @@ func (r *references) resolve(ctx context.Context, c *client.Client) (edit, error
 	if err != nil {
 		return nil, err
 	}
-	secrets, err := resolveFiles(ctx, c, kinds.Secret(), r.secrets, func(id, name string, file *api.FileTarget) *api.SecretReference {
-		return &api.SecretReference{SecretID: id, SecretName: name, Target: &api.SecretReference_File{File: file}}
-	})
+	secrets, err := resolveFiles(ctx, c, kinds.Secret(), r.secrets, values.ParseSecretReference)
 	if err != nil {
 		return nil, err
 	}
-	configs, err := resolveFiles(ctx, c, kinds.Config(), r.configs, func(id, name string, file *api.FileTarget) *api.ConfigReference {
-		return &api.ConfigReference{ConfigID: id, ConfigName: name, Target: &api.ConfigReference_File{File: file}}
-	})
+	configs, err := resolveFiles(ctx, c, kinds.Config(), r.configs, values.ParseReference)
 	if err != nil {
 		return nil, err
 	}
@@ -87,13 +87,11 @@ func (r *references) resolve(ctx context.Context, c *client.Client) (edit, error
 			byTarget := (*api.NetworkAttachmentConfig).GetTarget
 			s.Task.Networks = append(without(s.Task.Networks, []string{n.Target}, byTarget), n.Copy())
 		}
-		for _, ref := range secrets {
-			c := container(s)
-			c.Secrets = append(without(c.Secrets, []string{ref.GetFile().GetName()}, secretTarget), ref.Copy())
+		for _, f := range secrets {
+			f.addAsSecret(container(s))
 		}
-		for _, ref := range configs {
-			c := container(s)
-			c.Configs = append(without(c.Configs, []string{configTarget(ref)}, configTarget), ref.Copy())
+		for _, f := range configs {
+			f.addAsConfig(container(s))
 		}
 		return credentials(s)
 	}, nil
@@ -153,12 +151,34 @@ func (r *references) resolveNetworks(ctx context.Context, c *client.Client) ([]*
 	return all, nil
 }
 
-// resolveFiles looks up the secrets or configs in the values of a flag, and returns what refer makes of each.
-func resolveFiles[R any](
-	ctx context.Context, c *client.Client, k *kinds.Kind, given []string, refer func(id, name string, file *api.FileTarget) R,
-) (all []R, _ error) {
+// dataFile is a secret or a config that was looked up.
+type dataFile struct {
+	values.Reference
+	id, name string
+}
+
+func (f dataFile) addAsSecret(c *api.ContainerSpec) {
+	ref := &api.SecretReference{SecretID: f.id, SecretName: f.name, Target: &api.SecretReference_File{File: f.File.Copy()}}
+	c.Secrets = append(without(c.Secrets, []string{f.File.Name}, secretTarget), ref)
+
+	for _, name := range f.Env {
+		if entry := secretenv.Entry(name, f.File.Name); !slices.Contains(c.Env, entry) {
+			c.Env = append(without(c.Env, []string{name}, keyOf), entry)
+		}
+	}
+}
+
+func (f dataFile) addAsConfig(c *api.ContainerSpec) {
+	ref := &api.ConfigReference{ConfigID: f.id, ConfigName: f.name, Target: &api.ConfigReference_File{File: f.File.Copy()}}
+	c.Configs = append(without(c.Configs, []string{configTarget(ref)}, configTarget), ref)
+}
+
+// resolveFiles looks up the secrets or configs in the values of a flag.
+func resolveFiles(
+	ctx context.Context, c *client.Client, k *kinds.Kind, given []string, parse func(string) (values.Reference, error),
+) (all []dataFile, _ error) {
 	for _, v := range given {
-		ref, err := values.ParseReference(v)
+		ref, err := parse(v)
 		if err != nil {
 			return nil, err
 		}
@@ -170,9 +190,24 @@ func resolveFiles[R any](
 		if ref.File.Name == ref.Source { // Source may be an ID, but the default file name is the object's name
 			ref.File.Name = name
 		}
-		all = append(all, refer(found.GetID(), name, &ref.File))
+		all = append(all, dataFile{Reference: ref, id: found.GetID(), name: name})
 	}
 	return all, nil
+}
+
+// dropOrphanedVariables removes the variables that had the value of a secret, if an update has removed that secret and has added none with
+// its target. The managers would refuse the update otherwise. Both containers may be nil.
+func dropOrphanedVariables(before, after *api.ContainerSpec) {
+	hasTarget := func(c *api.ContainerSpec, target string) bool {
+		return slices.ContainsFunc(c.GetSecrets(), func(r *api.SecretReference) bool { return secretTarget(r) == target })
+	}
+
+	for _, v := range slices.Backward(secretenv.Of(after)) {
+		target := v.OnlyTarget()
+		if hasTarget(before, target) && !hasTarget(after, target) && slices.Contains(before.Env, after.Env[v.Index]) {
+			after.Env = slices.Delete(after.Env, v.Index, v.Index+1)
+		}
+	}
 }
 
 // unknown turns a missing reference into an invalid value, so that the exit code does not say that the service itself

@@ -123,6 +123,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 				return err
 			}
 		}
+		dropOrphanedVariables(stored.Task.GetContainer(), spec.Task.GetContainer())
 		if o.edits.fs.Changed("image") {
 			if err := o.resolve.Apply(ctx, env, registry.Service{Spec: spec, Stored: stored}); err != nil {
 				return err

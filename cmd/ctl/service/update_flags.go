@@ -19,7 +19,7 @@ type removals struct {
 // flags adds the flags. Removing an item that does not exist is not an error.
 func (r *removals) flags(e *edits) {
 	e.fs.StringArrayVar(&r.networks, "network-rm", nil, "detach from the network `NAME`")
-	e.fs.StringArrayVar(&r.secrets, "secret-rm", nil, "remove the secret `NAME`")
+	e.fs.StringArrayVar(&r.secrets, "secret-rm", nil, "remove the secret `NAME`, and the variables that have its value")
 	e.fs.StringArrayVar(&r.configs, "config-rm", nil, "remove the config `NAME`")
 }
 

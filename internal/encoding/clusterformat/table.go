@@ -9,7 +9,7 @@ import (
 )
 
 // Newest is the newest cluster format that this build knows.
-const Newest = 6
+const Newest = 7
 
 // all returns the table. It has the stored fields that an earlier format must not contain, and the fields of requests that set them. A
 // field stands for all fields of the message in it.

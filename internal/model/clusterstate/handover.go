@@ -1,6 +1,7 @@
 package clusterstate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ const HandBackQuestion = "Hand the cluster back to Docker?"
 const AbortQuestion = "Abort the hand-back and keep using Holdfast?"
 
 // AcceptUsage describes the flag --accept.
-const AcceptUsage = "continue even though the update of the service with this `NAME` is held at the canary stage; can be repeated"
+const AcceptUsage = "continue even though the service with this `NAME` has held canaries, or secrets as variables; can be repeated"
 
 // HandBackState describes a state of a hand-back, as holdfast.StatusResponse names it.
 func HandBackState(state string) string {
@@ -53,16 +54,37 @@ func AwaitedIn(r *holdfast.StatusResponse) string {
 	return Awaited(r.AwaitedNodes, addrs)
 }
 
-// CheckCanaries fails unless each service whose update is held at the canary stage is accepted. Docker cannot hold an update, so the
+// CheckAccepted fails unless the user has accepted each service that a hand-back would harm.
+func CheckAccepted(plan *holdfast.HandBackResponse, accepted []string) error {
+	return cmp.Or(checkCanaries(plan.HeldCanaries, accepted), CheckSecretVariables(plan.SecretVariables, accepted))
+}
+
+// checkCanaries fails unless each service whose update is held at the canary stage is accepted. Docker cannot hold an update, so the
 // untested spec would reach every task that is started later.
-func CheckCanaries(held, accepted []string) error {
-	open := slices.DeleteFunc(slices.Clone(held), func(name string) bool { return slices.Contains(accepted, name) })
+func checkCanaries(held, accepted []string) error {
+	open := without(held, accepted)
 	if len(open) == 0 {
 		return nil
 	}
 	return errkind.New(errkind.Refused, "the updates of these services are held at the canary stage, so nothing was changed: %s",
 		strings.Join(open, ", ")).
 		WithHint("run ctl service promote or ctl service rollback for each service, or add: --accept %s", strings.Join(open, ","))
+}
+
+// CheckSecretVariables fails unless each service that has secrets as variables is accepted. Docker does not put their values in, so the
+// engines would reject every task that is started later.
+func CheckSecretVariables(users, accepted []string) error {
+	open := without(users, accepted)
+	if len(open) == 0 {
+		return nil
+	}
+	return errkind.New(errkind.Refused, "Docker cannot start the tasks of these services, which have secrets as variables, "+
+		"so nothing was changed: %s", strings.Join(open, ", ")).
+		WithHint("remove these variables, and let the programs read the secrets' files, or add: --accept %s", strings.Join(open, ","))
+}
+
+func without(names, accepted []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(accepted, name) })
 }
 
 // HandBackPlan returns the lines about a dry run.

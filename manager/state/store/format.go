@@ -92,6 +92,9 @@ const FormatInterruptions = 6
 // FormatVerdicts is the format in which a service records whether its present tasks have worked.
 const FormatVerdicts = 6
 
+// FormatSecretVariables is the format from which a variable may have the value of a secret. An earlier manager would not put the value in.
+const FormatSecretVariables = 7
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object

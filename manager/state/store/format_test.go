@@ -96,7 +96,7 @@ func FuzzCheckEntry(f *testing.F) {
 
 // The keys of indexes are replicated, so members that do not have the same indexes must not have the same format.
 func TestIndexesOfFormat(t *testing.T) {
-	const format, want = 6, "node: name role membership held; service: name network secret config port depends-on stack held; " +
+	const format, want = 7, "node: name role membership held; service: name network secret config port depends-on stack held; " +
 		"task: name service node service-slot service-state state desired-state network secret config volume held endpoint; " +
 		"network: name stack held ingress; cluster: name; " +
 		"secret: name stack; resource: name kind expires session; extension: name; config: name stack; volume: name group driver; " +

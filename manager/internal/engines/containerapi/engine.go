@@ -64,7 +64,7 @@ func (e engine) perform(ctx context.Context, peer *stream, call *entry) (err err
 		o := b.GetStats()
 		err = get("stats", url.Values{"stream": {strconv.FormatBool(o.Stream)}, "one-shot": {strconv.FormatBool(o.OneShot)}})
 	default:
-		err = get("json", nil)
+		err = e.inspect(ctx, call.task, peer)
 	}
 	return errkind.Naming(err, store.Tasks.Noun(), kinds.Task().Name(call.task))
 }

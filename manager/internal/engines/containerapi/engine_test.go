@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 )
@@ -49,5 +50,20 @@ func TestRefusedInputEndsTheCall(t *testing.T) {
 	peer := &stream{raw: refusing{}, carried: func(string, int) {}, abort: cancel}
 	if _, err := io.ReadAll(peer.input()); err == nil || !errors.Is(context.Cause(ctx), io.ErrShortBuffer) {
 		t.Errorf("the input ends with %v, and the call with %v", err, context.Cause(ctx))
+	}
+}
+
+func TestInspectionHasNoSecretValue(t *testing.T) {
+	c := &api.ContainerSpec{Env: []string{"A=1", `KEY=x{{secret "key"}}`}}
+	const described = `{"Config":{"Env":["A=1","KEY=xhunter2","PATH=/bin"],"Later":1e400},"Id":"abc"}`
+	const want = `{"Config":{"Env":["A=1","KEY=x{{secret \"key\"}}","PATH=/bin"],"Later":1e400},"Id":"abc"}`
+	if got, err := withoutSecretValues([]byte(described), c); err != nil || string(got) != want {
+		t.Errorf("got %s, %v", got, err)
+	}
+
+	for _, broken := range []string{described[:40], "null", `{"Config":null}`, `{"Config":{"Env":"KEY=hunter2"}}`} {
+		if got, err := withoutSecretValues([]byte(broken), c); err == nil {
+			t.Errorf("%s is passed on as %s", broken, got)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/secretenv"
 )
 
 // This file checks the Go templates in the spec of a service, such as {{.Task.Slot}} in a hostname.
@@ -38,10 +39,17 @@ type templateContext struct {
 func Templates(at string, service *api.Annotations, c *api.ContainerSpec) error {
 	x := expansion{at: at, service: service}
 	x.expand(c.GetHostname(), "hostname")
-	for i, env := range c.GetEnv() {
-		_, value, _ := strings.Cut(env, "=")
-		x.expand(value, "env[%d]", i)
+
+	hasSecret := map[int]bool{} // an engine gets these variables as text
+	for _, v := range secretenv.Of(c) {
+		hasSecret[v.Index] = true
 	}
+	for i, env := range c.GetEnv() {
+		if _, value, _ := strings.Cut(env, "="); !hasSecret[i] {
+			x.expand(value, "env[%d]", i)
+		}
+	}
+
 	mounts := slices.Clone(c.GetMounts())
 	for i, m := range mounts {
 		x.expand(m.Source, "mounts[%d].source", i)
@@ -80,6 +88,9 @@ func (x *expansion) begin() {
 	c.Task.ID, c.Task.Name, c.Task.Slot = anyID, x.service.Name+".1."+anyID, "1"
 }
 
+// misusedSecret is the error of a template that has a secret where the dispatcher would not expand it.
+const misusedSecret = `function "secret" not defined`
+
 // expand returns the text of a field, expanded for the made-up task.
 func (x *expansion) expand(text, field string, args ...any) string {
 	if x.err != nil || !strings.Contains(text, "{{") {
@@ -97,6 +108,9 @@ func (x *expansion) expand(text, field string, args ...any) string {
 	switch {
 	case errors.Is(err, errTemplateWork):
 		x.err = templateLimit(at, fmt.Sprint(maxTemplateWork), "%v", errTemplateWork)
+	case err != nil && strings.HasPrefix(field, "env") && strings.Contains(err.Error(), misusedSecret):
+		x.err = errcode.InvalidTemplate.At(at, misusedSecret).
+			WithHint(`a variable with a secret may have text beside {{secret "TARGET"}}, but no other action`)
 	case err != nil:
 		why := strings.TrimLeft(strings.TrimPrefix(err.Error(), "template:"), " :")
 		why = strings.ReplaceAll(why, `executing "" `, "")

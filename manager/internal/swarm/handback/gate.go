@@ -7,9 +7,11 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/secretenv"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/constraint"
 	"holdfast/internal/orchestration/localdata"
@@ -89,6 +91,7 @@ func warnings(tx store.ReadTx) []string {
 	for o := range store.Services.After(tx, "") {
 		s, _ := o.(*api.Service)
 		spec := &s.Spec
+		hasSecretVariables := len(secretenv.Of(spec.Task.GetContainer())) > 0
 		for text, applies := range map[string]bool{
 			"its schedule is lost":                                    spec.Schedule != nil,
 			"it has not run yet, and would run now":                   servicespec.IsJob(spec) && len(s.JobRuns) == 0,
@@ -102,6 +105,8 @@ func warnings(tx store.ReadTx) []string {
 			"its restart delay no longer grows":                       spec.RestartMaxDelay != nil,
 			"its legacy defaults are lost":                            s.LegacyDefaults,
 			"Docker continues its update":                             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
+
+			"it has secrets as variables, so Docker can neither update it nor start new tasks until you remove those": hasSecretVariables,
 
 			"its last run has failed, and Docker may run it again":   servicespec.LastJobRun(s).GetOutcome() == api.JobRun_FAILED,
 			"its update is held at the canary stage" + staysHalfDone: progress.AwaitsPromotion(s.UpdateStatus),
@@ -162,15 +167,17 @@ func volumeWarnings(tx store.ReadTx) (all []string) {
 	return all
 }
 
-// heldCanaries returns the names of the services whose updates wait for a promotion.
-func heldCanaries(tx store.ReadTx) (names []string) {
-	for o := range store.Services.After(tx, "") {
-		if s, _ := o.(*api.Service); progress.AwaitsPromotion(s.UpdateStatus) {
-			names = append(names, s.Spec.Annotations.Name)
+// addHarmedServices lists the services in a plan that the user must accept.
+func addHarmedServices(tx store.ReadTx, plan *holdfast.HandBackResponse) {
+	services, _ := store.Services.FindAll(tx, store.All()) // it needs no index
+	for _, s := range services {
+		if progress.AwaitsPromotion(s.UpdateStatus) {
+			plan.HeldCanaries = append(plan.HeldCanaries, s.Spec.Annotations.Name)
 		}
 	}
-	slices.Sort(names)
-	return names
+	slices.Sort(plan.HeldCanaries)
+
+	plan.SecretVariables = secretenv.Users(services)
 }
 
 // evicts returns why SwarmKit would stop the tasks of a service on a node, or "". It knows neither other names of architectures, nor

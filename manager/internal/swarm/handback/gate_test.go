@@ -79,3 +79,27 @@ func TestHeldCanaryMustBeAccepted(t *testing.T) {
 		t.Errorf("with acceptance: %v", err)
 	}
 }
+
+func TestSecretVariablesMustBeAccepted(t *testing.T) {
+	s := unfinished(t)
+	if _, err := s.Store.Update(t.Context(), func(tx *store.Tx) error {
+		c := &api.ContainerSpec{Env: []string{`PASSWORD={{secret "password"}}`}}
+		_, err := store.Services.Create(tx, &api.Service{Spec: api.ServiceSpec{
+			Annotations: api.Annotations{Name: "db"}, Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: c}},
+		}})
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+
+	if plan := strings.Join(warnings(s.Store.Root()), "\n"); !strings.Contains(plan, "service db: it has secrets as variables") {
+		t.Errorf("the plan is %q", plan)
+	}
+	err := s.write(t.Context(), nil, []string{"canary"}, Announcing)
+	if !errkind.Is(err, errkind.Refused) || !strings.HasSuffix(errkind.Hint(err), "--accept db") {
+		t.Errorf("without acceptance: %v", err)
+	}
+	if err := s.write(t.Context(), nil, []string{"canary", "db"}, Announcing); err != nil {
+		t.Errorf("with acceptance: %v", err)
+	}
+}

@@ -130,7 +130,8 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 		return p, errkind.New(errkind.Refused, "this state is older than what %s has seen, so later changes would be undone",
 			strings.Join(ahead.Names(), ", ")).WithHint("use another manager's state directory or a newer backup, or add --force")
 	}
-	p.Addr, p.Plan.HeldCanaries = cmp.Or(p.Addr, g[0].ManagerAddr()), heldCanaries(tx)
+	p.Addr = cmp.Or(p.Addr, g[0].ManagerAddr())
+	addHarmedServices(tx, p.Plan)
 	p.Plan.Warnings = append(p.Plan.Warnings, undone(tx, ahead)...)
 	return p, nil
 }
@@ -140,7 +141,7 @@ func (p Planned) Begin() error {
 	if p.begun {
 		return nil
 	}
-	if err := clusterstate.CheckCanaries(p.Plan.HeldCanaries, p.offline.Accept); err != nil {
+	if err := clusterstate.CheckAccepted(p.Plan, p.offline.Accept); err != nil {
 		return err
 	}
 	if err := os.RemoveAll(p.Dir); err != nil {

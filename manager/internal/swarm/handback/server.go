@@ -80,7 +80,7 @@ func (s *Server) HandBack(ctx context.Context, r *holdfast.HandBackRequest) (rep
 	}
 	reply = &holdfast.HandBackResponse{Managers: g.Names(), Addrs: g.Addrs(), Warnings: warnings(tx)}
 	if !clusterstate.IsHandedBack(c) {
-		reply.HeldCanaries = heldCanaries(tx)
+		addHarmedServices(tx, reply)
 	}
 	if s.HasSession == nil {
 		reply.Missed = s.away(true)
@@ -174,7 +174,9 @@ func (s *Server) write(ctx context.Context, g managerengine.Group, accepted []st
 		if !slices.Equal(now.Names(), g.Names()) {
 			return errkind.New(errkind.Refused, "the manager engines have just changed").WithHint("try again")
 		}
-		if err := clusterstate.CheckCanaries(heldCanaries(tx), accepted); err != nil {
+		plan := &holdfast.HandBackResponse{}
+		addHarmedServices(tx, plan)
+		if err := clusterstate.CheckAccepted(plan, accepted); err != nil {
 			return err
 		}
 		c := store.Clusters.Get(tx, s.ClusterID).Copy()

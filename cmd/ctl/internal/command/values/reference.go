@@ -2,6 +2,7 @@ package values
 
 import (
 	"fmt"
+	"strings"
 
 	"holdfast/api"
 )
@@ -13,10 +14,21 @@ const defaultMode = 0o444
 type Reference struct {
 	Source string
 	File   api.FileTarget
+	Env    []string // for a secret: the names of the variables that get its value
 }
 
 // ParseReference parses NAME, or source=NAME,target=FILE,uid=U,gid=G,mode=0444. The default target is the source.
-func ParseReference(s string) (Reference, error) {
+func ParseReference(s string) (Reference, error) { return parseReference(s, false) }
+
+// ParseSecretReference is ParseReference for a secret, which may also have env=VARIABLE.
+func ParseSecretReference(s string) (Reference, error) { return parseReference(s, true) }
+
+func parseReference(s string, isSecret bool) (Reference, error) {
+	keys := "source, target, uid, gid, mode"
+	if isSecret {
+		keys += ", env"
+	}
+
 	r := Reference{File: api.FileTarget{UID: "0", GID: "0", Mode: defaultMode}}
 	if !isLong(s) {
 		if s == "" {
@@ -43,8 +55,16 @@ func ParseReference(s string) (Reference, error) {
 			if r.File.Mode, err = parseOctal(f); err != nil {
 				return r, fmt.Errorf("%q: %w", s, err)
 			}
+		case "env":
+			if !isSecret {
+				return r, fmt.Errorf("%q: only a secret can be a variable", s)
+			}
+			if f.Value == "" || strings.ContainsAny(f.Value, "= \t") {
+				return r, fmt.Errorf("%q: env must be the name of a variable", s)
+			}
+			r.Env = append(r.Env, f.Value)
 		default:
-			return r, fmt.Errorf("%q: %q is not one of source, target, uid, gid, mode", s, f.Key)
+			return r, fmt.Errorf("%q: %q is not one of %s", s, f.Key, keys)
 		}
 	}
 	if r.Source == "" {

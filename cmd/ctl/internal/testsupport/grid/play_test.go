@@ -26,6 +26,9 @@ const (
 // settlingTime is how long a story waits after its commands have ended. Three slow boots in a row fit into it.
 const settlingTime = 70 * time.Second
 
+// formatWithoutVerdicts is the last cluster format in which the managers judged updates in another way.
+const formatWithoutVerdicts = 5
+
 // player plays one story.
 type player struct {
 	*run    // the cluster's lock guards its commands
@@ -41,7 +44,7 @@ func play(t *testing.T, s story) *run {
 	synctest.Test(t, func(t *testing.T) {
 		format := uint32(clusterformat.Newest)
 		if r.isUpgraded {
-			format--
+			format = formatWithoutVerdicts
 		}
 		p := &player{run: r, t: t}
 		p.cluster = simcluster.New(t, simcluster.Config{

@@ -23,7 +23,7 @@ type setting struct {
 	longMonitor   time.Duration
 	maxAttempts   int
 
-	isUpgraded bool // the cluster has the format of the last release until just before the second action
+	isUpgraded bool // the cluster has formatWithoutVerdicts until just before the second action
 	isParallel bool // both slots are updated at once, and one of the nodes pulls slowly
 	hasVolume  bool // and another service has reserved most of the memory of its home
 	hasJob     bool // web waits for a migration
