@@ -31,17 +31,19 @@ type part struct {
 // request returns the request for what the client has not got yet.
 func (p *part) request(s *api.LogSelector, o *api.LogSubscriptionOptions, revision uint64) *holdfast.RelayRequest {
 	q := &holdfast.RelayRequest{NodeID: p.node, Replaces: p.subscription, Revision: revision}
+	o = o.Copy()
+	if p.late {
+		o.Tail = 0
+	}
+
 	if o.Follow {
 		o = p.position.Options(o)
 	} else {
 		// An engine writes the logs of all selected tasks to one gRPC stream concurrently, which gRPC does not allow. Once the stream's
 		// buffer is full, some writers may never wake up, and the logs never end. So it is asked for one task at a time.
 		s = &api.LogSelector{TaskIDs: []string{p.unread[0]}}
-		o = o.Copy()
 	}
-	if p.late {
-		o.Tail = 0
-	}
+
 	p.asked, p.subscription = time.Now(), id.New()
 	q.Subscription = &api.SubscriptionMessage{ID: p.subscription, Selector: s, Options: o}
 	return q
