@@ -17,6 +17,7 @@ import (
 	"holdfast/client"
 	"holdfast/internal/access"
 	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
@@ -32,7 +33,12 @@ import (
 // reader implements query.Reader.
 type reader struct{ store *store.MemoryStore }
 
-func (r reader) Read(context.Context) (store.ReadTx, error) { return r.store.Root(), nil }
+func (r reader) Read(ctx context.Context) (store.ReadTx, error) {
+	if fresh, err := wire.ParseFreshness(wire.Incoming(ctx, wire.Read)); err == nil && fresh.Mode == wire.At {
+		return r.store.At(fresh.Revision)
+	}
+	return r.store.Root(), nil
+}
 
 // cluster has only what ctl needs to choose its requests.
 type cluster struct {
