@@ -15,6 +15,12 @@ func Restore(tx *store.Tx, t *store.AnyTable, version state.Object, rollback boo
 	old := t.Get(tx, version.GetID())
 	service, isService := version.(*api.Service)
 	now, _ := old.(*api.Service)
+	if isService {
+		if err := checkNotOneOff(service); err != nil {
+			return nil, err
+		}
+	}
+
 	switch {
 	case rollback && !isService:
 		return nil, errkind.Field("rollback", "only services can be rolled back").On(t.Noun(), name)

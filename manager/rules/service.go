@@ -75,6 +75,11 @@ func (from Source) create(tx *store.Tx, s api.Service, removed []*api.ServiceHom
 		return nil, err
 	}
 	createRuns(tx, &s)
+	if rollsStackBack := from == Earlier && s.ID == ""; !rollsStackBack {
+		if err := checkNoOneOffWrites(tx, nil, &s); err != nil {
+			return nil, err
+		}
+	}
 	versionrecord.OpenVerdict(tx, nil, &s)
 	if err := allocate(tx, &s); err != nil {
 		return nil, err

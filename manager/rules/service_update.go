@@ -63,6 +63,11 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 	} else if !changed && s.UpdateStatus == old.UpdateStatus {
 		return old, nil
 	}
+	if from != Earlier { // nothing may stand in the way of a rollback
+		if err := checkNoOneOffWrites(tx, old, &s); err != nil {
+			return old, err
+		}
+	}
 	return save(tx, old, &s)
 }
 
@@ -159,12 +164,6 @@ func resumed(tx store.ReadTx, paused, next *api.UpdateStatus) *api.UpdateStatus 
 // changeSpec checks s, which is to replace old, and completes it: the spec of old becomes the previous one. If the
 // specs are equal, it checks nothing, because objects that the spec refers to may have been removed.
 func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, err error) {
-	if from == Edited || from == Declared { // nothing may stand in the way of a rollback
-		if err := checkNoOneOffWrites(tx, old, s); err != nil {
-			return false, err
-		}
-	}
-
 	if s.Spec.Equal(&old.Spec) {
 		return false, nil
 	}
@@ -293,6 +292,9 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 		if err = errkind.Naming(checkChangedSpec(tx, old, &s.Spec), store.Services.Noun(), old.Spec.Annotations.Name); err == nil {
 			err = allocate(tx, &s)
 		}
+	}
+	if rollsBack := !s.SpecVersion.Equal(old.SpecVersion) && s.Spec.Equal(old.PreviousSpec); err == nil && !rollsBack {
+		err = checkNoOneOffWrites(tx, old, &s)
 	}
 	if err != nil {
 		return nil, err
