@@ -10,7 +10,6 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
-	"holdfast/internal/host/textfile"
 	"holdfast/internal/model/kinds"
 )
 
@@ -195,17 +194,9 @@ func variables(env *command.Env) listEdits {
 // addEnvFiles returns the edit that sets the variables that are in files.
 func addEnvFiles(env *command.Env) listEdit {
 	return func(s *api.ServiceSpec, names []string) error {
-		var all []string
-		for _, name := range names {
-			text, err := textfile.Read(name)
-			if err != nil {
-				return fmt.Errorf("cannot read the variables: %w", err)
-			}
-			list, err := values.ParseEnvFile(text, env.Lookup)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			all = append(all, list...)
+		all, err := values.ReadEnvFiles(names, env.Lookup)
+		if err != nil {
+			return err
 		}
 		return variables(env).add(s, all)
 	}

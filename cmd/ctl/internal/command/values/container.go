@@ -12,7 +12,24 @@ import (
 	"github.com/docker/go-units"
 
 	"holdfast/api"
+	"holdfast/internal/host/textfile"
 )
+
+// ReadEnvFiles returns the variables in some files, in their order. See ParseEnvFile.
+func ReadEnvFiles(names []string, lookup func(string) (string, bool)) (all []string, _ error) {
+	for _, name := range names {
+		text, err := textfile.Read(name)
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the variables: %w", err)
+		}
+		list, err := ParseEnvFile(text, lookup)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		all = append(all, list...)
+	}
+	return all, nil
+}
 
 // ParseEnvFile parses lines of KEY=VALUE, and comments that begin with #. Quotes are part of a value. KEY alone gets its value
 // from lookup, and is left out if it has none there. Errors do not quote a line, since it may hold a password.
