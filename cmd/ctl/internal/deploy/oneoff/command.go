@@ -1,13 +1,12 @@
 // Package oneoff implements "ctl service run", which runs one command in a new container with the settings of a service.
 //
-// The container belongs to an ordinary job, so the orchestrator has no rule for it. A Runner chooses the node (place.go), checks that no
-// other task writes to the volumes (sharing.go), and derives the job's spec (spec.go, template.go). It then waits for the task (wait.go),
-// prints its output (output.go), and removes the job (run.go).
+// The container belongs to an ordinary job, so the orchestrator has no rule for it. A Runner chooses the node (place.go, prefer.go), checks
+// that no other task writes to the volumes (sharing.go), and derives the job's spec (spec.go, template.go). It then waits for the task
+// (wait.go, amend.go), prints its output (output.go, streams.go), and removes the job (run.go).
 package oneoff
 
 import (
 	"context"
-	"io"
 	"os"
 	"os/signal"
 
@@ -15,6 +14,7 @@ import (
 
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/cli"
 )
@@ -27,17 +27,18 @@ service declares, even if its tasks still run an earlier version. It has none of
 health check, schedule, dependencies or reservations. Templates in variables and mounts get the service's values, but
 those in secrets and configs do not. Stored registry credentials cannot be copied, so use --with-registry-auth.
 
-With a local volume, the command runs on the node that has the data. If another task writes to one of its volumes or
-bind mounts, or is about to, it needs --share-volumes. Without that flag, only a rollback can start the stopped service
-before the command has ended. The command fails if no node accepts it for 10 seconds.
+With a local volume, the command runs on the node that has the data. Otherwise it prefers a node of the service's tasks.
+If another task writes to one of its volumes or bind mounts, or is about to, it needs --share-volumes. Without that flag,
+only a rollback can start the service there before the command has ended. It fails if no node accepts it for 10 seconds.
 
-The command has no input and no terminal. Its output passes through the engine's log, which is not safe for binary data.
-That log is a file on the node, whatever the service's log driver is.
+The command has no input and no terminal. Its output is exact, unless the node's disk fills up: it passes through a log
+file there, whatever the service's log driver is. Engine 20.10 hides whether a last line of over 16 KiB ends with a
+newline, so ctl then fails. The history keeps the command and the values of --env, so pass passwords as secrets.
 
 It runs as a job outside of any stack, so you need the right to create services, and a deployment does not stop it. It
-is never retried or moved. Ctrl-C stops and removes it. If ctl is killed, reaches --timeout, or finds the node down for
-a minute, the command runs to its end, and the job remains. A job that has ended is removed together with any network,
-secret or config that it uses. To find the remaining jobs:
+is never retried, moved or restored. Ctrl-C stops and removes it. If ctl is killed, reaches --timeout, or finds the node
+down for a minute, the command runs to its end, and the job remains. A job that has ended is removed together with any
+network, secret or config that it uses. To find the remaining jobs:
 
   ctl service ls --filter label=` + servicelabel.OneOff
 
@@ -45,11 +46,13 @@ secret or config that it uses. To find the remaining jobs:
 func New(env *command.Env) *cobra.Command {
 	var o Options
 	var entrypoint string
+	var variables, envFiles []string
 	cmd := &cobra.Command{
 		Use:   "run [flags] SERVICE -- COMMAND [ARG…]",
 		Short: "Run a one-off command in a new container of a service",
 		Long:  help,
 		Example: `  ctl service run web -- rake db:migrate
+  ctl service run -u root -w /app -e VERBOSE=1 web -- rake assets:clean
   ctl service run --slot 2 --entrypoint sh db -- -c 'du -s /data'`,
 		Args: checkArgs,
 	}
@@ -59,6 +62,10 @@ func New(env *command.Env) *cobra.Command {
 	fs.StringVar(&o.Node, "node", "", "run on this `NODE`, for example to choose among the volumes of a global service")
 	fs.BoolVar(&o.ShareVolumes, "share-volumes", false, "run even if another task writes to the same volume or bind mount")
 	fs.StringVar(&entrypoint, "entrypoint", "", "pass the command to this `PROGRAM` instead of the entrypoint; if empty, run it directly")
+	fs.StringArrayVarP(&variables, "env", "e", nil, "set an environment variable, `KEY[=VALUE]`; the value is no template")
+	fs.StringArrayVar(&envFiles, "env-file", nil, "set the environment variables in a `FILE` of KEY=VALUE lines; --env overrides them")
+	fs.StringVarP(&o.User, "user", "u", "", "run the command as `USER[:GROUP]`, given by name or ID")
+	fs.StringVarP(&o.Dir, "workdir", "w", "", "run the command in the directory `DIR`")
 	o.Auth.AddFlag(fs)
 
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, args []string) error {
@@ -71,8 +78,9 @@ func New(env *command.Env) *cobra.Command {
 			o.Command = append([]string{entrypoint}, o.Command...)
 		}
 
-		if isFileWithData(env.Streams.In) {
-			env.Notef("warning: the command does not get the standard input; for that, use ctl service exec -i")
+		var err error
+		if o.Env, err = readVariables(env, envFiles, variables); err != nil {
+			return err
 		}
 
 		ctx, stop := catchInterrupt(ctx)
@@ -82,14 +90,17 @@ func New(env *command.Env) *cobra.Command {
 	return cmd
 }
 
-// isFileWithData reports whether the input is redirected from a file. A pipe says nothing, because CI gives one to every command.
-func isFileWithData(in io.Reader) bool {
-	file, ok := in.(*os.File)
-	if !ok {
-		return false
+// readVariables returns the variables of some files, followed by those of the flag --env.
+func readVariables(env *command.Env, files, variables []string) ([]string, error) {
+	fromFiles, err := values.ReadEnvFiles(files, env.Lookup)
+	if err != nil {
+		return nil, cli.Usagef("--env-file: %v", err)
 	}
-	info, err := file.Stat()
-	return err == nil && info.Mode().IsRegular() && info.Size() > 0
+	fromFlags, err := values.ParseEnv(variables, env.Lookup)
+	if err != nil {
+		return nil, cli.Usagef("--env: %v", err)
+	}
+	return append(fromFiles, fromFlags...), nil
 }
 
 // checkArgs insists on the "--". Without it, ctl would take flags such as -q away from the command.

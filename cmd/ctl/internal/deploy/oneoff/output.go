@@ -1,32 +1,40 @@
 package oneoff
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"io"
+	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/gogo/protobuf/types"
-
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/rpc/logtail"
 	"holdfast/internal/terminal/cli"
 )
 
-// overlapSeconds is how much of the log is read again. The lines of the two streams are not exactly in the order of their times.
-const overlapSeconds = 10
+// maxFruitlessReads is how often in a row the rest of the log is requested without getting further.
+const maxFruitlessReads = 5
 
-// output prints the log of a job, each line once.
+// firstExactEngine is the first major version whose log driver "local" returns the newline at the end of a long line.
+const firstExactEngine = 23
+
+// output prints the log of a job, each message once.
 //
 // An engine does not say when a followed log has ended. So output follows the log while the task runs, and then reads the rest without
-// following. The streams and newest belong to the following goroutine until that has stopped.
+// following. The fields of the second group belong to the following goroutine until that has stopped.
 type output struct {
 	env   *command.Env
 	logs  LogReader
 	jobID string
 
 	stdout, stderr stream
-	newest         *types.Timestamp // of the last message
+	position       logtail.Position
+	last           *api.LogMessage // the last message that was printed
+	writeErr       error           // nothing may be printed after a gap
 
 	cancel    context.CancelFunc // nil until follow is called
 	following sync.WaitGroup
@@ -48,7 +56,8 @@ func (o *output) follow(ctx context.Context) {
 
 	ctx, o.cancel = context.WithCancel(ctx)
 	o.following.Go(func() {
-		if err := o.read(ctx, &api.LogSubscriptionOptions{Follow: true}); err != nil && ctx.Err() == nil {
+		err := o.read(ctx, o.position.Options(&api.LogSubscriptionOptions{Follow: true}), o.print)
+		if err != nil && ctx.Err() == nil && o.writeErr == nil {
 			o.env.Notef("warning: the output is delayed until the command ends: %v", err)
 		}
 	})
@@ -61,20 +70,52 @@ func (o *output) stopFollowing() {
 	o.following.Wait()
 }
 
-// finish prints the rest of the log, after the task has ended.
+// finish prints the rest of the log, after the task has ended. It continues after an interruption, such as the restart of a manager.
 func (o *output) finish(ctx context.Context) error {
 	o.stopFollowing()
-	o.stdout.rewind()
-	o.stderr.rewind()
 
-	options := &api.LogSubscriptionOptions{}
-	if o.newest != nil {
-		options.Since = &types.Timestamp{Seconds: o.newest.Seconds - overlapSeconds}
+	for fruitless := 1; o.writeErr == nil; fruitless++ {
+		before := o.last
+		err := o.readRest(ctx)
+		if o.last != before {
+			fruitless = 0
+		}
+
+		mayPass := errkind.Is(err, errkind.Refused) || cli.ExitCode(err) == cli.ExitNoAnswer
+		if !mayPass || fruitless == maxFruitlessReads {
+			return err
+		}
+		if err := pause(ctx); err != nil {
+			return err
+		}
 	}
-	return o.read(ctx, options)
+	return o.writeErr
 }
 
-func (o *output) read(ctx context.Context, options *api.LogSubscriptionOptions) error {
+// readRest prints the log from the position on. An engine that fails to read a log ends it as if it were complete, so readRest then
+// asks for the last message, and compares it.
+func (o *output) readRest(ctx context.Context) error {
+	if err := o.read(ctx, o.position.Options(&api.LogSubscriptionOptions{}), o.print); err != nil {
+		return err
+	}
+
+	const lastMessage = -2
+	var last *api.LogMessage
+	err := o.read(ctx, &api.LogSubscriptionOptions{Tail: lastMessage}, func(messages []api.LogMessage) error {
+		for i := range messages {
+			last = &messages[i]
+		}
+		return nil
+	})
+
+	isSame := last.GetTimestamp().Equal(o.last.GetTimestamp()) && bytes.Equal(last.GetData(), o.last.GetData())
+	if err == nil && !isSame {
+		return errkind.New(errkind.Refused, "the engine cannot read the log to its end; check whether the node's disk is full")
+	}
+	return err
+}
+
+func (o *output) read(ctx context.Context, options *api.LogSubscriptionOptions, take func([]api.LogMessage) error) error {
 	request := &api.SubscribeLogsRequest{Selector: &api.LogSelector{ServiceIDs: []string{o.jobID}}, Options: options}
 	for reply, err := range o.logs(ctx, request) {
 		if err != nil {
@@ -83,60 +124,78 @@ func (o *output) read(ctx context.Context, options *api.LogSubscriptionOptions) 
 		for _, notice := range reply.Notices {
 			o.env.Notef("%s", notice)
 		}
-
-		for i := range reply.Messages {
-			m, to := &reply.Messages[i], &o.stdout
-			if m.Stream == api.LogStreamStderr {
-				to = &o.stderr
-			}
-			if err := to.print(m); err != nil {
-				return err
-			}
-			o.newest = m.Timestamp
+		if err := take(reply.Messages); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
+func (o *output) print(messages []api.LogMessage) error {
+	for _, m := range o.position.New(messages) {
+		to := &o.stdout
+		if m.Stream == api.LogStreamStderr {
+			to = &o.stderr
+		}
+		if o.writeErr = to.print(&m); o.writeErr != nil {
+			return o.writeErr
+		}
+		o.last = &m
+	}
+	return nil
+}
+
+// checkEnding fails if it is unknown whether the standard output ends with a newline. That cannot matter to a terminal.
+func (o *output) checkEnding(engineVersion string) error {
+	major, _, _ := strings.Cut(engineVersion, ".")
+	number, err := strconv.Atoi(major)
+	isOldEngine := err == nil && number < firstExactEngine
+	if !isOldEngine || !o.stdout.mayLackNewline || o.stdout.isTerminal {
+		return nil
+	}
+
+	return &cli.Detailed{
+		Err: errors.New("the output may lack its final newline, because Engine " + engineVersion + " drops it after 16 KiB in one line"),
+		Lines: []string{
+			"the command has run, and all other bytes were printed",
+			"to avoid this, upgrade the engine, end the output with a short line, or use ctl service exec",
+		},
+	}
+}
+
 // stream is the standard output or the standard error of the command.
+//
+// Before firstExactEngine, the last part of a long line lacks its newline. That part is the first one that is not full. Only at the end
+// of the output can it have had no newline, so the stream puts the newline back as soon as anything follows.
 type stream struct {
 	to         io.Writer
 	isTerminal bool
 
-	// The parts of a long line have the same time, so a position in the log is a time and a count.
-	last    *types.Timestamp
-	printed int // the number of messages with that time
-	toSkip  int // how many of these are still to arrive a second time
+	isInLongLine   bool // the last message was a full part
+	mayLackNewline bool // the last message has ended a long line without a newline
 }
 
-// rewind makes the stream skip what it has printed.
-func (s *stream) rewind() { s.toSkip = s.printed }
-
 func (s *stream) print(m *api.LogMessage) error {
-	order := m.Timestamp.Compare(s.last)
-	if s.toSkip > 0 && order <= 0 {
-		if order == 0 {
-			s.toSkip--
-		}
-		return nil
+	text := string(m.Data)
+	if s.isInLongLine && text == "" { // only a newline can have caused an empty part
+		text = "\n"
 	}
 
-	text := string(m.Data)
+	line, hasEnded := strings.CutSuffix(text, "\n")
 	if s.isTerminal {
-		line, hasEnded := strings.CutSuffix(text, "\n")
 		text = cli.CleanKeepingColours(strings.TrimSuffix(line, "\r"))
 		if hasEnded {
 			text += "\n"
 		}
 	}
-	if _, err := io.WriteString(s.to, text); err != nil {
-		return err
+	if s.mayLackNewline {
+		text = "\n" + text
 	}
 
-	if order != 0 {
-		s.last = m.Timestamp
-		s.printed, s.toSkip = 0, 0
-	}
-	s.printed++
-	return nil
+	isCut := logtail.IsCut(m)
+	s.mayLackNewline = s.isInLongLine && !isCut && !hasEnded
+	s.isInLongLine = isCut
+
+	_, err := io.WriteString(s.to, text)
+	return err
 }

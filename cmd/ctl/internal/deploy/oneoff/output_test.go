@@ -2,44 +2,132 @@ package oneoff
 
 import (
 	"context"
+	"errors"
+	"io"
 	"iter"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )
 
-// However much of the log has arrived when the task ends, each message is printed once.
-func TestOutputIsComplete(t *testing.T) {
-	message := func(to api.LogStream, second int64, text string) api.LogMessage {
-		return api.LogMessage{Stream: to, Timestamp: &types.Timestamp{Seconds: second}, Data: []byte(text)}
-	}
-	const out, errs = api.LogStreamStdout, api.LogStreamStderr
-	log := []api.LogMessage{
-		message(errs, 1, "x\n"), message(out, 100, "a\n"), message(out, 102, "b"), message(errs, 101, "y\n"),
-		message(out, 102, "b"), message(out, 102, "c\n"), message(out, 103, "d"),
+const out, errs = api.LogStreamStdout, api.LogStreamStderr
+
+var part = strings.Repeat("p", 16<<10)
+
+func message(to api.LogStream, second int64, text string) api.LogMessage {
+	return api.LogMessage{Stream: to, Timestamp: &types.Timestamp{Seconds: second}, Data: []byte(text)}
+}
+
+// fakeLog is the log of an ended task. Its first reads break off.
+type fakeLog struct {
+	messages []api.LogMessage
+	limits   []int // for each of the first reads, how many of the messages it reaches
+	err      error // with which those reads end
+}
+
+func (l *fakeLog) read(_ context.Context, r *api.SubscribeLogsRequest) iter.Seq2[*api.SubscribeLogsMessage, error] {
+	messages, err := l.messages, error(nil)
+	if r.Options.Tail != 0 {
+		messages = messages[max(0, len(messages)-1):]
+	} else if len(l.limits) > 0 {
+		messages, err = messages[:l.limits[0]], l.err
+		l.limits = l.limits[1:]
 	}
 
-	for followed := range len(log) + 1 {
-		logs := func(_ context.Context, r *api.SubscribeLogsRequest) iter.Seq2[*api.SubscribeLogsMessage, error] {
-			reply := &api.SubscribeLogsMessage{}
-			for i, m := range log {
-				if hasArrived := !r.Options.Follow || i < followed; hasArrived && m.Timestamp.Seconds >= r.Options.Since.GetSeconds() {
-					reply.Messages = append(reply.Messages, m)
+	reply := &api.SubscribeLogsMessage{}
+	for _, m := range messages {
+		if m.Timestamp.Seconds >= r.Options.Since.GetSeconds() {
+			reply.Messages = append(reply.Messages, m)
+		}
+	}
+	return func(yield func(*api.SubscribeLogsMessage, error) bool) {
+		if yield(reply, nil) && err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+func (l *fakeLog) printTo(ctx context.Context, stdout, stderr io.Writer) (*output, error) {
+	o := newOutput(&command.Env{Streams: cli.Streams{Out: stdout, Err: io.Discard}}, l.read, "job")
+	o.stderr.to = stderr
+	o.follow(ctx)
+	return o, o.finish(ctx)
+}
+
+// However much of the log has arrived when the task ends, and wherever the next read breaks off, each message is printed once.
+func TestOutputIsComplete(t *testing.T) {
+	log := []api.LogMessage{
+		message(errs, 1, "x\n"), message(out, 100, "a\n"), message(out, 102, part), message(errs, 101, "y\n"), message(errs, 200, "z"),
+		message(out, 102, part), message(out, 102, "c\n"), message(out, 203, "d"),
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		for _, cause := range []error{nil, errkind.New(errkind.Refused, "the connection was lost")} {
+			for cuts := range (len(log) + 1) * (len(log) + 1) {
+				limits := []int{cuts / (len(log) + 1), cuts % (len(log) + 1)}
+				var stdout, stderr strings.Builder
+				_, err := (&fakeLog{log, limits, cause}).printTo(t.Context(), &stdout, &stderr)
+				if err != nil || stdout.String() != "a\n"+part+part+"c\nd" || stderr.String() != "x\ny\nz" {
+					t.Errorf("cut after %v messages by %v: got %d bytes, %q and %v", limits, cause, stdout.Len(), &stderr, err)
 				}
 			}
-			return func(yield func(*api.SubscribeLogsMessage, error) bool) { yield(reply, nil) }
 		}
+	})
+}
 
-		var stdout, stderr strings.Builder
-		o := newOutput(&command.Env{Streams: cli.Streams{Out: &stdout, Err: &stderr}}, logs, "job")
-		o.follow(t.Context())
-		if err := o.finish(t.Context()); err != nil || stdout.String() != "a\nbbc\nd" || stderr.String() != "x\ny\n" {
-			t.Errorf("after %d messages: got %q, %q and %v", followed, &stdout, &stderr, err)
+// failsOnce is a writer whose first write fails.
+type failsOnce struct{ hasFailed bool }
+
+func (w *failsOnce) Write(data []byte) (int, error) {
+	if w.hasFailed {
+		return len(data), nil
+	}
+	w.hasFailed = true
+	return 0, errors.New("no space left")
+}
+
+func TestGapIsAnError(t *testing.T) {
+	log := []api.LogMessage{message(out, 1, "a\n"), message(out, 2, "b\n")}
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := (&fakeLog{messages: log}).printTo(t.Context(), &failsOnce{}, io.Discard); err == nil {
+			t.Error("a failed write is no error")
+		}
+		damaged := &fakeLog{messages: log, limits: []int{1, 1, 1, 1, 1, 1, 1, 1}}
+		if _, err := damaged.printTo(t.Context(), io.Discard, io.Discard); err == nil {
+			t.Error("a log that the engine cannot read to its end is no error")
+		}
+	})
+}
+
+func TestEndsOfLongLines(t *testing.T) {
+	const old, recent = "20.10.24+dfsg1", "23.0.0"
+	for name, test := range map[string]struct {
+		engine  string
+		parts   []string
+		want    string
+		isVague bool
+	}{
+		"an old engine drops a newline":        {engine: old, parts: []string{part, "a", part, "b", "c"}, want: part + "a\n" + part + "b\nc"},
+		"an old engine sends an empty part":    {engine: old, parts: []string{part, ""}, want: part + "\n"},
+		"an old engine ends with a full part":  {engine: old, parts: []string{part, part}, want: part + part},
+		"an old engine ends with a short part": {engine: old, parts: []string{part, "a"}, want: part + "a", isVague: true},
+		"a new engine ends with a short part":  {engine: recent, parts: []string{part, "a\n", part, "b"}, want: part + "a\n" + part + "b"},
+	} {
+		var log fakeLog
+		for _, text := range test.parts {
+			log.messages = append(log.messages, message(out, 1, text))
+		}
+		var got strings.Builder
+		o, err := log.printTo(t.Context(), &got, io.Discard)
+		if vague := o.checkEnding(test.engine); err != nil || got.String() != test.want || (vague != nil) != test.isVague {
+			t.Errorf("%s: got %q, %v and %v", name, strings.ReplaceAll(got.String(), part, "…"), err, vague)
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/localdata"
@@ -33,7 +32,7 @@ func (p place) String() string {
 }
 
 // findPlace returns where the command must run.
-func (r *Runner) findPlace(ctx context.Context, s *api.Service, o Options) (place, error) {
+func (r *Runner) findPlace(ctx context.Context, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, o Options) (place, error) {
 	wanted := place{slot: o.Slot}
 	if o.Node != "" {
 		n, err := command.Resolve(ctx, r.Client, kinds.Node(), o.Node)
@@ -41,15 +40,6 @@ func (r *Runner) findPlace(ctx context.Context, s *api.Service, o Options) (plac
 			return place{}, err
 		}
 		wanted.nodeID = n.GetID()
-	}
-
-	tasks, err := r.tasksOf(ctx, s.ID)
-	if err != nil {
-		return place{}, err
-	}
-	nodes, err := rollout.NodesByID(ctx, r.Client)
-	if err != nil {
-		return place{}, err
 	}
 
 	at, err := choosePlace(&s.Spec, placesOf(s, tasks, nodes), wanted)

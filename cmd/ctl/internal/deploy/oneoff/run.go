@@ -18,6 +18,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
 )
@@ -39,6 +40,8 @@ type Options struct {
 	Slot           uint64 // 0 if the user has not chosen one
 	Node           string // a name or ID, or empty
 	ShareVolumes   bool
+	Env            []string // KEY=VALUE sets a variable, and KEY unsets it; later ones win
+	User, Dir      string   // empty for those of the service
 	Auth           registry.Flag
 }
 
@@ -54,10 +57,16 @@ type Runner struct {
 
 // Run runs a command to its end. If its exit code is not 0, the error is a cli.ExitStatus.
 func (r *Runner) Run(ctx context.Context, o Options) error {
-	spec, err := r.plan(ctx, o)
+	p, err := r.plan(ctx, o)
 	if err != nil {
 		return err
 	}
+	spec := p.spec
+
+	warnOfOutputFile(r.Env)
+	in := &input{env: r.Env}
+	in.check()
+	defer in.checkLast()
 
 	writing, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
@@ -70,11 +79,11 @@ func (r *Runner) Run(ctx context.Context, o Options) error {
 	}
 
 	r.Env.Notef("created the job %s with the image %s", spec.Annotations.Name, spec.Task.GetContainer().Image)
-	return r.attend(ctx, created.Service)
+	return r.attend(ctx, p, created.Service, in)
 }
 
-// plan returns the spec of the job. It changes nothing.
-func (r *Runner) plan(ctx context.Context, o Options) (*api.ServiceSpec, error) {
+// plan prepares the job. It changes nothing.
+func (r *Runner) plan(ctx context.Context, o Options) (*plan, error) {
 	s, err := command.ResolveAs[*api.Service](ctx, r.Client, kinds.Service(), o.Service)
 	if err != nil {
 		return nil, err
@@ -84,7 +93,16 @@ func (r *Runner) plan(ctx context.Context, o Options) (*api.ServiceSpec, error) 
 		return nil, errkind.New(errkind.Invalid, "does not run containers").On("service", name)
 	}
 
-	at, err := r.findPlace(ctx, s, o)
+	tasks, err := r.tasksOf(ctx, s.ID)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := rollout.NodesByID(ctx, r.Client)
+	if err != nil {
+		return nil, err
+	}
+
+	at, err := r.findPlace(ctx, s, tasks, nodes, o)
 	if err != nil {
 		return nil, err
 	}
@@ -95,22 +113,47 @@ func (r *Runner) plan(ctx context.Context, o Options) (*api.ServiceSpec, error) 
 		r.Env.Notef("warning: %s has left data on another node; for details: ctl service home %[1]s", name)
 	}
 
-	spec, err := jobSpec(s, at, o)
-	if err == nil && !o.ShareVolumes {
-		err = r.checkSharing(ctx, &spec.Task, at)
+	p := &plan{at: at, isShared: o.ShareVolumes, preference: r.findPreference(ctx, s, tasks, nodes)}
+	if p.spec, err = jobSpec(s, at, o); err == nil {
+		err = r.checkSharing(ctx, p)
 	}
 	if err != nil {
 		return nil, errkind.Naming(err, "service", name)
 	}
-	return spec, o.Auth.Apply(ctx, r.Env, spec.Task.GetContainer())
+
+	// The scheduler knows no preference for a node, so it is a constraint that amend can take back.
+	if preferred := p.preference.nodeID(); at.nodeID == "" && preferred != "" {
+		p.isPreferring = true
+		p.spec.Task.Placement.Constraints = append(p.spec.Task.Placement.Constraints, "node.id=="+preferred)
+	}
+	return p, o.Auth.Apply(ctx, r.Env, p.spec.Task.GetContainer())
 }
 
 // attend prints the output of a job until it ends, and decides whether the job is removed.
-func (r *Runner) attend(ctx context.Context, job *api.Service) error {
+func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, in *input) error {
 	out := newOutput(r.Env, r.Logs, job.ID)
 	defer out.stopFollowing()
 
-	t, err := r.awaitEnd(ctx, job.ID, func() { out.follow(ctx) })
+	var node *api.Node
+	watch := func(t *api.Task, on *api.Node) {
+		in.check()
+		if on != nil && on.ID != node.GetID() {
+			node = on
+			r.warnOfOtherNode(p.preference, node)
+		}
+		if task.Running(t) {
+			out.follow(ctx)
+		}
+	}
+
+	t, err := r.awaitEnd(ctx, job.ID, watch)
+	for p.amend(t, err) {
+		if err = r.resubmit(ctx, p, job.ID); err != nil {
+			break
+		}
+		t, err = r.awaitEnd(ctx, job.ID, watch)
+	}
+
 	var outputErr error
 	if err == nil && t.Status.State != api.TaskState_REJECTED {
 		outputErr = out.finish(ctx)
@@ -120,7 +163,7 @@ func (r *Runner) attend(ctx context.Context, job *api.Service) error {
 	case errors.Is(context.Cause(ctx), Interrupted):
 		return r.stop(context.WithoutCancel(ctx), job)
 	case errors.As(err, new(unplacedError)):
-		if removeErr := r.remove(ctx, job); removeErr != nil {
+		if removeErr := r.remove(ctx, job, servicelabel.OneOffFailed+"no node accepted it"); removeErr != nil {
 			return cli.Errors{err, leave(&job.Spec, "the command may still start", removeErr)}
 		}
 		return err
@@ -134,10 +177,14 @@ func (r *Runner) attend(ctx context.Context, job *api.Service) error {
 		return leave(&job.Spec, fmt.Sprintf("the command has ended (%v), but its output is incomplete", how), outputErr)
 	}
 
-	if err := r.remove(ctx, job); err != nil {
+	if err := r.remove(ctx, job, describeOutcome(t)); err != nil {
 		r.Env.Notef("warning: cannot remove the job: %v; to try again: ctl service rm %s", err, job.Spec.Annotations.Name)
 	}
+	return cmp.Or(r.explainOutcome(t), out.checkEnding(node.GetDescription().GetEngine().GetEngineVersion()))
+}
 
+// explainOutcome returns the result of a task that has ended, and prints what else is known about it.
+func (r *Runner) explainOutcome(t *api.Task) error {
 	// An exit status is not printed, but the engine may know more than the code, for example that the program does not exist.
 	result := outcome(t)
 	isPlainExit := t.Status.Err == "" || strings.HasPrefix(t.Status.Err, "task: non-zero exit")
@@ -167,9 +214,22 @@ func outcome(t *api.Task) error {
 	return cli.ExitStatus(code)
 }
 
+// describeOutcome returns the result of a task for the history. It leaves out the engine's text, which can have any length.
+func describeOutcome(t *api.Task) string {
+	switch result := outcome(t); {
+	case result == nil:
+		return servicelabel.OneOffSucceeded
+	case errors.As(result, new(cli.ExitStatus)):
+		return servicelabel.OneOffFailed + result.Error()
+	case t.Status.State == api.TaskState_REJECTED:
+		return servicelabel.OneOffFailed + "it could not start"
+	}
+	return servicelabel.OneOffFailed + "it did not complete"
+}
+
 // stop removes a job after Ctrl-C. It waits for the container, so that the user can start the next command safely.
 func (r *Runner) stop(ctx context.Context, job *api.Service) error {
-	if err := r.remove(ctx, job); err != nil {
+	if err := r.remove(ctx, job, "the command was interrupted"); err != nil {
 		return leave(&job.Spec, "the command may still be running", err)
 	}
 
@@ -180,8 +240,8 @@ func (r *Runner) stop(ctx context.Context, job *api.Service) error {
 	return Interrupted
 }
 
-func (r *Runner) remove(ctx context.Context, job *api.Service) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+func (r *Runner) remove(ctx context.Context, job *api.Service, reason string) error {
+	ctx, cancel := context.WithTimeout(client.WithMessage(context.WithoutCancel(ctx), reason), writeTimeout)
 	defer cancel()
 
 	_, err := r.Client.Control().RemoveService(ctx, &api.RemoveServiceRequest{ServiceID: job.ID})

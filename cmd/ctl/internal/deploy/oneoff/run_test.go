@@ -45,6 +45,8 @@ func behavior(c *simcluster.Container) simcluster.Behavior {
 	switch {
 	case c.Image == "missing:1":
 		return simcluster.Behavior{IsRejected: true}
+	case c.Image == "gone-from-n2:1" && isOneOff(c) && c.Node == "n2":
+		return simcluster.Behavior{IsRejected: true}
 	case isOneOff(c):
 		return simcluster.Behavior{Exit: api.TaskState_COMPLETE, Lifetime: 3 * time.Minute, Shutdown: 5 * time.Second}
 	}
@@ -285,6 +287,133 @@ func TestStoppedServiceWaitsForItsCommand(t *testing.T) {
 
 			s.ends(0, "", 0)
 			s.ctl(0, "stack deploy -c - s", file)
+		})
+	}
+}
+
+func TestPreferredNode(t *testing.T) {
+	const bind, warning = "--mount type=bind,source=/d,target=/d ", "warning: the command runs on n1"
+	for name, test := range map[string]struct {
+		create, then, node string
+		isCutOff, warns    bool
+	}{
+		"a running service":          {create: "db:1", node: "n2"},
+		"a crashing service":         {create: bind + "crashes:1", node: "n2"},
+		"a stopped service":          {create: bind + "db:1", then: "service scale db=0", node: "n2"},
+		"a paused node":              {create: bind + "db:1", then: "node update --availability pause n2", node: "n1", warns: true},
+		"a paused node and no mount": {create: "db:1", then: "node update --availability pause n2", node: "n1"},
+		"a drained node":             {create: bind + "db:1", then: "service scale db=0; node drain n2", node: "n1", warns: true},
+		"a node that is down":        {create: bind + "db:1", then: "service scale db=0", isCutOff: true, node: "n1", warns: true},
+		"an unmet constraint": {
+			create: bind + "--constraint node.labels.a!=b db:1", then: "service scale db=0; node update --label-add a=b n2", node: "n1", warns: true,
+		},
+	} {
+		play(t, name, func(s *scene) {
+			s.createOnN2(test.create)
+			for line := range strings.SplitSeq(test.then, ";") {
+				if line != "" {
+					s.ctl(0, line)
+				}
+			}
+			e := s.Engine("n2")
+			s.Locked(func() { e.CutOff = test.isCutOff })
+			time.Sleep(time.Minute)
+
+			s.start(oneoff.Options{Service: "db", ShareVolumes: true})
+			r := <-s.result
+			if node := s.container().Node; r.Code != 0 || node != test.node || strings.Contains(r.Output, warning) != test.warns {
+				s.t.Errorf("it ran on %s: %+v", node, r)
+			}
+		})
+	}
+
+	play(t, "a node that rejects the command", func(s *scene) {
+		s.createOnN2("gone-from-n2:1")
+		s.start(oneoff.Options{Service: "db"})
+		s.ends(0, "", 0)
+	})
+}
+
+// createOnN2 starts the service db on the node n2, which then has more tasks than the other one.
+func (s *scene) createOnN2(flags string) {
+	s.ctl(0, "node update --availability pause n1")
+	s.ctl(0, "service create -d --name ballast --replicas 3 other:1")
+	s.ctl(0, "service create -d --name db --restart-max-attempts 1 "+flags)
+	time.Sleep(30 * time.Second)
+	s.ctl(0, "node update --availability active n1")
+}
+
+// A database has used up its restarts, and a command repairs its volume.
+func TestCrashedServiceWaitsForItsCommand(t *testing.T) {
+	const file = `{volumes: {data: {}}, services: {db: {image: "crashes:1", volumes: ["data:/data"], secrets: [key],
+  deploy: {restart_policy: {max_attempts: 1}}}}, secrets: {key: {environment: KEY}}}`
+	const update, create = "service update -d s_db ", "service rm s_db; service create -d --name s_db "
+	for lines, code := range map[string]int{
+		"stack deploy -d -c - s":                                      6,
+		"stack deploy -c - s":                                         6,
+		update + "--force":                                            6,
+		update + "--image db:2":                                       6,
+		"service scale -d s_db=2":                                     6,
+		"secret rotate -d s_key -":                                    6,
+		"service rm s_db; stack deploy -c - s":                        6,
+		"service rm s_db; service restore s_db":                       6,
+		create + "--mount src=s_data,dst=/d db:1":                     6,
+		create + "--mount src=s_data,dst=/d --mode global db:1":       6,
+		create + "--mount src=s_data,dst=/d --mode replicated-job db": 6,
+		create + "--mount src=s_data,dst=/d --replicas 0 db:1":        0,
+		create + "--mount src=s_data,dst=/d,readonly db:1":            0,
+		create + "--mount src=other,dst=/data db:1":                   0,
+		update + "--label-add a=b":                                    0,
+		update + "--mount-rm /data":                                   0,
+		update + "--constraint-add node.id!=NODE":                     0,
+		"service scale s_db=0; " + update + "--image db:2":            0,
+	} {
+		play(t, lines, func(s *scene) {
+			s.ctl(0, "stack deploy -d -c - s", file)
+			time.Sleep(time.Minute)
+			s.start(oneoff.Options{Service: "s_db"})
+
+			last := strings.ReplaceAll(lines, "NODE", s.container().Node)
+			if first, rest, ok := strings.Cut(last, ";"); ok {
+				s.ctl(0, first)
+				last = rest
+			}
+			if out := s.ctl(code, last, file); code != 0 && !strings.Contains(out, "ctl service rm s_db-run_") {
+				s.t.Errorf("the refusal names no way out: %s", out)
+			}
+			s.ends(0, "", 0)
+		})
+	}
+}
+
+// A command in a slot that the service no longer has keeps only that slot from starting.
+func TestOtherSlotsMayStart(t *testing.T) {
+	for _, source := range []string{"data", "{{.Service.Name}}{{.Task.Slot}}"} {
+		play(t, source, func(s *scene) {
+			s.ctl(0, "service create --name db --replicas 2 --mount source="+source+",target=/d db:1")
+			s.ctl(0, "service scale db=1")
+			time.Sleep(5 * time.Second)
+			s.start(oneoff.Options{Service: "db", Slot: 2})
+
+			s.ctl(0, "service update --image db:2 db")
+			s.ctl(6, "service scale db=2")
+			s.ends(0, "", 0)
+		})
+	}
+}
+
+func TestCommandIsNotRestored(t *testing.T) {
+	for _, verb := range []string{"restore", "restore --version 1", "rollback --to 1"} {
+		play(t, verb, func(s *scene) {
+			s.start(oneoff.Options{Service: "shop_web"})
+			job := s.jobs()[0]
+			s.ends(0, "", 0)
+
+			r := s.Ctl(simcluster.Command{Line: "service " + verb + " " + job})
+			if r.Code == 0 || strings.Contains(r.Output, "ctl service restore") || len(s.jobs()) > 0 {
+				s.t.Errorf("got %+v", r)
+			}
+			s.t.Log(r.Output)
 		})
 	}
 }

@@ -14,8 +14,9 @@ import (
 )
 
 // checkSharing fails if a task of any service writes to a volume or a bind mount to which the job can write too.
-func (r *Runner) checkSharing(ctx context.Context, job *api.TaskSpec, at place) error {
-	if hasWritableMount := task.WriteToSameVolume(job, job); !hasWritableMount {
+func (r *Runner) checkSharing(ctx context.Context, p *plan) error {
+	job := &p.spec.Task
+	if hasWritableMount := task.WriteToSameVolume(job, job); p.isShared || !hasWritableMount {
 		return nil
 	}
 
@@ -24,7 +25,7 @@ func (r *Runner) checkSharing(ctx context.Context, job *api.TaskSpec, at place) 
 			return err
 		}
 		t, _ := o.(*api.Task)
-		if m := sharedMount(job, at, t); m != nil {
+		if m := sharedMount(job, p.at, t); m != nil {
 			return errkind.New(errkind.Refused, "the command would share %s with the task %s, and both can write to it",
 				m.Source, kinds.TaskName(t)).WithHint("stop the service %s first, or add --share-volumes", t.ServiceAnnotations.Name)
 		}

@@ -1,6 +1,10 @@
 package oneoff
 
 import (
+	"cmp"
+	"slices"
+	"strings"
+
 	"holdfast/api"
 	"holdfast/internal/model/id"
 	"holdfast/internal/orchestration/servicelabel"
@@ -44,18 +48,60 @@ func jobSpec(s *api.Service, at place, o Options) (*api.ServiceSpec, error) {
 		n.Aliases, n.Addresses = nil, nil
 	}
 
-	// The output reaches ctl through the log, which must drop nothing. The engine's own defaults may rotate it, and it knows no size that
-	// means unlimited.
-	t.LogDriver = &api.Driver{Name: "json-file", Options: map[string]string{"max-size": "1000g"}}
+	t.LogDriver = exactLog()
 
 	if o.ShareVolumes {
 		job.Annotations.Labels[servicelabel.OneOffShares] = "true"
 	}
-	adaptContainer(t.GetContainer(), o)
-	return job, newTemplateValues(s.ID, declared.Annotations, at).expandAll(t.GetContainer())
+
+	c := t.GetContainer()
+	adaptContainer(c, o)
+
+	// The user's variables are added last, because they are no templates.
+	for _, variable := range o.Env {
+		c.Env = withoutVariable(c.Env, variable)
+	}
+	err := newTemplateValues(s.ID, declared.Annotations, at).expandAll(c)
+	for _, variable := range o.Env {
+		c.Env = append(withoutVariable(c.Env, variable), asText(variable))
+	}
+	return job, err
+}
+
+// exactLog returns a log driver that keeps every byte. The driver "json-file" would replace whatever is not UTF-8, and the characters
+// that it cuts in half. An engine fills in its own defaults, which may rotate the log or drop lines. No size means unlimited.
+func exactLog() *api.Driver {
+	options := map[string]string{"max-size": "1000g", "max-file": "1", "compress": "false", "mode": "blocking"}
+	return &api.Driver{Name: "local", Options: options}
+}
+
+// bufferOption is the log option that an engine cannot combine with exactLog, and that a container cannot unset.
+const bufferOption = "max-buffer-size"
+
+// bufferedLog is exactLog for an engine that has bufferOption among its defaults. Its buffer never overflows. It is only the second
+// choice, because the engine's memory grows for as long as the command prints faster than the disk writes.
+func bufferedLog() *api.Driver {
+	driver := exactLog()
+	driver.Options["mode"], driver.Options[bufferOption] = "non-blocking", "1000g"
+	return driver
+}
+
+// withoutVariable removes the variables that have the same name as the given one.
+func withoutVariable(env []string, variable string) []string {
+	name, _, _ := strings.Cut(variable, "=")
+	return slices.DeleteFunc(env, func(other string) bool { return other == name || strings.HasPrefix(other, name+"=") })
+}
+
+// asText returns a variable whose value the engine leaves as it is.
+func asText(variable string) string {
+	if name, value, ok := strings.Cut(variable, "="); ok {
+		return name + "=" + escape(value)
+	}
+	return variable
 }
 
 func adaptContainer(c *api.ContainerSpec, o Options) {
+	c.User, c.Dir = cmp.Or(o.User, c.User), cmp.Or(o.Dir, c.Dir)
 	c.Args = o.Command
 	if o.SkipEntrypoint {
 		c.Command, c.Args = o.Command[:1], o.Command[1:]

@@ -1,6 +1,7 @@
 package oneoff
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,7 +48,7 @@ func TestJobSpec(t *testing.T) {
 	}
 	want.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_NONE}
 	want.Task.Networks = []*api.NetworkAttachmentConfig{{Target: "n"}}
-	want.Task.LogDriver = &api.Driver{Name: "json-file", Options: map[string]string{"max-size": "1000g"}}
+	want.Task.LogDriver = exactLog()
 	want.Task.Placement.Constraints = []string{"node.labels.a==b", "node.id==n1"}
 	want.Task.GetContainer().Args = []string{"migrate"}
 	want.Task.GetContainer().Healthcheck = &api.HealthConfig{Test: []string{"NONE"}}
@@ -77,5 +78,19 @@ func TestTemplates(t *testing.T) {
 		if err == nil && (c.Env[0] != "A="+want || c.Mounts[0].Source != want) {
 			t.Errorf("%s: got %v, want %s", text, c, want)
 		}
+	}
+}
+
+func TestOverrides(t *testing.T) {
+	s := &api.Service{Spec: api.ServiceSpec{Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{
+		User: "app", Dir: "/app", Env: []string{"A={{print .Service.Name .Node.ID}}", "AB=kept", "C=unset"},
+	}}}}}
+	got, err := jobSpec(s, place{}, Options{User: "root", Env: []string{"A=file", "C", "A={{.Service.Name}}"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := got.Task.GetContainer()
+	if want := []string{"AB=kept", "C", `A={{"{{"}}.Service.Name}}`}; !slices.Equal(c.Env, want) || c.User != "root" || c.Dir != "/app" {
+		t.Errorf("got %v", c)
 	}
 }

@@ -100,8 +100,11 @@ func (v *templateValues) execute(text string) (string, bool) {
 	if err != nil || t.Execute(&out, v) != nil {
 		return "", false
 	}
-	return strings.ReplaceAll(out.String(), "{{", `{{"{{"}}`), true
+	return escape(out.String()), true
 }
+
+// escape returns a template whose result is the text.
+func escape(text string) string { return strings.ReplaceAll(text, "{{", `{{"{{"}}`) }
 
 func dependsOnService(text string) bool {
 	return strings.Contains(text, "{{") && (strings.Contains(text, ".Service") || strings.Contains(text, ".Slot"))

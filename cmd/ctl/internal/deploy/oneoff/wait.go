@@ -30,8 +30,8 @@ type unplacedError string
 
 func (e unplacedError) Error() string { return "the command cannot be placed: " + string(e) }
 
-// awaitEnd returns the task of a job once it has ended. It calls onRunning whenever it sees that the task runs.
-func (r *Runner) awaitEnd(ctx context.Context, jobID string, onRunning func()) (*api.Task, error) {
+// awaitEnd returns the task of a job once it has ended. It calls watch whenever it sees the task, whose node may be nil.
+func (r *Runner) awaitEnd(ctx context.Context, jobID string, watch func(*api.Task, *api.Node)) (*api.Task, error) {
 	began := time.Now()
 	lastSeenUp := began
 	for {
@@ -41,6 +41,9 @@ func (r *Runner) awaitEnd(ctx context.Context, jobID string, onRunning func()) (
 		}
 		if t == nil || !task.Lost(t, node) {
 			lastSeenUp = time.Now()
+		}
+		if t != nil {
+			watch(t, node)
 		}
 
 		switch {
@@ -52,8 +55,6 @@ func (r *Runner) awaitEnd(ctx context.Context, jobID string, onRunning func()) (
 			}
 		case time.Since(lastSeenUp) > nodePatience:
 			return nil, errkind.New(errkind.UnknownOutcome, "its node %s is down", kinds.Node().Name(node))
-		case task.Running(t):
-			onRunning()
 		}
 
 		if err := pause(ctx); err != nil {
@@ -69,11 +70,16 @@ func (r *Runner) observe(ctx context.Context, jobID string) (*api.Service, *api.
 		return nil, nil, nil, err
 	}
 	job, err := command.ResolveAs[*api.Service](ctx, r.Client, kinds.Service(), jobID)
-	if err != nil || len(tasks) == 0 {
-		return job, nil, nil, err
+	if err != nil {
+		return nil, nil, nil, err
 	}
 
-	t := tasks[0]
+	// An amended job still has the task that could not start.
+	i := slices.IndexFunc(tasks, func(t *api.Task) bool { return task.OfRun(job, t) })
+	if i < 0 {
+		return job, nil, nil, nil
+	}
+	t := tasks[i]
 	if t.NodeID == "" {
 		return job, t, nil, nil
 	}
