@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/servicelabel"
 )
 
 // wayBack is a button that returns an object to a version.
@@ -52,6 +53,10 @@ func withdrawBlocked(ctx context.Context, q *request, ways []wayBack) error {
 			if isTaken || isGone {
 				w.entry.withdraw(n.unmet)
 			}
+		}
+
+		if s, isService := w.then.(*api.Service); isService && servicelabel.IsOneOff(&s.Spec) {
+			w.entry.withdraw("that would run the command again")
 		}
 
 		// Only a rotation renames an object. Its successor has the name, and the services have moved on to that.

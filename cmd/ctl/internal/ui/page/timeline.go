@@ -24,6 +24,7 @@ type entry struct {
 	Noun, Verb, Actor, Message string
 	Object                     link
 	Image                      string // of a service that was created or removed
+	Command                    string // of a one-off command
 	Number                     uint64
 	At                         *types.Timestamp
 	Lines                      []past.FieldLine
@@ -115,12 +116,19 @@ func timeline(ctx context.Context, q *request) (timelineView, error) {
 	if err != nil {
 		return v, err
 	}
-	present, err := presentOf(ctx, q, found.Versions)
+	changes := withoutOneOffUpkeep(found.Versions)
+	present, err := presentOf(ctx, q, changes)
 	if err != nil {
 		return v, err
 	}
-	for _, one := range found.Versions {
-		v.Entries = append(v.Entries, timelineEntry(q, one, present))
+	for _, one := range changes {
+		e := timelineEntry(q, one, present)
+		if isOneOff(one) {
+			if err := e.describeOneOff(ctx, q, one.Object.GetService(), found.Versions); err != nil {
+				return v, err
+			}
+		}
+		v.Entries = append(v.Entries, e)
 	}
 	page := func(token string) string {
 		return address("changes", "kind", v.Kind, "id", v.ID, "text", v.Text, "actor", v.Actor, "what", v.Verb, "continue", token)
@@ -131,7 +139,7 @@ func timeline(ctx context.Context, q *request) (timelineView, error) {
 	if r.Continue != "" {
 		v.Newest = page("")
 	}
-	return v, withdrawFromTimeline(ctx, q, v.Entries, found.Versions, present)
+	return v, withdrawFromTimeline(ctx, q, v.Entries, changes, present)
 }
 
 // objectKey names an object.
