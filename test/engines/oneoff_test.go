@@ -2,6 +2,7 @@ package engines
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
@@ -71,9 +73,19 @@ func TestOneOff(t *testing.T) {
 	check("ctl service run shop_web -- true", 6, "^$", "--share-volumes")
 	check(run+"-- describe", 7, `^0 / shop_web <nil>\n$`, "with the image app:1\non stderr")
 	check(run+"-- true <shop.yml", 0, "", "does not get the standard input")
+	check("echo 1 | "+run+"-- true", 0, "", "does not get the standard input")
+	check("echo GREETING=file >vars; "+run+"--env-file vars -- describe", 7, `^0 / file <nil>\n$`, "")
+	check(run+"--env-file vars -e 'GREETING={{{.Node.ID}}' -u 12 -w /data -- describe", 7, `^12 /data \{\{\{\.Node\.ID\}\} <nil>\n$`, "")
 	check(run+"--entrypoint /app -- true", 0, `^true sesame <nil>\n$`, "")
 	check(run+"--entrypoint= -- /absent", 127, "^$", "/absent: no such file")
 	check(run+"-- lookup web", 0, `^[0-9.]+\n$`, "") // only the service's own task has that name
+
+	changes := testcluster.OpenPage(t, "--socket", m.sockets[0]).Get("changes?kind=service")
+	entries := regexp.MustCompile(`ran one-off command shop_web-run_\w+ (succeeded|failed) `).FindAllString(changes.Text(), -1)
+	isComplete := len(entries) == strings.Count(changes.Text(), "-run_") && strings.Contains(changes.Text(), "lookup web")
+	if !isComplete || !strings.Contains(changes.Text(), "exit status 7") || strings.Contains(changes.HTML, "action=restore") {
+		t.Errorf("the web UI must show each command once, with its result: %s", changes.Text())
+	}
 
 	interruptVisit := func(signal syscall.Signal) int {
 		p := machines[1].StartCtl("--socket", m.sockets[0], "service", "run", "--share-volumes", "shop_web", "--", "visit", "/data/visitors")
@@ -90,6 +102,56 @@ func TestOneOff(t *testing.T) {
 	e.must("stop", e.must("ps", "-q", "--filter", "name=-run_"))
 	check("timeout 30 sh -c 'until ctl stack rm shop; do sleep 0.2; done'", 0, "", "")
 	check(list, 0, "^$", "")
+}
+
+// TestOneOffOutput compares checksums on engines with default log options that lose data. In the soak, it also restarts the manager.
+func TestOneOffOutput(t *testing.T) {
+	prereq.Long(t)
+	t.Parallel()
+	const lossy = "--log-driver local --log-opt max-size=100k --log-opt max-file=2 --log-opt compress=true --log-opt mode=non-blocking"
+	defaults, megabytes := []string{lossy + " --log-opt max-buffer-size=1k"}, 3
+	if testcluster.Soak(t) > 0 {
+		defaults, megabytes = append(defaults, lossy, "--log-opt mode=non-blocking"), 200
+	}
+
+	for _, flags := range defaults {
+		t.Run("", func(t *testing.T) {
+			machines := testcluster.NewMachines(t, 2)
+			e := newEngineOf(t, machines[0], defaultEngine(), strings.Fields(flags)...)
+			m := newManagers(t, machines[1:])
+			e.must("tag", e.image(), "app:1")
+			e.must("swarm", "join", "--token", strings.TrimSpace(m.ctl("cluster", "token", "worker", "-q")), machines[1].IP+":2377")
+			m.ctl("service", "create", "-d", "--name", "db", "--replicas", "0", "app:1")
+
+			dump := filepath.Join(t.TempDir(), "dump")
+			const script = `exec "$0" --socket "$1" service run db -- dump "$2" >"$3"`
+			p := testcluster.StartProgram(t, "sh", "ctl", "-c", script,
+				filepath.Join(testcluster.Binaries(t), "ctl"), m.sockets[0], fmt.Sprint(megabytes), dump)
+			if testcluster.Soak(t) > 0 {
+				awaitSize(t, dump, 20<<20)
+				m.restart(0)
+			}
+
+			code, err := p.WaitExit(10 * time.Minute)
+			data, readErr := os.ReadFile(dump)
+			t.Logf("%s: %d bytes\n%s", flags, len(data), p.Stderr())
+			isExact := strings.Contains(p.Stderr(), fmt.Sprintf("%x\n", sha256.Sum256(data)))
+			if code != 0 || err != nil || readErr != nil || !isExact || !strings.Contains(p.Stderr(), "use ctl service exec") {
+				t.Errorf("the exit code is %d (%v, %v), and the checksum matches: %v", code, err, readErr, isExact)
+			}
+		})
+	}
+}
+
+func awaitSize(t *testing.T, path string, size int64) {
+	t.Helper()
+	testcluster.Wait(t, "a part of the output", func(context.Context) error {
+		info, err := os.Stat(path)
+		if err == nil && info.Size() < size {
+			return fmt.Errorf("it has %d bytes", info.Size())
+		}
+		return err
+	})
 }
 
 // signalAfterOutput sends a signal to a process once it has printed a text, and returns its exit code.

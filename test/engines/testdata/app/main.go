@@ -6,6 +6,7 @@
 //	app cat         print the input, until it ends
 //	app describe    print the user, the directory and $GREETING, and fail
 //	app devour      use more and more memory, up to 256 MiB
+//	app dump N      print N megabytes of long lines and binary data, and their checksum to the standard error
 //	app converse    repeat each line of the input, until it is "exit"
 //	app visit FILE  append the hostname to a file, print the file, and run until the end
 //	app get URL     ask another one, and print what it says
@@ -37,7 +38,7 @@ func main() {
 		run()
 	}
 	if len(os.Args) == 3 {
-		if run := map[string]func(string){"request": requestOnce, "lookup": lookup}[os.Args[1]]; run != nil {
+		if run := map[string]func(string){"request": requestOnce, "lookup": lookup, "dump": dump}[os.Args[1]]; run != nil {
 			run(os.Args[2])
 			return
 		}
