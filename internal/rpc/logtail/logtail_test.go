@@ -42,7 +42,10 @@ func TestPosition(t *testing.T) {
 	if o := p.Options(asked); o.Tail != 0 || o.Since.GetSeconds() != 90 || !o.Follow || asked.Tail != -2 {
 		t.Errorf("then, the options are %v", o)
 	}
-	got := show(p.New([]api.LogMessage{line("a", 95*s), line("b", 98*s), line("b", 99*s), line("a", 100*s), line("a", 100*s), line("c", 91*s), line("a", 101*s), line("a", 101*s)}))
+	got := show(p.New([]api.LogMessage{
+		line("a", 95*s), line("b", 98*s), line("b", 99*s), line("a", 100*s), line("a", 100*s),
+		line("c", 91*s), line("a", 101*s), line("a", 101*s),
+	}))
 	if want := []string{"b 99s", "c 91s", "a 101s", "a 101s"}; !slices.Equal(got, want) {
 		t.Errorf("new are %v, want %v", got, want)
 	}

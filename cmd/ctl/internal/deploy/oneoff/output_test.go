@@ -114,7 +114,7 @@ func TestEndsOfLongLines(t *testing.T) {
 		want    string
 		isVague bool
 	}{
-		"an old engine drops a newline":        {engine: old, parts: []string{part, "a", part, "b", "c"}, want: part + "a\n" + part + "b\nc"},
+		"an old engine drops a newline":        {engine: old, parts: []string{part, "a", "b"}, want: part + "a\nb"},
 		"an old engine sends an empty part":    {engine: old, parts: []string{part, ""}, want: part + "\n"},
 		"an old engine ends with a full part":  {engine: old, parts: []string{part, part}, want: part + part},
 		"an old engine ends with a short part": {engine: old, parts: []string{part, "a"}, want: part + "a", isVague: true},

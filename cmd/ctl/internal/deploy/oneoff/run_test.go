@@ -305,7 +305,8 @@ func TestPreferredNode(t *testing.T) {
 		"a drained node":             {create: bind + "db:1", then: "service scale db=0; node drain n2", node: "n1", warns: true},
 		"a node that is down":        {create: bind + "db:1", then: "service scale db=0", isCutOff: true, node: "n1", warns: true},
 		"an unmet constraint": {
-			create: bind + "--constraint node.labels.a!=b db:1", then: "service scale db=0; node update --label-add a=b n2", node: "n1", warns: true,
+			create: bind + "--constraint node.labels.a!=b db:1", then: "service scale db=0; node update --label-add a=b n2",
+			node: "n1", warns: true,
 		},
 	} {
 		play(t, name, func(s *scene) {
