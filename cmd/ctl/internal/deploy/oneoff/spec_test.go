@@ -94,3 +94,12 @@ func TestOverrides(t *testing.T) {
 		t.Errorf("got %v", c)
 	}
 }
+
+func TestVariableWithSecretIsLeftToTheManagers(t *testing.T) {
+	const variable = `URL=db://{{secret "my.Service"}}@db`
+	c := &api.ContainerSpec{Env: []string{variable}}
+
+	if err := newTemplateValues("id", api.Annotations{Name: "db"}, place{}).expandAll(c); err != nil || c.Env[0] != variable {
+		t.Errorf("got %q, %v", c.Env, err)
+	}
+}

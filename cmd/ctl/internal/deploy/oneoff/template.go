@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/secretenv"
 )
 
 // templateValues are the values of templates in which the job must not differ from the service. An engine would use the job's name and
@@ -43,8 +44,12 @@ func (v *templateValues) expandAll(c *api.ContainerSpec) (err error) {
 		return expanded
 	}
 
+	hasSecret := map[int]bool{} // these have no other action, whatever their text looks like
+	for _, v := range secretenv.Of(c) {
+		hasSecret[v.Index] = true
+	}
 	for i, variable := range c.Env {
-		if name, value, ok := strings.Cut(variable, "="); ok {
+		if name, value, ok := strings.Cut(variable, "="); ok && !hasSecret[i] {
 			c.Env[i] = name + "=" + expand("the variable "+name, value)
 		}
 	}
