@@ -29,12 +29,13 @@ func TestExportSwarm(t *testing.T) {
 	}
 	version := func(n uint64) api.Meta { return api.Meta{Version: api.Version{Index: n}} }
 	withVariable := api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Env: []string{`P={{secret "p"}}`}}}}
+	web := api.ServiceSpec{Annotations: api.Annotations{Name: "web"}, Task: withVariable}
 	swarm := &api.StoreSnapshot{
 		Clusters: []*api.Cluster{{
 			ID: "swarm", Meta: version(7), Spec: api.ClusterSpec{Annotations: api.Annotations{Name: "default"}},
 			RootCA: api.RootCA{CACert: root.Certificate, CAKey: root.Key, JoinTokens: api.JoinTokens{Manager: "SWMTKN-1-m"}},
 		}},
-		Services: []*api.Service{{ID: "web", Meta: version(8), Spec: api.ServiceSpec{Annotations: api.Annotations{Name: "web"}, Task: withVariable}}},
+		Services: []*api.Service{{ID: "web", Meta: version(8), Spec: web}},
 		Secrets:  []*api.Secret{{ID: "password", Meta: version(9), Spec: api.SecretSpec{Annotations: api.Annotations{Name: "p"}, Data: []byte("s3cr3t")}}},
 	}
 	key, err := age.GenerateX25519Identity()
@@ -73,10 +74,11 @@ func TestExportSwarm(t *testing.T) {
 	if code, output := export("192.0.2.1"); code == exitDone || !strings.Contains(output, "--accept web") {
 		t.Fatalf("a secret as a variable: exit code %d: %s", code, output)
 	}
-	if code, output := export("0.0.0.0", "--accept", "web"); code != exitError || !strings.HasPrefix(output, `error: --advertise-addr: "0.0.0.0"`) {
+	const accept = "--accept=web"
+	if code, output := export("0.0.0.0", accept); code != exitError || !strings.HasPrefix(output, `error: --advertise-addr: "0.0.0.0"`) {
 		t.Fatalf("a wildcard address: exit code %d: %s", code, output)
 	}
-	if code, output := export("192.0.2.1", "--accept", "web"); code != exitDone || !strings.Contains(output, "swarm at 192.0.2.1") {
+	if code, output := export("192.0.2.1", accept); code != exitDone || !strings.Contains(output, "swarm at 192.0.2.1") {
 		t.Fatalf("exit code %d: %s", code, output)
 	}
 	got, err := swarmdir.Read(dataRoot, "")

@@ -66,7 +66,7 @@ func TestSecretVariables(t *testing.T) {
 
 	// Only the canary gets the new value.
 	s.expect("ctl service update --update-canary 1 db && ctl secret rotate password second", 0, "promote")
-	s.expect("for slot in 1 2; do ctl service exec db.$slot /app describe 2>/dev/null; done | sort", 7, "^0 / "+second+" <nil>\n0 / "+first)
+	s.expect(describeSlots("db"), 7, "^0 / "+second+" <nil>\n0 / "+first)
 
 	for _, deploy := range []string{"ctl stack deploy -c stack.yml ours", "docker stack deploy --resolve-image never -c stack.yml theirs"} {
 		s.expect(deploy, 0, "")
@@ -78,14 +78,17 @@ func TestSecretVariables(t *testing.T) {
 	s.checkNothingShows(planted)
 }
 
+// describeSlots returns a command that prints the variable in two slots of a service, in the order of its values.
+func describeSlots(service string) string {
+	return "for slot in 1 2; do ctl service exec " + service + ".$slot /app describe 2>/dev/null; done | sort"
+}
+
 // checkTaskOutlivesItsSecret removes the secret of a running task, which a new leader then sends again.
 func (s *execSite) checkTaskOutlivesItsSecret() {
 	s.expect("ctl secret create doomed second", 0, "")
-	s.expect("ctl service create --name old --replicas 2 --update-monitor 1s --update-delay 1h --secret source=doomed,env=GREETING app:1", 0, "")
+	s.expect("ctl service create --name old --replicas 2 --update-delay 1h --secret source=doomed,env=GREETING app:1", 0, "")
 	s.expect("ctl service update --detach --secret-rm doomed old && ctl secret rm doomed", 0, "")
-	awaitHalfUpdated := func() {
-		s.eventually("for slot in 1 2; do ctl service exec old.$slot /app describe 2>/dev/null; done | sort", 7, "^0 /  <nil>\n0 / "+planted+" 2 ")
-	}
+	awaitHalfUpdated := func() { s.eventually(describeSlots("old"), 7, "^0 /  <nil>\n0 / "+planted+" 2 ") }
 	awaitHalfUpdated()
 	containers := s.engines[0].must("ps", "--quiet", "--filter", "name=^old")
 

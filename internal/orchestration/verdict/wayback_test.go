@@ -122,9 +122,11 @@ func TestPlainRollback(t *testing.T) {
 		"a stable version may be deployed again":     {"a stable, b stable, a back:1 stable", "2"},
 		"without outcomes, rollbacks alternate":      {"a, b, a back:1", "2 was rolled back before, and is deployed again"},
 
-		"no run of a scheduled job was due":  {"a scheduled stable, b scheduled, c scheduled failed", "2"},
-		"its run has failed afterwards":      {"a scheduled stable, b scheduled run-failed, c scheduled", "1; 2" + isUntried},
-		"a label does not hide a failed run": {"a scheduled stable, b scheduled failed, b scheduled labeled, c", "1; 3" + isUntried + "; 2 has failed"},
+		"no run of a scheduled job was due": {"a scheduled stable, b scheduled, c scheduled failed", "2"},
+		"its run has failed afterwards":     {"a scheduled stable, b scheduled run-failed, c scheduled", "1; 2" + isUntried},
+		"a label does not hide a failed run": {
+			"a scheduled stable, b scheduled failed, b scheduled labeled, c", "1; 3" + isUntried + "; 2 has failed",
+		},
 		"its version was taken back": {
 			"a scheduled stable, b scheduled, c scheduled, b scheduled back:2", "1; 3" + isTakenBack,
 		},

@@ -16,9 +16,8 @@ import (
 
 // line returns a line that a task has printed some time after midnight.
 func line(task string, after time.Duration) api.LogMessage {
-	return api.LogMessage{
-		Context: api.LogContext{TaskID: task}, Timestamp: &types.Timestamp{Seconds: int64(after / time.Second), Nanos: int32(after % time.Second)}, //nolint:gosec // short
-	}
+	d := types.DurationProto(after)
+	return api.LogMessage{Context: api.LogContext{TaskID: task}, Timestamp: &types.Timestamp{Seconds: d.Seconds, Nanos: d.Nanos}}
 }
 
 func show(lines []api.LogMessage) (all []string) {

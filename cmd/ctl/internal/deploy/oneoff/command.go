@@ -32,8 +32,8 @@ If another task writes to one of its volumes or bind mounts, or is about to, it 
 only a rollback can start the service there before the command has ended. It fails if no node accepts it for 10 seconds.
 
 The command has no input and no terminal. Its output is exact, unless the node's disk fills up: it passes through a log
-file there, whatever the service's log driver is. Engine 20.10 hides whether a last line of over 16 KiB ends with a
-newline, so ctl then fails. The history keeps the command and the values of --env, so pass passwords as secrets.
+file there, whatever the service's log driver is. Engine 20.10 drops the final newline if the last line exceeds
+16 KiB, and ctl then warns. The history keeps the command and the values of --env, so pass passwords as secrets.
 
 It runs as a job outside of any stack, so you need the right to create services, and a deployment does not stop it. It
 is never retried, moved or restored. Ctrl-C stops and removes it. If ctl is killed, reaches --timeout, or finds the node

@@ -3,7 +3,6 @@ package oneoff
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"strconv"
 	"strings"
@@ -145,22 +144,12 @@ func (o *output) print(messages []api.LogMessage) error {
 	return nil
 }
 
-// checkEnding fails if it is unknown whether the standard output ends with a newline. That cannot matter to a terminal.
-func (o *output) checkEnding(engineVersion string) error {
+// mayLackFinalNewline reports whether it is unknown if the standard output ends with a newline. That cannot matter to a terminal.
+func (o *output) mayLackFinalNewline(engineVersion string) bool {
 	major, _, _ := strings.Cut(engineVersion, ".")
 	number, err := strconv.Atoi(major)
 	isOldEngine := err == nil && number < firstExactEngine
-	if !isOldEngine || !o.stdout.mayLackNewline || o.stdout.isTerminal {
-		return nil
-	}
-
-	return &cli.Detailed{
-		Err: errors.New("the output may lack its final newline, because Engine " + engineVersion + " drops it after 16 KiB in one line"),
-		Lines: []string{
-			"the command has run, and all other bytes were printed",
-			"to avoid this, upgrade the engine, end the output with a short line, or use ctl service exec",
-		},
-	}
+	return isOldEngine && o.stdout.mayLackNewline && !o.stdout.isTerminal
 }
 
 // stream is the standard output or the standard error of the command.

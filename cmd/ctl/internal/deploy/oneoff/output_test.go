@@ -126,7 +126,7 @@ func TestEndsOfLongLines(t *testing.T) {
 		}
 		var got strings.Builder
 		o, err := log.printTo(t.Context(), &got, io.Discard)
-		if vague := o.checkEnding(test.engine); err != nil || got.String() != test.want || (vague != nil) != test.isVague {
+		if vague := o.mayLackFinalNewline(test.engine); err != nil || got.String() != test.want || vague != test.isVague {
 			t.Errorf("%s: got %q, %v and %v", name, strings.ReplaceAll(got.String(), part, "…"), err, vague)
 		}
 	}

@@ -180,7 +180,12 @@ func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, in *inpu
 	if err := r.remove(ctx, job, describeOutcome(t)); err != nil {
 		r.Env.Notef("warning: cannot remove the job: %v; to try again: ctl service rm %s", err, job.Spec.Annotations.Name)
 	}
-	return cmp.Or(r.explainOutcome(t), out.checkEnding(node.GetDescription().GetEngine().GetEngineVersion()))
+
+	// This is no failure, because scripts rely on the command's exit code, and the reader of one long line seldom needs its newline.
+	if version := node.GetDescription().GetEngine().GetEngineVersion(); out.mayLackFinalNewline(version) {
+		r.Env.Notef("warning: the output may lack its final newline, which Engine %s drops after a line of over 16 KiB", version)
+	}
+	return r.explainOutcome(t)
 }
 
 // explainOutcome returns the result of a task that has ended, and prints what else is known about it.

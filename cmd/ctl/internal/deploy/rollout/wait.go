@@ -61,7 +61,8 @@ type Wait struct {
 // AddFlag adds --detach and --wait-timeout.
 func (w *Wait) AddFlag(fs *pflag.FlagSet) {
 	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait for the tasks")
-	fs.DurationVar(&w.limit, "wait-timeout", 0, "fail if the wait for the tasks takes longer than this; the change continues (default: no limit)")
+	fs.DurationVar(&w.limit, "wait-timeout", 0,
+		"fail if the wait for the tasks takes longer than this; the change continues (default: no limit)")
 }
 
 // For adds the ID of a service to wait for.
