@@ -57,18 +57,15 @@ func checkNoOneOffWrites(tx *store.Tx, old, s *api.Service) error {
 		return nil
 	}
 
-	// The name of such a job begins with that of its service, unless the result would be too long.
-	const keptLength = 40
 	name := s.Spec.Annotations.Name
-	found, err := store.Services.FindAll(tx, store.ByNamePrefix(name[:min(len(name), keptLength)]))
+	jobs, err := activeOneOffs(tx, name)
 	if err != nil {
 		return err
 	}
 
-	for _, job := range found {
+	for _, job := range jobs {
 		labels := job.Spec.Annotations.Labels
-		isExclusive := labels[servicelabel.OneOff] == name && labels[servicelabel.OneOffShares] == "" && servicespec.IsJob(&job.Spec)
-		if !isExclusive || hasRunToItsEnd(job) {
+		if isExclusive := labels[servicelabel.OneOff] == name && labels[servicelabel.OneOffShares] == ""; !isExclusive {
 			continue
 		}
 
@@ -77,12 +74,44 @@ func checkNoOneOffWrites(tx *store.Tx, old, s *api.Service) error {
 			return err
 		}
 		if shares {
-			jobName := job.Spec.Annotations.Name
-			return errkind.New(errkind.Refused, "cannot start while the one-off command %s uses its volumes", jobName).
-				On(store.Services.Noun(), name).WithHint("wait until the command has ended, or stop it: ctl service rm %s", jobName)
+			return refuseStart(tx, name, job)
 		}
 	}
 	return nil
+}
+
+func refuseStart(tx store.ReadTx, name string, job *api.Service) error {
+	jobName := job.Spec.Annotations.Name
+	if isRemoved := store.Services.Get(tx, job.ID) == nil; isRemoved {
+		return errkind.New(errkind.Refused, "cannot start, because the one-off command %s is still stopping, and uses its volumes", jobName).
+			On(store.Services.Noun(), name).WithHint("try again when its container has stopped")
+	}
+	return errkind.New(errkind.Refused, "cannot start while the one-off command %s uses its volumes", jobName).
+		On(store.Services.Noun(), name).WithHint("wait until the command has ended, or stop it: ctl service rm %s", jobName)
+}
+
+// activeOneOffs returns the jobs that are named like the one-off commands of a service, and may have a container. A removed job has one
+// until its stop grace period ends, so it is rebuilt from its task.
+func activeOneOffs(tx store.ReadTx, service string) ([]*api.Service, error) {
+	// The name of such a job begins with that of its service, unless the result would be too long.
+	const keptLength = 40
+	prefix := service + "-run"
+	byName := store.ByNamePrefix(prefix[:min(len(prefix), keptLength)])
+
+	jobs, err := store.Services.FindAll(tx, byName)
+	if err != nil {
+		return nil, err
+	}
+	jobs = slices.DeleteFunc(jobs, func(job *api.Service) bool { return !servicespec.IsJob(&job.Spec) || hasRunToItsEnd(job) })
+
+	tasks, err := store.Tasks.FindAll(tx, byName)
+	for _, t := range tasks {
+		isStopping := store.Services.Get(tx, t.ServiceID) == nil && task.OnNode(t) && !task.Lost(t, store.Nodes.Get(tx, t.NodeID))
+		if isStopping {
+			jobs = append(jobs, &api.Service{ID: t.ServiceID, Spec: api.ServiceSpec{Annotations: t.ServiceAnnotations, Task: t.Spec}})
+		}
+	}
+	return jobs, err
 }
 
 // startsTasks reports whether a service gets new tasks when s replaces old, which may be nil.

@@ -387,6 +387,21 @@ func TestCrashedServiceWaitsForItsCommand(t *testing.T) {
 	}
 }
 
+// The refusal advises to remove the job, whose container then writes until it has stopped.
+func TestServiceWaitsForARemovedCommand(t *testing.T) {
+	play(t, "scale", func(s *scene) {
+		s.ctl(0, "service create --name db --replicas 0 --mount source=data,target=/d db:1")
+		s.start(oneoff.Options{Service: "db"})
+		s.ctl(0, "service rm "+s.jobs()[0])
+
+		if out := s.ctl(6, "service scale db=1"); !strings.Contains(out, "is still stopping") {
+			s.t.Errorf("the refusal is %s", out)
+		}
+		time.Sleep(10 * time.Second)
+		s.ctl(0, "service scale db=1")
+	})
+}
+
 // A command in a slot that the service no longer has keeps only that slot from starting.
 func TestOtherSlotsMayStart(t *testing.T) {
 	for _, source := range []string{"data", "{{.Service.Name}}{{.Task.Slot}}"} {
