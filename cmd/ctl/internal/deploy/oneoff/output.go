@@ -136,7 +136,8 @@ func (o *output) print(messages []api.LogMessage) error {
 		if m.Stream == api.LogStreamStderr {
 			to = &o.stderr
 		}
-		if o.writeErr = to.print(&m); o.writeErr != nil {
+		o.writeErr = to.print(&m)
+		if o.writeErr != nil {
 			return o.writeErr
 		}
 		o.last = &m
