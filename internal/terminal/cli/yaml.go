@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -26,11 +27,7 @@ func toYAML(data []byte) ([]byte, error) {
 func withLiterals(tree any) any {
 	switch tree := tree.(type) {
 	case json.Number:
-		n := &yaml.Node{Kind: yaml.ScalarNode, Value: string(tree)}
-		if n.ShortTag() == "!!str" { // it is too large for the parser's floats
-			n.Tag = "!!float"
-		}
-		return n
+		return number(string(tree))
 	case string:
 		if needsQuotes(tree) {
 			return quoted(tree)
@@ -47,6 +44,21 @@ func withLiterals(tree any) any {
 		return members
 	}
 	return tree
+}
+
+// number returns the node for a number of JSON. The encoder leaves out a tag that its own parser would infer.
+func number(text string) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!float", Value: text}
+	_, signedErr := strconv.ParseInt(text, 10, 64)
+	_, unsignedErr := strconv.ParseUint(text, 10, 64)
+
+	switch {
+	case signedErr == nil || unsignedErr == nil:
+		n.Tag = "!!int"
+	case strings.ContainsAny(text, "eE"): // a parser of YAML 1.1 takes 1e3 for a string
+		n.Style = yaml.TaggedStyle
+	}
+	return n
 }
 
 // needsQuotes reports whether the encoder would print a string in a form that is read as another one: as a merge key, or as a block that
