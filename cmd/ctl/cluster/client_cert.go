@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -47,7 +49,7 @@ To renew the certificate of a long-running ctl, replace the file that --cert or 
 copy, which is read only once. An open exec or cp ends with the old certificate.
 
 The cluster lists about 2,000 certificates at a time. Each stays in the list until it expires or the CA is replaced.
-For a user who is named ls or revoke, put -- before the name.`,
+If the name looks like a command, such as ls, revoke or list, put -- before it.`,
 		Example: `  ctl cluster client-cert jane
   ctl --addr 10.0.0.1:2377 --cert jane.pem service ls
   ctl cluster client-cert --stack shop --max-replicas 20 --ttl 720h ci
@@ -72,11 +74,36 @@ For a user who is named ls or revoke, put -- before the name.`,
 		if err != nil {
 			return err
 		}
+
+		if isMeantAsName := cmd.ArgsLenAtDash() == 0; !isMeantAsName && looksLikeCommand(args[0]) {
+			var cancel context.CancelFunc
+			ctx, cancel, err = confirmName(ctx, env, args[0])
+			defer cancel()
+			if err != nil {
+				return err
+			}
+		}
+
 		return runClientCert(ctx, env, c, &holdfast.IssueCertificateRequest{
 			Name: args[0], TTL: types.DurationProto(ttl), ReadOnly: readOnly,
 		}, s, file, dockerDir)
 	})
 	return cmd
+}
+
+// looksLikeCommand reports whether a name is a verb that other commands have. Such a mistake would issue an admin's certificate.
+func looksLikeCommand(name string) bool {
+	verbs := []string{"add", "create", "delete", "get", "help", "inspect", "issue", "list", "new", "remove", "renew", "rm", "rotate", "show"}
+	return slices.Contains(verbs, strings.ToLower(name))
+}
+
+// confirmName asks on a terminal whether a verb is the name of a user. A script keeps working, and gets a warning.
+func confirmName(ctx context.Context, env *command.Env, name string) (context.Context, context.CancelFunc, error) {
+	env.Notef("warning: %q is taken as the name of a user; the only subcommands are ls and revoke", name)
+	if !env.Streams.InIsTerminal() {
+		return ctx, func() {}, nil
+	}
+	return env.AskMidway(ctx, "Issue a certificate for this user?")
 }
 
 func runClientCert(
