@@ -43,6 +43,7 @@ The certificate is copied into the context, so you can delete the original file.
 			if err := folder.Use(args[0]); err != nil {
 				return err
 			}
+			env.WarnOfOverriddenContext(args[0])
 			return env.Printf("%s", args[0])
 		}),
 	}
@@ -57,6 +58,7 @@ func newUse(env *command.Env) *cobra.Command {
 			if err := env.Contexts().Use(args[0]); err != nil {
 				return err
 			}
+			env.WarnOfOverriddenContext(args[0])
 			return env.Printf("%s", args[0])
 		}),
 	}
@@ -100,6 +102,12 @@ func newLs(env *command.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, e := range all {
+				if e.Current {
+					env.WarnOfOverriddenContext(e.Name)
+				}
+			}
+
 			return cli.PrintList(env.Printer(), cli.View[entry]{
 				ID:   func(e entry) string { return e.Name },
 				Name: func(e entry) string { return e.Name },

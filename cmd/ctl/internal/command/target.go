@@ -162,6 +162,17 @@ func (e *Env) ContextName() (string, error) {
 	return e.Contexts().Current()
 }
 
+// WarnOfOverriddenContext warns if a variable chooses another cluster than the current context.
+func (e *Env) WarnOfOverriddenContext(current string) {
+	for _, variable := range []string{socketVariable, addrVariable, contextVariable} {
+		value, _ := e.Lookup(variable)
+		if agrees := variable == contextVariable && value == current; value != "" && !agrees {
+			e.Notef("warning: %s overrides the current context; to use the context %s, unset that variable", variable, current)
+			return
+		}
+	}
+}
+
 // currentContext returns the context to use, or an empty one for this machine's cluster.
 func (e *Env) currentContext() (contexts.Context, error) {
 	name, err := e.ContextName()
