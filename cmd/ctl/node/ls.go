@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -38,8 +39,13 @@ func printNodes(ctx context.Context, env *command.Env, c *client.Client, objects
 		nodes[i], _ = o.(*api.Node)
 	}
 	noteHeld(env, nodes, members.Members)
+
+	all, err := command.FindAs[*api.Node](ctx, c, kinds.Node(), holdfast.Selector{})
+	if err != nil {
+		return err
+	}
 	var rows []kinds.Object
-	for _, n := range byMachine(nodes) {
+	for _, n := range byMachine(nodes, all) {
 		rows = append(rows, n)
 	}
 	view := command.ViewOf(kinds.Node())
@@ -65,20 +71,29 @@ func noteHeld(env *command.Env, nodes []*api.Node, members []*holdfast.Member) {
 	}
 }
 
-// byMachine replaces each manager and the engine on its machine by one node: that of the engine, with the status of the manager.
-func byMachine(nodes []*api.Node) []*api.Node {
-	rows := slices.Clone(nodes)
-	for m, manager := range nodes {
+// byMachine returns the rows for some of all nodes. A manager and the engine on its machine have one row, whichever of them is selected:
+// the node of the engine, with the status of the manager.
+func byMachine(selected, all []*api.Node) (rows []*api.Node) {
+	machines, engines := map[string]*api.Node{}, slices.Clone(all)
+	for _, manager := range all {
 		if manager.ManagerStatus == nil {
 			continue
 		}
-		if e := engineBeside(manager, rows); e >= 0 {
-			machine := *rows[e]
+		if e := engineBeside(manager, engines); e >= 0 {
+			machine := *engines[e]
 			machine.ManagerStatus, machine.ManagerEngine = manager.ManagerStatus, nil
-			rows[e], rows[m] = &machine, nil
+			machines[manager.ID], machines[machine.ID], engines[e] = &machine, &machine, nil
 		}
 	}
-	return slices.DeleteFunc(rows, func(n *api.Node) bool { return n == nil })
+
+	for _, n := range selected {
+		machine := cmp.Or(machines[n.ID], n)
+		isShownAsEngine := machine.ID != n.ID && slices.ContainsFunc(selected, func(e *api.Node) bool { return e.ID == machine.ID })
+		if !isShownAsEngine {
+			rows = append(rows, machine)
+		}
+	}
+	return rows
 }
 
 // engineBeside returns the position of the engine on a manager's machine, or -1. A machine may also have the node of an engine that

@@ -41,11 +41,19 @@ func TestByMachine(t *testing.T) {
 		},
 	} {
 		var got []string
-		for _, n := range byMachine(c.nodes) {
+		for _, n := range byMachine(c.nodes, c.nodes) {
 			got = append(got, fmt.Sprint(n.ID, " ", votes(n, members)))
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+
+		// A filter removes rows, and never changes one.
+		for i := range c.nodes {
+			rows := byMachine(c.nodes[i:i+1], c.nodes)
+			if len(rows) != 1 || !slices.Contains(c.want, fmt.Sprint(rows[0].ID, " ", votes(rows[0], members))) {
+				t.Errorf("%s: node %d alone is shown as %v", name, i, rows)
+			}
 		}
 	}
 }
