@@ -22,9 +22,7 @@ func newRm(env *command.Env) *cobra.Command {
 			_, err := c.Control().RemoveVolume(ctx, &api.RemoveVolumeRequest{VolumeID: id, Force: force})
 			return err
 		}
-		remove := &holdfast.Operation_Remove{Remove: &holdfast.Remove{Kind: holdfast.Kind_KIND_VOLUME, ID: id, Purge: true}}
-		_, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: remove}}})
-		return err
+		return verbs.Remove(ctx, c, &holdfast.Remove{Kind: holdfast.Kind_KIND_VOLUME, ID: id, Purge: true})
 	})
 	remove := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {

@@ -38,10 +38,11 @@ func NewRestoreWith(
 		Args:    usage.ExactArgs(1),
 		RunE: run(func(ctx context.Context, c *client.Client, args []string) error {
 			err := RunRestore(ctx, env, c, k, r, confirm, args[0])
-			if err == nil {
-				restored(r.ID)
+			if err != nil {
+				return explainReplacement(ctx, c, k, r, args[0], err)
 			}
-			return err
+			restored(r.ID)
+			return nil
 		}),
 	}
 	confirm.AddFlag(cmd.Flags())

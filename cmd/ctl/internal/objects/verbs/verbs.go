@@ -4,6 +4,8 @@ package verbs
 
 import (
 	"context"
+	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -85,14 +87,21 @@ func NewRmAfter(env *command.Env, k *kinds.Kind, warn func(ctx context.Context, 
 	purge := false
 	cmd := NewRmBy(env, k, func(ctx context.Context, c *client.Client, id string) error {
 		warn(ctx, c, id)
-		remove := &holdfast.Operation_Remove{Remove: &holdfast.Remove{Kind: k.Number, ID: id, Purge: purge}}
-		_, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: remove}}})
-		return err
+		return Remove(ctx, c, &holdfast.Remove{Kind: k.Number, ID: id, Purge: purge})
 	})
 	if !k.Passing {
 		cmd.Flags().BoolVar(&purge, "purge", false, "also delete all versions of the object immediately, so that it cannot be restored")
 	}
 	return cmd
+}
+
+// Remove removes one object.
+func Remove(ctx context.Context, c *client.Client, r *holdfast.Remove) error {
+	_, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Remove{Remove: r}}}})
+	if e, ok := errors.AsType[*errkind.Error](err); ok { // the user has not written the transaction
+		e.Field = strings.TrimPrefix(strings.TrimPrefix(e.Field, "operations[0].remove"), ".")
+	}
+	return err
 }
 
 // NewRmBy is NewRm for a kind that needs its own API call to remove an object.
