@@ -12,6 +12,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state"
@@ -112,6 +113,10 @@ func (k dataKind[T]) usersOf(tx *store.Tx, ids []string, current, name string) (
 			return nil, err
 		}
 		for s := range services {
+			if servicelabel.IsOneOff(&s.Spec) { // another spec would run a failed command again
+				continue
+			}
+
 			usedAs, uses := nameOfReference(s.Spec.Task.GetContainer(), id)
 			if !uses || id != current && !strings.EqualFold(usedAs, name) {
 				continue
