@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +12,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/past"
 )
@@ -51,6 +53,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 	}
 	warnOfFailedRelease(ctx, env, c, name, o.to)
 	warnOfChangedVolumes(ctx, env, c, name, o.to)
+	oneoff.WarnOfWriters(ctx, env, c, func(service string) bool { return strings.HasPrefix(service, name+"_") })
 	rollback := func(ctx context.Context, dryRun bool) (*holdfast.DeployResponse, error) {
 		return c.Stacks().Rollback(ctx, &holdfast.RollbackRequest{
 			Name: name, Number: o.to, DryRun: dryRun, MaxHistory: o.history,

@@ -23,9 +23,9 @@ const help = `Run a command once, in a new container with the settings of a serv
 ctl prints the output, removes the container, and exits with the command's code.
 
 The container has the image, entrypoint, variables, secrets, configs, networks, mounts, limits and constraints that the
-service declares, even if its tasks still run an earlier version. It has none of the service's ports, DNS names, labels,
-health check, schedule, dependencies or reservations. Templates in variables and mounts get the service's values, but
-those in secrets and configs do not. Stored registry credentials cannot be copied, so use --with-registry-auth.
+service declares, even if its tasks still run an earlier version. It has none of the service's ports, hostname, DNS
+names, labels, health check, schedule, dependencies or reservations. Templates in variables and mounts get the service's
+values, but those in secrets and configs do not. Stored registry credentials are not copied; use --with-registry-auth.
 
 With a local volume, the command runs on the node that has the data. Otherwise it prefers a node of the service's tasks.
 If another task writes to one of its volumes or bind mounts, or is about to, it needs --share-volumes. Without that flag,

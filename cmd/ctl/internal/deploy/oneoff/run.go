@@ -261,7 +261,7 @@ func leave(job *api.ServiceSpec, state string, cause error) error {
 	name := job.Annotations.Name
 	return &cli.Detailed{Err: fmt.Errorf("%s: %w", state, cause), Lines: []string{
 		"to see its state: ctl service ps " + name,
-		"to see its output: ctl service logs " + name,
+		"to see its output: ctl service logs --raw " + name,
 		"to remove it: ctl service rm " + name,
 	}}
 }

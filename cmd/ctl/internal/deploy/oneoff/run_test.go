@@ -47,6 +47,8 @@ func behavior(c *simcluster.Container) simcluster.Behavior {
 		return simcluster.Behavior{IsRejected: true}
 	case c.Image == "gone-from-n2:1" && isOneOff(c) && c.Node == "n2":
 		return simcluster.Behavior{IsRejected: true}
+	case c.Image == "slow:1" && !isOneOff(c):
+		return simcluster.Behavior{Shutdown: 4 * time.Second}
 	case isOneOff(c):
 		return simcluster.Behavior{Exit: api.TaskState_COMPLETE, Lifetime: 3 * time.Minute, Shutdown: 5 * time.Second}
 	}
@@ -137,7 +139,13 @@ func TestEventsDuringARun(t *testing.T) {
 		"an election":  {event: func(s *scene) { s.Manager.Elect() }},
 		"stack rm":     {event: func(s *scene) { s.ctl(cli.ExitConflict, "stack rm shop") }},
 		"service rm":   {event: func(s *scene) { s.ctl(0, "service rm "+s.jobs()[0]) }, code: 1, text: "was removed before"},
+		"a scaling":    {event: func(s *scene) { s.ctl(0, "service scale -d "+s.jobs()[0]+"=0") }, code: 1, jobs: 1, text: "was changed"},
 		"a reboot":     {event: func(s *scene) { s.Reboot(time.Second) }, code: 1, text: "did not complete"},
+		"the restart of the only manager": {event: func(s *scene) {
+			s.Manager.Stop()
+			time.Sleep(8 * time.Second)
+			s.Manager.Start()
+		}},
 		"the deadline of a drain": {
 			event: func(s *scene) { s.ctl(0, "node drain --deadline 1s "+s.container().Node) },
 			code:  1, text: "did not complete",
@@ -399,6 +407,54 @@ func TestServiceWaitsForARemovedCommand(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		s.ctl(0, "service scale db=1")
+	})
+}
+
+// A rotation would give the job another spec, and a job whose run has failed then runs again.
+func TestRotationLeavesCommandsAlone(t *testing.T) {
+	play(t, "a failed command", func(s *scene) {
+		s.start(oneoff.Options{Service: "shop_web"})
+		s.cancel(context.Canceled)
+		<-s.result
+		s.Reboot(time.Second)
+		time.Sleep(time.Minute)
+
+		s.ctl(0, "secret rotate shop_key -", "2")
+		s.ctl(0, "config rotate shop_settings -", "b")
+		time.Sleep(time.Minute)
+		s.container()
+	})
+
+	play(t, "a running command", func(s *scene) {
+		s.start(oneoff.Options{Service: "shop_web"})
+		s.ctl(0, "secret rotate shop_key -", "2")
+		s.ends(0, "", 0)
+	})
+}
+
+func TestRollbacksWarnOfACommand(t *testing.T) {
+	const file = `{volumes: {data: {}}, services: {db: {image: "db:1", volumes: ["data:/data"]}}}`
+	for _, line := range []string{"service rollback --dry-run --to 1 s_db", "stack rollback --to 1 s"} {
+		play(t, line, func(s *scene) {
+			s.ctl(0, "stack deploy -c - s", file)
+			s.ctl(0, "service scale s_db=0")
+			s.start(oneoff.Options{Service: "s_db"})
+
+			if out := s.ctl(0, line); !strings.Contains(out, "warning: the one-off command s_db-run_") {
+				s.t.Errorf("got %s", out)
+			}
+			s.ends(0, "", 0)
+		})
+	}
+}
+
+// A scaling may return before the engine has reported that a task is gone.
+func TestCommandWaitsForAStoppingTask(t *testing.T) {
+	play(t, "a slow stop", func(s *scene) {
+		s.ctl(0, "service create --name db --mount source=data,target=/d slow:1")
+		s.ctl(0, "service scale -d db=0")
+		s.start(oneoff.Options{Service: "db"})
+		s.ends(0, "", 0)
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/cli"
 )
 
 const (
@@ -23,6 +24,7 @@ const (
 	refusalPatience   = 10 * time.Second // for a task that all nodes refuse
 	placementPatience = 2 * time.Minute  // for a task that waits for the managers, or for a cluster volume
 	nodePatience      = time.Minute      // for a node that does not report
+	managerPatience   = time.Minute      // for managers that do not answer
 )
 
 // unplacedError says why the command has not started on any node.
@@ -33,12 +35,19 @@ func (e unplacedError) Error() string { return "the command cannot be placed: " 
 // awaitEnd returns the task of a job once it has ended. It calls watch whenever it sees the task, whose node may be nil.
 func (r *Runner) awaitEnd(ctx context.Context, jobID string, watch func(*api.Task, *api.Node)) (*api.Task, error) {
 	began := time.Now()
-	lastSeenUp := began
+	lastSeenUp, assigned := began, ""
 	for {
-		job, t, node, err := r.observe(ctx, jobID)
+		job, t, node, err := r.observePatiently(ctx, jobID)
 		if err != nil {
 			return nil, err
 		}
+		if assigned != "" && t.GetID() != assigned {
+			return nil, errors.New("its job was changed")
+		}
+		if t != nil && task.Assigned(t) {
+			assigned = t.ID
+		}
+
 		if t == nil || !task.Lost(t, node) {
 			lastSeenUp = time.Now()
 		}
@@ -59,6 +68,16 @@ func (r *Runner) awaitEnd(ctx context.Context, jobID string, watch func(*api.Tas
 
 		if err := pause(ctx); err != nil {
 			return nil, err
+		}
+	}
+}
+
+// observePatiently is observe, but outlasts the restart of the only manager.
+func (r *Runner) observePatiently(ctx context.Context, jobID string) (*api.Service, *api.Task, *api.Node, error) {
+	for began := time.Now(); ; {
+		job, t, node, err := r.observe(ctx, jobID)
+		if cli.ExitCode(err) != cli.ExitNoAnswer || time.Since(began) > managerPatience || pause(ctx) != nil {
+			return job, t, node, err
 		}
 	}
 }
