@@ -14,6 +14,7 @@ import (
 // plan is a job that is ready to be created.
 type plan struct {
 	spec         *api.ServiceSpec
+	service      *api.Service // whose settings the job has
 	at           place
 	isShared     bool // other tasks may write to its volumes
 	preference   preference

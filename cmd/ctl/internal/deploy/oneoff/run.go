@@ -113,7 +113,7 @@ func (r *Runner) plan(ctx context.Context, o Options) (*plan, error) {
 		r.Env.Notef("warning: %s has left data on another node; for details: ctl service home %[1]s", name)
 	}
 
-	p := &plan{at: at, isShared: o.ShareVolumes, preference: r.findPreference(ctx, s, tasks, nodes)}
+	p := &plan{service: s, at: at, isShared: o.ShareVolumes, preference: r.findPreference(ctx, s, tasks, nodes)}
 	if p.spec, err = jobSpec(s, at, o); err == nil {
 		err = r.checkSharing(ctx, p)
 	}

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 )
@@ -28,12 +29,12 @@ func (r *Runner) checkSharing(ctx context.Context, p *plan) error {
 	}
 
 	for began := time.Now(); ; {
-		t, m, err := r.findWriter(ctx, job, p.at)
+		t, m, err := r.findWriter(ctx, p)
 		if err != nil || t == nil {
 			return err
 		}
-		if task.Wanted(t) || time.Since(began) > stopPatience {
-			return refuseSharing(t, m)
+		if !p.isStopping(t) || time.Since(began) > stopPatience {
+			return p.refuseSharing(t, m)
 		}
 		if err := pause(ctx); err != nil {
 			return err
@@ -42,25 +43,30 @@ func (r *Runner) checkSharing(ctx context.Context, p *plan) error {
 }
 
 // findWriter returns a task that writes to a mount of the job, or nil. It prefers one that is not stopping.
-func (r *Runner) findWriter(ctx context.Context, job *api.TaskSpec, at place) (writer *api.Task, shared *api.Mount, _ error) {
+func (r *Runner) findWriter(ctx context.Context, p *plan) (writer *api.Task, shared *api.Mount, _ error) {
 	for o, err := range command.Find(ctx, r.Client, kinds.Task(), &holdfast.ListRequest{}) {
 		if err != nil {
 			return nil, nil, err
 		}
 		t, _ := o.(*api.Task)
-		if m := sharedMount(job, at, t); m != nil && (writer == nil || !task.Wanted(writer)) {
+		if m := sharedMount(&p.spec.Task, p.at, t); m != nil && (writer == nil || p.isStopping(writer)) {
 			writer, shared = t, m
 		}
 	}
 	return writer, shared, nil
 }
 
-func refuseSharing(t *api.Task, m *api.Mount) error {
+// isStopping reports whether a task is about to stop. Right after a scaling, the orchestrator may not have told it yet.
+func (p *plan) isStopping(t *api.Task) bool {
+	return !task.Wanted(t) || t.ServiceID == p.service.ID && progress.IsStopped(p.service)
+}
+
+func (p *plan) refuseSharing(t *api.Task, m *api.Mount) error {
 	refusal := errkind.New(errkind.Refused, "the command would share %s with the task %s, and both can write to it",
 		m.Source, kinds.TaskName(t))
 
 	switch service := t.ServiceAnnotations; {
-	case !task.Wanted(t):
+	case p.isStopping(t):
 		return refusal.WithHint("that task is stopping, so try again when it has stopped, or add --share-volumes")
 	case service.Labels[servicelabel.OneOff] != "":
 		return refusal.WithHint("wait until that command has ended, or stop it: ctl service rm %s", service.Name)
