@@ -51,7 +51,7 @@ func expand(tx store.ReadTx, c *api.ContainerSpec) ([]string, error) {
 	return secretenv.Expand(c, func(id string) *api.Secret { return store.Secrets.Get(tx, id) })
 }
 
-// mayBeCreated reports whether an engine may still create the container of a task. An engine is not told if a manager has ended the task.
+// mayBeCreated reports whether an engine may still create the container of a task. That includes a task that only a manager has ended.
 func mayBeCreated(t *api.Task) bool {
 	state := t.Status.State
 	mayBeEndedByManager := state == api.TaskState_REJECTED || state == api.TaskState_ORPHANED

@@ -101,7 +101,7 @@ func joinNodes(texts []string, separator string) string {
 	return strings.Join(texts, separator)
 }
 
-// nameSilentWorkers tells the client which logs are outstanding, once all workers have been silent for a moment. A client that sorts the
+// nameSilentWorkers reports the nodes whose logs are missing, once all workers have been silent for a moment. A client that sorts the
 // lines can then print those that it has, instead of waiting until a frozen engine counts as down.
 func (r *reader) nameSilentWorkers() error {
 	r.silentLooks++

@@ -152,7 +152,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	return noteMissing(ctx, env, c, &updated.Spec)
 }
 
-// awaitUpdate tells the wait what to expect of a service that was just updated.
+// awaitUpdate chooses what the command waits for after it has updated a service.
 func (o *updateOptions) awaitUpdate(ctx context.Context, env *command.Env, c *client.Client, updated *api.Service) error {
 	scales, editsMore := o.edits.fs.Changed("replicas"), o.edits.anyBut("replicas")
 	switch {

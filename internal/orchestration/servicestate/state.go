@@ -123,7 +123,8 @@ func shortfallOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) 
 				found = max(found, resting)
 				continue
 			}
-			if t.Status.Err != "" || task.Ended(t) || i+1 < len(slot) && HasLetDown(s, slot[i+1], nodes) {
+			followsFailure := i+1 < len(slot) && HasLetDown(s, slot[i+1], nodes)
+			if t.Status.Err != "" || task.Ended(t) || followsFailure {
 				return troubled
 			}
 			found = starting
@@ -140,7 +141,8 @@ func HasLetDown(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 	if servicespec.IsJob(&s.Spec) {
 		return task.Failed(t) && task.OfRun(s, t)
 	}
-	return task.Exited(t) && task.UpToDate(s, t) || task.Lost(t, nodes[t.NodeID])
+	hasExitedWithPresentSpec := task.Exited(t) && task.UpToDate(s, t)
+	return hasExitedWithPresentSpec || task.Lost(t, nodes[t.NodeID])
 }
 
 // stateOf summarizes a service. A failure counts only while it is the last thing that has happened.

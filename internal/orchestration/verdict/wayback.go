@@ -106,7 +106,7 @@ func OfAutomaticRollback(s *api.Service, versions []*holdfast.Version) Choice {
 }
 
 // NeedsNamedTarget reports whether a rollback must name its version, because the last change other than a scaling was an automatic rollback
-// or an abort. Scripts run "update || rollback", and an autoscaler may act between the two. wasAborted tells the two causes apart.
+// or an abort. Scripts run "update || rollback", and an autoscaler may act between the two. wasAborted is true for an abort.
 func NeedsNamedTarget(s *api.Service, versions []*holdfast.Version) (needs, wasAborted bool) {
 	if progress.WasTakenBack(s) {
 		return true, s.PreviousSpecAborted

@@ -68,7 +68,7 @@ func (q *request) discardBody() {
 		return
 	}
 
-	// What has arrived so far is garbage, and must not keep other requests out.
+	// The part that was already read is discarded, so release its share of the memory limit.
 	q.releaseTo(0)
 
 	control := http.NewResponseController(q.w)

@@ -41,7 +41,7 @@ type request struct {
 	held     int  // bytes; see hold
 	hasBegun bool // the status was sent
 
-	hasAskedForBody bool // the first read tells a client that has sent the header Expect to continue
+	hasAskedForBody bool // the first read sends "100 Continue" if the client has set the header Expect
 	hasBodyEnded    bool // it was read completely, or reading it has failed
 }
 

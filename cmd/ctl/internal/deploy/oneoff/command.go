@@ -30,15 +30,16 @@ values, but those in secrets and configs do not. Stored registry credentials are
 With a local volume, the command runs on the node that has the data. Otherwise it prefers a node of the service's tasks.
 If another task writes to one of its volumes or bind mounts, or is about to, it needs --share-volumes. Without that flag,
 only a rollback can start the service there before the command has ended. It fails if no node accepts it for 10 seconds.
+If a task that writes to the volume is already stopping, the command waits up to 15 seconds for it.
 
 The command has no input and no terminal. Its output is exact, unless the node's disk fills up: it passes through a log
 file there, whatever the service's log driver is. Engine 20.10 drops the final newline if the last line exceeds
 16 KiB, and ctl then warns. The history keeps the command and the values of --env, so pass passwords as secrets.
 
 It runs as a job outside of any stack, so you need the right to create services, and a deployment does not stop it. It
-is never retried, moved or restored. Ctrl-C stops and removes it. If ctl is killed, reaches --timeout, or finds the node
-down for a minute, the command runs to its end, and the job remains. A job that has ended is removed together with any
-network, secret or config that it uses. To find the remaining jobs:
+is never retried, moved or restored. Ctrl-C stops and removes it. If ctl is killed, reaches an explicit --timeout, or
+loses the node or the managers for a minute, the command runs to its end, and the job remains. A job that has ended is
+removed together with any network, secret or config that it uses. To find the remaining jobs:
 
   ctl service ls --filter label=` + servicelabel.OneOff
 

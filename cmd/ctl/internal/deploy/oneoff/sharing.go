@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/orchestration/task"
 )
 
-// stopPatience is how long a command waits for a task that was told to stop.
+// stopPatience is how long a command waits for a stopping task to release its volume.
 const stopPatience = 15 * time.Second
 
 // checkSharing fails if a task of any service writes to a volume or a bind mount to which the job can write too.
@@ -56,9 +56,10 @@ func (r *Runner) findWriter(ctx context.Context, p *plan) (writer *api.Task, sha
 	return writer, shared, nil
 }
 
-// isStopping reports whether a task is about to stop. Right after a scaling, the orchestrator may not have told it yet.
+// isStopping reports whether a task is about to stop. Right after a scaling to zero, its desired state may still be running.
 func (p *plan) isStopping(t *api.Task) bool {
-	return !task.Wanted(t) || t.ServiceID == p.service.ID && progress.IsStopped(p.service)
+	hasStoppedService := t.ServiceID == p.service.ID && progress.IsStopped(p.service)
+	return !task.Wanted(t) || hasStoppedService
 }
 
 func (p *plan) refuseSharing(t *api.Task, m *api.Mount) error {

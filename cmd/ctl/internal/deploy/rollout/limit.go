@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/terminal/cli"
 )
 
-// limitError is the cause with which --wait-timeout ends a context. It tells that end from an interrupt, which is no failure.
+// limitError is the cause with which --wait-timeout ends a context. Unlike an interrupt, it makes the command fail.
 type limitError struct{ limit time.Duration }
 
 func (e limitError) Error() string {
