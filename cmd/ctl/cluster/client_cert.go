@@ -21,6 +21,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
+	"holdfast/internal/terminal/duration"
 )
 
 // defaultTTL is short, because a lost certificate can be used until somebody notices.
@@ -52,7 +53,7 @@ The cluster lists about 2,000 certificates at a time. Each stays in the list unt
 If the name looks like a command, such as ls, revoke or list, put -- before it.`,
 		Example: `  ctl cluster client-cert jane
   ctl --addr 10.0.0.1:2377 --cert jane.pem service ls
-  ctl cluster client-cert --stack shop --max-replicas 20 --ttl 720h ci
+  ctl cluster client-cert --stack shop --max-replicas 20 --ttl 30d ci
   ctl cluster client-cert --write-kind job --read-kind queue --write-kind leader/scheduler worker`,
 		Args: usage.ExactArgs(1),
 	}
@@ -60,7 +61,7 @@ If the name looks like a command, such as ls, revoke or list, put -- before it.`
 	cmd.Flags().StringVar(&file, "file", "", "`FILE` to write, which must not exist (default: NAME.pem)")
 	cmd.Flags().StringVar(&dockerDir, "docker-dir", "",
 		"write ca.pem, cert.pem and key.pem for the docker CLI to the directory `DIR`, instead of a single file")
-	cmd.Flags().DurationVar(&ttl, "ttl", defaultTTL, "how long the certificate is valid")
+	duration.Var(cmd.Flags(), &ttl, "ttl", defaultTTL, "how long the certificate is valid")
 	cmd.Flags().BoolVar(&readOnly, "read-only", false, "grant read-only access, which excludes config data, service logs and join tokens")
 	limits.addFlags(cmd.Flags())
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {

@@ -19,6 +19,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/rpc/diagnosis"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 	"holdfast/internal/version"
 )
 
@@ -45,7 +46,7 @@ labels.`,
 			return runSupport(ctx, env, c, args[0], cpu)
 		}),
 	}
-	cmd.Flags().DurationVar(&cpu, "cpu-profile", 2*time.Second, "duration of the CPU profiles; 0 to skip them")
+	duration.Var(cmd.Flags(), &cpu, "cpu-profile", 2*time.Second, "duration of the CPU profiles; 0 to skip them")
 	return cmd
 }
 

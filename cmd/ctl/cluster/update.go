@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 )
 
 type updateOptions struct {
@@ -69,18 +70,18 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs := cmd.Flags()
 	fs.Uint64Var(&o.revisions, flagRevisions, 0, "number of revisions to keep; 0 for the default, 10,000")
 	fs.StringVar(&o.bytes, flagBytes, "", "total `SIZE` of the changes to keep, such as 32m; 0 for the default, 64m")
-	fs.DurationVar(&o.age, flagAge, 0, "delete changes that are older than this; 0 for no limit")
-	fs.DurationVar(&o.recent, flagRecent, 0, "keep changes newer than this, even beyond --history-revisions; 0 for the default, 1h")
+	duration.Var(fs, &o.age, flagAge, 0, "delete changes that are older than this; 0 for no limit")
+	duration.Var(fs, &o.recent, flagRecent, 0, "keep changes newer than this, even beyond --history-revisions; 0 for the default, 1h")
 	fs.Uint64Var(&o.versions, flagVersions, 0, "number of earlier versions to keep per object; 0 for the default, 100")
 	fs.StringVar(&o.versionBytes, flagSpecBytes, "", "total `SIZE` of the earlier versions to keep per object kind; 0 for the default, 64m")
-	fs.DurationVar(&o.removed, flagRemoved, 0, "how long to keep the versions of a removed object; 0 for the default, 720h")
+	duration.Var(fs, &o.removed, flagRemoved, 0, "how long to keep the versions of a removed object; 0 for the default, 720h")
 	fs.Uint64Var(&o.interval, flagInterval, 0, "number of Raft log entries between snapshots; 0 for the default, 10,000")
 	fs.Uint64Var(&o.entries, flagEntries, 0, "number of Raft log entries to keep after a snapshot; 0 for the default, 500")
 	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "maximum total number of tasks that services can request; 0 for the default, 120,000")
 	fs.StringArrayVar(&o.quotas, flagQuota, nil,
 		"maximum size of all resources, or of those of one kind, as `[KIND=]SIZE`; "+
 			"0 for the default, which is 256m for all and no quota for a kind")
-	fs.DurationVar(&o.certExpiry, flagExpiry, 0, "validity period of node certificates, at least 1h; nodes renew them automatically")
+	duration.Var(fs, &o.certExpiry, flagExpiry, 0, "validity period of node certificates, at least 1h; nodes renew them automatically")
 	fs.BoolVar(&o.autolock, flagAutolock, false, "encrypt the managers' state with a key that is not stored on their machines; "+
 		"on startup, a manager gets the key from the other managers or from ctl cluster unlock")
 	fs.BoolVar(&o.holdFormat, flagHold, false,

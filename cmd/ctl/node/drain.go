@@ -18,6 +18,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 )
 
 type drainOptions struct {
@@ -51,7 +52,7 @@ already draining, the command replaces its deadline. Without --deadline or --for
 	fs := cmd.Flags()
 	fs.BoolVarP(&o.detach, "detach", "d", false, "do not wait until the nodes are empty")
 	fs.BoolVar(&o.wait, "wait", true, "wait until the nodes are empty")
-	fs.DurationVar(&o.deadline, "deadline", 0, "stop the remaining tasks after this time, even if they cannot be placed on another node")
+	duration.Var(fs, &o.deadline, "deadline", 0, "stop the remaining tasks after this time, even if they cannot be placed on another node")
 	fs.BoolVar(&o.force, "force", false, "stop all tasks now, like --deadline 0")
 	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 		e, err := o.edit(ctx, c)

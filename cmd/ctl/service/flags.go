@@ -13,6 +13,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 )
 
 // edit changes a spec. It may be called several times, with a new spec each time.
@@ -111,7 +112,7 @@ func (e *edits) between(name, usage string, least, most int64, set func(*api.Ser
 }
 
 func (e *edits) duration(name, usage string, set func(*api.ServiceSpec, *types.Duration)) {
-	v := e.fs.Duration(name, 0, usage)
+	v := duration.Flag(e.fs, name, 0, usage)
 	e.add(name, func(s *api.ServiceSpec) error {
 		set(s, protoDuration(*v))
 		return nil

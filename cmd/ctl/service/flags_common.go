@@ -10,6 +10,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/terminal/duration"
 )
 
 // common adds the flags that create and update share.
@@ -38,7 +39,7 @@ func (e *edits) common() {
 	e.text("replace-after", "", "`TIME` that a node may be down before its tasks are replaced; "+
 		"\"never\" waits for the node, so that a task and its successor never run at once",
 		func(s *api.ServiceSpec, v string) (err error) {
-			s.NodeLoss, err = servicespec.ParseNodeLoss(v)
+			s.NodeLoss, err = servicespec.ParseNodeLoss(duration.InGoUnits(v))
 			return err
 		})
 	e.uint("max-concurrent", "number of tasks that a replicated job runs at the same time", setMaxConcurrent)

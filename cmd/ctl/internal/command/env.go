@@ -32,6 +32,7 @@ import (
 	"holdfast/client"
 	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 )
 
 const (
@@ -73,7 +74,7 @@ func (e *Env) AddFlags(fs *pflag.FlagSet) {
 		"`FILE` with your certificate, from \"ctl cluster client-cert\" (default: $"+certificateVariable+", which can also hold the PEM text)")
 	fs.StringVar(&e.context, "context", "",
 		"`NAME` of the context to use; see \"ctl context\" (default: $"+contextVariable+", else the current context)")
-	fs.DurationVar(&e.timeout, "timeout", defaultTimeout, "give up after this time; 0 for no limit")
+	duration.Var(fs, &e.timeout, "timeout", defaultTimeout, "give up after this time; 0 for no limit")
 	e.timeoutGiven = func() bool { return fs.Changed("timeout") }
 	fs.StringVarP(&e.message, "message", "m", "", "record `TEXT` in the history, such as the reason for the change")
 	fs.VarP(&e.output, "output", "o", "print as table, wide, json, yaml, name or go-template=TEMPLATE")

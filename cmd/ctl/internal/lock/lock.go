@@ -23,6 +23,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 )
 
 const (
@@ -64,7 +65,7 @@ running without the lock only if the command exits by itself.`,
 		Args:    checkArgs,
 		RunE:    env.RunLong(o.run),
 	}
-	cmd.Flags().DurationVar(&o.ttl, "ttl", defaultTTL, "how long the lock outlasts a ctl that has died or lost the cluster")
+	duration.Var(cmd.Flags(), &o.ttl, "ttl", defaultTTL, "how long the lock outlasts a ctl that has died or lost the cluster")
 	return cmd
 }
 

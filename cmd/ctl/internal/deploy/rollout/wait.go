@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 )
 
 // Help describes waiting, for the help of commands that do it.
@@ -61,7 +62,7 @@ type Wait struct {
 // AddFlag adds --detach and --wait-timeout.
 func (w *Wait) AddFlag(fs *pflag.FlagSet) {
 	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait for the tasks")
-	fs.DurationVar(&w.limit, "wait-timeout", 0,
+	duration.Var(fs, &w.limit, "wait-timeout", 0,
 		"fail if the wait for the tasks takes longer than this; the change continues (default: no limit)")
 }
 
