@@ -20,6 +20,7 @@ import (
 type updateOptions struct {
 	revisions, interval, entries uint64
 	versions, maxTasks           uint64
+	taskHistory                  int64
 	bytes, versionBytes          string
 	age, recent, removed         time.Duration
 	certExpiry                   time.Duration
@@ -49,6 +50,7 @@ const (
 	flagAutolock  = "autolock"
 	flagExec      = "exec"
 	flagMaxTasks  = "max-tasks"
+	flagTasksKept = "task-history-limit"
 	flagQuota     = "resource-quota"
 )
 
@@ -78,6 +80,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.Uint64Var(&o.interval, flagInterval, 0, "number of Raft log entries between snapshots; 0 for the default, 10,000")
 	fs.Uint64Var(&o.entries, flagEntries, 0, "number of Raft log entries to keep after a snapshot; 0 for the default, 500")
 	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "maximum total number of tasks that services can request; 0 for the default, 120,000")
+	fs.Int64Var(&o.taskHistory, flagTasksKept, 0, "number of tasks to keep per slot, which is 5 in a new cluster; negative for no limit")
 	fs.StringArrayVar(&o.quotas, flagQuota, nil,
 		"maximum size of all resources, or of those of one kind, as `[KIND=]SIZE`; "+
 			"0 for the default, which is 256m for all and no quota for a kind")
@@ -171,6 +174,7 @@ func (o *updateOptions) parse() (edit, error) {
 		{flagInterval, func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = o.interval }},
 		{flagEntries, func(s *api.ClusterSpec) { s.Raft.LogEntriesForSlowFollowers = o.entries }},
 		{flagMaxTasks, func(s *api.ClusterSpec) { s.Orchestration.MaxTasks = o.maxTasks }},
+		{flagTasksKept, func(s *api.ClusterSpec) { s.Orchestration.TaskHistoryRetentionLimit = o.taskHistory }},
 		{flagExpiry, func(s *api.ClusterSpec) { s.CAConfig.NodeCertExpiry = types.DurationProto(o.certExpiry) }},
 		{flagAutolock, func(s *api.ClusterSpec) { s.EncryptionConfig.AutoLockManagers = o.autolock }},
 		{flagControl, func(s *api.ClusterSpec) { s.Controllers = o.controllers }},
