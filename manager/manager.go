@@ -20,6 +20,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/access"
 	"holdfast/internal/terminal/display"
+	"holdfast/internal/terminal/manual"
 	"holdfast/manager/call"
 	"holdfast/manager/dockerapi"
 	"holdfast/manager/internal/docker/dockerserver"
@@ -95,7 +96,7 @@ func withDiskHint(err error, stateDir string) error {
 	}
 	return (&errkind.Error{Kind: errkind.Of(err), Msg: err.Error(), Err: err}).
 		WithHint("check that the disk is mounted and works, and that this user can read and write %s. "+
-			`If the file is lost, see "A disk is damaged" in operate/runbooks.md`, display.ShellWord(failed.Path))
+			"If the file is lost, see %s", display.ShellWord(failed.Path), manual.Section("A disk is damaged", "operate/runbooks.md"))
 }
 
 // withFullDiskHint names the next step if err says that the disk is full.

@@ -5,6 +5,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/manual"
 	"holdfast/manager/state/store"
 )
 
@@ -17,7 +18,8 @@ func checkLoopback(tx *store.Tx, from string) error {
 			return nil
 		}
 		return errkind.New(errkind.Refused, "another machine cannot join, because %s %s has the loopback address %s; "+
-			`give it another address, as described under "Change the address of a machine" in operate/machines.md`, kind, name, addr)
+			"give it another address, as described under %s",
+			kind, name, addr, manual.Section("Change the address of a machine", "operate/machines.md"))
 	}
 	for _, p := range tx.Peers() {
 		if hostaddr.IsLoopback(hostaddr.Host(p.Addr)) {

@@ -17,6 +17,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/manual"
 )
 
 // ifLeaveHangs is the way out for an engine that the managers refuse. Its unlock waits for them, and holds a lock that leaving needs.
@@ -115,8 +116,8 @@ func memberOf(ctx context.Context, c *client.Client, e *engine.Engine, host stri
 	}
 	if s.LocalNodeState == "locked" { // it does not report its node, so it may well be this cluster's
 		return "", errkind.New(errkind.Refused, "is locked").On("engine", host).
-			WithHint("enter the unlock key with \"docker swarm unlock\", and repeat this command. " +
-				"If unlocking hangs, see \"Let an engine join again\" in operate/machines.md")
+			WithHint("enter the unlock key with \"docker swarm unlock\", and repeat this command. If unlocking hangs, see %s",
+				manual.Section("Let an engine join again", "operate/machines.md"))
 	}
 	if s.NodeID != "" {
 		_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_NODE, ID: s.NodeID})
@@ -176,8 +177,8 @@ func untilReady(ctx context.Context, c *client.Client, id string) (*api.Node, er
 	}) {
 		if errkind.Is(err, errkind.DeadlineReached) {
 			return nil, errkind.New(errkind.DeadlineReached, "belongs to the cluster, but is not ready").On("node", id).
-				WithHint("check that no firewall is between the engine and the managers. " +
-					"If an address or a certificate has changed, see the runbooks in operate/runbooks.md. " + ifLeaveHangs)
+				WithHint("check that no firewall is between the engine and the managers. "+
+					"If an address or a certificate has changed, see %s. %s", manual.Page("operate/runbooks.md"), ifLeaveHangs)
 		}
 		if n := ev.Object.GetNode(); err != nil || n.GetStatus().State == api.NodeStatus_READY {
 			return n, err

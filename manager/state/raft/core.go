@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/errkind"
+	"holdfast/internal/terminal/manual"
 	"holdfast/manager/state"
 )
 
@@ -288,7 +289,7 @@ func (c *core) noLeader() error {
 		e.Msg = fmt.Sprintf("there is no leader: %d of %d managers are needed, and %s cannot be reached",
 			voters/2+1, voters, strings.Join(away, ", "))
 		e.Hint = "restart the unreachable managers; until then, only local reads work. " +
-			`If they are lost for good, see "Recover from the loss of quorum" in operate/runbooks.md`
+			"If they are lost for good, see " + manual.Section("Recover from the loss of quorum", "operate/runbooks.md")
 	}
 	return e
 }

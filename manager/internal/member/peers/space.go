@@ -9,6 +9,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/terminal/manual"
 	"holdfast/manager/state"
 )
 
@@ -87,7 +88,8 @@ func (m *Member) admitWrite(request state.Request, changes []state.Change) error
 
 	names := strings.Join(short, ", ")
 	return errkind.New(errkind.Limit, "the cluster accepts no new data, because these managers lack disk space: %s", names).
-		WithHint(`free space on their disks, or remove objects and compact the history; see "A disk is full" in operate/runbooks.md`)
+		WithHint("free space on their disks, or remove objects and compact the history; see %s",
+			manual.Section("A disk is full", "operate/runbooks.md"))
 }
 
 // shortMajority returns the voters that lack space if those that have it, and are running, are no quorum. Otherwise it returns nil.

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/host/settings"
 	"holdfast/internal/recovery/format1"
 	"holdfast/internal/terminal/display"
+	"holdfast/internal/terminal/manual"
 )
 
 // migratingFile is in a state directory from before Migrate's first write until after its last one.
@@ -23,8 +24,8 @@ const migratingFile = "migration-incomplete"
 func CheckMigrated(path string) error {
 	if format1.Holds(path) {
 		return errkind.New(errkind.Refused, "%s holds the state of an earlier release, in log format 1", path).
-			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW (see docs/reference/earlier-releases.md)",
-				display.ShellFile(path))
+			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW; see %s",
+				display.ShellFile(path), manual.Page("reference/earlier-releases.md"))
 	}
 	if isMigrating(path) {
 		return errkind.New(errkind.Refused, "the migration to %s has not finished", path).
