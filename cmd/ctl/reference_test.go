@@ -10,6 +10,5 @@ import (
 
 func TestReference(t *testing.T) {
 	ctl := root.New(&command.Env{Clock: clock})
-	ctl.Long += "\n" + root.ExitCodes
 	manualtest.CheckCommands(t, ctl, "../../docs/reference/ctl.md")
 }
