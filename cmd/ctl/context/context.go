@@ -66,9 +66,10 @@ func newUse(env *command.Env) *cobra.Command {
 
 func newRm(env *command.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "rm [flags] NAME...",
-		Short: "Remove contexts and their certificates",
-		Args:  usage.MinArgs(1),
+		Use:     "rm [flags] NAME...",
+		Aliases: []string{"remove"},
+		Short:   "Remove contexts and their certificates",
+		Args:    usage.MinArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
 			for _, name := range args {
 				if err := env.Contexts().Remove(name); err != nil {
@@ -94,9 +95,10 @@ type entry struct {
 
 func newLs(env *command.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "ls",
-		Short: "List the contexts",
-		Args:  usage.NoArgs,
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List the contexts",
+		Args:    usage.NoArgs,
 		RunE: env.RunOffline(func([]string) error {
 			all, err := entries(env.Contexts())
 			if err != nil {

@@ -120,6 +120,7 @@ func escapeControls(text string) string {
 func newSchemaRm(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "rm [flags] KIND",
+		Aliases: []string{"remove"},
 		Short:   "Remove the JSON Schema of a kind",
 		Example: "  ctl resource schema rm widget",
 		Args:    usage.ExactArgs(1),
