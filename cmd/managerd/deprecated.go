@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/terminal/duration"
 	"holdfast/manager"
 )
 
@@ -18,7 +19,7 @@ type deprecatedFlags struct {
 
 // addFlags adds them as hidden flags. It avoids pflag's MarkDeprecated, whose warning would come before the ready line on stdout.
 func (d *deprecatedFlags) addFlags(f *pflag.FlagSet) {
-	f.DurationVar(&d.readyTimeout, "ready-timeout", 0, "deprecated: time in which the manager must have caught up; 0 for no limit")
+	duration.Var(f, &d.readyTimeout, "ready-timeout", 0, "deprecated: time in which the manager must have caught up; 0 for no limit")
 	f.StringVar(&d.releaseDriver, "release-driver", "", "deprecated: releases are always stored in the cluster")
 	f.Lookup("ready-timeout").Hidden = true
 	f.Lookup("release-driver").Hidden = true

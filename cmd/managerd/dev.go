@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/managerd/internal/devcluster"
 	"holdfast/errkind"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 	"holdfast/manager/receive"
@@ -34,7 +35,7 @@ func (p *program) devCommand() *cobra.Command {
 		Use:   "dev",
 		Short: "Run one or several managers on this machine, to try Holdfast",
 		Long:  devHelp,
-		Args:  cobra.NoArgs,
+		Args:  commandline.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if managers < 1 || managers > settings.MaxDevManagers {
 				return errkind.Field("--managers", "must be between 1 and %d", settings.MaxDevManagers)

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/secretenv"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 	"holdfast/manager/follow"
@@ -36,7 +37,7 @@ become workers. The surviving nodes find the new manager only if it has an addre
 		Example: `  systemctl stop docker
   managerd export-swarm prod.backup /var/lib/docker/swarm
   systemctl start docker`,
-		Args: cobra.ExactArgs(2), //nolint:mnd // FILE and DIR
+		Args: commandline.ExactArgs(2), //nolint:mnd // FILE and DIR
 		RunE: func(_ *cobra.Command, args []string) (err error) {
 			p.started = true
 			if advertise == "" {

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 	"holdfast/manager/follow/member"
@@ -51,7 +52,7 @@ func (p *program) followCommand() *cobra.Command {
 		Use:   "follow [HOST:PORT]",
 		Short: "Record the history of a Docker swarm without managing it",
 		Long:  followHelp,
-		Args:  cobra.MaximumNArgs(1),
+		Args:  commandline.MaxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := manager.CheckMigrated(o.stateDir); err != nil { // joining a swarm writes there before the manager opens it
 				p.started = true

@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )
@@ -27,7 +28,7 @@ redirected to their new managers.
 
 The command works on a copy of the state, next to --state-dir. If it is interrupted, run it again, or undo it with
 --abort.`,
-		Args: cobra.MaximumNArgs(1),
+		Args: commandline.MaxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p.started = true
 			if len(args) == 1 {

@@ -12,6 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/host/settings"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 )
@@ -30,7 +31,7 @@ managers. The manager's addresses and its --hostname are stored in the state dir
 
 Only this command creates a cluster. A manager refuses to start with an empty state directory, because an empty
 directory may mean that a disk is not mounted.`,
-		Args: cobra.NoArgs,
+		Args: commandline.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			given, err := o.givenSettings(cmd.Flags())
 			if err != nil {

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/follow/swarmdir"
 )
@@ -31,7 +32,7 @@ works whether the engine is running or can no longer start. It changes nothing.
 If the swarm is locked, the unlock key is read from the terminal or from standard input.`,
 		Example: `  managerd inspect-swarm /var/lib/docker
   managerd inspect-swarm -o json /var/lib/docker | jq '.services[].spec'`,
-		Args: cobra.ExactArgs(1),
+		Args: commandline.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if format != string(cli.Table) && format != string(cli.JSON) {
 				return errkind.Field("--output", "%q is neither table nor json", format)

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/errkind"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 )
 
@@ -23,7 +24,7 @@ func (p *program) joinCommand() *cobra.Command {
 		Use:   "join HOST:PORT",
 		Short: "Join a cluster as a manager, without starting the manager",
 		Long:  joinHelp,
-		Args:  cobra.ExactArgs(1),
+		Args:  commandline.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.join = args[0]
 			if o.token == "" && o.tokenFile == "" {

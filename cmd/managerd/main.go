@@ -12,10 +12,12 @@
 //	managerd follow HOST:PORT       show the history of a Docker swarm
 //	managerd inspect-swarm DIR      show a Docker swarm from a manager's disk
 //	managerd export-swarm FILE DIR  start a Docker swarm again from a backup
+//	managerd version                show the version
 package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -28,7 +30,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
-	"holdfast/internal/version"
+	"holdfast/internal/terminal/commandline"
 )
 
 func main() {
@@ -53,20 +55,18 @@ type program struct {
 func (p *program) rootCommand() *cobra.Command {
 	root := p.serveCommand("managerd")
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.ExplainFlagError(err) })
+	root.Args = suggestions().NoUnknownCommand
+	root.SetFlagErrorFunc(suggestions().FlagError)
 	root.CompletionOptions.HiddenDefaultCmd = true // packages install its output
-	build := version.Read()
-	root.Version = build.Version
-	if build.Revision != "" {
-		root.Version += "\ncommit " + build.Revision
-	}
+	root.Version = versionText()
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		warnOfDeprecated(cmd)
 		return fromEnvironment(cmd, args)
 	}
 	root.AddCommand(p.initCommand(), p.joinCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(),
 		p.exportCommand(), p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand(),
-		p.takeOverCommand(), p.handBackCommand())
+		p.takeOverCommand(), p.handBackCommand(), p.versionCommand())
+	commandline.SetHelp(root, layout())
 	return root
 }
 
@@ -82,7 +82,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return exitDone
 	}
 	fmt.Fprintf(stderr, "error: %s\n", strings.ReplaceAll(err.Error(), "\n", "; ")) //nolint:errcheck // there is no other place to report it
-	if hint := errkind.Hint(err); hint != "" {
+	hint := errkind.Hint(err)
+	if usage, ok := errors.AsType[*cli.UsageError](err); ok {
+		hint = usage.Hint
+	}
+	if hint != "" {
 		fmt.Fprintf(stderr, "hint: %s\n", hint) //nolint:errcheck // there is no other place to report it
 	}
 	if !p.started {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 )
 
@@ -44,7 +45,7 @@ func (p *program) migrateCommand() *cobra.Command {
 		Short:   "Convert a state directory in log format 1 to the current format",
 		Long:    migrateHelp,
 		Example: "  managerd migrate /var/lib/holdfast.old /var/lib/holdfast",
-		Args:    cobra.ExactArgs(2),
+		Args:    commandline.ExactArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
 			p.started = true
 			done, err := manager.Migrate(args[0], args[1], o)

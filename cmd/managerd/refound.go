@@ -18,7 +18,9 @@ import (
 	"holdfast/internal/host/settings"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
+	"holdfast/internal/terminal/manual"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 )
@@ -63,7 +65,7 @@ func (p *program) restoreCommand() *cobra.Command {
 		Short:   "Restore a cluster from a backup into an empty state directory",
 		Long:    restoreHelp,
 		Example: "  managerd restore --identity-file key.txt prod.backup\n  systemctl enable --now holdfast",
-		Args:    cobra.ExactArgs(1),
+		Args:    commandline.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			p.started = true
 			if err := manager.CheckMigrated(o.stateDir); err != nil { // before asking for a passphrase
@@ -140,7 +142,7 @@ func (p *program) forceCommand() *cobra.Command {
 		Short:   "Recover from the loss of quorum with a single manager",
 		Long:    forceHelp,
 		Example: "  systemctl stop holdfast\n  managerd force-new-cluster\n  systemctl start holdfast",
-		Args:    cobra.NoArgs,
+		Args:    commandline.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
 			if _, err := settings.Read(o.stateDir); err != nil { // before anything is changed
@@ -284,12 +286,12 @@ func (p *program) printEngines(k manager.Kept) {
 	if slices.ContainsFunc(k.Others, func(m holdfast.Peer) bool { return m.Addr == k.Addr }) {
 		p.printf("\nThe Docker Engines know this manager's address, and reconnect by themselves.\n")
 	} else {
-		p.printf("\nManager engines reconnect by themselves. Workers do not know this manager's address, so redirect them, " +
-			"as described under \"Redirect a worker\" in docs/operate/machines.md. Do that first, because the tasks of a worker " +
-			"that stays silent are replaced, unless they have local volumes.\n")
+		p.printf("\nManager engines reconnect by themselves. Workers do not know this manager's address, so redirect them, "+
+			"as described under %s. Do that first, because the tasks of a worker that stays silent are replaced, "+
+			"unless they have local volumes.\n", manual.Section("Redirect a worker", "operate/machines.md"))
 	}
-	p.printf("An engine must join again only if it has joined after the backup, or if the CA was rotated after the backup. " +
-		"See \"Let an engine join again\" in docs/operate/machines.md.\n")
+	p.printf("An engine must join again only if it has joined after the backup, or if the CA was rotated after the backup. "+
+		"See %s.\n", manual.Section("Let an engine join again", "operate/machines.md"))
 }
 
 // printLock reminds of the unlock key, without which the only manager would not start again.

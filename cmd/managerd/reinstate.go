@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 )
 
@@ -34,7 +35,7 @@ after the first day. Each manager also tries the address of any member that does
 The managers' clocks determine which incarnation is later. Managers whose clocks differ by more than an hour ignore
 each other. Each manager records when it has a quorum, and a crash can lose the last minute of that record. If all
 earlier managers crash right after a restore, they may therefore stop although they had a quorum.`,
-		Args: cobra.NoArgs,
+		Args: commandline.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
 			reason, err := manager.Reinstate(stateDir)

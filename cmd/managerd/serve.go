@@ -14,6 +14,8 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/terminal/duration"
 	"holdfast/internal/version"
 	"holdfast/manager"
 	"holdfast/manager/backup"
@@ -89,7 +91,7 @@ func (p *program) serveCommand(use string) *cobra.Command {
 		Use:   use,
 		Short: "Run one manager of a Holdfast cluster",
 		Long:  serveHelp,
-		Args:  cobra.NoArgs,
+		Args:  commandline.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := o.config(p.stderr)
 			if err != nil {
@@ -142,10 +144,10 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 		"directory for scheduled backups, such as /var/backups/holdfast; it is created if its parent exists")
 	f.StringArrayVar(&o.backupKeys, "backup-key", nil,
 		"public key, from age-keygen, for which scheduled backups are encrypted; can be repeated")
-	f.DurationVar(&o.backupEvery, "backup-every", 24*time.Hour, "interval between scheduled backups")
+	duration.Var(f, &o.backupEvery, "backup-every", 24*time.Hour, "interval between scheduled backups")
 	f.IntVar(&o.backupKeep, "backup-keep", 14, "number of scheduled backups to keep")
 	limits := receive.DefaultStrangerLimits()
-	f.DurationVar(&o.anonymous.Handshake, "handshake-timeout", limits.Handshake,
+	duration.Var(f, &o.anonymous.Handshake, "handshake-timeout", limits.Handshake,
 		"time limit for a remote connection to complete its handshake")
 	f.IntVar(&o.anonymous.Connections, "max-anonymous", limits.Connections, "maximum number of unauthenticated remote connections")
 	f.IntVar(&o.anonymous.PerAddress, "max-anonymous-per-address", limits.PerAddress,

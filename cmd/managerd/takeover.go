@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 	"holdfast/manager/backup"
@@ -84,7 +85,7 @@ func (p *program) takeOverCommand() *cobra.Command {
 		Use:   "take-over [HOST:PORT]",
 		Short: "Take over a running Docker swarm as its manager",
 		Long:  takeOverHelp,
-		Args:  cobra.MaximumNArgs(1),
+		Args:  commandline.MaxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("listen-swarm-api") { // the address that a follower has had for the swarm
 				o.remote, cmd.Flag(settings.Listen).Changed = o.swarmListen, true

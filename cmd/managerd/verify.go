@@ -1,8 +1,13 @@
 package main
 
 import (
+	"errors"
+	"strings"
+
 	"github.com/spf13/cobra"
 
+	"holdfast/errkind"
+	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 )
 
@@ -14,12 +19,12 @@ func (p *program) verifyCommand() *cobra.Command {
 		Short: "Check the log and the snapshot of a stopped manager",
 		Long: `Read the entire log and snapshot of a stopped manager, verify every byte, and rebuild the state from them. The
 command changes nothing. If it finds damage, it reports what is damaged, where, and how you can recover.`,
-		Args: cobra.NoArgs,
+		Args: commandline.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			p.started = true
 			v, err := manager.Verify(stateDir, askUnlockKey)
 			if err != nil {
-				return err
+				return explainRunningManager(err)
 			}
 			verdict := "is intact"
 			if v.Lost > 0 {
@@ -45,4 +50,14 @@ command changes nothing. If it finds damage, it reports what is damaged, where, 
 	}
 	cmd.Flags().StringVar(&stateDir, "state-dir", defaultStateDir, "state directory of the manager")
 	return cmd
+}
+
+// explainRunningManager replaces the hint for a directory that is in use. The usual one is meant for somebody who starts a second manager.
+func explainRunningManager(err error) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok || !strings.HasSuffix(e.Msg, "is in use by another manager") {
+		return err
+	}
+	return errkind.New(e.Kind, "cannot verify the state of a running manager").WithHint(
+		`stop the manager first, or check a backup instead, with "ctl cluster snapshot save" and "ctl cluster snapshot inspect"`)
 }
