@@ -80,17 +80,28 @@ func (r request) argument(before []string) ([]string, cobra.ShellCompDirective) 
 	switch what := placeholder(r.cmd.Use, len(before)); {
 	case strings.HasPrefix(what, "FILE"):
 		return nil, cobra.ShellCompDirectiveDefault
+	case what == "SOURCE" || what == "DESTINATION":
+		return r.copyPath(before)
+	case what == "KIND" && r.cmd.Parent().Name() == "schema":
+		words = r.names("extension")
+	case what == "LEVEL":
+		words = logLevels()
+	case what == "NAME|SERIAL":
+		words = r.certificates()
 	case what == "KIND":
 		words = command.Nouns()
 	case what == strings.ToLower(what):
 		words = strings.Split(what, "|")
 	case r.cmd.Name() == "create" || r.cmd.Name() == "client-cert": // the name is new
 	case strings.Contains(what, "="):
-		words = asKeys(r.names(r.cmd.Parent().Name()))
+		words = withSuffix(r.names(r.cmd.Parent().Name()), "=")
 	case strings.Contains(what, ".SLOT") && strings.Contains(r.typed, "."):
 		words = append(r.slots(), r.names("service")...) // the name of a service can have a dot, too
 	case strings.Contains(what, "NAME") || strings.Contains(what, "SERVICE"):
 		words = r.names(r.cmd.Parent().Name())
+		if r.cmd.Name() == "restore" {
+			words = append(words, r.removed(r.cmd.Parent().Name())...)
+		}
 	}
 	return r.offer(slices.DeleteFunc(words, func(w string) bool { return slices.Contains(before, w) }))
 }
@@ -107,12 +118,17 @@ func placeholder(use string, n int) string {
 }
 
 func (r request) flag(f *pflag.Flag, args []string) ([]string, cobra.ShellCompDirective) {
-	if f.Name == "to" && len(args) > 0 {
+	switch {
+	case f.Name == "to" && len(args) > 0:
 		return r.offer(r.targets(args[0]))
+	case f.Name == "env-rm" && len(args) > 0:
+		return r.offer(r.variables(args[0]))
+	case f.Name == "kind":
+		return r.offer(command.Nouns())
 	}
 	switch v := f.Value.(type) {
 	case *listing.Filter:
-		return r.offer(asKeys(v.Keys()))
+		return r.offer(withSuffix(v.Keys(), "="))
 	case *cli.Output:
 		return r.offer(cli.Outputs())
 	}
@@ -143,20 +159,23 @@ func (r request) names(noun string) (names []string) {
 	return append(names, contexts.Local)
 }
 
-func asKeys(words []string) []string {
+func withSuffix(words []string, suffix string) []string {
 	for i := range words {
-		words[i] += "="
+		words[i] += suffix
 	}
 	return words
 }
 
 // offer returns the words that fit. Nodes choose their own names, and a shell may expand what it is given, so only plain words pass.
 func (r request) offer(words []string) ([]string, cobra.ShellCompDirective) {
-	plain := regexp.MustCompile(`^\w[\w.=/-]*$`)
+	plain := regexp.MustCompile(`^\w[\w.=/-]*:?$`)
 	words = slices.DeleteFunc(words, func(w string) bool { return !strings.HasPrefix(w, r.typed) || !plain.MatchString(w) })
 	slices.Sort(words)
 	words = slices.Compact(words)
-	if len(words) > 0 && !slices.ContainsFunc(words, func(w string) bool { return !strings.HasSuffix(w, "=") }) {
+
+	// The user goes on typing after "KEY=", "SERVICE:" or "DIRECTORY/".
+	isWhole := func(w string) bool { return !strings.ContainsAny(w[len(w)-1:], "=:/") }
+	if len(words) > 0 && !slices.ContainsFunc(words, isWhole) {
 		return words, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	}
 	return words, cobra.ShellCompDirectiveNoFileComp
