@@ -121,7 +121,7 @@ func homes(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 }
 
-// assigned implements "assigned SERVICE HOSTNAME", which adds a ready node with a task of the service.
+// assigned implements "assigned SERVICE HOSTNAME [STATE]", which adds a ready node with a task of the service.
 func assigned(ts *testscript.TestScript, _ bool, args []string) {
 	_, err := ts.Value(storeKey{}).(*store.MemoryStore).Update(context.Background(), func(tx *store.Tx) error {
 		found, err := store.Services.FindAll(tx, store.ByName(args[0]))
@@ -131,9 +131,15 @@ func assigned(ts *testscript.TestScript, _ bool, args []string) {
 		n, err := store.Nodes.Create(tx, &api.Node{
 			Description: &api.NodeDescription{Hostname: args[1]}, Status: api.NodeStatus{State: api.NodeStatus_READY},
 		})
-		if err == nil {
-			_, err = store.Tasks.Create(tx, &api.Task{ServiceID: found[0].ID, Slot: 1, NodeID: n.ID, DesiredState: api.TaskState_RUNNING})
+		if err != nil {
+			return err
 		}
+
+		t := &api.Task{ServiceID: found[0].ID, Slot: 1, NodeID: n.ID, DesiredState: api.TaskState_RUNNING}
+		if len(args) > 2 {
+			t.Status.State = api.TaskState(api.TaskState_value[args[2]])
+		}
+		_, err = store.Tasks.Create(tx, t)
 		return err
 	})
 	ts.Check(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,8 +21,8 @@ import (
 )
 
 type rmOptions struct {
-	keepHistory, detach bool
-	services            []string // IDs of those whose tasks are waited for
+	keepHistory, detach, yes bool
+	services                 []string // IDs of those whose tasks are waited for
 }
 
 func newRm(env *command.Env) *cobra.Command {
@@ -32,23 +33,53 @@ func newRm(env *command.Env) *cobra.Command {
 		Short:   "Remove stacks",
 		Long: `Remove stacks with all their objects and releases. Each stack is removed in one transaction.
 Cluster volumes are never removed, and neither are the secrets that they need.
-The releases remember which nodes have the local volumes of the services. Without them, a new deployment can start with empty volumes.
-With --keep-history, you can restore a removed stack later with "ctl stack rollback --to NUMBER".`,
+
+Pass --keep-history if you may want the stack back. You can then restore it with "ctl stack rollback --to NUMBER", and a
+new deployment returns to the nodes that have its local volumes. Without the history, a new deployment can start on other
+nodes, with empty volumes. On a terminal, the command asks before it removes the history of a stack with such volumes.`,
 		Args: usage.MinArgs(1),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
-			return verbs.Each(args, func(name string) error { return runRm(ctx, env, c, o, name) })
+			return o.removeAll(ctx, env, c, args)
 		}, func(ctx context.Context, c *client.Client, _ []string) error { return o.wait(ctx, env, c) }),
 	}
 	cmd.Flags().BoolVar(&o.keepHistory, "keep-history", false,
-		"keep the releases, and the secrets and configs that they use")
+		"keep the releases, the secrets and configs that they use, and the record of which nodes have the local volumes")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVarP(&o.detach, "detach", "d", true, "do not wait for the tasks to stop; --detach=false waits up to --timeout")
 	return cmd
 }
 
-func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions, name string) error {
-	if !o.keepHistory {
-		warnOfForgottenHomes(ctx, env, c, name)
+// removeAll removes stacks. If that loses the record of where their data is, it first asks a user at a terminal.
+func (o *rmOptions) removeAll(ctx context.Context, env *command.Env, c *client.Client, names []string) error {
+	var withData []string
+	for _, name := range names {
+		if !o.keepHistory && warnOfForgottenHomes(ctx, env, c, name) {
+			withData = append(withData, name)
+		}
 	}
+
+	// A script can inherit a terminal as its input, so the output must be a terminal too.
+	isInteractive := env.Streams.InIsTerminal() && cli.IsTerminal(env.Streams.Out) && env.HumanOutput()
+	if len(withData) > 0 && isInteractive && !o.yes {
+		env.Notef("To let a new deployment return to this data, answer no, and add --keep-history.")
+		answered, cancel, err := env.AskMidway(ctx, "Remove "+strings.Join(withData, ", ")+" with all releases?")
+		defer cancel()
+		if err != nil {
+			return err
+		}
+		ctx = answered
+	}
+
+	return verbs.Each(names, func(name string) error {
+		err := runRm(ctx, env, c, o, name)
+		if err == nil && slices.Contains(withData, name) && !env.Quiet() {
+			env.Notef("The history of %s is gone, with the record of where its data is.", name)
+		}
+		return err
+	})
+}
+
+func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions, name string) error {
 	r, err := c.Stacks().Remove(ctx, &holdfast.RemoveStackRequest{Name: name, KeepHistory: o.keepHistory})
 	if err != nil {
 		return err

@@ -34,16 +34,14 @@ func noteKeptVolumes(ctx context.Context, env *command.Env, c *client.Client, st
 	env.Notef("to delete a volume and its data: ctl volume rm NAME")
 }
 
-// warnOfForgottenHomes says where the local volumes of a stack are, before its releases are removed. If the services cannot be read, the
-// removal says why.
-func warnOfForgottenHomes(ctx context.Context, env *command.Env, c *client.Client, stack string) {
+// warnOfForgottenHomes says where the local volumes of a stack are, before its releases are removed, and reports whether it has any. If the
+// services cannot be read, the removal says why.
+func warnOfForgottenHomes(ctx context.Context, env *command.Env, c *client.Client, stack string) (hasData bool) {
 	services, err := storedServices(ctx, c, stack)
 	if err != nil {
-		return
+		return false
 	}
 	warnings, err := departure.OnRemoval(ctx, c, services)
 	departure.Print(env, warnings, err)
-	if len(warnings) > 0 {
-		env.Notef("a stack that is removed with --keep-history returns to its data when it is deployed again")
-	}
+	return len(warnings) > 0
 }
