@@ -62,7 +62,7 @@ has become its home, what it wrote there is not reported.`,
 	}
 	fs := cmd.Flags()
 	fs.BoolVar(&o.back, "back", false, "send the tasks back to the data that they have left")
-	fs.BoolVar(&o.accept, "accept", false, "go on without the data that the tasks have left")
+	fs.BoolVar(&o.accept, "accept", false, "continue without the data that the tasks have left")
 	fs.Uint64Var(&o.slot, "slot", 0, "only the task with this `NUMBER`")
 	fs.StringVar(&o.node, "node", "", "with --back: the `NODE` to go back to, if a task has left data on several")
 	fs.BoolVarP(&o.detach, "detach", "d", false, "do not wait until the tasks are back")
