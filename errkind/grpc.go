@@ -150,7 +150,8 @@ func revision(r uint64) string {
 }
 
 // FromStatus returns the Error that the gRPC status err holds. A status without our details gets the kind of its
-// code; gRPC's own Unavailable becomes UnknownOutcome, since the call may have been done.
+// code; gRPC's own Unavailable becomes UnknownOutcome, since the call may have been done. gRPC's own messages are put
+// into plain words; the cause of the Error has the original.
 func FromStatus(err error) error {
 	if err == nil {
 		return nil
@@ -169,7 +170,7 @@ func FromStatus(err error) error {
 		}
 		return FromInfo(info.GetReason(), s.Message(), info.GetMetadata())
 	}
-	e := &Error{Kind: UnknownOutcome, Msg: s.Message(), Err: err}
+	e := &Error{Kind: UnknownOutcome, Msg: plainMessage(s), Err: err}
 	for _, k := range wireKinds() {
 		if k.code == s.Code() && s.Code() != codes.Unavailable {
 			e.Kind = k.kind

@@ -77,8 +77,8 @@ func (p *Proxy) Forward(ctx context.Context, caller metadata.MD, method string, 
 
 // forward sends a call once. If it has to make a request ID, that holds a revision of at least seen.
 func (p *Proxy) forward(ctx context.Context, caller metadata.MD, method string, request any, seen uint64) (any, error) {
-	if by := wire.Incoming(ctx, wire.Forwarded); by != "" {
-		return nil, errkind.New(errkind.NoLeader, "manager %s forwarded the call to this manager, which is not the leader", by).
+	if wire.Incoming(ctx, wire.Forwarded) != "" {
+		return nil, errkind.New(errkind.NoLeader, "the call was forwarded to a manager that is not the leader").
 			WithHint("an election is under way: try again")
 	}
 	leaderCtx, cancel := p.cfg.WithLeader(ctx)
@@ -133,10 +133,11 @@ func failed(err error, addr string, sent, lost bool) error {
 	return errkind.FromStatus(err)
 }
 
+// notConnected returns the error of a call that was not sent. A manager engine repeats a call that fails with the words "connection error".
 func notConnected(addr string, err error) error {
 	return &errkind.Error{
-		Kind: errkind.NoLeader, Msg: "cannot connect to the leader at " + addr + ": " + status.Convert(err).Message(), Err: err,
-		Hint: "nothing was done: try again",
+		Kind: errkind.NoLeader, Err: err, Hint: "nothing was done: try again",
+		Msg: "cannot connect to the leader at " + addr + " because of a connection error: " + errkind.FromStatus(err).Error(),
 	}
 }
 
