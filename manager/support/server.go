@@ -104,8 +104,9 @@ func (s *Server) isOther(raftID uint64) bool { return raftID != 0 && raftID != s
 // relay passes a call on to another member. Its errors are of kinds that clients do not retry: a lost member must not hold them up.
 func (s *Server) relay(ctx context.Context, raftID uint64, patience time.Duration, method string, request, reply any) error {
 	if wire.Incoming(ctx, wire.Forwarded) != "" {
-		return errkind.New(errkind.Refused, "the request reached member %d, "+
-			"because that member now has the address of the requested member", s.cfg.RaftID)
+		self, _ := s.cfg.Store.Applied().Peer(s.cfg.RaftID)
+		return errkind.New(errkind.Refused, "the request reached the manager %s, "+
+			"because that manager now has the address of the requested one", self.Hostname)
 	}
 	peer, ok := s.cfg.Store.Applied().Peer(raftID)
 	if !ok {

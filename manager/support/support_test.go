@@ -116,7 +116,7 @@ func (f failing) Invoke(ctx context.Context, _ string, _, _ any, _ ...grpc.CallO
 		return f.err
 	}
 	<-ctx.Done()
-	return ctx.Err()
+	return status.FromContextError(ctx.Err()).Err()
 }
 
 func TestRelayFails(t *testing.T) {
@@ -126,11 +126,16 @@ func TestRelayFails(t *testing.T) {
 	}{
 		{status.Error(codes.Unimplemented, "unknown service"), "", "member m2: runs a release before 0.2.0"},
 		{errkind.Status(errkind.New(errkind.NoLeader, "is locked")).Err(), "", "member m2: cannot be reached: is locked"},
-		{nil, "", "member m2: cannot be reached: context deadline"},
-		{nil, "3", "the request reached member 1, because"},
+		{nil, "", "member m2: cannot be reached: no answer in time"},
+		{
+			status.Error(codes.Unavailable, `connection error: desc = "transport: Error while dialing: dial tcp a2: connection refused"`),
+			"", "member m2: cannot be reached: connection refused",
+		},
+		{nil, "3", "the request reached the manager m1, because"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			loop := storetest.NewLoop(t, store.Options{})
+			loop.ChangePeer(t, state.AddVoter, holdfast.Peer{RaftID: 1, Hostname: "m1"})
 			loop.ChangePeer(t, state.AddVoter, holdfast.Peer{RaftID: 2, Hostname: "m2"})
 			cfg := config(loop.Store, io.Discard)
 			cfg.Connect = func(uint64) (grpc.ClientConnInterface, error) { return failing{err: c.err}, nil }

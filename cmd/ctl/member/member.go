@@ -87,17 +87,18 @@ func resolve(members []*holdfast.Member, arg string) (*holdfast.Member, error) {
 		func(m *holdfast.Member) bool { return strings.HasPrefix(m.NodeID, arg) },
 	} {
 		var found []*holdfast.Member
-		var ids []string
+		var names []string
 		for _, m := range members {
 			if matches(m) {
-				found, ids = append(found, m), append(ids, raftID(m))
+				found = append(found, m)
+				names = append(names, m.Hostname+" (Raft ID "+raftID(m)+")")
 			}
 		}
 		switch {
 		case len(found) == 1:
 			return found[0], nil
 		case len(found) > 1:
-			return nil, errkind.New(errkind.Invalid, "is ambiguous: it matches the members with the Raft IDs %s", strings.Join(ids, ", ")).
+			return nil, errkind.New(errkind.Invalid, "is ambiguous: it matches %s", strings.Join(names, ", ")).
 				On("member", arg).WithHint("specify the member by its Raft ID")
 		}
 	}

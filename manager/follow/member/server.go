@@ -121,7 +121,7 @@ func (s *server) ResolveAddress(_ context.Context, r *api.ResolveAddressRequest)
 	if addr := s.roster.addr(r.RaftID); addr != "" {
 		return &api.ResolveAddressResponse{Addr: addr}, nil
 	}
-	return nil, errcode.NotFound.New().On("member", fmt.Sprintf("%x", r.RaftID))
+	return nil, errcode.NotFound.New().On("member", fmt.Sprint(r.RaftID))
 }
 
 // ProcessRaftMessage implements api.RaftServer.

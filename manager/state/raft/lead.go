@@ -58,9 +58,17 @@ func (c *core) startTransfer(to uint64, done *state.Outcome) {
 		c.updateLeadership()
 	default:
 		c.transferTo = 0
-		done.Set(errkind.New(errkind.Refused, "no other voting manager is reachable to take over leadership").
-			WithHint("see which managers cannot be reached with: ctl member ls"))
+		done.Set(c.noSuccessor(to))
 	}
+}
+
+// noSuccessor returns the error of a transfer that cannot start. to is the raft ID of the member that was asked for, or 0.
+func (c *core) noSuccessor(to uint64) error {
+	err := errkind.New(errkind.Refused, "no other voting manager is reachable to take over leadership")
+	if p, ok := c.machine.Applied().Peer(to); ok {
+		err = errkind.New(errkind.Refused, "cannot be reached, so it cannot become the leader").On("member", p.Hostname)
+	}
+	return err.WithHint("see which managers cannot be reached with: ctl member ls")
 }
 
 // retryTransfer asks again after raft has given up a transfer, or ends the transfer after the last try.

@@ -297,6 +297,9 @@ func TestTransferTo(t *testing.T) {
 	l.members[2].node.core.startTransfer(2, done)
 	l.settle()
 	if err, known := done.Known(); !known || !errkind.Is(err, errkind.Refused) || !l.members[2].node.core.leading {
-		t.Errorf("a transfer to a lost member: %v", err)
+		t.Fatalf("a transfer to a lost member: %v", err)
+	}
+	if err, _ := done.Known(); err.Error() != "member h2: cannot be reached, so it cannot become the leader" {
+		t.Errorf("the error does not name the lost member: %v", err)
 	}
 }

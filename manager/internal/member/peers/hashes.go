@@ -3,7 +3,6 @@ package peers
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -69,7 +68,7 @@ func (m *Member) CompareHashes(ctx context.Context) error {
 		m.hashes.set(f)
 		switch {
 		case f.Minority:
-			return errStateDiffers(self, f)
+			return errStateDiffers(self, m.Hostname, f)
 		case f.Split:
 			m.Logger.Error("the managers' states differ, and no majority agrees: "+
 				"save a backup on each manager, run managerd force-new-cluster on one of them, "+
@@ -109,10 +108,10 @@ func compare(record *agreement.Record, self uint64, own transport.Position, at s
 	return record.Judge(self, voters, others)
 }
 
-func errStateDiffers(self uint64, f agreement.Finding) error {
+func errStateDiffers(self uint64, hostname string, f agreement.Finding) error {
 	return errkind.New(errkind.Internal,
 		"its state differs from that of most managers at revision %d, because of a fault in its memory, disk or program", f.Revision).
-		On("member", fmt.Sprint(self)).
+		On("member", hostname).
 		WithHint("remove it with: ctl member rm %d, move its state directory aside, and let it join again", self)
 }
 

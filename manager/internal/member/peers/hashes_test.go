@@ -58,8 +58,8 @@ func TestHashesAreCompared(t *testing.T) {
 			}
 		})
 	}
-	err := errStateDiffers(7, agreement.Finding{Revision: 128})
-	if !strings.Contains(err.Error(), "member 7") || !strings.Contains(err.Error(), "128") || !strings.Contains(errkind.Hint(err), "rm 7") {
+	err := errStateDiffers(7, "m1", agreement.Finding{Revision: 128})
+	if !strings.Contains(err.Error(), "member m1") || !strings.Contains(err.Error(), "128") || !strings.Contains(errkind.Hint(err), "rm 7") {
 		t.Error(err)
 	}
 }

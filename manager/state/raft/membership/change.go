@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 
 	"holdfast/api/holdfast"
@@ -29,13 +28,12 @@ func CheckChange(change state.ChangeType, peer holdfast.Peer, peers []holdfast.P
 		return false, errcode.Empty.At("raft_id")
 	case gone:
 		return false, errkind.New(errkind.Refused, "was removed, and its ID is never used again").
-			On("member", fmt.Sprint(peer.RaftID)).
+			On("member", nameOf(peer)).
 			WithHint("to rejoin the machine, move its state directory aside")
 	case i >= 0 && peers[i].NodeID != peer.NodeID:
-		return false, errkind.New(errkind.Refused, "is node %s, not %s", peers[i].NodeID, peer.NodeID).
-			On("member", fmt.Sprint(peer.RaftID))
+		return false, errkind.New(errkind.Refused, "is node %s, not %s", peers[i].NodeID, peer.NodeID).On("member", nameOf(peers[i]))
 	case i < 0 && change != state.AddLearner:
-		return false, errkind.New(errkind.NotFound, "is not a member").On("member", fmt.Sprint(peer.RaftID)).
+		return false, errkind.New(errkind.NotFound, "is not a member").On("member", nameOf(peer)).
 			WithHint("a manager joins as a learner first")
 	}
 	if err := checkFree(peer, peers); err != nil {
@@ -60,7 +58,7 @@ func checkFree(peer holdfast.Peer, peers []holdfast.Peer) error {
 		case p.RaftID == peer.RaftID:
 		case p.NodeID == peer.NodeID:
 			// The node has sent two requests to join at once. When it tries again, it is found to be a member.
-			return errkind.New(errkind.NoLeader, "node %s has just become member %d", p.NodeID, p.RaftID).
+			return errkind.New(errkind.NoLeader, "node %s has just become member %s", p.NodeID, nameOf(p)).
 				WithHint("nothing was done: try again")
 		case p.Addr == peer.Addr && peer.Addr != "":
 			return errAddrTaken(p)
@@ -70,7 +68,7 @@ func checkFree(peer holdfast.Peer, peers []holdfast.Peer) error {
 }
 
 func errAddrTaken(p holdfast.Peer) error {
-	return errkind.New(errkind.Refused, "address %s belongs to member %d, node %s", p.Addr, p.RaftID, p.NodeID).
+	return errkind.New(errkind.Refused, "address %s belongs to member %s, node %s", p.Addr, nameOf(p), p.NodeID).
 		WithHint("if that member is permanently lost, start this manager with --replace %s, or remove it first: ctl member rm %d",
 			p.Hostname, p.RaftID)
 }

@@ -7,6 +7,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,7 +54,7 @@ func CheckJoin(j Join, peers []holdfast.Peer) (Plan, holdfast.Peer, error) {
 			return Replace, p, nil
 		case !j.HasState:
 			return 0, holdfast.Peer{}, errkind.New(errkind.Refused,
-				"node %s is already voting member %d, but has lost its Raft log", p.NodeID, p.RaftID).
+				"node %s is already the voting member %s, but has lost its Raft log", p.NodeID, nameOf(p)).
 				WithHint("remove it first: ctl member rm %d", p.RaftID)
 		case p.Addr == j.Addr && p.Hostname == j.Hostname:
 			return Keep, p, nil
@@ -84,12 +85,13 @@ func NewRaftID(random func() uint64, peers []holdfast.Peer, removed []uint64) ui
 // reachable.
 func CheckRemove(target uint64, peers []holdfast.Peer, reachable func(raftID uint64) bool) error {
 	found := false
+	var name string
 	voters, online := 0, 0
 	var away []string
 	for _, p := range peers {
 		switch {
 		case p.RaftID == target:
-			found = true
+			found, name = true, nameOf(p)
 		case p.Learner:
 		case reachable(p.RaftID):
 			voters++
@@ -104,15 +106,17 @@ func CheckRemove(target uint64, peers []holdfast.Peer, reachable func(raftID uin
 		return errkind.New(errkind.NotFound, "is not a member").On("member", fmt.Sprint(target)).
 			WithHint("see the members with: ctl member ls")
 	case voters == 0:
-		return errkind.New(errkind.Refused, "is the last voting manager, and cannot be removed").
-			On("member", fmt.Sprint(target))
+		return errkind.New(errkind.Refused, "is the last voting manager, and cannot be removed").On("member", name)
 	case online < voters/2+1:
 		return errkind.New(errkind.Refused,
 			"removing it would break the quorum: of the %d voting managers that would remain, "+
 				"%d can be reached, and %d are needed; unreachable: %s",
 			voters, online, voters/2+1, strings.Join(away, ", ")).
-			On("member", fmt.Sprint(target)).
+			On("member", name).
 			WithHint("first restart an unreachable manager, or remove one that is permanently lost")
 	}
 	return nil
 }
+
+// nameOf returns the name of a member in a message: its hostname, or its raft ID if it has none.
+func nameOf(p holdfast.Peer) string { return cmp.Or(p.Hostname, fmt.Sprint(p.RaftID)) }

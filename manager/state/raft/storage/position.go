@@ -45,7 +45,7 @@ func (p *position) setHardState(hs *raftpb.HardState) error {
 			hs.GetTerm(), hs.GetCommit(), p.term, p.commit)
 	}
 	if hs.GetTerm() == p.term && p.vote != 0 && hs.GetVote() != p.vote {
-		return refuse("hard state of term %d votes for %x, but this member has voted for %x", p.term, hs.GetVote(), p.vote)
+		return refuse("hard state of term %d votes for %d, but this member has voted for %d", p.term, hs.GetVote(), p.vote)
 	}
 	p.term, p.vote, p.commit = hs.GetTerm(), hs.GetVote(), hs.GetCommit()
 	return nil
