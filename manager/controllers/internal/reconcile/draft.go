@@ -112,6 +112,7 @@ func (t *draft) stop(why string, c clock) {
 	t.DesiredState = api.TaskState_SHUTDOWN
 	if !task.Assigned(t.Task) { // no engine will report its end
 		t.Status.State, t.Status.Message, t.Status.Reason = api.TaskState_SHUTDOWN, why, nil
+		t.Status.Err = "" // it said what the task was waiting for
 		t.EndedAt = c.timestamp()
 	}
 }

@@ -78,8 +78,14 @@ func (h handovers) reinstate(s *slot, incumbent *draft) {
 	for i, t := range s.tasks {
 		awaitsIt := t.runs() && isUpdate(t, incumbent) && !tookOver(incumbent)
 		goesOn := i > position && (awaitsIt || h.standsInFor(incumbent, t))
-		if t != incumbent && !goesOn {
-			t.stop("no longer needed", h.clock)
+		if t == incumbent || goesOn {
+			continue
+		}
+
+		obstacle := t.Status.Err
+		t.stop("no longer needed", h.clock)
+		if incumbent.Moves { // nothing else records why the move has failed; see progress.Unmoved
+			t.Status.Err = obstacle
 		}
 	}
 	s.current = incumbent
