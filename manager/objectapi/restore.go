@@ -39,7 +39,7 @@ func (s *Server) readRestores(ctx context.Context, operations []*holdfast.Operat
 			}
 		}
 		if t := store.TableOf(r.Kind); rights.Of(ctx).HidesVersions(found.log, t, r.ID) {
-			return found, noVersion(t, r.ID, r.Number)
+			return found, nothingKept(t, r.ID)
 		}
 		if found.versions[i], err = versionOf(found.log, r); err != nil {
 			return found, err
@@ -147,9 +147,10 @@ func versionOf(log store.Log, r *holdfast.Restore) (state.Object, error) {
 		return nil, errkind.New(errkind.Invalid, "%ss have no versions", t.Noun()).On(t.Noun(), r.ID)
 	}
 	var all []store.Version
-	name := r.ID
+	var name string
+	isKnown := false
 	for v := range log.Versions(t, r.ID) {
-		name = t.Describe().Name(v.Object)
+		name, isKnown = t.Describe().Name(v.Object), true
 		if v.Until != 0 && (r.Number == 0 || v.Number() == r.Number) {
 			all = append(all, v)
 		}
@@ -161,7 +162,16 @@ func versionOf(log store.Log, r *holdfast.Restore) (state.Object, error) {
 	if len(all) > 0 {
 		return all[len(all)-1].Object, nil
 	}
+	if !isKnown {
+		return nil, nothingKept(t, r.ID)
+	}
 	return nil, noVersion(t, r.ID, r.Number).WithHint("to list the versions that are kept: ctl %s history %s", t.Noun(), name)
+}
+
+// nothingKept returns the error for an ID without any version. An object that the caller may not see must get the same error.
+func nothingKept(t *store.AnyTable, id string) error {
+	return errkind.New(errkind.NotFound, "does not exist, and no version of it is kept").On(t.Noun(), id).
+		WithHint("it cannot be restored after it was purged, or after its versions have expired; create it again")
 }
 
 func noVersion(t *store.AnyTable, id string, number uint64) *errkind.Error {

@@ -106,7 +106,7 @@ func TestRestoreRefuses(t *testing.T) {
 		kind errkind.Kind
 		text string
 	}{
-		"a purged secret":              {restore(holdfast.Kind_KIND_SECRET, key, 0), errkind.NotFound, "no earlier version"},
+		"a purged secret":              {restore(holdfast.Kind_KIND_SECRET, key, 0), errkind.NotFound, "no version of it is kept"},
 		"a service without its secret": {restore(services, using, 0), errkind.Invalid, "key"},
 		"a service that never was":     {restore(services, "nobody", 0), errkind.NotFound, "nobody"},
 		"a version that never was":     {restore(services, using, 9), errkind.NotFound, "no version 9"},

@@ -176,6 +176,7 @@ func calling(err error, k *kinds.Kind, id, name string) error {
 		return err
 	}
 	at := *e
+	at.Hint = strings.ReplaceAll(at.Hint, id, name)
 	return at.On(k.Noun, name)
 }
 
