@@ -118,7 +118,12 @@ func pause(ctx context.Context, d time.Duration) bool {
 
 // ended returns the error for a context that has ended.
 func ended(ctx context.Context, message string) error {
-	e := &errkind.Error{Kind: errkind.Canceled, Msg: message + ": " + ctx.Err().Error(), Err: ctx.Err()}
+	return gaveUp(ctx, message+": "+ctx.Err().Error())
+}
+
+// gaveUp is ended for a message that says enough without the context's own text. The users of ctl lock see these messages.
+func gaveUp(ctx context.Context, message string) error {
+	e := &errkind.Error{Kind: errkind.Canceled, Msg: message, Err: ctx.Err()}
 	if errors.Is(e.Err, context.DeadlineExceeded) {
 		e.Kind = errkind.DeadlineReached
 	}

@@ -183,7 +183,7 @@ func (l *lease) awaitRemovals(ctx context.Context) error {
 		case err != nil || left.Remaining == 0:
 			return err
 		case !pause(ctx, removalPause):
-			return ended(ctx, "the session has ended, but the cluster is still removing its items")
+			return gaveUp(ctx, "the session has ended, but the cluster is still removing its items")
 		}
 	}
 }

@@ -3,6 +3,7 @@ package typed
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -109,7 +110,7 @@ func (m *Mutex) awaitTurn(parent context.Context, place *Session) error {
 		case place.ctx.Err() != nil:
 			return place.fence.refusal()
 		case err != nil && parent.Err() != nil:
-			return ended(parent, "gave up waiting for the lock")
+			return gaveUp(parent, "gave up waiting for the lock"+q.describeHolder(parent))
 		case err != nil && !errkind.Is(err, errkind.OutOfRange), err == nil && next == "":
 			return err
 		}
@@ -133,8 +134,7 @@ func (q *queuePlace) look(ctx context.Context) (next string, err error) {
 	// Any state from the creation of the own item on will do: one that is behind only shows too many items.
 	seen, err := list(client.ReadAtLeast(ctx, q.seen), q.c, request, func(r *api.Resource) bool {
 		created := r.Meta.CreatedVersion.Index
-		isOfLongerName := strings.Contains(strings.TrimPrefix(strings.ToLower(r.Annotations.Name), q.prefix), "/")
-		if created > q.place.revision || isOfLongerName {
+		if created > q.place.revision || q.isOfLongerName(r) {
 			return true
 		}
 		ids = append(ids, r.ID)
@@ -154,6 +154,43 @@ func (q *queuePlace) look(ctx context.Context) (next string, err error) {
 		q.ahead.NamePrefixes, q.ahead.IDs = nil, ids
 	}
 	return next, nil
+}
+
+// isOfLongerName reports whether an item belongs to another lock, whose name begins with this lock's name and a slash.
+func (q *queuePlace) isOfLongerName(r *api.Resource) bool {
+	return strings.Contains(strings.TrimPrefix(strings.ToLower(r.Annotations.Name), q.prefix), "/")
+}
+
+// holderPatience is how long a waiter whose deadline has passed may take to find out who holds the lock.
+const holderPatience = time.Second
+
+// describeHolder returns the end of a sentence about the lock, or "" if its holder is not known. ctx has ended. A caller who has canceled
+// it wants no delay, and gets "".
+func (q *queuePlace) describeHolder(ctx context.Context) string {
+	if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), holderPatience)
+	defer cancel()
+
+	var holder *api.Resource
+	oldest := q.place.revision
+	request := &holdfast.ListRequest{Kind: resources, Selector: q.ahead, Limit: noLimit}
+	_, err := list(client.ReadAtLeast(ctx, q.seen), q.c, request, func(r *api.Resource) bool {
+		if created := r.Meta.CreatedVersion.Index; created < oldest && !q.isOfLongerName(r) {
+			holder, oldest = r, created
+		}
+		return true
+	})
+	if err != nil || holder == nil {
+		return ""
+	}
+
+	item, err := codec[process]{kind: lockKind}.decode(holder)
+	if err != nil || item.Value.Host == "" {
+		return ""
+	}
+	return fmt.Sprintf(", which process %d on %s holds", item.Value.PID, item.Value.Host)
 }
 
 // maxSelectedIDs is the length of a queue up to which a waiter asks for the items ahead of it by their IDs.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -128,4 +129,23 @@ func TestWaiterThatLosesItsPlaceJoinsAgain(t *testing.T) {
 	want(t, len(got), 0)
 	check(t, first.Close())
 	check(t, (<-got).Close())
+}
+
+func TestLockNamesItsHolderAfterATimeout(t *testing.T) {
+	f := newFixture(t)
+	m := f.mutex(f.c, "door", time.Hour)
+	other := f.lock(f.mutex(f.c, "door/back", time.Hour))
+	held := f.lock(m)
+	ctx, cancel := context.WithTimeout(f.ctx, time.Second)
+	defer cancel()
+
+	_, err := m.Lock(ctx)
+
+	host, _ := os.Hostname()
+	want := fmt.Sprintf("gave up waiting for the lock, which process %d on %s holds", os.Getpid(), host)
+	if !errkind.Is(err, errkind.DeadlineReached) || !errors.Is(err, context.DeadlineExceeded) || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+	check(t, held.Close())
+	check(t, other.Close())
 }

@@ -26,7 +26,7 @@ func keepTrying(ctx context.Context, try func() error) error {
 			return err
 		}
 		if !pause(ctx, retryPause) {
-			return ended(ctx, "gave up after this error: "+err.Error())
+			return gaveUp(ctx, "gave up after this error: "+err.Error())
 		}
 	}
 }
